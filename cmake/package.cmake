@@ -94,7 +94,7 @@ elseif(NOT OARSMAN_SYSROOT) # A static release depends on nothing.
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_DEPENDS "nftables")
 endif()
-set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_RECOMMENDS "ca-certificates, conmon, crun | runc, containernetworking-plugins, e2fsprogs, iptables")
+set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_RECOMMENDS "ca-certificates, conmon, crun | runc, containernetworking-plugins, e2fsprogs, iptables, kmod")
 set(scripts ${PROJECT_SOURCE_DIR}/manifests/node/package)
 set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_CONTROL_EXTRA "${scripts}/preinst;${scripts}/postinst;${scripts}/prerm;${scripts}/postrm")
 

@@ -156,7 +156,7 @@ const struct setting settings[] = {
       .help = "number of user IDs for each pod with hostUsers: false, a multiple of 65536; taken from the subordinate "
               "IDs of the user kubelet, if it has any" },
     { KUBELET("podCIDR"), STRING(pod_cidr), .flag = "pod-cidr",
-      .help = "pod IP range, used if the Node has no spec.podCIDR" },
+      .help = "pod IP range, or one per IP family with a comma; used if the Node has no spec.podCIDR" },
     { KUBELET("cgroupRoot"), STRING(cgroup_root), .flag = "cgroup-root", .fallback = "/",
       .help = "parent cgroup of kubepods" },
     { KUBELET("cgroupDriver"), STRING(cgroup_driver), .flag = "cgroup-driver", .fallback = "cgroupfs",
@@ -363,13 +363,13 @@ const struct setting settings[] = {
     { OARSMAN("network.bridge.name"), STRING(bridge_name), .flag = "bridge-name", .fallback = "oarsman0",
       .help = "interface name of the built-in bridge" },
     { OARSMAN("network.bridge.cidr"), STRING(bridge_cidr), .flag = "bridge-cidr",
-      .help = "pod IP range of the bridge, which overrides spec.podCIDR and podCIDR; without a range the node is "
+      .help = "pod IP ranges of the bridge, which override spec.podCIDR and podCIDR; without a range the node is "
               "NotReady" },
     { OARSMAN("network.bridge.mtu"), INT(bridge_mtu, 0, 65535), .flag = "bridge-mtu", .fallback = "0",
       .help = "MTU of pods on the bridge; 0 means 1500, or the MTU of the node's interface if that is lower" },
     { OARSMAN("network.bridge.nonMasqueradeCIDRs"), STRINGS(bridge_non_masquerade_cidrs),
       .flag = "bridge-non-masquerade-cidrs",
-      .help = "IPv4 destinations that have a route to the node's pod CIDR; they see the pods' own addresses" },
+      .help = "destinations that have a route to the node's pod CIDR; they see the pods' own addresses" },
     { OARSMAN("network.cni.confDir"), STRING(cni_conf_dir), HAS_PATHS, .flag = "cni-conf-dir",
       .fallback = "/etc/cni/net.d", .help = "directory of the CNI configuration" },
     { OARSMAN("network.cni.binDirs"), STRINGS(cni_bin_dirs), HAS_PATHS, .flag = "cni-bin-dir",

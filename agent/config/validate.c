@@ -91,8 +91,8 @@ static void check_network(const struct check *k)
         REFUSE(k, pod_cidr, "expected a range such as 10.85.0.0/16, got \"%s\"", pod_cidr);
     for (char **cidr = c->bridge_non_masquerade_cidrs; cidr && *cidr; cidr++) {
         AUTO(free) char *invalid = find_no_cidr(*cidr);
-        if (invalid || !**cidr || strpbrk(*cidr, ":,"))
-            REFUSE(k, bridge_non_masquerade_cidrs, "expected an IPv4 CIDR such as 10.244.0.0/16, got \"%s\"", *cidr);
+        if (invalid || !**cidr || strchr(*cidr, ','))
+            REFUSE(k, bridge_non_masquerade_cidrs, "expected a CIDR such as 10.244.0.0/16, got \"%s\"", *cidr);
     }
     for (char **r = c->insecure_registries; r && *r; r++)
         if (!**r || strpbrk(*r, "/ \t"))

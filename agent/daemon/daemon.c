@@ -32,7 +32,6 @@
 #include "daemon_private.h"
 #include "health/service_manager.h"
 #include "image_gc/image_gc.h"
-#include "k8s/node_network.h"
 #include "leftovers/leftovers.h"
 #include "machine/oom_watcher.h"
 #include "network/services.h"
@@ -44,8 +43,6 @@
 #include "selinux_labels/relabel.h"
 
 static const char mod[] = "agent";
-
-enum { RANGE_BYTES = 256 };
 
 static void on_config_warning(void *user, const char *text)
 {
@@ -126,65 +123,6 @@ static const void *keep_copy(struct arena **arena, const struct json_type *type,
     return json_copy(type, src, 0, *arena, &copy) == 0 ? copy : NULL; /* fails only in a full arena */
 }
 
-/* The range of the pods' addresses is the cluster's; it is written down for a start without the API server. */
-char *daemon_range_path(const struct daemon *d)
-{
-    return xasprintf("%s/pod-cidr", d->config->state_dir);
-}
-
-static void use_range(struct daemon *d, const char *cidr)
-{
-    AUTO(free) char *path = daemon_range_path(d);
-    struct err err = ERR_INIT;
-
-    if (str_empty(cidr) || str_eq(cidr, d->range) || !str_eq(d->config->network_mode, "bridge") ||
-        !str_empty(d->config->bridge_cidr))
-        return;
-    if (runtime_stack_set_bridge_cidr(d->stack, cidr, &err) < 0) {
-        log_error(mod, "spec.podCIDR cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
-        return;
-    }
-    free(d->range);
-    d->range = xstrdup(cidr);
-    if (file_write_atomic(AT_FDCWD, path, cidr, strlen(cidr), 0644, FILE_SYNC, &err) < 0)
-        log_warn(mod, "cannot persist spec.podCIDR", "error=" LOG_Q, LOG_QUOTE(err.msg));
-}
-
-static int parse_range(void *user, const char *text, size_t len, struct err *err)
-{
-    struct daemon *d = user;
-
-    if (strlen(text) != len)
-        return err_set(err, -EINVAL, "the file contains a NUL byte");
-    if (runtime_stack_set_bridge_cidr(d->stack, text, err) < 0)
-        return err->code;
-    d->range = xstrdup(text);
-    return 0;
-}
-
-static int recall_range(struct daemon *d, struct err *err)
-{
-    AUTO(free) char *path = daemon_range_path(d);
-    const struct state_file file = { .path = path, .max_bytes = RANGE_BYTES, .parse = parse_range, .user = d };
-
-    return str_eq(d->config->network_mode, "bridge") && str_empty(d->config->bridge_cidr) ? state_file_load(&file, err)
-                                                                                          : 0;
-}
-
-/* The built-in bridge assigns the addresses of that range by itself, so a runtime must not use it too. */
-static void pass_pod_cidrs(struct daemon *d, const struct k8s_node *node)
-{
-    struct rt_runtime *runtime = runtime_stack_runtime(d->stack);
-    AUTO(buf_done) struct buf cidrs = BUF_TEXT;
-
-    if (!runtime->set_pod_cidrs || str_eq(d->config->network_mode, "bridge"))
-        return;
-    for (size_t i = 0; i < node->spec.pod_cidrs.len; i++)
-        buf_printf(&cidrs, "%s%s", i ? "," : "", str_or(node->spec.pod_cidrs.items[i], ""));
-    if (cidrs.len)
-        runtime->set_pod_cidrs(runtime, buf_str(&cidrs));
-}
-
 static void on_node_changed(void *user)
 {
     static const struct json_map no_labels;
@@ -194,8 +132,7 @@ static void on_node_changed(void *user)
     struct pod_settings *s = &d->runner->settings;
 
     if (node) {
-        use_range(d, str_or(k8s_node_pod_cidr_v4(node), node->spec.pod_cidr));
-        pass_pod_cidrs(d, node);
+        daemon_use_pod_cidrs(d, node);
         daemon_apply_cloud_addresses(d, node);
         daemon_maintain_util_chains(d);
         mirrors_node(d->mirrors, node->metadata.uid);
@@ -597,7 +534,7 @@ static int daemon_start(struct daemon *d, struct err *err)
         log_warn(mod, "this node has no address yet", "reason=" LOG_Q, LOG_QUOTE(d->facts.no_ip));
         d->unmeasurable = true;
     }
-    if (recall_range(d, err) < 0)
+    if (daemon_restore_pod_addresses(d, err) < 0)
         return err->code;
     open_node(d);
     if (daemon_serve(d, err) < 0)

@@ -129,8 +129,11 @@ void daemon_terminate(struct daemon *d);
 int daemon_read_certificates(struct daemon *d, struct err *err);
 /* Creates the API client. If --kubeconfig has no identity, it is suspended until --bootstrap-kubeconfig has got one. */
 int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, struct err *err);
-/* Of the file with the last spec.podCIDR. Caller owns. */
+/* Of the file with the last spec.podCIDRs. Caller owns. */
 char *daemon_range_path(const struct daemon *d);
+/* Gives the bridge its stored ranges, and reserves the recorded pods' addresses. Call it before any pod starts. */
+int daemon_restore_pod_addresses(struct daemon *d, struct err *err);
+void daemon_use_pod_cidrs(struct daemon *d, const struct k8s_node *node);
 /* Starts to renew the certificates that the cluster signs. */
 void daemon_renew_certificates(struct daemon *d);
 /* The node's addresses have changed: renews the serving certificate, which names them. */

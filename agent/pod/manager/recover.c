@@ -117,6 +117,16 @@ void pods_each_run(const struct pods *p, void (*fn)(void *user, const struct pod
     }
 }
 
+void pods_each_address(const struct pods *p, void (*fn)(void *user, const char *uid, struct rt_strings ips), void *user)
+{
+    const struct pod_worker *w;
+    for (size_t i = 0; (w = worker_next(p, &i));) {
+        const struct pod_record *r = w->record;
+        if (r->pod_ips && !phase_is_terminal(r->phase))
+            fn(user, r->uid, (struct rt_strings){ (const char *const *)r->pod_ips, strv_len(r->pod_ips) });
+    }
+}
+
 void pods_adopt(struct pods *p, const char *uid, const char *namespace_, const char *name)
 {
     struct pod_worker *w = worker_get(p, uid);

@@ -2,9 +2,10 @@
 pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
 
 oarsman_component(rt_network
-  SOURCES bridge.c bridge_firewall.c bridge_masquerade.c bridge_unlink.c
+  SOURCES bridge.c bridge_allocator.c bridge_firewall.c bridge_host.c bridge_link.c bridge_masquerade.c bridge_pod.c
+          bridge_range.c bridge_rules.c bridge_settings.c bridge_unlink.c
           cni.c cni_collect.c cni_format.c cni_host.c cni_host_local.c cni_netns.c
-          cni_records.c cni_release.c cni_status.c cni_watch.c conntrack.c netlink.c network.c nft.c nft_rules.c routes.c
+          cni_records.c cni_release.c cni_status.c cni_watch.c conntrack.c netlink.c network.c nft.c routes.c
           nfnetlink.c nft_transaction.c service_rules.c services.c util_chains.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK rt_operation base base_io base_json

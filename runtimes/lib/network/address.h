@@ -34,14 +34,3 @@ struct address_cidr {
 int address_cidr_parse(const char *text, struct address_cidr *ret);
 /* "10.85.0.0/16"; between /8 and /29. Bits beyond the prefix are refused. -EINVAL */
 int address_range_parse(const char *cidr, struct address_range *ret, struct err *err);
-
-/*
- * address_next() - the first free address after the one that was given out last, going round at the
- * end: an address comes back as late as possible, so that stale connections and caches
- * do not reach its next owner.
- *
- * used: addresses that are taken, sorted ascending; after: any address, 0: from the start
- *
- * Returns 0; -ENOSPC when all are taken. Pure.
- */
-int address_next(const struct address_range *r, const uint32_t *used, size_t used_len, uint32_t after, uint32_t *ret);

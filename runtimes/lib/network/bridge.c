@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * bridge.c - the built-in mode: every pod is a port of one bridge on the node, with an address of the node's range.
+ * bridge.c - the built-in mode: every pod is a port of one bridge on the node, with an address in each pod CIDR.
  *
  *   attach:  interfaces → host ports
  *   detach:  host ports → interface
@@ -11,22 +11,19 @@
 
 #include <arpa/inet.h> /* before the kernel's headers, which make way for it */
 #include <errno.h>
-#include <fcntl.h>
-#include <ifaddrs.h>
-#include <inttypes.h>
 #include <linux/netfilter.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/effect.h"
-#include "base/file.h"
 #include "base/ip.h"
 #include "base/mem.h"
-#include "base/presence.h"
 #include "base/program.h"
 #include "base/str.h"
+#include "bridge_host.h"
+#include "bridge_pod.h"
 #include "netlink.h"
 #include "network/services.h"
 
@@ -39,6 +36,11 @@ static bool program_exists(const char *program)
 
 static struct rt_network_health bridge_health(struct rt_network *n)
 {
+    if (!n->bridge.has_range && n->bridge.ipv6_error) {
+        (void)snprintf(n->message, sizeof(n->message), "bridge network: the only pod CIDR is IPv6, but %s",
+                       n->bridge.ipv6_error);
+        return (struct rt_network_health){ false, n->message };
+    }
     if (!n->bridge.has_range)
         return (struct rt_network_health){ false, "bridge network: no address range yet (the node's spec.podCIDR, or "
                                                   "podCIDR in the configuration)" };
@@ -48,101 +50,74 @@ static struct rt_network_health bridge_health(struct rt_network *n)
     return (struct rt_network_health){ true, "" };
 }
 
-static int compare_addresses(const void *a, const void *b)
+/* ---- plan ---- */
+
+void bridge_mark_addresses(struct rt_network *n, const struct network_record *r, bool used)
 {
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
+    if (!r || !str_eq(r->mode, network_bridge.name))
+        return;
+    const struct bridge_pod pod = bridge_pod_of(r);
+    bridge_allocator_mark(&n->bridge.allocator, &pod.addresses, used);
 }
 
-/* The address behind the last one that was assigned; after a start that is the highest one in use. */
-static int choose_address(struct rt_network *n, uint32_t *ret, struct err *err)
+void rt_network_reserve(struct rt_network *n, const char *pod_uid, struct rt_strings addresses)
 {
-    if (n->bridge.last_address < n->bridge.last_free_address) {
-        *ret = ++n->bridge.last_address;
-        return 0;
-    }
-    AUTO(free) uint32_t *used = xcalloc(map_len(&n->records) + 1, sizeof(*used));
-    const struct network_record *r;
-    size_t len = 0;
-    for (size_t i = 0; (r = network_record_next(&n->records, &i));)
-        if (str_eq(r->mode, network_bridge.name) && r->addresses.len > 0 &&
-            address_parse(r->addresses.items[0], &used[len]) == 0)
-            len++;
-    qsort(used, len, sizeof(*used), compare_addresses);
-    uint32_t last = n->bridge.last_address || len == 0 ? n->bridge.last_address : used[len - 1];
-    if (address_next(&n->bridge.range, used, len, last, ret) < 0)
-        return err_set(err, -ENOSPC, "no address is left in the node's range (%zu in use)", len);
-    n->bridge.last_address = *ret;
-    n->bridge.last_free_address = n->bridge.range.last;
-    for (size_t i = 0; i < len; i++)
-        if (used[i] > *ret && used[i] <= n->bridge.last_free_address)
-            n->bridge.last_free_address = used[i] - 1;
-    return 0;
+    const struct bridge_addresses parsed = bridge_addresses_parse(addresses.items, addresses.len);
+    if (n->mode == &network_bridge)
+        bridge_allocator_reserve(&n->bridge.allocator, pod_uid, &parsed);
 }
 
 static int bridge_plan(struct rt_network *n, struct network_record *want, struct arena *arena, struct err *err)
 {
-    char *text = arena_alloc(arena, ADDRESS_TEXT_BYTES);
     char *link = arena_alloc(arena, BRIDGE_LINK_NAME_BYTES);
-    const char **addresses = arena_alloc(arena, sizeof(*addresses));
-    uint32_t address = 0;
+    const char **texts = arena_alloc(arena, BRIDGE_FAMILIES * sizeof(*texts));
+    struct bridge_addresses addresses = { 0 };
     if (!n->bridge.has_range)
         return err_set(err, -EAGAIN, "%s", bridge_health(n).message);
     int r = bridge_nft_check(n, want, err);
     if (r == 0)
-        r = choose_address(n, &address, err);
+        r = bridge_allocator_choose(&n->bridge.allocator, &n->bridge.ranges, want->uid, &addresses, err);
     if (r < 0)
         return r;
-    address_text(address, text);
+    for (int i = 0; i < BRIDGE_FAMILIES; i++) {
+        const struct ip_address *a = &addresses.of[(n->bridge.ranges.primary + i) % BRIDGE_FAMILIES];
+        if (a->len)
+            texts[want->addresses.len++] = arena_strdup(arena, IP_ADDRESS_TEXT(a));
+    }
     bridge_link_name(want->sandbox_id, link);
-    addresses[0] = text;
     want->link = link;
-    want->addresses.items = addresses;
-    want->addresses.len = 1;
+    want->addresses.items = texts;
     return 0;
 }
 
-/* A pod's address, if it is of an older range; 0: it is not. */
-static uint32_t stray_address(const struct rt_network *n, const struct network_record *r)
+struct rt_strings rt_network_planned_addresses(const struct rt_network *n, const char *sandbox_id)
 {
-    const struct address_range *range = &n->bridge.range;
-    uint32_t address;
-    if (!str_eq(r->mode, network_bridge.name) || r->addresses.len == 0 ||
-        address_parse(r->addresses.items[0], &address) < 0)
-        return 0;
-    return address < range->first || address > range->last ? address : 0;
+    const struct network_record *r = network_record_get(&n->records, sandbox_id);
+    if (!r || !str_eq(r->mode, network_bridge.name))
+        return (struct rt_strings){ .len = 0 };
+    return (struct rt_strings){ r->addresses.items, r->addresses.len };
 }
 
-size_t bridge_strays(const struct rt_network *n, uint32_t **ret)
+bool bridge_is_stray(const struct rt_network *n, const struct network_record *r)
+{
+    for (size_t i = 0; i < r->addresses.len && str_eq(r->mode, network_bridge.name); i++) {
+        const struct ip_address address = ip_address_parse(r->addresses.items[i]);
+        if (!bridge_ranges_offset(&n->bridge.ranges, &address))
+            return true;
+    }
+    return false;
+}
+
+bool bridge_has_strays(const struct rt_network *n)
 {
     const struct network_record *r;
-    size_t len = 0, cap = 0;
-    for (size_t i = 0; (r = network_record_next(&n->records, &i));) {
-        uint32_t address = stray_address(n, r);
-        if (address && ret) {
-            *ret = xgrow(*ret, &cap, len + 1, sizeof(**ret));
-            (*ret)[len] = address;
-        }
-        len += address != 0;
-    }
-    return len;
+    for (size_t i = 0; (r = network_record_next(&n->records, &i));)
+        if (bridge_is_stray(n, r))
+            return true;
+    return false;
 }
 
-void bridge_follow_range(struct rt_network *n)
-{
-    n->bridge.generation++;
-    n->bridge.last_free_address = 0;
-    n->bridge.nft_ready = n->bridge.nft_coming = false;
-    if (TAKE(n->bridge.link_ready, false) || n->bridge.repairing || n->bridge.serves)
-        bridge_repair(n);
-}
-
-void rt_services_enable_forwarding(struct rt_network *n)
-{
-    n->bridge.serves = true;
-    if (n->bridge.has_range && !n->bridge.link_ready && !n->bridge.repairing)
-        bridge_repair(n);
-}
+/* ---- attach ---- */
 
 static void fill_link(struct net_op *op)
 {
@@ -151,17 +126,20 @@ static void fill_link(struct net_op *op)
     op->link.mtu = clock_boot_ms() < n->bridge.host_mtu_until_ms ? n->bridge.host_mtu : n->bridge.mtu;
     op->link.finds_mtu = op->link.mtu == 0;
     op->link.host = arena_strdup(op->arena, n->bridge.host);
-    op->link.range = n->bridge.range;
+    op->link.ranges = n->bridge.ranges;
+    op->link.route_mtu = n->bridge.tunnel_mtu;
+    op->link.filters = n->bridge.serves;
+    op->generation = n->bridge.generation;
     op->link.prepare = !n->bridge.link_ready;
-    op->link.strays = op->link.prepare && bridge_strays(n, NULL) > 0;
+    op->link.strays = op->link.prepare && bridge_has_strays(n);
 }
-
-/* ---- attach ---- */
 
 static void mapped(struct net_op *op, const struct err *err)
 {
     struct network_record r = *network_record_get(&op->n->records, op->sandbox_id);
     r.attached = !err;
+    if (!err)
+        bridge_allocator_unreserve(&op->n->bridge.allocator, r.uid);
     network_record_put(&op->n->records, &r);
     net_mode_end(op, err);
 }
@@ -176,9 +154,9 @@ static void bridge_prepared(const struct net_op *op)
         n->bridge.host_mtu = op->link.mtu;
         n->bridge.host_mtu_until_ms = clock_boot_ms() + HOST_MTU_VALID_MS;
     }
-    if (op->link.group)
-        n->bridge.router = op->link.group == BRIDGE_GROUP_OF_ROUTER;
-    if (memcmp(&op->link.range, &n->bridge.range, sizeof(n->bridge.range)) == 0) /* it may have changed meanwhile */
+    if (op->link.prepare)
+        memcpy(n->bridge.enabled_forwarding, op->link.enabled_forwarding, sizeof(n->bridge.enabled_forwarding));
+    if (op->generation == n->bridge.generation)
         n->bridge.link_ready = true;
 }
 
@@ -198,12 +176,17 @@ static void bridge_attach(struct net_op *op, net_step_fn then)
 {
     const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
     op->mode_then = then;
+    if (bridge_is_stray(op->n, r)) {
+        (void)err_set(&op->link.err, -EAGAIN, "the node's pod CIDR has changed");
+        net_mode_end(op, &op->link.err);
+        return;
+    }
     fill_link(op);
     op->link.name = arena_strdup(op->arena, r->link);
     op->link.netns_path = arena_strdup(op->arena, r->netns_path);
     op->link.ingress_bits = r->ingress_bits;
     op->link.egress_bits = r->egress_bits;
-    (void)address_parse(r->addresses.items[0], &op->link.address);
+    op->link.addresses = bridge_pod_of(r).addresses;
     bridge_link_submit(&op->link, op->n->loop, linked);
 }
 
@@ -239,6 +222,16 @@ void rt_network_delete_bridge_port(const char *sandbox_id)
 
 /* ---- repair ---- */
 
+static void repair_table(struct net_op *op)
+{
+    if (!op->n->bridge.nft_ready)
+        bridge_nft_replace(op, op->mode_then);
+    else if (op->n->bridge.peers_outdated)
+        bridge_nft_peers(op, op->mode_then);
+    else
+        net_mode_end(op, NULL);
+}
+
 static void bridge_there(struct worker_job *job)
 {
     struct bridge_link *l = container_of(job, struct bridge_link, job);
@@ -248,24 +241,75 @@ static void bridge_there(struct worker_job *job)
         return;
     }
     bridge_prepared(op);
-    if (op->n->bridge.nft_ready)
-        net_mode_end(op, NULL);
-    else
-        bridge_nft_replace(op, op->mode_then);
+    repair_table(op);
 }
 
 /* Without a range nothing can be made anew; the kernel's state is unchanged. */
-void bridge_repair_run(struct net_op *op)
+static void bridge_repair_run(struct net_op *op)
 {
     op->mode_then = net_op_end;
     if (!op->n->bridge.has_range) {
         net_mode_end(op, NULL);
         return;
     }
+    if (!TAKE(op->n->bridge.link_outdated, false) && op->n->bridge.link_ready) {
+        repair_table(op);
+        return;
+    }
     op->n->bridge.link_ready = false;
     fill_link(op);
     op->link.name = NULL;
     bridge_link_submit(&op->link, op->n->loop, bridge_there);
+}
+
+static void start_repair(struct rt_network *n);
+
+static void on_repaired(void *user, const struct err *err, const void *result)
+{
+    struct rt_network *n = user;
+    (void)err; /* The next attachment tries again, and reports it. */
+    (void)result;
+    n->bridge.repairing = false;
+    if (n->closing)
+        loop_defer_start(&n->free_later); /* The operation that calls this has not ended yet. */
+    else if (TAKE(n->bridge.repair_again, false))
+        start_repair(n);
+}
+
+static void start_repair(struct rt_network *n)
+{
+    struct rt_call call = { .done = on_repaired, .user = n };
+    if (TAKE(n->bridge.repairing, true))
+        n->bridge.repair_again = true; /* The running repair may have begun before the change. */
+    else
+        (void)net_op_new(n, "", &call, bridge_repair_run);
+}
+
+void bridge_repair(struct rt_network *n)
+{
+    n->bridge.link_outdated = true;
+    start_repair(n);
+}
+
+/* Without the built-in proxy, the bridge is created for the first pod. */
+static bool bridge_is_in_use(const struct rt_network *n)
+{
+    return n->bridge.link_ready || n->bridge.repairing || n->bridge.serves;
+}
+
+void bridge_follow_range(struct rt_network *n)
+{
+    if (bridge_is_in_use(n))
+        bridge_repair(n);
+    n->bridge.generation++;
+    n->bridge.link_ready = n->bridge.nft_ready = n->bridge.nft_coming = false;
+}
+
+void bridge_follow_peers(struct rt_network *n)
+{
+    n->bridge.peers_outdated = true;
+    if (bridge_is_in_use(n))
+        start_repair(n);
 }
 
 const struct network_mode network_bridge = {
@@ -315,234 +359,5 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
     effect("delete bridge");
     if (netlink_delete_link(nl, n->bridge.name, err) < 0)
         return err->code;
-    return bridge_link_restore_forwarding(nl, bridge.group, err);
-}
-
-/* ---- links ---- */
-
-/*
- * A worker makes the bridge and a pod's pair of interfaces.
- *
- * The pair is made in one request, its inner end directly in the pod's namespace under its final name, the outer one a
- * port of the bridge: at no moment is there a half-made interface under a name that is not recorded.
- *
- * Hardware addresses are made from IP addresses (locally administered, 02:4f:…), so that a pod that gets an address
- * again looks the same to its neighbours' caches, and the bridge keeps its own whatever its ports are.
- */
-
-enum { MTU_USUAL = 1500 };
-#define FORWARD       "/proc/sys/net/ipv4/ip_forward"
-#define POD_INTERFACE "eth0"
-
-void bridge_link_name(const char *sandbox_id, char out[BRIDGE_LINK_NAME_BYTES])
-{
-    uint64_t h = str_hash(sandbox_id, strlen(sandbox_id));
-    (void)snprintf(out, BRIDGE_LINK_NAME_BYTES, RT_NETWORK_LINK_PREFIX "%012" PRIx64,
-                   (h ^ h >> 48) & UINT64_C(0xffffffffffff));
-}
-
-static void mac_of(uint32_t address, uint8_t mac[6])
-{
-    mac[0] = 0x02;
-    mac[1] = 0x4f;
-    for (int i = 0; i < 4; i++)
-        mac[2 + i] = (uint8_t)(address >> (24 - 8 * i));
-}
-
-/* This network is IPv4 only: the kernel's own IPv6, which would accept any pod as a router, is turned off before a link
- * comes up. A kernel without IPv6 has no such file.
- *
- * disable_ipv6 is for the bridge alone: writing it takes the lock of all interfaces by trying again and again, which
- * lasts for seconds while many come and go. A port of a bridge receives no packets itself. */
-static int set_ipv6(const char *link, const char *name, const char *value, struct err *err)
-{
-    AUTO(free) char *path = xasprintf("/proc/sys/net/ipv6/conf/%s/%s", link, name);
-    return path_presence(path, NULL) != PATH_ABSENT ? file_write_value(AT_FDCWD, path, value, err) : 0;
-}
-
-static int is_forwarding(bool *ret, struct err *err)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(16);
-    int r = file_read(AT_FDCWD, FORWARD, &text, err);
-    *ret = r == 0 && buf_str(&text)[0] == '1';
-    return r;
-}
-
-/* Forwarding belongs to the machine, not to one bridge: the link group of our bridges stores whether it was on before
- * the first of them, and goes with them. */
-int bridge_link_restore_forwarding(struct netlink *nl, uint32_t group, struct err *err)
-{
-    struct netlink_bridges others;
-    int r = netlink_bridges(nl, group, &others, err);
-    if (r < 0 || group != BRIDGE_GROUP_OF_HOST || others.in_group || others.foreign)
-        return r;
-    effect("ip_forward back");
-    return file_write_value(AT_FDCWD, FORWARD, "0", err);
-}
-
-/* An address in an older range keeps packets for that range on this node, even if another node has it by now: so it
- * stays only as long as the last pods of that range. On a bridge that we have not made it may be somebody else's. */
-static int leave_old_ranges(const struct bridge_link *l, struct netlink *nl, int index, struct err *err)
-{
-    AUTO(free) char *notify = xasprintf("/proc/sys/net/ipv4/conf/%s/arp_notify", l->bridge);
-    struct ifaddrs *all = NULL;
-    struct netlink_link bridge;
-    uint8_t mac[NETLINK_MAC_BYTES];
-    int r = netlink_get_link(nl, l->bridge, &bridge, err);
-    if (r < 0 || !bridge_group_is_ours(bridge.group))
-        return r;
-    if (getifaddrs(&all) < 0)
-        return err_errno(err, errno, "list addresses");
-    for (const struct ifaddrs *i = all; i && r == 0; i = i->ifa_next) {
-        const struct sockaddr_in *a = (const void *)i->ifa_addr;
-        if (a && a->sin_family == AF_INET && str_eq(i->ifa_name, l->bridge) &&
-            ntohl(a->sin_addr.s_addr) != l->range.gateway)
-            r = netlink_delete_address(nl, index, ntohl(a->sin_addr.s_addr), err);
-    }
-    freeifaddrs(all);
-    /* A pod may get the IP address that the bridge's hardware address was made from. The kernel announces the change.
-     * */
-    mac_of(l->range.gateway, mac);
-    if (r < 0 || memcmp(bridge.mac, mac, sizeof(mac)) == 0)
-        return r;
-    r = file_write_value(AT_FDCWD, notify, "1", err);
-    return r < 0 ? r : netlink_set_mac(nl, index, mac, err);
-}
-
-static int make_bridge(const struct bridge_link *l, struct netlink *nl, int *ret_index, struct err *err)
-{
-    struct netlink_bridges others;
-    uint8_t mac[6];
-    bool forwards = false;
-    struct netlink_link existing;
-    int r = netlink_get_link(nl, l->bridge, &existing, NULL);
-    *ret_index = existing.index;
-    if (r < 0) {
-        if (netlink_bridges(nl, BRIDGE_GROUP_OF_HOST, &others, err) < 0 || is_forwarding(&forwards, err) < 0)
-            return err->code;
-        mac_of(l->range.gateway, mac);
-        effect("bridge");
-        r = netlink_add_bridge(nl, l->bridge, mac, l->mtu,
-                               forwards && !others.in_group ? BRIDGE_GROUP_OF_ROUTER : BRIDGE_GROUP_OF_HOST, err);
-        if (r < 0 && r != -EEXIST)
-            return r;
-        err_clear(err);
-        r = netlink_index(nl, l->bridge, ret_index, err);
-    }
-    if (r == 0)
-        r = set_ipv6(l->bridge, "disable_ipv6", "1", err);
-    /* Without a querier the bridge floods multicast anyway, and snooping restarts the timers of all ports whenever one
-     * port comes up. */
-    if (r == 0)
-        r = netlink_disable_snooping(nl, *ret_index, err);
-    if (r == 0)
-        r = netlink_set_up(nl, *ret_index, err);
-    if (r == 0)
-        r = netlink_add_address(nl, *ret_index, l->range.gateway, l->range.prefix_len, err);
-    if (r == 0 && !l->strays)
-        r = leave_old_ranges(l, nl, *ret_index, err);
-    if (r == 0)
-        r = is_forwarding(&forwards, err);
-    if (r < 0 || forwards)
-        return r;
-    effect("ip_forward");
-    return file_write_value(AT_FDCWD, FORWARD, "1", err);
-}
-
-static int find_bridge(struct bridge_link *l, struct netlink *nl, int *ret_index, struct err *err)
-{
-    struct netlink_link bridge;
-    if (!l->prepare && netlink_index(nl, l->bridge, ret_index, NULL) == 0)
-        return 0;
-    int r = make_bridge(l, nl, ret_index, err);
-    if (r == 0) {
-        docker_admit_bridge(l->bridge);
-        r = netlink_get_link(nl, l->bridge, &bridge, err);
-    }
-    if (r == 0)
-        l->group = bridge.group;
-    return r;
-}
-
-static int set_up_inside(const struct bridge_link *l, int netns, struct err *err)
-{
-    AUTO(netlink_close) struct netlink *pod = NULL;
-    int lo, eth, r = netlink_open_in(netns, &pod, err);
-    if (r == 0)
-        r = netlink_index(pod, "lo", &lo, err);
-    if (r == 0)
-        r = netlink_set_up(pod, lo, err);
-    if (r == 0)
-        r = netlink_index(pod, POD_INTERFACE, &eth, err);
-    if (r == 0)
-        r = netlink_add_address(pod, eth, l->address, l->range.prefix_len, err);
-    if (r == 0 && l->egress_bits)
-        r = netlink_limit_rate(pod, eth, l->egress_bits, err);
-    if (r == 0)
-        r = netlink_set_up(pod, eth, err);
-    if (r == 0)
-        r = netlink_add_default_route(pod, eth, l->range.gateway, err);
-    if (r == 0)
-        r = netlink_wait_up(pod, POD_INTERFACE, err);
-    return r;
-}
-
-static int bridge_link_attach(const struct bridge_link *l, struct netlink *nl, int bridge, struct err *err)
-{
-    uint8_t mac[6];
-    int port;
-    AUTO(close) int netns = open(l->netns_path, O_RDONLY | O_CLOEXEC);
-    if (netns < 0)
-        return err_errno(err, errno, "open network namespace %s", l->netns_path);
-    mac_of(l->address, mac);
-    struct netlink_veth veth = { .name = l->name,
-                                 .bridge_index = bridge,
-                                 .peer_name = POD_INTERFACE,
-                                 .peer_mac = mac,
-                                 .peer_netns_fd = netns,
-                                 .mtu = l->mtu };
-    effect("veth");
-    int r = netlink_add_veth(nl, &veth, err);
-    if (r == 0)
-        r = netlink_index(nl, l->name, &port, err);
-    if (r == 0)
-        r = netlink_set_port(nl, port, mac, err);
-    if (r == 0 && l->ingress_bits)
-        r = netlink_limit_rate(nl, port, l->ingress_bits, err);
-    if (r == 0)
-        r = set_ipv6(l->name, "accept_ra", "0", err);
-    if (r == 0)
-        r = netlink_disable_ipv6_address(nl, port, err);
-    if (r == 0)
-        r = netlink_set_up(nl, port, err);
-    if (r == 0)
-        r = set_up_inside(l, netns, err);
-    if (r == 0)
-        r = netlink_wait_up(nl, l->name, err);
-    return r < 0 ? r : netlink_wait_up(nl, l->bridge, err); /* it came up with its first port */
-}
-
-static void bridge_link_on_worker(struct worker_job *job)
-{
-    struct bridge_link *l = container_of(job, struct bridge_link, job);
-    AUTO(netlink_close) struct netlink *nl = NULL;
-    struct err err = ERR_INIT;
-    int bridge = 0, r = netlink_open(&nl, &err);
-    if (r == 0) {
-        /* Packets of pods leave by the machine's link. Too large ones are lost where firewalls drop the ICMP errors
-         * about them. */
-        if (l->finds_mtu)
-            l->mtu = netlink_mtu_at(nl, l->host, MTU_USUAL);
-        r = find_bridge(l, nl, &bridge, &err);
-    }
-    if (r == 0 && l->name)
-        r = bridge_link_attach(l, nl, bridge, &err);
-    if (r < 0)
-        err_copy(&l->err, &err);
-}
-
-void bridge_link_submit(struct bridge_link *l, struct loop *loop, worker_fn done)
-{
-    err_clear(&l->err);
-    worker_submit(loop, WORKER_RUNTIME, &l->job, bridge_link_on_worker, done);
+    return bridge_host_restore_forwarding(nl, &bridge, err);
 }

@@ -3,98 +3,80 @@
  * bridge_firewall.c - maintains the nftables rules of the bridge mode, alongside other firewalls.
  *
  * The whole table is rebuilt from the records after a start, when the range changes, and when another program has
- * removed the rules. After that, a pod's ports are added and deleted as map elements. A batch is generated when it is
+ * removed the rules. After that, pods and peers are added and deleted as elements. A batch is generated when it is
  * queued, and later replacements omit pods that are being detached, so the queue order determines the result. Changes
  * wait for a replacement that is in progress.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <net/if.h>
 #include <string.h>
 
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "base/proc.h"
 #include "base/str.h"
 #include "bridge.h"
+#include "bridge_host.h"
+#include "bridge_rules.h"
 #include "conntrack.h"
-#include "nft_rules.h"
 
-enum { IPTABLES_DEADLINE_MS = 5000, SETTLES_MS = 1000 };
+enum { SETTLES_MS = 1000 };
 
-/* ---- host ports ---- */
+/* ---- the tables ---- */
 
-struct ports {
-    struct nft_host_port *items;
-    size_t len, cap;
-};
-
-static void add_ports(struct ports *ports, const struct network_record *r)
+/* Iterates over the pods that have rules. */
+static const struct network_record *next_mapped_record(const struct rt_network *n, size_t *i)
 {
-    uint32_t address;
-    if (r->addresses.len == 0 || address_parse(r->addresses.items[0], &address) < 0)
-        return;
-    for (size_t i = 0; i < r->ports.len; i++) {
-        ports->items = xgrow(ports->items, &ports->cap, ports->len + 1, sizeof(*ports->items));
-        ports->items[ports->len++] = (struct nft_host_port){ &r->ports.items[i], address };
-    }
+    const struct network_record *r;
+    while ((r = network_record_next(&n->records, i)))
+        if (str_eq(r->mode, network_bridge.name) && !map_get(&n->leaving, r->sandbox_id))
+            break;
+    return r;
+}
+
+static void allow_host_port_flows(const struct rt_network *n, const struct network_record *r,
+                                  struct conntrack_flows *allowed)
+{
+    const struct bridge_pod pod = bridge_pod_of(r);
+    struct bridge_mapping m;
+    for (size_t i = 0; bridge_pod_next_mapping(&pod, &i, &m);)
+        if (m.protocol == RT_UDP)
+            conntrack_flows_add(allowed, m.host, &m.pod, !map_get(&n->leaving, r->sandbox_id));
 }
 
 /* Deletes the conntrack entries of flows that predate a host port or lead to a deleted pod. Their packets would
- * otherwise keep their old destination. gone means that no pod has these ports any more. */
-static void delete_stale_flows(struct rt_network *n, const struct ports *ports, bool gone)
+ * otherwise keep their old destination. */
+static void delete_flows_of(const struct net_op *op)
 {
+    const struct rt_network *n = op->n;
+    const struct network_record *r, *own = network_record_get(&n->records, op->sandbox_id);
     struct conntrack_flows allowed = { 0 };
-    for (size_t i = 0; i < ports->len; i++) {
-        const struct network_port *p = ports->items[i].port;
-        const struct ip_endpoint service = { ip_address_parse(nft_rules_for_all_addresses(p) ? "0.0.0.0" : p->host_ip),
-                                             (uint16_t)p->host_port };
-        const struct ip_endpoint pod = { ip_address_from_bytes(&(uint32_t){ htonl(ports->items[i].address) }, 4),
-                                         (uint16_t)p->container_port };
-        if (p->protocol == RT_UDP)
-            conntrack_flows_add(&allowed, service, &pod, !gone);
-    }
+    if (own)
+        allow_host_port_flows(n, own, &allowed);
+    for (size_t i = 0; op->nft.whole && (r = next_mapped_record(n, &i));)
+        if (r != own)
+            allow_host_port_flows(n, r, &allowed);
     if (allowed.len)
         conntrack_sweep(n->loop, allowed);
 }
 
-static void all_ports(const struct rt_network *n, struct ports *ret)
+static struct bridge_rules bridge_rules_of(const struct rt_network *n)
 {
-    const struct network_record *r;
-    for (size_t i = 0; (r = network_record_next(&n->records, &i));)
-        if (str_eq(r->mode, network_bridge.name) && !map_get(&n->leaving, r->sandbox_id))
-            add_ports(ret, r);
-}
-
-static void delete_flows_of(const struct net_op *op)
-{
-    struct rt_network *n = op->n;
-    const struct network_record *r = network_record_get(&n->records, op->sandbox_id);
-    bool gone = map_get(&n->leaving, op->sandbox_id);
-    struct ports own = { .items = NULL }, all = { .items = NULL };
-    if (r)
-        add_ports(&own, r);
-    if (op->nft.whole)
-        all_ports(n, &all);
-    if (gone || !op->nft.whole)
-        delete_stale_flows(n, &own, gone);
-    delete_stale_flows(n, &all, false);
-    free(own.items);
-    free(all.items);
-}
-
-static struct nft_table table_of(const struct rt_network *n, const struct ports *ports)
-{
-    return (struct nft_table){ .table = n->bridge.table,
-                               .bridge = n->bridge.name,
-                               .range = &n->bridge.range,
-                               .guest = n->bridge.guest,
-                               .router = n->bridge.router,
-                               .trusting = n->bridge.trusting,
-                               .ports = ports->items,
-                               .ports_len = ports->len };
+    const bool knows_cluster = n->bridge.masquerade.knows_peers && n->bridge.tunnel_port >= 0;
+    return (struct bridge_rules){
+        .table = n->bridge.table,
+        .bridge = n->bridge.name,
+        .ranges = &n->bridge.ranges,
+        .masquerade = &n->bridge.masquerade,
+        .tunnel_port = n->bridge.tunnel_port,
+        .in_place = n->bridge.serves && !knows_cluster && !n->bridge.must_recreate,
+        .serves = n->bridge.serves,
+        .guest = n->bridge.guest,
+        .restricts_forwarding = { n->bridge.enabled_forwarding[BRIDGE_IPV4],
+                                  n->bridge.enabled_forwarding[BRIDGE_IPV6] },
+        .trusting = n->bridge.trusting,
+    };
 }
 
 /* A kernel without NF_TABLES_BRIDGE rejects the whole batch because of the anti-spoofing table. Pods without that
@@ -108,18 +90,28 @@ static bool retry_without_anti_spoofing(struct net_op *op, const struct err *err
     return true;
 }
 
+/* Another program or version may have left objects that conflict with ours. */
+static bool retry_with_new_table(struct net_op *op, const struct err *err)
+{
+    if (!err || !op->nft.whole || !op->in_place)
+        return false;
+    op->n->bridge.must_recreate = true;
+    bridge_nft_replace(op, op->then);
+    return true;
+}
+
 static void on_batch(struct nft_batch *b, const struct err *err)
 {
     struct net_op *op = container_of(b, struct net_op, nft);
     struct rt_network *n = op->n;
     n->bridge.nft_coming &= !op->nft.whole;
-    if (retry_without_anti_spoofing(op, err))
+    if (retry_without_anti_spoofing(op, err) || retry_with_new_table(op, err))
         return;
     if (op->nft.whole && op->trusting) {
         n->bridge.trusting = !err;
         network_changed(n);
     }
-    if (op->nft.whole && !err && op->table_generation == n->bridge.generation)
+    if (op->nft.whole && !err && op->generation == n->bridge.generation)
         n->bridge.nft_ready = true;
     if (!err) {
         bridge_localnet_follow(n);
@@ -135,11 +127,11 @@ static void on_batch(struct nft_batch *b, const struct err *err)
     }
 }
 
-static void bridge_nft_submit(struct net_op *op, struct buf *text, int r, net_step_fn then)
+static void bridge_nft_submit(struct net_op *op, struct buf *text, net_step_fn then)
 {
-    if (r < 0) {
+    if (buf_too_large(text)) {
         struct err err = ERR_INIT;
-        (void)err_set(&err, -E2BIG, "too many host ports on this node");
+        (void)err_set(&err, -E2BIG, "too many host ports and peers on this node");
         then(op, &err);
         return;
     }
@@ -151,37 +143,42 @@ void bridge_nft_replace(struct net_op *op, net_step_fn then)
 {
     struct rt_network *n = op->n;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
-    struct ports ports = { .items = NULL };
-    uint32_t *strays = NULL;
-    all_ports(n, &ports);
-    struct nft_table t = table_of(n, &ports);
-    t.strays_len = bridge_strays(n, &strays);
-    t.strays = strays;
-    t.unmasqueraded = n->bridge.masquerade.exempt;
-    t.unmasqueraded_len = bridge_masquerade_exempt_len(&n->bridge.masquerade, &n->bridge.range);
-    int rc = nft_rules_replace(&t, &text);
-    free(ports.items);
-    free(strays);
-    op->nft.whole = n->bridge.nft_coming = true;
-    op->table_generation = n->bridge.generation;
-    op->trusting = n->bridge.trusting;
-    bridge_nft_submit(op, &text, rc, then);
+    AUTO(free) struct bridge_pod *pods = xcalloc(map_len(&n->records) + 1, sizeof(*pods));
+    struct bridge_rules t = bridge_rules_of(n);
+    const struct network_record *r;
+    for (size_t i = 0; (r = next_mapped_record(n, &i));)
+        pods[t.pods_len++] = bridge_pod_of(r);
+    t.pods = pods;
+    bridge_rules_replace(&t, &text);
+    n->bridge.peers_outdated = false;
+    op->nft.whole = n->bridge.nft_coming = !buf_too_large(&text);
+    op->generation = n->bridge.generation;
+    op->trusting = t.trusting;
+    op->in_place = t.in_place;
+    bridge_nft_submit(op, &text, then);
+}
+
+void bridge_nft_peers(struct net_op *op, net_step_fn then)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
+    const struct bridge_rules t = bridge_rules_of(op->n);
+    bridge_rules_peers(&t, &text);
+    op->nft.whole = op->n->bridge.peers_outdated = false;
+    bridge_nft_submit(op, &text, then);
 }
 
 static void bridge_nft_elements(struct net_op *op, bool add, net_step_fn then)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
-    struct ports ports = { .items = NULL };
-    add_ports(&ports, network_record_get(&op->n->records, op->sandbox_id));
-    if (ports.len == 0 && !op->n->bridge.nft_coming) {
+    const struct bridge_pod pod = bridge_pod_of(network_record_get(&op->n->records, op->sandbox_id));
+    const struct bridge_rules t = bridge_rules_of(op->n);
+    bridge_rules_pod(&t, &pod, add, &text);
+    if (text.len == 0 && !op->n->bridge.nft_coming) {
         then(op, NULL);
         return;
     }
-    struct nft_table t = table_of(op->n, &ports);
-    int rc = nft_rules_elements(&t, add, &text);
-    free(ports.items);
     op->nft.whole = false;
-    bridge_nft_submit(op, &text, rc, then);
+    bridge_nft_submit(op, &text, then);
 }
 
 void bridge_nft_map(struct net_op *op, net_step_fn then)
@@ -208,19 +205,16 @@ void bridge_nft_unmap(struct net_op *op, net_step_fn then)
 
 int bridge_nft_check(const struct rt_network *n, const struct network_record *want, struct err *err)
 {
+    const struct bridge_pod pod = { want, bridge_ranges_gateways(&n->bridge.ranges) }; /* Only the families matter. */
     const struct network_record *r;
-    for (size_t i = 0; i < want->ports.len; i++) {
-        const struct network_port *p = &want->ports.items[i];
-        int rc = nft_rules_check(p, err);
-        if (rc < 0)
-            return rc;
-        for (size_t j = 0; (r = network_record_next(&n->records, &j));)
-            for (size_t k = 0; k < r->ports.len && !str_eq(r->sandbox_id, want->sandbox_id); k++)
-                if (nft_rules_clash(p, &r->ports.items[k]))
-                    return err_set(err, -EADDRINUSE, "host port %d is taken by pod %s/%s", p->host_port,
-                                   str_or(r->namespace_, "?"), str_or(r->name, "?"));
+    for (size_t i = 0; want->ports.len > 0 && (r = network_record_next(&n->records, &i));) {
+        const struct bridge_pod other = bridge_pod_of(r);
+        const int port = bridge_pod_conflict(&pod, &other);
+        if (port && !str_eq(r->sandbox_id, want->sandbox_id))
+            return err_set(err, -EADDRINUSE, "host port %d is taken by pod %s/%s", port, str_or(r->namespace_, "?"),
+                           str_or(r->name, "?"));
     }
-    return 0;
+    return bridge_pod_check_ports(&pod, err);
 }
 
 /*
@@ -243,8 +237,8 @@ static void localnet_set(const struct rt_network *n, bool on)
 static bool has_host_port(const struct rt_network *n)
 {
     const struct network_record *r;
-    for (size_t i = 0; (r = network_record_next(&n->records, &i));)
-        if (str_eq(r->mode, network_bridge.name) && r->ports.len > 0 && !map_get(&n->leaving, r->sandbox_id))
+    for (size_t i = 0; (r = next_mapped_record(n, &i));)
+        if (r->ports.len > 0)
             return true;
     return false;
 }
@@ -266,28 +260,7 @@ void bridge_localnet_start(struct rt_network *n)
         localnet_set(n, false);
 }
 
-/* ---- repair ---- */
-
-static void on_repaired(void *user, const struct err *err, const void *result)
-{
-    struct rt_network *n = user;
-    (void)err; /* the next attachment tries again, and reports it */
-    (void)result;
-    n->bridge.repairing = false;
-    if (n->closing)
-        loop_defer_start(&n->free_later); /* the operation that calls this has not ended yet */
-    else if (TAKE(n->bridge.repair_again, false))
-        bridge_repair(n);
-}
-
-void bridge_repair(struct rt_network *n)
-{
-    struct rt_call call = { .done = on_repaired, .user = n };
-    if (TAKE(n->bridge.repairing, true))
-        n->bridge.repair_again = true; /* the repair under way may have begun before the damage */
-    else
-        (void)net_op_new(n, "", &call, bridge_repair_run);
-}
+/* ---- other firewalls ---- */
 
 static void on_table_lost(struct nft_watch *w)
 {
@@ -295,44 +268,6 @@ static void on_table_lost(struct nft_watch *w)
     n->bridge.nft_ready = n->bridge.nft_coming = false;
     bridge_localnet_follow(n);
     bridge_repair(n);
-}
-
-/*
- * ---- Docker, whose firewall rules drop other forwarded packets ----
- *
- * Docker evaluates the chain DOCKER-USER first and preserves it across restarts. The chain is edited with iptables,
- * which Docker itself needs, so the rule lands in the same backend as Docker's rules.
- */
-
-static const char *const directions[] = { "-i", "-o" };
-
-static bool docker_rule(const char *verb, const char *direction, const char *bridge)
-{
-    const char *const argv[] = { "iptables", "--wait", verb, "DOCKER-USER", direction, bridge, "-j", "ACCEPT", NULL };
-    struct proc_exit exit = { 0 };
-
-    effect("iptables");
-    return proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, IPTABLES_DEADLINE_MS, NULL, NULL, &exit,
-                    NULL) == 0 &&
-           exit.code == 0;
-}
-
-static bool docker_bridge_exists(void)
-{
-    return if_nametoindex("docker0") != 0;
-}
-
-void docker_admit_bridge(const char *bridge)
-{
-    for (size_t i = 0; i < ARRAY_LEN(directions) && docker_bridge_exists(); i++)
-        if (!docker_rule("-C", directions[i], bridge))
-            (void)docker_rule("-I", directions[i], bridge);
-}
-
-void docker_forget_bridge(const char *bridge)
-{
-    for (size_t i = 0; i < ARRAY_LEN(directions) && docker_bridge_exists(); i++)
-        (void)docker_rule("-D", directions[i], bridge);
 }
 
 /* Docker may have started or recreated its rules. */

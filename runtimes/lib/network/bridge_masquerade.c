@@ -7,63 +7,88 @@
 
 #include "base/mem.h"
 
+static struct bridge_interval interval_of_cidr(const struct cidr *c)
+{
+    const struct ip_address address = ip_address_from_bytes(c->address, c->address_len);
+    struct bridge_interval interval = { address, address };
+
+    for (size_t i = c->prefix_len / 8; i < c->address_len; i++) {
+        const uint8_t host_bits = (uint8_t)(0xff >> (i == c->prefix_len / 8 ? c->prefix_len % 8 : 0));
+        interval.first.bytes[i] &= (uint8_t)~host_bits;
+        interval.last.bytes[i] |= host_bits;
+    }
+    return interval;
+}
+
+/* Whether there is no gap between an interval and one that starts no earlier. */
+static bool interval_reaches(const struct bridge_interval *a, const struct bridge_interval *b)
+{
+    struct ip_address after = a->last;
+
+    if (after.len != b->first.len)
+        return false;
+    for (size_t i = after.len; i > 0; i--)
+        if (++after.bytes[i - 1] != 0)
+            return ip_address_compare(&b->first, &after) <= 0;
+    return true;
+}
+
+static struct bridge_intervals intervals_of_cidrs(const struct cidr *cidrs, size_t len)
+{
+    AUTO(free) struct bridge_interval *sorted = xcalloc(len + 1, sizeof(*sorted));
+    struct bridge_intervals merged = { .len = 0 };
+    size_t cap = 0;
+
+    for (size_t i = 0; i < len; i++)
+        sorted[i] = interval_of_cidr(&cidrs[i]);
+    qsort(sorted, len, sizeof(*sorted), ip_address_compare);
+    for (size_t i = 0; i < len; i++) {
+        struct bridge_interval *previous = merged.len ? &merged.items[merged.len - 1] : NULL;
+        if (!previous || !interval_reaches(previous, &sorted[i])) {
+            merged.items = xgrow(merged.items, &cap, merged.len + 1, sizeof(*merged.items));
+            merged.items[merged.len++] = sorted[i];
+        } else if (ip_address_compare(&sorted[i].last, &previous->last) > 0) {
+            previous->last = sorted[i].last;
+        }
+    }
+    return merged;
+}
+
 int bridge_masquerade_init(struct bridge_masquerade *m, struct rt_strings configured, struct err *err)
 {
-    *m = (struct bridge_masquerade){ .exempt = xcalloc(configured.len + 1, sizeof(*m->exempt)) };
+    AUTO(free) struct cidr *cidrs = xcalloc(configured.len + 1, sizeof(*cidrs));
+
+    *m = (struct bridge_masquerade){ .knows_peers = false };
     for (size_t i = 0; i < configured.len; i++)
-        if (address_cidr_parse(configured.items[i], &m->exempt[m->configured_len++]) < 0)
-            return err_set(err, -EINVAL, "network: non-masquerade CIDR \"%.64s\": expected an IPv4 CIDR",
-                           configured.items[i]);
+        if (cidr_parse_network(configured.items[i], &cidrs[i]) < 0)
+            return err_set(err, -EINVAL, "network: non-masquerade CIDR \"%.64s\" is invalid", configured.items[i]);
+    m->configured = intervals_of_cidrs(cidrs, configured.len);
     return 0;
 }
 
 void bridge_masquerade_done(struct bridge_masquerade *m)
 {
-    free(m->exempt);
-    *m = (struct bridge_masquerade){ .exempt = NULL };
+    free(m->configured.items);
+    free(m->peers.items);
+    *m = (struct bridge_masquerade){ .knows_peers = false };
 }
 
-static int compare_cidrs(const void *a, const void *b)
+bool bridge_masquerade_set_peers(struct bridge_masquerade *m, const struct rt_network_peers *peers)
 {
-    const struct address_cidr *x = a, *y = b;
+    struct bridge_masquerade next = { .configured = m->configured,
+                                      .peers = intervals_of_cidrs(peers->cidrs, peers->cidrs_len),
+                                      .knows_peers = true };
 
-    return x->network != y->network ? (x->network > y->network ? 1 : -1) : (int)x->prefix_len - (int)y->prefix_len;
-}
-
-/* A pod CIDR must be valid as a bridge's range, because no route leads to any other. */
-static bool parse_pod_cidr(const char *text, struct address_cidr *ret)
-{
-    struct address_range range;
-
-    if (!text || address_range_parse(text, &range, NULL) < 0)
-        return false;
-    *ret = (struct address_cidr){ range.network, range.prefix_len };
-    return true;
-}
-
-bool bridge_masquerade_set_peers(struct bridge_masquerade *m, const char *routed_cidr, struct rt_strings peer_cidrs)
-{
-    struct bridge_masquerade next = { .configured_len = m->configured_len };
-    const bool is_routed = parse_pod_cidr(routed_cidr, &next.routed);
-
-    next.exempt = xcalloc(m->configured_len + peer_cidrs.len + 1, sizeof(*next.exempt));
-    memcpy(next.exempt, m->exempt, m->configured_len * sizeof(*next.exempt));
-    struct address_cidr *peers = next.exempt + next.configured_len;
-    for (size_t i = 0; is_routed && i < peer_cidrs.len; i++)
-        next.peers_len += parse_pod_cidr(peer_cidrs.items[i], &peers[next.peers_len]);
-    qsort(peers, next.peers_len, sizeof(*peers), compare_cidrs);
-    const bool changed =
-        next.peers_len != m->peers_len ||
-        (next.peers_len > 0 && (compare_cidrs(&next.routed, &m->routed) != 0 ||
-                                memcmp(peers, m->exempt + m->configured_len, next.peers_len * sizeof(*peers)) != 0));
-    free(m->exempt);
+    for (size_t i = 0; i < peers->own_len; i++) {
+        const struct cidr *own = &peers->own[i];
+        next.routed[bridge_family(own->address_len)] =
+            (struct bridge_range){ interval_of_cidr(own).first, (uint16_t)own->prefix_len };
+    }
+    const size_t bytes = next.peers.len * sizeof(*next.peers.items);
+    const bool changed = !m->knows_peers || next.peers.len != m->peers.len ||
+                         memcmp(next.routed, m->routed, sizeof(next.routed)) != 0 ||
+                         (bytes > 0 && memcmp(next.peers.items, m->peers.items, bytes) != 0);
+    free(m->peers.items);
     *m = next;
     return changed;
-}
-
-size_t bridge_masquerade_exempt_len(const struct bridge_masquerade *m, const struct address_range *range)
-{
-    const bool is_routed = m->routed.network == range->network && m->routed.prefix_len == range->prefix_len;
-
-    return m->configured_len + (is_routed ? m->peers_len : 0);
 }

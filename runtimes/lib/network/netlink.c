@@ -161,6 +161,8 @@ static int take_attribute(const struct nlattr *attr, void *user)
         s->group = mnl_attr_get_u32(attr);
     if (mnl_attr_get_type(attr) == IFLA_MTU && mnl_attr_validate(attr, MNL_TYPE_U32) == 0)
         s->mtu = mnl_attr_get_u32(attr);
+    if (mnl_attr_get_type(attr) == IFLA_IFALIAS && mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) == 0)
+        (void)snprintf(s->alias, sizeof(s->alias), "%s", mnl_attr_get_str(attr));
     if (mnl_attr_get_type(attr) == IFLA_LINKINFO)
         return mnl_attr_parse_nested(attr, take_kind, s);
     if (mnl_attr_get_type(attr) == IFLA_OPERSTATE && mnl_attr_validate(attr, MNL_TYPE_U8) == 0)
@@ -213,33 +215,39 @@ int netlink_set_mac(struct netlink *nl, int index, const uint8_t mac[NETLINK_MAC
     return r < 0 ? err_errno(err, -r, "set the hardware address of network interface %d", index) : 0;
 }
 
+int netlink_set_alias(struct netlink *nl, int index, const char *alias, struct err *err)
+{
+    const struct ifinfomsg m = { .ifi_family = AF_UNSPEC, .ifi_index = index };
+    struct nlmsghdr *h = netlink_begin(nl, RTM_SETLINK, 0, &m, sizeof(m));
+    mnl_attr_put_str(h, IFLA_IFALIAS, alias);
+    effect("link alias");
+    const int r = netlink_talk(nl, h, NULL, NULL);
+    return r < 0 ? err_errno(err, -r, "set the alias of network interface %d", index) : 0;
+}
+
 struct bridges_search {
-    uint32_t group;
-    struct netlink_bridges found;
+    netlink_link_fn fn;
+    void *user;
 };
 
 static int take_bridge(const struct nlmsghdr *h, void *user)
 {
-    struct bridges_search *search = user;
+    const struct bridges_search *search = user;
     struct netlink_link s = { .index = 0 };
     if (take_link(h, &s) < 0)
         return MNL_CB_ERROR;
-    search->found.in_group |= s.is_bridge && s.group == search->group;
-    search->found.foreign |= s.is_bridge && s.group == 0;
+    if (s.is_bridge)
+        search->fn(search->user, &s);
     return MNL_CB_OK;
 }
 
-int netlink_bridges(struct netlink *nl, uint32_t group, struct netlink_bridges *ret, struct err *err)
+int netlink_each_bridge(struct netlink *nl, netlink_link_fn fn, void *user, struct err *err)
 {
     const struct ifinfomsg m = { .ifi_family = AF_UNSPEC };
-    struct bridges_search search;
+    struct bridges_search search = { fn, user };
     int r = -EINTR;
-    /* A list that changed while it was read is read again. */
-    for (int i = 0; r == -EINTR && i < NETLINK_DUMP_TRIES; i++) {
-        search = (struct bridges_search){ .group = group };
+    for (int i = 0; r == -EINTR && i < NETLINK_DUMP_TRIES; i++)
         r = netlink_talk(nl, netlink_begin(nl, RTM_GETLINK, NLM_F_DUMP, &m, sizeof(m)), take_bridge, &search);
-    }
-    *ret = search.found;
     return r < 0 ? err_errno(err, -r, "list network interfaces") : 0;
 }
 
@@ -292,21 +300,85 @@ unsigned netlink_mtu_at(struct netlink *nl, const char *address, unsigned most)
     return most;
 }
 
+struct global_address_search {
+    int index;
+    struct netlink_addresses *found;
+};
+
+static int take_global_address(const struct nlmsghdr *h, void *user)
+{
+    const struct ifaddrmsg *m = mnl_nlmsg_get_payload(h);
+    const struct global_address_search *s = user;
+    const struct nlattr *own = NULL;
+    const int r = mnl_attr_parse(h, sizeof(*m), take_address_part, (void *)&own);
+    if (own && (int)m->ifa_index == s->index && m->ifa_scope < RT_SCOPE_LINK &&
+        (m->ifa_family == AF_INET || m->ifa_family == AF_INET6) && s->found->len < ARRAY_LEN(s->found->items))
+        s->found->items[s->found->len++] =
+            (struct netlink_address){ ip_address_from_bytes(mnl_attr_get_payload(own), mnl_attr_get_payload_len(own)),
+                                      m->ifa_prefixlen };
+    return r;
+}
+
+int netlink_global_addresses(struct netlink *nl, int index, struct netlink_addresses *ret, struct err *err)
+{
+    const struct ifaddrmsg m = { .ifa_family = AF_UNSPEC };
+    struct global_address_search s = { index, ret };
+    int r = -EINTR;
+    for (int i = 0; r == -EINTR && i < NETLINK_DUMP_TRIES; i++) {
+        ret->len = 0;
+        r = netlink_talk(nl, netlink_begin(nl, RTM_GETADDR, NLM_F_DUMP, &m, sizeof(m)), take_global_address, &s);
+    }
+    return r < 0 ? err_errno(err, -r, "list addresses") : 0;
+}
+
+/* Sleeps longer with each call. Returns false once the time is up. */
+static bool pause_for_kernel(int64_t *waited_ns)
+{
+    enum { PAUSE_MIN_NS = 200000, PAUSE_MAX_NS = 10000000 };
+    const struct timespec t = { .tv_nsec = *waited_ns < PAUSE_MAX_NS ? (long)*waited_ns + PAUSE_MIN_NS : PAUSE_MAX_NS };
+    if (*waited_ns > WAIT_UP_NS)
+        return false;
+    (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &t, NULL);
+    *waited_ns += t.tv_nsec;
+    return true;
+}
+
 int netlink_wait_up(struct netlink *nl, const char *link, struct err *err)
 {
-    int64_t pause_ns = 200000, waited_ns = 0;
-    for (;;) {
-        struct netlink_link s;
-        int r = netlink_get_link(nl, link, &s, err);
+    struct netlink_link s;
+    int64_t waited_ns = 0;
+    do {
+        const int r = netlink_get_link(nl, link, &s, err);
         if (r < 0 || s.operstate == IF_OPER_UP)
             return r;
-        if (waited_ns > WAIT_UP_NS)
-            return err_set(err, -ETIMEDOUT, "network interface %s stays down (state %u)", link, s.operstate);
-        struct timespec t = { .tv_nsec = (long)pause_ns };
-        (void)clock_nanosleep(CLOCK_MONOTONIC, 0, &t, NULL);
-        waited_ns += pause_ns;
-        pause_ns = pause_ns < 10000000 ? pause_ns * 2 : pause_ns;
-    }
+    } while (pause_for_kernel(&waited_ns));
+    return err_set(err, -ETIMEDOUT, "network interface %s stays down (state %u)", link, s.operstate);
+}
+
+static uint8_t address_family_of(const struct ip_address *address)
+{
+    return address->len == 4 ? AF_INET : AF_INET6;
+}
+
+static int take_is_local(const struct nlmsghdr *h, void *user)
+{
+    const struct rtmsg *m = mnl_nlmsg_get_payload(h);
+    *(bool *)user = m->rtm_type == RTN_LOCAL;
+    return MNL_CB_OK;
+}
+
+int netlink_wait_local(struct netlink *nl, const struct ip_address *address, struct err *err)
+{
+    const struct rtmsg m = { .rtm_family = address_family_of(address) };
+    int64_t waited_ns = 0;
+    do {
+        struct nlmsghdr *h = netlink_begin(nl, RTM_GETROUTE, 0, &m, sizeof(m));
+        bool is_local = false;
+        mnl_attr_put(h, RTA_DST, address->len, address->bytes);
+        if (netlink_talk(nl, h, take_is_local, &is_local) == 0 && is_local)
+            return 0;
+    } while (pause_for_kernel(&waited_ns));
+    return err_set(err, -ETIMEDOUT, "address %s has no local route", IP_ADDRESS_TEXT(address));
 }
 
 int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6], unsigned mtu, uint32_t group,
@@ -325,7 +397,9 @@ int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6
     return r < 0 ? err_errno(err, -r, "create bridge %s", name) : 0;
 }
 
-int netlink_disable_snooping(struct netlink *nl, int index, struct err *err)
+/* Without a querier the bridge floods multicast anyway, and snooping restarts the timers of all ports whenever one
+ * port comes up. */
+int netlink_configure_bridge(struct netlink *nl, int index, bool filters, struct err *err)
 {
     const struct ifinfomsg m = { .ifi_family = AF_UNSPEC, .ifi_index = index };
     struct nlmsghdr *h = netlink_begin(nl, RTM_NEWLINK, 0, &m, sizeof(m));
@@ -333,10 +407,14 @@ int netlink_disable_snooping(struct netlink *nl, int index, struct err *err)
     mnl_attr_put_strz(h, IFLA_INFO_KIND, "bridge");
     struct nlattr *data = mnl_attr_nest_start(h, IFLA_INFO_DATA);
     mnl_attr_put_u8(h, IFLA_BR_MCAST_SNOOPING, 0);
+    if (filters) {
+        mnl_attr_put_u8(h, IFLA_BR_NF_CALL_IPTABLES, 1);
+        mnl_attr_put_u8(h, IFLA_BR_NF_CALL_IP6TABLES, 1);
+    }
     mnl_attr_nest_end(h, data);
     mnl_attr_nest_end(h, info);
     const int r = netlink_talk(nl, h, NULL, NULL);
-    return r < 0 ? err_errno(err, -r, "disable multicast snooping on bridge %d", index) : 0;
+    return r < 0 ? err_errno(err, -r, "configure bridge %d", index) : 0;
 }
 
 /* A veth uses one queue. By default the kernel creates one for each processor and then removes the others. That waits
@@ -353,6 +431,7 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct
     struct nlmsghdr *h = netlink_begin(nl, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, &m, sizeof(m));
     mnl_attr_put_strz(h, IFLA_IFNAME, veth->name);
     mnl_attr_put_u32(h, IFLA_MTU, veth->mtu);
+    mnl_attr_put_u32(h, IFLA_GROUP, veth->group);
     mnl_attr_put_u32(h, IFLA_MASTER, (uint32_t)veth->bridge_index);
     put_single_queue(h);
     struct nlattr *info = mnl_attr_nest_start(h, IFLA_LINKINFO);
@@ -420,23 +499,37 @@ int netlink_set_up(struct netlink *nl, int index, struct err *err)
     return r < 0 ? err_errno(err, -r, "bring network interface %d up", index) : 0;
 }
 
-int netlink_add_address(struct netlink *nl, int index, uint32_t address, unsigned prefix_len, struct err *err)
+static struct nlmsghdr *begin_address(struct netlink *nl, bool add, int index, const struct ip_address *address,
+                                      unsigned prefix_len)
 {
-    struct ifaddrmsg m = { .ifa_family = AF_INET, .ifa_prefixlen = (uint8_t)prefix_len, .ifa_index = (uint32_t)index };
-    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL, &m, sizeof(m));
-    mnl_attr_put_u32(h, IFA_LOCAL, htonl(address));
-    mnl_attr_put_u32(h, IFA_ADDRESS, htonl(address));
-    mnl_attr_put_u32(h, IFA_BROADCAST, htonl(address | UINT32_MAX >> prefix_len));
+    const struct ifaddrmsg m = { .ifa_family = address_family_of(address),
+                                 .ifa_prefixlen = (uint8_t)prefix_len,
+                                 .ifa_flags = address->len == 4 ? 0 : IFA_F_NODAD,
+                                 .ifa_index = (uint32_t)index };
+    struct nlmsghdr *h =
+        netlink_begin(nl, add ? RTM_NEWADDR : RTM_DELADDR, add ? NLM_F_CREATE | NLM_F_EXCL : 0, &m, sizeof(m));
+    mnl_attr_put(h, IFA_LOCAL, address->len, address->bytes);
+    mnl_attr_put(h, IFA_ADDRESS, address->len, address->bytes);
+    return h;
+}
+
+int netlink_add_address(struct netlink *nl, int index, const struct ip_address *address, unsigned prefix_len,
+                        struct err *err)
+{
+    struct nlmsghdr *h = begin_address(nl, true, index, address, prefix_len);
+    uint32_t ipv4;
+    memcpy(&ipv4, address->bytes, sizeof(ipv4));
+    if (address->len == sizeof(ipv4) && prefix_len < 31)
+        mnl_attr_put_u32(h, IFA_BROADCAST, ipv4 | htonl(UINT32_MAX >> prefix_len));
     effect("link address");
     int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 && r != -EEXIST ? err_errno(err, -r, "add an address to network interface %d", index) : 0;
 }
 
-int netlink_delete_address(struct netlink *nl, int index, uint32_t address, struct err *err)
+int netlink_delete_address(struct netlink *nl, int index, const struct ip_address *address, unsigned prefix_len,
+                           struct err *err)
 {
-    struct ifaddrmsg m = { .ifa_family = AF_INET, .ifa_index = (uint32_t)index };
-    struct nlmsghdr *h = netlink_begin(nl, RTM_DELADDR, 0, &m, sizeof(m));
-    mnl_attr_put_u32(h, IFA_LOCAL, htonl(address));
+    const struct nlmsghdr *h = begin_address(nl, false, index, address, prefix_len);
     effect("link address removal");
     int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 && r != -EADDRNOTAVAIL ? err_errno(err, -r, "remove the old address from network interface %d", index)
@@ -467,16 +560,22 @@ int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err 
     return r < 0 ? err_errno(err, -r, "limit the bandwidth of network interface %d", index) : 0;
 }
 
-int netlink_add_default_route(struct netlink *nl, int index, uint32_t gateway, struct err *err)
+int netlink_add_default_route(struct netlink *nl, int index, const struct ip_address *gateway, unsigned mtu,
+                              struct err *err)
 {
-    struct rtmsg m = { .rtm_family = AF_INET,
+    struct rtmsg m = { .rtm_family = address_family_of(gateway),
                        .rtm_table = RT_TABLE_MAIN,
                        .rtm_protocol = RTPROT_STATIC,
                        .rtm_scope = RT_SCOPE_UNIVERSE,
                        .rtm_type = RTN_UNICAST };
     struct nlmsghdr *h = netlink_begin(nl, RTM_NEWROUTE, NLM_F_CREATE, &m, sizeof(m));
-    mnl_attr_put_u32(h, RTA_GATEWAY, htonl(gateway));
+    mnl_attr_put(h, RTA_GATEWAY, gateway->len, gateway->bytes);
     mnl_attr_put_u32(h, RTA_OIF, (uint32_t)index);
+    if (mtu) {
+        struct nlattr *metrics = mnl_attr_nest_start(h, RTA_METRICS);
+        mnl_attr_put_u32(h, RTAX_MTU, mtu);
+        mnl_attr_nest_end(h, metrics);
+    }
     effect("default route");
     int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 ? err_errno(err, -r, "set the default route") : 0;

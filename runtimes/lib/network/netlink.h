@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * netlink.h - the few rtnetlink requests that a pod network needs, one call each. Blocking,
- * microseconds to (deleting a link) some 30 ms: workers. Addresses are in host byte order.
+ * microseconds to (deleting a link) some 30 ms: workers.
  *
  * A connection acts in the network namespace it was opened in. See man 7 rtnetlink.
  */
@@ -13,6 +13,7 @@
 
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "base/ip.h"
 
 struct netlink;
 
@@ -30,32 +31,35 @@ typedef int (*netlink_message_fn)(const struct nlmsghdr *h, void *user);
 int netlink_talk(struct netlink *nl, const struct nlmsghdr *h, netlink_message_fn cb, void *user);
 enum { NETLINK_DUMP_TRIES = 1000 };
 
-#define NETLINK_MAC_BYTES 6
+#define NETLINK_MAC_BYTES   6
+#define NETLINK_ALIAS_BYTES 256
 struct netlink_link {
     int index;
     uint32_t group, mtu;
     bool is_bridge;
     uint8_t operstate; /* RFC 2863; IF_OPER_UP */
     uint8_t mac[NETLINK_MAC_BYTES];
+    char alias[NETLINK_ALIAS_BYTES];
 };
 int netlink_get_link(struct netlink *nl, const char *link, struct netlink_link *ret, struct err *err); /* -ENODEV */
 int netlink_index(struct netlink *nl, const char *link, int *ret_index, struct err *err);              /* likewise */
 /* The smallest MTU of the links that have this IP address; most, if that is smaller or there is none. */
 unsigned netlink_mtu_at(struct netlink *nl, const char *address, unsigned most);
-/* Down. group: see netlink_bridges(). -EEXIST */
+/* Down. -EEXIST */
 int netlink_add_bridge(struct netlink *nl, const char *name, const uint8_t mac[6], unsigned mtu, uint32_t group,
                        struct err *err);
-int netlink_disable_snooping(struct netlink *nl, int index, struct err *err);
-struct netlink_bridges { /* those of this network namespace */
-    bool in_group;       /* one of this group is there */
-    bool foreign;        /* one that has no group */
-};
-int netlink_bridges(struct netlink *nl, uint32_t group, struct netlink_bridges *ret, struct err *err);
+/* Turns multicast snooping off. filters: br_netfilter passes the bridge's packets to the inet hooks, whatever the
+ * sysctls for all bridges say. */
+int netlink_configure_bridge(struct netlink *nl, int index, bool filters, struct err *err);
+typedef void (*netlink_link_fn)(void *user, const struct netlink_link *link);
+int netlink_each_bridge(struct netlink *nl, netlink_link_fn fn, void *user, struct err *err); /* It may repeat some. */
+int netlink_set_alias(struct netlink *nl, int index, const char *alias, struct err *err);
 int netlink_set_mac(struct netlink *nl, int index, const uint8_t mac[NETLINK_MAC_BYTES], struct err *err);
 
 struct netlink_veth {
     const char *name; /* here */
     int bridge_index; /* whose port it becomes */
+    uint32_t group;
     const char *peer_name;
     const uint8_t *peer_mac; /* 6 bytes */
     int peer_netns_fd;       /* where the peer appears, never having been here */
@@ -77,12 +81,27 @@ int netlink_set_up(struct netlink *nl, int index, struct err *err);
  * (Linux 6.9 and newer); before, it takes some milliseconds. -ETIMEDOUT after 2 s.
  */
 int netlink_wait_up(struct netlink *nl, const char *link, struct err *err);
-int netlink_add_address(struct netlink *nl, int index, uint32_t address, unsigned prefix_len,
-                        struct err *err); /* an existing one is fine */
-int netlink_delete_address(struct netlink *nl, int index, uint32_t address, struct err *err); /* absent is fine */
+/* An existing one is fine. An IPv6 address skips duplicate address detection. */
+int netlink_add_address(struct netlink *nl, int index, const struct ip_address *address, unsigned prefix_len,
+                        struct err *err);
+/* The kernel accepts packets for a new IPv6 address only after one of its workers has run. -ETIMEDOUT after 2 s. */
+int netlink_wait_local(struct netlink *nl, const struct ip_address *address, struct err *err);
+int netlink_delete_address(struct netlink *nl, int index, const struct ip_address *address, unsigned prefix_len,
+                           struct err *err); /* absent is fine */
+struct netlink_address {
+    struct ip_address address;
+    unsigned prefix_len;
+};
+struct netlink_addresses {
+    struct netlink_address items[32]; /* Further ones are left out. */
+    size_t len;
+};
+int netlink_global_addresses(struct netlink *nl, int index, struct netlink_addresses *ret, struct err *err);
+/* mtu 0 means that of the interface. */
+int netlink_add_default_route(struct netlink *nl, int index, const struct ip_address *gateway, unsigned mtu,
+                              struct err *err);
 /* Limits the packets that leave by this link, in bits a second: the rest waits for a moment, or is dropped. */
 int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err *err);
-int netlink_add_default_route(struct netlink *nl, int index, uint32_t gateway, struct err *err);
 /* Routes to other machines' pods, of a protocol number of our own. */
 struct netlink_route {
     uint32_t network, gateway;

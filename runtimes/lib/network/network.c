@@ -69,6 +69,7 @@ static int set_bridge(struct rt_network *n, const struct rt_network_config *c, s
     n->bridge.mtu = c->mtu;
     list_init(&n->bridge.unlink_waiting);
     nft_runner_init(&n->bridge.nft, n->loop, str_or(c->nft, "nft"));
+    n->bridge.tunnel_port = -1;
     n->bridge.guest = c->guest;
     int r = check_name("bridge", n->bridge.name, IFNAMSIZ - 1, err);
     if (r == 0)
@@ -136,6 +137,7 @@ static void network_free_now(struct loop_defer *d)
     free(n->cni.record_dir);
     free(n->cni.netns_dir);
     free(n->cni.host_process);
+    bridge_allocator_done(&n->bridge.allocator);
     bridge_masquerade_done(&n->bridge.masquerade);
     free(n->bridge.host);
     free(n->bridge.name);
@@ -155,52 +157,6 @@ struct rt_network *rt_network_free(struct rt_network *n)
     return NULL;
 }
 
-int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err)
-{
-    struct address_range range;
-    int r = address_range_parse(cidr, &range, err);
-    if (r < 0)
-        return r;
-    if (n->bridge.has_range && memcmp(&range, &n->bridge.range, sizeof(range)) == 0)
-        return 0;
-    n->bridge.range = range;
-    n->bridge.has_range = true;
-    bridge_follow_range(n);
-    network_changed(n);
-    return 0;
-}
-
-void rt_network_set_peers(struct rt_network *n, const char *routed_cidr, struct rt_strings peer_cidrs)
-{
-    if (bridge_masquerade_set_peers(&n->bridge.masquerade, routed_cidr, peer_cidrs))
-        bridge_follow_range(n);
-}
-
-void rt_network_set_host(struct rt_network *n, const char *address)
-{
-    free(n->bridge.host);
-    n->bridge.host = xstrdup(address);
-    n->bridge.host_mtu_until_ms = 0;
-}
-
-bool rt_network_has_address(const struct rt_network *n, const char *address)
-{
-    const struct address_range *r = &n->bridge.range;
-    uint32_t a;
-    return n->mode != &network_bridge || !n->bridge.has_range ||
-           (address_parse(address, &a) == 0 && a >= r->first && a <= r->last);
-}
-
-bool rt_network_is_trusting(const struct rt_network *n)
-{
-    return n->bridge.trusting;
-}
-
-bool rt_network_is_ipv4_only(const struct rt_network *n)
-{
-    return n->mode == &network_bridge;
-}
-
 struct rt_network_health rt_network_health(struct rt_network *n)
 {
     return n->mode->health(n);
@@ -213,6 +169,13 @@ void rt_network_on_change(struct rt_network *n, rt_network_changed_fn fn, void *
 }
 
 /* ---- records ---- */
+
+static void add_network_record(struct rt_network *n, const struct network_record *r)
+{
+    bridge_mark_addresses(n, network_record_get(&n->records, r->sandbox_id), false);
+    bridge_mark_addresses(n, r, true);
+    network_record_put(&n->records, r);
+}
 
 static int plan_ports(struct network_record *want, const struct rt_network_pod *pod, struct arena *arena,
                       struct err *err)
@@ -267,16 +230,18 @@ int rt_network_plan(struct rt_network *n, const struct rt_network_pod *pod, stru
     if (r == 0)
         r = network_record_print(&want, arena, ret, err);
     if (r == 0)
-        network_record_put(&n->records, &want);
+        add_network_record(n, &want);
     return r;
 }
 
 void rt_network_forget(struct rt_network *n, const char *sandbox_id)
 {
-    bool strays = n->bridge.has_range && bridge_strays(n, NULL) > 0;
+    const struct network_record *r = network_record_get(&n->records, sandbox_id);
+    const bool is_stray = r && n->bridge.has_range && bridge_is_stray(n, r);
+    bridge_mark_addresses(n, r, false);
     (void)map_remove(&n->leaving, sandbox_id);
     network_record_drop(&n->records, sandbox_id);
-    if (strays && bridge_strays(n, NULL) == 0)
+    if (is_stray && !bridge_has_strays(n))
         bridge_follow_range(n);
 }
 
@@ -288,8 +253,7 @@ int rt_network_adopt(struct rt_network *n, const char *sandbox_id, const struct 
     if (rc == 0 && !network_mode_named(r.mode))
         rc = err_set(err, -ENOTSUP, "network record of sandbox %s: unknown mode \"%.32s\"", sandbox_id, r.mode);
     if (rc == 0)
-        network_record_put(&n->records, &r);
-    n->bridge.last_free_address = 0;
+        add_network_record(n, &r);
     return rc;
 }
 
@@ -515,34 +479,4 @@ int address_range_parse(const char *cidr, struct address_range *ret, struct err 
         .prefix_len = (unsigned)prefix_len,
     };
     return 0;
-}
-
-/* First free address in [from, to]: walks the taken ones until it meets a gap. */
-static bool find_free(const uint32_t *used, size_t used_len, uint32_t from, uint32_t to, uint32_t *ret)
-{
-    size_t lo = 0, hi = used_len;
-    while (lo < hi) {
-        size_t mid = lo + (hi - lo) / 2;
-        if (used[mid] < from)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    for (; from <= to; from++) {
-        while (lo < used_len && used[lo] < from)
-            lo++;
-        if (lo == used_len || used[lo] != from) {
-            *ret = from;
-            return true;
-        }
-    }
-    return false;
-}
-
-int address_next(const struct address_range *r, const uint32_t *used, size_t used_len, uint32_t after, uint32_t *ret)
-{
-    uint32_t from = after >= r->first && after < r->last ? after + 1 : r->first;
-    if (find_free(used, used_len, from, r->last, ret))
-        return 0;
-    return from > r->first && find_free(used, used_len, r->first, from - 1, ret) ? 0 : -ENOSPC;
 }

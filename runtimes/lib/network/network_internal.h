@@ -7,11 +7,11 @@
  */
 #pragma once
 
-#include "address.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/map.h"
 #include "base/worker.h"
+#include "bridge_allocator.h"
 #include "bridge_link.h"
 #include "bridge_masquerade.h"
 #include "cni.h"
@@ -46,22 +46,26 @@ struct rt_network {
     char message[ERR_MSG_MAX]; /* of health */
     bool closing;              /* freed when the last operation of our own has ended */
     struct loop_defer free_later;
-    struct {                        /* bridge */
-        char *name, *table, *host;  /* host: as rt_network_set_host() has it; NULL: not known */
-        unsigned mtu;               /* 0: as the machine's link has it */
-        uint32_t last_address;      /* given out; 0: none since the start */
-        uint32_t last_free_address; /* All addresses after last_address, up to this one, are free; 0: unknown. */
-        unsigned host_mtu;          /* The MTU that was found for host is cached until host_mtu_until_ms. */
+    struct {                       /* bridge */
+        char *name, *table, *host; /* host: as rt_network_set_host() has it; NULL: not known */
+        unsigned mtu;              /* 0: as the machine's link has it */
+        unsigned host_mtu;         /* The MTU that was found for host is cached until host_mtu_until_ms. */
         int64_t host_mtu_until_ms;
         bool has_range, link_ready, nft_ready, nft_coming, nft_found;
         bool serves; /* The node forwards for Services, so the bridge does not wait for the first pod. */
-        bool guest, router, trusting; /* as in struct nft_table */
+        bool guest, trusting, enabled_forwarding[BRIDGE_FAMILIES];
+        bool must_recreate; /* The table could not be changed in place. */
+        int tunnel_port;    /* 0: none; -1: not known yet */
+        unsigned tunnel_mtu;
+        const char *ipv6_error; /* static */
         struct nft_watch watch;
         struct loop_timer settling; /* another program's firewall */
         bool localnet, repairing, repair_again;
-        struct address_range range;
+        bool link_outdated, peers_outdated; /* what the next repair has to do, besides a table that is not ready */
+        struct bridge_ranges ranges;
+        struct bridge_allocator allocator;
         struct bridge_masquerade masquerade;
-        unsigned generation; /* It grows when the whole table becomes outdated. */
+        unsigned generation; /* It grows when the bridge and its table become outdated. */
         struct nft_runner nft;
         struct list unlink_waiting; /* struct net_op.unlink_node */
         struct unlink_batch *unlinking;
@@ -87,8 +91,8 @@ struct net_op {
     struct bridge_link link;
     struct list unlink_node;
     struct nft_batch nft;
-    unsigned table_generation; /* of the rules under way, if they make the whole table */
-    bool trusting;             /* as that table is */
+    unsigned generation;     /* of the link job, or of the whole table, that is under way */
+    bool trusting, in_place; /* as that table is */
     struct cni_chain chain;
     bool tried_current; /* detach: the configuration in force has been tried, too */
     /* while it waits for the collection of stale attachments */

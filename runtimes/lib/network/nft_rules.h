@@ -1,14 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * nft_rules.h - the text for the nft program: host ports and masquerading of pods, and Services. Pure.
- *
- * Each has a table of our own, replaced as a whole in one transaction (a reader of the rules sees the old or the new),
- * and changed by single elements afterwards. The maps of host ports hold data, not verdicts, so that one rule serves
- * any number of ports:
- *
- *   hostports     protocol . port             → pod's address . port      for all addresses of the node
- *   hostports_at  protocol . address . port   → the same                  for one of them (hostIP)
- */
+/* nft_rules.h - the rules of Services, as text for the nft program. Pure. */
 #pragma once
 
 #include <stddef.h>
@@ -20,35 +11,6 @@
 #include "network/services.h"
 #include "network_record.h"
 #include "nft.h"
-
-struct nft_host_port {
-    const struct network_port *port;
-    uint32_t address; /* the pod's */
-};
-
-struct nft_table {
-    const char *table;
-    const char *bridge;
-    const struct address_range *range;
-    bool guest;    /* as in struct rt_network_config */
-    bool router;   /* the machine forwarded packets before us */
-    bool trusting; /* pods can spoof addresses: the kernel has no tables for bridges */
-    const struct nft_host_port *ports;
-    size_t ports_len;
-    const uint32_t *strays; /* pods that live on with an address of an older range */
-    size_t strays_len;
-    const struct address_cidr *unmasqueraded; /* destinations that have a route back to range; they may overlap */
-    size_t unmasqueraded_len;
-};
-
-/* All of the table. -E2BIG: ret is full. */
-int nft_rules_replace(const struct nft_table *t, struct buf *ret);
-/* Adds or deletes the host ports of one pod; appended, nothing when it has none. */
-int nft_rules_elements(const struct nft_table *t, bool add, struct buf *ret);
-/* Whether a port can be mapped; -EINVAL, -ENOTSUP (IPv6). */
-int nft_rules_check(const struct network_port *port, struct err *err);
-bool nft_rules_for_all_addresses(const struct network_port *port);                /* it names none of the node's */
-bool nft_rules_clash(const struct network_port *a, const struct network_port *b); /* the same one for both */
 
 /* ---- Services: service_rules.c ---- */
 

@@ -47,7 +47,7 @@ struct plan { /* computed before; the child writes descriptors, step and detail 
     const char *hostname;
     struct sysctl_write *sysctls;
     size_t sysctls_len;
-    bool ipv4_only;
+    const char *disable_ipv6;
     char groups_that_ping[24];
     int proc_fd;      /* is the root of a procfs, for the defaults of a new network namespace */
     const char *step; /* what failed */
@@ -100,10 +100,10 @@ static void set_network_defaults(const struct plan *p)
     const struct sysctl_write defaults[] = {
         { "/proc/sys/net/ipv4/ip_unprivileged_port_start", NULL, "0", true },
         { "/proc/sys/net/ipv4/ping_group_range", NULL, p->groups_that_ping, true },
-        { "/proc/sys/net/ipv6/conf/default/disable_ipv6", NULL, "1", true },
+        { "/proc/sys/net/ipv6/conf/default/disable_ipv6", NULL, p->disable_ipv6, true },
     };
 
-    for (size_t i = 0; i < ARRAY_LEN(defaults) - !p->ipv4_only; i++)
+    for (size_t i = 0; i < ARRAY_LEN(defaults) - !p->disable_ipv6; i++)
         (void)file_write_value(p->proc_fd, defaults[i].path + strlen("/proc/"), defaults[i].value, NULL);
 }
 
@@ -260,7 +260,7 @@ static struct plan plan_of_request(const struct namespaces_request *req)
                   [HELD_IPC] = { "/proc/self/ns/ipc", req->ipc_path, CLONE_NEWIPC, -1 },
                   [HELD_UTS] = { "/proc/self/ns/uts", req->uts_path, CLONE_NEWUTS, -1 } },
         .hostname = str_or(req->hostname, ""),
-        .ipv4_only = req->ipv4_only,
+        .disable_ipv6 = req->disable_ipv6,
     };
 }
 

@@ -112,12 +112,15 @@ static void sandbox_unwatch(void *object)
     standby_disable(object);
 }
 
-/* Packets for its address go elsewhere. */
+/* Packets for one of its addresses go elsewhere. */
 static bool sandbox_is_astray(const struct sandbox *b)
 {
     const struct sandbox_record *r = &b->record;
 
-    return b->s->has_cidr && r->ips.len > 0 && !rt_network_has_address(b->s->network, r->ips.items[0]);
+    for (size_t i = 0; b->s->has_cidr && i < r->ips.len; i++)
+        if (!rt_network_has_address(b->s->network, r->ips.items[i]))
+            return true;
+    return false;
 }
 
 static enum rt_sandbox_state sandbox_state(const struct sandbox *b)

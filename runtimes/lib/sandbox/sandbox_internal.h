@@ -81,7 +81,8 @@ struct sandbox {
     const char *net_path, *ipc_path, *uts_path, *user_path, *pid_path, *shm_path, *files_path, *resolv_path,
         *hostname_path;
     struct rt_sandbox_place place;
-    const char *pause_label; /* the SELinux label of oarsman-pause, during the creation; NULL: none */
+    const char *pause_label;  /* the SELinux label of oarsman-pause, during the creation; NULL: none */
+    const char *disable_ipv6; /* during the creation; as in struct namespaces_request */
     bool pause_dead;
     int pause_fd; /* pidfd; -1 */
     struct loop_fd pause_watch;
@@ -161,7 +162,7 @@ struct namespaces_request {
     const char *hostname;            /* of the uts namespace */
     const struct rt_sysctl *sysctls; /* the pod's; one that fails is a failure */
     size_t sysctls_len;
-    bool ipv4_only; /* interfaces that come later have no IPv6; the loopback keeps it */
+    const char *disable_ipv6; /* that sysctl's value for interfaces that come later; NULL: the kernel's default */
 };
 /* One child makes them all: lo is up, the hostname and the sysctls other than net.* are set. On failure nothing is
  * held. */

@@ -110,7 +110,7 @@ static struct namespaces_request namespaces_request_of(const struct rt_operation
         .hostname = b->record.hostname,
         .sysctls = config->sysctls,
         .sysctls_len = config->sysctls_len,
-        .ipv4_only = b->s->network && rt_network_is_ipv4_only(b->s->network),
+        .disable_ipv6 = b->disable_ipv6,
     };
 }
 
@@ -192,9 +192,13 @@ static int sandbox_plan_network(struct rt_operation *o)
         .dns_options = config->dns_options,
     };
 
-    return b->record.own_network && b->s->network
-               ? rt_network_plan(b->s->network, &pod, b->object.arena, &b->record.network, &o->err)
-               : 0;
+    if (!b->record.own_network || !b->s->network)
+        return 0;
+    const int r = rt_network_plan(b->s->network, &pod, b->object.arena, &b->record.network, &o->err);
+    const struct rt_strings ips = rt_network_planned_addresses(b->s->network, b->record.id);
+    if (ips.len > 0)
+        b->disable_ipv6 = ips.len == 1 && !strchr(ips.items[0], ':') ? "1" : "0";
+    return r;
 }
 
 static void sandbox_on_resources_created(struct rt_operation *op)

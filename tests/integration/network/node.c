@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -66,7 +67,7 @@ void node_enter(void)
 
 struct ns_work {
     const char *path;
-    int type, fd;
+    int domain, type, fd;
 };
 
 static void *make_ns(void *arg)
@@ -86,7 +87,7 @@ static void *make_socket(void *arg)
     if (ns < 0 || setns(ns, CLONE_NEWNET) < 0)
         return NULL;
     (void)close(ns);
-    w->fd = socket(AF_INET, w->type | SOCK_CLOEXEC, 0);
+    w->fd = socket(w->domain, w->type | SOCK_CLOEXEC, 0);
     return NULL;
 }
 
@@ -128,35 +129,49 @@ void node_add_outside(void)
 
 /* ---- sockets ---- */
 
-static int open_socket(const char *netns, int type)
+int node_socket(const char *netns, int domain, int type)
 {
-    struct ns_work w = { .path = netns, .type = type, .fd = -1 };
+    struct ns_work w = { .path = netns, .domain = domain, .type = type, .fd = -1 };
     if (!netns)
-        return socket(AF_INET, type | SOCK_CLOEXEC, 0);
+        return socket(domain, type | SOCK_CLOEXEC, 0);
     in_thread(make_socket, &w);
     return w.fd;
+}
+
+static int listen_at(const char *netns, int type, const struct sockaddr *a, socklen_t len)
+{
+    int fd = node_socket(netns, a->sa_family, type), one = 1;
+    const struct timeval wait = { .tv_sec = 20 };
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)); /* what never comes fails the test */
+    if (fd < 0 || bind(fd, a, len) < 0 || (type == SOCK_STREAM && listen(fd, 16) < 0))
+        return -1;
+    return fd;
 }
 
 int node_listen(const char *netns, int type, uint16_t port)
 {
     struct sockaddr_in a = { .sin_family = AF_INET, .sin_port = htons(port) };
-    int fd = open_socket(netns, type), one = 1;
-    const struct timeval wait = { .tv_sec = 20 };
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)); /* what never comes fails the test */
-    if (fd < 0 || bind(fd, (struct sockaddr *)&a, sizeof(a)) < 0 || (type == SOCK_STREAM && listen(fd, 16) < 0))
-        return -1;
-    return fd;
+    return listen_at(netns, type, (struct sockaddr *)&a, sizeof(a));
+}
+
+int node_listen_dual_stack(const char *netns, int type, uint16_t port)
+{
+    struct sockaddr_in6 a = { .sin6_family = AF_INET6, .sin6_port = htons(port) };
+    return listen_at(netns, type, (struct sockaddr *)&a, sizeof(a));
 }
 
 int node_connect(const char *netns, int type, const char *address, uint16_t port)
 {
     struct sockaddr_in a = { .sin_family = AF_INET, .sin_port = htons(port) };
-    int fd = open_socket(netns, type);
+    struct sockaddr_in6 a6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) };
+    const bool ipv6 = inet_pton(AF_INET6, address, &a6.sin6_addr) == 1;
+    int fd = node_socket(netns, ipv6 ? AF_INET6 : AF_INET, type);
     struct timeval wait = { .tv_sec = 1 };
     (void)inet_pton(AF_INET, address, &a.sin_addr);
     (void)setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait));
-    if (fd >= 0 && connect(fd, (struct sockaddr *)&a, sizeof(a)) == 0)
+    if (fd >= 0 &&
+        connect(fd, ipv6 ? (struct sockaddr *)&a6 : (struct sockaddr *)&a, ipv6 ? sizeof(a6) : sizeof(a)) == 0)
         return fd;
     if (fd >= 0)
         (void)close(fd);
@@ -172,8 +187,8 @@ static bool readable(int fd)
 /* The byte must also come back: the way there says nothing about the way home. */
 const char *node_reach(const char *netns, int type, const char *address, uint16_t port, int listener)
 {
-    static char who[INET_ADDRSTRLEN];
-    struct sockaddr_in from;
+    static char who[INET6_ADDRSTRLEN];
+    struct sockaddr_storage from;
     socklen_t len = sizeof(from);
     char c = 'x';
     bool good = false;
@@ -193,7 +208,9 @@ const char *node_reach(const char *netns, int type, const char *address, uint16_
     if (peer >= 0)
         (void)close(peer);
     (void)close(fd);
-    return good ? inet_ntop(AF_INET, &from.sin_addr, who, sizeof(who)) : NULL;
+    if (!good || getnameinfo((struct sockaddr *)&from, len, who, sizeof(who), NULL, 0, NI_NUMERICHOST) != 0)
+        return NULL;
+    return str_has_prefix(who, "::ffff:") ? who + strlen("::ffff:") : who;
 }
 
 /* ---- operations ---- */

@@ -29,6 +29,8 @@ int node_shell(const char *command);    /* exit code of sh -c */
 char *node_output(const char *command); /* its stdout; caller owns */
 
 /* Sockets of a namespace (netns NULL: the node's own); -1 on failure. */
+int node_socket(const char *netns, int domain, int type);
+int node_listen_dual_stack(const char *netns, int type, uint16_t port);
 int node_listen(const char *netns, int type, uint16_t port);
 int node_connect(const char *netns, int type, const char *address, uint16_t port);
 /* Connects, sends a byte, and tells who the listener saw ("10.85.0.2"); NULL: nothing arrived

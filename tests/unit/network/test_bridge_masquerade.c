@@ -2,48 +2,40 @@
 #include "bridge_masquerade.h"
 #include "fact.h"
 
-#define STRINGS(...) \
-    ((struct rt_strings){ (const char *const[]){ __VA_ARGS__ }, ARRAY_LEN(((const char *const[]){ __VA_ARGS__ })) })
-
-static void assert_exempt(const struct bridge_masquerade *m, const char *bridge_cidr, const char *expected)
+FACT(cidrs_are_merged_into_intervals)
 {
-    AUTO(buf_done) struct buf text = BUF_TEXT;
-    char address[ADDRESS_TEXT_BYTES];
-    struct address_range range;
+    static const char *const cases[][2] = {
+        { "1.2.3.4/0 10.1.2.3/16", "0.0.0.0-255.255.255.255 " },
+        { "10.1.1.0/24 10.1.3.0/25 10.1.0.0/24", "10.1.0.0-10.1.1.255 10.1.3.0-10.1.3.127 " },
+        { "10.0.0.0/24 10.0.0.0/8 10.2.0.0/16", "10.0.0.0-10.255.255.255 " },
+        { "fd00::100/120 255.255.255.255/32 fd00::/120", "255.255.255.255-255.255.255.255 fd00::-fd00::1ff " },
+        { "fd00::/129", "" },
+    };
 
-    assert_int_equal(address_range_parse(bridge_cidr, &range, NULL), 0);
-    for (size_t i = 0; i < bridge_masquerade_exempt_len(m, &range); i++) {
-        address_text(m->exempt[i].network, address);
-        buf_printf(&text, "%s/%u ", address, m->exempt[i].prefix_len);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(strv_free) char **cidrs = strv_split(cases[i][0], ' ');
+        AUTO(buf_done) struct buf text = BUF_TEXT;
+        struct bridge_masquerade m;
+        assert_int_equal(
+            bridge_masquerade_init(&m, (struct rt_strings){ (const char *const *)cidrs, strv_len(cidrs) }, NULL),
+            *cases[i][1] ? 0 : -EINVAL);
+        for (size_t k = 0; k < m.configured.len; k++)
+            buf_printf(&text, "%s-%s ", IP_ADDRESS_TEXT(&m.configured.items[k].first),
+                       IP_ADDRESS_TEXT(&m.configured.items[k].last));
+        assert_string_equal(buf_str(&text), cases[i][1]);
+        bridge_masquerade_done(&m);
     }
-    assert_string_equal(buf_str(&text), expected);
 }
 
-FACT(configured_cidrs_may_have_any_prefix_length)
+FACT(only_a_real_change_of_the_peers_is_reported)
 {
-    struct bridge_masquerade m;
-    struct err err = ERR_INIT;
+    static const struct cidr c[] = { { { 10, 1 }, 4, 24 }, { { 10, 2 }, 4, 24 }, { { 10, 1 }, 4, 24 } };
+    struct bridge_masquerade m = { .knows_peers = false };
 
-    assert_int_equal(bridge_masquerade_init(&m, STRINGS("1.2.3.4/0", "10.1.2.3/16", "192.0.2.7/32"), &err), 0);
-    assert_exempt(&m, "10.85.0.0/24", "0.0.0.0/0 10.1.0.0/16 192.0.2.7/32 ");
-    bridge_masquerade_done(&m);
-    assert_int_equal(bridge_masquerade_init(&m, STRINGS("fd00::/64"), &err), -EINVAL);
-    assert_non_null(strstr(err.msg, "fd00::/64"));
-    bridge_masquerade_done(&m);
-}
-
-FACT(peers_count_only_while_they_route_to_the_range_of_the_bridge)
-{
-    struct bridge_masquerade m;
-
-    assert_int_equal(bridge_masquerade_init(&m, STRINGS("192.0.2.0/24"), NULL), 0);
-    assert_true(bridge_masquerade_set_peers(&m, "10.1.0.0/24", STRINGS("10.1.2.0/24", "0.0.0.0/0", "10.1.1.0/24")));
-    assert_exempt(&m, "10.1.0.0/24", "192.0.2.0/24 10.1.1.0/24 10.1.2.0/24 ");
-    assert_exempt(&m, "10.85.0.0/24", "192.0.2.0/24 ");
-    assert_false(bridge_masquerade_set_peers(&m, "10.1.0.0/24", STRINGS("10.1.1.0/24", "10.1.2.0/24")));
-    assert_true(bridge_masquerade_set_peers(&m, "10.1.9.0/24", STRINGS("10.1.1.0/24", "10.1.2.0/24")));
-    assert_true(bridge_masquerade_set_peers(&m, NULL, STRINGS("10.1.1.0/24")));
-    assert_exempt(&m, "10.1.9.0/24", "192.0.2.0/24 ");
-    assert_false(bridge_masquerade_set_peers(&m, "10.1.0.0/24", (struct rt_strings){ .len = 0 }));
+    assert_true(bridge_masquerade_set_peers(&m, &(struct rt_network_peers){ 0 }));
+    assert_false(bridge_masquerade_set_peers(&m, &(struct rt_network_peers){ 0 }));
+    assert_true(bridge_masquerade_set_peers(&m, &(struct rt_network_peers){ c, 1, c, 2 }));
+    assert_false(bridge_masquerade_set_peers(&m, &(struct rt_network_peers){ c, 1, c + 1, 2 }));
+    assert_true(bridge_masquerade_set_peers(&m, &(struct rt_network_peers){ c + 1, 1, c + 1, 2 }));
     bridge_masquerade_done(&m);
 }

@@ -12,6 +12,9 @@ struct pod_run {
 };
 /* Calls fn for the current and the previous run of each recorded container. All of run is borrowed. */
 void pods_each_run(const struct pods *p, void (*fn)(void *user, const struct pod_run *run), void *user);
+/* Calls fn for each pod that has recorded IP addresses and has not ended. The arguments are borrowed. */
+void pods_each_address(const struct pods *p, void (*fn)(void *user, const char *uid, struct rt_strings ips),
+                       void *user);
 
 /* A pod has files on the node. If it has no record and is in no source, it is torn down as a deleted pod is.
  * namespace_ and name may be NULL. */

@@ -22,6 +22,7 @@
 #include <stddef.h>
 
 #include "base/arena.h"
+#include "base/cidr.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "rt/runtime.h"
@@ -29,7 +30,8 @@
 struct loop;
 struct rt_network;
 
-#define RT_NETWORK_LINK_PREFIX "oar" /* of the built-in bridge's links to pods, by their names on the node */
+#define RT_NETWORK_LINK_PREFIX    "oar"       /* of the built-in bridge's links to pods, by their names on the node */
+#define RT_NETWORK_POLICIES_TABLE "-policies" /* follows the name of the bridge's table */
 
 enum rt_network_mode { RT_NETWORK_BRIDGE, RT_NETWORK_CNI };
 
@@ -37,7 +39,7 @@ struct rt_network_config {
     enum rt_network_mode mode;
     /* bridge */
     const char *bridge;    /* NULL: "oarsman0" */
-    const char *cidr;      /* "10.85.0.0/16"; NULL: not known yet, comes with rt_network_set_cidr() */
+    const char *cidr;      /* as for rt_network_set_cidr(); NULL: not known yet */
     const char *nft;       /* NULL: "nft" in PATH */
     const char *nft_table; /* family inet; NULL: named as the bridge, so that two on one machine do
                               not collide */
@@ -66,10 +68,9 @@ int rt_network_new(struct loop *loop, const struct rt_network_config *config, st
 struct rt_network *rt_network_free(struct rt_network *n);
 DEFINE_CLEANUP(struct rt_network *, rt_network_free)
 
-/* bridge: the node's range of addresses, from spec.podCIDR or configuration; the first address is
- * the bridge's own. The same again is fine; another one is used for pods attached from then on. Pods with addresses of
- * the old one keep their network until they are detached, but the cluster does not reach them any more: see
- * rt_sandboxes_set_cidr().
+/* bridge: sets the node's pod CIDR, or one of each family with a comma between them: "10.85.0.0/16,fd00:85::/64". They
+ * apply to pods that are planned from then on. Pods with addresses of an earlier range keep their network until they
+ * are detached, but the cluster does not reach them any more: see rt_sandboxes_set_cidr().
  * -EINVAL. */
 int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err);
 /* bridge: the machine's own address. Where the configuration sets no MTU, pods get 1500, or that of the link with
@@ -78,6 +79,19 @@ void rt_network_set_host(struct rt_network *n, const char *address);
 /* bridge: the pod CIDRs of the nodes that have a route to routed_cidr. Traffic to them keeps its source address while
  * that is the bridge's range. The call replaces the earlier ones. Invalid CIDRs are ignored. The strings are copied. */
 void rt_network_set_peers(struct rt_network *n, const char *routed_cidr, struct rt_strings peer_cidrs);
+struct rt_network_peers {
+    const struct cidr *own; /* this node's pod CIDRs, as the peers route them */
+    size_t own_len;
+    const struct cidr *cidrs; /* the peers' pod CIDRs, of both families and in any order */
+    size_t cidrs_len;
+};
+/* bridge: traffic to the peers keeps its source address while the bridge's range of that family is in peers->own. The
+ * call replaces the earlier ones. The arrays are copied. Until the first call, a node with the built-in proxy keeps
+ * the peers of its previous process, and the same holds for the tunnel port below. */
+void rt_network_set_routed_peers(struct rt_network *n, const struct rt_network_peers *peers);
+/* bridge: describes the node's VXLAN tunnel; 0, 0: there is none. Pods cannot send to that UDP port beyond the bridge.
+ * New pods get mtu on their default routes, and older ones learn it from ICMP errors. */
+void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu);
 /* Whether packets for this address come here: it is of the node's range, or CNI assigns the addresses. */
 bool rt_network_has_address(const struct rt_network *n, const char *address);
 
@@ -85,8 +99,15 @@ bool rt_network_has_address(const struct rt_network *n, const char *address);
  * been attached; changed() is called then. */
 bool rt_network_is_trusting(const struct rt_network *n);
 
-/* Whether pods get no IPv6 address. Never changes. */
-bool rt_network_is_ipv4_only(const struct rt_network *n);
+/* Whether packets between pods of the bridge pass the inet hooks. That needs rt_services_enable_forwarding() and the
+ * kernel's br_netfilter. The result is valid as soon as that call has returned. */
+bool rt_network_filters_bridged(const struct rt_network *n);
+
+/* bridge: stores the ranges that new pods get addresses from, the primary one first, and returns their number. The
+ * bridge has the address after each network address. changed() reports a change. */
+size_t rt_network_cidrs(const struct rt_network *n, struct cidr ret[2]);
+/* bridge: why the node's IPv6 range is not used; NULL: it is used, or there is none. */
+const char *rt_network_ipv6_error(const struct rt_network *n);
 
 struct rt_network_health {
     bool ready;
@@ -115,6 +136,8 @@ struct rt_network_pod {
  * nothing. */
 int rt_network_plan(struct rt_network *n, const struct rt_network_pod *pod, struct arena *arena, struct json_raw *ret,
                     struct err *err);
+/* bridge: the addresses that plan() has chosen, valid until the next call for this sandbox. Empty with CNI. */
+struct rt_strings rt_network_planned_addresses(const struct rt_network *n, const char *sandbox_id);
 struct rt_attachment {
     struct rt_strings addresses; /* the primary one first ("10.85.0.7") */
     struct json_raw record;      /* takes the place of the planned one */
@@ -134,6 +157,9 @@ void rt_network_delete_bridge_port(const char *sandbox_id);
 /* At the start, for each sandbox whose record has a text of plan() or attach(). -ENOTSUP: of a newer version;
  * -EINVAL. */
 int rt_network_adopt(struct rt_network *n, const char *sandbox_id, const struct json_raw *record, struct err *err);
+/* bridge: after adopted(), for each pod that had addresses and may need a new sandbox, as after a reboot. Its next
+ * plan() gets them again. Other pods get them only if no other address is free. The strings are copied. */
+void rt_network_reserve(struct rt_network *n, const char *pod_uid, struct rt_strings addresses);
 /* That was all: repairs the bridge and the host ports that they share, soon. */
 void rt_network_adopted(struct rt_network *n);
 

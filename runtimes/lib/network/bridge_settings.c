@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* bridge_settings.c - what the agent tells the bridge about the node and the cluster, and what it can query. */
+#include <string.h>
+
+#include "base/mem.h"
+#include "bridge.h"
+#include "bridge_host.h"
+#include "network/services.h"
+
+static const char *find_ipv6_error(const struct rt_network *n)
+{
+    if (n->bridge.mtu && n->bridge.mtu < BRIDGE_IPV6_MTU_MIN)
+        return "network.bridge.mtu is below IPv6's minimum of 1280";
+    return bridge_host_has_ipv6() ? NULL : "this kernel has no IPv6";
+}
+
+int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err)
+{
+    struct bridge_ranges ranges;
+    const int r = bridge_ranges_parse(cidr, &ranges, err);
+
+    if (r < 0)
+        return r;
+    const char *ipv6_error = bridge_ranges_have(&ranges, BRIDGE_IPV6) ? find_ipv6_error(n) : NULL;
+    if (ipv6_error)
+        ranges = (struct bridge_ranges){ .of[BRIDGE_IPV4] = ranges.of[BRIDGE_IPV4] };
+    if (ipv6_error == n->bridge.ipv6_error && memcmp(&ranges, &n->bridge.ranges, sizeof(ranges)) == 0)
+        return 0;
+    n->bridge.ipv6_error = ipv6_error;
+    n->bridge.ranges = ranges;
+    n->bridge.has_range = bridge_ranges_have(&ranges, ranges.primary);
+    bridge_follow_range(n);
+    network_changed(n);
+    return 0;
+}
+
+size_t rt_network_cidrs(const struct rt_network *n, struct cidr ret[2])
+{
+    size_t len = 0;
+
+    for (int i = 0; i < BRIDGE_FAMILIES && n->mode == &network_bridge; i++) {
+        const struct bridge_range *range = &n->bridge.ranges.of[(n->bridge.ranges.primary + i) % BRIDGE_FAMILIES];
+        if (!range->network.len)
+            continue;
+        ret[len] = (struct cidr){ .address_len = range->network.len, .prefix_len = range->prefix_len };
+        memcpy(ret[len++].address, range->network.bytes, range->network.len);
+    }
+    return len;
+}
+
+const char *rt_network_ipv6_error(const struct rt_network *n)
+{
+    return n->mode == &network_bridge ? n->bridge.ipv6_error : NULL;
+}
+
+bool rt_network_has_address(const struct rt_network *n, const char *address)
+{
+    const struct ip_address a = ip_address_parse(address);
+
+    return n->mode != &network_bridge || !n->bridge.has_range || bridge_ranges_offset(&n->bridge.ranges, &a) > 0;
+}
+
+void rt_network_set_host(struct rt_network *n, const char *address)
+{
+    free(n->bridge.host);
+    n->bridge.host = xstrdup(address);
+    n->bridge.host_mtu_until_ms = 0;
+}
+
+void rt_network_set_routed_peers(struct rt_network *n, const struct rt_network_peers *peers)
+{
+    if (bridge_masquerade_set_peers(&n->bridge.masquerade, peers))
+        bridge_follow_peers(n);
+}
+
+void rt_network_set_peers(struct rt_network *n, const char *routed_cidr, struct rt_strings peer_cidrs)
+{
+    AUTO(free) struct cidr *cidrs = xcalloc(peer_cidrs.len + 1, sizeof(*cidrs));
+    struct cidr own;
+    struct rt_network_peers peers = { &own, cidr_parse_network(routed_cidr, &own) == 0, cidrs, 0 };
+
+    for (size_t i = 0; i < peer_cidrs.len; i++)
+        peers.cidrs_len += cidr_parse_network(peer_cidrs.items[i], &cidrs[peers.cidrs_len]) == 0;
+    rt_network_set_routed_peers(n, &peers);
+}
+
+void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu)
+{
+    n->bridge.tunnel_mtu = mtu;
+    if (TAKE(n->bridge.tunnel_port, (int)port) != (int)port)
+        bridge_follow_peers(n);
+}
+
+void rt_services_enable_forwarding(struct rt_network *n)
+{
+    if (TAKE(n->bridge.serves, true))
+        return;
+    bridge_host_load_netfilter();
+    if (n->bridge.has_range)
+        bridge_follow_range(n);
+}
+
+bool rt_network_filters_bridged(const struct rt_network *n)
+{
+    return n->bridge.serves && bridge_host_has_netfilter();
+}
+
+bool rt_network_is_trusting(const struct rt_network *n)
+{
+    return n->bridge.trusting;
+}

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The bridge with IPv6, and what Services, policies and the overlay need from it. */
+#include <arpa/inet.h>
+#include <net/ethernet.h>
+#include <net/if.h>
+#include <netinet/icmp6.h>
+#include <netinet/ip6.h>
+#include <netpacket/packet.h>
+#include <sched.h>
+#include <sys/ioctl.h>
+
+#include "base/clock.h"
+#include "base/loop.h"
+#include "base/worker.h"
+#include "fact.h"
+#include "network/services.h"
+#include "node.h"
+
+#define CIDR6     "fd00:85::/64"
+#define DUAL      NODE_CIDR "," CIDR6
+#define NODE6     "2001:db8::1"
+#define OUTSIDE6  "2001:db8::2"
+#define A         "/tmp/ns/a"
+#define B         "/tmp/ns/b"
+#define OUTSIDE   "/tmp/ns/outside"
+#define IN(netns) "nsenter --net=" netns " "
+#define CONF      "/proc/sys/net/ipv6/conf/"
+
+#define RUN(command) assert_int_equal(node_shell(command), 0)
+#define ASSERT_SOURCE(from, to, port, listener, source) \
+    assert_string_equal(str_or(node_reach(from, SOCK_STREAM, to, port, listener), "nobody"), source)
+
+static struct loop *loop;
+static struct rt_network *network;
+
+static void enter(void)
+{
+    node_enter();
+    node_add_outside();
+    RUN("ip address add " NODE6 "/64 dev up0 nodad && ip address add fe80::1/64 dev up0 nodad");
+    RUN(IN(OUTSIDE) "sh -ec 'ip address add " OUTSIDE6 "/64 dev eth0 nodad; ip route add " CIDR6 " via " NODE6 ";"
+                    "ip route add " NODE_CIDR " via " NODE_ADDRESS "'");
+    assert_int_equal(loop_new(&loop, NULL), 0);
+}
+
+static void leave(void)
+{
+    worker_drain(loop);
+    loop = loop_free(loop);
+}
+ALL_FACTS(enter, leave);
+
+static void setup(void)
+{
+    RUN("echo 0 | tee /proc/sys/net/bridge/bridge-nf-call-ip*tables >/dev/null");
+}
+
+static void uninstall(void)
+{
+    (void)node_sweep(loop, network, NULL);
+    assert_int_equal(rt_network_uninstall(network, NULL), 0);
+}
+
+static void teardown(void)
+{
+    uninstall();
+    network = rt_network_free(network);
+}
+EACH_FACT(setup, teardown);
+
+static void start(const char *cidrs)
+{
+    network = rt_network_free(network);
+    assert_int_equal(node_start(loop, &(struct rt_network_config){ .cidr = cidrs }, &network, NULL), 0);
+}
+
+static void attach_with_ports(const char *id, const char *primary_ip, const struct rt_port_mapping *ports, size_t len)
+{
+    const struct rt_network_pod pod = {
+        .sandbox_id = id, .netns_path = node_add_netns(id), .ports = ports, .ports_len = len
+    };
+    const struct node_result r = node_attach(loop, network, &pod);
+
+    assert_string_equal(r.err.msg, "");
+    assert_string_equal(r.ip, primary_ip);
+}
+
+static void attach(const char *id, const char *primary_ip)
+{
+    attach_with_ports(id, primary_ip, NULL, 0);
+}
+
+static void wait_for(const char *command)
+{
+    for (const int64_t end = clock_boot_ms() + 30000; node_shell(command) != 0; (void)loop_once(loop, 20))
+        if (clock_boot_ms() > end)
+            fail_msg("timed out: %s", command);
+}
+
+FACT(ipv6_works_at_once_alone_and_in_either_order)
+{
+    static const char *const cases[][3] = { { CIDR6, "fd00:85::2", "fd00:85::3" },
+                                            { DUAL, "10.85.0.2", "10.85.0.3" },
+                                            { CIDR6 "," NODE_CIDR, "fd00:85::2", "fd00:85::3" } };
+    AUTO(close) int outside = node_listen_dual_stack(OUTSIDE, SOCK_STREAM, 80);
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        start(cases[i][0]);
+        attach("a", cases[i][1]);
+        attach("b", cases[i][2]);
+        AUTO(close) int b = node_listen_dual_stack(B, SOCK_STREAM, 80);
+        RUN(IN(B) "ip -6 address show tentative | wc -l | grep -qx 0");
+        ASSERT_SOURCE(OUTSIDE, "fd00:85::3", 80, b, OUTSIDE6);
+        ASSERT_SOURCE(A, "fd00:85::3", 80, b, "fd00:85::2");
+        ASSERT_SOURCE(NULL, "fd00:85::3", 80, b, "fd00:85::1");
+        ASSERT_SOURCE(A, OUTSIDE6, 80, outside, NODE6);
+        ASSERT_SOURCE(A, NODE_OUTSIDE, 80, outside, i ? NODE_ADDRESS : "nobody");
+        (void)node_sweep(loop, network, NULL);
+        RUN("nft list set bridge oarsman0 sources6 | grep -c fd00 | grep -qx 0");
+        uninstall();
+    }
+}
+
+FACT(host_ports_work_in_both_families)
+{
+    static const struct rt_port_mapping ports[] = { { RT_TCP, 80, 8080, NULL },
+                                                    { RT_TCP, 80, 8081, NODE6 },
+                                                    { RT_UDP, 53, 8053, "::" } };
+    char byte;
+
+    start(DUAL);
+    attach("b", "10.85.0.2");
+    AUTO(close) int early = node_connect(OUTSIDE, SOCK_DGRAM, NODE6, 8053);
+    AUTO(close) int at_node = node_listen_dual_stack(NULL, SOCK_DGRAM, 8053);
+    assert_int_equal(send(early, "x", 1, 0), 1);
+    assert_int_equal(recv(at_node, &byte, 1, 0), 1);
+    attach_with_ports("a", "10.85.0.3", ports, ARRAY_LEN(ports));
+    AUTO(close) int tcp = node_listen_dual_stack(A, SOCK_STREAM, 80);
+    AUTO(close) int udp = node_listen_dual_stack(A, SOCK_DGRAM, 53);
+    ASSERT_SOURCE(OUTSIDE, NODE6, 8080, tcp, OUTSIDE6);
+    ASSERT_SOURCE(OUTSIDE, NODE_ADDRESS, 8080, tcp, NODE_OUTSIDE);
+    ASSERT_SOURCE(NULL, NODE6, 8081, tcp, NODE6);
+    ASSERT_SOURCE(NULL, "fd00:85::1", 8081, tcp, "nobody");
+    ASSERT_SOURCE(B, NODE6, 8080, tcp, "fd00:85::1");
+    ASSERT_SOURCE(A, NODE6, 8080, tcp, "fd00:85::1");
+    assert_int_equal(node_connect(NULL, SOCK_STREAM, "::1", 8080), -1);
+    assert_int_equal(errno, ECONNREFUSED);
+    worker_drain(loop); /* The earlier flow's conntrack entry is deleted. */
+    assert_int_equal(send(early, "x", 1, 0), 1);
+    assert_int_equal(recv(udp, &byte, 1, 0), 1);
+}
+
+/* ---- frames that a pod may not send ---- */
+
+struct frame {
+    const char *source, *destination, *target;
+    uint8_t type;
+    bool tagged, passes;
+};
+
+static int packet_socket(const char *netns)
+{
+    const int fd = node_socket(netns, AF_PACKET, SOCK_DGRAM);
+    struct ifreq eth = { .ifr_name = "eth0" };
+
+    assert_int_equal(ioctl(fd, SIOCGIFINDEX, &eth), 0);
+    const struct sockaddr_ll at = { .sll_family = AF_PACKET,
+                                    .sll_protocol = htons(ETH_P_ALL),
+                                    .sll_ifindex = eth.ifr_ifindex };
+    assert_int_equal(bind(fd, (const struct sockaddr *)&at, sizeof(at)), 0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){ .tv_sec = 20 }, sizeof(struct timeval)),
+                     0);
+    return fd;
+}
+
+static void broadcast(int fd, uint16_t ether_type, const void *bytes, size_t len)
+{
+    struct sockaddr_ll to;
+
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&to, &(socklen_t){ sizeof(to) }), 0);
+    to.sll_protocol = htons(ether_type);
+    memset(to.sll_addr, 0xff, ETH_ALEN);
+    assert_int_equal(sendto(fd, bytes, len, 0, (struct sockaddr *)&to, sizeof(to)), len);
+}
+
+/* Sends an ICMPv6 message from pod a, and then an ARP probe, which always passes. One CPU keeps them in order. */
+static bool reaches_b(const struct frame *f)
+{
+    static const char probe[32] = { 0, 1, 8, 0, 6, 4, 0, 1, [28] = 'l', 'a', 's', 't' };
+    struct {
+        uint16_t tag[2];
+        struct ip6_hdr ip;
+        struct nd_neighbor_advert icmp;
+        char mark[8];
+    } p = { .tag = { 0, htons(ETH_P_IPV6) }, .icmp.nd_na_type = f->type, .mark = "frame" };
+    AUTO(close) int from = packet_socket(A);
+    AUTO(close) int to = packet_socket(B);
+    const size_t skip = f->tagged ? 0 : sizeof(p.tag);
+    char got[256];
+    cpu_set_t cpu;
+
+    CPU_ZERO(&cpu);
+    CPU_SET((size_t)sched_getcpu(), &cpu);
+    assert_int_equal(sched_setaffinity(0, sizeof(cpu), &cpu), 0);
+    p.ip.ip6_ctlun.ip6_un1 =
+        (struct ip6_hdrctl){ htonl(6 << 28), htons(sizeof(p.icmp) + sizeof(p.mark)), IPPROTO_ICMPV6, 255 };
+    assert_int_equal(inet_pton(AF_INET6, f->source, &p.ip.ip6_src), 1);
+    assert_int_equal(inet_pton(AF_INET6, f->destination, &p.ip.ip6_dst), 1);
+    assert_int_equal(inet_pton(AF_INET6, str_or(f->target, f->source), &p.icmp.nd_na_target), 1);
+    broadcast(from, f->tagged ? ETH_P_8021Q : ETH_P_IPV6, (char *)&p + skip, sizeof(p) - skip);
+    broadcast(from, ETH_P_ARP, probe, sizeof(probe));
+    for (;;) {
+        const ssize_t n = recv(to, got, sizeof(got), 0);
+        assert_true(n > 0);
+        if (memmem(got, (size_t)n, "frame", 5))
+            return true;
+        if (memmem(got, (size_t)n, "last", 4))
+            return false;
+    }
+}
+
+#define LINK_LOCAL_A "fe80::24f:a55:2"
+
+FACT(a_port_passes_only_its_pods_own_ipv6_packets)
+{
+    static const struct frame frames[] = {
+        { "fd00:85::2", "fd00:85::3", .type = ICMP6_ECHO_REQUEST, .passes = true },
+        { "fd00:85::2", "fd00:85::3", .type = ICMP6_ECHO_REQUEST, .tagged = true },
+        { "fd00:85::3", "ff02::1", .type = ICMP6_ECHO_REQUEST },
+        { "fd00:86::2", "fd00:85::3", .type = ICMP6_ECHO_REQUEST },
+        { LINK_LOCAL_A, "fd00:85::3", .type = ICMP6_ECHO_REQUEST },
+        { "fd00:85::2", "fe80::24f:a55:3", .type = ICMP6_ECHO_REQUEST },
+        { LINK_LOCAL_A, "fd00:85::3", "fd00:85::3", ND_NEIGHBOR_SOLICIT, .passes = true },
+        { "fe80::1", "fd00:85::3", .type = ND_NEIGHBOR_SOLICIT },
+        { LINK_LOCAL_A, "ff02::1", .type = ND_NEIGHBOR_ADVERT, .passes = true },
+        { "fd00:85::2", "ff02::1", "fd00:85::1", .type = ND_NEIGHBOR_ADVERT },
+        { LINK_LOCAL_A, "ff02::1", .type = ND_ROUTER_ADVERT },
+        { "fd00:85::2", "ff02::1", .type = ND_ROUTER_ADVERT },
+        { "fd00:85::2", "fd00:85::3", .type = ND_REDIRECT },
+    };
+
+    for (int dual = 0; dual < 2; dual++) {
+        start(dual ? DUAL : NODE_CIDR);
+        attach("a", "10.85.0.2");
+        attach("b", "10.85.0.3");
+        for (size_t i = 0; i < ARRAY_LEN(frames); i++)
+            if (reaches_b(&frames[i]) != (dual && frames[i].passes))
+                fail_msg("frame %zu, dual stack: %d", i, dual);
+        uninstall();
+    }
+}
+
+/* ---- the machine ---- */
+
+FACT(the_machine_keeps_its_advertised_default_route_and_gets_its_settings_back)
+{
+    AUTO(close) int router = packet_socket(OUTSIDE);
+    /* A router advertisement from fe80::2 to ff02::1, with a lifetime of 1,024 seconds */
+    static const uint8_t advertisement[56] = { 0x60, [5] = 16, IPPROTO_ICMPV6,   255, 0xfe, 0x80, [23] = 2, 0xff,
+                                               2,    [39] = 1, ND_ROUTER_ADVERT, 0,   0x78, 0x2e, 0,        0,
+                                               4 };
+
+    broadcast(router, ETH_P_IPV6, advertisement, sizeof(advertisement));
+    wait_for("ip -6 route show default | grep -q 'proto ra'");
+    RUN("echo 2 >" CONF "lo/accept_ra && grep . " CONF "*/accept_ra " CONF "*/forwarding >/tmp/before");
+    RUN("grep -qx 0 " CONF "all/forwarding && grep -qx 1 " CONF "up0/accept_ra");
+    start(DUAL);
+    attach("a", "10.85.0.2");
+    RUN("grep -qx 1 " CONF "all/forwarding && grep -qx 0 " CONF "oarsman0/accept_ra");
+    RUN("ip -6 route show default | grep -q 'proto ra'");
+    start(DUAL);
+    uninstall();
+    RUN("grep . " CONF "*/accept_ra " CONF "*/forwarding | diff /tmp/before - && ip -6 route delete default");
+}
+
+FACT(without_ipv6_only_the_ipv4_range_is_used)
+{
+    struct cidr cidrs[2];
+
+    RUN("mount -t tmpfs none /proc/sys/net/ipv6");
+    start(CIDR6);
+    assert_non_null(strstr(rt_network_health(network).message, "no IPv6"));
+    assert_int_equal(rt_network_set_cidr(network, CIDR6 "," NODE_CIDR, NULL), 0);
+    assert_non_null(rt_network_ipv6_error(network));
+    assert_int_equal(rt_network_cidrs(network, cidrs), 1);
+    attach("a", "10.85.0.2");
+    RUN("umount /proc/sys/net/ipv6");
+}
+
+FACT(pods_keep_their_network_when_ranges_come_and_go)
+{
+    AUTO(close) int outside = node_listen_dual_stack(OUTSIDE, SOCK_STREAM, 80);
+
+    start(NODE_CIDR);
+    attach("a", "10.85.0.2");
+    start(CIDR6 "," NODE_CIDR);
+    attach("b", "fd00:85::3");
+    assert_true(rt_network_has_address(network, "10.85.0.2"));
+    assert_int_equal(rt_network_set_cidr(network, "fd00:86::/112", NULL), 0);
+    assert_false(rt_network_has_address(network, "fd00:85::3"));
+    attach("c", "fd00:86::2");
+    ASSERT_SOURCE(A, NODE_OUTSIDE, 80, outside, NODE_ADDRESS);
+    ASSERT_SOURCE(B, OUTSIDE6, 80, outside, NODE6);
+    ASSERT_SOURCE("/tmp/ns/c", OUTSIDE6, 80, outside, NODE6);
+    (void)node_sweep(loop, network, "c");
+    wait_for("nft list table inet oarsman0 | grep -c fd00:85 | grep -qx 0");
+    RUN("ip -brief address show oarsman0 | grep -q 'UP  *fd00:86::1/112 fe80::1/64 $'");
+    ASSERT_SOURCE("/tmp/ns/c", OUTSIDE6, 80, outside, NODE6);
+}
+
+/* ---- Services, policies and the overlay ---- */
+
+FACT(a_service_keeps_the_callers_address_on_the_bridge)
+{
+    start(DUAL);
+    attach("a", "10.85.0.2");
+    assert_false(rt_network_filters_bridged(network));
+    rt_services_enable_forwarding(network);
+    assert_true(rt_network_filters_bridged(network));
+    attach("b", "10.85.0.3");
+    AUTO(close) int b = node_listen_dual_stack(B, SOCK_STREAM, 80);
+    RUN("nft 'table inet test { chain c { type nat hook prerouting priority -99;"
+        " tcp dport 81 dnat ip to 10.85.0.3:80; tcp dport 81 dnat ip6 to [fd00:85::3]:80; }; }'");
+    ASSERT_SOURCE(A, "10.96.0.1", 81, b, "10.85.0.2");
+    ASSERT_SOURCE(A, NODE_ADDRESS, 81, b, "10.85.0.2");
+    ASSERT_SOURCE(A, "fd00:96::1", 81, b, "fd00:85::2");
+    ASSERT_SOURCE(A, NODE6, 81, b, "fd00:85::2");
+    RUN("nft delete table inet test");
+}
+
+/* No two of the peers' ranges touch, which is the worst case. The last two are those of the machine outside. */
+static void set_many_peers(size_t own_len)
+{
+    enum { RANGES = 10000 };
+    static const struct cidr own[] = { { { 10, 85 }, 4, 16 }, { { 0xfd, 0, 0, 0x85 }, 16, 64 } };
+    static struct cidr cidrs[RANGES + 2] = { [RANGES] = { { 192, 0, 2 }, 4, 24 }, { { 0x20, 1, 0xd, 0xb8 }, 16, 64 } };
+
+    for (size_t i = 0; i < RANGES; i++)
+        cidrs[i] = (struct cidr){ { i % 2 ? 0xfc : 10, (uint8_t)(i >> 8), (uint8_t)i }, i % 2 ? 16 : 4, 24 };
+    rt_network_set_routed_peers(network, &(struct rt_network_peers){ own, own_len, cidrs, ARRAY_LEN(cidrs) });
+}
+
+FACT(peers_and_the_tunnel_port_outlast_a_restart)
+{
+    AUTO(close) int outside = node_listen_dual_stack(OUTSIDE, SOCK_STREAM, 80);
+    AUTO(close) int far_tunnel = node_listen_dual_stack(OUTSIDE, SOCK_DGRAM, 8472);
+    AUTO(close) int own_tunnel = node_listen_dual_stack(NULL, SOCK_DGRAM, 8472);
+
+    start(DUAL);
+    rt_services_enable_forwarding(network);
+    attach("a", "10.85.0.2");
+    RUN("nft add chain inet oarsman0 witness");
+    set_many_peers(2);
+    rt_network_set_overlay(network, 8472, 1430);
+    attach("b", "10.85.0.3");
+    wait_for("nft list set inet oarsman0 tunnel_ports | grep -q 8472");
+    RUN("nft delete chain inet oarsman0 witness"); /* The table was not replaced. */
+    RUN(IN(B) "ip route show table all | grep -c '^default.* mtu 1430' | grep -qx 2");
+    start(DUAL);
+    rt_services_enable_forwarding(network);
+    attach("c", "10.85.0.4");
+    ASSERT_SOURCE(A, NODE_OUTSIDE, 80, outside, "10.85.0.2");
+    ASSERT_SOURCE(A, OUTSIDE6, 80, outside, "fd00:85::2");
+    assert_null(node_reach(A, SOCK_DGRAM, OUTSIDE6, 8472, far_tunnel));
+    assert_null(node_reach(A, SOCK_DGRAM, "10.85.0.1", 8472, own_tunnel));
+    set_many_peers(1);
+    rt_network_set_overlay(network, 0, 0);
+    wait_for("nft list set inet oarsman0 tunnel_ports | grep -c 8472 | grep -qx 0");
+    ASSERT_SOURCE(A, NODE_OUTSIDE, 80, outside, "10.85.0.2");
+    ASSERT_SOURCE(A, OUTSIDE6, 80, outside, NODE6);
+    assert_non_null(node_reach(A, SOCK_DGRAM, OUTSIDE6, 8472, far_tunnel));
+    assert_non_null(node_reach(A, SOCK_DGRAM, "10.85.0.1", 8472, own_tunnel));
+}
+
+FACT(a_table_with_conflicting_objects_is_recreated)
+{
+    RUN("nft 'table inet oarsman0 { set hostports { type mark; }; }'");
+    start(DUAL);
+    rt_services_enable_forwarding(network);
+    attach("a", "10.85.0.2");
+    RUN("nft list map inet oarsman0 hostports | grep -q inet_service");
+}
