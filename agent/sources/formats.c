@@ -190,13 +190,13 @@ static size_t parse_address(const char *s, unsigned char ret[16])
     return len == 16 && memcmp(ret, "\0\0\0\0\0\0\0\0\0\0\xff\xff", 12) == 0 ? 0 : len;
 }
 
-static bool is_ip_address(const char *s)
+static bool is_any_ip(const char *s)
 {
     unsigned char bytes[16];
 
     return parse_address(s, bytes);
 }
-DEFINE_FORMAT(ip_address, "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)");
+DEFINE_FORMAT(any_ip, "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)");
 
 static bool is_external_ip(const char *s)
 {

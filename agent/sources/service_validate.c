@@ -37,7 +37,7 @@ static void check_cluster_ips(const struct validation *v)
         invalid_if(is_in_choices(spec->type, "NodePort|LoadBalancer"), v, "clusterIP",
                    "may not be set to 'None' for NodePort and LoadBalancer services");
     else
-        check_format(v, "clusterIP", str_or(spec->cluster_ip, NULL), &ip_address_format);
+        check_format(v, "clusterIP", str_or(spec->cluster_ip, NULL), &any_ip_format);
     invalid_if(spec->cluster_ips.len && (!str_eq(ips[0], spec->cluster_ip) || !*ips[0]), v, "clusterIPs",
                "first value must match `clusterIP`");
     invalid_if(str_eq(spec->ip_family_policy, "SingleStack") &&
@@ -45,7 +45,7 @@ static void check_cluster_ips(const struct validation *v)
                v, "ipFamilyPolicy", "must be 'RequireDualStack' or 'PreferDualStack' for two IP families");
     if (spec->cluster_ips.len < 2)
         return;
-    check_format(v, "clusterIPs[1]", ips[1], &ip_address_format);
+    check_format(v, "clusterIPs[1]", ips[1], &any_ip_format);
     invalid_if(str_eq(ips[0], "None") || !strchr(ips[0], ':') == !strchr(ips[1], ':'), v, "clusterIPs",
                "may specify no more than one IP for each IP family");
 }

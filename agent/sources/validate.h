@@ -44,7 +44,7 @@ struct format {
 extern const struct format dns_label_format, dns_subdomain_format, dns_subdomain_prefix_format, dns_search_format,
     driver_name_format, qualified_name_format, annotation_key_format, label_text_format, port_name_format,
     variable_name_format, header_name_format, config_key_format, sysctl_name_format, signer_name_format,
-    domain_path_format, ip_address_format, external_ip_format, cidr_format, absolute_path_format, no_backsteps_format,
+    domain_path_format, any_ip_format, external_ip_format, cidr_format, absolute_path_format, no_backsteps_format,
     descending_path_format, volume_file_path_format, unpadded_format, cron_schedule_format, time_zone_format;
 
 /* Reads a decimal number and advances *s. Large ones are not exact. -1: there is no digit. */
