@@ -82,6 +82,9 @@ static const struct cause reaching[] = {
     { "", "nauthorized", "the API server rejects the node's credentials", "run oarsman join again" },
     { "", "permission to watch Services", "pods cannot reach Services",
       "kubectl apply -f manifests/cluster/services.yaml" },
+    { "", "permission to watch Nodes", "pods cannot reach the pods of other nodes",
+      "kubectl apply -f manifests/cluster/services.yaml" },
+    { "", "pod routes: ", "pods on other nodes may be unreachable", "see docs/routing.md" },
     { "", NULL, "the API server cannot be reached",
       "check its address in the kubeconfig, routes, firewalls and proxies" },
 };

@@ -370,6 +370,12 @@ const struct setting settings[] = {
     { OARSMAN("network.bridge.nonMasqueradeCIDRs"), STRINGS(bridge_non_masquerade_cidrs),
       .flag = "bridge-non-masquerade-cidrs",
       .help = "destinations that have a route to the node's pod CIDR; they see the pods' own addresses" },
+    { OARSMAN("network.overlay.mode"), STRING(overlay_mode), .flag = "overlay-mode", .fallback = "auto",
+      .choices = "auto|cross-subnet|always|never",
+      .help = "when the built-in network tunnels to other nodes: auto (to other subnets and to flannel), "
+              "cross-subnet (only to other subnets), always or never" },
+    { OARSMAN("network.overlay.port"), INT(overlay_port, 1, 65535), .flag = "overlay-port", .fallback = "8472",
+      .help = "UDP port of the built-in network's VXLAN tunnel; it must be the same on all nodes" },
     { OARSMAN("network.cni.confDir"), STRING(cni_conf_dir), HAS_PATHS, .flag = "cni-conf-dir",
       .fallback = "/etc/cni/net.d", .help = "directory of the CNI configuration" },
     { OARSMAN("network.cni.binDirs"), STRINGS(cni_bin_dirs), HAS_PATHS, .flag = "cni-bin-dir",

@@ -254,6 +254,7 @@ static void on_node_seen(void *user, const struct k8s_node *node)
 {
     struct daemon *d = user;
     csi_set_node(d->csi, node);
+    routes_set_node(d->routes, node);
 }
 
 static size_t daemon_volumes_in_use(void *user, const char **ret, size_t max)
@@ -548,6 +549,12 @@ static int daemon_start(struct daemon *d, struct err *err)
                                                    .node_name = d->facts.name,
                                                    .bridge = d->config->bridge_name,
                                                    .table = table });
+        d->routes = routes_new(&(struct routes_opts){ .client = d->client,
+                                                      .network = runtime_stack_network(d->stack),
+                                                      .node_name = d->facts.name,
+                                                      .bridge = d->config->bridge_name,
+                                                      .overlay_mode = d->config->overlay_mode,
+                                                      .overlay_port = (uint16_t)d->config->overlay_port });
     }
     if (pods_len(d->runner->pods) > 0) /* After a reboot, recorded pods start without the API server. */
         daemon_maintain_util_chains(d);
@@ -576,6 +583,7 @@ static void daemon_stop(struct daemon *d)
     pods_unit_free(d->pods_unit);
     daemon_stop_finding_pods(d);
     proxy_free(d->proxy);
+    d->routes = routes_free(d->routes);
     rt_util_chains_free(d->util_chains);
     daemon_stop_serving(d);
     if (d->runner)

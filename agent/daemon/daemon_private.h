@@ -26,6 +26,7 @@
 #include "proxy/proxy.h"
 #include "refs/accounts.h"
 #include "refs/refs.h"
+#include "routes/routes.h"
 #include "runner/runner.h"
 #include "runtime/stack.h"
 #include "server/server.h"
@@ -104,6 +105,7 @@ struct daemon {
     struct write_retry plugin_dirs;
     struct k8s_watch pod_watch;
     struct proxy *proxy;                            /* NULL: another program implements Services */
+    struct routes *routes;                          /* NULL: another program routes to other nodes */
     struct arena *labels, *node_spec, *allocatable; /* hold the copies that pods' settings borrow from */
     struct trust trust;
     struct webhook *webhook;

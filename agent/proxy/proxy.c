@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * proxy.c - three watches; a moment after a change, all rules are computed again. Until the first lists are complete,
+ * proxy.c - two watches; a moment after a change, all rules are computed again. Until the first lists are complete,
  * the rules of an earlier agent stay in the kernel and work on, except those that could block the API server.
  */
 #include "proxy/proxy.h"
@@ -23,8 +23,8 @@
 
 static const char mod[] = "proxy";
 
-enum { TOGETHER_MS = 20, AGAIN_MS = 10000, RESYNC_ROUTES_MS = 10000 };
-enum watched { SERVICES, SLICES, NODES, WATCHED_NR };
+enum { TOGETHER_MS = 20, AGAIN_MS = 10000 };
+enum watched { SERVICES, SLICES, WATCHED_NR };
 
 struct proxy {
     struct loop *loop;
@@ -37,12 +37,6 @@ struct proxy {
         bool forbidden; /* The last failure of the watch was a 403. */
     } kinds[WATCHED_NR];
     struct loop_timer update;
-    struct loop_timer resync_routes; /* An interface loses its routes when it goes down or its manager restarts. */
-    struct routing {                 /* outlives the proxy while a change is under way */
-        struct proxy *proxy;
-        bool busy, again;
-        uint64_t hash, error_hash;
-    } * routing;
 };
 
 static void update_soon(struct proxy *p)
@@ -91,88 +85,6 @@ static void update_services(struct proxy *p, struct arena *arena)
         log_warn(mod, "there are too many services", "services=%zu slices=%zu", services_len, slices_len);
 }
 
-/* ---- routes: one change at a time, and none when only the nodes' health has changed ---- */
-
-static void on_routes(void *user, const struct err *err)
-{
-    struct routing *r = user;
-
-    r->busy = false;
-    if (!r->proxy) {
-        free(r);
-        return;
-    }
-    const uint64_t error_hash = err ? str_hash(err->msg, strlen(err->msg)) : 0;
-    if (TAKE(r->error_hash, error_hash) != error_hash && err)
-        log_warn(mod, "cannot route to the pods of another node: it is not on the same link", "error=" LOG_Q,
-                 LOG_QUOTE(err->msg));
-    if (TAKE(r->again, false))
-        update_soon(r->proxy);
-}
-
-/* After an error the earlier peers stay until the next resync. */
-static void update_peers(struct proxy *p, const struct k8s_node *const *nodes, size_t nodes_len)
-{
-    AUTO(local_addresses_done) struct local_addresses local = { .len = 0 };
-    AUTO(free) const char **cidrs = xcalloc(nodes_len + 1, sizeof(*cidrs));
-    const struct k8s_node *self = NULL;
-    struct err err = ERR_INIT;
-
-    for (size_t i = 0; i < nodes_len; i++)
-        if (str_eq(nodes[i]->metadata.name, p->node_name))
-            self = nodes[i];
-    if (!self)
-        rt_network_set_peers(p->network, NULL, (struct rt_strings){ .len = 0 });
-    else if (local_addresses_list(AF_INET, &local, &err) == 0)
-        rt_network_set_peers(p->network, proxy_route_to(self).range,
-                             (struct rt_strings){ cidrs, proxy_peers(nodes, nodes_len, self, &local, cidrs) });
-}
-
-static uint64_t hash_routing(const struct k8s_node *const *nodes, size_t nodes_len)
-{
-    AUTO(buf_done) struct buf text = BUF_TEXT;
-
-    for (size_t i = 0; i < nodes_len; i++) {
-        const struct rt_route route = proxy_route_to(nodes[i]);
-        if (route.range)
-            buf_printf(&text, "%s %s %d\n", route.range, route.gateway, proxy_node_adds_routes(nodes[i]));
-    }
-    return str_hash(buf_str(&text), text.len);
-}
-
-static void update_routes(struct proxy *p, struct arena *arena)
-{
-    size_t nodes_len;
-    const struct k8s_node *const *nodes =
-        (const struct k8s_node *const *)all_of(&p->kinds[NODES].watch, arena, &nodes_len);
-    struct rt_route *routes = arena_alloc(arena, (nodes_len + 1) * sizeof(*routes));
-
-    if (!nodes || !routes)
-        return;
-    const uint64_t hash = hash_routing(nodes, nodes_len);
-    if (hash == p->routing->hash)
-        return;
-    p->routing->again = p->routing->busy;
-    if (p->routing->busy)
-        return;
-    const size_t len = proxy_routes(nodes, nodes_len, p->node_name, routes);
-    p->routing->busy = true;
-    p->routing->hash = hash;
-    rt_routes_set(p->loop, routes, len, on_routes, p->routing);
-    update_peers(p, nodes, nodes_len);
-    if (len > 0)
-        loop_timer_start(&p->resync_routes, RESYNC_ROUTES_MS);
-}
-
-static void proxy_on_resync_routes(struct loop_timer *t)
-{
-    struct proxy *p = container_of(t, struct proxy, resync_routes);
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-
-    p->routing->hash = 0;
-    update_routes(p, arena);
-}
-
 static void proxy_on_update(struct loop_timer *t)
 {
     struct proxy *p = container_of(t, struct proxy, update);
@@ -180,8 +92,6 @@ static void proxy_on_update(struct loop_timer *t)
 
     if (k8s_watch_listed(&p->kinds[SERVICES].watch) && k8s_watch_listed(&p->kinds[SLICES].watch))
         update_services(p, arena);
-    if (k8s_watch_listed(&p->kinds[NODES].watch))
-        update_routes(p, arena);
 }
 
 /* ---- watches ---- */
@@ -235,22 +145,17 @@ const char *proxy_trouble(const struct proxy *p)
 
 struct proxy *proxy_new(const struct proxy_opts *opts)
 {
-    static const enum k8s_kind_id kinds[] = {
-        [SERVICES] = K8S_KIND_SERVICE, [SLICES] = K8S_KIND_ENDPOINT_SLICE, [NODES] = K8S_KIND_NODE
-    };
+    static const enum k8s_kind_id kinds[] = { [SERVICES] = K8S_KIND_SERVICE, [SLICES] = K8S_KIND_ENDPOINT_SLICE };
     struct proxy *p = NEW(struct proxy);
 
     p->loop = k8s_client_loop(opts->client);
     p->node_name = xstrdup(opts->node_name);
     p->network = opts->network;
-    p->routing = NEW(struct routing);
-    p->routing->proxy = p;
     p->services =
         rt_services_new(p->loop, &(struct rt_services_config){ .table = opts->table, .bridge = opts->bridge });
     unblock_api_server(p);
     rt_services_enable_forwarding(p->network);
     loop_timer_init(&p->update, p->loop, "proxy", proxy_on_update);
-    loop_timer_init(&p->resync_routes, p->loop, "routes", proxy_on_resync_routes);
     for (size_t i = 0; i < WATCHED_NR; i++) {
         p->kinds[i].proxy = p;
         k8s_watch_init(&p->kinds[i].watch, proxy_on_change, proxy_on_listed, proxy_on_trouble);
@@ -264,13 +169,9 @@ struct proxy *proxy_free(struct proxy *p)
     if (!p)
         return NULL;
     loop_timer_stop(&p->update);
-    loop_timer_stop(&p->resync_routes);
     for (size_t i = 0; i < WATCHED_NR; i++)
         k8s_watch_stop(&p->kinds[i].watch);
     rt_services_free(p->services, true);
-    p->routing->proxy = NULL;
-    if (!p->routing->busy)
-        free(p->routing);
     free(p->node_name);
     free(p);
     return NULL;

@@ -7,6 +7,7 @@ oarsman_component(rt_network
           cni.c cni_collect.c cni_format.c cni_host.c cni_host_local.c cni_netns.c
           cni_records.c cni_release.c cni_status.c cni_watch.c conntrack.c netlink.c network.c nft.c routes.c
           nfnetlink.c nft_transaction.c service_rules.c services.c util_chains.c
+          netlink_route.c netlink_route_monitor.c overlay.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK rt_operation base base_io base_json
   LINK_PRIVATE PkgConfig::MNL base_state_file)

@@ -25,6 +25,7 @@
 #include "bridge_host.h"
 #include "bridge_pod.h"
 #include "netlink.h"
+#include "network/routes.h"
 #include "network/services.h"
 
 static bool program_exists(const char *program)
@@ -321,10 +322,9 @@ const struct network_mode network_bridge = {
 int rt_network_uninstall(struct rt_network *n, struct err *err)
 {
     AUTO(netlink_close) struct netlink *nl = NULL;
-    AUTO(free) struct netlink_route *routes = NULL;
     AUTO(free) char *services = xasprintf("%s" RT_SERVICES_TABLE, n->bridge.table);
     struct netlink_link bridge = { .group = 0 };
-    size_t i = 0, routes_len = 0;
+    size_t i = 0;
 
     while (n->operations > 0 && loop_once(n->loop, 100)) /* they could make anew what is removed here */
         ;
@@ -337,10 +337,8 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
     if (netlink_open(&nl, err) < 0)
         return err->code;
     /* A guest has no routes: they belong to another agent beside it. */
-    if (!n->bridge.guest && netlink_routes(nl, &routes, &routes_len, err) < 0)
+    if (!n->bridge.guest && rt_routes_uninstall(n->bridge.name, err) < 0)
         return err->code;
-    for (i = 0; i < routes_len; i++)
-        (void)netlink_delete_route(nl, &routes[i]); /* gone already is fine */
     /* The link group marks a bridge that we have made; any other stays. */
     bool ours = netlink_get_link(nl, n->bridge.name, &bridge, NULL) == 0 && bridge_group_is_ours(bridge.group);
     if (!ours && !n->bridge.link_ready && !n->bridge.nft_ready)

@@ -102,15 +102,6 @@ int netlink_add_default_route(struct netlink *nl, int index, const struct ip_add
                               struct err *err);
 /* Limits the packets that leave by this link, in bits a second: the rest waits for a moment, or is dropped. */
 int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err *err);
-/* Routes to other machines' pods, of a protocol number of our own. */
-struct netlink_route {
-    uint32_t network, gateway;
-    unsigned prefix_len;
-};
-/* The existing ones; *ret is the caller's to free. */
-int netlink_routes(struct netlink *nl, struct netlink_route **ret, size_t *ret_len, struct err *err);
-int netlink_add_route(struct netlink *nl, const struct netlink_route *r); /* -errno; -EEXIST: somebody else's */
-int netlink_delete_route(struct netlink *nl, const struct netlink_route *r);
 int netlink_delete_link(struct netlink *nl, const char *name, struct err *err); /* absent is fine */
 /* Many for the time of one: the kernel waits once for all. */
 int netlink_delete_links(struct netlink *nl, const char *const *names, size_t len, struct err *err);

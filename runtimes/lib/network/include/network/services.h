@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * services.h - Service addresses, in one table of nftables beside that of the host ports; and routes to other nodes'
- * pods.
+ * services.h - Service addresses, in one table of nftables beside that of the host ports.
  *
  * Packets to a service's address and port go to one of its targets; without a target the connection is refused at once.
  * A cluster IP belongs to no machine, so its other ports are refused too. An external address may be a machine's, so
@@ -56,19 +55,3 @@ void rt_services_set(struct rt_services *s, const struct rt_service *services, s
                      void (*done)(void *user, const struct err *err), void *user);
 /* keep: connections go on, and a successor replaces the table; else it is deleted (blocking). NULL */
 struct rt_services *rt_services_free(struct rt_services *s, bool keep);
-
-/* ---- routes to the pods of other machines on the same link ---- */
-
-struct rt_route {
-    const char *range, *gateway; /* "10.244.1.0/24", "172.18.0.3" */
-};
-
-/*
- * rt_routes_set() - makes these routes, and deletes all others of ours.
- *
- * Ours have a protocol number of their own, so a later process finds them, and foreign ones are not touched. Copies.
- * done, on the loop, exactly once and later: err names the first that could not be made (the others are); NULL: all are
- * there. It cannot be cancelled.
- */
-void rt_routes_set(struct loop *loop, const struct rt_route *routes, size_t len,
-                   void (*done)(void *user, const struct err *err), void *user);

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "peer.h"
+
+#include <netinet/ether.h>
+
+#include "base/arena.h"
+#include "base/limits.h"
+
+JSON_TYPE(route_announcement, ROUTE_ANNOUNCEMENT_FIELDS);
+JSON_TYPE(route_annotations, ROUTE_ANNOTATIONS_FIELDS);
+JSON_TYPE(route_node_meta, ROUTE_NODE_META_FIELDS);
+JSON_TYPE(route_node_spec, ROUTE_NODE_SPEC_FIELDS);
+JSON_TYPE(route_node_status, ROUTE_NODE_STATUS_FIELDS);
+JSON_TYPE(route_node, ROUTE_NODE_FIELDS);
+
+#define FLANNEL_VTEP_FIELDS(F)        \
+    F(value, uint32_t, vni, "VNI", 0) \
+    F(value, const char *, mac, "VtepMAC", 0)
+JSON_DEFINE(flannel_vtep, FLANNEL_VTEP_FIELDS);
+
+enum { VNI_MAX = 0xffffff, POD_PREFIX_MIN = 8 };
+
+bool route_node_equal(const struct route_node *a, const struct route_node *b)
+{
+    struct route_node same_version = *b;
+
+    same_version.metadata.resource_version = a->metadata.resource_version;
+    return json_equal(&route_node_type, a, &same_version);
+}
+
+struct ip_address peer_parse_address(const char *text, enum rt_route_family family)
+{
+    const struct ip_address a = ip_address_parse(text);
+    const unsigned first = a.bytes[0];
+    /* This excludes unspecified, loopback and multicast addresses, and the link-local ones of IPv6. */
+    const bool is_usable = first != 0 && (a.len == 4 ? first != 127 && first >> 4 != 0xe
+                                                     : first != 0xff && (first != 0xfe || a.bytes[1] >> 6 != 2));
+
+    return is_usable && rt_route_family_of(a.len) == family ? a : (struct ip_address){ .len = 0 };
+}
+
+static void parse_pod_cidr(struct peer *p, const char *text)
+{
+    struct cidr cidr;
+
+    if (cidr_parse_network(text, &cidr) == 0 && cidr.prefix_len >= POD_PREFIX_MIN &&
+        cidr.prefix_len + 2 <= 8 * cidr.address_len)
+        p->family[rt_route_family_of(cidr.address_len)].pods = cidr;
+}
+
+static void parse_subnets(struct peer *p, const char *text)
+{
+    AUTO(strv_free) char **subnets = strv_split(text, ',');
+    struct cidr cidr;
+
+    for (char **subnet = subnets; *subnet; subnet++)
+        if (cidr_parse_network(*subnet, &cidr) == 0)
+            p->family[rt_route_family_of(cidr.address_len)].subnet = cidr;
+}
+
+static bool parse_vtep(const char *data, uint32_t *ret_vni, struct rt_mac *ret_mac)
+{
+    static const struct ether_addr zero;
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    struct flannel_vtep vtep;
+    struct ether_addr mac;
+    struct err err = ERR_INIT;
+
+    if (!data || json_decode(&flannel_vtep_type, data, strlen(data), JSON_LIKE_GO, arena, &vtep, &err) < 0 ||
+        vtep.vni > VNI_MAX || !vtep.mac || !ether_aton_r(vtep.mac, &mac))
+        return false;
+    /* An FDB entry for a multicast or zero address would receive frames for other nodes. */
+    if ((mac.ether_addr_octet[0] & 1) || memcmp(&mac, &zero, sizeof(mac)) == 0)
+        return false;
+    *ret_vni = vtep.vni ? vtep.vni : FLANNEL_DEFAULT_VNI;
+    memcpy(ret_mac, &mac, sizeof(*ret_mac));
+    return true;
+}
+
+static void parse_flannel(struct peer *p, const struct route_announcement *a)
+{
+    const char *const addresses[] = { a->public_ip, a->public_ipv6 }, *const data[] = { a->data, a->data_v6 };
+
+    p->kind = PEER_FLANNEL;
+    p->backend = str_eq(a->backend, "vxlan")     ? BACKEND_VXLAN
+                 : str_eq(a->backend, "host-gw") ? BACKEND_HOST_GW
+                                                 : BACKEND_UNSUPPORTED;
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
+        const struct ip_address address = peer_parse_address(addresses[f], f);
+        if (address.len && p->family[f].pods.address_len &&
+            (p->backend == BACKEND_HOST_GW ||
+             (p->backend == BACKEND_VXLAN && parse_vtep(data[f], &p->vni, &p->family[f].mac))))
+            p->family[f].public_ip = address;
+    }
+}
+
+struct peer peer_parse(const struct route_node *node)
+{
+    const struct route_annotations *a = &node->metadata.annotations;
+    struct peer p = { .node = node };
+
+    parse_pod_cidr(&p, node->spec.pod_cidr);
+    for (size_t i = 0; i < node->spec.pod_cidrs.len; i++)
+        parse_pod_cidr(&p, node->spec.pod_cidrs.items[i]);
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        for (size_t i = 0; i < node->status.addresses.len && !p.family[f].address.len; i++)
+            if (str_eq(node->status.addresses.items[i].type, "InternalIP"))
+                p.family[f].address = peer_parse_address(node->status.addresses.items[i].address, f);
+    if (str_eq(a->announced.managed, "true"))
+        parse_flannel(&p, &a->announced);
+    if (str_eq(a->pod_routes, "true")) {
+        p.kind = PEER_BUILTIN;
+        parse_subnets(&p, str_or(a->announced.subnets, ""));
+    }
+    return p;
+}

@@ -1,0 +1,417 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan.c - both directions between two nodes must take the same path, or a strict rp_filter drops the packets.
+ *
+ * Two built-in nodes therefore decide by the subnets that both announce. flannel tunnels even within a subnet, unless
+ * it has the option DirectRouting, which no annotation shows. Where no common path exists, a node on the same link
+ * still gets a direct route, and masquerading brings the replies back.
+ */
+#include "plan.h"
+
+#include <stdlib.h>
+
+#include "base/arena.h"
+#include "base/mem.h"
+
+struct planner {
+    const struct route_plan_input *in;
+    struct route_plan plan;
+    struct peer self;
+    struct peer *peers;
+    size_t peers_len;
+    enum flannel_backend backend; /* BACKEND_NONE: the overlay is disabled. */
+    uint32_t vni;
+    bool can_announce[RT_ROUTE_FAMILY_NR], announces[RT_ROUTE_FAMILY_NR];
+};
+
+static bool covers(const struct cidr *range, const struct ip_address *a)
+{
+    return a->len && cidr_contains(range, a->bytes, a->len);
+}
+
+static bool overlap(const struct cidr *a, const struct cidr *b)
+{
+    return a->address_len && b->address_len &&
+           (cidr_contains(a, b->address, b->address_len) || cidr_contains(b, a->address, a->address_len));
+}
+
+static const struct local_address *find_local(const struct rt_underlay *u, const struct ip_address *a)
+{
+    for (size_t i = 0; a->len && i < u->addresses.len; i++)
+        if ((u->addresses.items[i].family == AF_INET) == (a->len == 4) &&
+            memcmp(u->addresses.items[i].bytes, a->bytes, a->len) == 0)
+            return &u->addresses.items[i];
+    return NULL;
+}
+
+static bool is_on_link(const struct rt_underlay *u, const struct ip_address *a)
+{
+    for (size_t i = 0; i < u->connected_len; i++)
+        if (covers(&u->connected[i], a))
+            return true;
+    return false;
+}
+
+static const char *describe_problem(struct planner *p, enum route_problem problem, const struct peer *peer)
+{
+    static const char *const messages[ROUTE_PROBLEM_NR] = {
+        [ROUTE_OTHER_BACKEND] = "has a different flannel backend or VNI than most nodes",
+        [ROUTE_INVALID_ANNOTATIONS] = "has an invalid flannel annotation public-ip or backend-data",
+        [ROUTE_MISSING_FAMILY] =
+            "runs flannel, which ignores this node until it has a pod CIDR and a local InternalIP in each of flannel's IP families",
+        [ROUTE_CIDR_CONFLICT] =
+            "gets no route, because its pod CIDR overlaps another node's pod CIDR or a node's address",
+        [ROUTE_PEER_WITHOUT_TUNNEL] = "has not announced its end of the VXLAN tunnel",
+        [ROUTE_OFF_LINK] = "gets no route, because it is not on the same link and there is no tunnel to it",
+    };
+    const char *backend = str_or(peer->node->metadata.annotations.announced.backend, "");
+    const size_t printable = strspn(backend, "abcdefghijklmnopqrstuvwxyz0123456789-");
+
+    if (problem == ROUTE_UNSUPPORTED_BACKEND)
+        return arena_printf(
+            p->plan.arena,
+            "uses the flannel backend \"%.*s\", but the built-in network supports only vxlan and host-gw: use network.mode cni",
+            printable < 32 ? (int)printable : 32, backend);
+    if (problem == ROUTE_FOREIGN_LINK)
+        return arena_printf(
+            p->plan.arena,
+            "needs the overlay, but the link %s belongs to flanneld or another agent: stop that program and delete the link",
+            p->in->underlay->foreign_link);
+    return messages[problem];
+}
+
+static void report(struct planner *p, enum route_problem problem, const struct peer *peer)
+{
+    if (!p->plan.problems[problem])
+        p->plan.problems[problem] = arena_printf(p->plan.arena, "node %s %s", str_or(peer->node->metadata.name, ""),
+                                                 describe_problem(p, problem, peer));
+}
+
+/* ---- the cluster ---- */
+
+static int compare_age(const void *a, const void *b)
+{
+    const struct route_node_meta *x = &((const struct peer *)a)->node->metadata,
+                                 *y = &((const struct peer *)b)->node->metadata;
+
+    if (x->created.unix_ns != y->created.unix_ns)
+        return x->created.unix_ns < y->created.unix_ns ? -1 : 1;
+    return strcmp(str_or(x->name, ""), str_or(y->name, ""));
+}
+
+static void parse_nodes(struct planner *p)
+{
+    p->peers = xcalloc(p->in->nodes_len + 1, sizeof(*p->peers));
+    for (size_t i = 0; i < p->in->nodes_len; i++) {
+        const struct peer peer = peer_parse(p->in->nodes[i]);
+        if (str_eq(peer.node->metadata.name, p->in->node_name))
+            p->self = peer;
+        else
+            p->peers[p->peers_len++] = peer;
+    }
+    qsort(p->peers, p->peers_len, sizeof(*p->peers), compare_age);
+}
+
+static bool has_public_ip(const struct peer *peer)
+{
+    return peer->family[RT_ROUTE_IPV4].public_ip.len || peer->family[RT_ROUTE_IPV6].public_ip.len;
+}
+
+static bool has_our_backend(const struct planner *p, const struct peer *peer)
+{
+    return peer->backend == p->backend && peer->vni == p->vni;
+}
+
+/* Nodes may not read flannel's ConfigMap, so its nodes elect the backend (Boyer-Moore majority vote). */
+static void choose_backend(struct planner *p)
+{
+    size_t lead = 0;
+
+    p->backend = BACKEND_VXLAN;
+    p->vni = FLANNEL_DEFAULT_VNI;
+    for (size_t i = 0; i < p->peers_len; i++) {
+        const struct peer *peer = &p->peers[i];
+        if (peer->kind != PEER_FLANNEL || (!has_public_ip(peer) && peer->backend != BACKEND_UNSUPPORTED))
+            continue;
+        if (lead == 0) {
+            p->backend = peer->backend;
+            p->vni = peer->vni;
+        }
+        lead = has_our_backend(p, peer) ? lead + 1 : lead - 1;
+    }
+}
+
+/* ---- this node ---- */
+
+/* DHCPv6 assigns a /128, and the router announces the link's prefix as a route. */
+static unsigned subnet_prefix_len(const struct rt_underlay *u, const struct ip_address *a, unsigned assigned)
+{
+    unsigned longest = 0;
+
+    for (size_t i = 0; assigned == 128 && i < u->connected_len; i++)
+        if (covers(&u->connected[i], a) && u->connected[i].prefix_len < assigned &&
+            u->connected[i].prefix_len > longest)
+            longest = u->connected[i].prefix_len;
+    return longest ? longest : assigned;
+}
+
+/* The address survives a reboot without being stored, so other nodes need no update from the API server. */
+static struct rt_mac derive_mac(const char *node_name, enum rt_route_family f)
+{
+    const uint64_t hash = str_hash(node_name, strlen(node_name)), folded = hash ^ hash >> 40;
+    struct rt_mac mac = { { (uint8_t)((hash >> 56 & 0xf8) | f << 2 | 2) } }; /* unicast, locally administered */
+
+    for (size_t i = 1; i < sizeof(mac.bytes); i++)
+        mac.bytes[i] = (uint8_t)(folded >> 8 * (i - 1));
+    return mac;
+}
+
+static struct ip_address address_or(const char *text, enum rt_route_family f, struct ip_address fallback)
+{
+    const struct ip_address address = peer_parse_address(text, f);
+
+    return address.len ? address : fallback;
+}
+
+/* Replaces what this node has announced with what is true now. */
+static void plan_self(struct planner *p, enum rt_route_family f)
+{
+    const struct route_annotations *a = &p->self.node->metadata.annotations;
+    const struct rt_underlay *u = p->in->underlay;
+    struct peer_family *own = &p->self.family[f];
+    const struct local_address *assigned = find_local(u, &own->address);
+    const struct ip_address local = address_or(f == RT_ROUTE_IPV4 ? a->local_ip : a->local_ipv6, f, own->address);
+
+    own->subnet = (struct cidr){ .address_len = 0 };
+    if (!own->pods.address_len)
+        return;
+    p->plan.own[p->plan.own_len++] = own->pods;
+    if (assigned) {
+        own->subnet.address_len = own->address.len;
+        own->subnet.prefix_len = subnet_prefix_len(u, &own->address, assigned->prefix_len);
+        memcpy(own->subnet.address, own->address.bytes, own->address.len);
+    }
+    own->public_ip = address_or(f == RT_ROUTE_IPV4 ? a->overwrite_ip : a->overwrite_ipv6, f, local);
+    p->can_announce[f] = find_local(u, &local) && !*u->foreign_link &&
+                         (p->backend == BACKEND_VXLAN || p->backend == BACKEND_HOST_GW);
+    p->plan.tunnels[f] = (struct rt_tunnel){ .local = local,
+                                             .address = ip_address_from_bytes(own->pods.address, own->pods.address_len),
+                                             .mac = derive_mac(p->in->node_name, f),
+                                             .vni = p->vni,
+                                             .port = p->in->port };
+}
+
+/* ---- routes ---- */
+
+static void add_route(struct planner *p, const struct peer_family *to, struct ip_address node, bool is_tunneled)
+{
+    p->plan.routes[p->plan.routes_len++] = (struct rt_route){ to->pods, node, is_tunneled, to->mac };
+}
+
+static void keep_source(struct planner *p, const struct peer_family *to)
+{
+    p->plan.unmasqueraded[p->plan.unmasqueraded_len++] = to->pods;
+}
+
+static bool flannel_accepts_us(struct planner *p, const struct peer *peer)
+{
+    enum route_problem problem = ROUTE_PROBLEM_NR;
+
+    if (peer->backend == BACKEND_UNSUPPORTED)
+        problem = ROUTE_UNSUPPORTED_BACKEND;
+    else if (!has_public_ip(peer))
+        problem = ROUTE_INVALID_ANNOTATIONS;
+    else if (!has_our_backend(p, peer))
+        problem = ROUTE_OTHER_BACKEND;
+    else if (*p->in->underlay->foreign_link)
+        problem = ROUTE_FOREIGN_LINK;
+    for (size_t f = 0; problem == ROUTE_PROBLEM_NR && f < RT_ROUTE_FAMILY_NR; f++) {
+        if (peer->family[f].public_ip.len && p->in->tunnel_failed[f])
+            return false;
+        if (peer->family[f].public_ip.len && !p->can_announce[f])
+            problem = ROUTE_MISSING_FAMILY;
+    }
+    if (problem != ROUTE_PROBLEM_NR)
+        report(p, problem, peer);
+    return problem == ROUTE_PROBLEM_NR;
+}
+
+static bool route_to_flannel(struct planner *p, const struct peer *peer, enum rt_route_family f)
+{
+    const struct peer_family *to = &peer->family[f];
+
+    if (p->backend == BACKEND_NONE || !flannel_accepts_us(p, peer) || !to->public_ip.len)
+        return false;
+    const bool is_direct = (p->backend == BACKEND_HOST_GW || p->in->mode == OVERLAY_CROSS_SUBNET) &&
+                           is_on_link(p->in->underlay, &to->public_ip);
+    if (!is_direct && p->backend == BACKEND_HOST_GW)
+        return false;
+    p->plan.joined_flannel = p->announces[f] = true;
+    p->plan.needs_tunnel[f] |= !is_direct;
+    add_route(p, to, to->public_ip, !is_direct);
+    keep_source(p, to);
+    return true;
+}
+
+static bool tunnel_to_builtin(struct planner *p, const struct peer *peer, enum rt_route_family f)
+{
+    const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
+
+    if (p->backend != BACKEND_VXLAN || !to->subnet.address_len || !own->subnet.address_len ||
+        (p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address) && covers(&to->subnet, &own->address)))
+        return false;
+    if (*p->in->underlay->foreign_link)
+        report(p, ROUTE_FOREIGN_LINK, peer);
+    if (!p->can_announce[f] || p->in->tunnel_failed[f])
+        return false;
+    p->plan.needs_tunnel[f] = p->announces[f] = true;
+    if (!to->public_ip.len || !has_our_backend(p, peer)) {
+        report(p, ROUTE_PEER_WITHOUT_TUNNEL, peer);
+        return !is_on_link(p->in->underlay, &to->address); /* A direct route can serve meanwhile. */
+    }
+    add_route(p, to, to->public_ip, true);
+    keep_source(p, to);
+    return true;
+}
+
+static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_route_family f)
+{
+    const struct peer_family *to = &peer->family[f];
+
+    if (find_local(p->in->underlay, &to->address)) { /* Both bridges are on this machine, and have their routes. */
+        if (peer->kind == PEER_BUILTIN)
+            keep_source(p, to);
+        return;
+    }
+    if ((peer->kind == PEER_FLANNEL && route_to_flannel(p, peer, f)) || !to->address.len ||
+        (peer->kind == PEER_BUILTIN && tunnel_to_builtin(p, peer, f)))
+        return;
+    if (!is_on_link(p->in->underlay, &to->address)) {
+        report(p, ROUTE_OFF_LINK, peer);
+        return;
+    }
+    add_route(p, to, to->address, false);
+    if (peer->kind == PEER_BUILTIN && covers(&p->self.family[f].subnet, &to->address))
+        keep_source(p, to);
+}
+
+struct destination {
+    const struct cidr *pods;
+    const struct peer *peer; /* An older node has a lower address. */
+};
+
+static int compare_destinations(const void *a, const void *b)
+{
+    const struct destination *x = a, *y = b;
+    const int r = memcmp(x->pods->address, y->pods->address, x->pods->address_len);
+
+    return r ? r : (x->peer > y->peer) - (x->peer < y->peer);
+}
+
+static bool conflicts_with_ends(const struct peer_family *own, const struct peer_family *to)
+{
+    return overlap(&to->pods, &own->pods) || covers(&to->pods, &own->address) || covers(&to->pods, &to->address) ||
+           covers(&to->pods, &to->public_ip);
+}
+
+static void plan_family(struct planner *p, enum rt_route_family f)
+{
+    AUTO(free) struct destination *all = xcalloc(p->peers_len + 1, sizeof(*all));
+    size_t len = 0, kept = 0;
+
+    for (size_t i = 0; i < p->peers_len; i++) {
+        const struct peer_family *to = &p->peers[i].family[f];
+        if (!to->pods.address_len || (!to->address.len && !to->public_ip.len)) /* such as a virtual node */
+            continue;
+        if (conflicts_with_ends(&p->self.family[f], to))
+            report(p, ROUTE_CIDR_CONFLICT, &p->peers[i]);
+        else
+            all[len++] = (struct destination){ &to->pods, &p->peers[i] };
+    }
+    qsort(all, len, sizeof(*all), compare_destinations);
+    for (size_t i = 0; i < len; i++) { /* Of two nodes whose pod CIDRs overlap, the older one gets the route. */
+        if (kept == 0 || !overlap(all[kept - 1].pods, all[i].pods))
+            all[kept++] = all[i];
+        else if (all[kept - 1].peer < all[i].peer)
+            report(p, ROUTE_CIDR_CONFLICT, all[i].peer);
+        else
+            report(p, ROUTE_CIDR_CONFLICT, TAKE(all[kept - 1], all[i]).peer);
+    }
+    for (size_t i = 0; i < kept; i++)
+        route_to_peer(p, all[i].peer, f);
+}
+
+/* ---- annotations ---- */
+
+/* A failed tunnel does not withdraw them. Two such nodes would stop needing a tunnel, and start again without end. */
+static const char *format_subnets(const struct planner *p)
+{
+    const char *text = NULL;
+
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
+        const struct peer_family *own = &p->self.family[f];
+        if (p->can_announce[f] && own->subnet.address_len)
+            text = arena_printf(p->plan.arena, "%s%s%s/%u", str_or(text, ""), text ? "," : "",
+                                IP_ADDRESS_TEXT(&own->address),
+                                p->in->mode == OVERLAY_ALWAYS ? 8u * own->address.len : own->subnet.prefix_len);
+    }
+    return text;
+}
+
+static const char *format_backend_data(const struct planner *p, size_t f)
+{
+    const uint8_t *m = p->plan.tunnels[f].mac.bytes;
+
+    if (p->backend == BACKEND_HOST_GW)
+        return "null";
+    return arena_printf(p->plan.arena, "{\"VNI\":%u,\"VtepMAC\":\"%02x:%02x:%02x:%02x:%02x:%02x\"}", p->vni, m[0], m[1],
+                        m[2], m[3], m[4], m[5]);
+}
+
+static const struct route_announcement *plan_announcement(const struct planner *p)
+{
+    const struct route_announcement *stored = &p->self.node->metadata.annotations.announced;
+    struct route_announcement a = { .managed = NULL };
+    const char **addresses[] = { &a.public_ip, &a.public_ipv6 }, **data[] = { &a.data, &a.data_v6 };
+
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
+        if (!p->announces[f])
+            continue;
+        a.managed = "true";
+        a.backend = p->backend == BACKEND_HOST_GW ? "host-gw" : "vxlan";
+        *addresses[f] = arena_strdup(p->plan.arena, IP_ADDRESS_TEXT(&p->self.family[f].public_ip));
+        *data[f] = format_backend_data(p, f);
+    }
+    /* Annotations that a flanneld on this machine may have written stay. */
+    if (!a.managed && (!stored->subnets || *p->in->underlay->foreign_link || p->self.backend == BACKEND_UNSUPPORTED))
+        a = *stored;
+    a.subnets = format_subnets(p);
+    return json_dup(&route_announcement_type, &a, p->plan.arena);
+}
+
+struct route_plan route_plan(const struct route_plan_input *in)
+{
+    struct planner p = { .in = in, .plan.arena = arena_new(SIZE_MAX) };
+
+    parse_nodes(&p);
+    p.plan.routes = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.routes));
+    p.plan.unmasqueraded = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.unmasqueraded));
+    if (p.self.node && in->mode != OVERLAY_NEVER)
+        choose_backend(&p);
+    for (enum rt_route_family f = 0; p.self.node && f < RT_ROUTE_FAMILY_NR; f++)
+        plan_self(&p, f);
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        plan_family(&p, f);
+    if (p.self.node)
+        p.plan.announcement = plan_announcement(&p);
+    free(p.peers);
+    return p.plan;
+}
+
+void route_plan_done(struct route_plan *plan)
+{
+    arena_unref(plan->arena);
+    free(plan->routes);
+    free(plan->unmasqueraded);
+    *plan = (struct route_plan){ .arena = NULL };
+}

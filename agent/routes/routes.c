@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * routes.c - watches the Nodes and the kernel, and runs a pass on a worker when either has changed a route.
+ *
+ * A status report of another node costs only its decoding. A pass reads all routes and writes the changed ones, so the
+ * pause between two passes grows with the cluster. Until the Nodes are known, the previous agent's routes stay.
+ */
+#include "routes/routes.h"
+
+#include <stdlib.h>
+
+#include "announce.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/worker.h"
+#include "network/network.h"
+
+#define NO_NODE_PERMISSION "nodes lack permission to watch Nodes"
+
+static const char mod[] = "routes";
+
+enum {
+    PAUSE_MS = 100, /* after a pass, plus one millisecond for each node */
+    KERNEL_SETTLE_MS = 1000,
+    RETRY_MS = 10000,
+    RESYNC_MS = 300000, /* Neighbours and FDB entries are not monitored, because their events are frequent. */
+};
+
+/* The problems of a pass follow those of its plan. */
+enum { PROBLEM_TUNNEL = ROUTE_PROBLEM_NR, PROBLEM_ROUTES, PROBLEM_NR };
+
+struct routes {
+    struct routes_opts opts;
+    enum overlay_mode mode;
+    struct k8s_watch nodes;
+    bool is_forbidden;
+    bool kernel_is_newer; /* than the snapshot that the Nodes come from */
+    struct rt_route_monitor *monitor;
+    struct loop_timer timer;
+    int64_t due_ms, pause_end_ms;
+    struct route_pass *pass; /* NULL: none is running. */
+    struct announcer announcer;
+    char *problems[PROBLEM_NR];
+};
+
+struct route_pass {
+    struct worker_job job;
+    struct routes *owner; /* NULL: it has been freed. */
+    char *bridge, *node_name;
+    struct k8s_object **objects;
+    const struct route_node **nodes;
+    struct route_plan_input input;
+    bool is_read_only;
+    /* results */
+    struct rt_underlay underlay;
+    struct route_plan plan; /* It has no arena if the underlay could not be read. */
+    struct err tunnel_err, err;
+};
+
+/* ---- on the worker ---- */
+
+/* An error leaves the MTU as it was read, so one failed request does not withdraw a tunnel that works. */
+static void sync_tunnels(struct route_pass *p)
+{
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
+        unsigned *mtu = &p->underlay.tunnel_mtu[f];
+        if (p->plan.needs_tunnel[f])
+            (void)rt_tunnel_set(p->bridge, &p->plan.tunnels[f], mtu, &p->tunnel_err);
+        else if (rt_tunnel_remove(p->bridge, f, &p->tunnel_err) == 0)
+            *mtu = 0;
+    }
+}
+
+static void route_pass_run(struct worker_job *job)
+{
+    struct route_pass *p = container_of(job, struct route_pass, job);
+
+    if (rt_underlay_read(p->bridge, &p->underlay, &p->err) < 0)
+        return;
+    p->plan = route_plan(&p->input);
+    if (!p->is_read_only)
+        sync_tunnels(p);
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        p->input.tunnel_failed[f] = p->plan.needs_tunnel[f] && !p->underlay.tunnel_mtu[f];
+    if (p->input.tunnel_failed[RT_ROUTE_IPV4] || p->input.tunnel_failed[RT_ROUTE_IPV6]) {
+        route_plan_done(&p->plan);
+        p->plan = route_plan(&p->input);
+    }
+    if (!p->is_read_only)
+        (void)rt_routes_set(p->bridge, p->plan.routes, p->plan.routes_len, &p->err);
+}
+
+/* ---- passes ---- */
+
+static void schedule_pass(struct routes *r, int64_t delay_ms)
+{
+    const int64_t now_ms = clock_boot_ms();
+
+    if (now_ms + delay_ms < r->due_ms)
+        r->due_ms = now_ms + delay_ms;
+    if (!r->pass && (k8s_watch_listed(&r->nodes) || k8s_watch_restored(&r->nodes)))
+        loop_timer_start(&r->timer, (r->due_ms > r->pause_end_ms ? r->due_ms : r->pause_end_ms) - now_ms);
+}
+
+static void set_problem(struct routes *r, size_t problem, const char *message)
+{
+    /* Every new node is briefly without its tunnel, so that is not logged. */
+    if (message && problem != ROUTE_PEER_WITHOUT_TUNNEL && !str_eq(message, r->problems[problem]))
+        log_warn(mod, "pods on other nodes may be unreachable", "reason=" LOG_Q, LOG_QUOTE(message));
+    free(r->problems[problem]);
+    r->problems[problem] = xstrdup(message);
+}
+
+static void apply_plan(struct routes *r, const struct route_pass *p)
+{
+    const struct route_plan *plan = &p->plan;
+    const unsigned ipv4 = p->underlay.tunnel_mtu[RT_ROUTE_IPV4], ipv6 = p->underlay.tunnel_mtu[RT_ROUTE_IPV6];
+    const unsigned mtu = ipv4 && (!ipv6 || ipv4 < ipv6) ? ipv4 : ipv6;
+
+    rt_network_set_overlay(r->opts.network, mtu ? r->opts.overlay_port : 0, mtu);
+    rt_network_set_routed_peers(r->opts.network, &(struct rt_network_peers){ .own = plan->own,
+                                                                             .own_len = plan->own_len,
+                                                                             .cidrs = plan->unmasqueraded,
+                                                                             .cidrs_len = plan->unmasqueraded_len });
+    if (!p->is_read_only)
+        announcer_set_plan(&r->announcer, plan);
+    for (size_t i = 0; i < ROUTE_PROBLEM_NR; i++)
+        set_problem(r, i, plan->problems[i]);
+    set_problem(r, PROBLEM_TUNNEL, p->tunnel_err.code ? p->tunnel_err.msg : NULL);
+    log_debug(mod, "synced", "nodes=%zu routes=%zu tunnel_mtu=%u", p->input.nodes_len, plan->routes_len, mtu);
+}
+
+static void route_pass_free(struct route_pass *p)
+{
+    route_plan_done(&p->plan);
+    rt_underlay_done(&p->underlay);
+    for (size_t i = 0; i < p->input.nodes_len; i++)
+        k8s_object_unref(p->objects[i]);
+    free(p->objects);
+    free(p->nodes);
+    free(p->bridge);
+    free(p->node_name);
+    free(p);
+}
+
+static void route_pass_done(struct worker_job *job)
+{
+    struct route_pass *p = container_of(job, struct route_pass, job);
+    struct routes *r = p->owner;
+
+    if (r) {
+        r->pass = NULL;
+        r->pause_end_ms = clock_boot_ms() + PAUSE_MS + (int64_t)p->input.nodes_len;
+        if (p->plan.arena)
+            apply_plan(r, p);
+        set_problem(r, PROBLEM_ROUTES, p->err.code ? p->err.msg : NULL);
+        schedule_pass(r, p->err.code || p->tunnel_err.code || !r->monitor ? RETRY_MS : RESYNC_MS);
+    }
+    route_pass_free(p);
+}
+
+static void routes_on_kernel_change(void *user)
+{
+    schedule_pass(user, KERNEL_SETTLE_MS);
+}
+
+static void routes_on_timer(struct loop_timer *t)
+{
+    struct routes *r = container_of(t, struct routes, timer);
+    struct loop *loop = k8s_client_loop(r->opts.client);
+    struct route_pass *p = NEW(struct route_pass);
+    struct k8s_object *o;
+
+    if (!r->monitor) /* Without a monitor, passes are frequent instead. */
+        (void)rt_route_monitor_new(loop, routes_on_kernel_change, r, &r->monitor, NULL);
+    p->owner = r;
+    p->bridge = xstrdup(r->opts.bridge);
+    p->node_name = xstrdup(r->opts.node_name);
+    p->is_read_only = r->kernel_is_newer;
+    p->objects = xcalloc(k8s_watch_len(&r->nodes) + 1, sizeof(*p->objects));
+    p->nodes = xcalloc(k8s_watch_len(&r->nodes) + 1, sizeof(*p->nodes));
+    p->input = (struct route_plan_input){ .nodes = p->nodes,
+                                          .node_name = p->node_name,
+                                          .underlay = &p->underlay,
+                                          .mode = r->mode,
+                                          .port = r->opts.overlay_port };
+    for (size_t i = 0; k8s_watch_next(&r->nodes, &i, &o); p->input.nodes_len++) {
+        p->objects[p->input.nodes_len] = k8s_object_ref(o);
+        p->nodes[p->input.nodes_len] = k8s_object_get(o);
+    }
+    r->pass = p;
+    r->due_ms = INT64_MAX;
+    worker_submit(loop, WORKER_RUNTIME, &p->job, route_pass_run, route_pass_done);
+}
+
+/* ---- the watch ---- */
+
+static void routes_on_node(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                           struct k8s_object *last)
+{
+    (void)last;
+    if (!before || !after || !route_node_equal(k8s_object_get(before), k8s_object_get(after)))
+        schedule_pass(container_of(w, struct routes, nodes), 0);
+}
+
+static void routes_on_listed(struct k8s_watch *w, bool first)
+{
+    struct routes *r = container_of(w, struct routes, nodes);
+
+    r->is_forbidden = r->kernel_is_newer = false;
+    if (first)
+        schedule_pass(r, 0);
+}
+
+static void routes_on_restored(struct k8s_watch *w, bool listed_this_boot)
+{
+    struct routes *r = container_of(w, struct routes, nodes);
+
+    r->kernel_is_newer = listed_this_boot;
+    schedule_pass(r, 0);
+}
+
+static void routes_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
+{
+    container_of(w, struct routes, nodes)->is_forbidden = outcome == K8S_FORBIDDEN && !k8s_watch_listed(w);
+    if (log_is_news(clock_boot_ms(), "watch nodes %d %d", outcome, err->code))
+        log_warn(mod, outcome == K8S_FORBIDDEN ? NO_NODE_PERMISSION : "cannot watch Nodes",
+                 "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms,
+                 LOG_QUOTE(err->msg));
+}
+
+struct routes *routes_new(const struct routes_opts *opts)
+{
+    static const char *const modes[OVERLAY_MODE_NR] = {
+        [OVERLAY_AUTO] = "auto",
+        [OVERLAY_CROSS_SUBNET] = "cross-subnet",
+        [OVERLAY_ALWAYS] = "always",
+        [OVERLAY_NEVER] = "never",
+    };
+    struct routes *r = NEW(struct routes);
+
+    r->opts = *opts;
+    for (enum overlay_mode mode = 0; mode < OVERLAY_MODE_NR; mode++)
+        if (str_eq(opts->overlay_mode, modes[mode]))
+            r->mode = mode;
+    loop_timer_init(&r->timer, k8s_client_loop(opts->client), "routes", routes_on_timer);
+    announcer_init(&r->announcer, opts->client, &r->nodes, opts->node_name);
+    k8s_watch_init(&r->nodes, routes_on_node, routes_on_listed, routes_on_trouble);
+    k8s_watch_start(
+        &r->nodes, opts->client,
+        &(struct k8s_watch_opts){
+            .kind = K8S_KIND_NODE, .type = &route_node_type, .snapshot = "nodes", .on_restored = routes_on_restored });
+    return r;
+}
+
+void routes_set_node(struct routes *r, const struct k8s_node *node)
+{
+    if (r)
+        announcer_set_node(&r->announcer, node);
+}
+
+void routes_trouble(const struct routes *r, struct buf *ret)
+{
+    if (!r)
+        return;
+    if (r->is_forbidden)
+        buf_puts(ret, "pod routes: " NO_NODE_PERMISSION "\n");
+    if (r->announcer.err.code)
+        buf_printf(ret, "pod routes: cannot annotate the Node: %s\n", r->announcer.err.msg);
+    for (size_t i = 0; i < PROBLEM_NR; i++)
+        if (r->problems[i] && i != ROUTE_OFF_LINK)
+            buf_printf(ret, "pod routes: %s\n", r->problems[i]);
+}
+
+struct routes *routes_free(struct routes *r)
+{
+    if (!r)
+        return NULL;
+    if (r->pass)
+        r->pass->owner = NULL;
+    announcer_done(&r->announcer);
+    loop_timer_stop(&r->timer);
+    rt_route_monitor_free(r->monitor);
+    k8s_watch_stop(&r->nodes);
+    for (size_t i = 0; i < PROBLEM_NR; i++)
+        free(r->problems[i]);
+    free(r);
+    return NULL;
+}

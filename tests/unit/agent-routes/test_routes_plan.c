@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The path to each kind of node, and what this node announces. */
+#include "plan.h"
+
+#include "base/yaml.h"
+#include "fact.h"
+#include "k8s/object.h"
+
+#define BUILTIN           "node.oarsman.dev/pod-routes: 'true', "
+#define SUBNETS(s)        BUILTIN "node.oarsman.dev/direct-subnets: '" s "', "
+#define KEY(name, value)  FLANNEL_KEY(name) ": '" value "', "
+#define BACKEND(type, ip) KEY("kube-subnet-manager", "true") KEY("backend-type", type) KEY("public-ip", ip)
+#define VTEP(vni, mac)    "{\"VNI\":" vni ",\"VtepMAC\":\"" mac "\"}"
+#define VNI(vni, ip)      BACKEND("vxlan", ip) KEY("backend-data", VTEP(vni, "02:00:00:00:00:01"))
+#define VXLAN(ip)         VNI("1", ip)
+#define VXLAN6(ip)        KEY("public-ipv6", ip) KEY("backend-v6-data", VTEP("1", "02:00:00:00:00:06"))
+#define NEAR              "192.0.2.2"
+#define FAR               "198.51.100.2"
+
+struct test_node {
+    const char *ip, *meta, *ip6;
+    const char *cidr; /* NULL: 10.1.N.0/24 and fd01:N::/64 for the node nN. This node is n0. */
+};
+
+struct test_case {
+    const char *name;
+    struct test_node self, peers[3];
+    enum overlay_mode mode;
+    bool foreign_link, tunnel_failed;
+    const char *routes;  /* "=" marks a route that keeps the source address. */
+    const char *state;   /* the tunnels, and the announced backend and addresses */
+    const char *problem; /* a part of the messages; NULL: there are none */
+};
+
+static struct k8s_object *decode_node(const char *yaml)
+{
+    AUTO(buf_done) struct buf json = BUF_TEXT;
+    struct k8s_object *o = NULL;
+    struct err err = ERR_INIT;
+
+    if (yaml_to_json("test", yaml, strlen(yaml), &json, &err) < 0 ||
+        k8s_decode(&route_node_type, json.data, json.len, &o, &err) < 0)
+        fail_msg("%s", err.msg);
+    return o;
+}
+
+static struct k8s_object *make_node(size_t n, const struct test_node *t)
+{
+    AUTO(free) char *cidrs = xasprintf("'fd01:%zu::/64', 10.1.%zu.0/24", n, n);
+    AUTO(free)
+    char *yaml =
+        xasprintf("metadata: {name: n%zu, creationTimestamp: '202%zu-01-01T00:00:00Z', annotations: {%s a: b}}\n"
+                  "spec: {podCIDRs: [%s]}\n"
+                  "status: {addresses: [{type: Hostname, address: 192.0.2.9}, {type: InternalIP, address: '%s'},"
+                  " {type: InternalIP, address: '%s'}]}\n",
+                  n, n, str_or(t->meta, ""), str_or(t->cidr, cidrs), str_or(t->ip6, ""), t->ip ? t->ip : "192.0.2.1");
+
+    return decode_node(yaml);
+}
+
+static struct route_plan plan_case(const struct test_case *c)
+{
+    struct local_address addresses[] = { { AF_INET, 2, 24, { 192, 0, 2, 1 } },
+                                         { AF_INET, 2, 24, { 192, 0, 2, 77 } },
+                                         { AF_INET6, 2, 128, { 0xfd, [15] = 1 } } };
+    struct cidr connected[] = { { { 192, 0, 2 }, 4, 24 }, { { 0xfd }, 16, 64 }, { { 172, 16 }, 4, 16 } };
+    const struct rt_underlay underlay = { .addresses = { .items = addresses, .len = ARRAY_LEN(addresses) },
+                                          .connected = connected,
+                                          .connected_len = ARRAY_LEN(connected),
+                                          .foreign_link = { c->foreign_link ? 'f' : '\0' } };
+    struct k8s_object *objects[4] = { make_node(0, &c->self) };
+    const struct route_node *nodes[4];
+    size_t len = 1;
+
+    for (; len < ARRAY_LEN(objects) && c->peers[len - 1].ip; len++)
+        objects[len] = make_node(len, &c->peers[len - 1]);
+    for (size_t i = 0; i < len; i++)
+        nodes[i] = k8s_object_get(objects[len - 1 - i]);
+    const struct route_plan plan =
+        route_plan(&(struct route_plan_input){ nodes, len, "n0", &underlay, c->mode, 8472, { c->tunnel_failed } });
+    for (size_t i = 0; i < len; i++)
+        k8s_object_unref(objects[i]);
+    return plan;
+}
+
+static void describe(const struct route_plan *plan, struct buf *routes, struct buf *state)
+{
+    const struct route_announcement *a = plan->announcement;
+
+    for (size_t i = 0; i < plan->routes_len; i++) {
+        const struct rt_route *r = &plan->routes[i];
+        buf_puts(routes, i ? ", " : "");
+        for (size_t k = 0; k < plan->unmasqueraded_len; k++)
+            if (cidr_contains(&plan->unmasqueraded[k], r->pods.address, r->pods.address_len))
+                buf_puts(routes, "=");
+        buf_printf(routes, "%s %s", r->is_tunneled ? "tunnel" : "via", IP_ADDRESS_TEXT(&r->node));
+    }
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        if (plan->needs_tunnel[f])
+            buf_printf(state, "link%s.%u ", f ? "6" : "", plan->tunnels[f].vni);
+    if (a->backend)
+        buf_printf(state, "%s%s%s", a->backend, a->public_ip ? " v4" : "", a->public_ipv6 ? " v6" : "");
+}
+
+static const struct test_case cases[] = {
+    { "alone", .routes = "" },
+    { "kindnet", .peers = { { .ip = NEAR } }, .routes = "via " NEAR },
+    { "unknown, far", .peers = { { .ip = FAR } }, .problem = "n1 gets no route" },
+    { "virtual node", .peers = { { .ip = "" } } },
+    { "0.2.0", .peers = { { NEAR, .meta = BUILTIN } }, .routes = "=via " NEAR },
+    { "0.2.0, on another interface", .peers = { { "172.16.0.2", .meta = BUILTIN } }, .routes = "via 172.16.0.2" },
+    { "0.2.0, after flannel", .peers = { { FAR, .meta = BUILTIN VXLAN(FAR) } }, .problem = "no tunnel" },
+    { "same machine", .peers = { { "192.0.2.77", .meta = SUBNETS("192.0.2.77/32") } } },
+    { "built-in, near", .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") VXLAN(NEAR) } }, .routes = "=via " NEAR },
+    { "built-in, far", .peers = { { FAR, .meta = SUBNETS(FAR "/24") VXLAN(FAR) } }, .routes = "=tunnel " FAR,
+      .state = "link.1 vxlan v4" },
+    { "built-in, not ready", .peers = { { FAR, .meta = SUBNETS(FAR "/24") } }, .state = "link.1 vxlan v4",
+      .problem = "not announced" },
+    { "the peer has a smaller subnet", .peers = { { NEAR, .meta = SUBNETS(NEAR "/31") VXLAN(NEAR) } },
+      .routes = "=tunnel " NEAR, .state = "link.1 vxlan v4" },
+    { "always", .mode = OVERLAY_ALWAYS, .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") VXLAN(NEAR) } },
+      .routes = "=tunnel " NEAR, .state = "link.1 vxlan v4" },
+    { "only IPv6 is near", .self.ip6 = "fd00::1",
+      .peers = { { FAR, SUBNETS(FAR "/24,fd00::2/64") VXLAN(FAR), .ip6 = "fd00::2" } },
+      .routes = "=tunnel " FAR ", =via fd00::2", .state = "link.1 vxlan v4" },
+    { "IPv6 only", .self = { "", .ip6 = "fd00::1" },
+      .peers = { { "", BACKEND("vxlan", "") VXLAN6("fd09::2"), .ip6 = "fd09::2" } }, .routes = "=tunnel fd09::2",
+      .state = "link6.1 vxlan v6" },
+    { "flannel, near", .peers = { { NEAR, .meta = VXLAN(NEAR) } }, .routes = "=tunnel " NEAR,
+      .state = "link.1 vxlan v4" },
+    { "DirectRouting", .mode = OVERLAY_CROSS_SUBNET, .peers = { { NEAR, .meta = VXLAN(NEAR) } }, .routes = "=via " NEAR,
+      .state = "vxlan v4" },
+    { "never", .mode = OVERLAY_NEVER, .peers = { { NEAR, .meta = VXLAN(NEAR) } }, .routes = "via " NEAR },
+    { "dual-stack flannel", .self.ip6 = "fd00::1", .peers = { { NEAR, .meta = VXLAN(FAR) VXLAN6("fd09::2") } },
+      .routes = "=tunnel " FAR ", =tunnel fd09::2", .state = "link.1 link6.1 vxlan v4 v6" },
+    { "a missing family", .peers = { { NEAR, .meta = VXLAN(NEAR) VXLAN6("fd09::2") } }, .routes = "via " NEAR,
+      .problem = "IP families" },
+    { "host-gw", .peers = { { FAR, .meta = BACKEND("host-gw", NEAR) } }, .routes = "=via " NEAR,
+      .state = "host-gw v4" },
+    { "host-gw, far", .peers = { { FAR, .meta = BACKEND("host-gw", FAR) } }, .problem = "no route" },
+    { "wireguard", .peers = { { NEAR, .meta = BACKEND("wireguard", NEAR) }, { FAR, .meta = SUBNETS(FAR "/24") } },
+      .routes = "via " NEAR, .problem = "n1 uses the flannel backend \"wireguard\"" },
+    { "the majority's VNI",
+      .peers = { { NEAR, .meta = VXLAN(NEAR) },
+                 { FAR, .meta = VNI("4096", FAR) },
+                 { FAR "0", .meta = VNI("4096", FAR "0") } },
+      .routes = "via " NEAR ", =tunnel " FAR ", =tunnel " FAR "0", .state = "link.4096 vxlan v4",
+      .problem = "n1 has a different" },
+    { "invalid VNI", .peers = { { FAR, .meta = VNI("16777216", FAR) } }, .problem = "invalid" },
+    { "multicast address", .peers = { { FAR, .meta = VXLAN("224.0.0.1") } }, .problem = "invalid" },
+    { "zero MAC",
+      .peers = { { FAR, .meta = BACKEND("vxlan", FAR) KEY("backend-data", VTEP("1", "00:00:00:00:00:00")) } },
+      .problem = "invalid" },
+    { "null data", .peers = { { FAR, .meta = BACKEND("vxlan", FAR) KEY("backend-data", "null") } },
+      .problem = "invalid" },
+    { "no VXLAN", .tunnel_failed = true, .peers = { { NEAR, .meta = VXLAN(NEAR) } }, .routes = "via " NEAR },
+    { "the last peer has left", .self.meta = SUBNETS("192.0.2.1/24") VXLAN("192.0.2.1") },
+    { "flanneld runs here", .foreign_link = true, .self.meta = SUBNETS("192.0.2.1/24") VXLAN("192.0.2.1"),
+      .peers = { { FAR, .meta = VXLAN(FAR) } }, .state = "vxlan v4", .problem = "belongs to flanneld" },
+    { "overlaps our pods", .peers = { { NEAR, .cidr = "10.0.0.0/8" } }, .problem = "overlaps" },
+    { "overlaps our address", .peers = { { "172.16.0.2", .cidr = "192.0.2.0/25" } }, .problem = "overlaps" },
+    { "the older node wins", .peers = { { NEAR, .cidr = "10.2.1.0/24" }, { NEAR "0", .cidr = "10.2.0.0/16" } },
+      .routes = "via " NEAR, .problem = "n2 gets no route" },
+};
+
+FACT(each_kind_of_node_gets_its_path)
+{
+    for (const struct test_case *c = cases; c < cases + ARRAY_LEN(cases); c++) {
+        AUTO(route_plan_done) struct route_plan plan = plan_case(c);
+        AUTO(buf_done) struct buf routes = BUF_TEXT;
+        AUTO(buf_done) struct buf state = BUF_TEXT;
+        AUTO(buf_done) struct buf problems = BUF_TEXT;
+
+        describe(&plan, &routes, &state);
+        for (size_t i = 0; i < ROUTE_PROBLEM_NR; i++)
+            buf_puts(&problems, str_or(plan.problems[i], ""));
+        if (!str_eq(buf_str(&routes), str_or(c->routes, "")) || !str_eq(buf_str(&state), str_or(c->state, "")) ||
+            (c->problem ? !strstr(buf_str(&problems), c->problem) : problems.len > 0))
+            fail_msg("%s: %s; %s; %s", c->name, buf_str(&routes), buf_str(&state), buf_str(&problems));
+    }
+}
+
+FACT(the_announcement_follows_the_administrators_annotations)
+{
+    static const struct test_case c = { .self = { .meta = KEY("node-public-ip", "192.0.2.77")
+                                                      KEY("public-ip-overwrite", "203.0.113.1"),
+                                                  .ip6 = "fd00::1" },
+                                        .peers = { { FAR, .meta = VXLAN(FAR) } } };
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+
+    assert_string_equal(IP_ADDRESS_TEXT(&plan.tunnels[RT_ROUTE_IPV4].local), "192.0.2.77");
+    assert_string_equal(plan.announcement->public_ip, "203.0.113.1");
+    assert_string_equal(plan.announcement->subnets, "192.0.2.1/24,fd00::1/64");
+    /* A release that derived another MAC address would interrupt the tunnels during the upgrade. */
+    assert_string_equal(plan.announcement->data, VTEP("1", "0a:0f:65:50:b5:07"));
+}
+
+FACT(a_status_report_is_no_change)
+{
+    AUTO(k8s_object_unref) struct k8s_object *before = decode_node("metadata: {name: a, resourceVersion: '1'}");
+    AUTO(k8s_object_unref)
+    struct k8s_object *report = decode_node("metadata: {name: a, resourceVersion: '2', annotations: {a: b}}\n"
+                                            "status: {conditions: [{type: Ready, status: 'True'}]}");
+    AUTO(k8s_object_unref)
+    struct k8s_object *moved = decode_node("metadata: {name: a, annotations: {" KEY("public-ip", FAR) "a: b}}");
+
+    assert_true(route_node_equal(k8s_object_get(before), k8s_object_get(report)));
+    assert_false(route_node_equal(k8s_object_get(before), k8s_object_get(moved)));
+}
