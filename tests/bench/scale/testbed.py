@@ -1,33 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
 """A control plane with one oarsman node, and the counters that the scale benchmark reads from both."""
 
-import base64
 import contextlib
 import dataclasses
-import json
-import os
 import pathlib
 import re
 import time
 from collections.abc import Iterator
 
-from testkit.api import Object, etcd
+from testkit.bench import cpu_ms
 from testkit.cluster import Cluster, Node, start_cluster
-from testkit.system import HarnessError, stat_fields, wait_for
+from testkit.system import HarnessError, wait_for
 
 NODE = "n1"
 HEALTHZ_PORT = 10248
-ETCD_OPERATIONS = 100  # etcd allows 128 in one transaction.
 
 
 def samples(page: bytes, name: str) -> Iterator[tuple[dict[str, str], float]]:
     """Yields the labels and the value of each sample of a Prometheus metric."""
     for labels, value in re.findall(rf"^{name}(?:\{{(.*)\}})? (\S+)", page.decode(), re.MULTILINE):
         yield dict(re.findall(r'(\w+)="([^"]*)"', labels)), float(value)
-
-
-def to_base64(text: str) -> str:
-    return base64.b64encode(text.encode()).decode()
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,11 +52,7 @@ class Testbed(Node):
     def cpu(self) -> Cpu:
         if not (pid := self.agent_pid()):
             raise HarnessError("the agent does not run")
-        fields = stat_fields(pid)
-        children_ms = (int(fields[13]) + int(fields[14])) * 1000 / os.sysconf("SC_CLK_TCK")
-        process_clock = ~pid << 3 | 2  # This is the result of clock_getcpuclockid(), which Python lacks.
-        return Cpu(time.clock_gettime(process_clock) * 1000 + children_ms,
-                   self.cgroup_cpu_ms("kubepods") + self.cgroup_cpu_ms("oarsman-conmon"))
+        return Cpu(cpu_ms(pid), self.cgroup_cpu_ms("kubepods") + self.cgroup_cpu_ms("oarsman-conmon"))
 
     def settle(self) -> None:
         """Waits until the agent uses less than 1 % of a core for a second. A minute is the limit."""
@@ -86,17 +74,6 @@ class Testbed(Node):
         return int(sum(value for labels, value in samples(self.api.page("/metrics"), "apiserver_request_total")
                        if labels["resource"] in ("pods", "serviceaccounts", "configmaps", "secrets")
                        and labels["scope"] != "cluster" and labels["verb"] != "WATCH"))
-
-    def store_pods(self, pods: list[Object]) -> None:
-        """Writes pods directly into etcd, which costs a small part of creating them and patching their status.
-
-        The pods of a transaction share a resource version, which a watch does not expect, so the agent must be stopped.
-        """
-        for start in range(0, len(pods), ETCD_OPERATIONS):
-            etcd("kv/txn", {"success": [
-                {"request_put": {"key": to_base64("/registry/pods/{namespace}/{name}".format(**pod["metadata"])),
-                                 "value": to_base64(json.dumps(pod))}}
-                for pod in pods[start:start + ETCD_OPERATIONS]]})
 
 
 @contextlib.contextmanager

@@ -4,6 +4,8 @@
 system      runs programs, waits for conditions and reads /proc
 api         has the clients of the API server, the kubelet API and etcd
 cluster     starts and removes a control plane, its registry and its nodes
+network     creates network namespaces, and runs kube-proxy in one
+bench       has the figures, CPU times and bulk writes of benchmarks
 inventory   lists what a node could leak, and compares two such lists
 play        runs pods with "oarsman play"
 

@@ -33,7 +33,7 @@ def build(option: str) -> pathlib.Path:
     return pathlib.Path(run(TESTS / "cluster/build-controlplane", option))
 
 
-def _enter_network(namespace: IO[bytes]) -> None:
+def enter_network(namespace: IO[bytes]) -> None:
     if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), CLONE_NEWNET) < 0:
         raise OSError(ctypes.get_errno(), f"cannot enter {namespace.name}")
 
@@ -57,10 +57,10 @@ class Cluster:
         """Runs a command of tests/cluster/cluster, such as "kubectl" or "stop"."""
         return run(*self.command(*arguments), stdin=stdin)
 
-    def start_registry(self, *images: str) -> None:
-        """Starts REGISTRY with these images of tests/support/images."""
-        run(TESTS / "support/registry", "start", self.directory / "registry")
-        self.cleanup.callback(run, TESTS / "support/registry", "remove", self.directory / "registry")
+    def start_registry(self, *images: str, name: str = "registry") -> None:
+        """Starts REGISTRY in this thread's network namespace, with these images of tests/support/images."""
+        run(TESTS / "support/registry", "start", self.directory / name)
+        self.cleanup.callback(run, TESTS / "support/registry", "remove", self.directory / name)
         run(TESTS / "support/images", "--push", REGISTRY, *images)
 
 
@@ -74,8 +74,8 @@ def start_cluster(*nodes: str, **environment: str) -> Iterator[Cluster]:
     with open("/proc/thread-self/ns/net", "rb") as outside, cluster.cleanup:
         cluster.cleanup.callback(cluster.tool, "down")
         with open(cluster.variables["NETNS"], "rb") as inside:
-            _enter_network(inside)
-        cluster.cleanup.callback(_enter_network, outside)
+            enter_network(inside)
+        cluster.cleanup.callback(enter_network, outside)
         yield cluster
 
 

@@ -1,0 +1,189 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Servers and clients for TCP, UDP and SCTP in many network namespaces, all in one thread.
+
+A server responds with its name and the client's address. The kernel delivers a packet between namespaces during the
+call that sends it, so a short silence means that the packet was dropped, even on a busy machine.
+
+SCTP uses raw sockets, because many kernels can track and translate it but have no sockets for it. The client sends an
+INIT, and the response is the cookie of an INIT ACK.
+"""
+
+import contextlib
+import errno
+import functools
+import itertools
+import selectors
+import socket
+import struct
+import zlib
+
+PROTOCOLS = {"TCP": (socket.SOCK_STREAM, 0), "UDP": (socket.SOCK_DGRAM, 0), "SCTP": (socket.SOCK_RAW, 132)}
+SILENCE_S = 0.15
+MAX_WAITING = 200
+SCTP_INIT, SCTP_INIT_ACK, SCTP_COOKIE = 1, 2, 7
+RECEIVE_ERRORS = {socket.AF_INET: (socket.IPPROTO_IP, 11), socket.AF_INET6: (socket.IPPROTO_IPV6, 25)}
+CRC32C = [functools.reduce(lambda crc, _: crc >> 1 ^ (crc & 1) * 0x82F63B78, range(8), byte) for byte in range(256)]
+
+
+def sctp_packet(ports, verification_tag, chunk_type, cookie=b""):
+    parameter = struct.pack("!HH64s", SCTP_COOKIE, 68, cookie) if cookie else b""
+    header = struct.pack("!HHI", *ports, verification_tag)
+    chunk = struct.pack("!BBHIIHHI", chunk_type, 0, 20 + len(parameter), zlib.crc32(header) | 1, 65535, 1, 1, 1)
+    crc = 0xFFFFFFFF
+    for byte in header + bytes(4) + chunk + parameter:
+        crc = CRC32C[(crc ^ byte) & 0xFF] ^ crc >> 8
+    return header + struct.pack("<I", crc ^ 0xFFFFFFFF) + chunk + parameter
+
+
+def receive_sctp(sock):
+    """Returns the sender, the two ports, the chunk's type, its initiate tag and its cookie."""
+    packet, sender = sock.recvfrom(512)
+    if sock.family == socket.AF_INET:
+        packet = packet[(packet[0] & 15) * 4:]
+    return sender[0], *struct.unpack_from("!HH8xB3xI", packet), packet[36:].rstrip(b"\0")
+
+
+class Host:
+    """One address in a namespace."""
+
+    def __init__(self, namespace, address):
+        self.namespace, self.address = namespace, address
+        self.ports = itertools.cycle(range(11000, 30000))  # A port that returned sooner could match an old flow.
+
+    def bind(self, protocol, port):
+        sock = self.namespace.open_socket(self.address, *PROTOCOLS[protocol])
+        sock.setblocking(False)
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        sock.bind((self.address, port))
+        return sock
+
+
+class Flow:
+    """A client. Each exchange sets `result` to the response, "refused", "timeout" or the name of another error."""
+
+    def __init__(self, host, protocol, address, port):
+        self.host, self.protocol, self.address, self.port = host, protocol, address, port
+        self.source_port, self.socket, self.result = next(host.ports), None, None
+
+    def send(self):
+        if not self.socket:
+            self.socket = self.host.bind(self.protocol, self.source_port)
+            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            if self.protocol != "UDP":
+                self.socket.setsockopt(*RECEIVE_ERRORS[self.socket.family], 1)
+            self.socket.connect((self.address, self.port))  # For TCP, this raises BlockingIOError.
+        self.socket.send(sctp_packet((self.source_port, self.port), 0, SCTP_INIT) if self.protocol == "SCTP" else b"?")
+
+    def receive(self):
+        """Returns None for a packet or an ICMP error of another flow, which a raw socket also gets."""
+        if self.protocol != "SCTP":
+            # recv() does not report an ICMP error that has arrived during connect().
+            if error := self.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+                raise OSError(error, "socket error")
+            return self.socket.recv(512).decode() or "closed"
+        with contextlib.suppress(BlockingIOError):
+            sent, ancillary, _, _ = self.socket.recvmsg(512, 512, socket.MSG_ERRQUEUE)
+            if struct.unpack_from("!HH", sent) != (self.source_port, self.port):
+                return None
+            raise OSError(struct.unpack_from("I", ancillary[0][2])[0], "ICMP error")
+        _, source, destination, chunk_type, _, cookie = receive_sctp(self.socket)
+        is_ours = (source, destination, chunk_type) == (self.port, self.source_port, SCTP_INIT_ACK)
+        return cookie.decode() if is_ours else None
+
+    def close(self):
+        self.socket.close()
+
+
+class Traffic:
+    def __init__(self):
+        self._selector = selectors.EpollSelector()
+        self._waiting = {}  # For each flow, whether it stays open.
+
+    def _watch(self, sock, handler, *arguments):
+        self._selector.register(sock, selectors.EVENT_READ, functools.partial(handler, *arguments))
+
+    def _run_until_silent(self, seconds):
+        while events := self._selector.select(seconds if self._waiting else 0):
+            for key, _ in events:
+                key.data()
+
+    # ---- Servers ----
+
+    def serve(self, host, port, name):
+        for protocol, handler in ("TCP", self._accept), ("UDP", self._respond_udp), ("SCTP", self._respond_sctp):
+            sock = host.bind(protocol, port)
+            if protocol == "TCP":
+                sock.listen(MAX_WAITING)
+            self._watch(sock, handler, sock, port, name)
+
+    def _accept(self, listener, _, name):
+        connection, client = listener.accept()
+        response = f"{name} sees {client[0]}".encode()
+        self._watch(connection, self._respond_tcp, connection, response)
+        with contextlib.suppress(ConnectionError):
+            connection.send(response)
+
+    def _respond_tcp(self, connection, response):
+        with contextlib.suppress(OSError):
+            if connection.recv(512):
+                connection.send(response)
+                return
+        self._selector.unregister(connection)
+        connection.close()
+
+    def _respond_udp(self, sock, _, name):
+        _, client = sock.recvfrom(512)
+        with contextlib.suppress(PermissionError):
+            sock.sendto(f"{name} sees {client[0]}".encode(), client)
+
+    def _respond_sctp(self, sock, port, name):
+        client, source, destination, chunk_type, tag, _ = receive_sctp(sock)
+        if (destination, chunk_type) == (port, SCTP_INIT):
+            response = sctp_packet((port, source), tag, SCTP_INIT_ACK, f"{name} sees {client}".encode())
+            with contextlib.suppress(PermissionError):
+                sock.sendto(response, (client, 0))
+
+    # ---- Clients ----
+
+    def exchange(self, flows, keep_open=False):
+        """Sends a request on each flow, and waits for all results."""
+        for flow in flows:
+            error = None
+            try:
+                flow.send()
+            except (BlockingIOError, PermissionError):  # The output hook drops and rejects with EPERM.
+                pass
+            except OSError as caught:
+                error = caught
+            self._waiting[flow] = keep_open
+            self._watch(flow.socket, self._on_response, flow)
+            if error:
+                self._fail(flow, error)
+            self._run_until_silent(0)
+            if len(self._waiting) >= MAX_WAITING:
+                self._expire()
+        self._expire()
+
+    def _on_response(self, flow):
+        try:
+            if response := flow.receive():
+                self._finish(flow, response)
+        except BlockingIOError:
+            with contextlib.suppress(BlockingIOError):  # A queued error would keep the socket ready.
+                flow.socket.recvmsg(0, 0, socket.MSG_ERRQUEUE)
+        except OSError as error:
+            self._fail(flow, error)
+
+    def _expire(self):
+        self._run_until_silent(SILENCE_S)
+        for flow in list(self._waiting):
+            self._finish(flow, "timeout")
+
+    def _fail(self, flow, error):
+        self._finish(flow, "refused" if error.errno == errno.ECONNREFUSED else errno.errorcode[error.errno])
+
+    def _finish(self, flow, result):
+        flow.result = result
+        self._selector.unregister(flow.socket)
+        if not self._waiting.pop(flow):
+            flow.close()
