@@ -255,6 +255,13 @@ static void on_node_seen(void *user, const struct k8s_node *node)
     struct daemon *d = user;
     csi_set_node(d->csi, node);
     routes_set_node(d->routes, node);
+    proxy_set_node(d->proxy, node);
+}
+
+static void on_proxy_failure(void *user, const char *message)
+{
+    struct daemon *d = user;
+    node_set_proxy_failure(d->node, message);
 }
 
 static size_t daemon_volumes_in_use(void *user, const char **ret, size_t max)
@@ -548,7 +555,9 @@ static int daemon_start(struct daemon *d, struct err *err)
                                                    .network = runtime_stack_network(d->stack),
                                                    .node_name = d->facts.name,
                                                    .bridge = d->config->bridge_name,
-                                                   .table = table });
+                                                   .table = table,
+                                                   .on_failure = on_proxy_failure,
+                                                   .user = d });
         d->routes = routes_new(&(struct routes_opts){ .client = d->client,
                                                       .network = runtime_stack_network(d->stack),
                                                       .node_name = d->facts.name,
@@ -582,7 +591,7 @@ static void daemon_stop(struct daemon *d)
     loop_timer_stop(&d->qos_refresh);
     pods_unit_free(d->pods_unit);
     daemon_stop_finding_pods(d);
-    proxy_free(d->proxy);
+    d->proxy = proxy_free(d->proxy);
     d->routes = routes_free(d->routes);
     rt_util_chains_free(d->util_chains);
     daemon_stop_serving(d);

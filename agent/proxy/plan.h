@@ -1,21 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* plan.h - what a cluster's Services, EndpointSlices and Nodes mean for the network of this node. Pure. */
+/* plan.h - what one Service and its EndpointSlices mean for this node. Pure. */
 #pragma once
 
-#include <stddef.h>
-
-#include "base/local_addresses.h"
-#include "k8s/endpoint_slice.h"
-#include "k8s/node.h"
-#include "k8s/service.h"
+#include "k8s/service_brief.h"
 #include "network/services.h"
 
-struct arena;
+struct proxy_node {
+    const char *name;
+    const char *zone;         /* may be NULL */
+    struct ip_address ips[2]; /* the first of each family */
+};
 
-/*
- * IPv4 alone. In the arena, strings borrowed from the objects; NULL: the arena is full. slices: sorted here.
- * node_name: whose endpoints are "local".
- */
-const struct rt_service *proxy_services(const struct k8s_service *const *services, size_t services_len,
-                                        const struct k8s_endpoint_slice **slices, size_t slices_len,
-                                        const char *node_name, struct arena *arena, size_t *ret_len);
+struct proxy_slices {
+    const struct k8s_slice_brief **items;
+    size_t len, cap;
+};
+
+struct proxy_plan {
+    struct rt_frontend *frontends;
+    size_t len;
+    bool too_large; /* Some frontends are missing because of LIMIT_SERVICE_ELEMENTS. */
+    bool load_balancer;
+    uint16_t health_port; /* 0: none */
+    size_t healthy_local; /* the number of ready endpoints on this node, if there is a health port */
+};
+
+/* service may be NULL. The result is in the arena, which must have no maximum. */
+struct proxy_plan proxy_plan(const struct k8s_service_brief *service, const struct proxy_slices *slices,
+                             const struct proxy_node *node, struct arena *arena);

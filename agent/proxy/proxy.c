@@ -1,122 +1,263 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * proxy.c - two watches; a moment after a change, all rules are computed again. Until the first lists are complete,
- * the rules of an earlier agent stay in the kernel and work on, except those that could block the API server.
+ * proxy.c - watches Services and EndpointSlices, and plans each Service again when it or one of its slices changes.
+ * Until both lists are complete, the rules of the previous agent stay in force.
  */
 #include "proxy/proxy.h"
 
-#include <stdlib.h>
-#include <sys/socket.h>
-
-#include "base/arena.h"
 #include "base/clock.h"
-#include "base/limits.h"
+#include "base/list.h"
 #include "base/log.h"
-#include "base/loop.h"
 #include "base/mem.h"
+#include "base/pass.h"
+#include "base/rate_limit.h"
 #include "base/str.h"
+#include "health.h"
+#include "k8s/node.h"
+#include "k8s/service_cidr.h"
 #include "k8s/watch.h"
-#include "network/network.h"
 #include "plan.h"
 
 #define NO_PERMISSION "nodes lack permission to watch Services"
 
 static const char mod[] = "proxy";
 
-enum { TOGETHER_MS = 20, AGAIN_MS = 10000 };
+enum { SYNCS_PER_SECOND = 10, SYNCS_BURST = 10 };
 enum watched { SERVICES, SLICES, WATCHED_NR };
 
+/* It exists while the Service or one of its slices does. The objects are borrowed from the watches. */
+struct proxy_service {
+    struct list node; /* in proxy.dirty */
+    char *key;        /* "namespace/name" */
+    const struct k8s_service_brief *service;
+    struct proxy_slices slices;
+};
+
 struct proxy {
-    struct loop *loop;
-    char *node_name;
-    struct rt_network *network;
-    struct rt_services *services;
+    struct k8s_client *client;
+    void (*on_failure)(void *user, const char *message);
+    void *user;
+    char *node_name, *zone;
+    struct proxy_node node;
     struct watched_kind {
         struct k8s_watch watch;
         struct proxy *proxy;
+        bool complete;  /* Its objects are at least as new as the kernel's rules. */
         bool forbidden; /* The last failure of the watch was a 403. */
     } kinds[WATCHED_NR];
-    struct loop_timer update;
+    struct k8s_watch ranges;
+    struct map services;
+    struct list dirty;
+    struct pass pass;
+    struct rate_limit rate;
+    struct rt_services *rules;
+    struct proxy_health health;
+    char *failure;
 };
 
-static void update_soon(struct proxy *p)
+static void proxy_service_free(struct proxy_service *s)
 {
-    if (!loop_timer_running(&p->update))
-        loop_timer_start(&p->update, TOGETHER_MS);
+    free(s->slices.items);
+    free(s->key);
+    free(s);
 }
 
-/* All objects of a watch; in the arena. */
-static const void **all_of(const struct k8s_watch *w, struct arena *arena, size_t *ret_len)
+static void proxy_mark_dirty(struct proxy *p, struct proxy_service *s)
 {
-    const void **all = arena_alloc(arena, (k8s_watch_len(w) + 1) * sizeof(*all));
-    struct k8s_object *o;
-
-    *ret_len = 0;
-    for (size_t i = 0; all && k8s_watch_next(w, &i, &o);)
-        all[(*ret_len)++] = k8s_object_get(o);
-    return all;
+    if (!list_linked(&s->node))
+        list_push_back(&p->dirty, &s->node);
+    pass_schedule(&p->pass);
 }
 
-static void proxy_on_services(void *user, const struct err *err)
+/* Returns the entry of a Service that is about to change. */
+static struct proxy_service *proxy_touch(struct proxy *p, const char *namespace_, const char *name)
+{
+    AUTO(free) char *key = xasprintf("%s/%s", str_or(namespace_, ""), str_or(name, ""));
+    struct proxy_service *s = map_get(&p->services, key);
+
+    if (!s) {
+        s = NEW(struct proxy_service);
+        s->key = TAKE_PTR(key);
+        (void)map_put(&p->services, s->key, s);
+    }
+    proxy_mark_dirty(p, s);
+    return s;
+}
+
+/* ---- rules ---- */
+
+/* A Service can have the API server's address and port. The node would never learn that it has been deleted. */
+static void bypass_api_server(struct proxy *p)
+{
+    struct rt_frontend frontends[K8S_PEERS_MAX];
+    size_t len;
+    const struct ip_endpoint *peers = k8s_client_peers(p->client, &len);
+
+    for (size_t i = 0; i < len; i++)
+        frontends[i] = (struct rt_frontend){ .kind = RT_FRONTEND_BYPASS, .protocol = RT_TCP, .at = peers[i] };
+    if (len)
+        rt_services_set(p->rules, "API server", frontends, len);
+}
+
+static void sync_service(struct proxy *p, struct proxy_service *s)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const struct proxy_plan plan = proxy_plan(s->service, &s->slices, &p->node, arena);
+
+    if (plan.too_large && log_is_news(clock_boot_ms(), "large service %s", s->key))
+        log_warn(mod, "a Service has too many addresses, ports and endpoints, so its last ports are not served",
+                 "service=" LOG_Q, LOG_QUOTE(s->key));
+    rt_services_set(p->rules, s->key, plan.frontends, plan.len);
+    proxy_health_update(&p->health, s->key, &plan);
+    list_remove(&s->node);
+    if (!s->service && !s->slices.len)
+        proxy_service_free(map_remove(&p->services, s->key));
+}
+
+static void proxy_on_pass(struct pass *pass)
+{
+    struct proxy *p = container_of(pass, struct proxy, pass);
+    struct proxy_service *s;
+
+    if (!p->kinds[SERVICES].complete || !p->kinds[SLICES].complete)
+        return;
+    if (!rate_limit_try(&p->rate, clock_boot_ms())) {
+        pass_schedule_at(pass, clock_boot_ms() + 1000 / SYNCS_PER_SECOND);
+        return;
+    }
+    bypass_api_server(p);
+    list_each(s, &p->dirty, struct proxy_service, node)
+        sync_service(p, s);
+    rt_services_complete(p->rules);
+}
+
+static void proxy_on_sync(void *user, const struct err *err)
 {
     struct proxy *p = user;
+    const char *failure = err ? err->msg : NULL;
 
-    if (!err)
+    if (proxy_health_set_in_sync(&p->health, !err)) {
+        log_info(mod, "the rules of Services are installed", "services=%zu", k8s_watch_len(&p->kinds[SERVICES].watch));
+        rt_services_tune_conntrack(); /* The rules have loaded its module. */
+    }
+    if (str_eq(str_or(failure, ""), str_or(p->failure, "")))
         return;
-    log_warn(mod, "cannot update the Service rules, retrying", "retry_ms=%d error=" LOG_Q, AGAIN_MS,
-             LOG_QUOTE(err->msg));
-    loop_timer_start(&p->update, AGAIN_MS);
+    if (failure)
+        log_warn(mod, "cannot install the rules of Services, retrying", "error=" LOG_Q, LOG_QUOTE(failure));
+    free(TAKE(p->failure, xstrdup(failure)));
+    p->on_failure(p->user, failure);
 }
 
-static void update_services(struct proxy *p, struct arena *arena)
+void proxy_set_node(struct proxy *p, const struct k8s_node *node)
 {
-    size_t services_len, slices_len, len = 0;
-    const void **services = all_of(&p->kinds[SERVICES].watch, arena, &services_len);
-    const void **slices = all_of(&p->kinds[SLICES].watch, arena, &slices_len);
-    const struct rt_service *rules = services && slices
-                                         ? proxy_services((const struct k8s_service *const *)services, services_len,
-                                                          (const struct k8s_endpoint_slice **)slices, slices_len,
-                                                          p->node_name, arena, &len)
-                                         : NULL;
+    const char *zone = str_or(json_map_get(&node->metadata.labels, "topology.kubernetes.io/zone"), "");
+    struct ip_address ips[2] = { { .len = 0 } };
+    struct proxy_service *s;
 
-    if (rules)
-        rt_services_set(p->services, rules, len, proxy_on_services, p);
-    else
-        log_warn(mod, "there are too many services", "services=%zu slices=%zu", services_len, slices_len);
-}
+    if (!p)
+        return;
+    p->health.leaving = node->metadata.deletion_timestamp.has;
+    for (size_t i = 0; i < node->spec.taints.len; i++)
+        p->health.leaving |= str_eq(node->spec.taints.items[i].key, "ToBeDeletedByClusterAutoscaler");
+    for (size_t i = node->status.addresses.len; i-- > 0;) {
+        const struct ip_address a = ip_address_parse(node->status.addresses.items[i].address);
 
-static void proxy_on_update(struct loop_timer *t)
-{
-    struct proxy *p = container_of(t, struct proxy, update);
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-
-    if (k8s_watch_listed(&p->kinds[SERVICES].watch) && k8s_watch_listed(&p->kinds[SLICES].watch))
-        update_services(p, arena);
+        if (a.len && (!ips[a.len == 16].len || str_eq(node->status.addresses.items[i].type, "InternalIP")))
+            ips[a.len == 16] = a;
+    }
+    if (str_eq(zone, p->zone) && memcmp(ips, p->node.ips, sizeof(ips)) == 0)
+        return;
+    free(TAKE(p->zone, xstrdup(zone)));
+    p->node.zone = p->zone;
+    memcpy(p->node.ips, ips, sizeof(ips));
+    map_each(s, &p->services)
+        proxy_mark_dirty(p, s);
 }
 
 /* ---- watches ---- */
 
-static void proxy_on_change(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
-                            struct k8s_object *last)
+static void proxy_on_service(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                             struct k8s_object *last)
 {
+    struct proxy *p = container_of(w, struct watched_kind, watch)->proxy;
+    const struct k8s_object_id id = k8s_object_id(after ? after : before);
+
+    (void)last;
+    proxy_touch(p, id.namespace, id.name)->service = K8S_OBJECT_AS(after, k8s_service_brief);
+}
+
+static void proxy_on_slice(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                           struct k8s_object *last)
+{
+    struct proxy *p = container_of(w, struct watched_kind, watch)->proxy;
+    const struct k8s_slice_brief *old = K8S_OBJECT_AS(before, k8s_slice_brief),
+                                 *new = K8S_OBJECT_AS(after, k8s_slice_brief);
+
+    (void)last;
+    if (old) {
+        struct proxy_slices *all = &proxy_touch(p, old->metadata.namespace, old->metadata.labels.service_name)->slices;
+
+        for (size_t i = 0; i < all->len; i++)
+            if (all->items[i] == old)
+                all->items[i] = all->items[--all->len];
+    }
+    if (new) {
+        struct proxy_slices *all = &proxy_touch(p, new->metadata.namespace, new->metadata.labels.service_name)->slices;
+
+        all->items = xgrow(all->items, &all->cap, all->len + 1, sizeof(const struct k8s_slice_brief *));
+        all->items[all->len++] = new;
+    }
+}
+
+static void proxy_on_range(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                           struct k8s_object *last)
+{
+    AUTO(free) struct cidr *ranges = NULL;
+    struct k8s_object *o;
+    size_t len = 0, cap = 0;
+
     (void)before;
     (void)after;
     (void)last;
-    update_soon(container_of(w, struct watched_kind, watch)->proxy);
+    for (size_t i = 0; k8s_watch_next(w, &i, &o);) {
+        const struct k8s_service_cidr_spec *spec = &K8S_OBJECT_AS(o, k8s_service_cidr)->spec;
+
+        for (size_t k = 0; k < spec->cidrs.len; k++) {
+            ranges = xgrow(ranges, &cap, len + 1, sizeof(*ranges));
+            len += cidr_parse_network(spec->cidrs.items[k], &ranges[len]) == 0;
+        }
+    }
+    rt_services_set_ranges(container_of(w, struct proxy, ranges)->rules, ranges, len);
+}
+
+/* Kubernetes has ServiceCIDRs from 1.33 on. The next list of EndpointSlices starts the watch again. */
+static void proxy_on_ranges_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err,
+                                    int64_t retry_ms)
+{
+    (void)err;
+    (void)retry_ms;
+    if (outcome == K8S_FORBIDDEN || outcome == K8S_NOT_FOUND)
+        k8s_watch_stop(w);
 }
 
 static void proxy_on_listed(struct k8s_watch *w, bool first)
 {
+    struct watched_kind *kind = container_of(w, struct watched_kind, watch);
+    struct proxy *p = kind->proxy;
+
     (void)first;
-    update_soon(container_of(w, struct watched_kind, watch)->proxy);
+    kind->complete = true;
+    pass_schedule(&p->pass);
+    if (kind != &p->kinds[SLICES] || k8s_watch_listed(&p->ranges))
+        return;
+    k8s_watch_stop(&p->ranges);
+    k8s_watch_start(&p->ranges, p->client, &(struct k8s_watch_opts){ .kind = K8S_KIND_SERVICE_CIDR });
 }
 
-static void unblock_api_server(struct proxy *p)
+static void proxy_on_restored(struct k8s_watch *w, bool listed_this_boot)
 {
-    struct err err = ERR_INIT;
-
-    if (rt_services_unblock(p->services, &err) < 0 && log_is_news(clock_boot_ms(), "unblock %d", err.code))
-        log_warn(mod, "cannot remove the reject rules of the previous agent", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (!listed_this_boot)
+        proxy_on_listed(w, true);
 }
 
 /* Nodes may read these only with a binding for their group: the message has the command. */
@@ -125,7 +266,7 @@ static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, cons
     struct watched_kind *kind = container_of(w, struct watched_kind, watch);
 
     kind->forbidden = outcome == K8S_FORBIDDEN;
-    unblock_api_server(kind->proxy); /* The first attempt may have failed. */
+    bypass_api_server(kind->proxy); /* Its address may be new. */
     if (!log_is_news(clock_boot_ms(), "watch services %d %d", outcome, err->code))
         return;
     log_warn(mod,
@@ -145,21 +286,35 @@ const char *proxy_trouble(const struct proxy *p)
 
 struct proxy *proxy_new(const struct proxy_opts *opts)
 {
-    static const enum k8s_kind_id kinds[] = { [SERVICES] = K8S_KIND_SERVICE, [SLICES] = K8S_KIND_ENDPOINT_SLICE };
+    static const struct k8s_watch_opts watches[] = {
+        [SERVICES] = { .kind = K8S_KIND_SERVICE,
+                       .type = &k8s_service_brief_type,
+                       .snapshot = "services",
+                       .on_restored = proxy_on_restored },
+        [SLICES] = { .kind = K8S_KIND_ENDPOINT_SLICE,
+                     .type = &k8s_slice_brief_type,
+                     .snapshot = "endpointslices",
+                     .on_restored = proxy_on_restored },
+    };
+    struct loop *loop = k8s_client_loop(opts->client);
     struct proxy *p = NEW(struct proxy);
 
-    p->loop = k8s_client_loop(opts->client);
-    p->node_name = xstrdup(opts->node_name);
-    p->network = opts->network;
-    p->services =
-        rt_services_new(p->loop, &(struct rt_services_config){ .table = opts->table, .bridge = opts->bridge });
-    unblock_api_server(p);
-    rt_services_enable_forwarding(p->network);
-    loop_timer_init(&p->update, p->loop, "proxy", proxy_on_update);
+    *p = (struct proxy){ .client = opts->client, .on_failure = opts->on_failure, .user = opts->user };
+    p->node.name = p->node_name = xstrdup(opts->node_name);
+    list_init(&p->dirty);
+    pass_init(&p->pass, loop, "proxy", proxy_on_pass);
+    rate_limit_init(&p->rate, SYNCS_PER_SECOND, SYNCS_BURST, clock_boot_ms());
+    proxy_health_init(&p->health, loop);
+    p->rules =
+        rt_services_new(loop, &(struct rt_services_config){
+                                  .table = opts->table, .bridge = opts->bridge, .on_sync = proxy_on_sync, .user = p });
+    k8s_watch_init(&p->ranges, proxy_on_range, NULL, proxy_on_ranges_trouble);
+    rt_services_enable_forwarding(opts->network);
     for (size_t i = 0; i < WATCHED_NR; i++) {
         p->kinds[i].proxy = p;
-        k8s_watch_init(&p->kinds[i].watch, proxy_on_change, proxy_on_listed, proxy_on_trouble);
-        k8s_watch_start(&p->kinds[i].watch, opts->client, &(struct k8s_watch_opts){ .kind = kinds[i] });
+        k8s_watch_init(&p->kinds[i].watch, i == SERVICES ? proxy_on_service : proxy_on_slice, proxy_on_listed,
+                       proxy_on_trouble);
+        k8s_watch_start(&p->kinds[i].watch, opts->client, &watches[i]);
     }
     return p;
 }
@@ -168,11 +323,16 @@ struct proxy *proxy_free(struct proxy *p)
 {
     if (!p)
         return NULL;
-    loop_timer_stop(&p->update);
+    pass_stop(&p->pass);
+    k8s_watch_stop(&p->ranges);
+    rt_services_free(p->rules, true);
+    proxy_health_done(&p->health);
     for (size_t i = 0; i < WATCHED_NR; i++)
         k8s_watch_stop(&p->kinds[i].watch);
-    rt_services_free(p->services, true);
+    map_destroy(&p->services, proxy_service_free);
     free(p->node_name);
+    free(p->zone);
+    free(p->failure);
     free(p);
     return NULL;
 }

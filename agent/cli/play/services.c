@@ -295,25 +295,27 @@ static bool endpoint_is_target(const struct endpoint *e, const struct play_name 
 /* If port is NULL, the rule forwards all ports unchanged. */
 static bool build_service_rule(const struct play_name *name, const struct k8s_service_port *port,
                                const struct endpoint *endpoints, size_t len, struct arena *arena,
-                               struct rt_service *ret)
+                               struct rt_frontend *ret)
 {
-    struct rt_service_target *targets = arena_alloc(arena, (len + 1) * sizeof(*targets));
+    struct ip_endpoint *targets = arena_alloc(arena, (len + 1) * sizeof(*targets));
     size_t n = 0;
 
     for (size_t i = 0; targets && i < len; i++) {
         int to = port ? target_port(port, endpoints[i].pod) : 0;
-        if (endpoint_is_target(&endpoints[i], name) && (!port || to))
-            targets[n++] = (struct rt_service_target){ endpoints[i].status->pod_ip, to };
+        const struct ip_address address = ip_address_parse(endpoints[i].status->pod_ip);
+        if (endpoint_is_target(&endpoints[i], name) && address.len == 4 && (!port || to))
+            targets[n++] = (struct ip_endpoint){ address, (uint16_t)to };
     }
-    *ret = (struct rt_service){
-        .address = name->address,
+    *ret = (struct rt_frontend){
+        .kind = RT_FRONTEND_CLUSTER_IP,
+        .at = { ip_address_parse(name->address), port ? (uint16_t)port->port : 0 },
         .protocol = !port || str_eq(port->protocol, "TCP") ? RT_TCP
                     : str_eq(port->protocol, "UDP")        ? RT_UDP
                                                            : RT_SCTP,
-        .port = port ? port->port : 0,
-        .sticky_s = name->service && str_eq(name->service->spec.session_affinity, "ClientIP") ? AFFINITY_TIMEOUT_S : 0,
-        .targets = targets,
-        .targets_len = n,
+        .affinity_id = str_hash(name->address, strlen(name->address)),
+        .affinity_s = name->service && str_eq(name->service->spec.session_affinity, "ClientIP") ? AFFINITY_TIMEOUT_S
+                                                                                                : 0,
+        .cluster = { targets, n },
     };
     return targets != NULL;
 }
@@ -348,7 +350,9 @@ static void services_on_set(void *user, const struct err *err)
 void services_start(struct play_services *s, struct loop *loop, const char *bridge, const struct pods *pods)
 {
     AUTO(free) char *table = xasprintf("%s" RT_SERVICES_TABLE, bridge);
-    const struct rt_services_config config = { .table = table, .bridge = bridge, .loopback = true };
+    const struct rt_services_config config = {
+        .table = table, .bridge = bridge, .loopback = true, .on_sync = services_on_set
+    };
 
     s->pods = pods;
     if (s->len)
@@ -369,7 +373,7 @@ void services_update(struct play_services *s)
             endpoints[endpoints_len++] = (struct endpoint){ view.pod, view.status };
     for (size_t i = 0; i < s->len; i++)
         max_rules += s->names[i].service ? 2 * s->names[i].service->spec.ports.len + 1 : 1;
-    struct rt_service *rules = endpoints ? arena_alloc(arena, (max_rules + 1) * sizeof(*rules)) : NULL;
+    struct rt_frontend *rules = endpoints ? arena_alloc(arena, (max_rules + 1) * sizeof(*rules)) : NULL;
     for (size_t i = 0; rules && i < s->len; i++) {
         const struct play_name *name = &s->names[i];
         /* A headless Service is only a name for its pods, so all ports are forwarded. */
@@ -381,13 +385,18 @@ void services_update(struct play_services *s)
                 return;
             if (host_port) {
                 rules[len] = rules[len - 1];
-                rules[len].address = NULL;
-                rules[len++].port = host_port;
+                rules[len].kind = RT_FRONTEND_NODE_PORT;
+                rules[len++].at = (struct ip_endpoint){ { .len = 4 }, (uint16_t)host_port };
             }
         }
+        if (!all_ports) /* The other ports are refused. */
+            rules[len++] =
+                (struct rt_frontend){ .kind = RT_FRONTEND_CLUSTER_IP, .at.address = ip_address_parse(name->address) };
     }
-    if (rules)
-        rt_services_set(s->rules, rules, len, services_on_set, s);
+    if (!rules)
+        return;
+    rt_services_set(s->rules, "play", rules, len);
+    rt_services_complete(s->rules);
 }
 
 void services_stop(struct play_services *s)

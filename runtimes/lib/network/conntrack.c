@@ -2,6 +2,7 @@
 #include "conntrack.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
@@ -12,10 +13,12 @@
 
 #include "base/buf.h"
 #include "base/effect.h"
-#include "base/limits.h"
+#include "base/file.h"
 #include "base/local_addresses.h"
 #include "base/mem.h"
-#include "base/worker.h"
+#include "base/str.h"
+#include "base/work.h"
+#include "network/services.h"
 #include "nfnetlink.h"
 
 enum { TYPE_CT = NFNL_SUBSYS_CTNETLINK << 8 };
@@ -69,8 +72,7 @@ bool conntrack_flow_fits(const struct conntrack_flows *c, struct conntrack_flow 
 /* ---- the flows that the kernel has ---- */
 
 struct sweep {
-    struct worker_job job;
-    struct conntrack_flows fit;
+    const struct conntrack_flows *fit;
     struct local_addresses here;
     struct buf unfit; /* requests that delete them */
 };
@@ -105,7 +107,7 @@ static void conntrack_on_flow(const struct nlmsghdr *h, void *user)
     for (size_t i = 0; i < s->here.len && !here; i++)
         here = s->here.items[i].family == family &&
                memcmp(s->here.items[i].bytes, one.service.address.bytes, one.service.address.len) == 0;
-    if (conntrack_flow_fits(&s->fit, one, here))
+    if (conntrack_flow_fits(s->fit, one, here))
         return;
     union nfnetlink_request request = { .bytes = "" };
     struct nlmsghdr *forget = nfnetlink_put_header(&request, TYPE_CT | IPCTNL_MSG_CT_DELETE, 0, family);
@@ -117,39 +119,74 @@ static void conntrack_on_flow(const struct nlmsghdr *h, void *user)
 }
 
 /* A missed flow is found at the next change of its service, and ends by itself once its sender is quiet. */
-static void sweep_on_worker(struct worker_job *job)
+void conntrack_sweep_now(struct conntrack_flows *c)
 {
-    struct sweep *s = container_of(job, struct sweep, job);
+    struct sweep s = { .fit = c, .unfit = BUF_TEXT };
     union nfnetlink_request request;
 
-    (void)local_addresses_list(AF_UNSPEC, &s->here, NULL);
+    conntrack_flows_sort(c);
+    (void)local_addresses_list(AF_UNSPEC, &s.here, NULL);
     (void)nfnetlink_dump(nfnetlink_put_header(&request, TYPE_CT | IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC),
-                         conntrack_on_flow, s);
-    int left = (int)s->unfit.len;
+                         conntrack_on_flow, &s);
+    int left = (int)s.unfit.len;
     AUTO(close) int fd = left ? socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER) : -1;
 
-    if (fd < 0)
-        return;
-    effect("forget conversations");
-    for (const struct nlmsghdr *h = (void *)s->unfit.data; mnl_nlmsg_ok(h, left); h = mnl_nlmsg_next(h, &left))
-        (void)send(fd, h, h->nlmsg_len, 0); /* all at once may be more than a socket takes */
+    if (fd >= 0) {
+        effect("forget conversations");
+        for (const struct nlmsghdr *h = (void *)s.unfit.data; mnl_nlmsg_ok(h, left); h = mnl_nlmsg_next(h, &left))
+            (void)send(fd, h, h->nlmsg_len, 0); /* all at once may be more than a socket takes */
+    }
+    buf_done(&s.unfit);
+    local_addresses_done(&s.here);
 }
 
-static void sweep_on_done(struct worker_job *job)
-{
-    struct sweep *s = container_of(job, struct sweep, job);
+struct sweep_request {
+    struct work work;
+    struct conntrack_flows fit;
+};
 
-    conntrack_flows_done(&s->fit);
-    buf_done(&s->unfit);
-    local_addresses_done(&s->here);
-    free(s);
+static int sweep_on_worker(void *request, struct err *err)
+{
+    struct sweep_request *r = request;
+
+    (void)err;
+    conntrack_sweep_now(&r->fit);
+    conntrack_flows_done(&r->fit);
+    return 0;
 }
 
 void conntrack_sweep(struct loop *loop, struct conntrack_flows c)
 {
-    struct sweep *s = NEW(struct sweep);
+    struct sweep_request *r = work_new(sizeof(*r));
 
-    conntrack_flows_sort(&c);
-    *s = (struct sweep){ .fit = c, .unfit = BUF_INIT(LIMIT_NFT_BYTES) };
-    worker_submit(loop, WORKER_RUNTIME, &s->job, sweep_on_worker, sweep_on_done);
+    r->fit = c;
+    work_start(&r->work, loop, WORKER_RUNTIME, sweep_on_worker, NULL, NULL);
+}
+
+/* ---- settings ---- */
+
+#define SYSCTL "/proc/sys/net/netfilter/nf_conntrack_"
+
+static void raise_setting(const char *path, long minimum)
+{
+    AUTO(buf_done) struct buf current = BUF_INIT(32);
+    AUTO(free) char *value = xasprintf("%ld", minimum);
+    uint64_t number;
+
+    if (file_read(AT_FDCWD, path, &current, NULL) < 0 || !current.len)
+        return;
+    current.data[strcspn(current.data, "\n")] = '\0';
+    if (str_to_u64(current.data, (uint64_t)minimum - 1, &number) == 0 && number > 0) /* 0 means no limit. */
+        (void)file_write_value(AT_FDCWD, path, value, NULL);
+}
+
+/* The sizes are read-only outside the machine's first network namespace. */
+void rt_services_tune_conntrack(void)
+{
+    const long cpus = sysconf(_SC_NPROCESSORS_ONLN), entries = 32768 * (cpus < 4 ? 4 : cpus > 32 ? 32 : cpus);
+
+    raise_setting(SYSCTL "max", entries);
+    raise_setting(SYSCTL "buckets", entries / 4);
+    raise_setting(SYSCTL "tcp_timeout_close_wait", 3600); /* A half-closed connection would lose its NAT after 60 s. */
+    (void)file_write_value(AT_FDCWD, SYSCTL "tcp_timeout_established", "86400", NULL);
 }

@@ -36,3 +36,4 @@ bool conntrack_flow_fits(const struct conntrack_flows *c, struct conntrack_flow 
 struct loop;
 /* Deletes the flows that c does not allow from the kernel, on a worker. Takes ownership of c. */
 void conntrack_sweep(struct loop *loop, struct conntrack_flows c);
+void conntrack_sweep_now(struct conntrack_flows *c); /* The same, but it blocks, and only sorts c. */

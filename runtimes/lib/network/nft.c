@@ -140,43 +140,13 @@ void nft_run(struct nft_runner *r, struct nft_batch *b, char *text, nft_batch_fn
     loop_defer_start(&r->next);
 }
 
-/* ---- small changes ---- */
-
-static int commit_once(const struct nft_transaction *t)
-{
-    AUTO(close) int fd = nft_socket_open(NULL);
-
-    return fd < 0 ? fd : nft_transaction_commit(t, fd, NULL);
-}
-
-int nft_change_elements(const char *table, const char *map, const struct nft_element *items, size_t len)
-{
-    AUTO(nft_transaction_done) struct nft_transaction t = NFT_TRANSACTION_INIT(NFPROTO_INET, table);
-
-    for (size_t i = 0; i < len; i++) {
-        const uint32_t key = htonl(items[i].key), value = htonl(items[i].value);
-        const struct nft_set_element e = { .key = &key, .key_len = 4, .value = &value, .value_len = 4 };
-
-        (items[i].gone ? nft_transaction_delete_element : nft_transaction_add_element)(&t, map, &e);
-    }
-    return commit_once(&t);
-}
-
-int nft_flush_set(const char *table, const char *set)
-{
-    AUTO(nft_transaction_done) struct nft_transaction t = NFT_TRANSACTION_INIT(NFPROTO_INET, table);
-
-    nft_transaction_flush(&t, NFT_KIND_SET, set);
-    const int r = commit_once(&t);
-    return r == -ENOENT ? 0 : r;
-}
-
 int nft_delete_table(uint8_t family, const char *table)
 {
     AUTO(nft_transaction_done) struct nft_transaction t = NFT_TRANSACTION_INIT(family, table);
+    AUTO(close) int fd = nft_socket_open(NULL);
 
     nft_transaction_delete_table(&t);
-    const int r = commit_once(&t);
+    const int r = fd < 0 ? fd : nft_transaction_commit(&t, fd, NULL);
     return r == -ENOENT ? 0 : r;
 }
 

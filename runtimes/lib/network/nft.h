@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nft.h - runs the nft program, sends small nftables changes over netlink, and watches a chain. */
+/* nft.h - runs the nft program, deletes a table, and watches a chain. */
 #pragma once
 
 #include <stdint.h>
@@ -44,21 +44,6 @@ void nft_run(struct nft_runner *r, struct nft_batch *b, char *text, nft_batch_fn
 /* Moves the batches of one run from waiting to running, and adds their text. Pure. */
 void nft_run_join(struct list *waiting, bool alone, struct list *running, struct buf *ret);
 
-/*
- * ---- small changes, sent to the kernel without nft ----
- *
- * Starting nft takes 5 ms of CPU. These functions block for about 0.1 ms, and return 0 or -errno.
- */
-enum { NFT_ELEMENTS_MAX = 100 };
-struct nft_element { /* It maps an address to an address, both in host byte order. */
-    uint32_t key, value;
-    bool gone;
-};
-
-/* Applies at most NFT_ELEMENTS_MAX changes to a map in an inet table, atomically and in order. */
-int nft_change_elements(const char *table, const char *map, const struct nft_element *items, size_t len);
-/* Empties a set in an inet table. A missing table or set is not an error. */
-int nft_flush_set(const char *table, const char *set);
 /* Deletes a table with its chains and sets. A missing table is not an error. family is an NFPROTO_ constant. */
 int nft_delete_table(uint8_t family, const char *table);
 

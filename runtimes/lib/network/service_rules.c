@@ -1,317 +1,377 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How a packet finds a service's target:
+ * The path of a connection's first packet:
  *
- *   find          (from others: prerouting, from this node: output) address and port → the service's chain → dnat
- *   unserved      a new connection that still goes to a cluster IP, or to a service's port of an external address,
- *                 has no target: refused
- *   postrouting   where the answer would bypass us (caller and target share the bridge, or the target is elsewhere),
- *                 the source becomes the node's address. So the target does not see the caller's. For a pod that calls
- *                 a target elsewhere, the bridge's table decides that, as for all of the pod's traffic.
+ *   services      Looks up the destination in a dispatch map, which names a "policy" chain.
+ *   policy_*      Checks the source, marks the packet for masquerading, and selects the cluster or the local endpoints.
+ *   one_of_*      Draws a slot number, and looks up destination and slot in a map of endpoints.
+ *   no_endpoints  Refuses what still goes to a cluster IP, or to a port without endpoints. Other ports of an external
+ *                 address pass, because it can belong to a machine.
  *
- * Each target has a set of the callers that stay with it, so a change of other targets does not affect them.
+ * These chains contain no address, so all frontends of one shape share them, and an ordinary Service is only elements.
+ * That matters because the kernel's time for chains and sets grows with the square of their number. Only source ranges
+ * and session affinity need their own. A chain's name ends in the hash of its rules, so it never changes.
  */
-#include <errno.h>
-#include <stdlib.h>
+#include "service_rules.h"
 
-#include "address.h"
-#include "base/err.h"
-#include "base/limits.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+#include <nettle/sha2.h>
+
 #include "base/mem.h"
 #include "base/str.h"
-#include "nft_rules.h"
 
-#define MARK "0x2000" /* as for host ports: the packet's source is exchanged */
+#define MARK       "0x2000" /* as for host ports */
+#define SET_MARK   "meta mark set meta mark | " MARK
+#define MASQUERADE "masquerade fully-random" /* Concurrent connections could otherwise get the same port. */
 
-static const char *const protocols[] = { [RT_TCP] = "tcp", [RT_UDP] = "udp", [RT_SCTP] = "sctp" };
+enum { FIRST_LOCAL_SLOT = 1000000000, COMMON_ENDPOINTS_MAX = 16, HASH_BYTES = 11 };
+/* Beyond this, a hash of the client's address chooses its endpoint, so a change of the endpoints moves clients. */
+#define LIMIT_AFFINITY_ENDPOINTS 1000
 
-/* The kinds, in the order in which they are added; they are removed in the opposite order. */
-enum kind { SET = '1', CHAIN = '2', ELEMENT = '3' };
+struct name {
+    char text[SERVICE_NAME_BYTES];
+};
 
-void service_rules_done(struct service_rules *r)
+static const struct family {
+    const char *ip, *nfproto, *type, *loopback;
+    uint16_t len;
+    int source_bit; /* The destination follows the source in the IP header. */
+} families[] = { { "ip", "ipv4", "ipv4_addr", "127.0.0.0/8", 4, 96 }, { "ip6", "ipv6", "ipv6_addr", "::1", 16, 64 } };
+
+static const struct family *family_of(const struct ip_endpoint *at)
 {
-    for (size_t i = 0; i < r->len; i++) {
-        free(r->items[i].name);
-        free(r->items[i].text);
-    }
-    free(r->items);
-    *r = (struct service_rules){ 0 };
+    return &families[at->address.len == 16];
 }
 
-static void service_rule_add(struct service_rules *r, enum kind kind, const char *name, char *text)
+void service_object_format(const char *table, const struct service_object *o, struct buf *ret)
 {
-    r->items = xgrow(r->items, &r->cap, r->len + 1, sizeof(*r->items));
-    r->items[r->len++] = (struct service_rule){ .name = xasprintf("%c%s", kind, name), .text = text };
+    const char *type = o->kind == NFT_KIND_CHAIN ? "chain" : strstr(o->declaration, " : ") ? "map" : "set", *end;
+
+    buf_printf(ret, "add %s inet %s %s { %s }\n", type, table, o->name, o->declaration);
+    if (o->kind != NFT_KIND_CHAIN)
+        return;
+    buf_printf(ret, "flush chain inet %s %s\n", table, o->name);
+    for (const char *line = o->rules; (end = strchr(line, '\n')); line = end + 1)
+        buf_printf(ret, "add rule inet %s %s %.*s\n", table, o->name, (int)(end - line), line);
 }
 
-static bool service_port_is_one(int port)
+static void need_set(const struct service_rules *r, const char *name, const char *declaration, bool common)
 {
-    return port >= 0 && port <= UINT16_MAX;
+    r->need(r->user, &(struct service_object){ NFT_KIND_SET, name, declaration, NULL, common });
 }
 
-static bool is_for_outside_clients(const struct rt_service *s)
+/* Users choose the text, and a collision would give them the chain of another Service. */
+static struct name hashed_name(const char *prefix, const struct buf *text)
 {
-    return !s->address || s->external;
+    struct name name = { "" };
+    struct sha256_ctx hash;
+    uint8_t digest[SHA256_DIGEST_SIZE];
+    char hex[2 * HASH_BYTES + 1];
+
+    sha256_init(&hash);
+    sha256_update(&hash, text->len, (const uint8_t *)buf_str(text));
+    sha256_digest(&hash, sizeof(digest), digest);
+    str_hex(digest, HASH_BYTES, hex);
+    (void)snprintf(name.text, sizeof(name.text), "%s_%s", prefix, hex);
+    return name;
 }
 
-static int check_service(const struct rt_service *s, struct err *err)
-{
-    const char *where = str_or(s->address, "of this node");
-    uint32_t address;
-
-    if ((s->address && address_parse(s->address, &address) < 0) || (is_for_outside_clients(s) && s->port == 0) ||
-        !service_port_is_one(s->port) || s->protocol < 0 || (size_t)s->protocol >= ARRAY_LEN(protocols))
-        return err_set(err, -EINVAL, "service %s, port %d: not an IPv4 address and a port", where, s->port);
-    for (size_t i = 0; i < s->targets_len; i++)
-        if (address_parse(s->targets[i].address, &address) < 0 || !service_port_is_one(s->targets[i].port) ||
-            !s->targets[i].port != !s->port)
-            return err_set(err, -EINVAL, "service %s, port %d: its target %s, port %d, cannot be reached", where,
-                           s->port, s->targets[i].address, s->targets[i].port);
-    return 0;
-}
-
-/* ---- targets ---- */
-
-/* One chain and one set a target, with its recent callers. */
-static void put_sticky(const struct rt_service *s, struct service_rules *r, struct buf *ret)
-{
-    AUTO(buf_done) struct buf any = BUF_TEXT;
-    const char *protocol = protocols[s->protocol];
-
-    for (size_t i = 0; i < s->targets_len; i++) {
-        const struct rt_service_target *t = &s->targets[i];
-        AUTO(free)
-        char *name = xasprintf("at_%s_%d_%s_%s_%d_%d", str_or(s->address, "node"), s->port, protocol, t->address,
-                               t->port, s->sticky_s);
-        service_rule_add(r, SET, name,
-                         xasprintf("{ type ipv4_addr; flags dynamic,timeout; timeout %ds; }", s->sticky_s));
-        service_rule_add(r, CHAIN, name,
-                         xasprintf("update @%s { ip saddr } meta l4proto %s dnat ip to %s:%d\n", name, protocol,
-                                   t->address, t->port));
-        buf_printf(ret, "ip saddr @%s goto %s\n", name, name);
-        buf_printf(&any, "%s%zu : goto %s", i ? ", " : "", i, name);
-    }
-    buf_printf(ret, "numgen random mod %zu vmap { %s }\n", s->targets_len, buf_str(&any));
-}
-
-static void put_any(const struct rt_service *s, struct buf *ret)
-{
-    const struct rt_service_target *t = s->targets;
-
-    if (s->port) /* nft does not know that the chain is of one protocol */
-        buf_printf(ret, "meta l4proto %s ", protocols[s->protocol]);
-    buf_printf(ret, "dnat ip %sto numgen random mod %zu map { ", s->port ? "addr . port " : "", s->targets_len);
-    for (size_t i = 0; i < s->targets_len; i++) {
-        buf_printf(ret, "%s%zu : %s", i ? ", " : "", i, t[i].address);
-        if (s->port)
-            buf_printf(ret, " . %d", t[i].port);
-    }
-    buf_puts(ret, " }\n");
-}
-
-static char *service_chain(const struct rt_services_config *c, const struct rt_service *s, struct service_rules *r)
+/* inet_ntop() writes some IPv6 addresses as "::1.2.3.4", which nft rejects. */
+static char *format_address(const unsigned char *bytes, size_t len)
 {
     struct buf text = BUF_TEXT;
 
-    if (is_for_outside_clients(s) && !s->keep_source)
-        buf_puts(&text, "meta mark set meta mark | " MARK "\n");
-    else
-        buf_printf(&text, "iifname \"%s\" meta mark set meta mark | " MARK "\n", c->bridge);
-    if (s->sticky_s && s->port)
-        put_sticky(s, r, &text);
-    else
-        put_any(s, &text);
+    if (len == 4)
+        return xasprintf("%d.%d.%d.%d", bytes[0], bytes[1], bytes[2], bytes[3]);
+    for (size_t i = 0; i < len; i += 2)
+        buf_printf(&text, "%c%02x%02x", i ? ':' : '[', bytes[i], bytes[i + 1]);
+    buf_putc(&text, ']');
     return buf_take(&text);
 }
 
-/* Other traffic to an external address must pass, because it can be the address of a node or of the API server. */
-static void add_rejection(const struct rt_service *s, struct service_rules *r)
+static struct name need_chain(const struct service_rules *r, const char *prefix, const struct buf *rules, bool common)
 {
-    AUTO(free) char *name = NULL;
+    const struct name name = hashed_name(prefix, rules);
 
-    if (!is_for_outside_clients(s))
-        name = xasprintf("cluster_ips { %s", s->address);
-    else if (s->address && !s->targets_len)
-        name = xasprintf(SERVICE_UNSERVED_PORTS " { %s . %s . %d", s->address, protocols[s->protocol], s->port);
-    if (name)
-        service_rule_add(r, ELEMENT, name, xstrdup(""));
+    r->need(r->user, &(struct service_object){ NFT_KIND_CHAIN, name.text, "", buf_str(rules), common });
+    return name;
 }
 
-static void service_rules_add(const struct rt_services_config *c, const struct rt_service *s, struct service_rules *r)
+/* Returns the expression that yields a packet's key. header is "th" or a protocol. */
+static char *key_expression(const struct service_key *key, const char *header)
 {
-    const char *protocol = s->port ? protocols[s->protocol] : "any";
-    AUTO(free) char *chain = xasprintf("to_%s_%d_%s", str_or(s->address, "node"), s->port, protocol);
-    AUTO(free)
-    char *key = s->address && s->port ? xasprintf("ports { %s . %s . %d", s->address, protocol, s->port)
-                : s->address          ? xasprintf("whole { %s", s->address)
-                                      : xasprintf("node_ports { %s . %d", protocol, s->port);
+    const char *ip = family_of(&key->at)->ip;
 
-    add_rejection(s, r);
-    if (!s->targets_len)
-        return;
-    if (s->address && !s->port && s->targets_len == 1) {
-        AUTO(free) char *name = xasprintf(SERVICE_NAMES " { %s", s->address);
-        service_rule_add(r, ELEMENT, name, xasprintf(" : %s", s->targets[0].address));
-        return;
+    return key->match == MATCH_ADDRESS     ? xasprintf("%s daddr", ip)
+           : key->match == MATCH_NODE_PORT ? xasprintf("meta l4proto . %s dport", header)
+                                           : xasprintf("%s daddr . meta l4proto . %s dport", ip, header);
+}
+
+/* ---- one frontend ---- */
+
+static bool has_affinity(const struct rt_frontend *f)
+{
+    return f->affinity_s && f->at.port;
+}
+
+/* Each endpoint has a set of its clients, so a change of other endpoints does not affect them. */
+static struct name choose_by_client(const struct service_rules *r, const struct rt_frontend *f, struct rt_endpoints to)
+{
+    const struct family *family = family_of(&f->at);
+    AUTO(free) char *type = xasprintf("type %s; flags dynamic,timeout; timeout %ds;", family->type, f->affinity_s);
+    AUTO(buf_done) struct buf known = BUF_TEXT, unknown = BUF_TEXT, text = BUF_TEXT;
+
+    for (size_t i = 0; i < to.len; i++) {
+        AUTO(free) char *address = format_address(to.items[i].address.bytes, family->len);
+        AUTO(free)
+        char *dnat = xasprintf("meta l4proto %s dnat %s to %s:%u", service_protocol_name(f->protocol), family->ip,
+                               address, to.items[i].port);
+
+        buf_clear(&text);
+        buf_printf(&text, "%" PRIx64 " %s %s", f->affinity_id, type, dnat);
+        const struct name clients = hashed_name("clients", &text);
+        need_set(r, clients.text, type, false);
+
+        buf_clear(&text); /* A full set fails only the first of these rules. */
+        buf_printf(&text, "update @%s { %s saddr }\n%s\n", clients.text, family->ip, dnat);
+        const struct name chain = need_chain(r, "endpoint", &text, false);
+        buf_printf(&known, "%s saddr @%s goto %s\n", family->ip, clients.text, chain.text);
+        buf_printf(&unknown, "numgen random mod %zu == 0 goto %s\n", to.len - i, chain.text);
     }
-    service_rule_add(r, CHAIN, chain, service_chain(c, s, r));
-    service_rule_add(r, ELEMENT, key, xasprintf(" : goto %s", chain));
+    buf_puts(&known, buf_str(&unknown));
+    return need_chain(r, "affinity", &known, false);
 }
 
-static int service_rule_cmp(const void *a, const void *b)
+static struct name choose_at_random(const struct service_rules *r, const struct rt_frontend *f, struct rt_endpoints to,
+                                    uint32_t first_slot, struct service_elements *ret)
 {
-    return strcmp(((const struct service_rule *)a)->name, ((const struct service_rule *)b)->name);
+    const struct service_key key = service_key_of(f);
+    const struct family *family = family_of(&f->at);
+    const char *protocol = service_protocol_name(f->protocol);
+    AUTO(free) char *lookup = key_expression(&key, protocol);
+    AUTO(buf_done) struct buf type = BUF_TEXT, rules = BUF_TEXT;
+    char map[SERVICE_NAME_BYTES];
+
+    buf_printf(&type, "typeof %s . numgen random mod 1 : %s daddr", lookup, family->ip);
+    if (f->at.port)
+        buf_printf(&type, " . %s dport", protocol);
+    buf_putc(&type, ';');
+    need_set(r, service_set_name(&key, ROLE_ENDPOINTS, map), buf_str(&type), true);
+    for (size_t i = 0; i < to.len; i++) {
+        struct service_element e = { .role = ROLE_ENDPOINTS, .slot = first_slot + (uint32_t)i };
+
+        memcpy(&e.endpoint, &to.items[i], sizeof(e.endpoint));
+        service_elements_add(ret, &e);
+    }
+    /* A second rule takes the first slot, in case the drawn one has been removed since the packet was dispatched. */
+    for (size_t slots = to.len; slots > 0; slots = slots > 1 ? 1 : 0) {
+        if (f->at.port)
+            buf_printf(&rules, "meta l4proto %s ", protocol);
+        buf_printf(&rules, "dnat %s to %s . ", family->ip, lookup);
+        if (has_affinity(f))
+            buf_printf(&rules, "jhash %s saddr mod %zu seed 1", family->ip, slots);
+        else
+            buf_printf(&rules, "numgen random mod %zu", slots);
+        buf_printf(&rules, " offset %" PRIu32 " map @%s\n", first_slot, map);
+    }
+    return need_chain(r, "one_of", &rules, to.len <= COMMON_ENDPOINTS_MAX);
 }
 
-int service_rules_make(const struct rt_services_config *c, const struct rt_service *services, size_t len,
-                       struct service_rules *ret, struct err *err)
+/* Returns the verdict that leads to one of the cluster or the local endpoints. */
+static char *choose_endpoint(const struct service_rules *r, const struct rt_frontend *f, bool local,
+                             struct service_elements *ret)
 {
-    size_t kept = 0;
+    const struct rt_endpoints to = local ? f->local : f->cluster;
 
-    for (size_t i = 0; i < len; i++)
-        if (check_service(&services[i], err) < 0)
-            return -EINVAL;
-    for (size_t i = 0; i < len; i++)
-        service_rules_add(c, &services[i], ret);
-    if (ret->len)
-        qsort(ret->items, ret->len, sizeof(*ret->items), service_rule_cmp);
-    for (size_t i = 0; i < ret->len; i++) /* an address is there once for each of its ports */
-        if (kept && str_eq(ret->items[kept - 1].name, ret->items[i].name)) {
-            free(ret->items[i].name);
-            free(ret->items[i].text);
-        } else {
-            ret->items[kept++] = ret->items[i];
-        }
-    ret->len = kept;
-    return 0;
+    if (!to.len) /* Another node has endpoints, and a load balancer may send the client's retransmission there. */
+        return xstrdup("drop");
+    const struct name chain = has_affinity(f) && to.len <= LIMIT_AFFINITY_ENDPOINTS
+                                  ? choose_by_client(r, f, to)
+                                  : choose_at_random(r, f, to, local ? FIRST_LOCAL_SLOT : 0, ret);
+    return xasprintf("goto %s", chain.text);
 }
 
-/* ---- differences ---- */
-
-static void put_table(const struct rt_services_config *c, struct buf *ret)
+static void put_source_check(const struct service_rules *r, const struct rt_frontend *f, struct buf *rules)
 {
-    buf_printf(
-        ret,
-        "table inet %s\ndelete table inet %s\ntable inet %s {\n"
-        "\tset cluster_ips { type ipv4_addr; }\n"
-        "\tset " SERVICE_UNSERVED_PORTS " { type ipv4_addr . inet_proto . inet_service; }\n"
-        "\tmap ports { type ipv4_addr . inet_proto . inet_service : verdict; }\n"
-        "\tmap whole { type ipv4_addr : verdict; }\n"
-        "\tmap " SERVICE_NAMES " { type ipv4_addr : ipv4_addr; }\n"
-        "\tmap node_ports { type inet_proto . inet_service : verdict; }\n"
-        "\tchain find {\n"
-        "\t\tip daddr . meta l4proto . th dport vmap @ports\n"
-        "\t\tip daddr vmap @whole\n"
-        "\t\t%sfib daddr type local meta l4proto . th dport vmap @node_ports\n"
-        "\t\tiifname \"%s\" ip daddr @cluster_ips meta mark set meta mark | " MARK "\n"
-        "\t\tdnat ip to ip daddr map @" SERVICE_NAMES "\n"
-        "\t}\n"
-        "\tchain prerouting { type nat hook prerouting priority -101; policy accept; jump find; }\n"
-        "\tchain output { type nat hook output priority -101; policy accept; jump find; }\n"
-        "\tchain refuse { meta l4proto tcp reject with tcp reset; reject; }\n" /* callers heed ICMP a second late */
-        "\tchain unserved {\n"
-        "\t\tip daddr @cluster_ips goto refuse\n"
-        "\t\tip daddr . meta l4proto . th dport @" SERVICE_UNSERVED_PORTS " goto refuse\n"
-        "\t}\n"
-        "\tchain filter_input { type filter hook input priority -1; policy accept; ct state new jump unserved; }\n"
-        "\tchain filter_forward { type filter hook forward priority -1; policy accept; ct state new jump unserved; }\n"
-        "\tchain filter_output { type filter hook output priority 1; policy accept; ct state new jump unserved; }\n"
-        "\tchain postrouting {\n"
-        "\t\ttype nat hook postrouting priority 99; policy accept;\n"
-        "\t\tiifname \"%s\" oifname != \"%s\" accept\n"
-        "\t\tmeta mark & " MARK " == " MARK " ct status dnat masquerade\n"
-        "\t}\n}\n",
-        c->table, c->table, c->table, c->loopback ? "" : "ip daddr != 127.0.0.0/8 ", c->bridge, c->bridge, c->bridge);
+    AUTO(buf_done) struct buf check = BUF_TEXT;
+
+    for (size_t i = 0; i < f->sources_len; i++) {
+        AUTO(free) char *network = format_address(f->sources[i].address, f->sources[i].address_len);
+
+        buf_printf(&check, "%s saddr %s/%u return\n", family_of(&f->at)->ip, network, f->sources[i].prefix_len);
+    }
+    buf_puts(&check, "drop\n");
+    const struct name chain = need_chain(r, "sources", &check, false);
+    buf_printf(rules, "jump %s\n", chain.text);
 }
 
-static void put_removal(const char *table, const struct service_rule *r, bool replaced, enum kind pass, struct buf *ret)
+/* A client is masqueraded wherever the reply could bypass this node. */
+static void put_traffic_policy(const struct service_rules *r, const struct rt_frontend *f, struct buf *rules,
+                               struct service_elements *ret)
 {
-    const char *name = r->name + 1;
+    AUTO(free) char *verdict = choose_endpoint(r, f, f->local_policy, ret);
 
-    if (r->name[0] != (char)pass)
+    if (f->kind == RT_FRONTEND_CLUSTER_IP) {
+        buf_printf(rules, "iifname != \"%s\" " SET_MARK "\n", r->config->bridge);
+    } else if (!f->local_policy) {
+        buf_puts(rules, SET_MARK "\n");
+    } else { /* The external policy does not apply to this node and its pods. */
+        AUTO(free) char *anywhere = choose_endpoint(r, f, false, ret);
+
+        buf_printf(rules, "iifname \"%s\" %s\nfib saddr type local " SET_MARK " %s\n", r->config->bridge, anywhere,
+                   anywhere);
+    }
+    buf_printf(rules, "%s\n", verdict);
+}
+
+void service_rules_frontend(const struct service_rules *r, const struct rt_frontend *f, struct service_elements *ret)
+{
+    struct service_element dispatch = { .role = ROLE_DISPATCH };
+    AUTO(buf_done) struct buf rules = BUF_TEXT;
+
+    if (f->sources_len)
+        put_source_check(r, f, &rules);
+    if (f->cluster.len || f->local.len)
+        put_traffic_policy(r, f, &rules, ret);
+    else
+        service_elements_add(
+            ret, &(struct service_element){ .role = f->kind == RT_FRONTEND_BYPASS ? ROLE_BYPASS : ROLE_UNSERVED });
+    if (!rules.len)
         return;
-    if (pass == ELEMENT)
-        buf_printf(ret, "delete element inet %s %s }\n", table, name);
-    else if (!replaced)
-        buf_printf(ret, "delete %s inet %s %s\n", pass == CHAIN ? "chain" : "set", table, name);
+    /* A common chain must refer only to common objects. */
+    const bool common = !f->sources_len && !has_affinity(f) && f->cluster.len <= COMMON_ENDPOINTS_MAX &&
+                        f->local.len <= COMMON_ENDPOINTS_MAX;
+    const struct name chain = need_chain(r, "policy", &rules, common);
+    memcpy(dispatch.chain, chain.text, sizeof(dispatch.chain));
+    service_elements_add(ret, &dispatch);
 }
 
-static void put_addition(const char *table, const struct service_rule *r, struct buf *ret)
-{
-    const char *name = r->name + 1, *end;
+/* ---- the hooks ---- */
 
-    if (r->name[0] == SET)
-        buf_printf(ret, "add set inet %s %s %s\n", table, name, r->text);
-    if (r->name[0] == ELEMENT)
-        buf_printf(ret, "add element inet %s %s%s }\n", table, name, r->text);
-    for (const char *line = r->text; r->name[0] == CHAIN && (end = strchr(line, '\n')); line = end + 1)
-        buf_printf(ret, "add rule inet %s %s %.*s\n", table, name, (int)(end - line), line);
+static void need_base_chain(const struct service_rules *r, const char *name, const char *hook, const char *rules)
+{
+    r->need(r->user, &(struct service_object){ NFT_KIND_CHAIN, name, hook, rules, true });
 }
 
-/* Both lists are sorted: walks them together. Rows of one alone come with the other NULL. */
-struct pair {
-    const struct service_rule *old, *new;
-};
-static bool next_difference(const struct service_rules *before, const struct service_rules *desired, size_t at[2],
-                            struct pair *ret)
+/* Declares a set or verdict map for each family, and appends the rules that look the packet up in them. */
+static void put_lookups(const struct service_rules *r, enum service_match match, enum service_role role,
+                        struct buf *ret)
 {
-    while (at[0] < before->len || at[1] < desired->len) {
-        const struct service_rule *old = at[0] < before->len ? &before->items[at[0]] : NULL;
-        const struct service_rule *new = at[1] < desired->len ? &desired->items[at[1]] : NULL;
-        int order = !old ? 1 : !new ? -1 : service_rule_cmp(old, new);
-        *ret = (struct pair){ order <= 0 ? old : NULL, order >= 0 ? new : NULL };
-        at[0] += order <= 0;
-        at[1] += order >= 0;
-        if (order != 0 || !str_eq(old->text, new->text))
-            return true;
+    for (const struct family *f = families; f < families + ARRAY_LEN(families); f++) {
+        const struct service_key key = { .match = match, .at.address.len = f->len };
+        AUTO(free) char *lookup = key_expression(&key, "th");
+        AUTO(free)
+        char *type = xasprintf("type %s%s%s%s;", match == MATCH_NODE_PORT ? "" : f->type,
+                               match == MATCH_NODE_PORT || match == MATCH_ADDRESS ? "" : " . ",
+                               match == MATCH_ADDRESS ? "" : "inet_proto . inet_service",
+                               role == ROLE_DISPATCH ? " : verdict" : "");
+        char set[SERVICE_NAME_BYTES];
+
+        need_set(r, service_set_name(&key, role, set), type, true);
+        if (match == MATCH_NODE_PORT && r->config->loopback)
+            buf_printf(ret, "meta nfproto %s fib daddr type local ", f->nfproto);
+        else if (match == MATCH_NODE_PORT)
+            buf_printf(ret, "%s daddr != %s fib daddr type local ", f->ip, f->loopback);
+        if (role == ROLE_DISPATCH)
+            buf_printf(ret, "%s vmap @%s\n", lookup, set);
+        else
+            buf_printf(ret, "%s @%s %s\n", lookup, set, role == ROLE_BYPASS ? "accept" : "goto refuse");
     }
-    return false;
 }
 
-#define each_difference(p, before, desired) \
-    for (size_t at[2] = { 0, 0 }; next_difference((before), (desired), at, &(p));)
-
-/* Elements refer to chains, chains to chains and sets: nothing is removed while something refers to it. */
-void service_rules_change(const struct rt_services_config *c, const struct service_rules *before,
-                          const struct service_rules *desired, struct buf *ret)
+static void need_bypass(const struct service_rules *r)
 {
-    static const struct service_rules none;
-    struct pair p;
+    AUTO(buf_done) struct buf rules = BUF_TEXT;
 
-    if (!before)
-        put_table(c, ret);
-    before = before ? before : &none;
-    each_difference(p, before, desired) if (p.old) put_removal(c->table, p.old, p.new, ELEMENT, ret);
-    each_difference(p, before, desired) if (p.old && p.old->name[0] == CHAIN)(void)
-        buf_printf(ret, "flush chain inet %s %s\n", c->table, p.old->name + 1);
-    each_difference(p, before, desired) if (p.old) put_removal(c->table, p.old, p.new, CHAIN, ret);
-    each_difference(p, before, desired) if (p.old) put_removal(c->table, p.old, false, SET, ret);
-    each_difference(p, before, desired) if (!p.old && p.new->name[0] == CHAIN)(void)
-        buf_printf(ret, "add chain inet %s %s\n", c->table, p.new->name + 1);
-    each_difference(p, before, desired) if (p.new) put_addition(c->table, p.new, ret);
+    put_lookups(r, MATCH_FROM_NODE, ROLE_BYPASS, &rules);
+    need_base_chain(r, "bypass", "", buf_str(&rules));
 }
 
-bool service_rules_renamed(const struct service_rules *before, const struct service_rules *desired,
-                           struct nft_element ret[NFT_ELEMENTS_MAX], size_t *ret_len)
+static void need_dispatch(const struct service_rules *r)
 {
-    static const char begin[] = "3" SERVICE_NAMES " { ";
-    struct pair p;
+    AUTO(buf_done) struct buf rules = BUF_TEXT;
 
-    *ret_len = 0;
-    each_difference(p, before, desired)
-    {
-        const struct service_rule *rules[] = { p.old, p.new };
-        for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
-            struct nft_element *e = &ret[*ret_len];
-            if (!rules[i])
-                continue;
-            if (!str_has_prefix(rules[i]->name, begin) || *ret_len == NFT_ELEMENTS_MAX ||
-                address_parse(rules[i]->name + sizeof(begin) - 1, &e->key) < 0 ||
-                address_parse(rules[i]->text + sizeof(" : ") - 1, &e->value) < 0)
-                return false;
-            e->gone = rules[i] == p.old;
-            ++*ret_len;
-        }
+    for (enum service_match match = MATCH_PORT; match <= MATCH_ADDRESS; match++)
+        put_lookups(r, match, ROLE_DISPATCH, &rules);
+    need_base_chain(r, SERVICE_ENTRY_CHAIN, "", buf_str(&rules));
+    need_base_chain(r, "nat_prerouting", "type nat hook prerouting priority -101;", "goto " SERVICE_ENTRY_CHAIN "\n");
+    need_base_chain(r, "nat_output", "type nat hook output priority -101;",
+                    "jump bypass\ngoto " SERVICE_ENTRY_CHAIN "\n");
+}
+
+static void need_refusal(const struct service_rules *r)
+{
+    AUTO(buf_done) struct buf rules = BUF_TEXT;
+
+    /* TCP clients would heed an ICMP error a second late. */
+    need_base_chain(r, "refuse", "", "meta l4proto tcp reject with tcp reset\nreject\n");
+    put_lookups(r, MATCH_ADDRESS, ROLE_UNSERVED, &rules);
+    buf_puts(&rules, "ct status dnat accept\n"); /* An endpoint may be the external address of another Service. */
+    put_lookups(r, MATCH_PORT, ROLE_UNSERVED, &rules);
+    put_lookups(r, MATCH_NODE_PORT, ROLE_UNSERVED, &rules);
+    need_base_chain(r, "unallocated", "", "");
+    buf_puts(&rules, "goto unallocated\n");
+    need_base_chain(r, "no_endpoints", "", buf_str(&rules));
+    need_base_chain(r, "check_input", "type filter hook input priority -1;",
+                    "ct state new iif != lo goto no_endpoints\n");
+    need_base_chain(r, "check_forward", "type filter hook forward priority -1;", "ct state new goto no_endpoints\n");
+    need_base_chain(r, "check_output", "type filter hook output priority 1;",
+                    "ct state new jump bypass\nct state new goto no_endpoints\n");
+}
+
+void service_rules_format_ranges(const char *table, const struct cidr *ranges, size_t len, struct buf *ret)
+{
+    AUTO(buf_done) struct buf rules = BUF_TEXT;
+
+    for (size_t i = 0; i < len; i++) {
+        AUTO(free) char *network = format_address(ranges[i].address, ranges[i].address_len);
+
+        buf_printf(&rules, "%s daddr %s/%u fib daddr type != local drop\n", families[ranges[i].address_len == 16].ip,
+                   network, ranges[i].prefix_len);
     }
-    return true;
+    service_object_format(table, &(struct service_object){ NFT_KIND_CHAIN, "unallocated", "", buf_str(&rules), true },
+                          ret);
+}
+
+static void need_masquerading(const struct service_rules *r)
+{
+    AUTO(buf_done) struct buf pairs = BUF_TEXT, rules = BUF_TEXT;
+    const char *bridge = r->config->bridge;
+
+    /* The mark is cleared because a tunnel's packet would inherit it. */
+    buf_puts(&rules, "meta mark & " MARK " != 0 meta mark set meta mark ^ " MARK " " MASQUERADE "\n");
+    buf_printf(&rules, "oifname != \"%s\" accept\n", bridge);
+    /* Only without br_netfilter is a packet routed from the bridge to the bridge. Its reply would bypass conntrack. */
+    buf_printf(&rules, "iifname \"%s\" " MASQUERADE "\n", bridge);
+    /* A pod has reached itself. nftables cannot compare two fields, but it can look up each pair of their bytes. */
+    for (const struct family *f = families; f < families + ARRAY_LEN(families); f++) {
+        buf_printf(&rules, "meta nfproto %s ", f->nfproto);
+        for (int bit = f->source_bit + 8 * (f->len - 1); bit >= f->source_bit; bit -= 8)
+            buf_printf(&rules, "@nh,%d,8 . @nh,%d,8 @equal_bytes ", bit, bit + 8 * f->len);
+        buf_puts(&rules, MASQUERADE "\n");
+    }
+    buf_puts(&pairs, "typeof ip ttl . ip ttl; elements = { ");
+    for (int i = 0; i <= UINT8_MAX; i++)
+        buf_printf(&pairs, "%d . %d%s", i, i, i < UINT8_MAX ? ", " : " };");
+    need_set(r, "equal_bytes", buf_str(&pairs), true);
+    need_base_chain(r, "masquerading", "", buf_str(&rules));
+    need_base_chain(r, "nat_postrouting", "type nat hook postrouting priority 99;",
+                    "ct status dnat goto masquerading\n");
+}
+
+void service_rules_base(const struct service_rules *r)
+{
+    /* "oarsman play" has such a frontend for each pod's name, and the pod's start should not wait for nft. */
+    static const struct ip_endpoint any = { .address.len = 4 };
+    struct service_elements unused = { .len = 0 };
+
+    need_bypass(r);
+    need_dispatch(r);
+    need_refusal(r);
+    need_masquerading(r);
+    service_rules_frontend(
+        r, &(struct rt_frontend){ .kind = RT_FRONTEND_CLUSTER_IP, .at = any, .cluster = { &any, 1 } }, &unused);
+    free(unused.items);
 }

@@ -1,200 +1,310 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * services.c - keeps the table of services as it was last set.
+ * services.c - applies the changes of service_table.h, one at a time.
  *
- * A batch is the difference to the state after the one before it. If one fails (somebody has changed our table), or the
- * kernel reports that the table has gone, it is made anew as a whole.
+ *   read the table ─▶ define the hooks (nft) ─▶ define new chains (nft) ─▶ commit elements ─▶ delete stale UDP flows
+ *
+ * The last three steps repeat for each change. The first two run at the start, after any failure, when the table has
+ * disappeared, and once an hour.
  */
 #include "network/services.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <linux/netfilter.h>
-#include <stdlib.h>
 
-#include "base/err.h"
-#include "base/limits.h"
+#include "base/backoff.h"
+#include "base/clock.h"
 #include "base/mem.h"
+#include "base/pass.h"
 #include "base/str.h"
-#include "conntrack.h"
-#include "nft_rules.h"
+#include "base/work.h"
+#include "nft.h"
+#include "service_table.h"
+
+enum { RETRY_FIRST_MS = 100, RETRY_MAX_MS = 10000, SILENT_FAILURES = 2, RESYNC_MS = 3600 * 1000 };
 
 struct rt_services {
     struct loop *loop;
-    char *table, *bridge, *nft;
-    bool loopback;
-    uint64_t swept; /* hash of the allowed flows at the last sweep, which reads all entries of the machine */
+    struct arena *arena; /* for the strings of config */
+    struct rt_services_config config;
+    struct service_table table;
+    struct pass pass;
+    struct backoff retry;
+    int64_t retry_boot_ms;
+    int64_t resync_boot_ms; /* The table is read again at this time. */
+    bool busy;
+    int socket;
     struct nft_runner runner;
-    struct nft_watch watch;
-    struct service_rules rules; /* wanted; all of them are there or on their way, if ready */
-    bool ready;
-    bool may_block;      /* The table may still have the reject rules of an earlier process. */
-    struct list changes; /* on their way */
-};
-
-struct service_change {
     struct nft_batch batch;
-    struct list node;
-    struct rt_services *services;
-    struct conntrack_flows fit; /* over UDP, once it is made */
-    void (*done)(void *user, const struct err *err);
-    void *user;
+    struct nft_watch watch;
+    struct service_change change;
+    struct services_job *job;
 };
 
-struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_config *c)
-{
-    struct rt_services *s = NEW(struct rt_services);
+struct listed_element {
+    struct service_key key;
+    struct service_element element;
+};
 
-    s->loop = loop;
-    s->table = xstrdup(c->table);
-    s->bridge = xstrdup(c->bridge);
-    s->nft = xstrdup(str_or(c->nft, "nft"));
-    s->loopback = c->loopback;
-    s->may_block = true;
-    list_init(&s->changes);
-    nft_runner_init(&s->runner, loop, s->nft);
-    return s;
+struct services_job { /* It either reads the table or commits a transaction. */
+    struct work work;
+    struct rt_services *services; /* NULL if that has been freed */
+    struct nft_transaction transaction;
+    struct conntrack_flows flows;
+    int socket;
+    struct buf names[2]; /* by enum nft_object_kind; each name ends with a NUL */
+    struct service_set set;
+    struct listed_element *elements;
+    size_t len, cap;
+};
+
+#define names_each(name, names) for (const char *name = buf_str(names); *(name); (name) += strlen(name) + 1)
+
+static void services_drop_change(struct rt_services *s)
+{
+    buf_done(&s->change.commands);
+    nft_transaction_done(&s->change.transaction);
+    conntrack_flows_done(&s->change.flows);
 }
 
-int rt_services_unblock(struct rt_services *s, struct err *err)
+/* A single failure usually means that someone has changed the table, which the retry repairs. */
+static void services_end_step(struct rt_services *s, const struct err *err)
 {
-    /* Release 0.2.0 rejects all traffic to the set "addresses", which includes external addresses. */
-    static const char *const sets[] = { "addresses", SERVICE_UNSERVED_PORTS };
+    services_drop_change(s);
+    s->busy = false;
+    pass_schedule(&s->pass);
+    if (!err)
+        return;
+    s->resync_boot_ms = 0;
+    s->retry_boot_ms = clock_boot_ms() + backoff_next_ms(&s->retry, 0);
+    if (s->table.complete && s->retry.failures > SILENT_FAILURES)
+        s->config.on_sync(s->config.user, err);
+}
 
-    for (size_t i = 0; s->may_block && i < ARRAY_LEN(sets); i++) {
-        const int r = nft_flush_set(s->table, sets[i]);
+static void services_start_job(struct rt_services *s, work_run_fn run, work_done_fn done)
+{
+    struct services_job *job = work_new(sizeof(*job));
 
-        if (r < 0)
-            return err_errno(err, -r, "flush the set %s of the nftables table %s", sets[i], s->table);
+    job->services = s;
+    job->transaction =
+        TAKE(s->change.transaction, ((struct nft_transaction)NFT_TRANSACTION_INIT(NFPROTO_INET, s->config.table)));
+    job->transaction.table = arena_strdup(job->work.arena, s->config.table);
+    job->flows = TAKE(s->change.flows, (struct conntrack_flows){ .len = 0 });
+    job->socket = TAKE(s->socket, -1);
+    job->names[NFT_KIND_SET] = job->names[NFT_KIND_CHAIN] = (struct buf)BUF_TEXT;
+    s->job = job;
+    work_start(&job->work, s->loop, WORKER_RUNTIME, run, done, job);
+}
+
+static void services_end_job(struct services_job *job)
+{
+    if (job->services) {
+        job->services->job = NULL;
+        job->services->socket = job->socket;
+    } else if (job->socket >= 0) {
+        (void)close(job->socket);
     }
-    s->may_block = false;
+    nft_transaction_done(&job->transaction);
+    conntrack_flows_done(&job->flows);
+    buf_done(&job->names[NFT_KIND_SET]);
+    buf_done(&job->names[NFT_KIND_CHAIN]);
+    free(job->elements);
+}
+
+/* ---- a change ---- */
+
+static int commit_on_worker(void *request, struct err *err)
+{
+    struct services_job *job = request;
+
+    if (job->socket < 0)
+        job->socket = nft_socket_open(err);
+    if (job->socket < 0 || nft_transaction_commit(&job->transaction, job->socket, err) < 0)
+        return err->code;
+    if (job->flows.len)
+        conntrack_sweep_now(&job->flows);
     return 0;
 }
 
-static void services_on_change(struct nft_batch *b, const struct err *err);
-
-/* While nft runs, later changes wait for it, in order. */
-static bool services_rename(const struct rt_services *s, const struct service_rules *rules)
+static void services_on_committed(void *user, const struct err *err)
 {
-    struct nft_element names[NFT_ELEMENTS_MAX];
-    size_t len;
+    struct services_job *job = user;
 
-    return s->ready && list_empty(&s->runner.running) && list_empty(&s->runner.waiting) &&
-           service_rules_renamed(&s->rules, rules, names, &len) &&
-           (!len || nft_change_elements(s->table, SERVICE_NAMES, names, len) == 0);
+    services_end_job(job);
+    if (job->services)
+        services_end_step(job->services, err);
 }
 
-/* Takes rules. Nothing to do: done at once. */
-static void services_submit(struct service_change *c, struct service_rules rules)
+static void services_on_defined(struct nft_batch *b, const struct err *err)
 {
-    struct rt_services *s = c->services;
-    const struct rt_services_config config = { .table = s->table, .bridge = s->bridge, .loopback = s->loopback };
-    struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
-    struct err err = ERR_INIT;
+    struct rt_services *s = container_of(b, struct rt_services, batch);
 
-    s->may_block = false;
-    c->batch.whole = !s->ready;
-    if (!services_rename(s, &rules))
-        service_rules_change(&config, s->ready ? &s->rules : NULL, &rules, &text);
-    service_rules_done(&s->rules);
-    s->rules = rules;
-    s->ready = !buf_too_large(&text);
-    if (s->ready && text.len > 0) {
-        nft_run(&s->runner, &c->batch, buf_take(&text), services_on_change);
-        return;
+    if (err || (!s->change.transaction.len && !s->change.flows.len))
+        services_end_step(s, err);
+    else
+        services_start_job(s, commit_on_worker, services_on_committed);
+}
+
+/* ---- reading the table ---- */
+
+static void list_object(void *user, enum nft_object_kind kind, const char *name)
+{
+    struct services_job *job = user;
+
+    buf_add(&job->names[kind], name, strlen(name) + 1);
+}
+
+static void list_element(void *user, const struct nft_set_element *e)
+{
+    struct services_job *job = user;
+
+    job->elements = xgrow(job->elements, &job->cap, job->len + 1, sizeof(*job->elements));
+    job->len += service_element_parse(&job->set, e, &job->elements[job->len].key, &job->elements[job->len].element);
+}
+
+static int read_on_worker(void *request, struct err *err)
+{
+    struct services_job *job = request;
+    const char *table = job->transaction.table;
+
+    if (nft_list_objects(NFPROTO_INET, table, list_object, job, err) < 0)
+        return err->code;
+    names_each(name, &job->names[NFT_KIND_SET]) {
+        /* Earlier versions reject traffic to these sets, which can contain the API server. */
+        if (str_eq(name, "addresses") || str_eq(name, "unserved_ports"))
+            nft_transaction_flush(&job->transaction, NFT_KIND_SET, name);
+        if (service_set_parse(name, &job->set) &&
+            nft_list_elements(NFPROTO_INET, table, name, list_element, job, err) < 0)
+            return err->code;
     }
-    if (!s->ready)
-        (void)err_set(&err, -E2BIG, "there are too many services");
-    buf_done(&text);
-    c->batch.whole = true;
-    services_on_change(&c->batch, err.code ? &err : NULL);
+    return commit_on_worker(job, err);
 }
 
 static void services_on_lost(struct nft_watch *w)
 {
     struct rt_services *s = container_of(w, struct rt_services, watch);
 
-    if (!TAKE(s->ready, false))
-        return;
-    struct service_change *c = NEW(struct service_change);
-    c->services = s;
-    list_push_back(&s->changes, &c->node);
-    services_submit(c, TAKE(s->rules, (struct service_rules){ 0 }));
+    s->resync_boot_ms = 0;
+    pass_schedule(&s->pass);
 }
 
-static void services_on_change(struct nft_batch *b, const struct err *err)
+static void services_on_hooks(struct nft_batch *b, const struct err *err)
 {
-    struct service_change *c = container_of(b, struct service_change, batch);
-    struct rt_services *s = c->services;
+    struct rt_services *s = container_of(b, struct rt_services, batch);
 
-    if (err && !c->batch.whole) {
-        s->ready = false;
-        services_submit(c, TAKE(s->rules, (struct service_rules){ 0 }));
+    /* Another version may use one of our names with another type. Then the table has to be replaced. */
+    if (err && err->code == -EIO && s->table.complete && s->retry.failures > 0 && !TAKE(b->whole, true)) {
+        buf_printf(&s->change.commands, "add table inet %s\ndelete table inet %s\n", s->config.table, s->config.table);
+        service_table_reset(&s->table, &s->change.commands);
+        nft_run(&s->runner, b, buf_take(&s->change.commands), services_on_hooks);
         return;
     }
-    s->ready &= !err;
-    uint64_t swept = str_hash(c->fit.items, c->fit.len * sizeof(*c->fit.items));
-    if (!err && c->fit.len && swept != s->swept)
-        conntrack_sweep(s->loop, TAKE(c->fit, (struct conntrack_flows){ 0 }));
-    s->swept = err ? s->swept : swept;
-    conntrack_flows_done(&c->fit);
-    if (!err && !s->watch.socket) /* unwatched, the next change finds out */
-        (void)nft_watch_start(&s->watch, s->loop, s->table, "find", services_on_lost, NULL);
-    void (*done)(void *user, const struct err *err) = c->done;
-    void *user = c->user;
-    list_remove(&c->node);
-    free(c);
-    if (done)
-        done(user, err);
+    b->whole = false;
+    if (!err && !s->watch.socket) /* Without the watch, the next change finds out. */
+        (void)nft_watch_start(&s->watch, s->loop, s->config.table, SERVICE_ENTRY_CHAIN, services_on_lost, NULL);
+    services_end_step(s, err);
 }
 
-void rt_services_set(struct rt_services *s, const struct rt_service *services, size_t len,
-                     void (*done)(void *user, const struct err *err), void *user)
+static void services_on_read(void *user, const struct err *err)
 {
-    const struct rt_services_config config = { .table = s->table, .bridge = s->bridge, .loopback = s->loopback };
-    struct service_rules rules = { 0 };
-    struct err err = ERR_INIT;
+    struct services_job *job = user;
+    struct rt_services *s = job->services;
 
-    if (service_rules_make(&config, services, len, &rules, &err) < 0) {
-        if (done)
-            done(user, &err);
+    if (!s || err) {
+        services_on_committed(job, err);
         return;
     }
-    struct service_change *c = NEW(struct service_change);
-    *c = (struct service_change){ .services = s, .done = done, .user = user };
-    for (const struct rt_service *v = services; v < services + len; v++) {
-        const struct ip_endpoint at = { ip_address_parse(str_or(v->address, "0.0.0.0")), (uint16_t)v->port };
-        if (v->protocol != RT_UDP || !v->port)
-            continue;
-        conntrack_flows_add(&c->fit, at, NULL, 0);
-        for (size_t k = 0; k < v->targets_len; k++)
-            conntrack_flows_add(
-                &c->fit, at,
-                &(struct ip_endpoint){ ip_address_parse(v->targets[k].address), (uint16_t)v->targets[k].port }, 1);
+    service_table_reset(&s->table, &s->change.commands);
+    for (enum nft_object_kind kind = NFT_KIND_SET; kind <= NFT_KIND_CHAIN; kind++)
+        names_each(name, &job->names[kind])
+            service_table_adopt_object(&s->table, kind, name);
+    for (size_t i = 0; i < job->len; i++)
+        service_table_adopt_element(&s->table, &job->elements[i].key, &job->elements[i].element);
+    services_end_job(job);
+    nft_run(&s->runner, &s->batch, buf_take(&s->change.commands), services_on_hooks);
+}
+
+/* ---- the object ---- */
+
+static void services_on_pass(struct pass *pass)
+{
+    struct rt_services *s = container_of(pass, struct rt_services, pass);
+
+    if (s->busy || pass_is_before(pass, s->retry_boot_ms))
+        return;
+    if (!pass_is_before(pass, s->resync_boot_ms)) {
+        s->busy = true;
+        s->resync_boot_ms = clock_boot_ms() + RESYNC_MS;
+        services_start_job(s, read_on_worker, services_on_read);
+    } else if (service_table_next(&s->table, &s->change)) {
+        s->busy = true;
+        if (s->change.commands.len)
+            nft_run(&s->runner, &s->batch, buf_take(&s->change.commands), services_on_defined);
+        else
+            services_on_defined(&s->batch, NULL);
+    } else {
+        backoff_reset(&s->retry);
+        if (s->table.complete)
+            s->config.on_sync(s->config.user, NULL);
     }
-    list_push_back(&s->changes, &c->node);
-    services_submit(c, rules);
+}
+
+void rt_services_set(struct rt_services *s, const char *owner, const struct rt_frontend *frontends, size_t len)
+{
+    service_table_set(&s->table, owner, frontends, len);
+    pass_schedule(&s->pass);
+}
+
+void rt_services_set_ranges(struct rt_services *s, const struct cidr *ranges, size_t len)
+{
+    service_table_set_ranges(&s->table, ranges, len);
+    pass_schedule(&s->pass);
+}
+
+void rt_services_complete(struct rt_services *s)
+{
+    service_table_complete(&s->table);
+    pass_schedule(&s->pass);
+}
+
+struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_config *config)
+{
+    struct rt_services *s = NEW(struct rt_services);
+
+    s->loop = loop;
+    s->arena = arena_new(SIZE_MAX);
+    s->config = *config;
+    s->config.table = arena_strdup(s->arena, config->table);
+    s->config.bridge = arena_strdup(s->arena, config->bridge);
+    s->retry = (struct backoff){ .first_ms = RETRY_FIRST_MS, .max_ms = RETRY_MAX_MS };
+    s->socket = -1;
+    s->change = (struct service_change){ .commands = BUF_TEXT,
+                                         .transaction = NFT_TRANSACTION_INIT(NFPROTO_INET, s->config.table) };
+    service_table_init(&s->table, &s->config);
+    nft_runner_init(&s->runner, loop, str_or(config->nft, "nft"));
+    pass_init(&s->pass, loop, "services", services_on_pass);
+    pass_schedule(&s->pass);
+    return s;
 }
 
 struct rt_services *rt_services_free(struct rt_services *s, bool keep)
 {
-    struct service_change *c;
-
     if (!s)
         return NULL;
+    if (s->job)
+        s->job->services = NULL;
+    pass_stop(&s->pass);
     nft_watch_stop(&s->watch);
-    list_each(c, &s->changes, struct service_change, node) {
-        free(c->batch.text);
-        conntrack_flows_done(&c->fit);
-        free(c);
-    }
     nft_runner_done(&s->runner);
+    free(s->batch.text);
+    if (s->socket >= 0)
+        (void)close(s->socket);
     if (!keep)
-        (void)nft_delete_table(NFPROTO_INET, s->table); /* a table that stays has no effect: the bridge is gone */
-    service_rules_done(&s->rules);
-    free(s->table);
-    free(s->bridge);
-    free(s->nft);
+        (void)nft_delete_table(NFPROTO_INET,
+                               s->config.table); /* a table that stays has no effect: the bridge is gone */
+    services_drop_change(s);
+    service_table_done(&s->table);
+    arena_unref(s->arena);
     free(s);
     return NULL;
 }

@@ -9,8 +9,9 @@ endforeach()
 get_target_property(network_sources rt_network SOURCES)
 list(TRANSFORM network_sources PREPEND ${PROJECT_SOURCE_DIR}/runtimes/lib/network/)
 pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
+pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
 oarsman_unit_test(test_network_crash SOURCES node.c ${network_sources}
   INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/network ${PROJECT_SOURCE_DIR}/runtimes/lib/network/include
-  LINK rt_operation base_json base_io base_state_file PkgConfig::MNL)
+  LINK rt_operation base_json base_io base_state_file PkgConfig::MNL PkgConfig::NETTLE)
 target_compile_definitions(test_network_crash PRIVATE OARSMAN_CRASH_POINTS)
 set_tests_properties(test_network_crash PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)

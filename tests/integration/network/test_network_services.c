@@ -18,30 +18,54 @@ static void enter(void)
 }
 ALL_FACTS(enter, NULL);
 
-static void on_set(void *user, const struct err *err)
+static int syncs;
+static struct err sync_error;
+
+static void on_sync(void *user, const struct err *err)
 {
-    if (err)
-        fail_msg("%s", err->msg);
-    *(bool *)user = true;
+    (void)user;
+    sync_error = err ? *err : (struct err)ERR_INIT;
+    syncs++;
 }
 
-static void set_services(struct rt_services *s, const struct rt_service *services, size_t len)
+static const char *wait_for_sync(void)
 {
-    bool done = false;
-
-    rt_services_set(s, services, len, on_set, &done);
-    while (!done)
+    for (const int before = syncs; syncs == before;)
         (void)loop_once(loop, -1);
+    return sync_error.msg;
+}
+
+static void set_services(struct rt_services *s, const struct rt_frontend *frontends, size_t len)
+{
+    rt_services_set(s, "test", frontends, len);
+    rt_services_complete(s);
+    assert_string_equal(wait_for_sync(), "");
+}
+
+static struct rt_services *services_with(const char *table, const char *nft)
+{
+    return rt_services_new(
+        loop, &(struct rt_services_config){ .table = table, .bridge = "oarsman0", .nft = nft, .on_sync = on_sync });
 }
 
 static struct rt_services *services_of(const char *table)
 {
-    return rt_services_new(loop, &(struct rt_services_config){ .table = table, .bridge = "oarsman0" });
+    return services_with(table, NULL);
 }
 
-static char *rules_of(const char *table)
+#define AT(address, port) ((struct ip_endpoint){ ip_address_parse(address), port })
+#define TO(address, port) ((struct rt_endpoints){ &AT(address, port), 1 })
+#define FRONTEND(kind_, address, port, ...) \
+    ((struct rt_frontend){ .kind = RT_FRONTEND_##kind_, .at = AT(address, port), __VA_ARGS__ })
+
+/* Returns all elements, and the names of all objects but those that may stay while they are unused. */
+static char *contents_of(const char *table)
 {
-    AUTO(free) char *command = xasprintf("nft -s list table inet %s | sed 's/table inet %s/T/' | sort", table, table);
+    AUTO(free)
+    char *command = xasprintf(
+        "nft list table inet %s | sed -nE 's/elements = \\{//; s/,/\\n/g; s/ \\}$//; p' | sed -E 's/^\\s+//' | "
+        "grep -E '^([0-9]|fd0|(tcp|udp|sctp) \\.|(set|chain) (clients|endpoint|affinity|sources))' | sort",
+        table);
 
     return node_output(command);
 }
@@ -49,64 +73,124 @@ static char *rules_of(const char *table)
 /* Pods come and go all the time: only the table is made by the program, which is gone then. */
 FACT(a_name_follows_its_pod_without_the_nft_program)
 {
-    static const struct rt_service_target targets[] = { { "10.85.0.2", 0 }, { "10.85.0.3", 0 } };
     const char *program = fact_file("nft", "#!/bin/sh\nrm \"$0\"\nexec nft \"$@\"\n");
     assert_int_equal(chmod(program, 0700), 0);
-    struct rt_services *s =
-        rt_services_new(loop, &(struct rt_services_config){ .table = "pods", .bridge = "oarsman0", .nft = program });
-    struct rt_service names[] = { { .address = "198.18.0.1" }, { .address = "198.18.0.2" } };
+    struct rt_services *s = services_with("pods", program);
 
-    set_services(s, names, 2);
-    for (size_t i = 0; i < ARRAY_LEN(targets); i++) {
-        names[0].targets = &targets[0];
-        names[1].targets = &targets[i];
-        names[0].targets_len = names[1].targets_len = 1;
-        set_services(s, names, 2);
-        AUTO(free) char *map = node_output("nft list map inet pods names | grep -o '198.18.0.2 : [0-9.]*'");
-        assert_true(str_has_prefix(map, i ? "198.18.0.2 : 10.85.0.3" : "198.18.0.2 : 10.85.0.2"));
-    }
-    names[1].targets_len = 0;
-    set_services(s, names, 2);
-    assert_int_not_equal(node_shell("nft list map inet pods names | grep -q 198.18.0.2"), 0);
+    set_services(s, &FRONTEND(CLUSTER_IP, "198.18.0.2", 0, ), 1);
+    set_services(s, &FRONTEND(CLUSTER_IP, "198.18.0.2", 0, .cluster = TO("10.85.0.2", 0)), 1);
+    set_services(s, &FRONTEND(CLUSTER_IP, "198.18.0.2", 0, .cluster = TO("10.85.0.3", 0)), 1);
+    assert_int_equal(node_shell("nft list table inet pods | grep -q '198.18.0.2 . 0 : 10.85.0.3'"), 0);
+    set_services(s, NULL, 0);
+    assert_int_not_equal(node_shell("nft list table inet pods | grep -q 198.18.0.2"), 0);
     rt_services_free(s, false);
     assert_int_not_equal(node_shell("nft list table inet pods 2>/dev/null"), 0);
 }
 
-FACT(changes_and_a_new_table_have_the_same_result)
+enum { RANDOM_FRONTENDS = 10, RANDOM_ENDPOINTS = 4 };
+
+static struct rt_frontend random_frontend(unsigned *seed, struct ip_endpoint endpoints[RANDOM_ENDPOINTS],
+                                          struct cidr *source)
 {
-    enum { SERVICES = 8, TARGETS = 5, ROUNDS = 40 };
-    static const char *const addresses[] = { "10.96.0.1", "10.96.0.2", NULL, "10.96.0.3" };
-    struct rt_services *s = services_of("changed");
+    const bool ipv6 = rand_r(seed) % 3 == 0;
+    struct rt_frontend f = { .kind = 1 + rand_r(seed) % 4,
+                             .at = AT(ipv6 ? "fd00::1" : "10.96.0.1", 80),
+                             .sources = source };
+
+    f.protocol = rand_r(seed) % 3;
+    f.local_policy = rand_r(seed) % 2;
+    f.affinity_s = rand_r(seed) % 4 ? 0 : 60;
+    f.sources_len = rand_r(seed) % 4 == 0;
+    f.cluster = (struct rt_endpoints){ endpoints, rand_r(seed) % (RANDOM_ENDPOINTS + 1) };
+    f.local = (struct rt_endpoints){ endpoints, f.cluster.len / 2 };
+    if (f.kind == RT_FRONTEND_NODE_PORT)
+        memset(f.at.address.bytes, 0, sizeof(f.at.address.bytes));
+    assert_int_equal(cidr_parse(ipv6 ? "::1.2.3.0/120" : "10.0.0.0/8", source), 0);
+    for (int i = 0; i < RANDOM_ENDPOINTS; i++)
+        endpoints[i] = AT(ipv6 ? "fd01::2" : "10.85.0.2", (uint16_t)(8080 + 2 * i + rand_r(seed) % 2));
+    return f;
+}
+
+/* A failed change would be repaired silently, so the test counts how often the hooks are defined. */
+FACT(changes_and_restarts_have_the_same_result_as_a_new_table)
+{
+    const char *program = fact_file("counting-nft", "#!/bin/sh\ntee -a /tmp/commands | nft \"$@\"\n");
+    struct rt_services *s = NULL;
     unsigned seed = 7;
 
-    for (int round = 0; round < ROUNDS; round++) {
-        struct rt_service services[SERVICES];
-        struct rt_service_target targets[SERVICES][TARGETS];
-        char text[SERVICES][TARGETS][16];
-        size_t len = 0;
-        for (int i = 0; i < SERVICES; i++) {
-            if (rand_r(&seed) % 3 == 0)
-                continue;
-            struct rt_service *v = &services[len++];
-            *v = (struct rt_service){ .address = addresses[i % 4],
-                                      .port = 80 + i / 4,
-                                      .sticky_s = rand_r(&seed) % 3 ? 0 : 60 + rand_r(&seed) % 2,
-                                      .targets = targets[i],
-                                      .targets_len = rand_r(&seed) % (TARGETS + 1) };
-            for (size_t k = 0; k < v->targets_len; k++) {
-                (void)snprintf(text[i][k], sizeof(text[i][k]), "10.85.0.%d", (int)k + 2 + rand_r(&seed) % 2 * 50);
-                targets[i][k] = (struct rt_service_target){ text[i][k], 8080 };
-            }
-        }
-        set_services(s, services, len);
+    assert_int_equal(chmod(program, 0700), 0);
+    for (int round = 0; round < 30; round++) {
+        struct rt_frontend frontends[RANDOM_FRONTENDS];
+        struct ip_endpoint endpoints[RANDOM_FRONTENDS][RANDOM_ENDPOINTS];
+        struct cidr sources[RANDOM_FRONTENDS];
+
+        for (int i = 0; i < RANDOM_FRONTENDS; i++)
+            frontends[i] = random_frontend(&seed, endpoints[i], &sources[i]);
+        if (round % 3 == 0)
+            rt_services_free(TAKE(s, services_with("changed", program)), true);
+        set_services(s, frontends, RANDOM_FRONTENDS);
         struct rt_services *anew = services_of("anew");
-        set_services(anew, services, len);
-        AUTO(free) char *a = rules_of("changed"), *b = rules_of("anew");
+        set_services(anew, frontends, RANDOM_FRONTENDS);
+        AUTO(free) char *a = contents_of("changed"), *b = contents_of("anew");
+        assert_non_null(strstr(a, "goto policy_"));
         assert_string_equal(a, b);
         rt_services_free(anew, false);
     }
+    assert_int_equal(node_shell("[ $(grep -c '^add table' /tmp/commands) = 10 ]"), 0);
+    assert_int_equal(node_shell("nft list table inet changed | unshare --net nft -f -"), 0); /* as a saved firewall */
     rt_services_free(s, false);
     assert_int_equal(node_shell("nft list ruleset | grep -q changed"), 1);
+}
+
+FACT(affinity_among_very_many_endpoints_needs_no_set_for_each)
+{
+    static struct ip_endpoint endpoints[3000];
+    struct rt_services *s = services_of("many");
+
+    for (size_t i = 0; i < ARRAY_LEN(endpoints); i++)
+        endpoints[i] = AT("10.85.0.2", (uint16_t)(i + 1));
+    set_services(
+        s, &FRONTEND(CLUSTER_IP, "10.96.0.1", 80, .affinity_s = 60, .cluster = { endpoints, ARRAY_LEN(endpoints) }), 1);
+    assert_int_equal(node_shell("nft list table inet many | grep -q 'jhash ip saddr mod 3000'"), 0);
+    rt_services_free(s, true);
+    s = services_of("many");
+    set_services(s, NULL, 0);
+    assert_int_equal(node_shell("nft list table inet many | grep -q 'jhash\\|10.85.0.2'"), 1);
+    rt_services_free(s, false);
+}
+
+FACT(the_table_of_another_version_is_replaced)
+{
+    static const char *const tables[] = {
+        "chain old_a { }; chain old_b { numgen random mod 1 vmap { 0 : goto old_a }; }; "
+        "map old_ports { type ipv4_addr : verdict; elements = { 10.96.0.1 : goto old_b }; }; "
+        "chain old_output { type nat hook output priority -101; ip daddr vmap @old_ports; }",
+        "set port4_dispatch { type mark; elements = { 1 }; }; chain old_c { }",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
+        AUTO(free) char *command = xasprintf("echo 'table inet other { %s; }' | nft -f -", tables[i]);
+        struct rt_services *s = services_of("other");
+
+        assert_int_equal(node_shell(command), 0);
+        set_services(s, &FRONTEND(CLUSTER_IP, "10.96.0.1", 80, .cluster = TO("10.85.0.2", 80)), 1);
+        assert_int_equal(node_shell("nft list table inet other | grep -q old_"), 1);
+        rt_services_free(s, false);
+    }
+}
+
+FACT(a_lasting_failure_is_reported_and_retried)
+{
+    const char *program =
+        fact_file("failing-nft", "#!/bin/sh\n[ -e /tmp/repaired ] && exec nft \"$@\"\necho broken >&2; exit 1\n");
+    assert_int_equal(chmod(program, 0700), 0);
+    struct rt_services *s = services_with("failing", program);
+
+    rt_services_complete(s);
+    assert_non_null(strstr(wait_for_sync(), "broken"));
+    assert_int_equal(node_shell("touch /tmp/repaired"), 0);
+    assert_string_equal(wait_for_sync(), "");
+    rt_services_free(s, false);
 }
 
 /* A bridge with two pods, and what is behind an address. */
@@ -130,16 +214,17 @@ FACT(pods_and_node_reach_services)
     node_add_outside();
     (void)node_shell("ip route add default via " NODE_OUTSIDE ""); /* as a default route would */
     int at_b = node_listen("/tmp/ns/b", SOCK_STREAM, 8080);
-    const struct rt_service_target b = { r[1].ip, 8080 };
-    const struct rt_service services[] = {
-        { "10.96.0.1", RT_TCP, 80, 0, false, &b, 1, false },
-        { "10.96.0.2", RT_TCP, 80, 60, false, &b, 1, false },
-        { NULL, RT_TCP, 30080, 0, false, &b, 1, false },
-        { NULL, RT_TCP, 30081, 0, true, &b, 1, false },
-        { "10.96.0.3", RT_TCP, 80, 0, false, NULL, 0, false },
-        { "198.51.100.1", RT_TCP, 80, .targets = &b, .targets_len = 1, .external = true },
-        { NODE_ADDRESS, RT_TCP, 80, .targets = &b, .targets_len = 1, .external = true },
-        { NODE_ADDRESS, RT_TCP, 81, .keep_source = true, .targets = &b, .targets_len = 1, .external = true }
+    const struct rt_endpoints b = TO(r[1].ip, 8080);
+    const struct rt_frontend services[] = {
+        FRONTEND(CLUSTER_IP, "10.96.0.1", 80, .cluster = b),
+        FRONTEND(CLUSTER_IP, "10.96.0.2", 80, .cluster = b, .affinity_s = 60),
+        FRONTEND(CLUSTER_IP, "10.96.0.3", 80, ),
+        FRONTEND(EXTERNAL_IP, "10.96.0.3", 80, .cluster = b), /* It cannot take over a cluster IP. */
+        FRONTEND(NODE_PORT, "0.0.0.0", 30080, .cluster = b),
+        FRONTEND(NODE_PORT, "0.0.0.0", 30081, .cluster = b, .local = b, .local_policy = true),
+        FRONTEND(LOAD_BALANCER, "198.51.100.1", 80, .cluster = b),
+        FRONTEND(EXTERNAL_IP, NODE_ADDRESS, 80, .cluster = b),
+        FRONTEND(EXTERNAL_IP, NODE_ADDRESS, 81, .cluster = b, .local = b, .local_policy = true),
     };
     assert_int_equal(node_shell("nsenter --net=/tmp/ns/outside ip route replace 198.51.100.1 via " NODE_ADDRESS), 0);
     set_services(s, services, ARRAY_LEN(services));
@@ -148,10 +233,10 @@ FACT(pods_and_node_reach_services)
         uint16_t port;
         const char *seen_as;
     } cases[] = {
-        { "/tmp/ns/a", "10.96.0.1", 80, "10.85.0.1" },
-        { "/tmp/ns/a", "10.96.0.2", 80, "10.85.0.1" },
+        { "/tmp/ns/a", "10.96.0.1", 80, NULL }, /* With br_netfilter, it keeps its address. */
+        { "/tmp/ns/a", "10.96.0.2", 80, NULL },
         { "/tmp/ns/b", "10.96.0.1", 80, "10.85.0.1" }, /* itself */
-        { NULL, "10.96.0.1", 80, NODE_ADDRESS },       /* the node */
+        { NULL, "10.96.0.1", 80, "10.85.0.1" },        /* the node */
         { "/tmp/ns/outside", NODE_ADDRESS, 30080, "10.85.0.1" },
         { "/tmp/ns/outside", NODE_ADDRESS, 30081, NODE_OUTSIDE }, /* externalTrafficPolicy Local */
         { "/tmp/ns/outside", "198.51.100.1", 80, "10.85.0.1" },
@@ -159,9 +244,11 @@ FACT(pods_and_node_reach_services)
         { "/tmp/ns/outside", NODE_ADDRESS, 81, NODE_OUTSIDE },
     };
     for (int round = 0; round < 2; round++) {
+        AUTO(free) char *command = xasprintf("sysctl -qw net.bridge.bridge-nf-call-iptables=%d", round);
+        const bool filtered = node_shell(command) == 0 && round;
         for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
             const char *who = node_reach(cases[i].from, SOCK_STREAM, cases[i].address, cases[i].port, at_b);
-            if (!str_eq(who, cases[i].seen_as))
+            if (!str_eq(who, str_or(cases[i].seen_as, filtered ? r[0].ip : "10.85.0.1")))
                 fail_msg("%s:%d from %s is seen as %s", cases[i].address, cases[i].port,
                          str_or(cases[i].from, "the node"), str_or(who, "nobody"));
         }
@@ -186,9 +273,9 @@ static void assert_refused(const char *from, const char *address, uint16_t port)
 
 FACT(a_machine_with_an_external_address_loses_only_the_ports_of_the_service)
 {
-    static const struct rt_service services[] = { { NODE_OUTSIDE, RT_TCP, 80, .external = true },
-                                                  { NODE_OUTSIDE, RT_UDP, 81, .external = true },
-                                                  { NODE_ADDRESS, RT_TCP, 80, .external = true } };
+    const struct rt_frontend services[] = { FRONTEND(EXTERNAL_IP, NODE_OUTSIDE, 80, ),
+                                            FRONTEND(EXTERNAL_IP, NODE_OUTSIDE, 81, .protocol = RT_UDP),
+                                            FRONTEND(EXTERNAL_IP, NODE_ADDRESS, 80, ) };
     struct rt_services *s = services_of("external");
 
     if (node_shell("ip link show up0 >/dev/null 2>&1") != 0)
@@ -198,7 +285,6 @@ FACT(a_machine_with_an_external_address_loses_only_the_ports_of_the_service)
     AUTO(close)
     int there_81 = node_listen("/tmp/ns/outside", SOCK_STREAM, 81), here_81 = node_listen(NULL, SOCK_STREAM, 81);
     set_services(s, services, ARRAY_LEN(services));
-    assert_int_equal(rt_services_unblock(s, NULL), 0); /* The rules are its own by now. */
     assert_refused(NULL, NODE_OUTSIDE, 80);
     assert_refused("/tmp/ns/outside", NODE_ADDRESS, 80);
     assert_non_null(node_reach(NULL, SOCK_STREAM, NODE_OUTSIDE, 81, there_81));
@@ -206,7 +292,13 @@ FACT(a_machine_with_an_external_address_loses_only_the_ports_of_the_service)
 
     rt_services_free(s, true);
     s = services_of("external");
-    assert_int_equal(rt_services_unblock(s, NULL), 0);
+    /* A bypass takes effect before the Services are known, and the other rules stay until then. */
+    rt_services_set(s, "server", &FRONTEND(BYPASS, NODE_OUTSIDE, 80, ), 1);
+    while (node_shell("nft list set inet external node4_bypass | grep -q " NODE_OUTSIDE) != 0)
+        (void)loop_once(loop, 20);
+    assert_non_null(node_reach(NULL, SOCK_STREAM, NODE_OUTSIDE, 80, there_80));
+    assert_refused("/tmp/ns/outside", NODE_ADDRESS, 80);
+    set_services(s, services, 1);
     assert_non_null(node_reach(NULL, SOCK_STREAM, NODE_OUTSIDE, 80, there_80));
     assert_non_null(node_reach("/tmp/ns/outside", SOCK_STREAM, NODE_ADDRESS, 80, here_80));
     rt_services_free(s, false);
@@ -234,12 +326,9 @@ FACT(only_destinations_with_a_route_back_see_the_address_of_a_pod)
     const struct rt_network_config config = { .mode = RT_NETWORK_BRIDGE,
                                               .cidr = NODE_CIDR,
                                               .non_masquerade_cidrs = { configured, ARRAY_LEN(configured) } };
-    static const struct rt_service_target targets[] = { { PEER_POD, 8080 },
-                                                        { "10.87.0.2", 8080 },
-                                                        { NODE_OUTSIDE, 8080 } };
-    static const struct rt_service services[] = { { "10.96.0.1", RT_TCP, 80, 0, false, &targets[0], 1, false },
-                                                  { "10.96.0.2", RT_TCP, 80, 0, false, &targets[1], 1, false },
-                                                  { "10.96.0.3", RT_TCP, 80, 0, false, &targets[2], 1, false } };
+    const struct rt_frontend services[] = { FRONTEND(CLUSTER_IP, "10.96.0.1", 80, .cluster = TO(PEER_POD, 8080)),
+                                            FRONTEND(CLUSTER_IP, "10.96.0.2", 80, .cluster = TO("10.87.0.2", 8080)),
+                                            FRONTEND(CLUSTER_IP, "10.96.0.3", 80, .cluster = TO(NODE_OUTSIDE, 8080)) };
     struct rt_services *s = services_of("services");
     struct rt_network *network = NULL;
 
@@ -290,9 +379,10 @@ FACT(a_udp_flow_follows_its_service)
     int listener = node_listen(NULL, SOCK_DGRAM, 90), elsewhere = node_listen(NULL, SOCK_DGRAM, 91);
     int caller = node_connect(NULL, SOCK_DGRAM, "10.96.0.9", 53);
     for (int i = 0; i < 4; i++) {
-        const struct rt_service_target targets[] = { { addresses[i % 2], i < 2 ? 90 : 91 }, { addresses[i % 2], 92 } };
-        const struct rt_service both[] = { { "10.96.0.9", RT_UDP, 53, 0, false, &targets[0], 1, false },
-                                           { "10.96.0.8", RT_UDP, 53, 0, false, &targets[1], 1, false } };
+        const struct rt_frontend both[] = {
+            FRONTEND(CLUSTER_IP, "10.96.0.9", 53, .protocol = RT_UDP, .cluster = TO(addresses[i % 2], i < 2 ? 90 : 91)),
+            FRONTEND(CLUSTER_IP, "10.96.0.8", 53, .protocol = RT_UDP, .cluster = TO(addresses[i % 2], 92)),
+        };
         set_services(s, both, 2);
         worker_drain(loop);
         if (i == 1)

@@ -1,125 +1,152 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Who is behind a Service's addresses, and which routes lead to other nodes' pods. */
+/* The frontends of a Service, and their endpoints. */
 #include "plan.h"
-
-#include <sys/socket.h>
 
 #include "base/yaml.h"
 #include "fact.h"
 #include "k8s/object.h"
 
+static const struct proxy_node node = { .name = "here", .zone = "east", .ips = { { 4, { 192, 0, 2, 1 } } } };
+
 static struct k8s_object *object(const struct json_type *type, const char *yaml)
 {
-    AUTO(buf_done) struct buf json = BUF_INIT(10000);
+    AUTO(buf_done) struct buf json = BUF_TEXT;
     struct k8s_object *o = NULL;
     struct err err = ERR_INIT;
+
     if (yaml_to_json("test", yaml, strlen(yaml), &json, &err) < 0 ||
         k8s_decode(type, json.data, json.len, &o, &err) < 0)
         fail_msg("%s", err.msg);
     return o;
 }
 
-/* "ADDRESS:PORT target,target" a line; "*" before what keeps the caller's address, "~" before what is sticky,
- * "+" before an external address. */
-static void say(const struct rt_service *s, size_t len, struct buf *out)
+static struct proxy_plan plan_of(const char *service_yaml, const char *slice_yaml, struct arena *arena)
 {
-    for (size_t i = 0; i < len; i++) {
-        buf_printf(out, "%s%s%s%s:%d", s[i].address && s[i].external ? "+" : "", s[i].keep_source ? "*" : "",
-                   s[i].sticky_s ? "~" : "", str_or(s[i].address, "node"), s[i].port);
-        for (size_t k = 0; k < s[i].targets_len; k++)
-            buf_printf(out, " %s:%d", s[i].targets[k].address, s[i].targets[k].port);
-        buf_putc(out, '\n');
+    AUTO(k8s_object_unref) struct k8s_object *service = object(&k8s_service_brief_type, service_yaml);
+    AUTO(k8s_object_unref) struct k8s_object *slice = object(&k8s_slice_brief_type, slice_yaml);
+    const struct k8s_slice_brief *twice[] = { k8s_object_get(slice), k8s_object_get(slice) };
+
+    return proxy_plan(k8s_object_get(service), &(struct proxy_slices){ twice, 2, 2 }, &node, arena);
+}
+
+/* Only the last byte of each address is shown. */
+static void describe_endpoints(const char *name, struct rt_endpoints e, struct buf *out)
+{
+    for (size_t i = 0; i < e.len; i++) {
+        assert_int_equal(e.items[i].port, 8080);
+        buf_printf(out, "%s%d", i ? "," : name, e.items[i].address.bytes[e.items[i].address.len - 1]);
     }
 }
 
-#define META "metadata: {name: web, namespace: a}\n"
-#define ENDPOINTS                                                                          \
-    "[{addresses: [10.1.0.2], nodeName: here}, {addresses: [10.1.0.3], nodeName: there}, " \
-    "{addresses: [10.1.0.4], nodeName: here, conditions: {ready: false, serving: true, terminating: true}}]"
-
-FACT(each_address_of_a_service_leads_to_its_endpoints)
+static void assert_plan(const char *service, const char *slice, const char *expected)
 {
-    static const struct {
-        const char *spec, *endpoints, *reported;
-    } cases[] = {
-        { "{clusterIP: 10.96.0.9, ports: [{port: 80, name: http}]}", ENDPOINTS,
-          "10.96.0.9:80 10.1.0.2:8080 10.1.0.3:8080\n" },
-        { "{clusterIP: 10.96.0.9, internalTrafficPolicy: Local, ports: [{port: 80, name: http}]}", ENDPOINTS,
-          "10.96.0.9:80 10.1.0.2:8080\n" },
-        { "{clusterIP: 10.96.0.9, type: NodePort, ports: [{port: 80, name: http, nodePort: 30000}]}", ENDPOINTS,
-          "10.96.0.9:80 10.1.0.2:8080 10.1.0.3:8080\nnode:30000 10.1.0.2:8080 10.1.0.3:8080\n" },
-        { "{clusterIP: 10.96.0.9, externalTrafficPolicy: Local, ports: [{port: 80, name: http, nodePort: 30000}]}",
-          ENDPOINTS, "10.96.0.9:80 10.1.0.2:8080 10.1.0.3:8080\n*node:30000 10.1.0.2:8080\n" },
-        { "{clusterIP: 10.96.0.9, sessionAffinity: ClientIP, externalIPs: [192.0.2.5], ports: [{port: 80, name: http}]}",
-          ENDPOINTS, "~10.96.0.9:80 10.1.0.2:8080 10.1.0.3:8080\n+~192.0.2.5:80 10.1.0.2:8080 10.1.0.3:8080\n" },
-        { "{clusterIP: 10.96.0.9, ports: [{port: 80, name: http}]}\nstatus: {loadBalancer: {ingress: [{ip: 192.0.2.6}]}}",
-          "[]", "10.96.0.9:80\n+192.0.2.6:80\n" },
-        { "{clusterIP: 10.96.0.9, externalIPs: [192.000.002.010, '::ffff:192.0.2.7', 'fd00::1'], ports: [{port: 80, name: http}]}",
-          "[{addresses: [010.1.0.100]}]",
-          "10.96.0.9:80 10.1.0.100:8080\n+192.0.2.10:80 10.1.0.100:8080\n+192.0.2.7:80 10.1.0.100:8080\n" },
-        /* without a ready endpoint, terminating ones that still serve are used */
-        { "{clusterIP: 10.96.0.9, ports: [{port: 80, name: http}]}",
-          "[{addresses: [10.1.0.4], conditions: {ready: false, serving: true, terminating: true}}, "
-          "{addresses: [10.1.0.5], conditions: {ready: false, serving: false}}]",
-          "10.96.0.9:80 10.1.0.4:8080\n" },
-        { "{clusterIP: 10.96.0.9, ports: [{port: 81, name: other}]}", ENDPOINTS, "10.96.0.9:81\n" },
-        { "{clusterIP: None, ports: [{port: 80, name: http}]}", ENDPOINTS, "" },
-        { "{clusterIP: 'fd00::9', ports: [{port: 80, name: http}]}", ENDPOINTS, "" },
-    };
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(free) char *service_text = xasprintf(META "spec: %s\n", cases[i].spec);
-        AUTO(free)
-        char *slice_text = xasprintf(
-            "metadata: {name: web-1, namespace: a, labels: {kubernetes.io/service-name: web}}\naddressType: IPv4\n"
-            "ports: [{name: http, port: 8080, protocol: TCP}]\nendpoints: %s\n",
-            cases[i].endpoints);
-        AUTO(k8s_object_unref) struct k8s_object *service = object(&k8s_service_type, service_text);
-        AUTO(k8s_object_unref) struct k8s_object *slice = object(&k8s_endpoint_slice_type, slice_text);
-        AUTO(k8s_object_unref)
-        struct k8s_object *foreign = object(
-            &k8s_endpoint_slice_type, "metadata: {name: w, namespace: b, labels: {kubernetes.io/service-name: web}}\n"
-                                      "addressType: IPv4\nports: [{name: http, port: 1}]\n"
-                                      "endpoints: [{addresses: [10.9.9.9]}]\n");
-        const struct k8s_service *services[] = { K8S_OBJECT_AS(service, k8s_service) };
-        const struct k8s_endpoint_slice *slices[] = { K8S_OBJECT_AS(foreign, k8s_endpoint_slice),
-                                                      K8S_OBJECT_AS(slice, k8s_endpoint_slice) };
-        AUTO(arena_unref) struct arena *arena = arena_new(100000);
-        AUTO(buf_done) struct buf reported = BUF_INIT(10000);
-        size_t len = 0;
-        const struct rt_service *wanted = proxy_services(services, 1, slices, 2, "here", arena, &len);
-        assert_non_null(wanted);
-        say(wanted, len, &reported);
-        assert_string_equal(buf_str(&reported), cases[i].reported);
+    static const char *const kinds[] = { "", "", "; node ", "; balancer ", "; external " };
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+    const struct proxy_plan plan = plan_of(service, slice, arena);
+
+    for (size_t i = 0; i < plan.len; i++) {
+        const struct rt_frontend *f = &plan.frontends[i];
+
+        if (!f->at.port) { /* the other ports of a cluster IP */
+            buf_putc(&out, '.');
+            continue;
+        }
+        buf_printf(&out, "%s%s:%u", kinds[f->kind], IP_ADDRESS_TEXT(&f->at.address), f->at.port);
+        describe_endpoints(" to ", f->cluster, &out);
+        buf_puts(&out, f->local_policy ? " local" : "");
+        describe_endpoints(" ", f->local, &out);
+        describe_endpoints(" serving ", f->serving, &out);
+        for (size_t k = 0; k < f->sources_len; k++)
+            buf_printf(&out, " from /%u", f->sources[k].prefix_len);
+        if (f->affinity_s)
+            buf_printf(&out, " for %d s", f->affinity_s);
     }
+    if (plan.health_port)
+        buf_printf(&out, " %zu at %u", plan.healthy_local, plan.health_port);
+    assert_string_equal(buf_str(&out), expected);
 }
 
-FACT(labels_exclude_services_of_other_proxies)
+#define SERVICE(spec)    "spec: {clusterIP: 10.96.0.9, ports: [{port: 80, name: http}], " spec "}\n"
+#define PORTS            "ports: [{name: http, port: 8080}, {name: dns, port: 8080, protocol: UDP}]\n"
+#define SLICE(endpoints) "addressType: IPv4\n" PORTS "endpoints: [" endpoints "]\n"
+#define POD(n, more)     "{addresses: [10.1.0." #n "], " more "}, "
+#define HERE             "nodeName: here, "
+#define ENDING           "conditions: {ready: false, terminating: true}, "
+#define ZONE(name)       "hints: {forZones: [{name: " name "}]}"
+#define NODE(name)       "hints: {forZones: [{name: east}], forNodes: [{name: " name "}]}"
+#define USUAL            SLICE(POD(2, HERE) POD(3, "") POD(4, HERE ENDING))
+#define BALANCER         "status: {loadBalancer: {ingress: [{ip: 192.0.2.6}, {hostname: a}, {ip: 192.0.2.7, ipMode: Proxy}]}}"
+
+FACT(ready_endpoints_come_before_terminating_ones)
 {
-    static const struct {
-        const char *service, *slice;
-        size_t services, targets;
-    } cases[] = { { "", "", 1, 1 },
-                  { "service.kubernetes.io/service-proxy-name: other", "", 0, 0 },
-                  { "service.kubernetes.io/headless: ''", "", 1, 1 }, /* means something of slices alone */
-                  { "", ", service.kubernetes.io/headless: ''", 1, 0 } };
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(free)
-        char *service_text = xasprintf("metadata: {name: web, namespace: a, labels: {%s}}\n"
-                                       "spec: {clusterIP: 10.96.0.9, ports: [{port: 80}]}\n",
-                                       cases[i].service);
-        AUTO(free)
-        char *slice_text = xasprintf("metadata: {name: s, namespace: a, labels: {kubernetes.io/service-name: web%s}}\n"
-                                     "addressType: IPv4\nports: [{port: 8080}]\nendpoints: [{addresses: [10.1.0.2]}]\n",
-                                     cases[i].slice);
-        AUTO(k8s_object_unref) struct k8s_object *service = object(&k8s_service_type, service_text);
-        AUTO(k8s_object_unref) struct k8s_object *slice = object(&k8s_endpoint_slice_type, slice_text);
-        const struct k8s_service *services[] = { K8S_OBJECT_AS(service, k8s_service) };
-        const struct k8s_endpoint_slice *slices[] = { K8S_OBJECT_AS(slice, k8s_endpoint_slice) };
-        AUTO(arena_unref) struct arena *arena = arena_new(100000);
-        size_t len = 9;
-        const struct rt_service *wanted = proxy_services(services, 1, slices, 1, "here", arena, &len);
-        assert_non_null(wanted);
-        assert_int_equal(len, cases[i].services);
-        assert_int_equal(len ? wanted->targets_len : 0, cases[i].targets);
+    assert_plan(SERVICE(""), USUAL, "10.96.0.9:80 to 2,3.");
+    assert_plan(SERVICE(""), SLICE(POD(2, ENDING) POD(3, "conditions: {ready: false}")), "10.96.0.9:80 to 2.");
+    assert_plan(SERVICE(""), SLICE(POD(2, "conditions: {ready: false, serving: false, terminating: true}")),
+                "10.96.0.9:80.");
+    assert_plan(SERVICE(""), SLICE(POD(2, ENDING) POD(2, "") POD(3, "")), "10.96.0.9:80 to 2,3.");
+    assert_plan(SERVICE("internalTrafficPolicy: Local"), USUAL, "10.96.0.9:80 to 2,3 local 2.");
+    assert_plan(SERVICE("internalTrafficPolicy: Local"), SLICE(POD(3, "") POD(4, HERE ENDING)),
+                "10.96.0.9:80 to 3 local 4.");
+    assert_plan("spec: {clusterIP: 10.96.0.9, ports: [{port: 53, name: dns, protocol: UDP}]}", USUAL,
+                "10.96.0.9:53 to 2,3 serving 2,3,4.");
+    assert_plan("spec: {clusterIP: 10.96.0.9, ports: [{port: 53, name: dns}]}", USUAL, "10.96.0.9:53.");
+}
+
+FACT(hints_count_if_all_ready_endpoints_have_them_and_one_is_for_this_node)
+{
+    assert_plan(SERVICE(""), SLICE(POD(2, ZONE("east")) POD(3, ZONE("west")) POD(4, ENDING)), "10.96.0.9:80 to 2.");
+    assert_plan(SERVICE(""), SLICE(POD(2, ZONE("east")) POD(3, "")), "10.96.0.9:80 to 2,3.");
+    assert_plan(SERVICE(""), SLICE(POD(2, ZONE("west")) POD(3, ZONE("west"))), "10.96.0.9:80 to 2,3.");
+    assert_plan(SERVICE(""), SLICE(POD(2, NODE("there")) POD(3, NODE("here"))), "10.96.0.9:80 to 3.");
+    assert_plan(SERVICE(""), SLICE(POD(2, NODE("there")) POD(3, NODE("here")) POD(4, ZONE("west"))),
+                "10.96.0.9:80 to 2,3.");
+}
+
+FACT(each_address_is_a_frontend_of_its_family)
+{
+    assert_plan(
+        "spec: {clusterIP: 10.96.0.9, clusterIPs: [10.96.0.9, 'fd00::9'], ports: [{port: 80, name: http, nodePort: 30000}]}",
+        "addressType: IPv6\n" PORTS "endpoints: [{addresses: ['fd01::5']}]",
+        "10.96.0.9:80; node 0.0.0.0:30000.fd00::9:80 to 5; node :::30000 to 5.");
+    assert_plan(SERVICE("externalIPs: [192.000.002.010, 'fd00::1', 0.0.0.0], sessionAffinity: ClientIP"),
+                SLICE(POD(010, "")), "10.96.0.9:80 to 10 for 10800 s; external 192.0.2.10:80 to 10 for 10800 s.");
+    assert_plan(SERVICE("type: LoadBalancer, externalTrafficPolicy: Local, healthCheckNodePort: 30001") BALANCER, USUAL,
+                "10.96.0.9:80 to 2,3; balancer 192.0.2.6:80 to 2,3 local 2. 1 at 30001");
+}
+
+FACT(source_ranges_apply_to_the_balancer)
+{
+    assert_plan(SERVICE("loadBalancerSourceRanges: [' 10.0.0.0/8', 'fd00::/8']") BALANCER, SLICE(""),
+                "10.96.0.9:80; balancer 192.0.2.6:80 from /8.");
+    assert_plan(SERVICE("loadBalancerSourceRanges: [192.0.2.0/30]") BALANCER, SLICE(""),
+                "10.96.0.9:80; balancer 192.0.2.6:80 from /30 from /32.");
+    assert_plan(SERVICE("loadBalancerSourceRanges: [10.0.0.0/8, 0.0.0.0/0]") BALANCER, SLICE(""),
+                "10.96.0.9:80; balancer 192.0.2.6:80.");
+}
+
+FACT(some_services_are_not_for_the_proxy)
+{
+    assert_plan("spec: {clusterIP: None, externalIPs: [192.0.2.5], ports: [{port: 80}]}", USUAL, "");
+    assert_plan(SERVICE("type: ExternalName"), USUAL, "");
+    assert_plan(SERVICE("") "metadata: {labels: {service.kubernetes.io/service-proxy-name: ''}}", USUAL, "");
+    assert_plan(SERVICE(""), USUAL "metadata: {labels: {service.kubernetes.io/headless: ''}}", "10.96.0.9:80.");
+}
+
+FACT(a_service_has_a_limited_size)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(buf_done) struct buf addresses = BUF_TEXT, endpoints = BUF_TEXT;
+
+    for (int i = 0; i < 1100; i++) {
+        buf_printf(&addresses, "10.2.%d.%d, ", i / 256, i % 256);
+        buf_printf(&endpoints, "{addresses: [10.1.%d.%d]}, ", i / 256, i % 256);
     }
+    AUTO(free) char *service = xasprintf(SERVICE("externalIPs: [%s]"), buf_str(&addresses));
+    AUTO(free) char *slice = xasprintf(SLICE("%s"), buf_str(&endpoints));
+    const struct proxy_plan plan = plan_of(service, slice, arena);
+
+    assert_true(plan.too_large);
+    assert_in_range(plan.len, 1, 1000);
+    assert_int_equal(plan.frontends[0].cluster.len, 1100);
 }

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * proxy.h - Services without kube-proxy: their addresses and node ports lead to the pods that serve them, and routes
- * lead to the pods of other nodes on the same link. It follows the cluster by itself.
- */
+/* proxy.h - Services without kube-proxy. It follows the cluster by itself. */
 #pragma once
 
 #include "base/cleanup.h"
 
 struct k8s_client;
+struct k8s_node;
 struct proxy;
 struct rt_network;
 
@@ -17,8 +15,13 @@ struct proxy_opts {
     const char *node_name;      /* copied, as below */
     const char *bridge;         /* of this node's pods */
     const char *table;          /* of nftables */
+    /* Receives the reason why the rules cannot be installed, and NULL when that is over. */
+    void (*on_failure)(void *user, const char *message);
+    void *user;
 };
 struct proxy *proxy_new(const struct proxy_opts *opts);
+/* Passes each version of this node's own object. p may be NULL. */
+void proxy_set_node(struct proxy *p, const struct k8s_node *node);
 /* Returns a static message if a lack of permissions keeps the proxy from starting, or else NULL. p may be NULL. */
 const char *proxy_trouble(const struct proxy *p);
 /* The kernel's rules stay, so the agent's end stops no connection. */

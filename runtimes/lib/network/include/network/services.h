@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * services.h - Service addresses, in one table of nftables beside that of the host ports.
+ * services.h - forwards the addresses and node ports of Services to their endpoints, with one nftables table.
  *
- * Packets to a service's address and port go to one of its targets; without a target the connection is refused at once.
- * A cluster IP belongs to no machine, so its other ports are refused too. An external address may be a machine's, so
- * its other ports are left alone. Changes are made by difference, in one transaction each.
+ * The table outlives the process. The next one reads it back, and changes only what differs.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/cleanup.h"
+#include "base/cidr.h"
+#include "base/ip.h"
 #include "rt/runtime.h"
 
 struct err;
@@ -19,19 +18,32 @@ struct loop;
 struct rt_network;
 struct rt_services;
 
-struct rt_service_target {
-    const char *address;
-    int port; /* 0: the one that was asked for */
+/* If several frontends have the same address and port, the first kind wins. */
+enum rt_frontend_kind {
+    RT_FRONTEND_BYPASS, /* No rule touches connections from the node itself. Other clients get the next kind. */
+    RT_FRONTEND_CLUSTER_IP,
+    RT_FRONTEND_NODE_PORT, /* Its address is 0.0.0.0 or ::, which stands for this node's addresses of that family. */
+    RT_FRONTEND_LOAD_BALANCER,
+    RT_FRONTEND_EXTERNAL_IP,
 };
-struct rt_service {      /* one port of a service */
-    const char *address; /* NULL: every address of this node but its loopback: a node port */
+
+struct rt_endpoints { /* They have the family of their frontend. */
+    const struct ip_endpoint *items;
+    size_t len;
+};
+
+/* One address and port of a Service. Connections are refused if it has neither cluster nor local endpoints. */
+struct rt_frontend {
+    enum rt_frontend_kind kind;
     enum rt_protocol protocol;
-    int port;         /* 0: every port of every protocol */
-    int sticky_s;     /* a caller keeps its target until it has been quiet for so long; 0: it does not */
-    bool keep_source; /* A node port or external address does not masquerade. Its targets are on this node. */
-    const struct rt_service_target *targets;
-    size_t targets_len;
-    bool external; /* The address is an external IP or a load balancer's, not a cluster IP. */
+    struct ip_endpoint at; /* Port 0 stands for all other traffic to a cluster IP, which keeps its port. */
+    bool local_policy;     /* The traffic policy for this kind is Local. */
+    struct rt_endpoints cluster, local;
+    struct rt_endpoints serving; /* UDP flows to these continue too, though they may get no new ones. */
+    const struct cidr *sources;  /* If there are any, other clients are dropped. */
+    size_t sources_len;
+    int affinity_s;       /* A client keeps its endpoint until it has been idle for so long. 0 turns that off. */
+    uint64_t affinity_id; /* The frontends of one Service port have the same, and so share their clients. */
 };
 
 #define RT_SERVICES_TABLE "-services"
@@ -40,18 +52,25 @@ struct rt_services_config {
     const char *bridge; /* of this node's pods */
     bool loopback;      /* node ports are reached there, too, where they are host ports of a pod as well */
     const char *nft;    /* NULL: "nft" in PATH */
+    /* Called on the loop when all changes are in force, or with the error of a repeated failure. Retries go on. It is
+     * not called before rt_services_complete(), and must not free the object. */
+    void (*on_sync)(void *user, const struct err *err);
+    void *user;
 };
 
 /* Creates the bridge as soon as its range is known. That turns forwarding on, which a node without pods needs for
  * targets on other nodes. Call it after rt_network_adopted(). */
 void rt_services_enable_forwarding(struct rt_network *n);
+/* Gives connection tracking kube-proxy's timeouts and at least its size, as far as the kernel allows that here. */
+void rt_services_tune_conntrack(void);
 
 struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_config *config);
-/* Removes the reject rules of an earlier process that could block a machine, such as the API server. Its other rules
- * stay. Does nothing after rt_services_set(). It blocks briefly. */
-int rt_services_unblock(struct rt_services *s, struct err *err);
-/* Replaces all services; any order. Copies. done: the rules are in force, or err; may be NULL. */
-void rt_services_set(struct rt_services *s, const struct rt_service *services, size_t len,
-                     void (*done)(void *user, const struct err *err), void *user);
-/* keep: connections go on, and a successor replaces the table; else it is deleted (blocking). NULL */
+/* Replaces the frontends of one owner, such as a Service. Everything is copied. Each frontend changes atomically. */
+void rt_services_set(struct rt_services *s, const char *owner, const struct rt_frontend *frontends, size_t len);
+/* Replaces the ranges of cluster IPs. Packets to their unknown addresses are dropped. They would otherwise leave the
+ * node, and their connection would stay untranslated even after its Service has arrived. */
+void rt_services_set_ranges(struct rt_services *s, const struct cidr *ranges, size_t len);
+/* All owners have been set. Until this call, the other rules of an earlier process stay. */
+void rt_services_complete(struct rt_services *s);
+/* keep: connections go on, and a successor adopts the table; else it is deleted (blocking). NULL */
 struct rt_services *rt_services_free(struct rt_services *s, bool keep);

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "health.h"
+
+#include "base/httpd.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+#define NODE_CHECK "" /* its key */
+
+enum { NODE_HEALTH_PORT = 10256, CONNECTIONS_MAX = 64, LISTEN_RETRY_MS = 5000 };
+
+struct health_check {
+    const struct proxy_health *health;
+    char *service;
+    uint16_t port; /* It is 0 if the balancer checks the node's port. */
+    size_t endpoints;
+    struct httpd *server;
+    bool warned;
+};
+
+static const char *boolean(bool value)
+{
+    return value ? "true" : "false";
+}
+
+static void respond(struct httpd_request *r, bool healthy, const char *json)
+{
+    httpd_answer_header(r, "X-Content-Type-Options", "nosniff");
+    httpd_answer(r, healthy ? 200 : 503, "application/json", json, strlen(json));
+}
+
+static void serve_node_check(void *user, struct httpd_request *r)
+{
+    const struct health_check *c = user;
+    const struct proxy_health *h = c->health;
+    AUTO(free)
+    char *json = xasprintf("{\"healthy\":%s,\"nodeEligible\":%s}", boolean(h->in_sync), boolean(!h->leaving));
+
+    if (str_eq(httpd_request_path(r), "/healthz"))
+        respond(r, h->in_sync && !h->leaving, json);
+    else if (str_eq(httpd_request_path(r), "/livez"))
+        respond(r, h->in_sync, json);
+    else
+        httpd_answer_text(r, 404, "404 page not found\n");
+}
+
+/* The names are DNS labels, and need no escaping. */
+static void serve_service_check(void *user, struct httpd_request *r)
+{
+    const struct health_check *c = user;
+    const size_t namespace_len = strcspn(c->service, "/");
+    AUTO(free) char *weight = xasprintf("%zu", c->endpoints);
+    AUTO(free)
+    char *json = xasprintf("{\n\t\"service\": {\n\t\t\"namespace\": \"%.*s\",\n\t\t\"name\": \"%s\"\n\t},\n"
+                           "\t\"localEndpoints\": %s,\n\t\"serviceProxyHealthy\": %s\n}",
+                           (int)namespace_len, c->service, c->service + namespace_len + 1, weight,
+                           boolean(c->health->in_sync));
+
+    httpd_answer_header(r, "X-Load-Balancing-Endpoint-Weight", weight);
+    respond(r, c->endpoints && c->health->in_sync, json);
+}
+
+/* Ports are opened after all updates of one pass, because a port can move from one Service to another. */
+static void health_on_listen(struct loop_timer *t)
+{
+    struct proxy_health *h = container_of(t, struct proxy_health, listen);
+    struct health_check *c;
+
+    map_each(c, &h->checks) {
+        const struct httpd_opts opts = { .serve = str_eq(c->service, NODE_CHECK) ? serve_node_check
+                                                                                 : serve_service_check,
+                                         .user = c };
+        const struct httpd_listen at = { .address = "::", .port = c->port, .connections_max = CONNECTIONS_MAX };
+        struct err err = ERR_INIT;
+
+        if (!c->port || c->server ||
+            (httpd_new(h->loop, &opts, &c->server, &err) == 0 && httpd_listen(c->server, &at, &err) == 0))
+            continue;
+        c->server = httpd_free(c->server);
+        if (!TAKE(c->warned, true))
+            log_warn("proxy", "cannot serve the health checks of load balancers, retrying",
+                     "service=" LOG_Q " error=" LOG_Q, LOG_QUOTE(c->service), LOG_QUOTE(err.msg));
+        loop_timer_start(t, LISTEN_RETRY_MS);
+    }
+}
+
+static void health_check_free(struct health_check *c)
+{
+    if (!c)
+        return;
+    httpd_free(c->server);
+    free(c->service);
+    free(c);
+}
+
+static struct health_check *health_get_check(struct proxy_health *h, const char *service, uint16_t port)
+{
+    struct health_check *c = map_get(&h->checks, service);
+
+    if (c && c->port == port)
+        return c;
+    c = NEW(struct health_check);
+    *c = (struct health_check){ .health = h, .service = xstrdup(service), .port = port };
+    health_check_free(map_put(&h->checks, service, c));
+    if (h->in_sync)
+        loop_timer_start(&h->listen, 0);
+    return c;
+}
+
+void proxy_health_update(struct proxy_health *h, const char *service, const struct proxy_plan *plan)
+{
+    if (plan->load_balancer) {
+        health_get_check(h, service, plan->health_port)->endpoints = plan->healthy_local;
+        (void)health_get_check(h, NODE_CHECK, NODE_HEALTH_PORT);
+        return;
+    }
+    health_check_free(map_remove(&h->checks, service));
+    if (map_len(&h->checks) == 1)
+        health_check_free(map_remove(&h->checks, NODE_CHECK));
+}
+
+bool proxy_health_set_in_sync(struct proxy_health *h, bool in_sync)
+{
+    const bool begins = !TAKE(h->in_sync, in_sync) && in_sync;
+
+    if (begins)
+        loop_timer_start(&h->listen, 0);
+    return begins;
+}
+
+void proxy_health_init(struct proxy_health *h, struct loop *loop)
+{
+    *h = (struct proxy_health){ .loop = loop };
+    loop_timer_init(&h->listen, loop, "health check ports", health_on_listen);
+}
+
+void proxy_health_done(struct proxy_health *h)
+{
+    loop_timer_stop(&h->listen);
+    map_destroy(&h->checks, health_check_free);
+}

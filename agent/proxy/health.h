@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * health.h - answers the health checks of load balancers as kube-proxy does: each Service's healthCheckNodePort, and
+ * port 10256 for the node as a whole. That one is open only while the cluster has a Service of type LoadBalancer.
+ */
+#pragma once
+
+#include "base/loop.h"
+#include "base/map.h"
+#include "plan.h"
+
+struct proxy_health {
+    bool leaving; /* The Node is about to be deleted. */
+    /* private */
+    bool in_sync;
+    struct loop *loop;
+    struct map checks; /* one for each load balancer, and one for the node */
+    struct loop_timer listen;
+};
+
+void proxy_health_init(struct proxy_health *h, struct loop *loop);
+void proxy_health_done(struct proxy_health *h);
+/* Says whether the rules are installed. No port is opened before they are. Returns true if they newly are. */
+bool proxy_health_set_in_sync(struct proxy_health *h, bool in_sync);
+/* service is "namespace/name". */
+void proxy_health_update(struct proxy_health *h, const char *service, const struct proxy_plan *plan);
