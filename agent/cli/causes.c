@@ -65,6 +65,11 @@ static const struct cause conditions[] = {
     { "DiskPressure", NULL, "a disk is nearly full",
       "oarsman image ls shows the sizes of the images; also check /var/log/pods" },
     { "PIDPressure", NULL, "there are too many processes", "find the pod that starts them, and set podPidsLimit" },
+    { "NetworkPolicyUnavailable", "lacks permission", "it cannot enforce NetworkPolicies",
+      "kubectl apply -f manifests/cluster/network-policies.yaml" },
+    { "NetworkPolicyUnavailable", "kernel module", "it cannot enforce NetworkPolicies",
+      "install the module, and restart the agent" },
+    { "NetworkPolicyUnavailable", NULL, "it cannot enforce all NetworkPolicies", "see docs/network-policies.md" },
     { "NetworkUnavailable", NULL, "its network has not been set up",
       "check the cluster's network plugin or cloud controller, which sets it up" },
 };

@@ -362,12 +362,6 @@ static int join_earlier_network(struct join *j, struct err *err)
     return join_network_settings(argv, &j->network.earlier, err);
 }
 
-static void join_collect_evidence(struct join *j, const struct machine_facts *facts)
-{
-    for (char **ip = facts->ips; *ip; ip++)
-        j->network.has_ipv4 = j->network.has_ipv4 || !strchr(*ip, ':');
-}
-
 static int join_choose_by_probe(struct join *j, const char *kubeconfig, const struct config *c,
                                 const struct k8s_node *node, struct arena *arena, struct network_choice *ret,
                                 struct err *err)
@@ -436,7 +430,6 @@ static int join_cluster(struct join *j, const struct config *c, const struct mac
     struct network_choice choice;
 
     j->authority_path = join_authority_path(j->kubeconfig);
-    join_collect_evidence(j, facts);
     j->network.has_cri_endpoint = !str_empty(c->cri_endpoint);
     if (take_settings(j, err) < 0 || join_write_file(j->authority_path, j->authority, err) < 0)
         return err->code;

@@ -46,8 +46,6 @@ bool join_network_choose(const struct network_evidence *e, struct network_choice
         choose_mode(ret, "cni", "the pods of a CRI runtime cannot use the built-in bridge");
     else if (e->earlier.mode)
         choose_mode(ret, e->earlier.mode, "this machine used it before");
-    else if (!e->has_ipv4)
-        choose_mode(ret, "cni", "this node has no IPv4 address, which the built-in bridge needs");
     else if (e->is_kind)
         choose_mode(ret, "bridge", "this is a kind cluster, whose network DaemonSets work only in kind's containers");
     else if (e->probed)
@@ -71,12 +69,19 @@ void join_network_describe(const struct network_choice *choice, struct buf *out)
         buf_puts(out, "  The node becomes Ready when its CNI plugin is configured.\n");
         return;
     }
-    buf_puts(out, "  NetworkPolicy is not enforced on this node, and its pods get only IPv4 addresses.\n"
-                  "  Other nodes reach its pods only if they have a route to its pod CIDR. An overlay network gives "
-                  "them none.\n");
     if (str_eq(choice->settings.services, "builtin"))
-        buf_puts(out, "  Services need this once in each cluster: kubectl create clusterrolebinding oarsman:services "
-                      "--clusterrole=system:node-proxier --group=system:nodes\n");
+        buf_puts(
+            out,
+            "  Services need this once in each cluster: kubectl create clusterrolebinding oarsman:services "
+            "--clusterrole=system:node-proxier --group=system:nodes\n"
+            "  NetworkPolicy is not enforced without this, once in each cluster: "
+            "kubectl apply -f manifests/cluster/network-policies.yaml\n"
+            "  Other nodes reach its pods if they use the built-in network or flannel, or have a route to its pod CIDR.\n");
+    else
+        buf_puts(
+            out,
+            "  NetworkPolicy is not enforced by the agent with external Services.\n"
+            "  Other nodes reach its pods only if they have a route to its pod CIDR. An overlay network gives them none.\n");
     buf_puts(out, "  To use a CNI plugin instead, run oarsman reset and join again with --network-mode cni.\n");
 }
 

@@ -16,7 +16,6 @@ struct network_settings {
 struct network_evidence {
     struct network_settings requested; /* on the command line */
     struct network_settings earlier;   /* of this machine's earlier join */
-    bool has_ipv4;
     bool is_kind;
     bool has_cri_endpoint;
     /* The rest is known once the cluster has been probed. */

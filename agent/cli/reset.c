@@ -32,6 +32,7 @@
 #include "logs/deleted_logs.h"
 #include "network/collect.h"
 #include "pinning/pinning.h"
+#include "policy/policy.h"
 #include "refs/refs.h"
 #include "runner/runner.h"
 #include "runtime/stack.h"
@@ -260,6 +261,7 @@ static void clear_node(const struct config *config)
                                           "" };
 
     (void)pinning_remove_files(config, NULL);
+    (void)policy_agent_uninstall(NULL, config->state_dir, &(struct err)ERR_INIT);
     state_file_remove(devices);
     state_file_remove(range);
     certificate_forget_self_signed(certificates);

@@ -39,6 +39,7 @@
 #include "node/resources.h"
 #include "pinning/pinning.h"
 #include "pod/reclaim.h"
+#include "policy/policy.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
 
@@ -375,6 +376,7 @@ static int open_runner(struct daemon *d, struct err *err)
         .csi = d->csi,
         .devices = d->devices,
         .pinning = pinning_port(d->pinning),
+        .network_policy = policy_agent_port(d->policy),
         .node_name = d->facts.name,
         .host_ips = (const char *const *)d->facts.ips,
         .record_dir = records,
@@ -459,6 +461,7 @@ static void open_node(struct daemon *d)
         .has_csi_node = daemon_has_csi_node,
         .seen = on_node_seen,
         .images_listed = daemon_on_images_listed,
+        .network_policy = policy_agent_condition(d->policy),
         .pressures = eviction_conditions(d->runner->eviction),
         .starts = count_starts,
         .compiled = daemon_has_compiled,
@@ -531,7 +534,7 @@ static int daemon_start(struct daemon *d, struct err *err)
     if (machine_facts_measure(d->config, d->server_url, &d->facts, err) < 0 || open_cluster(d, err) < 0 ||
         node_resources_check(&d->facts, d->config, err) < 0 || daemon_read_certificates(d, err) < 0 ||
         runtime_stack_open(d->loop, d->config, &warn, &d->stack, err) < 0 || daemon_open_pinning(d, err) < 0 ||
-        open_runner(d, err) < 0 || daemon_protect_machine(d, err) < 0)
+        daemon_open_policy(d, err) < 0 || open_runner(d, err) < 0 || daemon_protect_machine(d, err) < 0)
         return err->code;
     runtime_stack_preload_images(d->stack, d->config);
     const struct config_machine machine = { .cgroup_v2 = node_cgroups_are_v2(runtime_stack_cgroups(d->stack)),
@@ -568,6 +571,8 @@ static int daemon_start(struct daemon *d, struct err *err)
     if (pods_len(d->runner->pods) > 0) /* After a reboot, recorded pods start without the API server. */
         daemon_maintain_util_chains(d);
     daemon_watch_machine(d);
+    if (d->policy)
+        policy_agent_start(d->policy);
     daemon_find_pods(d);
     return handle_stop_signals(d, err);
 }
@@ -604,6 +609,7 @@ static void daemon_stop(struct daemon *d)
     }
     image_gc_free(d->image_gc);
     node_free(TAKE_PTR(d->node));
+    policy_agent_free(d->policy);
     plugins_free(d->plugins);
     runtime_stack_close(d->stack);
     cluster_api_free(d->cluster);

@@ -94,7 +94,8 @@ struct daemon {
     bool reported_trusting;           /* that pods can use each other's addresses */
     struct rt_util_chains *util_chains;
     struct devices *devices;
-    struct pinning *pinning; /* may be NULL */
+    struct pinning *pinning;     /* may be NULL */
+    struct policy_agent *policy; /* NULL: the agent does not enforce NetworkPolicies. */
     struct runner *runner;
     struct leftovers *leftovers;
     struct node *node;
@@ -152,6 +153,8 @@ void daemon_measure_machine(void *user);
 void daemon_watch_machine(struct daemon *d);
 /* Reads certificates again if their files have changed. user: the daemon. */
 void daemon_check_certificates(void *user);
+/* network_policy.c */
+int daemon_open_policy(struct daemon *d, struct err *err);
 /* pinning.c */
 int daemon_open_pinning(struct daemon *d, struct err *err);
 uint64_t daemon_numa_affinity(void *user, const char *pod_uid, const char *container);

@@ -103,6 +103,7 @@ struct node_status_in { /* borrowed */
     const char *proxy_failure;
     bool shuts_down;     /* the machine is about to go */
     bool lacks_csi_node; /* or nobody has looked yet: the scheduler counts volumes by that object */
+    const struct k8s_node_condition *network_policy; /* as in struct node_opts */
     const struct rt_handler *handlers;
     size_t handlers_len;
     const struct k8s_container_image *images;

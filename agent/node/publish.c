@@ -93,6 +93,7 @@ static void status_compute(const struct node *n, const struct k8s_node_status *b
         .images_len = n->images_len,
         .declared_features = n->opts.declared_features,
         .supplemental_groups_policy = n->opts.supplemental_groups_policy,
+        .network_policy = n->opts.network_policy,
         .pressures = n->opts.pressures,
         .wall_ns = wall_ns,
         .beat = beat,

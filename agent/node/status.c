@@ -124,18 +124,35 @@ static struct k8s_node_condition virtual_network_condition(const struct config_v
     };
 }
 
+#define NETWORK_POLICY_UNAVAILABLE "NetworkPolicyUnavailable"
+
+static struct k8s_node_condition network_policy_condition(const struct k8s_node_condition *c, struct arena *arena)
+{
+    return (struct k8s_node_condition){ .type = NETWORK_POLICY_UNAVAILABLE,
+                                        .status = c->status,
+                                        .reason = c->reason,
+                                        .message = arena_strdup(arena, c->message) };
+}
+
+static bool keeps_stored_condition(const struct node_status_in *in, const char *type)
+{
+    if (str_eq(type, NETWORK_POLICY_UNAVAILABLE))
+        return in->network_policy && !in->network_policy->status;
+    return !node_status_is_ours(type) && !(in->config->virtual_node && str_eq(type, POD_NETWORK_ISOLATED));
+}
+
 static void set_conditions(const struct node_status_in *in, const struct k8s_node_status *before, struct arena *arena,
                            struct k8s_node_status *ret)
 {
-    struct k8s_node_condition *items = arena_alloc(arena, (before->conditions.len + OURS_NR + 1) * sizeof *items);
+    struct k8s_node_condition *items = arena_alloc(arena, (before->conditions.len + OURS_NR + 2) * sizeof *items);
     size_t n = 0;
     if (!items)
         return;
-    for (size_t i = 0; i < before->conditions.len; i++) {
-        const char *type = before->conditions.items[i].type;
-        if (!node_status_is_ours(type) && !(in->config->virtual_node && str_eq(type, POD_NETWORK_ISOLATED)))
+    for (size_t i = 0; i < before->conditions.len; i++)
+        if (keeps_stored_condition(in, before->conditions.items[i].type))
             items[n++] = before->conditions.items[i];
-    }
+    if (in->network_policy && in->network_policy->status)
+        items[n++] = condition_with_times(in, network_policy_condition(in->network_policy, arena), before);
     if (in->config->virtual_node)
         items[n++] = condition_with_times(in, virtual_network_condition(in->config->virtual_node, arena), before);
     for (size_t i = 0; i < OURS_NR; i++) {

@@ -183,6 +183,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .hooks = hooks_new(loop, r->checks, o->cluster),
         .devices = o->devices,
         .pinning = o->pinning,
+        .network_policy = o->network_policy,
     };
     if (err->code < 0 || fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
         pod_store_new(loop, o->record_dir, &r->ports.store, err) < 0)

@@ -322,6 +322,7 @@ static void plan_start(struct planner *p, const struct container_record *rec)
     const char *what = !container_has_volumes(p->pod, p->r, rec->name, VOLUME_READY) ? "the pod's volumes"
                        : syncs                                  ? "the fsync of its record, which prevents a second run"
                        : p->seen->awaits_cpusets                ? "the update of the cpusets"
+                       : p->seen->awaits_network_policy         ? "the rules of its NetworkPolicies"
                        : p->before != PROGRESS_PAST             ? "the containers before it"
                        : !planner_may_try(p, &rec->live.create) ? "a retry, because it could not be started"
                                                                 : NULL;

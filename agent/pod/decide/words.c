@@ -74,6 +74,7 @@ static const struct word_text texts[WORD_NR] = {
     WARNING(WORD_PINNING_AWAITED, "FailedPinning", "Waiting for CPUs and NUMA nodes: %s"),
     WARNING(WORD_NOT_PINNED, "FailedPinning", "The pod runs in the shared pool until it can be pinned: %s"),
     WARNING(WORD_CPUSET_FAILED, "FailedPinning", "A cpuset is out of date: %s"),
+    WARNING(WORD_NETWORK_POLICY_FAILED, "FailedNetworkPolicy", "Waiting for the pod's NetworkPolicy rules: %s"),
     WARNING(WORD_DEVICES_AWAITED, "FailedPrepareDevices", "Waiting for devices: %s"),
     WARNING(WORD_CLAIMS_REMAIN, "FailedUnprepareDynamicResources", "Failed to unprepare dynamic resources: %s"),
     WARNING(WORD_OWNERSHIP_SLOW, "VolumePermissionChangeInProgress",

@@ -116,6 +116,8 @@ void pods_set(struct pods *p, struct k8s_object *object)
     bool spec_same = known && known->metadata.generation == pod->metadata.generation && known->metadata.generation > 0;
     if (!spec_same || known->metadata.deletion_timestamp.has != pod->metadata.deletion_timestamp.has)
         w->checkpoint.object_is_dirty = true; /* A change of the status alone needs no save. */
+    if (known && p->ports->network_policy && !maps_are_equal(&known->metadata.labels, &pod->metadata.labels))
+        w->checkpoint.object_is_dirty = true; /* After a restart, the stored labels select its policies. */
     if (!spec_same)
         w->admission.support_is_checked = false;
     if (known && !downward_fields_are_equal(known, pod))
@@ -166,6 +168,13 @@ void pods_settings_changed(struct pods *p)
         p->ports->log_retention->reclaim(p->ports->log_retention);
     pods_wake_active(p);
     qos_cgroups_update(p);
+}
+
+void pods_wake(struct pods *p, const char *uid)
+{
+    struct pod_worker *w = worker_get(p, uid);
+    if (w)
+        worker_dirty(w);
 }
 
 void pods_refs_changed(struct pods *p, const char *uid)

@@ -15,6 +15,7 @@
 #include "manager.h"
 #include "worker/boost.h"
 #include "worker/events.h"
+#include "worker/network_policy.h"
 #include "worker/observe.h"
 #include "worker/pinning.h"
 #include "worker/report.h"
@@ -83,6 +84,7 @@ static void request_references(struct pod_worker *w, struct pod_observed *seen, 
         return;
     seen->refs = refs->ops->known(refs, w->object);
     worker_observe_pinning(w, seen, arena);
+    seen->awaits_network_policy = worker_awaits_network_policy(w, seen);
     seen->awaits_devices = !worker_has_devices(w, arena);
 }
 
@@ -122,6 +124,7 @@ static bool is_finished(const struct pod_worker *w, enum pod_stage stage)
 
 void reconcile_pod(struct pod_worker *w)
 {
+    worker_report_network(w);
     if (w->is_forgotten || worker_is_quarantined(w))
         return;
     SUBJECT_SCOPE(subject_of(w->record->uid));

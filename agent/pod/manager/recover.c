@@ -11,6 +11,7 @@
 #include "decide/note.h"
 #include "manager.h"
 #include "record/codec.h"
+#include "worker/network_policy.h"
 
 static struct pod_worker *worker_new_unknown(struct pods *p, const char *uid, const char *namespace_, const char *name)
 {
@@ -96,6 +97,9 @@ void pods_adopt_running(struct pods *p)
     for (size_t i = 0; (uid = rt->containers->ops->next_pod(rt->containers, &i));)
         if (*uid && !worker_get(p, uid))
             (void)worker_new_unknown(p, uid, NULL, NULL);
+    const struct pod_worker *active;
+    for (size_t i = 0; (active = worker_next_active(p, &i));)
+        worker_report_network(active); /* The first rules must cover even pods whose first pass comes later. */
     pods_wake_active(p);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "worker/network_policy.h"
 #include "worker/observe.h"
 #include "worker/pinning.h"
 #include "worker/qos_cgroups.h"
@@ -179,6 +180,7 @@ void worker_free(struct pod_worker *w)
     p->ports->refs->ops->release(p->ports->refs, record->uid);
     if (!p->is_stopped)
         pods_liveness_changed(p);
+    worker_forget_network(w);
     worker_exits_done(w);
     (void)map_remove(&p->workers, record->uid);
     name_unlink(w);

@@ -25,6 +25,7 @@
 #include "bridge_host.h"
 #include "bridge_pod.h"
 #include "netlink.h"
+#include "network/policy.h"
 #include "network/routes.h"
 #include "network/services.h"
 
@@ -343,6 +344,8 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
     bool ours = netlink_get_link(nl, n->bridge.name, &bridge, NULL) == 0 && bridge_group_is_ours(bridge.group);
     if (!ours && !n->bridge.link_ready && !n->bridge.nft_ready)
         return 0; /* neither this process nor the one before has made anything */
+    if (rt_policy_uninstall(n, err) < 0)
+        return err->code;
     bridge_watch_stop(n);
     docker_forget_bridge(n->bridge.name);
     (void)nft_delete_table(NFPROTO_BRIDGE, n->bridge.table); /* a kernel without such tables has none of ours */

@@ -15,3 +15,6 @@ oarsman_unit_test(test_network_crash SOURCES node.c ${network_sources}
   LINK rt_operation base_json base_io base_state_file PkgConfig::MNL PkgConfig::NETTLE)
 target_compile_definitions(test_network_crash PRIVATE OARSMAN_CRASH_POINTS)
 set_tests_properties(test_network_crash PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+
+oarsman_unit_test(test_network_policy SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/policy LINK agent_policy rt_network)
+set_tests_properties(test_network_policy PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)

@@ -4,7 +4,7 @@
 
 #define FLANNEL "kube-flannel/kube-flannel-ds"
 #define PROXY   "kube-system/kube-proxy"
-#define PROBED  .has_ipv4 = true, .probed = true
+#define PROBED  .probed = true
 
 static const struct {
     struct network_evidence evidence;
@@ -17,9 +17,8 @@ static const struct {
     { { PROBED, .proxy = PROXY }, "bridge", "builtin", "no CNI plugin" },
     { { PROBED, .proxy = PROXY, .requested = { NULL, "external" } }, "bridge", "external", "no CNI plugin" },
     { { PROBED, .has_cri_endpoint = true }, "cni", "external", "CRI runtime" },
-    { { .has_ipv4 = true, .is_kind = true }, "bridge", "builtin", "kind" },
-    { { .is_kind = true }, "cni", "external", "no IPv4 address" },
-    { { .has_ipv4 = true, .is_kind = true, .requested = { "cni", NULL } }, "cni", "external", "you requested" },
+    { { .is_kind = true }, "bridge", "builtin", "kind" },
+    { { .is_kind = true, .requested = { "cni", NULL } }, "cni", "external", "you requested" },
     { { .requested = { "bridge", NULL } }, "bridge", "builtin", "you requested" },
     { { .earlier = { "bridge", "external" } }, "bridge", "external", "before" },
     { { .earlier = { "bridge", "builtin" }, .requested = { "cni", NULL } }, "cni", "external", "you requested" },
@@ -29,7 +28,7 @@ FACT(the_mode_follows_the_strongest_evidence)
 {
     struct network_choice choice;
 
-    assert_false(join_network_choose(&(struct network_evidence){ .has_ipv4 = true }, &choice));
+    assert_false(join_network_choose(&(struct network_evidence){ .probed = false }, &choice));
     for (size_t i = 0; i < ARRAY_LEN(choices); i++) {
         AUTO(buf_done) struct buf text = BUF_TEXT;
         assert_true(join_network_choose(&choices[i].evidence, &choice));

@@ -91,6 +91,23 @@ FACT(a_virtual_node_has_no_internal_ip_and_describes_its_network)
     assert_non_null(strstr(condition(&second, "PodNetworkIsolated")->message, "because of Calico. Services"));
 }
 
+FACT(the_network_policy_condition_survives_a_restart_and_goes_with_the_feature)
+{
+    static const struct k8s_node_status none;
+    struct k8s_node_condition policy = { .status = "True", .reason = "Forbidden" };
+    struct node_status_in in = input(100);
+    struct k8s_node_status first, second;
+    AUTO(arena_unref) struct arena *arena = arena_new(1000000);
+    in.network_policy = &policy;
+    node_status_build(&in, &none, arena, &first);
+    policy = (struct k8s_node_condition){ .status = NULL };
+    node_status_build(&in, &first, arena, &second);
+    assert_string_equal(condition(&second, "NetworkPolicyUnavailable")->reason, "Forbidden");
+    in.network_policy = NULL;
+    node_status_build(&in, &first, arena, &second);
+    assert_int_equal(second.conditions.len, first.conditions.len - 1);
+}
+
 FACT(the_allocatable_amount_of_an_extended_resource_follows_its_capacity)
 {
     const struct k8s_resource added = { "example.com/added", k8s_quantity_from_value(4, K8S_DECIMAL_SI) };

@@ -42,6 +42,8 @@ struct node_opts { /* all borrowed until node_free() */
     size_t (*volumes_in_use)(void *user, const char **ret, size_t max);
     void (*in_use_settled)(void *user); /* The last object of seen() shows all updates of that list. It may be NULL. */
     bool (*has_csi_node)(void *user);   /* NULL: it needs none */
+    /* The condition NetworkPolicyUnavailable, or NULL for none. While its status is NULL, the stored one stays. */
+    const struct k8s_node_condition *network_policy;
     /* Each newer version of the object. Borrowed. NULL: not wanted. */
     void (*seen)(void *user, const struct k8s_node *node);
     /* Receives each list of images that is read for the status. It may be NULL. */

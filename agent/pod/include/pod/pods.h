@@ -41,6 +41,8 @@ void pods_remove(struct pods *p, const char *uid);
 void pods_sources_ready(struct pods *p);
 /* The settings have changed, such as the node's addresses or capacity. Every unfinished pod is reconciled. */
 void pods_settings_changed(struct pods *p);
+/* Something that the pod waits for may have happened. */
+void pods_wake(struct pods *p, const char *uid);
 /* An object that the pod refers to has been resolved or has changed. Steps that need it are retried at once. */
 void pods_refs_changed(struct pods *p, const char *uid);
 /* Stops the pod, which fails with this reason. Only the reason "Evicted" has an event, which gets the annotations if

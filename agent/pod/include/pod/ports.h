@@ -37,6 +37,7 @@ struct pod_ports {
     struct pod_store *store;
     struct probes *probes;
     struct hooks *hooks;
-    struct devices *devices;     /* may be NULL */
-    struct pod_pinning *pinning; /* NULL: no CPU, memory or topology policy is in force. */
+    struct devices *devices;                   /* may be NULL */
+    struct pod_pinning *pinning;               /* NULL: no CPU, memory or topology policy is in force. */
+    struct pod_network_policy *network_policy; /* may be NULL */
 };

@@ -42,6 +42,7 @@ struct pod_observed {
     const struct seen_devices *devices; /* of spec.containers, in their order; NULL: none has any */
     bool awaits_devices;                /* Neither a sandbox nor a container may be created yet. */
     bool awaits_cpusets;                /* No container may be started yet. */
+    bool awaits_network_policy;         /* likewise */
     bool has_claims;    /* A resource claim may be prepared for the pod, so its phase must not become terminal. */
     bool sources_ready; /* every source that could have it has listed all that it has: before that it is no orphan */
     bool in_source;     /* a source lists the pod */

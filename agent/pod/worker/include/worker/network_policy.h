@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* network_policy.h - reports a pod to the enforcement of NetworkPolicies, and holds back its first process. */
+#pragma once
+
+#include "worker/worker.h"
+
+void worker_report_network(const struct pod_worker *w);
+void worker_forget_network(const struct pod_worker *w);
+bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *seen);

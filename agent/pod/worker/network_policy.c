@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "worker/network_policy.h"
+
+#include "base/str.h"
+#include "pod/network_policy.h"
+#include "worker/events.h"
+#include "worker/observe.h"
+
+void worker_report_network(const struct pod_worker *w)
+{
+    struct pod_network_policy *policy = w->pods->ports->network_policy;
+
+    if (policy && !(w->object && worker_pod(w)->spec.host_network))
+        policy->set_pod(policy, w->record->uid, w->desired ? w->desired : w->object, worker_newest_sandbox(w));
+}
+
+void worker_forget_network(const struct pod_worker *w)
+{
+    struct pod_network_policy *policy = w->pods->is_stopped ? NULL : w->pods->ports->network_policy;
+
+    if (policy)
+        policy->set_pod(policy, w->record->uid, NULL, NULL);
+}
+
+static bool has_started_in(const struct rt_container *run, const char *sandbox_id)
+{
+    return run->started_wall_ns && str_eq(run->sandbox_id, sandbox_id);
+}
+
+/* Later containers do not wait, so that they can restart while the policies cannot be read. */
+static bool is_before_first_start(const struct pod_record *r, const char *sandbox_id)
+{
+    bool has_created = false;
+
+    for (size_t i = 0; i < r->containers_len; i++) {
+        const struct container_record *c = &r->containers[i];
+
+        if (has_started_in(c->current, sandbox_id) || has_started_in(c->previous, sandbox_id))
+            return false;
+        has_created |= c->current->state == RT_CONTAINER_CREATED;
+    }
+    return has_created;
+}
+
+bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *seen)
+{
+    struct pod_network_policy *policy = w->pods->ports->network_policy;
+    const char *warning = NULL;
+
+    if (!policy || !w->object || !seen->sandboxes_len || !is_before_first_start(w->record, seen->sandboxes[0].id))
+        return false;
+    const int64_t arrival_boot_ns = pod_is_static(worker_pod(w)) ? 0 : w->admission.arrival_boot_ns;
+
+    if (policy->may_start(policy, w->record->uid, arrival_boot_ns, &warning))
+        return false;
+    if (worker_warning_is_new(&w->warnings.network_policy, warning))
+        worker_event(w, WORD_NETWORK_POLICY_FAILED, warning);
+    return true;
+}

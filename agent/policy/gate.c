@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "gate.h"
+
+#include "base/mem.h"
+
+static bool expects_policies(const struct policy_state *s)
+{
+    return s->had_policies || s->kernel.is_inherited;
+}
+
+/* The marker file is written before the snapshot, so an empty snapshot beside it is out of date. */
+bool policy_knows_policies(const struct policy_state *s)
+{
+    const enum policy_data data = s->sources[WATCH_POLICIES].data;
+
+    return data == DATA_LISTED || (data > DATA_AWAITED && (s->has_policies || !expects_policies(s)));
+}
+
+/* Rules without their peers cut allowed connections. That is better than no rules, but worse than inherited ones. */
+bool policy_may_commit(const struct policy_state *s)
+{
+    if (!policy_knows_policies(s))
+        return s->sources[WATCH_POLICIES].stays_forbidden;
+    for (size_t i = 0; i < POLICY_SOURCE_NR; i++) {
+        const struct policy_source_state *source = &s->sources[i];
+
+        if (source->data == DATA_AWAITED && !source->failed_boot_ns)
+            return false;
+        if (s->kernel.is_inherited && (source->data == DATA_AWAITED || source->data == DATA_OLD_SNAPSHOT) &&
+            !source->stays_forbidden)
+            return false;
+    }
+    return true;
+}
+
+/* After an outage, the watch of the node's pods can resume first. A new pod's policy may then still be on its way. */
+bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns)
+{
+    const struct policy_source_state *source = &s->sources[WATCH_POLICIES];
+
+    if (!policy_knows_policies(s))
+        return source->stays_forbidden ||
+               (!expects_policies(s) && (source->is_forbidden || (!arrival_boot_ns && s->first_list_is_overdue)));
+    if (!arrival_boot_ns || source->is_forbidden)
+        return true;
+    return source->data == DATA_LISTED &&
+           (!s->has_policies || !source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns);
+}
+
+bool policy_may_start(const struct policy_state *s, const struct policy_start *pod, const char **ret_warning)
+{
+    if (!policy_is_current_for(s, pod->arrival_boot_ns) || s->kernel.is_inherited) {
+        *ret_warning = s->sources[WATCH_POLICIES].failed_boot_ns ? "the node cannot read the NetworkPolicies"
+                                                                 : s->kernel.error;
+        return false;
+    }
+    if (pod->is_isolated && (s->missing_module || !pod->is_on_bridge)) {
+        *ret_warning = s->missing_module ? "the node lacks a kernel module; see its condition NetworkPolicyUnavailable"
+                                         : "the pod's runtime does not use the built-in bridge";
+        return false;
+    }
+    if (pod->is_installed || !(pod->is_isolated || pod->reuses_address))
+        return true;
+    *ret_warning = s->kernel.error;
+    return false;
+}
+
+static struct policy_condition unavailable(const char *reason, char *message)
+{
+    return (struct policy_condition){ true, reason, message };
+}
+
+struct policy_condition policy_condition_of(const struct policy_state *s)
+{
+    static const char *const kinds[] = {
+        [WATCH_POLICIES] = "NetworkPolicies", [WATCH_PEER_PODS] = "all Pods", [WATCH_NAMESPACES] = "Namespaces"
+    };
+
+    for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
+        if (s->sources[i].is_forbidden)
+            return unavailable(
+                "Forbidden",
+                xasprintf(
+                    "%s, because the node lacks permission to watch %s. Apply manifests/cluster/network-policies.yaml.",
+                    s->has_policies ? "NetworkPolicy rules are not kept up to date"
+                                    : "NetworkPolicies are not enforced",
+                    kinds[i]));
+    if (s->has_policies && s->missing_module)
+        return unavailable("KernelModuleMissing",
+                           xasprintf("NetworkPolicies need the kernel module %s. Pods that they select do not start.",
+                                     s->missing_module));
+    if (s->kernel.error)
+        return unavailable("RulesFailed", xasprintf("NetworkPolicy rules cannot be installed: %s", s->kernel.error));
+    if (s->oversized)
+        return unavailable(
+            "TooManyRules",
+            xasprintf("The NetworkPolicies of namespace %s are too large, so some of them allow nothing.",
+                      s->oversized));
+    if (!policy_knows_policies(s))
+        return (struct policy_condition){ .reason = NULL };
+    return (struct policy_condition){ false, "Enforced", xstrdup("NetworkPolicies are enforced.") };
+}

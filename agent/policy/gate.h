@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* gate.h - decides when rules may be committed, when a pod may start, and what the Node reports. Pure. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "network/policy.h"
+
+enum policy_source_id { WATCH_POLICIES, WATCH_PEER_PODS, WATCH_NAMESPACES, POLICY_SOURCE_NR };
+
+enum policy_data {
+    DATA_UNNEEDED,
+    DATA_AWAITED,
+    DATA_OLD_SNAPSHOT, /* An inherited table may be newer. */
+    DATA_SNAPSHOT,
+    DATA_LISTED,
+};
+
+struct policy_source_state {
+    enum policy_data data;
+    int64_t failed_boot_ns; /* when the watch began to fail; 0 while it works */
+    bool is_forbidden;
+    bool stays_forbidden; /* for longer than an API server that is starting refuses requests */
+};
+
+struct policy_state {
+    struct policy_source_state sources[POLICY_SOURCE_NR];
+    struct rt_policy_status kernel;
+    const char *missing_module; /* a kernel module without which pods can evade the rules, or NULL */
+    const char *oversized;      /* see policy_plan_oversized() */
+    bool has_policies;
+    bool had_policies; /* according to the marker file */
+    bool first_list_is_overdue;
+};
+
+struct policy_start {
+    int64_t arrival_boot_ns; /* as in pod/network_policy.h */
+    bool is_isolated, is_on_bridge;
+    bool reuses_address; /* The kernel may still have the elements of its last owner. */
+    bool is_installed;   /* The kernel has the rules that applied when the pod was about to start. */
+};
+
+bool policy_knows_policies(const struct policy_state *s);
+bool policy_may_commit(const struct policy_state *s);
+/* Returns whether the known policies are recent enough for a pod that arrived at this time. */
+bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns);
+/* If the pod waits because of a failure, *ret_warning is set to a borrowed message. */
+bool policy_may_start(const struct policy_state *s, const struct policy_start *pod, const char **ret_warning);
+
+struct policy_condition {
+    bool is_unavailable;
+    const char *reason; /* static; NULL if nothing is known yet */
+    char *message;      /* The caller frees it. */
+};
+struct policy_condition policy_condition_of(const struct policy_state *s);

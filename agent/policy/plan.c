@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan.c - the namespaces, with their policies and pods. Pure.
+ *
+ * No membership is stored. A change subtracts a pod from the table under the old state, and adds it under the new one.
+ */
+#include "plan.h"
+
+#include "base/str.h"
+#include "k8s/label_selector.h"
+#include "plan_private.h"
+
+/* ---- Namespaces ---- */
+
+static struct policy_namespace *namespace_get(struct policy_plan *plan, const char *name)
+{
+    struct policy_namespace *ns = map_get(&plan->namespaces, name);
+
+    if (!ns) {
+        ns = NEW(struct policy_namespace);
+        ns->name = xstrdup(name);
+        list_init(&ns->groups);
+        (void)map_put(&plan->namespaces, name, ns);
+    }
+    return ns;
+}
+
+static void policy_namespace_free(struct policy_namespace *ns)
+{
+    list_remove(&ns->dirty);
+    list_remove(&ns->oversized);
+    map_destroy(&ns->used_groups, policy_group_unref);
+    map_destroy(&ns->policies, k8s_object_unref);
+    map_destroy(&ns->pods, policy_pod_free);
+    k8s_object_unref(ns->object);
+    free(ns->name);
+    free(ns);
+}
+
+static void namespace_free_if_unused(struct policy_plan *plan, struct policy_namespace *ns)
+{
+    if (!ns->object && !ns->has_rules && !map_len(&ns->policies) && !map_len(&ns->pods))
+        policy_namespace_free(map_remove(&plan->namespaces, ns->name));
+}
+
+static void namespace_mark_dirty(struct policy_plan *plan, struct policy_namespace *ns)
+{
+    if (!list_linked(&ns->dirty))
+        list_push_back(&plan->dirty, &ns->dirty);
+}
+
+void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struct k8s_object *peer_namespace)
+{
+    struct policy_namespace *ns = namespace_get(plan, name);
+    const struct policy_pod *pod;
+
+    map_each(pod, &ns->pods)
+        policy_groups_count(plan, ns, pod, -1);
+    k8s_object_unref(TAKE(ns->object, peer_namespace ? k8s_object_ref(peer_namespace) : NULL));
+    map_each(pod, &ns->pods)
+        policy_groups_count(plan, ns, pod, 1);
+    namespace_free_if_unused(plan, ns);
+}
+
+/* ---- Pods ---- */
+
+static bool is_selected_by_policy(const struct policy_namespace *ns, const struct policy_pod *pod,
+                                  enum rt_policy_direction direction)
+{
+    const struct k8s_object *object;
+
+    map_each(object, &ns->policies) {
+        const struct k8s_network_policy *policy = k8s_object_get(object);
+
+        if (policy_has_direction(policy, direction) &&
+            k8s_label_selector_matches(&policy->spec.pod_selector, pod->labels))
+            return true;
+    }
+    return false;
+}
+
+static void update_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
+                             bool exists)
+{
+    for (enum rt_policy_direction direction = 0; pod->is_local && direction < RT_DIRECTION_NR; direction++) {
+        const bool is_isolated = exists && is_selected_by_policy(ns, pod, direction);
+
+        if (TAKE(pod->is_isolated[direction], is_isolated) == is_isolated || !pod->link)
+            continue;
+        for (size_t i = 0; i < pod->addresses_len; i++) {
+            const struct rt_policy_isolation isolation = { direction, ns->name, pod->link, pod->addresses[i] };
+
+            rt_policy_table_isolate(plan->table, &isolation, is_isolated ? 1 : -1);
+        }
+    }
+}
+
+void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const char *key, struct policy_pod *pod)
+{
+    struct policy_namespace *ns = namespace_get(plan, namespace_);
+    struct policy_pod *old = pod ? map_put(&ns->pods, key, pod) : map_remove(&ns->pods, key);
+
+    if (pod) {
+        ns->local_pods += pod->is_local;
+        policy_groups_count(plan, ns, pod, 1);
+        update_isolation(plan, ns, pod, true);
+    }
+    if (old) {
+        ns->local_pods -= old->is_local;
+        policy_groups_count(plan, ns, old, -1);
+        update_isolation(plan, ns, old, false);
+        policy_pod_free(old);
+    }
+    if (ns->local_pods && map_len(&ns->policies) && !ns->has_rules)
+        namespace_mark_dirty(plan, ns);
+    namespace_free_if_unused(plan, ns);
+}
+
+/* ---- Policies ---- */
+
+void policy_plan_set_policy(struct policy_plan *plan, const char *namespace_, const char *name,
+                            struct k8s_object *policy)
+{
+    struct policy_namespace *ns = namespace_get(plan, namespace_);
+
+    plan->policies -= map_len(&ns->policies);
+    k8s_object_unref(policy ? map_put(&ns->policies, name, k8s_object_ref(policy)) : map_remove(&ns->policies, name));
+    plan->policies += map_len(&ns->policies);
+    namespace_mark_dirty(plan, ns);
+}
+
+/* The old groups are released last, so that those which are still used keep their members. */
+static void namespace_update(struct policy_plan *plan, struct policy_namespace *ns)
+{
+    struct map old_groups = TAKE(ns->used_groups, (struct map)MAP_INIT);
+    struct policy_pod *pod;
+
+    list_remove(&ns->dirty);
+    list_remove(&ns->oversized);
+    ns->has_rules = map_len(&ns->policies) && (ns->local_pods || plan->policies <= LIMIT_POLICY_EAGER);
+    if (!ns->has_rules)
+        rt_policy_table_remove_rules(plan->table, ns->name);
+    else if (!policy_compile(plan, ns))
+        list_push_back(&plan->oversized, &ns->oversized);
+    map_destroy(&old_groups, policy_group_unref);
+    map_each(pod, &ns->pods)
+        update_isolation(plan, ns, pod, true);
+    namespace_free_if_unused(plan, ns);
+}
+
+void policy_plan_update(struct policy_plan *plan)
+{
+    struct policy_namespace *ns;
+
+    list_each(ns, &plan->dirty, struct policy_namespace, dirty)
+        namespace_update(plan, ns);
+}
+
+/* ---- The plan ---- */
+
+bool policy_plan_needs_pods(const struct policy_plan *plan)
+{
+    return plan->remote_groups;
+}
+
+bool policy_plan_needs_namespaces(const struct policy_plan *plan)
+{
+    return plan->labelled_groups;
+}
+
+const char *policy_plan_oversized(const struct policy_plan *plan)
+{
+    const struct policy_namespace *ns = list_first(&plan->oversized, struct policy_namespace, oversized);
+
+    return ns ? ns->name : NULL;
+}
+
+struct policy_plan *policy_plan_new(struct rt_policy_table *table)
+{
+    struct policy_plan *plan = NEW(struct policy_plan);
+
+    plan->table = table;
+    list_init(&plan->cluster_groups);
+    list_init(&plan->dirty);
+    list_init(&plan->oversized);
+    return plan;
+}
+
+struct policy_plan *policy_plan_free(struct policy_plan *plan)
+{
+    if (!plan)
+        return NULL;
+    map_destroy(&plan->namespaces, policy_namespace_free);
+    map_done(&plan->groups);
+    free(plan);
+    return NULL;
+}

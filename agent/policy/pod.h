@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* pod.h - what NetworkPolicies need to know about a pod. Pure. */
+#pragma once
+
+#include "k8s/object.h"
+#include "k8s/pod.h"
+#include "network/policy_table.h"
+
+/* The watch of other nodes' pods keeps only these fields. */
+#define PEER_METADATA_FIELDS(F)                                    \
+    F(value, const char *, name, "name", 0)                        \
+    F(value, const char *, namespace, "namespace", 0)              \
+    F(value, const char *, resource_version, "resourceVersion", 0) \
+    F(value, struct json_map, labels, "labels", 0)
+JSON_STRUCT(peer_metadata, PEER_METADATA_FIELDS);
+
+#define PEER_CONTAINER_FIELDS(F)                      \
+    F(objects, k8s_container_port, ports, "ports", 0) \
+    F(value, const char *, restart_policy, "restartPolicy", 0)
+JSON_STRUCT(peer_container, PEER_CONTAINER_FIELDS);
+
+#define PEER_SPEC_FIELDS(F)                                          \
+    F(objects, peer_container, init_containers, "initContainers", 0) \
+    F(objects, peer_container, containers, "containers", 0)          \
+    F(value, bool, host_network, "hostNetwork", 0)
+JSON_STRUCT(peer_spec, PEER_SPEC_FIELDS);
+
+#define PEER_STATUS_FIELDS(F) F(objects, k8s_pod_ip, pod_ips, "podIPs", 0)
+JSON_STRUCT(peer_status, PEER_STATUS_FIELDS);
+
+#define PEER_POD_FIELDS(F)                           \
+    F(embed, peer_metadata, metadata, "metadata", 0) \
+    F(embed, peer_spec, spec, "spec", 0)             \
+    F(embed, peer_status, status, "status", 0)
+JSON_STRUCT(peer_pod, PEER_POD_FIELDS);
+
+#define PEER_NAMESPACE_FIELDS(F) F(embed, peer_metadata, metadata, "metadata", 0)
+JSON_STRUCT(peer_namespace, PEER_NAMESPACE_FIELDS);
+
+struct policy_pod {
+    struct k8s_object *object; /* holds the namespace, the labels and the ports */
+    const char *namespace_;
+    const struct json_map *labels;
+    const struct k8s_container_port **named_ports;
+    size_t named_ports_len;
+    struct ip_address addresses[2];
+    size_t addresses_len;
+    char *link; /* NULL unless the pod is on this node's bridge */
+    bool is_local;
+    bool is_isolated[RT_DIRECTION_NR]; /* set by the plan, for local pods */
+};
+
+/* object is a peer_pod or NULL. Returns NULL if the pod has no address of its own. */
+struct policy_pod *policy_pod_new_remote(struct k8s_object *object);
+/* object is a k8s_pod. The addresses are those of its sandbox, which are known before its status has them. */
+struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_strings addresses, const char *link);
+struct policy_pod *policy_pod_free(struct policy_pod *pod); /* NULL */

@@ -1,0 +1,345 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * policy.c - connects the watches and the node's pods to the plan, and the plan to the kernel.
+ *
+ * A marker file exists while the cluster has policies. After a reboot without a usable snapshot, it tells a node that
+ * must hold its pods back from one that has nothing to enforce.
+ */
+#include "policy/policy.h"
+
+#include <fcntl.h>
+
+#include "base/clock.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/list.h"
+#include "base/log.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "sources.h"
+
+enum { FIRST_LIST_MS = 5000, MARKER_RETRY_MS = 5000 };
+
+struct local_pod {
+    char *uid, *sandbox_id;
+    struct policy_pod *planned; /* The plan owns it. */
+    uint64_t generation;        /* the rules that its start waits for, or 0 */
+    struct list waiting;
+};
+
+struct policy_agent {
+    struct policy_agent_opts opts;
+    struct pod_network_policy port;
+    struct policy_source sources[POLICY_SOURCE_NR];
+    struct policy_plan *plan;
+    struct rt_policy_table *table;
+    struct rt_policy *kernel;
+    struct pass pass;
+
+    struct map pods;      /* UID → struct local_pod */
+    struct map addresses; /* address → struct local_pod */
+    struct list waiting;  /* struct local_pod */
+    struct map released;  /* the addresses of former pods, until release_generation is installed */
+    uint64_t release_generation;
+
+    char *node_name, *marker_path;
+    bool has_marker;
+    int64_t first_list_boot_ms, marker_retry_boot_ms; /* The first is 0 before the start. */
+    struct k8s_node_condition condition;
+    char *message; /* that of the condition */
+};
+
+static char *policy_marker_path(const char *state_dir)
+{
+    return xasprintf("%s/has-network-policies", state_dir);
+}
+
+/* Brings the plan up to date, unless it has only a part of the first list. */
+static struct policy_state policy_agent_observe(struct policy_agent *a)
+{
+    struct policy_state s = {
+        .kernel = rt_policy_status(a->kernel),
+        .has_policies = k8s_watch_len(&a->sources[WATCH_POLICIES].watch),
+        .had_policies = a->has_marker,
+        .first_list_is_overdue = a->first_list_boot_ms && clock_boot_ms() >= a->first_list_boot_ms,
+    };
+
+    if (a->sources[WATCH_POLICIES].state.data > DATA_AWAITED) {
+        policy_plan_update(a->plan);
+        policy_source_set_needed(&a->sources[WATCH_PEER_PODS], policy_plan_needs_pods(a->plan));
+        policy_source_set_needed(&a->sources[WATCH_NAMESPACES], policy_plan_needs_namespaces(a->plan));
+        s.oversized = policy_plan_oversized(a->plan);
+    }
+    for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
+        s.sources[i] = a->sources[i].state;
+    if (s.has_policies && !rt_network_filters_bridged(a->opts.network))
+        s.missing_module = "br_netfilter";
+    else if (rt_network_is_trusting(a->opts.network))
+        s.missing_module = "nf_tables with NF_TABLES_BRIDGE";
+    return s;
+}
+
+/* ---- The node's pods ---- */
+
+static void local_pod_free(struct local_pod *pod)
+{
+    list_remove(&pod->waiting);
+    free(pod->uid);
+    free(pod->sandbox_id);
+    free(pod);
+}
+
+/* Other nodes' pods are keyed by their names, which have no slash. */
+static void local_pod_plan(struct policy_agent *a, struct local_pod *pod, struct policy_pod *planned)
+{
+    AUTO(free) char *key = xasprintf("/%s", pod->uid);
+
+    policy_plan_set_pod(a->plan, (planned ? planned : pod->planned)->namespace_, key, planned);
+    pod->planned = planned;
+    pass_schedule(&a->pass);
+}
+
+static void local_pod_remove(struct policy_agent *a, struct local_pod *pod)
+{
+    for (size_t i = 0; pod->planned->link && i < pod->planned->addresses_len; i++) {
+        const char *address = IP_ADDRESS_TEXT(&pod->planned->addresses[i]);
+
+        (void)map_remove(&a->addresses, address);
+        (void)map_put(&a->released, address, a);
+    }
+    local_pod_plan(a, pod, NULL);
+    a->release_generation = rt_policy_generation(a->kernel);
+    local_pod_free(map_remove(&a->pods, pod->uid));
+}
+
+/* The last owner of an address may not have reported the end of its sandbox yet. */
+static struct local_pod *local_pod_add(struct policy_agent *a, const struct rt_sandbox *sandbox,
+                                       const struct policy_pod *planned)
+{
+    struct local_pod *pod = NEW(struct local_pod);
+
+    pod->uid = xstrdup(sandbox->uid);
+    pod->sandbox_id = xstrdup(sandbox->id);
+    (void)map_put(&a->pods, pod->uid, pod);
+    for (size_t i = 0; planned->link && i < planned->addresses_len; i++) {
+        const char *address = IP_ADDRESS_TEXT(&planned->addresses[i]);
+        struct local_pod *owner = map_get(&a->addresses, address);
+
+        if (owner && owner != pod)
+            local_pod_remove(a, owner);
+        (void)map_put(&a->addresses, address, pod);
+    }
+    return pod;
+}
+
+/* An orphaned or quarantined pod has no object, but its sandbox has the labels that it was created with. */
+static struct k8s_object *object_from_sandbox(const struct rt_sandbox *sandbox)
+{
+    const struct k8s_pod pod = { .metadata = { .namespace = sandbox->namespace_, .labels = sandbox->labels } };
+    struct k8s_object *object = NULL;
+
+    if (k8s_object_new(&k8s_pod_type, &pod, NULL, &object, NULL) < 0)
+        out_of_memory(); /* The labels have fitted into an object before. */
+    return object;
+}
+
+/* A sandbox that is not ready can still have running containers, so a pod counts until its port is gone. */
+static void policy_agent_set_pod(struct pod_network_policy *port, const char *uid, struct k8s_object *object,
+                                 const struct rt_sandbox *sandbox)
+{
+    struct policy_agent *a = container_of(port, struct policy_agent, port);
+    const char *link = sandbox ? rt_policy_link(a->kernel, sandbox->id) : NULL;
+    const bool is_attached = sandbox && sandbox->ips.len && (link || sandbox->state == RT_SANDBOX_READY);
+    struct local_pod *pod = map_get(&a->pods, uid);
+
+    if (pod && !(is_attached && str_eq(pod->sandbox_id, sandbox->id) && str_eq(pod->planned->link, link)))
+        local_pod_remove(a, TAKE_PTR(pod));
+    if (!is_attached || (pod && (!object || object == pod->planned->object)))
+        return;
+    AUTO(k8s_object_unref) struct k8s_object *known = object ? k8s_object_ref(object) : object_from_sandbox(sandbox);
+    struct policy_pod *planned = policy_pod_new_local(known, sandbox->ips, link);
+
+    if (!pod)
+        pod = local_pod_add(a, sandbox, planned);
+    pod->generation = 0;
+    local_pod_plan(a, pod, planned);
+}
+
+/* A pod waits for a fixed generation, so that a stream of other changes cannot hold it back. */
+static bool policy_agent_may_start(struct pod_network_policy *port, const char *uid, int64_t arrival_boot_ns,
+                                   const char **ret_warning)
+{
+    struct policy_agent *a = container_of(port, struct policy_agent, port);
+    struct local_pod *pod = map_get(&a->pods, uid);
+
+    if (!pod)
+        return true;
+    const struct policy_state state = policy_agent_observe(a);
+    const uint64_t generation = pod->generation ? pod->generation : rt_policy_generation(a->kernel);
+    struct policy_start start = {
+        .arrival_boot_ns = arrival_boot_ns,
+        .is_isolated = pod->planned->is_isolated[RT_INGRESS] || pod->planned->is_isolated[RT_EGRESS],
+        .is_on_bridge = pod->planned->link,
+        .is_installed = rt_policy_is_installed(a->kernel, generation),
+    };
+
+    for (size_t i = 0; state.kernel.has_table && i < pod->planned->addresses_len; i++)
+        start.reuses_address |= map_get(&a->released, IP_ADDRESS_TEXT(&pod->planned->addresses[i])) != NULL;
+    const bool may_start = policy_may_start(&state, &start, ret_warning);
+
+    pod->generation = !may_start && policy_is_current_for(&state, arrival_boot_ns) ? generation : 0;
+    list_remove(&pod->waiting);
+    if (!may_start)
+        list_push_back(&a->waiting, &pod->waiting);
+    return may_start;
+}
+
+/* ---- The pass ---- */
+
+/* A failure does not hold back the rules. */
+static void update_marker(struct policy_agent *a, bool is_wanted)
+{
+    struct err err = ERR_INIT;
+
+    if (is_wanted == a->has_marker || pass_is_before(&a->pass, a->marker_retry_boot_ms))
+        return;
+    effect("policy marker");
+    const int r = is_wanted ? file_write_atomic(AT_FDCWD, a->marker_path, "", 0, 0600, FILE_SYNC, &err)
+                            : path_unlink(a->marker_path, &err);
+
+    if (r >= 0) {
+        a->has_marker = is_wanted;
+        return;
+    }
+    pass_set_deadline(&a->pass, &a->marker_retry_boot_ms, MARKER_RETRY_MS);
+    if (log_is_news(clock_boot_ms(), "policy marker %d", r))
+        log_warn("policy", "cannot record whether there are NetworkPolicies, retrying", "error=" LOG_Q,
+                 LOG_QUOTE(err.msg));
+}
+
+static void update_policy_condition(struct policy_agent *a, const struct policy_state *state)
+{
+    const struct policy_condition c = policy_condition_of(state);
+
+    if (!c.reason || str_eq(c.message, a->message)) {
+        free(c.message);
+        return;
+    }
+    free(TAKE(a->message, c.message));
+    a->condition = (struct k8s_node_condition){ .status = c.is_unavailable ? "True" : "False",
+                                                .reason = c.reason,
+                                                .message = a->message };
+    if (c.is_unavailable)
+        log_warn("policy", "cannot enforce NetworkPolicies", "reason=" LOG_Q, LOG_QUOTE(a->message));
+    a->opts.condition_changed(a->opts.user);
+}
+
+static void policy_agent_on_pass(struct pass *pass)
+{
+    struct policy_agent *a = container_of(pass, struct policy_agent, pass);
+    struct policy_state state = policy_agent_observe(a);
+    const struct local_pod *pod;
+
+    if (a->first_list_boot_ms && !state.first_list_is_overdue)
+        pass_schedule_at(pass, a->first_list_boot_ms);
+    if (state.has_policies)
+        update_marker(a, true);
+    if (policy_may_commit(&state)) {
+        rt_policy_commit(a->kernel);
+        state.kernel = rt_policy_status(a->kernel);
+        update_marker(a, state.has_policies || state.kernel.has_table);
+    }
+    if (!state.kernel.has_table || rt_policy_is_installed(a->kernel, a->release_generation)) {
+        map_done(&a->released);
+        a->released = (struct map)MAP_INIT;
+    }
+    update_policy_condition(a, &state);
+    list_each(pod, &a->waiting, struct local_pod, waiting)
+        a->opts.wake_pod(a->opts.user, pod->uid);
+}
+
+static void policy_agent_on_kernel(void *user)
+{
+    struct policy_agent *a = user;
+
+    pass_schedule(&a->pass);
+}
+
+/* ---- Lifetime ---- */
+
+int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent **ret, struct err *err)
+{
+    struct policy_agent *a = NEW(struct policy_agent);
+
+    a->opts = *opts;
+    a->port = (struct pod_network_policy){ .set_pod = policy_agent_set_pod, .may_start = policy_agent_may_start };
+    a->table = rt_policy_table_new();
+    a->plan = policy_plan_new(a->table);
+    a->node_name = xstrdup(opts->node_name);
+    a->marker_path = policy_marker_path(opts->state_dir);
+    list_init(&a->waiting);
+    pass_init(&a->pass, k8s_client_loop(opts->client), "network policies", policy_agent_on_pass);
+    for (enum policy_source_id id = 0; id < POLICY_SOURCE_NR; id++)
+        a->sources[id] = (struct policy_source){
+            .id = id, .client = opts->client, .node_name = a->node_name, .plan = a->plan, .pass = &a->pass
+        };
+    const int marker = path_presence(a->marker_path, err);
+
+    if (marker < 0 || rt_policy_new(opts->network, a->table, policy_agent_on_kernel, a, &a->kernel, err) < 0) {
+        policy_agent_free(a);
+        return err_wrap(err, "NetworkPolicies");
+    }
+    a->has_marker = marker != PATH_ABSENT;
+    *ret = a;
+    return 0;
+}
+
+void policy_agent_start(struct policy_agent *a)
+{
+    pass_set_deadline(&a->pass, &a->first_list_boot_ms, FIRST_LIST_MS);
+    policy_source_set_needed(&a->sources[WATCH_POLICIES], true);
+}
+
+struct policy_agent *policy_agent_free(struct policy_agent *a)
+{
+    if (!a)
+        return NULL;
+    pass_stop(&a->pass);
+    for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
+        k8s_watch_stop(&a->sources[i].watch);
+    map_destroy(&a->pods, local_pod_free);
+    map_done(&a->addresses);
+    map_done(&a->released);
+    rt_policy_free(a->kernel);
+    policy_plan_free(a->plan);
+    rt_policy_table_free(a->table);
+    free(a->node_name);
+    free(a->marker_path);
+    free(a->message);
+    free(a);
+    return NULL;
+}
+
+struct pod_network_policy *policy_agent_port(struct policy_agent *a)
+{
+    return a ? &a->port : NULL;
+}
+
+const struct k8s_node_condition *policy_agent_condition(const struct policy_agent *a)
+{
+    return a ? &a->condition : NULL;
+}
+
+int policy_agent_uninstall(const struct rt_network *network, const char *state_dir, struct err *err)
+{
+    AUTO(free) char *path = policy_marker_path(state_dir);
+    const int marker = path_presence(path, err);
+
+    if (marker == PATH_ABSENT)
+        return 0;
+    if (marker < 0 || (network && rt_policy_uninstall(network, err) < 0))
+        return err->code;
+    return path_unlink(path, err);
+}

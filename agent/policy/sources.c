@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "sources.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+enum {
+    PEER_BATCH_MS = 10,
+    FORBIDDEN_GRACE_MS = 15000, /* An API server refuses requests until it has loaded its RBAC rules. */
+};
+
+static const struct k8s_watch_opts source_opts[POLICY_SOURCE_NR] = {
+    [WATCH_POLICIES] = { .kind = K8S_KIND_NETWORK_POLICY, .snapshot = "network-policies" },
+    [WATCH_PEER_PODS] = { .kind = K8S_KIND_POD, .type = &peer_pod_type, .snapshot = "peer-pods" },
+    [WATCH_NAMESPACES] = { .kind = K8S_KIND_NAMESPACE, .type = &peer_namespace_type, .snapshot = "namespaces" },
+};
+
+static void source_feed_plan(struct policy_source *s, struct k8s_object_id id, struct k8s_object *object)
+{
+    const char *namespace_ = str_or(id.namespace, "default"), *name = str_or(id.name, "");
+
+    if (s->id == WATCH_POLICIES)
+        policy_plan_set_policy(s->plan, namespace_, name, object);
+    else if (s->id == WATCH_PEER_PODS)
+        policy_plan_set_pod(s->plan, namespace_, name, policy_pod_new_remote(object));
+    else
+        policy_plan_set_namespace(s->plan, name, object);
+}
+
+static void source_on_change(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                             struct k8s_object *last)
+{
+    struct policy_source *s = container_of(w, struct policy_source, watch);
+    const struct k8s_object_id id = k8s_object_id(after ? after : before);
+
+    (void)last;
+    source_feed_plan(s, id, after);
+    if (s->id != WATCH_POLICIES) {
+        pass_schedule_at(s->pass, clock_boot_ms() + PEER_BATCH_MS);
+        return;
+    }
+    if (after && k8s_object_unknown(after)->len)
+        log_warn("policy", "ignoring an unknown field of a NetworkPolicy", "policy=%s/%s field=" LOG_Q,
+                 str_or(id.namespace, ""), str_or(id.name, ""), LOG_QUOTE(k8s_object_unknown(after)->items[0]));
+    pass_schedule(s->pass);
+}
+
+static void source_on_resumed(struct k8s_watch *w)
+{
+    struct policy_source *s = container_of(w, struct policy_source, watch);
+
+    s->state = (struct policy_source_state){ .data = DATA_LISTED };
+    pass_schedule(s->pass);
+}
+
+static void source_on_listed(struct k8s_watch *w, bool first)
+{
+    (void)first;
+    source_on_resumed(w);
+}
+
+static void source_on_restored(struct k8s_watch *w, bool listed_this_boot)
+{
+    struct policy_source *s = container_of(w, struct policy_source, watch);
+
+    s->state.data = listed_this_boot ? DATA_OLD_SNAPSHOT : DATA_SNAPSHOT;
+    pass_schedule(s->pass);
+}
+
+/* The Node's condition reports a 403. */
+static void source_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
+{
+    struct policy_source *s = container_of(w, struct policy_source, watch);
+    const char *resource = k8s_kinds[source_opts[s->id].kind].plural;
+    const int64_t now_ms = clock_boot_ms();
+
+    if (!s->state.failed_boot_ns)
+        s->state.failed_boot_ns = clock_boot_ns();
+    if (outcome == K8S_FORBIDDEN) {
+        if (!s->state.is_forbidden || !s->forbidden_boot_ms)
+            s->forbidden_boot_ms = now_ms;
+        s->state.is_forbidden = true;
+        s->state.stays_forbidden |= now_ms - s->forbidden_boot_ms >= FORBIDDEN_GRACE_MS;
+    } else {
+        s->forbidden_boot_ms = 0; /* The server may be starting again. */
+        if (log_is_news(now_ms, "policy watch %s %d %d", resource, outcome, err->code))
+            log_warn("policy", "a watch failed, retrying", "resource=%s retry_ms=%lld error=" LOG_Q, resource,
+                     (long long)retry_ms, LOG_QUOTE(err->msg));
+    }
+    pass_schedule(s->pass);
+}
+
+/* A finished pod keeps its address in its status, although another pod may have it by now. */
+static void source_start(struct policy_source *s)
+{
+    AUTO(free)
+    char *pods =
+        xasprintf("spec.nodeName!=%s,spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed", s->node_name);
+    struct k8s_watch_opts opts = source_opts[s->id];
+
+    opts.field_selector = s->id == WATCH_PEER_PODS ? pods : NULL;
+    opts.on_restored = source_on_restored;
+    opts.on_resumed = source_on_resumed;
+    k8s_watch_init(&s->watch, source_on_change, source_on_listed, source_on_trouble);
+    k8s_watch_start(&s->watch, s->client, &opts);
+}
+
+void policy_source_set_needed(struct policy_source *s, bool is_needed)
+{
+    struct k8s_object *object;
+
+    if (is_needed == (s->state.data != DATA_UNNEEDED))
+        return;
+    s->state = (struct policy_source_state){ .data = is_needed ? DATA_AWAITED : DATA_UNNEEDED };
+    if (is_needed) {
+        source_start(s);
+        return;
+    }
+    for (size_t i = 0; k8s_watch_next(&s->watch, &i, &object);)
+        source_feed_plan(s, k8s_object_id(object), NULL);
+    k8s_watch_discard(&s->watch);
+}

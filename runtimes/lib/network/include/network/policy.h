@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* policy.h - keeps an rt_policy_table in the kernel. The rules stay there when the process ends. */
+#pragma once
+
+#include "network/network.h"
+#include "network/policy_table.h"
+
+struct rt_policy;
+
+#define RT_POLICY_INPUT_PRIORITY 10 /* of the chain that checks connections from pods to the node */
+
+/* Changes nothing before the first commit. The network and the table are borrowed. changed() is called when a commit
+ * has ended in the background, or another program has removed the rules. The owner should then commit again. */
+int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_network_changed_fn changed, void *user,
+                  struct rt_policy **ret, struct err *err);
+struct rt_policy *rt_policy_free(struct rt_policy *p); /* NULL */
+
+/* Sends the table's changes to the kernel: at once if only a few elements have changed, and otherwise through nft in
+ * the background. It does nothing during another commit, or during the back-off after a failed one. */
+void rt_policy_commit(struct rt_policy *p);
+/* Returns a positive number that stands for the table's present content. */
+uint64_t rt_policy_generation(const struct rt_policy *p);
+/* Returns whether the kernel has that content, or a later one. */
+bool rt_policy_is_installed(const struct rt_policy *p, uint64_t generation);
+
+struct rt_policy_status {
+    bool has_table;
+    bool is_inherited; /* The kernel's table is that of an earlier process. */
+    const char *error; /* why the last commit failed, or NULL */
+};
+struct rt_policy_status rt_policy_status(const struct rt_policy *p);
+
+/* Returns a sandbox's port of the bridge, borrowed, or NULL if it has none. */
+const char *rt_policy_link(const struct rt_policy *p, const char *sandbox_id);
+/* Deletes the rules that an earlier rt_policy has left, if there are any. Blocking. */
+int rt_policy_uninstall(const struct rt_network *n, struct err *err);

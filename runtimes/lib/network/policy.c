@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * policy.c - commits the NetworkPolicy tables, as a difference if the kernel's content is known, and otherwise whole.
+ *
+ * Replacing a table is not atomic for a packet in flight: it can pass the new hook before the commit and the old one
+ * after it, and find both empty. A standby copy therefore filters while an existing table is replaced.
+ */
+#include "network/policy.h"
+
+#include <errno.h>
+#include <linux/netfilter.h>
+#include <unistd.h>
+
+#include "base/backoff.h"
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "network_internal.h"
+#include "nft_transaction.h"
+#include "policy_internal.h"
+
+#define STANDBY_SUFFIX "-standby"
+
+enum { COMMIT_STEPS_MAX = 3 };
+
+struct rt_policy {
+    struct rt_network *network;
+    struct rt_policy_table *table;
+    char *name, *standby_name;
+    rt_network_changed_fn changed;
+    void *user;
+
+    bool has_table, is_inherited;
+    bool is_outdated;            /* The kernel's content is unknown, so a difference will not do. */
+    uint64_t started, installed; /* generations */
+    char *error;
+    struct backoff backoff;
+    struct loop_timer retry;
+
+    int socket; /* -1 before the first change of elements */
+    struct nft_watch watch;
+    struct nft_runner runner;
+    struct nft_batch batch;
+    char *steps[COMMIT_STEPS_MAX]; /* the input for each run of nft in the current commit */
+    size_t steps_len, next_step;   /* steps_len is 0 between commits. */
+    bool is_deleting;
+};
+
+/* ---- The kernel's state ---- */
+
+static void policy_on_object(void *user, enum nft_object_kind kind, const char *name)
+{
+    if (kind == NFT_KIND_CHAIN && str_eq(name, POLICY_WATCHED_CHAIN))
+        *(bool *)user = true;
+}
+
+static int policy_find_table(struct rt_policy *p, struct err *err)
+{
+    bool found = false;
+
+    if (nft_list_objects(NFPROTO_INET, p->name, policy_on_object, &found, err) < 0)
+        return err->code;
+    p->has_table = found;
+    p->is_inherited &= found;
+    return 0;
+}
+
+/* The report may be older than our last commit. A commit in progress checks the table at its end. */
+static void policy_on_table_lost(struct nft_watch *w)
+{
+    struct rt_policy *p = container_of(w, struct rt_policy, watch);
+    struct err err = ERR_INIT;
+
+    if (p->steps_len || !p->has_table || (policy_find_table(p, &err) == 0 && p->has_table))
+        return;
+    p->is_outdated = true;
+    p->changed(p->user);
+}
+
+static int policy_watch_table(struct rt_policy *p, struct err *err)
+{
+    if (p->watch.socket)
+        return 0;
+    return nft_watch_start(&p->watch, p->network->loop, p->name, POLICY_WATCHED_CHAIN, policy_on_table_lost, err);
+}
+
+/* ---- Commits through nft ---- */
+
+static void policy_drop_steps(struct rt_policy *p)
+{
+    for (size_t i = 0; i < COMMIT_STEPS_MAX; i++)
+        free(TAKE_PTR(p->steps[i]));
+    p->steps_len = p->next_step = 0;
+}
+
+static void policy_end_commit(struct rt_policy *p, const struct err *err)
+{
+    policy_drop_steps(p);
+    free(TAKE_PTR(p->error));
+    p->is_outdated = err;
+    if (err) {
+        p->error = xstrdup(err->msg);
+        loop_timer_start(&p->retry, backoff_next_ms(&p->backoff, 0));
+        return;
+    }
+    backoff_reset(&p->backoff);
+    p->installed = p->started;
+    p->is_inherited = false;
+    if (!p->has_table)
+        nft_watch_stop(&p->watch);
+}
+
+static void policy_run_step(struct rt_policy *p);
+
+static void policy_on_step(struct nft_batch *b, const struct err *err)
+{
+    struct rt_policy *p = container_of(b, struct rt_policy, batch);
+    struct err check = ERR_INIT;
+
+    if (!err && p->next_step < p->steps_len) {
+        policy_run_step(p);
+        return;
+    }
+    if (policy_find_table(p, &check) < 0)
+        p->has_table = true; /* It may exist. */
+    else if (!p->has_table && !p->is_deleting)
+        (void)err_set(&check, -ENOENT, "another program has removed the nftables table %s", p->name);
+    policy_end_commit(p, err ? err : check.code ? &check : NULL);
+    p->changed(p->user);
+}
+
+static void policy_run_step(struct rt_policy *p)
+{
+    const size_t step = p->next_step++;
+
+    nft_run(&p->runner, &p->batch, TAKE_PTR(p->steps[step]), policy_on_step);
+}
+
+static void policy_plan_steps(struct rt_policy *p)
+{
+    const char *bridge = p->network->bridge.name;
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    if (p->is_deleting) {
+        policy_table_write_deletion(p->standby_name, &text);
+        policy_table_write_deletion(p->name, &text);
+    } else if (!p->has_table) {
+        policy_table_write_deletion(p->standby_name, &text);
+        policy_table_write(p->table, p->name, bridge, &text);
+    } else if (p->is_outdated) {
+        policy_table_write(p->table, p->standby_name, bridge, &text);
+        p->steps[p->steps_len++] = buf_take(&text);
+        policy_table_write(p->table, p->name, bridge, &text);
+        p->steps[p->steps_len++] = buf_take(&text);
+        policy_table_write_deletion(p->standby_name, &text);
+    } else {
+        policy_table_write_changes(p->table, p->name, &text);
+    }
+    p->steps[p->steps_len++] = buf_take(&text);
+}
+
+static void policy_commit_with_nft(struct rt_policy *p)
+{
+    struct err err = ERR_INIT;
+
+    policy_plan_steps(p);
+    if (strlen(p->steps[0]) > LIMIT_NFT_BYTES)
+        (void)err_set(&err, -E2BIG, "the rules are too large");
+    if (err.code || policy_watch_table(p, &err) < 0)
+        policy_end_commit(p, &err);
+    else
+        policy_run_step(p);
+}
+
+/* Returns false if nft must do it. nft then also reports any error that persists. */
+static bool policy_commit_elements(struct rt_policy *p)
+{
+    AUTO(nft_transaction_done) struct nft_transaction inet = NFT_TRANSACTION_INIT(NFPROTO_INET, p->name);
+    AUTO(nft_transaction_done) struct nft_transaction bridge = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, p->name);
+    struct err err = ERR_INIT;
+
+    if (p->is_outdated || !policy_table_encode_changes(p->table, &inet, &bridge))
+        return false;
+    if (p->socket < 0)
+        p->socket = nft_socket_open(&err);
+    if (p->socket < 0)
+        return false;
+    p->is_outdated = nft_transaction_commit(&inet, p->socket, &err) < 0 ||
+                     nft_transaction_commit(&bridge, p->socket, &err) < 0;
+    return !p->is_outdated;
+}
+
+/* ---- The interface ---- */
+
+void rt_policy_commit(struct rt_policy *p)
+{
+    if (p->steps_len || loop_timer_running(&p->retry) || !(p->is_outdated || policy_table_has_changes(p->table)))
+        return;
+    p->started++;
+    p->is_deleting = policy_table_is_empty(p->table);
+    if ((p->is_deleting && !p->has_table) || policy_commit_elements(p))
+        policy_end_commit(p, NULL);
+    else
+        policy_commit_with_nft(p);
+    policy_table_mark_committed(p->table);
+}
+
+uint64_t rt_policy_generation(const struct rt_policy *p)
+{
+    return p->started + policy_table_has_changes(p->table);
+}
+
+/* A generation whose changes were undone is never committed. */
+bool rt_policy_is_installed(const struct rt_policy *p, uint64_t generation)
+{
+    return !p->is_outdated && (p->installed >= generation || p->installed == rt_policy_generation(p));
+}
+
+struct rt_policy_status rt_policy_status(const struct rt_policy *p)
+{
+    return (struct rt_policy_status){ .has_table = p->has_table || p->steps_len,
+                                      .is_inherited = p->is_inherited,
+                                      .error = p->error };
+}
+
+const char *rt_policy_link(const struct rt_policy *p, const char *sandbox_id)
+{
+    const struct network_record *r = network_record_get(&p->network->records, sandbox_id);
+
+    return r && str_eq(r->mode, network_bridge.name) ? r->link : NULL;
+}
+
+static void policy_on_retry(struct loop_timer *t)
+{
+    struct rt_policy *p = container_of(t, struct rt_policy, retry);
+
+    p->changed(p->user);
+}
+
+int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_network_changed_fn changed, void *user,
+                  struct rt_policy **ret, struct err *err)
+{
+    struct rt_policy *p = NEW(struct rt_policy);
+
+    *p = (struct rt_policy){ .network = n,
+                             .table = table,
+                             .name = xasprintf("%s" RT_NETWORK_POLICIES_TABLE, n->bridge.table),
+                             .changed = changed,
+                             .user = user,
+                             .started = 1,
+                             .installed = 1,
+                             .backoff = { .first_ms = 50, .max_ms = 10000 },
+                             .socket = -1 };
+    p->standby_name = xasprintf("%s" STANDBY_SUFFIX, p->name);
+    loop_timer_init(&p->retry, n->loop, "policy rules", policy_on_retry);
+    nft_runner_init(&p->runner, n->loop, n->bridge.nft.program);
+    if (policy_find_table(p, err) < 0 || (p->has_table && policy_watch_table(p, err) < 0)) {
+        rt_policy_free(p);
+        return err->code;
+    }
+    p->is_inherited = p->is_outdated = p->has_table;
+    *ret = p;
+    return 0;
+}
+
+struct rt_policy *rt_policy_free(struct rt_policy *p)
+{
+    if (!p)
+        return NULL;
+    loop_timer_stop(&p->retry);
+    nft_watch_stop(&p->watch);
+    nft_runner_done(&p->runner);
+    policy_drop_steps(p);
+    if (p->socket >= 0)
+        (void)close(p->socket);
+    free(p->batch.text);
+    free(p->error);
+    free(p->name);
+    free(p->standby_name);
+    free(p);
+    return NULL;
+}
+
+/* The main inet table goes last, so the others can exist only while it does. */
+int rt_policy_uninstall(const struct rt_network *n, struct err *err)
+{
+    AUTO(free) char *name = xasprintf("%s" RT_NETWORK_POLICIES_TABLE, n->bridge.table);
+    AUTO(free) char *standby = xasprintf("%s" STANDBY_SUFFIX, name);
+    const char *const names[] = { standby, name };
+    bool found = false;
+
+    if (nft_list_objects(NFPROTO_INET, name, policy_on_object, &found, err) < 0)
+        return err->code;
+    for (size_t i = 0; found && i < ARRAY_LEN(names); i++) {
+        int r = nft_delete_table(NFPROTO_BRIDGE, names[i]);
+
+        if (r == 0)
+            r = nft_delete_table(NFPROTO_INET, names[i]);
+        if (r < 0)
+            return err_errno(err, -r, "delete the nftables table %s", names[i]);
+    }
+    return 0;
+}

@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* NetworkPolicies in the kernel: which packets pass between pods, the node and another machine, in both families. */
+#include <fcntl.h>
+#include <netdb.h>
+#include <poll.h>
+#include <pthread.h>
+#include <sched.h>
+#include <stdatomic.h>
+
+#include "base/loop.h"
+#include "fact_object.h"
+#include "k8s/network_policy.h"
+#include "network/policy.h"
+#include "network/services.h"
+#include "node.h"
+#include "plan.h"
+
+/* A packet crosses the bridge within the sender's system call, so a short wait shows that it was dropped. */
+enum { ARRIVAL_MS = 10000, SILENCE_MS = 10, PODS = 3 };
+
+/* Pods a and b are in namespace x, and c is in y. o is a pod of y on another machine, n is the node, and s is a
+ * Service in front of a. */
+static const struct host {
+    const char *name, *netns, *addresses[2], *namespace_;
+    int named_port;
+} hosts[] = {
+    { "a", "/tmp/ns/a", { "10.85.0.2", "fd00:85::2" }, "x", 80 },
+    { "b", "/tmp/ns/b", { "10.85.0.3", "fd00:85::3" }, "x", 81 },
+    { "c", "/tmp/ns/c", { "10.85.0.4", "fd00:85::4" }, "y", 82 },
+    { "o", "/tmp/ns/outside", { NODE_OUTSIDE, "fd00:1::2" }, "y", 83 },
+    { "n", "/proc/self/ns/net", { "10.85.0.1", "fd00:85::1" }, NULL, 0 },
+    { "s", "/tmp/ns/a", { "10.96.0.1", "fd00:96::1" }, NULL, 0 },
+};
+
+static struct loop *loop;
+static struct rt_network *network;
+static struct rt_policy_table *table;
+static struct policy_plan *plan;
+static struct rt_policy *kernel;
+
+static const struct host *host(char name)
+{
+    size_t i = 0;
+
+    while (hosts[i].name[0] != name)
+        i++;
+    return &hosts[i];
+}
+
+/* ---- The node ---- */
+
+static void enter(void)
+{
+    node_enter();
+    assert_int_equal(node_shell("echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad"), 0);
+    node_add_outside();
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    assert_int_equal(node_start(loop, &(struct rt_network_config){ .cidr = NODE_CIDR ",fd00:85::/64" }, &network, NULL),
+                     0);
+    rt_services_enable_forwarding(network);
+    if (!rt_network_filters_bridged(network))
+        exit(77);
+    for (size_t i = 0; i < PODS; i++) {
+        const struct rt_network_pod pod = { .sandbox_id = hosts[i].name, .netns_path = node_add_netns(hosts[i].name) };
+        const struct node_result result = node_attach(loop, network, &pod);
+
+        assert_string_equal(result.ip, hosts[i].addresses[0]);
+    }
+    assert_int_equal(node_shell("set -e; ip addr add fd00:1::1/64 dev up0 nodad\n"
+                                "nsenter --net=/tmp/ns/outside sh -ec 'ip addr add fd00:1::2/64 dev eth0 nodad\n"
+                                "  ip route add default via fd00:1::1; ip route add default via " NODE_ADDRESS "'\n"
+                                "nft 'table inet service {\n"
+                                "  chain in { type nat hook prerouting priority -100\n"
+                                "    ip daddr 10.96.0.1 dnat to 10.85.0.2; ip6 daddr fd00:96::1 dnat to fd00:85::2; }\n"
+                                "  chain out { type nat hook postrouting priority 100\n"
+                                "    ct status dnat ip saddr 10.85.0.2 masquerade\n"
+                                "    ct status dnat ip6 saddr fd00:85::2 masquerade; }; }'"),
+                     0);
+}
+ALL_FACTS(enter, NULL);
+
+static void set_pod(const struct host *h, const char *app)
+{
+    const char *link = rt_policy_link(kernel, h->name);
+    AUTO(free)
+    char *json = xasprintf("{'metadata':{'labels':{'app':'%s'}},"
+                           "'spec':{'containers':[{'ports':[{'name':'web','containerPort':%d}]}]},"
+                           "'status':{'podIPs':[{'ip':'%s'},{'ip':'%s'}]}}",
+                           app, h->named_port, h->addresses[0], h->addresses[1]);
+    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(link ? &k8s_pod_type : &peer_pod_type, json);
+
+    policy_plan_set_pod(plan, h->namespace_, h->name,
+                        link ? policy_pod_new_local(o, (struct rt_strings){ h->addresses, 2 }, link)
+                             : policy_pod_new_remote(o));
+}
+
+static void set_policy(const char *namespace_, const char *name, const char *spec)
+{
+    AUTO(free) char *json = xasprintf("{'metadata':{'name':'%s'},'spec':{%s}}", name, str_or(spec, ""));
+    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&k8s_network_policy_type, json);
+
+    policy_plan_set_policy(plan, namespace_, name, spec ? o : NULL);
+}
+
+static void on_changed(void *user)
+{
+    (void)user;
+}
+
+static bool is_installed(void)
+{
+    return rt_policy_is_installed(kernel, rt_policy_generation(kernel));
+}
+
+/* Returns whether the commit was complete at once. */
+static bool commit(void)
+{
+    policy_plan_update(plan);
+    rt_policy_commit(kernel);
+    const bool was_immediate = is_installed();
+
+    while (!is_installed()) {
+        (void)loop_once(loop, 10);
+        if (rt_policy_status(kernel).error)
+            fail_msg("%s", rt_policy_status(kernel).error);
+    }
+    return was_immediate;
+}
+
+static void start_agent(void)
+{
+    AUTO(k8s_object_unref)
+    struct k8s_object *y = fact_object(&peer_namespace_type, "{'metadata':{'labels':{'ns':'y'}}}");
+    struct err err = ERR_INIT;
+
+    table = rt_policy_table_new();
+    plan = policy_plan_new(table);
+    assert_int_equal(rt_policy_new(network, table, on_changed, NULL, &kernel, &err), 0);
+    policy_plan_set_namespace(plan, "y", y);
+    for (size_t i = 0; hosts[i].namespace_; i++)
+        set_pod(&hosts[i], hosts[i].name);
+}
+
+static void stop_agent(void)
+{
+    rt_policy_free(kernel);
+    policy_plan_free(plan);
+    rt_policy_table_free(table);
+}
+
+static void tear_down(void)
+{
+    stop_agent();
+    assert_int_equal(rt_policy_uninstall(network, &(struct err)ERR_INIT), 0);
+    assert_int_equal(node_shell("nft list tables | grep -q policies"), 1);
+}
+EACH_FACT(start_agent, tear_down);
+
+/* ---- Packets ---- */
+
+/* protocol is t, u or s. SCTP uses raw sockets, which need no kernel module. A wildcard address listens. */
+static int open_at(char name, char protocol, const char *address, int port)
+{
+    AUTO(close) int own = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+    AUTO(close) int netns = open(host(name)->netns, O_RDONLY | O_CLOEXEC);
+    AUTO(free) char *service = xasprintf("%d", protocol == 's' ? 0 : port);
+    const int type = protocol == 't' ? SOCK_STREAM : protocol == 'u' ? SOCK_DGRAM : SOCK_RAW, on = 1;
+    struct addrinfo *a;
+
+    assert_int_equal(getaddrinfo(address, service, &(struct addrinfo){ .ai_flags = AI_NUMERICHOST }, &a), 0);
+    assert_int_equal(setns(netns, CLONE_NEWNET), 0);
+    const int fd = socket(a->ai_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol == 's' ? IPPROTO_SCTP : 0);
+    assert_int_equal(setns(own, CLONE_NEWNET), 0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on)), 0);
+    if (str_eq(address, "::") || str_eq(address, "0.0.0.0"))
+        assert_true(bind(fd, a->ai_addr, a->ai_addrlen) == 0 && (protocol != 't' || listen(fd, 1) == 0));
+    else
+        assert_true(connect(fd, a->ai_addr, a->ai_addrlen) == 0 || errno == EINPROGRESS);
+    freeaddrinfo(a);
+    return fd;
+}
+
+static bool arrives(int fd, bool is_expected)
+{
+    return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, is_expected ? ARRIVAL_MS : SILENCE_MS) == 1;
+}
+
+/* "+abt80" expects that a reaches b on TCP port 80, and "-" that it does not. UDP datagrams are fragmented. */
+static void expect_probe(const char *context, const char *probe)
+{
+    const bool is_expected = probe[0] == '+';
+    const char protocol = probe[3];
+    int64_t port = 0;
+
+    assert_int_equal(str_to_i64(probe + 4, 1, UINT16_MAX, &port), 0);
+    for (int v6 = 0; v6 <= 1; v6++) {
+        AUTO(close) int server = open_at(probe[2], protocol, v6 ? "::" : "0.0.0.0", (int)port);
+        AUTO(close) int client = open_at(probe[1], protocol, host(probe[2])->addresses[v6], (int)port);
+        const uint16_t packet[1500] = { htons(5000), htons((uint16_t)port) };
+
+        if (protocol != 't')
+            assert_true(send(client, packet, protocol == 'u' ? sizeof(packet) : 16, 0) > 0);
+        if (arrives(server, is_expected) != is_expected)
+            fail_msg("%s: %s over IPv%d", context, probe, v6 ? 6 : 4);
+    }
+}
+
+static void expect(const char *context, const char *probes)
+{
+    AUTO(strv_free) char **each = strv_split(probes, ' ');
+
+    for (char **probe = each; *probe; probe++)
+        expect_probe(context, *probe);
+}
+
+#define APP(name)      "'podSelector':{'matchLabels':{'app':'" name "'}}"
+#define IN_Y           "'namespaceSelector':{'matchLabels':{'ns':'y'}}"
+#define INGRESS(rules) APP("a") ",'ingress':[" rules "]"
+#define EGRESS(rules)  APP("a") ",'policyTypes':['Egress'],'egress':[" rules "]"
+#define DENY_ALL       APP("a") ",'policyTypes':['Ingress','Egress']"
+#define ALL_BUT_B                                                 \
+    "{'ipBlock':{'cidr':'0.0.0.0/0','except':['10.85.0.3/32']}}," \
+    "{'ipBlock':{'cidr':'::/0','except':['fd00:85::3/128']}}"
+#define ONLY_B "{'ipBlock':{'cidr':'10.85.0.3/32'}},{'ipBlock':{'cidr':'fd00:85::3/128'}}"
+
+/* Each case is committed as the difference to the one before. The first also needs neighbour discovery. */
+FACT(policies_allow_what_they_name)
+{
+    static const struct {
+        const char *first, *second, *probes;
+    } cases[] = {
+        { DENY_ALL, INGRESS("{'from':[{" APP("b") "}]}"), "+bat80 +nat80 +bst80 -cat80 -cst80 -abt80" },
+        { DENY_ALL, NULL, "-bau80 -oau80 -abu80 -aou80 -anu80 +nat80 +ast80 +bct80 +bot80 +obt80" },
+        { INGRESS(""), NULL, "-bat80 -ost80 +abt80 +aot80 +ant80" },
+        { EGRESS(""), NULL, "+bat80 +oat80 +ost80 -abt80 -ant80" },
+        { INGRESS("{}"), EGRESS("{}"), "+bat80 +oau80 +abt80 +ant80" },
+        { INGRESS("{'from':[{'podSelector':{}}]}"), NULL, "+bat80 -cat80 -oat80" },
+        { INGRESS("{'from':[{" IN_Y "}]}"), NULL, "-bat80 +cat80 +oat80" },
+        { INGRESS("{'from':[{" IN_Y "," APP("o") "}]}"), NULL, "-bat80 -cat80 +oat80" },
+        { INGRESS("{'from':[{" IN_Y "},{" APP("b") "}]}"), NULL, "+bat80 +cat80" },
+        { INGRESS("{'ports':[{'port':81,'endPort':83},{'port':82}]}"), NULL, "-bat80 +bat81 +bat83 -bat84 -bau81" },
+        { INGRESS("{'ports':[{'protocol':'UDP'}]}"), NULL, "+bau1 +bau65535 -bat80" },
+        { INGRESS("{'ports':[{'protocol':'UDP','port':53}]}"), NULL, "+bau53 +oau53 -bau54" },
+        { INGRESS("{'ports':[{'protocol':'SCTP','port':80}]}"), NULL, "+bas80 -bas81 -bat80" },
+        { INGRESS("{'from':[{" APP("b") "}],'ports':[{'port':80}]},{'from':[{" IN_Y "}],'ports':[{'port':81}]}"), NULL,
+          "+bat80 -bat81 -cat80 +cat81" },
+        { "'ingress':[{'ports':[{'port':'web'}]}]", NULL, "+cat80 -cat81 -cbt80 +cbt81 -cau80" },
+        { INGRESS("{'ports':[{'port':'missing'}]}"), NULL, "-bat80" },
+        { EGRESS("{'ports':[{'port':'web'}]}"), NULL, "-abt80 +abt81 +act82 +aot83 -aot82 -ant80" },
+        { EGRESS("{'to':[{" IN_Y "}],'ports':[{'port':'web'}]}"), NULL, "-abt81 +act82 +aot83" },
+        { EGRESS("{'to':[" ALL_BUT_B "]}"), NULL, "-abt80 +act80 +aot80 +ant80" },
+        { EGRESS("{'to':[" ALL_BUT_B "," ONLY_B "]}"), NULL, "+abt80 +act80" },
+        { INGRESS("{'from':[" ALL_BUT_B "]}"), INGRESS("{'from':[" ONLY_B "]}"), "+bat80 +oat80" },
+        { EGRESS("{}"), APP("b"), "-abu80 +act80" },
+        { APP("b") ",'egress':[{'to':[{" APP("a") "}]}]", NULL, "+bst80 -bct80" },
+        { NULL, NULL, "+abt80 +bat80" },
+    };
+
+    set_policy("0-no-pods", "p", INGRESS("{}"));
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        set_policy("x", "first", cases[i].first);
+        set_policy("x", "second", cases[i].second);
+        (void)commit();
+        expect(str_or(cases[i].first, "no policy"), cases[i].probes);
+    }
+    assert_int_equal(node_shell("nft list table inet oarsman0-policies | grep -q -e /x -e 10.85"), 1);
+    set_policy("0-no-pods", "p", NULL);
+    (void)commit();
+    assert_int_equal(node_shell("nft list tables | grep -q policies"), 1);
+}
+
+FACT(pods_change_without_nft)
+{
+    struct host successor = *host('a');
+
+    policy_plan_set_pod(plan, "x", "a", NULL);
+    set_policy("x", "p", INGRESS("{'from':[{" APP("b") "}],'ports':[{'port':'web'}]}"));
+    set_policy("y", "p", INGRESS("{'ports':[{'port':81}]}"));
+    assert_false(commit());
+    set_pod(host('a'), "a");
+    assert_true(commit());
+    expect("a new pod", "+bat80 -bat81 -cat80 +ast81");
+    set_pod(host('b'), "other");
+    assert_true(commit());
+    expect("a peer's new label", "-bat80");
+    policy_plan_set_pod(plan, "x", "a", NULL);
+    successor.namespace_ = "y";
+    set_pod(&successor, "a");
+    assert_true(commit());
+    expect("a reused address", "+bat81 -bat80");
+}
+
+FACT(a_new_policy_cuts_an_established_flow_in_both_directions)
+{
+    AUTO(close) int server = open_at('a', 'u', "0.0.0.0", 80);
+    AUTO(close) int client = open_at('b', 'u', "10.85.0.2", 80);
+    struct sockaddr_storage from;
+    socklen_t len = sizeof(from);
+    char byte = 0;
+
+    for (int is_allowed = 1; is_allowed >= 0; is_allowed--) {
+        set_policy("x", "p", is_allowed ? INGRESS("{}") : INGRESS(""));
+        (void)commit();
+        assert_int_equal(send(client, &byte, 1, 0), 1);
+        assert_int_equal(arrives(server, is_allowed), is_allowed);
+        (void)recvfrom(server, &byte, 1, 0, (struct sockaddr *)&from, &len);
+        assert_int_equal(sendto(server, &byte, 1, 0, (struct sockaddr *)&from, len), 1);
+        assert_int_equal(arrives(client, is_allowed), is_allowed);
+        (void)recv(client, &byte, 1, 0);
+    }
+}
+
+FACT(an_isolated_pod_neither_sends_nor_receives_broadcast_and_multicast)
+{
+    static const char *const groups[] = { "10.85.255.255", "255.255.255.255", "224.0.0.1" };
+
+    set_policy("x", "p", DENY_ALL);
+    (void)commit();
+    for (size_t i = 0; i < ARRAY_LEN(groups); i++) {
+        AUTO(close) int a = open_at('a', 'u', "0.0.0.0", 80), c = open_at('c', 'u', "0.0.0.0", 80);
+        AUTO(close) int from_a = open_at('a', 'u', groups[i], 80), from_b = open_at('b', 'u', groups[i], 80);
+        char byte = 0;
+
+        assert_int_equal(send(from_b, &byte, 1, 0), 1);
+        assert_true(arrives(c, true) && recv(c, &byte, 1, 0) == 1);
+        assert_false(arrives(a, false));
+        assert_int_equal(send(from_a, &byte, 1, 0), 1);
+        assert_false(arrives(c, false));
+    }
+}
+
+FACT(a_removed_table_is_noticed_and_restored)
+{
+    set_policy("x", "p", DENY_ALL);
+    (void)commit();
+    assert_int_equal(node_shell("nft delete table inet oarsman0-policies"), 0);
+    while (is_installed())
+        (void)loop_once(loop, 10);
+    (void)commit();
+    expect("restored", "-abu80 -bau80");
+}
+
+static atomic_int packets_left;
+
+static void *send_packets(void *fd)
+{
+    while (packets_left-- > 0)
+        (void)send(*(int *)fd, "", 1, 0);
+    return NULL;
+}
+
+FACT(no_packet_passes_during_a_restart)
+{
+    AUTO(close) int server = open_at('b', 'u', "0.0.0.0", 80);
+    AUTO(close) int client = open_at('a', 'u', "10.85.0.3", 80);
+    pthread_t sender;
+
+    set_policy("x", "p", DENY_ALL);
+    (void)commit();
+    packets_left = 2000000;
+    assert_int_equal(pthread_create(&sender, NULL, send_packets, &client), 0);
+    for (int i = 0; i < 10; i++) {
+        stop_agent();
+        start_agent();
+        assert_true(rt_policy_status(kernel).is_inherited);
+        set_policy("x", "p", DENY_ALL);
+        (void)commit();
+    }
+    packets_left = 0;
+    assert_int_equal(pthread_join(sender, NULL), 0);
+    assert_false(arrives(server, false));
+    assert_int_equal(node_shell("nft list tables | grep -q standby"), 1);
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* When NetworkPolicy rules are committed, when a pod starts, and what the Node reports. */
+#include "gate.h"
+
+#include "fact.h"
+
+#define POLICIES(...) .sources[WATCH_POLICIES] = { __VA_ARGS__ }
+#define PEERS(...)    .sources[WATCH_PEER_PODS] = { __VA_ARGS__ }
+#define AWAITED       .data = DATA_AWAITED
+#define FAILED        .failed_boot_ns = 10
+#define FORBIDDEN     FAILED, .is_forbidden = true
+#define SOME          .has_policies = true
+#define LISTED        POLICIES(.data = DATA_LISTED), SOME
+#define INHERITED     .kernel.is_inherited = true
+
+FACT(commits_starts_and_the_condition_follow_what_is_known)
+{
+    static const struct {
+        const char *name;
+        struct policy_state state;
+        const char *allowed; /* c: a commit; o: the start of an old or static pod; n: that of a new pod */
+        const char *reason;
+    } cases[] = {
+        { "first list", { POLICIES(AWAITED) }, "---", NULL },
+        { "listed", { LISTED }, "con", "Enforced" },
+        { "offline", { POLICIES(AWAITED, FAILED), .first_list_is_overdue = true }, "-o-", NULL },
+        { "lost snapshot", { POLICIES(AWAITED), .first_list_is_overdue = true, .had_policies = true }, "---", NULL },
+        { "outdated snapshot", { POLICIES(.data = DATA_SNAPSHOT), .had_policies = true }, "---", NULL },
+        { "offline reboot", { POLICIES(.data = DATA_SNAPSHOT), SOME }, "co-", "Enforced" },
+        { "offline restart", { POLICIES(.data = DATA_OLD_SNAPSHOT), SOME, INHERITED }, "---", "Enforced" },
+        { "flushed after it", { POLICIES(.data = DATA_OLD_SNAPSHOT), SOME }, "co-", "Enforced" },
+        { "outage", { POLICIES(.data = DATA_LISTED, FAILED), SOME }, "co-", "Enforced" },
+        { "outage without policies", { POLICIES(.data = DATA_LISTED, FAILED) }, "con", "Enforced" },
+        { "never permitted", { POLICIES(AWAITED, FORBIDDEN) }, "-on", "Forbidden" },
+        { "permission lost", { POLICIES(.data = DATA_LISTED, FORBIDDEN), SOME }, "con", "Forbidden" },
+        { "brief 403", { POLICIES(AWAITED, FORBIDDEN), INHERITED }, "---", "Forbidden" },
+        { "lasting 403", { POLICIES(AWAITED, FORBIDDEN, .stays_forbidden = true), INHERITED }, "c--", "Forbidden" },
+        { "peers awaited", { LISTED, PEERS(AWAITED) }, "-on", "Enforced" },
+        { "peers forbidden", { LISTED, PEERS(AWAITED, FORBIDDEN) }, "con", "Forbidden" },
+        { "restart without peers", { LISTED, PEERS(AWAITED, FAILED), INHERITED }, "---", "Enforced" },
+        { "no module", { LISTED, .missing_module = "m" }, "con", "KernelModuleMissing" },
+        { "nft fails", { LISTED, .kernel.error = "e" }, "con", "RulesFailed" },
+        { "oversized", { LISTED, .oversized = "x" }, "con", "TooManyRules" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct policy_state *s = &cases[i].state;
+        const struct policy_start old = { .arrival_boot_ns = 0 }, recent = { .arrival_boot_ns = 20 };
+        const struct policy_condition condition = policy_condition_of(s);
+        const char *warning;
+        const char allowed[] = { policy_may_commit(s) ? 'c' : '-', policy_may_start(s, &old, &warning) ? 'o' : '-',
+                                 policy_may_start(s, &recent, &warning) ? 'n' : '-', '\0' };
+
+        free(condition.message);
+        if (!str_eq(allowed, cases[i].allowed) || !str_eq(condition.reason, cases[i].reason))
+            fail_msg("%s: %s, %s", cases[i].name, allowed, str_or(condition.reason, "no condition"));
+    }
+}
+
+FACT(a_selected_pod_starts_only_behind_its_rules)
+{
+#define SELECTED .is_isolated = true, .is_on_bridge = true
+    static const struct {
+        struct policy_state state;
+        struct policy_start pod;
+        bool starts, warns;
+    } cases[] = {
+        { { LISTED }, { SELECTED }, false, false },
+        { { LISTED }, { SELECTED, .is_installed = true }, true, false },
+        { { LISTED }, { .reuses_address = true }, false, false },
+        { { LISTED }, { .is_isolated = true, .is_installed = true }, false, true },
+        { { LISTED, .missing_module = "m" }, { SELECTED, .is_installed = true }, false, true },
+        { { LISTED, .kernel.error = "e" }, { SELECTED }, false, true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const char *warning = NULL;
+
+        if (policy_may_start(&cases[i].state, &cases[i].pod, &warning) != cases[i].starts || !warning == cases[i].warns)
+            fail_msg("case %zu", i);
+    }
+}
