@@ -11,7 +11,7 @@ import time
 from services import ports
 from sites import CLIENTS, OTHER_TARGET_PORT, POD_CIDRS, PORT, TARGET_PORT
 from testbed import TIMEOUT_S
-from testkit.network import API_ADDRESS, API_PORT
+from testkit.network import API_ADDRESS, API_PORT, NODES
 from testkit.system import HarnessError
 
 SCENARIOS = {}
@@ -222,6 +222,19 @@ def health(bed):
     compare("port-reused", "503 .*")
     service.update(externalTrafficPolicy="Cluster")
     compare("policy-changed", "refused")
+
+
+@scenario
+def node_health(bed):
+    """Only the status is compared, because kube-proxy's body has timestamps."""
+    def observe(site, cases, _):
+        return {name: health_check(site.hosts["outside", 4], bed.addresses["node"][4], 10256, path).split()[0]
+                for name, path in cases.items()}
+
+    for taints, expected in ([{"key": "ToBeDeletedByClusterAutoscaler", "effect": "NoSchedule"}], "503"), ([], "200"):
+        bed.api.call("PATCH", f"{NODES}/n1", {"spec": {"taints": taints}})
+        bed.compare_by(observe, {f"node-health taints={len(taints)} /healthz": "/healthz"}, expected)
+        bed.compare_by(observe, {f"node-health taints={len(taints)} /livez": "/livez"}, "200")
 
 
 @scenario
