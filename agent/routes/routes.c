@@ -24,6 +24,7 @@ enum {
     PAUSE_MS = 100, /* after a pass, plus one millisecond for each node */
     KERNEL_SETTLE_MS = 1000,
     RETRY_MS = 10000,
+    JOIN_GRACE_MS = 30000,
     RESYNC_MS = 300000, /* Neighbours and FDB entries are not monitored, because their events are frequent. */
 };
 
@@ -37,7 +38,7 @@ struct routes {
     bool is_forbidden;
     bool kernel_is_newer; /* than the snapshot that the Nodes come from */
     struct rt_route_monitor *monitor;
-    struct loop_timer timer;
+    struct loop_timer timer, join_grace;
     int64_t due_ms, pause_end_ms;
     struct route_pass *pass; /* NULL: none is running. */
     struct announcer announcer;
@@ -103,13 +104,37 @@ static void schedule_pass(struct routes *r, int64_t delay_ms)
         loop_timer_start(&r->timer, (r->due_ms > r->pause_end_ms ? r->due_ms : r->pause_end_ms) - now_ms);
 }
 
+static void log_problem(const char *message)
+{
+    if (message)
+        log_warn(mod, "pods on other nodes may be unreachable", "reason=" LOG_Q, LOG_QUOTE(message));
+}
+
+/* Every new node in another subnet has these problems until it has written its annotations. */
+static bool is_normal_while_joining(size_t problem)
+{
+    return problem == ROUTE_OFF_LINK || problem == ROUTE_PEER_WITHOUT_TUNNEL;
+}
+
+static void routes_on_join_grace_end(struct loop_timer *t)
+{
+    const struct routes *r = container_of(t, struct routes, join_grace);
+
+    for (size_t i = 0; i < PROBLEM_NR; i++)
+        if (is_normal_while_joining(i))
+            log_problem(r->problems[i]);
+}
+
 static void set_problem(struct routes *r, size_t problem, const char *message)
 {
-    /* Every new node is briefly without its tunnel, so that is not logged. */
-    if (message && problem != ROUTE_PEER_WITHOUT_TUNNEL && !str_eq(message, r->problems[problem]))
-        log_warn(mod, "pods on other nodes may be unreachable", "reason=" LOG_Q, LOG_QUOTE(message));
+    if (str_eq(message, r->problems[problem]))
+        return;
     free(r->problems[problem]);
     r->problems[problem] = xstrdup(message);
+    if (!is_normal_while_joining(problem))
+        log_problem(message);
+    else if (message)
+        loop_timer_start(&r->join_grace, JOIN_GRACE_MS);
 }
 
 static void apply_plan(struct routes *r, const struct route_pass *p)
@@ -245,6 +270,7 @@ struct routes *routes_new(const struct routes_opts *opts)
         if (str_eq(opts->overlay_mode, modes[mode]))
             r->mode = mode;
     loop_timer_init(&r->timer, k8s_client_loop(opts->client), "routes", routes_on_timer);
+    loop_timer_init(&r->join_grace, k8s_client_loop(opts->client), "route warnings", routes_on_join_grace_end);
     announcer_init(&r->announcer, opts->client, &r->nodes, opts->node_name);
     k8s_watch_init(&r->nodes, routes_on_node, routes_on_listed, routes_on_trouble);
     k8s_watch_start(
@@ -281,6 +307,7 @@ struct routes *routes_free(struct routes *r)
         r->pass->owner = NULL;
     announcer_done(&r->announcer);
     loop_timer_stop(&r->timer);
+    loop_timer_stop(&r->join_grace);
     rt_route_monitor_free(r->monitor);
     k8s_watch_stop(&r->nodes);
     for (size_t i = 0; i < PROBLEM_NR; i++)
