@@ -18,6 +18,7 @@
 #include "base/transient.h"
 #include "pod/pods.h"
 #include "pod_protobuf.h"
+#include "served_pod.h"
 
 enum { READERS_MAX = 64, PODS_PER_ROUND = 16, WATCH_BACKLOG_BYTES = 256 * 1024 };
 enum { WATCH_ADDED = 1, WATCH_MODIFIED, WATCH_DELETED, WATCH_INITIAL_SYNC_COMPLETE };
@@ -60,17 +61,11 @@ struct pods_reader {
     size_t listed_len, listed_cap;
 };
 
-static bool pods_api_find(const struct pods_api *api, const char *uid, struct k8s_pod *ret)
+static bool pods_api_find(const struct pods_api *api, const char *uid, struct arena *arena, struct k8s_pod *ret)
 {
     struct pod_view view;
 
-    if (!pods_find_uid(api->pods, uid, &view) || (!view.pod && !view.quarantined))
-        return false;
-    *ret = view.pod ? *view.pod : *view.quarantined;
-    if (view.status)
-        ret->status = *view.status;
-    ret->status.phase = str_or(ret->status.phase, "Pending");
-    return true;
+    return pods_find_uid(api->pods, uid, &view) && served_pod_of_view(&view, arena, ret);
 }
 
 /* ---- Readers ---- */
@@ -104,9 +99,10 @@ static void pods_reader_on_cancel(void *user)
 static int pods_list_add(struct pods_reader *r, const char *uid, struct err *err)
 {
     AUTO(buf_done) struct buf bytes = BUF_TEXT;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     struct k8s_pod pod;
 
-    if (!pods_api_find(r->api, uid, &pod))
+    if (!pods_api_find(r->api, uid, arena, &pod))
         return 0;
     if (pod_protobuf_encode(&pod, &bytes, err) < 0)
         return err->code;
@@ -129,9 +125,10 @@ static int pods_watch_send(const struct pods_reader *r, int32_t type, const stru
 static int pods_watch_update(struct pods_reader *r, const char *uid, struct err *err)
 {
     struct sent_pod *sent = map_get(&r->sent, uid);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     struct k8s_pod pod;
 
-    if (pods_api_find(r->api, uid, &pod)) {
+    if (pods_api_find(r->api, uid, arena, &pod)) {
         const uint64_t hash = json_hash(&k8s_pod_type, &pod);
 
         if (sent)
@@ -241,11 +238,12 @@ static void pods_api_get(void *user, struct grpc_call *call, const void *request
     const char *uid = ((const struct pods_get_request *)request)->uid;
     AUTO(buf_done) struct buf bytes = BUF_TEXT;
     struct err err = ERR_INIT;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     struct k8s_pod pod;
 
     if (pods_api_refuse_early(user, call))
         return;
-    if (!pods_api_find(user, uid, &pod))
+    if (!pods_api_find(user, uid, arena, &pod))
         grpc_fail(call, GRPC_NOT_FOUND, "pod with UID %.256s not found", uid);
     else if (pod_protobuf_encode(&pod, &bytes, &err) < 0)
         grpc_fail(call, GRPC_INTERNAL, "cannot encode pod %s: %s", uid, err.msg);
