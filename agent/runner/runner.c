@@ -188,7 +188,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
     if (err->code < 0 || fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
         pod_store_new(loop, o->record_dir, &r->ports.store, err) < 0)
         return err->code;
-    if (r->ports.log_grace && log_grace_load(r->ports.log_grace, o->record_dir, err) < 0)
+    if (r->ports.log_grace && log_grace_load(r->ports.log_grace, err) < 0)
         return err->code;
     if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
         return err->code;

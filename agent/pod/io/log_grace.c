@@ -27,7 +27,8 @@
 #include "logs/deleted_logs.h"
 #include "pod/ports.h"
 
-enum { GRACE_PODS_MAX = 5000 }; /* Further pods get no grace period. */
+enum { GRACE_PODS_MAX = 5000 };  /* Further pods get no grace period. */
+enum { GRACE_REMOVALS_MAX = 2 }; /* Pods that are starting need the same workers. */
 enum { GRACE_RETRY_MS = 1000 };
 
 struct log_grace {
@@ -36,6 +37,7 @@ struct log_grace {
     const struct pod_settings *settings;
     int64_t period_ms;
     struct map dirs; /* path → struct grace_dir */
+    struct list due; /* the directories that wait for their removal */
     struct list works;
     bool is_stopped;
 };
@@ -50,7 +52,8 @@ struct grace_dir {
     struct log_grace *owner;
     char *path, *marker, **links; /* Workers read these. */
     int64_t deleted_wall_ns;
-    struct loop_timer timer; /* runs unless a step is in flight */
+    struct loop_timer timer; /* runs unless the directory is due or a step is in flight */
+    struct list due_node;
     struct grace_waiter *waiters;
 };
 
@@ -59,10 +62,20 @@ struct grace_work {
     const struct grace_dir *dir;
 };
 
+/* Ends the wait for the timer or in the queue. Returns false if a step is in flight instead. */
+static bool grace_stop_waiting(struct grace_dir *d)
+{
+    const bool was_waiting = loop_timer_running(&d->timer) || list_linked(&d->due_node);
+
+    loop_timer_stop(&d->timer);
+    list_remove(&d->due_node);
+    return was_waiting;
+}
+
 static void grace_dir_free(struct grace_dir *d)
 {
     (void)map_remove(&d->owner->dirs, d->path);
-    loop_timer_stop(&d->timer);
+    (void)grace_stop_waiting(d);
     while (d->waiters) {
         struct grace_waiter *w = d->waiters;
 
@@ -120,6 +133,8 @@ static int read_linked_pod_dir(const char *link, char ret[LIMIT_PATH_BYTES], str
 
 /* ---- The end of a grace period ---- */
 
+static void grace_remove_due(struct log_grace *g);
+
 static void grace_on_removed(void *user, const struct err *err)
 {
     struct grace_dir *d = user;
@@ -127,6 +142,7 @@ static void grace_on_removed(void *user, const struct err *err)
     d->owner->port.removals--;
     if (d->owner->is_stopped)
         return;
+    grace_remove_due(d->owner);
     if (err && log_is_news(clock_boot_ms(), "remove deleted logs %d", err->code))
         log_warn("pod", "cannot remove the logs of a deleted pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
     if (err && errno_is_transient(err->code)) {
@@ -171,14 +187,27 @@ static void grace_on_unlinked(void *user, const struct err *err)
 
 static void grace_remove(struct grace_dir *d)
 {
-    loop_timer_stop(&d->timer);
+    (void)grace_stop_waiting(d);
     d->owner->port.removals++;
     grace_start_work(d, grace_run_unlink, grace_on_unlinked);
 }
 
+static void grace_remove_due(struct log_grace *g)
+{
+    while (g->port.removals < GRACE_REMOVALS_MAX && !list_empty(&g->due))
+        grace_remove(list_entry(g->due.next, struct grace_dir, due_node));
+}
+
+static void grace_expire(struct grace_dir *d)
+{
+    loop_timer_stop(&d->timer);
+    list_push_back(&d->owner->due, &d->due_node);
+    grace_remove_due(d->owner);
+}
+
 static void grace_on_timer(struct loop_timer *t)
 {
-    grace_remove(container_of(t, struct grace_dir, timer));
+    grace_expire(container_of(t, struct grace_dir, timer));
 }
 
 static struct grace_dir *grace_find(struct pod_log_grace *port, const char *pod_dir)
@@ -199,7 +228,7 @@ static void grace_end(struct pod_log_grace *port, const char *pod_dir, pod_done_
     struct grace_dir *d = grace_find(port, pod_dir);
 
     grace_add_waiter(d, done, user);
-    if (loop_timer_running(&d->timer))
+    if (grace_stop_waiting(d))
         grace_remove(d);
 }
 
@@ -209,7 +238,7 @@ static void grace_reclaim(struct pod_log_grace *port)
 
     map_each(d, &container_of(port, struct log_grace, port)->dirs)
         if (loop_timer_running(&d->timer))
-            grace_remove(d);
+            grace_expire(d);
 }
 
 /* ---- The beginning ---- */
@@ -255,15 +284,17 @@ static bool grace_begin(struct pod_log_grace *port, const char *pod_dir, char *c
                         void *user)
 {
     struct log_grace *g = container_of(port, struct log_grace, port);
+    struct grace_dir *d = grace_find(port, pod_dir);
 
-    if (grace_has(port, pod_dir)) { /* A static pod has returned, and has gone again without a container. */
-        grace_end(port, pod_dir, done, user);
+    if (d) { /* The record has outlived an agent, or a static pod has come and gone again without a container. */
+        grace_add_waiter(d, done, user);
+        if (grace_stop_waiting(d))
+            grace_start_work(d, grace_run_mark, grace_on_marked);
         return true;
     }
     if (g->settings->policy.disk_is_short || map_len(&g->dirs) >= GRACE_PODS_MAX)
         return false;
-    struct grace_dir *d = grace_dir_new(g, pod_dir, clock_wall_ns());
-
+    d = grace_dir_new(g, pod_dir, clock_wall_ns());
     for (; *links; links++)
         strv_push(&d->links, *links);
     grace_add_waiter(d, done, user);
@@ -292,8 +323,9 @@ static int grace_load_link(int dir_fd, const char *name, void *user)
     return r;
 }
 
-/* A pod with a record is either forgotten once more, or has returned under an agent that had no grace period. */
-int log_grace_load(struct pod_log_grace *port, const char *record_dir, struct err *err)
+/* A pod may have returned under an agent that had no grace period, and have continued its old logs. Its directory for
+ * termination logs shows that: it is created together with a container's log, and removed before a grace period. */
+int log_grace_load(struct pod_log_grace *port, struct err *err)
 {
     struct log_grace *g = container_of(port, struct log_grace, port);
     AUTO(deleted_pods_done) struct deleted_pods pods = { .len = 0 };
@@ -302,10 +334,11 @@ int log_grace_load(struct pod_log_grace *port, const char *record_dir, struct er
     (void)deleted_logs_list_marked(g->settings->logs_dir, &pods, &cause);
     for (size_t i = 0; i < pods.len; i++) {
         struct grace_dir *d = grace_dir_new(g, pods.items[i].path, pods.items[i].deleted_wall_ns);
-        AUTO(free) char *record = xasprintf("%s/%s", record_dir, strrchr(d->path, '_') + 1);
+        AUTO(free)
+        char *containers = xasprintf("%s/pods/%s/containers", g->settings->root_dir, strrchr(d->path, '_') + 1);
 
         loop_timer_start(&d->timer, deleted_logs_grace_left_ms(g->period_ms, d->deleted_wall_ns, clock_wall_ns()));
-        if (path_presence(record, NULL) != PATH_ABSENT) {
+        if (path_presence(containers, NULL) != PATH_ABSENT) {
             (void)pod_files_unlink(d->marker, NULL); /* The next start tries again. */
             grace_dir_free(d);
         }
@@ -328,6 +361,7 @@ struct pod_log_grace *log_grace_new(const struct pod_ports *ports, const struct 
         .settings = settings,
         .period_ms = period_ms,
     };
+    list_init(&g->due);
     list_init(&g->works);
     return &g->port;
 }

@@ -36,8 +36,8 @@ void log_retention_free(struct pod_log_retention *port);
 struct pod_ports;
 struct pod_log_grace *log_grace_new(const struct pod_ports *ports, const struct pod_settings *settings,
                                     int64_t period_ms);
-/* Resumes the grace periods of an earlier agent, except those of pods that have a record. It blocks. */
-int log_grace_load(struct pod_log_grace *port, const char *record_dir, struct err *err);
+/* Resumes the grace periods of an earlier agent, except those of pods that have containers again. It blocks. */
+int log_grace_load(struct pod_log_grace *port, struct err *err);
 void log_grace_free(struct pod_log_grace *port); /* The other providers must have been freed. */
 void log_grace_stop(struct pod_log_grace *port); /* Starts nothing more. It must precede freeing the other providers. */
 
