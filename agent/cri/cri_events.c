@@ -18,7 +18,7 @@
 
 enum { SUBSCRIBERS_MAX = 32, EVENT_BACKLOG_BYTES = 8 * 1024 * 1024, SCAN_RETRY_MS = 1000 };
 enum { RESCAN_MS = 10000 }; /* The exit of a container without a supervisor changes no file. */
-enum { PAUSE_FACTOR = 9 };  /* A scan reads all records, so scans may take only a tenth of the time. */
+enum { PAUSE_FACTOR = 9 };  /* A scan stats all records, so scans may take only a tenth of the time. */
 
 /* The CRI client's cri_container_event_response omits the fields that it does not need to decode. */
 #define CRI_FULL_EVENT_FIELDS(F)                  \

@@ -125,8 +125,10 @@ void cri_stop_container(void *user, struct grpc_call *call, const void *request)
         loop_timer_start(&s->kill, q->timeout * 1000);
     int signum = SIGTERM;
     (void)signal_name_parse(str_or(x->stop_signal, "SIGTERM"), &signum);
+    /* Many programs abort their shutdown at a second stop signal. */
     if (q->timeout <= 0)
         cri_stop_signal(s, SIGKILL);
-    else if (!map_put(&s->cri->signalled, s->id, s->cri)) /* Many programs abort their shutdown at a second signal. */
+    else if (!rt_container_stop_signal_was_sent(s->cri->view->manager, s->id) &&
+             !map_put(&s->cri->signalled, s->id, s->cri))
         cri_stop_signal(s, signum);
 }

@@ -383,6 +383,8 @@ static int container_adopt(void *object, struct err *err)
         r->started_wall_ns = r->starting_wall_ns;
         container_save(c);
     }
+    if (r->starting_wall_ns && !r->started_wall_ns)
+        c->object.stamp = (struct file_stamp){ .inode = 0 };
     c->retries.report_log_error = !c->s->objects.observed; /* Events have no receiver yet. */
     if (c->retries.report_log_error)
         container_retry_later(c);

@@ -268,6 +268,13 @@ int rt_container_manager_reload(struct rt_container_manager *s, struct err *err)
     return rt_objects_reload(&s->objects, err);
 }
 
+bool rt_container_stop_signal_was_sent(const struct rt_container_manager *s, const char *id)
+{
+    const struct container *c = map_get(&s->objects.by_id, id);
+
+    return c && c->record.stop_signal_sent;
+}
+
 struct rt_container_manager *rt_container_manager_free(struct rt_container_manager *s)
 {
     if (!s)

@@ -176,11 +176,22 @@ struct adoption {
 
 static int object_clean(struct rt_objects *all, const char *id, const char *dir, struct err *err);
 
+static struct file_stamp record_stamp(const char *dir)
+{
+    AUTO(free) char *path = xasprintf("%s/record.json", dir);
+
+    return file_stamp(path);
+}
+
 static int object_adopt(int dirfd, const char *id, void *user)
 {
     const struct adoption *adoption = user;
     struct rt_objects *all = adoption->all;
+
+    if (map_get(&all->by_id, id))
+        return 0;
     AUTO(free) char *dir = xasprintf("%s/%s", all->dir, id);
+    const struct file_stamp stamp = all->observed ? record_stamp(dir) : (struct file_stamp){ .inode = 0 };
     AUTO(free) struct rt_record *record = xcalloc(1, all->kind->record_type->size);
     AUTO(arena_unref) struct arena *arena = arena_new(OBJECT_BYTES);
     int r = rt_record_read(all->kind, dir, id, all->observed, arena, record, adoption->err);
@@ -192,7 +203,11 @@ static int object_adopt(int dirfd, const char *id, void *user)
         return r;
     struct rt_object *x = object_new(all, TAKE_PTR(arena), record);
     x->has_dir = true;
-    return all->kind->adopt(x, adoption->err);
+    x->stamp = stamp;
+    r = all->kind->adopt(x, adoption->err);
+    if (r < 0)
+        x->stamp = (struct file_stamp){ .inode = 0 };
+    return r;
 }
 
 int rt_objects_adopt(struct rt_objects *all, struct err *err)
@@ -205,7 +220,14 @@ int rt_objects_adopt(struct rt_objects *all, struct err *err)
 
 int rt_objects_reload(struct rt_objects *all, struct err *err)
 {
-    objects_drop(all);
+    struct rt_object *x;
+
+    map_each(x, &all->by_id) {
+        const struct file_stamp stamp = record_stamp(x->dir);
+
+        if (!stamp.inode || !file_stamp_eq(&stamp, &x->stamp))
+            object_drop(x);
+    }
     return rt_objects_adopt(all, err);
 }
 

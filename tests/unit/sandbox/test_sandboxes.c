@@ -155,6 +155,30 @@ FACT(an_observer_leaves_the_records_of_the_first_releases_alone)
     loop_free(loop);
 }
 
+FACT(an_observer_rereads_only_the_records_that_have_changed)
+{
+    const struct rt_sandboxes_config config = { .name = "test", .run_dir = fact_folder(), .observes = true };
+    struct rt_sandboxes *sandboxes = NULL;
+    struct loop *loop = NULL;
+    record("same", "old", NULL);
+    record("changed", "old", NULL);
+    record("removed", "old", NULL);
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    assert_int_equal(rt_sandboxes_new(loop, &config, &sandboxes, NULL), 0);
+    const struct map *objects = &container_of(sandboxes, struct sandboxes, handle)->objects.by_id;
+    AUTO(arena_unref) struct arena *strings = arena_ref(((struct rt_object *)map_get(objects, "same"))->arena);
+    record("changed", "new", NULL);
+    record("added", "new", NULL);
+    assert_int_equal(path_remove_tree(fact_path("sandboxes/removed"), NULL), 0);
+    assert_int_equal(rt_sandboxes_look(sandboxes, NULL), 0);
+    assert_ptr_equal(((struct rt_object *)map_get(objects, "same"))->arena, strings);
+    assert_string_equal(rt_sandboxes_place(sandboxes, "changed")->runtime_handler, "new");
+    assert_string_equal(rt_sandboxes_place(sandboxes, "added")->runtime_handler, "new");
+    assert_int_equal(sandboxes->ops->list(sandboxes, NULL).len, 3);
+    rt_sandboxes_free(sandboxes);
+    loop_free(loop);
+}
+
 FACT(pods_of_the_first_releases_keep_their_addresses_and_ports)
 {
     const struct rt_network_config network = { .cidr = NULL }; /* without a range it leaves this machine alone */

@@ -19,6 +19,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "base/file.h"
 #include "base/json.h"
 #include "base/map.h"
 #include "base/worker.h"
@@ -87,6 +88,8 @@ struct rt_object {
     char *identity, *dir;
     bool has_dir; /* dir has been created and not removed, so the object may own resources. */
     bool gone;    /* The object has been removed, so queued operations do not find it. */
+    /* An observer keeps the object while its record has this stamp. adopt() zeroes it to get another call. */
+    struct file_stamp stamp;
     struct rt_lane lane;
 };
 
@@ -108,7 +111,7 @@ struct rt_operation {
 int rt_objects_init(struct rt_objects *all, const struct rt_kind *kind, struct loop *loop, char *dir, struct err *err);
 /* Reads every record below dir. An I/O error or a newer format is an error that names its file. Blocking. */
 int rt_objects_adopt(struct rt_objects *all, struct err *err);
-int rt_objects_reload(struct rt_objects *all, struct err *err); /* Rereads the records of observed objects. */
+int rt_objects_reload(struct rt_objects *all, struct err *err); /* An observer rereads the changed records. */
 void rt_objects_done(struct rt_objects *all);                   /* Frees memory, but destroys no object. */
 
 int rt_object_save(const void *object, struct err *err); /* writes the record */
