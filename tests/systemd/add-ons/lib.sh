@@ -29,7 +29,3 @@ restart_daemonset() { # restart_daemonset NAMESPACE NAME
 	k -n "$1" rollout restart "daemonset/$2" >/dev/null
 	daemonset_is_ready "$@"
 }
-
-address_of() { field pod "$1" '{.status.podIP}'; }
-
-fetches() { k exec "$1" -- timeout "${3:-20}" wget -qO- "http://$2/etc/hostname"; } # fetches POD HOST [SECONDS]
