@@ -2,8 +2,11 @@
 #include "cgroup/slice.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -11,12 +14,15 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
 #include "cgroup/cgroup.h"
 #include "cgroup_internal.h"
 
 #define PROPERTIES_DIR "/run/systemd/system.control/%s.d"
+#define PODS_SLICE     "kubepods.slice"
+#define DROP_IN_PATH   "%s/10-oarsman.conf"
 
 enum { SYSTEMCTL_MS = 30000, DEFAULT_PERIOD_US = 100000 };
 
@@ -106,8 +112,47 @@ static int run_unit_command(char **command, struct err *err)
     return 0;
 }
 
+/*
+ * By default, systemd stops a slice and the scopes in it as soon as a shutdown begins, while the agent still terminates
+ * the pods in order. "systemctl set-property" cannot change that. The second directory applies to all lower slices.
+ */
+static const char *const drop_in_dirs[] = { "/run/systemd/system/" PODS_SLICE ".d",
+                                            "/run/systemd/system/kubepods-.slice.d" };
+
+static int write_drop_ins(struct err *err)
+{
+    static const char text[] = "[Unit]\nDefaultDependencies=no\n";
+
+    for (size_t i = 0; i < ARRAY_LEN(drop_in_dirs); i++) {
+        AUTO(free) char *path = xasprintf(DROP_IN_PATH, drop_in_dirs[i]);
+
+        if (path_presence(path, NULL) == PATH_PRESENT)
+            continue;
+        /* The parent must not be created, because its presence means that systemd is running. */
+        if (mkdir(drop_in_dirs[i], 0755) < 0 && errno != EEXIST)
+            return err_errno(err, errno, "create %s", drop_in_dirs[i]);
+        if (file_write_atomic(AT_FDCWD, path, text, strlen(text), 0644, 0, err) < 0)
+            return err->code;
+    }
+    return 0;
+}
+
+static int remove_drop_ins(struct err *err)
+{
+    for (size_t i = 0; i < ARRAY_LEN(drop_in_dirs); i++) {
+        AUTO(free) char *path = xasprintf(DROP_IN_PATH, drop_in_dirs[i]);
+
+        if (path_unlink(path, err) < 0)
+            return err->code;
+        (void)rmdir(drop_in_dirs[i]); /* It may have files of an administrator. */
+    }
+    return 0;
+}
+
 int rt_unit_start(const char *unit, struct err *err)
 {
+    if ((str_eq(unit, PODS_SLICE) || str_has_prefix(unit, "kubepods-")) && write_drop_ins(err) < 0)
+        return err->code;
     return run_unit_command(unit_command("start", unit), err);
 }
 
@@ -121,7 +166,9 @@ int rt_unit_remove(const char *unit, struct err *err)
 {
     AUTO(free) char *properties_dir = xasprintf(PROPERTIES_DIR, unit);
 
-    return run_unit_command(unit_command("stop", unit), err) < 0 ? err->code : path_remove_tree(properties_dir, err);
+    if (run_unit_command(unit_command("stop", unit), err) < 0 || path_remove_tree(properties_dir, err) < 0)
+        return err->code;
+    return str_eq(unit, PODS_SLICE) ? remove_drop_ins(err) : 0;
 }
 
 int rt_slice_apply(const char *path, const struct rt_resources *limits, int cgroup_version, struct err *err)
