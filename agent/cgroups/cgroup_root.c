@@ -19,8 +19,9 @@
 #include "instance/layout.h"
 #include "units.h"
 
-#define RECORD_PATH  "%s/" INSTANCE_CGROUP_ROOT_FILE
-#define UNIFIED_MARK "/sys/fs/cgroup/cgroup.controllers"
+#define RECORD_PATH   "%s/" INSTANCE_CGROUP_ROOT_FILE
+#define PREVIOUS_PATH RECORD_PATH "-previous"
+#define UNIFIED_MARK  "/sys/fs/cgroup/cgroup.controllers"
 
 /* Returns 1 if the pods get the names of slices. With cgroup v1, systemd would move processes out of such cgroups. */
 static int uses_slices(const struct config *config, const struct config_warn *warn, struct err *err)
@@ -130,4 +131,24 @@ int cgroup_root_save(const char *run_dir, const char *cgroup, struct err *err)
         return 0;
     (void)unlink(path);
     return file_write_atomic(AT_FDCWD, path, cgroup, strlen(cgroup), 0600, 0, err);
+}
+
+void cgroup_root_defer_removal(const char *run_dir, const char *root)
+{
+    AUTO(free) char *path = xasprintf(PREVIOUS_PATH, run_dir);
+
+    (void)file_write_atomic(AT_FDCWD, path, root, strlen(root), 0600, 0, NULL); /* A reboot removes the unit too. */
+}
+
+int cgroup_root_retry_removal(const struct config *config, const char *current_root, struct err *err)
+{
+    AUTO(free) char *path = xasprintf(PREVIOUS_PATH, config->run_dir);
+    AUTO(buf_done) struct buf root = BUF_INIT(PATH_MAX);
+    const int r = file_read_optional(AT_FDCWD, path, &root, err);
+
+    if (r != PATH_PRESENT)
+        return r < 0 ? r : 0;
+    if (!str_eq(buf_str(&root), current_root) && unit_remove_for_root(buf_str(&root), err) < 0)
+        return err->code;
+    return path_unlink(path, err);
 }

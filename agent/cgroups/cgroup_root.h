@@ -12,3 +12,8 @@ struct err;
 int cgroup_root_choose(const struct config *config, const struct config_warn *warn, char **ret_root,
                        char **ret_previous, struct err *err);
 int cgroup_root_save(const char *run_dir, const char *cgroup, struct err *err);
+
+/* Records a root whose unit could not be removed. The second function tries again, unless that root is the current one.
+ * Blocking. */
+void cgroup_root_defer_removal(const char *run_dir, const char *root);
+int cgroup_root_retry_removal(const struct config *config, const char *current_root, struct err *err);

@@ -49,6 +49,8 @@ static int leave_root(struct loop *loop, const struct config *config, const char
     const int r = node_cgroups_open(c, err) < 0 ? err->code : remove_own_cgroups(c, err);
 
     node_cgroups_free(c);
+    if (r < 0)
+        cgroup_root_defer_removal(config->run_dir, root);
     return r;
 }
 
@@ -56,10 +58,12 @@ int node_cgroups_new(struct loop *loop, const struct config *config, const struc
                      struct node_cgroups **ret, struct err *err)
 {
     AUTO(free) char *root = NULL, *previous = NULL;
-    struct err leave_err = ERR_INIT, start_err = ERR_INIT;
+    struct err retry_err = ERR_INIT, leave_err = ERR_INIT, start_err = ERR_INIT;
 
     if (cgroup_root_choose(config, warn, &root, &previous, err) < 0)
         return err->code;
+    if (cgroup_root_retry_removal(config, root, &retry_err) < 0)
+        warn->fn(warn->user, retry_err.msg);
     if (previous && leave_root(loop, config, previous, &leave_err) < 0)
         warn->fn(warn->user, leave_err.msg);
     if (unit_start_for_root(root, &start_err) < 0) /* Pods and their limits work without the unit. */
@@ -224,23 +228,9 @@ static int remove_recorded_cgroups(const struct node_cgroups *c, struct err *err
     return 0;
 }
 
-/* Stopping a slice stops all units in it, so the unit stays if another program still has cgroups there. */
-static int remove_unit(const struct node_cgroups *c, struct err *err)
-{
-    AUTO(free) char *unit = unit_of_root(c->root);
-
-    if (!unit)
-        return 0;
-    if (rt_cgroup_remove_unused(c->tree, RT_CGROUP_PODS, 0, err) < 0)
-        return err->code;
-    if (root_is_legacy_unit(c->root))
-        return rt_unit_remove(unit, err) < 0 ? err->code : path_unlink("/run/systemd/system/" LEGACY_UNIT, err);
-    return rt_cgroup_check(c->tree, RT_CGROUP_PODS, NULL) == -ENOENT ? rt_unit_remove(unit, err) : 0;
-}
-
 static int remove_own_cgroups(const struct node_cgroups *c, struct err *err)
 {
-    if (remove_recorded_cgroups(c, err) < 0 || remove_unit(c, err) < 0)
+    if (remove_recorded_cgroups(c, err) < 0 || unit_remove_for_root(c->root, err) < 0)
         return err->code;
     return path_remove_tree(c->records_dir, err);
 }
@@ -265,5 +255,7 @@ int node_cgroups_remove(const struct node_cgroups *c, struct err *err)
 {
     if (!c || !c->tree)
         return 0;
-    return remove_own_cgroups(c, err) < 0 ? err->code : remove_root_cgroup(c, err);
+    if (remove_own_cgroups(c, err) < 0 || remove_root_cgroup(c, err) < 0)
+        return err->code;
+    return cgroup_root_retry_removal(c->config, c->root, err);
 }

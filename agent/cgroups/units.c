@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "units.h"
 
-#include <fcntl.h>
+#include <errno.h>
 #include <string.h>
 
-#include "base/buf.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/presence.h"
@@ -35,14 +34,14 @@ char *unit_of_root(const char *root)
 
 static bool has_idle_kubelet_slices(const char *root)
 {
-    AUTO(free) char *pods = rt_cgroup_name_below(root, RT_CGROUP_PODS);
     AUTO(free) char *burstable = rt_cgroup_name_below(root, RT_CGROUP_PODS "/burstable");
     AUTO(free) char *unit_file = xasprintf("/run/systemd/transient%s", strrchr(burstable, '/'));
-    AUTO(free) char *events_file = xasprintf("/sys/fs/cgroup%s/cgroup.events", pods);
-    AUTO(buf_done) struct buf events = BUF_TEXT;
+    AUTO(rt_cgroups_free) struct rt_cgroups *tree = NULL;
+    struct err err = ERR_INIT;
 
-    return path_presence(unit_file, NULL) == PATH_PRESENT && file_read(AT_FDCWD, events_file, &events, NULL) == 0 &&
-           strstr(buf_str(&events), "populated 0");
+    return path_presence(unit_file, NULL) == PATH_PRESENT &&
+           rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = root }, &tree, &err) == 0 &&
+           rt_cgroup_is_populated(tree, RT_CGROUP_PODS) == 0;
 }
 
 int unit_start_for_root(const char *root, struct err *err)
@@ -55,6 +54,33 @@ int unit_start_for_root(const char *root, struct err *err)
     if (has_idle_kubelet_slices(root) && rt_unit_remove(unit, err) < 0)
         return err->code;
     return rt_unit_start(unit, err);
+}
+
+/* systemd refuses to stop a service that has no file. The first releases created a transient one. */
+static int remove_legacy_unit(struct err *err)
+{
+    static const char file[] = "/run/systemd/system/" LEGACY_UNIT;
+
+    if (path_presence(file, NULL) == PATH_ABSENT &&
+        path_presence("/run/systemd/transient/" LEGACY_UNIT, NULL) == PATH_ABSENT)
+        return 0;
+    return rt_unit_remove(LEGACY_UNIT, err) < 0 ? err->code : path_unlink(file, err);
+}
+
+/* Stopping a slice stops all units in it, so the unit stays if another program still has cgroups there. */
+int unit_remove_for_root(const char *root, struct err *err)
+{
+    AUTO(free) char *unit = unit_of_root(root);
+    AUTO(rt_cgroups_free) struct rt_cgroups *tree = NULL;
+
+    if (!unit)
+        return 0;
+    if (rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = root }, &tree, err) < 0 ||
+        rt_cgroup_remove_unused(tree, RT_CGROUP_PODS, 0, err) < 0)
+        return err->code;
+    if (root_is_legacy_unit(root))
+        return remove_legacy_unit(err);
+    return rt_cgroup_check(tree, RT_CGROUP_PODS, NULL) == -ENOENT ? rt_unit_remove(unit, err) : 0;
 }
 
 /* ---- the cgroups of system daemons ---- */

@@ -23,4 +23,6 @@ int units_are_used(const struct config *config, struct err *err);
 bool root_is_legacy_unit(const char *root); /* Pure. */
 /* Returns the name of the unit that holds all pods below this root, or NULL. The caller frees it. Pure. */
 char *unit_of_root(const char *root);
-int unit_start_for_root(const char *root, struct err *err); /* It does nothing if the root has no unit. Blocking. */
+/* These two do nothing if the root has no unit. Blocking. */
+int unit_start_for_root(const char *root, struct err *err);
+int unit_remove_for_root(const char *root, struct err *err);

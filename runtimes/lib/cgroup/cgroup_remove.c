@@ -122,9 +122,10 @@ int cgroup_kill_v1(const struct rt_cgroups *c, const char *path)
     return found > 0 ? 1 : failure;
 }
 
-/* Returns 1, 0 or an error. */
-static int is_populated(const struct cgroup_hierarchy *h, const char *group)
+int rt_cgroup_is_populated(const struct rt_cgroups *c, const char *path)
 {
+    const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, CGROUP_MEMORY);
+    AUTO(free) char *group = rt_cgroup_name(c, path);
     AUTO(buf_done) struct buf text = BUF_INIT(4 * KIB);
     uint64_t populated = 0;
     const int r = h->access->read(h, group, "cgroup.events", &text);
@@ -140,7 +141,7 @@ int cgroup_kill_v2(const struct rt_cgroups *c, const char *path)
     const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, CGROUP_MEMORY);
     AUTO(free) char *group = rt_cgroup_name(c, path);
     size_t found = 0;
-    const int populated = is_populated(h, group);
+    const int populated = rt_cgroup_is_populated(c, path);
     if (populated <= 0)
         return populated;
     effect("cgroup kill");

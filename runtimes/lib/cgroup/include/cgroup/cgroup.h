@@ -149,6 +149,8 @@ size_t rt_cgroup_read_io(struct rt_cgroup_reader *reader, const char *path, stru
 int rt_cgroup_memory_alarm(const struct rt_cgroups *c, const char *path, int64_t bytes, struct err *err);
 /* Returns 0 if the cgroup exists in any hierarchy, -ENOENT if it exists in none, or another error. */
 int rt_cgroup_check(const struct rt_cgroups *c, const char *path, struct err *err);
+/* Returns 1 if there is a process in the cgroup or below it, 0 if not, or an error. Version 2 only. */
+int rt_cgroup_is_populated(const struct rt_cgroups *c, const char *path);
 /* Returns true if the cgroup, or its controllers and thus its limits, may be missing. */
 bool rt_cgroup_is_lost(const struct rt_cgroups *c, const char *path);
 /* As rt_cgroup_make_parent(), but an unused cgroup is removed after a failure, so that it still counts as lost. */
