@@ -6,6 +6,11 @@
 
 systemd_tests=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cgroup_driver=${NODE_CGROUP_DRIVER:-systemd}
+case ${NODE_KERNEL:-complete} in
+complete) kernel_tool=$systemd_tests/build-kernel ;;
+packaged) kernel_tool=$systemd_tests/get-packaged-kernel OARSMAN_NETWORK=cni ;; # The built-in bridge needs nftables.
+*) die "NODE_KERNEL is \"$NODE_KERNEL\", but must be complete or packaged" ;;
+esac
 
 cgroup_root() { echo /; }
 
@@ -71,14 +76,14 @@ release_machine() {
 # when it copies three or more entries at once. Nothing else in this kernel maps large folios.
 boot_machine() {
 	local kernel disk deadline
-	kernel=$("$systemd_tests/build-kernel")
+	kernel=$("$kernel_tool")
 	disk=$("$systemd_tests/build-root")
 	# shellcheck disable=SC2016 # for the other shell
 	process_start "$dir" machine sh -c 'echo $$ >"$0" && exec "$@"' "$(own_hierarchy)/$cgroup/daemons/cgroup.procs" \
 		nsenter --net="$NETNS" -- env TMPDIR=/dev/shm "$kernel" "mem=${NODE_MEMORY:-2048}M" ncpus=2 seccomp=on \
 		"ubd0=$dir/disk.cow,$disk" root=/dev/ubda rw "uml_dir=$dir" con=null con0=null,fd:1 quiet net.ifnames=0 \
 		"vec0:transport=raw,ifname=uml$index,depth=128,mac=02:00:0a:4d:00:0$index" \
-		sysctl.kernel.io_uring_disabled=2 "systemd.hostname=$node" "systemd.setenv=ADDRESS=$address"
+		security=apparmor sysctl.kernel.io_uring_disabled=2 "systemd.hostname=$node" "systemd.setenv=ADDRESS=$address"
 	deadline=$((SECONDS + 300))
 	until [[ $(connect 'echo up' </dev/null 2>&1) == up ]]; do
 		process_alive "$dir" machine && ((SECONDS < deadline)) || die "the machine does not boot: $(tail "$dir/machine.log")"
@@ -106,6 +111,8 @@ hold_mounts() {
 	boot_machine
 	output=$(print_fstab | connect "{ cat >/etc/fstab && mkdir -p ${disk_folders[*]/#//srv/} && mount -a && echo done; } 2>&1")
 	[[ $output == *done ]] || die "cannot mount the shared directories: $output"
+	[[ ${NODE_KERNEL-} != packaged ]] ||
+		on_machine sh -c "mount --mkdir --bind $(dirname "$("$kernel_tool")")/modules /lib/modules && busybox modprobe -a overlay bridge veth"
 }
 
 # ---------------------------------------------------------------- services
