@@ -565,6 +565,8 @@ static int daemon_start(struct daemon *d, struct err *err)
                                                       .network = runtime_stack_network(d->stack),
                                                       .node_name = d->facts.name,
                                                       .bridge = d->config->bridge_name,
+                                                      .mtu = (unsigned)d->config->bridge_mtu,
+                                                      .non_masquerade_cidrs = d->config->bridge_non_masquerade_cidrs,
                                                       .overlay_mode = d->config->overlay_mode,
                                                       .overlay_port = (uint16_t)d->config->overlay_port });
     }

@@ -10,6 +10,7 @@
 /*
  * The annotations that this component writes. "subnets" has one CIDR for each family, separated by a comma. It means
  * that the node wants a tunnel to nodes outside of them, and lets both ends of a route reach the same decision.
+ * The prefix length 0 means that routers know the pod CIDRs, and declines all tunnels from built-in nodes.
  */
 #define ROUTE_ANNOUNCEMENT_FIELDS(F)                                       \
     F(value, const char *, subnets, "node.oarsman.dev/direct-subnets", 0)  \

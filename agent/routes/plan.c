@@ -22,6 +22,7 @@ struct planner {
     enum flannel_backend backend; /* BACKEND_NONE: the overlay is disabled. */
     uint32_t vni;
     bool can_announce[RT_ROUTE_FAMILY_NR], announces[RT_ROUTE_FAMILY_NR];
+    bool is_routed[RT_ROUTE_FAMILY_NR]; /* The configuration states that other nodes have a route to our pods. */
 };
 
 static bool covers(const struct cidr *range, const struct ip_address *a)
@@ -59,8 +60,10 @@ static const char *describe_problem(struct planner *p, enum route_problem proble
         [ROUTE_INVALID_ANNOTATIONS] = "has an invalid flannel annotation public-ip or backend-data",
         [ROUTE_MISSING_FAMILY] =
             "runs flannel, which ignores this node until it has a pod CIDR and a local InternalIP in each of flannel's IP families",
-        [ROUTE_CIDR_CONFLICT] =
-            "gets no route, because its pod CIDR overlaps another node's pod CIDR or a node's address",
+        [ROUTE_MISSING_ADDRESS] = "cannot route to a pod CIDR of this node, which has no InternalIP of that family: "
+                                  "pass both addresses to --node-ip",
+        [ROUTE_CIDR_CONFLICT] = "gets no route, because its pod CIDR overlaps another one, or the address of that "
+                                "node, this node or the API server",
         [ROUTE_PEER_WITHOUT_TUNNEL] = "has not announced its end of the VXLAN tunnel",
         [ROUTE_OFF_LINK] = "gets no route, because it is not on the same link and there is no tunnel to it",
     };
@@ -80,7 +83,7 @@ static const char *describe_problem(struct planner *p, enum route_problem proble
     return messages[problem];
 }
 
-static void report(struct planner *p, enum route_problem problem, const struct peer *peer)
+static void report_problem(struct planner *p, enum route_problem problem, const struct peer *peer)
 {
     if (!p->plan.problems[problem])
         p->plan.problems[problem] = arena_printf(p->plan.arena, "node %s %s", str_or(peer->node->metadata.name, ""),
@@ -173,6 +176,16 @@ static struct ip_address address_or(const char *text, enum rt_route_family f, st
     return address.len ? address : fallback;
 }
 
+static bool is_routed_by_network(const struct route_plan_input *in, const struct cidr *pods)
+{
+    struct cidr range;
+
+    for (char *const *text = in->routed_cidrs; text && *text; text++)
+        if (cidr_parse_network(*text, &range) == 0 && overlap(&range, pods))
+            return in->mode == OVERLAY_AUTO;
+    return false;
+}
+
 /* Replaces what this node has announced with what is true now. */
 static void plan_self(struct planner *p, enum rt_route_family f)
 {
@@ -186,6 +199,7 @@ static void plan_self(struct planner *p, enum rt_route_family f)
     if (!own->pods.address_len)
         return;
     p->plan.own[p->plan.own_len++] = own->pods;
+    p->is_routed[f] = is_routed_by_network(p->in, &own->pods);
     if (assigned) {
         own->subnet.address_len = own->address.len;
         own->subnet.prefix_len = subnet_prefix_len(u, &own->address, assigned->prefix_len);
@@ -203,7 +217,7 @@ static void plan_self(struct planner *p, enum rt_route_family f)
 
 /* ---- routes ---- */
 
-static void add_route(struct planner *p, const struct peer_family *to, struct ip_address node, bool is_tunneled)
+static void add_peer_route(struct planner *p, const struct peer_family *to, struct ip_address node, bool is_tunneled)
 {
     p->plan.routes[p->plan.routes_len++] = (struct rt_route){ to->pods, node, is_tunneled, to->mac };
 }
@@ -232,7 +246,7 @@ static bool flannel_accepts_us(struct planner *p, const struct peer *peer)
             problem = ROUTE_MISSING_FAMILY;
     }
     if (problem != ROUTE_PROBLEM_NR)
-        report(p, problem, peer);
+        report_problem(p, problem, peer);
     return problem == ROUTE_PROBLEM_NR;
 }
 
@@ -248,7 +262,7 @@ static bool route_to_flannel(struct planner *p, const struct peer *peer, enum rt
         return false;
     p->plan.joined_flannel = p->announces[f] = true;
     p->plan.needs_tunnel[f] |= !is_direct;
-    add_route(p, to, to->public_ip, !is_direct);
+    add_peer_route(p, to, to->public_ip, !is_direct);
     keep_source(p, to);
     return true;
 }
@@ -257,19 +271,19 @@ static bool tunnel_to_builtin(struct planner *p, const struct peer *peer, enum r
 {
     const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
 
-    if (p->backend != BACKEND_VXLAN || !to->subnet.address_len || !own->subnet.address_len ||
+    if (p->backend != BACKEND_VXLAN || !to->subnet.prefix_len || p->is_routed[f] || !own->subnet.address_len ||
         (p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address) && covers(&to->subnet, &own->address)))
         return false;
     if (*p->in->underlay->foreign_link)
-        report(p, ROUTE_FOREIGN_LINK, peer);
+        report_problem(p, ROUTE_FOREIGN_LINK, peer);
     if (!p->can_announce[f] || p->in->tunnel_failed[f])
         return false;
     p->plan.needs_tunnel[f] = p->announces[f] = true;
     if (!to->public_ip.len || !has_our_backend(p, peer)) {
-        report(p, ROUTE_PEER_WITHOUT_TUNNEL, peer);
+        report_problem(p, ROUTE_PEER_WITHOUT_TUNNEL, peer);
         return !is_on_link(p->in->underlay, &to->address); /* A direct route can serve meanwhile. */
     }
-    add_route(p, to, to->public_ip, true);
+    add_peer_route(p, to, to->public_ip, true);
     keep_source(p, to);
     return true;
 }
@@ -278,7 +292,9 @@ static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_ro
 {
     const struct peer_family *to = &peer->family[f];
 
-    if (find_local(p->in->underlay, &to->address)) { /* Both bridges are on this machine, and have their routes. */
+    /* Two bridges on one machine need no route. Machines behind NAT can also share an InternalIP, as in Vagrant. */
+    if (find_local(p->in->underlay, &to->address) &&
+        (peer->kind != PEER_FLANNEL || !to->public_ip.len || find_local(p->in->underlay, &to->public_ip))) {
         if (peer->kind == PEER_BUILTIN)
             keep_source(p, to);
         return;
@@ -287,10 +303,10 @@ static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_ro
         (peer->kind == PEER_BUILTIN && tunnel_to_builtin(p, peer, f)))
         return;
     if (!is_on_link(p->in->underlay, &to->address)) {
-        report(p, ROUTE_OFF_LINK, peer);
+        report_problem(p, ROUTE_OFF_LINK, peer);
         return;
     }
-    add_route(p, to, to->address, false);
+    add_peer_route(p, to, to->address, false);
     if (peer->kind == PEER_BUILTIN && covers(&p->self.family[f].subnet, &to->address))
         keep_source(p, to);
 }
@@ -314,17 +330,29 @@ static bool conflicts_with_ends(const struct peer_family *own, const struct peer
            covers(&to->pods, &to->public_ip);
 }
 
-static void plan_family(struct planner *p, enum rt_route_family f)
+/* With such a route, the agent could never learn that the node has been deleted. */
+static bool hides_api_server(const struct route_plan_input *in, const struct cidr *pods)
+{
+    for (size_t i = 0; i < in->api_servers_len; i++)
+        if (covers(pods, &in->api_servers[i].address))
+            return true;
+    return false;
+}
+
+static void route_family(struct planner *p, enum rt_route_family f)
 {
     AUTO(free) struct destination *all = xcalloc(p->peers_len + 1, sizeof(*all));
+    const struct peer_family *own = &p->self.family[f];
     size_t len = 0, kept = 0;
 
     for (size_t i = 0; i < p->peers_len; i++) {
         const struct peer_family *to = &p->peers[i].family[f];
+        if (p->peers[i].kind == PEER_BUILTIN && to->pods.address_len && own->pods.address_len && !own->address.len)
+            report_problem(p, ROUTE_MISSING_ADDRESS, &p->peers[i]);
         if (!to->pods.address_len || (!to->address.len && !to->public_ip.len)) /* such as a virtual node */
             continue;
-        if (conflicts_with_ends(&p->self.family[f], to))
-            report(p, ROUTE_CIDR_CONFLICT, &p->peers[i]);
+        if (conflicts_with_ends(own, to) || hides_api_server(p->in, &to->pods))
+            report_problem(p, ROUTE_CIDR_CONFLICT, &p->peers[i]);
         else
             all[len++] = (struct destination){ &to->pods, &p->peers[i] };
     }
@@ -333,9 +361,9 @@ static void plan_family(struct planner *p, enum rt_route_family f)
         if (kept == 0 || !overlap(all[kept - 1].pods, all[i].pods))
             all[kept++] = all[i];
         else if (all[kept - 1].peer < all[i].peer)
-            report(p, ROUTE_CIDR_CONFLICT, all[i].peer);
+            report_problem(p, ROUTE_CIDR_CONFLICT, all[i].peer);
         else
-            report(p, ROUTE_CIDR_CONFLICT, TAKE(all[kept - 1], all[i]).peer);
+            report_problem(p, ROUTE_CIDR_CONFLICT, TAKE(all[kept - 1], all[i]).peer);
     }
     for (size_t i = 0; i < kept; i++)
         route_to_peer(p, all[i].peer, f);
@@ -350,10 +378,11 @@ static const char *format_subnets(const struct planner *p)
 
     for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
         const struct peer_family *own = &p->self.family[f];
+        const unsigned prefix_len = p->is_routed[f] ? 0 : own->subnet.prefix_len;
         if (p->can_announce[f] && own->subnet.address_len)
             text = arena_printf(p->plan.arena, "%s%s%s/%u", str_or(text, ""), text ? "," : "",
                                 IP_ADDRESS_TEXT(&own->address),
-                                p->in->mode == OVERLAY_ALWAYS ? 8u * own->address.len : own->subnet.prefix_len);
+                                p->in->mode == OVERLAY_ALWAYS ? 8u * own->address.len : prefix_len);
     }
     return text;
 }
@@ -401,7 +430,7 @@ struct route_plan route_plan(const struct route_plan_input *in)
     for (enum rt_route_family f = 0; p.self.node && f < RT_ROUTE_FAMILY_NR; f++)
         plan_self(&p, f);
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
-        plan_family(&p, f);
+        route_family(&p, f);
     if (p.self.node)
         p.plan.announcement = plan_announcement(&p);
     free(p.peers);

@@ -14,6 +14,9 @@ struct route_plan_input {
     enum overlay_mode mode;
     uint16_t port;
     bool tunnel_failed[RT_ROUTE_FAMILY_NR];
+    char *const *routed_cidrs; /* nonMasqueradeCIDRs, NULL-terminated; may be NULL */
+    const struct ip_endpoint *api_servers;
+    size_t api_servers_len;
 };
 
 enum route_problem {
@@ -22,6 +25,7 @@ enum route_problem {
     ROUTE_INVALID_ANNOTATIONS,
     ROUTE_FOREIGN_LINK,
     ROUTE_MISSING_FAMILY,
+    ROUTE_MISSING_ADDRESS,
     ROUTE_CIDR_CONFLICT,
     ROUTE_PEER_WITHOUT_TUNNEL,
     ROUTE_OFF_LINK, /* The network's routers may know the way, so this need not be a fault. */

@@ -7,6 +7,7 @@
  */
 #include "routes/routes.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #include "announce.h"
@@ -52,7 +53,10 @@ struct route_pass {
     struct k8s_object **objects;
     const struct route_node **nodes;
     struct route_plan_input input;
-    bool is_read_only;
+    char **routed_cidrs;
+    struct ip_endpoint api_servers[K8S_PEERS_MAX];
+    unsigned max_mtu;
+    bool only_restores; /* The pass adds what is missing, and changes nothing that exists. */
     /* results */
     struct rt_underlay underlay;
     struct route_plan plan; /* It has no arena if the underlay could not be read. */
@@ -66,6 +70,9 @@ static void sync_tunnels(struct route_pass *p)
 {
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
         unsigned *mtu = &p->underlay.tunnel_mtu[f];
+        if (p->only_restores && *mtu)
+            continue;
+        p->plan.tunnels[f].max_mtu = p->max_mtu;
         if (p->plan.needs_tunnel[f])
             (void)rt_tunnel_set(p->bridge, &p->plan.tunnels[f], mtu, &p->tunnel_err);
         else if (rt_tunnel_remove(p->bridge, f, &p->tunnel_err) == 0)
@@ -80,15 +87,16 @@ static void route_pass_run(struct worker_job *job)
     if (rt_underlay_read(p->bridge, &p->underlay, &p->err) < 0)
         return;
     p->plan = route_plan(&p->input);
-    if (!p->is_read_only)
-        sync_tunnels(p);
+    sync_tunnels(p);
     for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
         p->input.tunnel_failed[f] = p->plan.needs_tunnel[f] && !p->underlay.tunnel_mtu[f];
     if (p->input.tunnel_failed[RT_ROUTE_IPV4] || p->input.tunnel_failed[RT_ROUTE_IPV6]) {
         route_plan_done(&p->plan);
         p->plan = route_plan(&p->input);
     }
-    if (!p->is_read_only)
+    if (p->only_restores)
+        (void)rt_routes_restore(p->bridge, p->plan.routes, p->plan.routes_len, &p->err);
+    else
         (void)rt_routes_set(p->bridge, p->plan.routes, p->plan.routes_len, &p->err);
 }
 
@@ -144,12 +152,12 @@ static void apply_plan(struct routes *r, const struct route_pass *p)
     const unsigned mtu = ipv4 && (!ipv6 || ipv4 < ipv6) ? ipv4 : ipv6;
 
     rt_network_set_overlay(r->opts.network, mtu ? r->opts.overlay_port : 0, mtu);
-    rt_network_set_routed_peers(r->opts.network, &(struct rt_network_peers){ .own = plan->own,
-                                                                             .own_len = plan->own_len,
-                                                                             .cidrs = plan->unmasqueraded,
-                                                                             .cidrs_len = plan->unmasqueraded_len });
-    if (!p->is_read_only)
+    if (!p->only_restores) {
+        const struct rt_network_peers peers = { plan->own, plan->own_len, plan->unmasqueraded,
+                                                plan->unmasqueraded_len };
+        rt_network_set_routed_peers(r->opts.network, &peers);
         announcer_set_plan(&r->announcer, plan);
+    }
     for (size_t i = 0; i < ROUTE_PROBLEM_NR; i++)
         set_problem(r, i, plan->problems[i]);
     set_problem(r, PROBLEM_TUNNEL, p->tunnel_err.code ? p->tunnel_err.msg : NULL);
@@ -164,6 +172,7 @@ static void route_pass_free(struct route_pass *p)
         k8s_object_unref(p->objects[i]);
     free(p->objects);
     free(p->nodes);
+    strv_free(p->routed_cidrs);
     free(p->bridge);
     free(p->node_name);
     free(p);
@@ -180,7 +189,9 @@ static void route_pass_done(struct worker_job *job)
         if (p->plan.arena)
             apply_plan(r, p);
         set_problem(r, PROBLEM_ROUTES, p->err.code ? p->err.msg : NULL);
-        schedule_pass(r, p->err.code || p->tunnel_err.code || !r->monitor ? RETRY_MS : RESYNC_MS);
+        /* An event announces the end of a conflict. */
+        const bool failed = (p->err.code && p->err.code != -EEXIST) || p->tunnel_err.code;
+        schedule_pass(r, failed || !r->monitor ? RETRY_MS : RESYNC_MS);
     }
     route_pass_free(p);
 }
@@ -202,14 +213,20 @@ static void routes_on_timer(struct loop_timer *t)
     p->owner = r;
     p->bridge = xstrdup(r->opts.bridge);
     p->node_name = xstrdup(r->opts.node_name);
-    p->is_read_only = r->kernel_is_newer;
+    p->only_restores = r->kernel_is_newer;
+    p->max_mtu = r->opts.mtu;
+    p->routed_cidrs = strv_copy((const char *const *)r->opts.non_masquerade_cidrs);
     p->objects = xcalloc(k8s_watch_len(&r->nodes) + 1, sizeof(*p->objects));
     p->nodes = xcalloc(k8s_watch_len(&r->nodes) + 1, sizeof(*p->nodes));
     p->input = (struct route_plan_input){ .nodes = p->nodes,
                                           .node_name = p->node_name,
                                           .underlay = &p->underlay,
                                           .mode = r->mode,
-                                          .port = r->opts.overlay_port };
+                                          .port = r->opts.overlay_port,
+                                          .routed_cidrs = p->routed_cidrs,
+                                          .api_servers = p->api_servers };
+    const struct ip_endpoint *servers = k8s_client_peers(r->opts.client, &p->input.api_servers_len);
+    memcpy(p->api_servers, servers, p->input.api_servers_len * sizeof(*servers));
     for (size_t i = 0; k8s_watch_next(&r->nodes, &i, &o); p->input.nodes_len++) {
         p->objects[p->input.nodes_len] = k8s_object_ref(o);
         p->nodes[p->input.nodes_len] = k8s_object_get(o);

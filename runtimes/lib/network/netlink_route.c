@@ -98,7 +98,7 @@ static int collect_route(const struct nlmsghdr *h, void *user)
                                      .destination = netlink_attrs_address(attrs, RTA_DST),
                                      .via = netlink_attrs_address(attrs, RTA_GATEWAY),
                                      .link = m->rtm_flags & RTNH_F_ONLINK ? link : 0 };
-    if (is_ours || (link && !e.via.len && !netlink_attrs_get(attrs, RTA_VIA).len))
+    if (dump->kind != NETLINK_ENTRY_CONNECTED || (link && !e.via.len && !netlink_attrs_get(attrs, RTA_VIA).len))
         netlink_entries_add(dump->found, e);
     return MNL_CB_OK;
 }

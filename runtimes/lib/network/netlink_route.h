@@ -12,7 +12,8 @@ enum netlink_entry_kind {
     NETLINK_ENTRY_FDB,       /* link, mac -> via */
     NETLINK_ENTRY_NEIGHBOUR, /* link, destination -> mac */
     NETLINK_ENTRY_ROUTE,     /* destination, prefix_len -> via. Only an onlink route has a link. */
-    NETLINK_ENTRY_CONNECTED, /* destination, prefix_len: another program's route without a gateway */
+    NETLINK_ENTRY_FOREIGN,   /* another program's route */
+    NETLINK_ENTRY_CONNECTED, /* such a route without a gateway */
 };
 
 /* It has no padding, and unused members are zero, so memcmp() compares entries and sorts them by kind. */

@@ -186,7 +186,7 @@ static int set_only_address(struct netlink *nl, const struct overlay_link *link,
     return r < 0 ? err_errno(err, -r, "set the address of %s to %s", link->name, IP_ADDRESS_TEXT(address)) : 0;
 }
 
-static unsigned tunnel_mtu(struct netlink *nl, const struct ip_address *local)
+static unsigned tunnel_mtu(struct netlink *nl, const struct ip_address *local, unsigned max_mtu)
 {
     const enum rt_route_family f = rt_route_family_of(local->len);
     const unsigned overhead = tunnel_families[f].overhead, min_mtu = tunnel_families[f].min_mtu;
@@ -194,6 +194,8 @@ static unsigned tunnel_mtu(struct netlink *nl, const struct ip_address *local)
 
     if (mtu == UINT16_MAX) /* The address is on lo. */
         mtu = ETHERNET_MTU;
+    if (max_mtu && mtu > max_mtu + overhead)
+        mtu = max_mtu + overhead;
     return mtu > min_mtu + overhead ? mtu - overhead : min_mtu;
 }
 
@@ -223,7 +225,7 @@ int rt_tunnel_set(const char *bridge, const struct rt_tunnel *tunnel, unsigned *
     if (!link_matches(link, tunnel) &&
         (delete_own_link(nl, link, err) < 0 || create_link(nl, bridge, tunnel, link, err) < 0))
         return err->code;
-    const unsigned mtu = tunnel_mtu(nl, &tunnel->local);
+    const unsigned mtu = tunnel_mtu(nl, &tunnel->local, tunnel->max_mtu);
     if (set_only_address(nl, link, &tunnel->address, err) < 0 ||
         ((!link->is_up || link->mtu != mtu) && bring_up(nl, link, mtu, err) < 0))
         return err->code;

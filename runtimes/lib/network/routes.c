@@ -61,6 +61,34 @@ static bool has_entry(const struct netlink_entries *sorted, const struct netlink
     return sorted->len > 0 && bsearch(e, sorted->items, sorted->len, sizeof(*e), compare_entries);
 }
 
+static int compare_entry_keys(const void *a, const void *b)
+{
+    return memcmp(a, b, offsetof(struct netlink_entry, via));
+}
+
+static const struct netlink_entry *find_route_to(const struct netlink_entries *sorted, enum netlink_entry_kind kind,
+                                                 const struct cidr *pods)
+{
+    const struct netlink_entry key = { .kind = (uint8_t)kind,
+                                       .prefix_len = (uint8_t)pods->prefix_len,
+                                       .destination = ip_address_from_bytes(pods->address, pods->address_len) };
+
+    return sorted->len > 0 ? bsearch(&key, sorted->items, sorted->len, sizeof(key), compare_entry_keys) : NULL;
+}
+
+/* The kernel itself refuses a second route only if the metrics are equal. */
+static bool has_foreign_route(const struct netlink_entries *installed, const struct rt_route *route, struct err *err)
+{
+    const struct netlink_entry *e = find_route_to(installed, NETLINK_ENTRY_FOREIGN, &route->pods);
+
+    if (e && (route->is_tunneled || ip_address_compare(&e->via, &route->node) != 0))
+        (void)err_set(err, -EEXIST,
+                      "another program's route to %s/%u is used instead of the %s %s: delete it if it is stale",
+                      IP_ADDRESS_TEXT(&e->destination), e->prefix_len, route->is_tunneled ? "tunnel to" : "route via",
+                      IP_ADDRESS_TEXT(&route->node));
+    return e != NULL;
+}
+
 static void expand_route(const struct rt_route *route, uint32_t link, struct netlink_entries *ret)
 {
     const struct ip_address network = ip_address_from_bytes(route->pods.address, route->pods.address_len);
@@ -91,13 +119,15 @@ static int list_installed(struct netlink *nl, const struct overlay_links *links,
         if (r == 0 && link)
             r = netlink_entries_list(nl, NETLINK_ENTRY_FDB, link, ret);
     }
+    if (r == 0)
+        r = netlink_entries_list(nl, NETLINK_ENTRY_FOREIGN, 0, ret);
     sort_entries(ret);
     return r < 0 ? err_errno(err, -r, "list routes and neighbours") : 0;
 }
 
 static void keep_first_error(struct err *err, int r, const char *verb, const struct netlink_entry *e)
 {
-    if (r == 0 || err->code)
+    if (r == 0 || (err->code && err->code != -EEXIST)) /* A failure outranks a conflict. */
         return;
     if (e->kind == NETLINK_ENTRY_ROUTE)
         (void)err_errno(err, -r, "%s the route to %s/%u via %s", verb, IP_ADDRESS_TEXT(&e->destination), e->prefix_len,
@@ -110,18 +140,22 @@ static void keep_first_error(struct err *err, int r, const char *verb, const str
         (void)err_errno(err, -r, "%s the FDB entry for %s", verb, IP_ADDRESS_TEXT(&e->via));
 }
 
-/* Stale entries go first, because their successors have the same keys. */
-static void write_difference(struct netlink *nl, const struct overlay_links *links,
-                             const struct netlink_entries *installed, const struct netlink_entries *desired,
-                             struct err *err)
+static void delete_stale_entries(struct netlink *nl, const struct overlay_links *links,
+                                 const struct netlink_entries *installed, const struct netlink_entries *desired,
+                                 struct err *err)
 {
     for (size_t i = installed->len; i-- > 0;) {
         const struct netlink_entry *e = &installed->items[i];
         const bool of_other_agent = e->link && e->link != links->own[RT_ROUTE_IPV4].index &&
                                     e->link != links->own[RT_ROUTE_IPV6].index;
-        if (!of_other_agent && !has_entry(desired, e))
+        if (!of_other_agent && e->kind != NETLINK_ENTRY_FOREIGN && !has_entry(desired, e))
             keep_first_error(err, netlink_entry_delete(nl, e), "delete", e);
     }
+}
+
+static void add_missing_entries(struct netlink *nl, const struct netlink_entries *installed,
+                                const struct netlink_entries *desired, struct err *err)
+{
     for (size_t i = 0; i < desired->len; i++) {
         const struct netlink_entry *e = &desired->items[i];
         const int r = has_entry(installed, e) ? 0 : netlink_entry_add(nl, e);
@@ -130,7 +164,7 @@ static void write_difference(struct netlink *nl, const struct overlay_links *lin
     }
 }
 
-int rt_routes_set(const char *bridge, const struct rt_route *routes, size_t len, struct err *err)
+static int write_routes(const char *bridge, const struct rt_route *routes, size_t len, bool replace, struct err *err)
 {
     AUTO(netlink_close) struct netlink *nl = NULL;
     AUTO(netlink_entries_done) struct netlink_entries installed = { .len = 0 };
@@ -145,12 +179,25 @@ int rt_routes_set(const char *bridge, const struct rt_route *routes, size_t len,
         const uint32_t link = routes[i].is_tunneled ? links.own[rt_route_family_of(routes[i].node.len)].index : 0;
         if (routes[i].is_tunneled && !link)
             (void)err_set(err, -ENODEV, "the VXLAN link has been deleted");
-        else
+        else if (!has_foreign_route(&installed, &routes[i], err) &&
+                 (replace || !find_route_to(&installed, NETLINK_ENTRY_ROUTE, &routes[i].pods)))
             expand_route(&routes[i], link, &desired);
     }
     sort_entries(&desired);
-    write_difference(nl, &links, &installed, &desired, err);
+    if (replace) /* Stale entries go first, because their successors have the same keys. */
+        delete_stale_entries(nl, &links, &installed, &desired, err);
+    add_missing_entries(nl, &installed, &desired, err);
     return err->code;
+}
+
+int rt_routes_set(const char *bridge, const struct rt_route *routes, size_t len, struct err *err)
+{
+    return write_routes(bridge, routes, len, true, err);
+}
+
+int rt_routes_restore(const char *bridge, const struct rt_route *routes, size_t len, struct err *err)
+{
+    return write_routes(bridge, routes, len, false, err);
 }
 
 int rt_routes_uninstall(const char *bridge, struct err *err)

@@ -12,6 +12,7 @@
 
 static struct loop *loop;
 static struct err err;
+static unsigned max_mtu;
 
 static void enter(void)
 {
@@ -42,7 +43,7 @@ static struct rt_route route(const char *pods, const char *node, uint8_t mac)
 /* Returns the MTU or an error. */
 static int set_tunnel(const char *local, const char *address, uint32_t vni)
 {
-    const struct rt_tunnel t = { ip_address_parse(local), ip_address_parse(address), { { 2, 1 } }, vni, 8472 };
+    const struct rt_tunnel t = { ip_address_parse(local), ip_address_parse(address), { { 2, 1 } }, vni, 8472, max_mtu };
     unsigned mtu = 0;
     const int r = rt_tunnel_set(BRIDGE, &t, &mtu, &err);
 
@@ -64,8 +65,12 @@ FACT(direct_routes_are_replaced_and_foreign_ones_stay)
     struct rt_route routes[] = { route("10.1.1.0/24", NODE_OUTSIDE, 0), route("fd01:1::/64", "fd00::2", 0),
                                  route("10.1.9.0/24", NODE_OUTSIDE, 0) };
 
-    assert_int_equal(node_shell("ip route add 10.1.9.0/24 dev up0"), 0);
-    assert_int_equal(rt_routes_set(BRIDGE, routes, 3, &err), 0);
+    assert_int_equal(node_shell("ip route add 10.1.9.0/24 dev up0 metric 32"), 0);
+    assert_int_equal(rt_routes_set(BRIDGE, routes, 3, &err), -EEXIST);
+    assert_non_null(strstr(err.msg, "another program's route to 10.1.9.0/24"));
+    assert_int_equal(node_shell("ip route delete 10.1.1.0/24"), 0);
+    routes[1] = route("fd01:1::/64", "fd00::9", 0);
+    assert_int_equal(rt_routes_restore(BRIDGE, routes, 2, &err), 0);
     expect_output(ROUTES, "10.1.1.0/24 via " NODE_OUTSIDE " 10.1.9.0/24 dev up0 fd01:1::/64 via fd00::2 ");
     routes[0] = route("10.1.3.0/24", "203.0.113.1", 0);
     routes[1] = route("fd01:1::/64", "fd00::3", 0);
@@ -84,7 +89,9 @@ FACT(tunnels_follow_their_peers)
                                  route("10.1.2.0/24", "203.0.113.2", 1) };
 
     assert_int_equal(set_tunnel(NODE_ADDRESS, "10.3.0.0", 7), 1450);
-    assert_int_equal(set_tunnel(NODE_ADDRESS, "10.3.0.0", 1), 1450);
+    max_mtu = 1300;
+    assert_int_equal(set_tunnel(NODE_ADDRESS, "10.3.0.0", 1), 1300);
+    max_mtu = 0;
     assert_int_equal(set_tunnel(NODE_ADDRESS, "10.2.0.0", 1), 1450);
     assert_int_equal(set_tunnel("fd00::1", "fd02::", 1), 1430);
     expect_output("ip -o address show scope global | awk '/flannel/ { print $2, $4 }'",

@@ -26,7 +26,7 @@ struct test_case {
     const char *name;
     struct test_node self, peers[3];
     enum overlay_mode mode;
-    bool foreign_link, tunnel_failed;
+    bool foreign_link, tunnel_failed, is_routed;
     const char *routes;  /* "=" marks a route that keeps the source address. */
     const char *state;   /* the tunnels, and the announced backend and addresses */
     const char *problem; /* a part of the messages; NULL: there are none */
@@ -46,7 +46,8 @@ static struct k8s_object *decode_node(const char *yaml)
 
 static struct k8s_object *make_node(size_t n, const struct test_node *t)
 {
-    AUTO(free) char *cidrs = xasprintf("'fd01:%zu::/64', 10.1.%zu.0/24", n, n);
+    AUTO(free)
+    char *cidrs = n == 0 && !t->ip6 ? xstrdup("10.1.0.0/24") : xasprintf("'fd01:%zu::/64', 10.1.%zu.0/24", n, n);
     AUTO(free)
     char *yaml =
         xasprintf("metadata: {name: n%zu, creationTimestamp: '202%zu-01-01T00:00:00Z', annotations: {%s a: b}}\n"
@@ -70,14 +71,17 @@ static struct route_plan plan_case(const struct test_case *c)
                                           .foreign_link = { c->foreign_link ? 'f' : '\0' } };
     struct k8s_object *objects[4] = { make_node(0, &c->self) };
     const struct route_node *nodes[4];
+    char cluster[] = "10.1.0.0/16";
+    char *const routed[] = { c->is_routed ? cluster : NULL, NULL };
+    const struct ip_endpoint server = { { 4, { 10, 9, 0, 1 } }, 6443 };
     size_t len = 1;
 
     for (; len < ARRAY_LEN(objects) && c->peers[len - 1].ip; len++)
         objects[len] = make_node(len, &c->peers[len - 1]);
     for (size_t i = 0; i < len; i++)
         nodes[i] = k8s_object_get(objects[len - 1 - i]);
-    const struct route_plan plan =
-        route_plan(&(struct route_plan_input){ nodes, len, "n0", &underlay, c->mode, 8472, { c->tunnel_failed } });
+    const struct route_plan plan = route_plan(&(struct route_plan_input){
+        nodes, len, "n0", &underlay, c->mode, 8472, { c->tunnel_failed }, routed, &server, 1 });
     for (size_t i = 0; i < len; i++)
         k8s_object_unref(objects[i]);
     return plan;
@@ -157,6 +161,14 @@ static const struct test_case cases[] = {
     { "the last peer has left", .self.meta = SUBNETS("192.0.2.1/24") VXLAN("192.0.2.1") },
     { "flanneld runs here", .foreign_link = true, .self.meta = SUBNETS("192.0.2.1/24") VXLAN("192.0.2.1"),
       .peers = { { FAR, .meta = VXLAN(FAR) } }, .state = "vxlan v4", .problem = "belongs to flanneld" },
+    { "routers know our pods", .is_routed = true, .peers = { { FAR, .meta = SUBNETS(FAR "/24") } },
+      .problem = "no tunnel" },
+    { "routers know its pods", .peers = { { FAR, .meta = SUBNETS(FAR "/0") } }, .problem = "no tunnel" },
+    { "no IPv6 address", .self.ip6 = "", .peers = { { NEAR, .meta = BUILTIN } }, .routes = "=via " NEAR,
+      .problem = "--node-ip" },
+    { "Vagrant", .peers = { { "192.0.2.1", .meta = VXLAN(FAR) } }, .routes = "=tunnel " FAR,
+      .state = "link.1 vxlan v4" },
+    { "overlaps the API server", .peers = { { NEAR, .cidr = "10.9.0.0/24" } }, .problem = "overlaps" },
     { "overlaps our pods", .peers = { { NEAR, .cidr = "10.0.0.0/8" } }, .problem = "overlaps" },
     { "overlaps our address", .peers = { { "172.16.0.2", .cidr = "192.0.2.0/25" } }, .problem = "overlaps" },
     { "the older node wins", .peers = { { NEAR, .cidr = "10.2.1.0/24" }, { NEAR "0", .cidr = "10.2.0.0/16" } },

@@ -17,6 +17,8 @@ struct routes_opts { /* all borrowed until routes_free() */
     const char *bridge;
     const char *overlay_mode; /* a value of network.overlay.mode */
     uint16_t overlay_port;
+    unsigned mtu; /* network.bridge.mtu */
+    char *const *non_masquerade_cidrs;
 };
 struct routes *routes_new(const struct routes_opts *opts);
 

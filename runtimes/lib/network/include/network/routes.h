@@ -52,6 +52,7 @@ struct rt_tunnel {
     struct rt_mac mac;
     uint32_t vni;
     uint16_t port;
+    unsigned max_mtu; /* 0: only the interface limits it. */
 };
 /* Creates or corrects the VXLAN link of the tunnel's family, which opens its UDP port. */
 int rt_tunnel_set(const char *bridge, const struct rt_tunnel *tunnel, unsigned *ret_mtu, struct err *err);
@@ -64,8 +65,10 @@ struct rt_route {
     struct rt_mac mac; /* of the node's VXLAN link */
 };
 /* Replaces all routes. It continues after an error, and returns the first. Another program's route to the same
- * destination stays, and is not an error. */
+ * destination is used instead; the result is -EEXIST if it has another gateway. */
 int rt_routes_set(const char *bridge, const struct rt_route *routes, size_t len, struct err *err);
+/* Like rt_routes_set(), but only adds the routes whose destinations have none. */
+int rt_routes_restore(const char *bridge, const struct rt_route *routes, size_t len, struct err *err);
 /* Removes all routes and tunnels. */
 int rt_routes_uninstall(const char *bridge, struct err *err);
 
