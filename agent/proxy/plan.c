@@ -70,7 +70,7 @@ static bool is_port(int32_t port)
 }
 
 /* Returns 0 if the slice does not serve the port. */
-static uint16_t target_port(const struct k8s_slice_brief *slice, const struct k8s_service_port *port)
+static uint16_t slice_port(const struct k8s_slice_brief *slice, const struct k8s_service_port *port)
 {
     for (size_t i = 0; i < slice->ports.len; i++) {
         const struct k8s_endpoint_port *p = &slice->ports.items[i];
@@ -100,7 +100,7 @@ static struct candidates find_candidates(const struct planner *p, const struct k
 
     for (size_t i = 0; i < p->slices->len; i++) {
         const struct k8s_slice_brief *slice = p->slices->items[i];
-        const uint16_t to = port ? target_port(slice, port) : 0;
+        const uint16_t to = port ? slice_port(slice, port) : 0;
 
         if ((port && !to) || slice->metadata.labels.headless ||
             !str_eq(slice->address_type, p->cluster_ip.len == 4 ? "IPv4" : "IPv6"))

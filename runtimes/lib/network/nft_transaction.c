@@ -215,7 +215,7 @@ int nft_list_objects(uint8_t family, const char *table, nft_object_fn fn, void *
     return r < 0 && r != -ENOENT ? err_errno(err, -r, "list the nftables table %s", table) : 0;
 }
 
-static void read_elements(const struct nlmsghdr *h, void *user)
+static void read_set_elements(const struct nlmsghdr *h, void *user)
 {
     const struct nft_listing *l = user;
     const struct nlattr *list = nfnetlink_attr(h, NFTA_SET_ELEM_LIST_ELEMENTS);
@@ -244,6 +244,6 @@ int nft_list_elements(uint8_t family, const char *table, const char *set, nft_el
     struct nlmsghdr *h = put_request(&request, NFT_MSG_GETSETELEM, NLM_F_DUMP, family, table);
 
     mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_SET, set);
-    const int r = nfnetlink_dump(h, read_elements, &listing);
+    const int r = nfnetlink_dump(h, read_set_elements, &listing);
     return r < 0 && r != -ENOENT ? err_errno(err, -r, "list the set %s of the nftables table %s", set, table) : 0;
 }

@@ -86,7 +86,7 @@ static void take_field(const unsigned char **at, void *ret, size_t len)
     *at += len < FIELD_BYTES ? FIELD_BYTES : len;
 }
 
-static struct fields encode_key(const struct service_key *key, const struct service_element *e)
+static struct fields element_key(const struct service_key *key, const struct service_element *e)
 {
     struct fields f = { .len = 0 };
 
@@ -101,7 +101,7 @@ static struct fields encode_key(const struct service_key *key, const struct serv
     return f;
 }
 
-static struct fields encode_value(const struct service_key *key, const struct service_element *e)
+static struct fields element_value(const struct service_key *key, const struct service_element *e)
 {
     struct fields f = { .len = 0 };
 
@@ -121,7 +121,7 @@ bool service_element_parse(const struct service_set *set, const struct nft_set_e
 
     *ret_key = set->key;
     *ret = (struct service_element){ .role = set->role };
-    if (e->key_len != encode_key(ret_key, ret).len || e->value_len != encode_value(ret_key, ret).len)
+    if (e->key_len != element_key(ret_key, ret).len || e->value_len != element_value(ret_key, ret).len)
         return false;
     if (set->key.match != MATCH_NODE_PORT)
         take_field(&key, ret_key->at.address.bytes, address_len);
@@ -176,7 +176,7 @@ static void change_missing(const struct service_key *key, const struct service_e
         if ((i && compare_elements(e - 1, e) == 0) ||
             (others->len && bsearch(e, others->items, others->len, sizeof(*e), compare_elements)))
             continue;
-        const struct fields k = encode_key(key, e), v = encode_value(key, e);
+        const struct fields k = element_key(key, e), v = element_value(key, e);
         change(t, service_set_name(key, e->role, set),
                &(struct nft_set_element){ .key = k.bytes,
                                           .key_len = k.len,
