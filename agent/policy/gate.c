@@ -41,17 +41,27 @@ bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns
     if (!policy_knows_policies(s))
         return source->stays_forbidden ||
                (!expects_policies(s) && (source->is_forbidden || (!arrival_boot_ns && s->first_list_is_overdue)));
-    if (!arrival_boot_ns || source->is_forbidden)
+    if (!arrival_boot_ns || source->stays_forbidden)
         return true;
     return source->data == DATA_LISTED &&
            (!s->has_policies || !source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns);
 }
 
+bool policy_has_failing_watch(const struct policy_state *s)
+{
+    for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
+        if (s->sources[i].failed_boot_ns)
+            return true;
+    return false;
+}
+
 bool policy_may_start(const struct policy_state *s, const struct policy_start *pod, const char **ret_warning)
 {
-    if (!policy_is_current_for(s, pod->arrival_boot_ns) || s->kernel.is_inherited) {
-        *ret_warning = s->sources[WATCH_POLICIES].failed_boot_ns ? "the node cannot read the NetworkPolicies"
-                                                                 : s->kernel.error;
+    const bool awaits_replacement = s->kernel.is_inherited && (pod->is_isolated || !pod->is_new_to_inherited);
+
+    if (!policy_is_current_for(s, pod->arrival_boot_ns) || awaits_replacement) {
+        *ret_warning = policy_has_failing_watch(s) ? "the node cannot read the policies or their peers"
+                                                   : s->kernel.error;
         return false;
     }
     if (pod->is_isolated && (s->missing_module || !pod->is_on_bridge)) {
@@ -91,6 +101,10 @@ struct policy_condition policy_condition_of(const struct policy_state *s)
                                      s->missing_module));
     if (s->kernel.error)
         return unavailable("RulesFailed", xasprintf("NetworkPolicy rules cannot be installed: %s", s->kernel.error));
+    for (size_t i = WATCH_PEER_PODS; i < POLICY_SOURCE_NR; i++)
+        if (s->sources[i].data == DATA_AWAITED && s->sources[i].failed_boot_ns)
+            return unavailable("PeersUnknown",
+                               xasprintf("NetworkPolicy rules lack peers, because the node cannot list %s.", kinds[i]));
     if (s->oversized)
         return unavailable(
             "TooManyRules",

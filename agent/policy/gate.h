@@ -37,11 +37,13 @@ struct policy_state {
 struct policy_start {
     int64_t arrival_boot_ns; /* as in pod/network_policy.h */
     bool is_isolated, is_on_bridge;
-    bool reuses_address; /* The kernel may still have the elements of its last owner. */
-    bool is_installed;   /* The kernel has the rules that applied when the pod was about to start. */
+    bool reuses_address;      /* The kernel may still have the elements of its last owner. */
+    bool is_new_to_inherited; /* The inherited table is known to have none of its addresses. */
+    bool is_installed;        /* The kernel has the rules that applied when the pod was about to start. */
 };
 
 bool policy_knows_policies(const struct policy_state *s);
+bool policy_has_failing_watch(const struct policy_state *s);
 bool policy_may_commit(const struct policy_state *s);
 /* Returns whether the known policies are recent enough for a pod that arrived at this time. */
 bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns);

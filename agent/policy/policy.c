@@ -187,6 +187,10 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
 
     for (size_t i = 0; state.kernel.has_table && i < pod->planned->addresses_len; i++)
         start.reuses_address |= map_get(&a->released, IP_ADDRESS_TEXT(&pod->planned->addresses[i])) != NULL;
+    if (state.kernel.is_inherited && !start.is_isolated && policy_is_current_for(&state, arrival_boot_ns) &&
+        (policy_has_failing_watch(&state) || state.kernel.error))
+        start.is_new_to_inherited =
+            rt_policy_lacks_addresses(a->kernel, pod->planned->addresses, pod->planned->addresses_len);
     const bool may_start = policy_may_start(&state, &start, ret_warning);
 
     pod->generation = !may_start && policy_is_current_for(&state, arrival_boot_ns) ? generation : 0;
@@ -250,6 +254,11 @@ static void policy_agent_on_pass(struct pass *pass)
         rt_policy_commit(a->kernel);
         state.kernel = rt_policy_status(a->kernel);
         update_marker(a, state.has_policies || state.kernel.has_table);
+    }
+    if (state.had_policies && !a->has_marker && state.sources[WATCH_POLICIES].data == DATA_AWAITED) {
+        /* The permission is gone. This discards the snapshot, which a later reboot would otherwise enforce. */
+        policy_source_set_needed(&a->sources[WATCH_POLICIES], false);
+        policy_source_set_needed(&a->sources[WATCH_POLICIES], true);
     }
     if (!state.kernel.has_table || rt_policy_is_installed(a->kernel, a->release_generation)) {
         map_done(&a->released);

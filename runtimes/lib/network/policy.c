@@ -65,6 +65,43 @@ static int policy_find_table(struct rt_policy *p, struct err *err)
     return 0;
 }
 
+struct address_search {
+    const struct ip_address *address;
+    bool is_found;
+};
+
+static void policy_on_set(void *user, enum nft_object_kind kind, const char *name)
+{
+    if (kind == NFT_KIND_SET)
+        strv_push(user, name);
+}
+
+static void policy_on_element(void *user, const struct nft_set_element *e)
+{
+    struct address_search *s = user;
+
+    s->is_found |= e->key_len >= s->address->len && memcmp(e->key, s->address->bytes, s->address->len) == 0;
+}
+
+bool rt_policy_lacks_addresses(const struct rt_policy *p, const struct ip_address *addresses, size_t len)
+{
+    AUTO(strv_free) char **sets = strv_new();
+    struct err err = ERR_INIT;
+
+    if (nft_list_objects(NFPROTO_INET, p->name, policy_on_set, &sets, &err) < 0)
+        return false;
+    for (size_t i = 0; i < len; i++) {
+        struct address_search search = { .address = &addresses[i] };
+
+        for (char **set = sets; *set; set++)
+            if (str_has_suffix(*set, addresses[i].len == 4 ? "-v4" : "-v6") &&
+                (nft_list_elements(NFPROTO_INET, p->name, *set, policy_on_element, &search, &err) < 0 ||
+                 search.is_found))
+                return false;
+    }
+    return true;
+}
+
 /* The report may be older than our last commit. A commit in progress checks the table at its end. */
 static void policy_on_table_lost(struct nft_watch *w)
 {

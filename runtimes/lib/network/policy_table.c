@@ -15,7 +15,7 @@
 
 #define LIMIT_POLICY_INLINE_CHANGES 1000 /* elements that the event loop commits itself; nft commits more */
 
-enum { SET_NAME_BYTES = 32, ELEMENT_KEY_BYTES = 32 };
+enum { SET_NAME_BYTES = 32, ELEMENT_KEY_BYTES = 32, ELEMENTS_PER_COMMAND = 250 };
 
 struct rt_policy_set {
     struct rt_policy_table *table;
@@ -40,7 +40,8 @@ struct policy_element {
     struct element_key key;
     char text[]; /* "KEY", or "KEY : goto CHAIN" */
 };
-#define GOTO " : goto "
+#define GOTO         " : goto "
+#define ELEMENTS_END " }\n"
 
 struct namespace_rules {
     char *text; /* NULL if the rules are being removed */
@@ -359,8 +360,26 @@ static void element_write(const struct policy_element *e, const char *table, str
 {
     AUTO(free) char *set = element_set_name(e);
 
-    buf_printf(out, "%s element %s %s %s { %s }\n", e->count ? "add" : "delete",
+    buf_printf(out, "%s element %s %s %s { %s" ELEMENTS_END, e->count ? "add" : "delete",
                e->set->in_bridge_table ? "bridge" : "inet", table, set, e->text);
+}
+
+/* nft reads one command with many elements three times as fast as one command for each. */
+static void policy_set_write(const struct rt_policy_set *set, size_t address_len, const char *table, struct buf *out)
+{
+    const struct policy_element *e;
+    size_t len = 0;
+
+    map_each(e, &set->elements) {
+        if (!e->count || e->key.address_len != address_len)
+            continue;
+        if (len++ % ELEMENTS_PER_COMMAND == 0) {
+            element_write(e, table, out);
+            continue;
+        }
+        out->len -= strlen(ELEMENTS_END);
+        buf_printf(out, ", %s" ELEMENTS_END, e->text);
+    }
 }
 
 static void write_definitions(const struct rt_policy_table *t, const char *name, bool all, struct buf *out)
@@ -391,16 +410,15 @@ void policy_table_write_deletion(const char *name, struct buf *out)
 
 void policy_table_write(const struct rt_policy_table *t, const char *name, const char *bridge, struct buf *out)
 {
-    const struct policy_element *e;
+    static const size_t address_lens[] = { 0, 4, 16 };
     const struct rt_policy_set *set;
 
     policy_table_write_deletion(name, out);
     policy_rules_write_base(name, bridge, out);
     write_definitions(t, name, true, out);
     list_each(set, &t->sets, struct rt_policy_set, node)
-        map_each(e, &set->elements)
-            if (e->count)
-                element_write(e, name, out);
+        for (size_t i = 0; i < ARRAY_LEN(address_lens); i++)
+            policy_set_write(set, address_lens[i], name, out);
 }
 
 static void write_unused_deletions(const struct rt_policy_table *t, const char *name, struct buf *out)

@@ -341,6 +341,21 @@ FACT(a_removed_table_is_noticed_and_restored)
     expect("restored", "-abu80 -bau80");
 }
 
+FACT(a_successor_finds_the_addresses_in_the_inherited_table)
+{
+    set_policy("x", "p", INGRESS("{'from':[{" IN_Y "}]}"));
+    (void)commit();
+    stop_agent();
+    start_agent();
+    for (const struct host *h = hosts; h->namespace_; h++) {
+        for (size_t i = 0; i < ARRAY_LEN(h->addresses); i++) {
+            const struct ip_address address = ip_address_parse(h->addresses[i]);
+
+            assert_int_equal(rt_policy_lacks_addresses(kernel, &address, 1), h == host('b'));
+        }
+    }
+}
+
 static atomic_int packets_left;
 
 static void *send_packets(void *fd)

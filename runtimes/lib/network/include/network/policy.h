@@ -30,6 +30,8 @@ struct rt_policy_status {
 };
 struct rt_policy_status rt_policy_status(const struct rt_policy *p);
 
+/* Returns true if no set in the kernel has any of the addresses, and false after an error. Reads all elements. */
+bool rt_policy_lacks_addresses(const struct rt_policy *p, const struct ip_address *addresses, size_t len);
 /* Returns a sandbox's port of the bridge, borrowed, or NULL if it has none. */
 const char *rt_policy_link(const struct rt_policy *p, const char *sandbox_id);
 /* Deletes the rules that an earlier rt_policy has left, if there are any. Blocking. */
