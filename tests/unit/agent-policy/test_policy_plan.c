@@ -230,3 +230,14 @@ FACT(blocks_become_disjoint_ranges)
             fail_msg("%s: %s", cases[i].peers, changes);
     }
 }
+
+/* An empty rule or selector differs from an absent one, and a snapshot stores the encoded policy. */
+FACT(a_policy_keeps_its_empty_objects_when_it_is_encoded)
+{
+    static const char json[] = "{'podSelector':{},'ingress':[{},{'ports':[{'protocol':'UDP'},{'port':80,'endPort':90}],"
+                               "'from':[{'podSelector':{},'namespaceSelector':{}}]}]}";
+    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&k8s_network_policy_spec_type, json);
+
+    assert_int_equal(json_encode(&k8s_network_policy_spec_type, k8s_object_get(o), &text), 0);
+    assert_string_equal(buf_str(&text), fact_json(json));
+}

@@ -24,7 +24,6 @@ static const struct {
     { "objects/config_map.json", K8S_KIND_CONFIG_MAP },
     { "objects/service.json", K8S_KIND_SERVICE },
     { "objects/endpoint_slice.json", K8S_KIND_ENDPOINT_SLICE },
-    { "objects/network_policy.json", K8S_KIND_NETWORK_POLICY },
     { "objects/runtime_class.json", K8S_KIND_RUNTIME_CLASS },
     { "objects/csi_driver.json", K8S_KIND_CSI_DRIVER },
     { "objects/csi_node.json", K8S_KIND_CSI_NODE },
