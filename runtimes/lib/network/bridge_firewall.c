@@ -7,9 +7,12 @@
  * queued, and later replacements omit pods that are being detached, so the queue order determines the result. Changes
  * wait for a replacement that is in progress.
  */
+#include <arpa/inet.h> /* It must precede the kernel's headers. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/netfilter.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/effect.h"
 #include "base/file.h"
@@ -17,6 +20,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "bridge.h"
+#include "bridge_elements.h"
 #include "bridge_host.h"
 #include "bridge_rules.h"
 #include "conntrack.h"
@@ -68,7 +72,8 @@ static struct bridge_rules bridge_rules_of(const struct rt_network *n)
         .table = n->bridge.table,
         .bridge = n->bridge.name,
         .ranges = &n->bridge.ranges,
-        .masquerade = &n->bridge.masquerade,
+        .non_masquerade = n->bridge.masquerade.configured,
+        .peers = n->bridge.table_peers,
         .tunnel_port = n->bridge.tunnel_port,
         .in_place = n->bridge.serves && !knows_cluster && !n->bridge.must_recreate,
         .serves = n->bridge.serves,
@@ -139,18 +144,73 @@ static void bridge_nft_submit(struct net_op *op, struct buf *text, net_step_fn t
     nft_run(&op->n->bridge.nft, &op->nft, buf_take(text), on_batch);
 }
 
+/* A netlink transaction bypasses the queue of batches, so that must be empty. */
+static bool can_commit_directly(const struct rt_network *n)
+{
+    return n->bridge.nft_ready && list_empty(&n->bridge.nft.waiting) && list_empty(&n->bridge.nft.running);
+}
+
+static void commit_elements_on_worker(struct worker_job *job)
+{
+    struct net_op *op = container_of(job, struct net_op, commit.job);
+    const int fd = op->commit.socket >= 0 ? op->commit.socket : nft_socket_open(&op->commit.err);
+    if (fd < 0)
+        return;
+    (void)nft_transaction_commit(&op->commit.transaction, fd, &op->commit.err);
+    op->commit.socket = op->commit.borrows_socket && !op->commit.err.code ? fd : -1;
+    if (op->commit.socket < 0)
+        (void)close(fd);
+}
+
+static void on_elements_committed(struct worker_job *job)
+{
+    struct net_op *op = container_of(job, struct net_op, commit.job);
+    struct rt_network *n = op->n;
+    nft_transaction_done(&op->commit.transaction);
+    if (op->commit.borrows_socket) {
+        n->bridge.nft_socket = op->commit.socket;
+        n->bridge.nft_socket_lent = false;
+    }
+    if (op->commit.replacements != n->bridge.replacements)
+        (void)err_set(&op->commit.err, -ESTALE, "the table was replaced during a change");
+    on_batch(&op->nft, op->commit.err.code ? &op->commit.err : NULL);
+}
+
+static void commit_elements(struct net_op *op, struct nft_transaction transaction, net_step_fn then)
+{
+    struct rt_network *n = op->n;
+    op->then = then;
+    op->commit.transaction = transaction;
+    op->commit.replacements = n->bridge.replacements;
+    op->commit.borrows_socket = !TAKE(n->bridge.nft_socket_lent, true);
+    op->commit.socket = TAKE(n->bridge.nft_socket, -1);
+    worker_submit(n->loop, WORKER_RUNTIME, &op->commit.job, commit_elements_on_worker, on_elements_committed);
+}
+
+/* Notes that the next change installs the current peers. The caller frees the items of the previous ones. */
+static struct bridge_intervals swap_table_peers(struct rt_network *n)
+{
+    const struct bridge_intervals previous = n->bridge.table_peers;
+    if (n->bridge.masquerade.knows_peers)
+        n->bridge.table_peers = bridge_masquerade_routed_peers(&n->bridge.masquerade, &n->bridge.ranges);
+    n->bridge.table_tunnel_port = n->bridge.tunnel_port;
+    n->bridge.peers_outdated = false;
+    return previous;
+}
+
 void bridge_nft_replace(struct net_op *op, net_step_fn then)
 {
     struct rt_network *n = op->n;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
     AUTO(free) struct bridge_pod *pods = xcalloc(map_len(&n->records) + 1, sizeof(*pods));
+    free(swap_table_peers(n).items);
     struct bridge_rules t = bridge_rules_of(n);
     const struct network_record *r;
     for (size_t i = 0; (r = next_mapped_record(n, &i));)
         pods[t.pods_len++] = bridge_pod_of(r);
     t.pods = pods;
     bridge_rules_replace(&t, &text);
-    n->bridge.peers_outdated = false;
+    n->bridge.replacements++;
     op->nft.whole = n->bridge.nft_coming = !buf_too_large(&text);
     op->generation = n->bridge.generation;
     op->trusting = t.trusting;
@@ -160,11 +220,21 @@ void bridge_nft_replace(struct net_op *op, net_step_fn then)
 
 void bridge_nft_peers(struct net_op *op, net_step_fn then)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
-    const struct bridge_rules t = bridge_rules_of(op->n);
-    bridge_rules_peers(&t, &text);
-    op->nft.whole = op->n->bridge.peers_outdated = false;
-    bridge_nft_submit(op, &text, then);
+    struct rt_network *n = op->n;
+    const bool same_tunnel = n->bridge.table_tunnel_port == n->bridge.tunnel_port;
+    const struct bridge_intervals previous = swap_table_peers(n);
+    const struct bridge_rules t = bridge_rules_of(n);
+    op->nft.whole = false;
+    if (previous.items && same_tunnel && can_commit_directly(n)) {
+        struct nft_transaction difference = NFT_TRANSACTION_INIT(NFPROTO_INET, t.table);
+        bridge_elements_peers(&previous, &t.peers, &difference);
+        commit_elements(op, difference, then);
+    } else {
+        AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
+        bridge_rules_peers(&t, &text);
+        bridge_nft_submit(op, &text, then);
+    }
+    free(previous.items);
 }
 
 static void bridge_nft_elements(struct net_op *op, bool add, net_step_fn then)
@@ -178,7 +248,13 @@ static void bridge_nft_elements(struct net_op *op, bool add, net_step_fn then)
         return;
     }
     op->nft.whole = false;
-    bridge_nft_submit(op, &text, then);
+    if (text.len == 0 || pod.record->ports.len > 0 || !can_commit_directly(op->n)) {
+        bridge_nft_submit(op, &text, then);
+        return;
+    }
+    struct nft_transaction sources = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, t.table);
+    bridge_elements_sources(&pod, add, &sources);
+    commit_elements(op, sources, then);
 }
 
 void bridge_nft_map(struct net_op *op, net_step_fn then)

@@ -20,17 +20,22 @@ static struct bridge_interval interval_of_cidr(const struct cidr *c)
     return interval;
 }
 
+struct ip_address bridge_interval_end(const struct bridge_interval *interval)
+{
+    struct ip_address end = interval->last;
+
+    for (size_t i = end.len; i > 0; i--)
+        if (++end.bytes[i - 1] != 0)
+            return end;
+    return (struct ip_address){ .len = 0 };
+}
+
 /* Whether there is no gap between an interval and one that starts no earlier. */
 static bool interval_reaches(const struct bridge_interval *a, const struct bridge_interval *b)
 {
-    struct ip_address after = a->last;
+    const struct ip_address end = bridge_interval_end(a);
 
-    if (after.len != b->first.len)
-        return false;
-    for (size_t i = after.len; i > 0; i--)
-        if (++after.bytes[i - 1] != 0)
-            return ip_address_compare(&b->first, &after) <= 0;
-    return true;
+    return a->last.len == b->first.len && (!end.len || ip_address_compare(&b->first, &end) <= 0);
 }
 
 static struct bridge_intervals intervals_of_cidrs(const struct cidr *cidrs, size_t len)
@@ -91,4 +96,17 @@ bool bridge_masquerade_set_peers(struct bridge_masquerade *m, const struct rt_ne
     free(m->peers.items);
     *m = next;
     return changed;
+}
+
+struct bridge_intervals bridge_masquerade_routed_peers(const struct bridge_masquerade *m,
+                                                       const struct bridge_ranges *ranges)
+{
+    struct bridge_intervals routed = { xcalloc(m->peers.len + 1, sizeof(*routed.items)), 0 };
+
+    for (size_t i = 0; i < m->peers.len; i++) {
+        const int f = bridge_family(m->peers.items[i].first.len);
+        if (bridge_ranges_have(ranges, f) && memcmp(&m->routed[f], &ranges->of[f], sizeof(m->routed[f])) == 0)
+            routed.items[routed.len++] = m->peers.items[i];
+    }
+    return routed;
 }

@@ -13,6 +13,9 @@
 struct bridge_interval {
     struct ip_address first, last;
 };
+/* Returns the address after the last one, or none at the end of the address space. */
+struct ip_address bridge_interval_end(const struct bridge_interval *interval);
+
 struct bridge_intervals { /* They are sorted, and neither overlap nor touch. */
     struct bridge_interval *items;
     size_t len;
@@ -28,3 +31,6 @@ int bridge_masquerade_init(struct bridge_masquerade *m, struct rt_strings config
 void bridge_masquerade_done(struct bridge_masquerade *m);
 /* Returns true at the first call, and if something has changed. */
 bool bridge_masquerade_set_peers(struct bridge_masquerade *m, const struct rt_network_peers *peers);
+/* Returns the peers that have a route to these ranges. The caller frees the items, which are never NULL. */
+struct bridge_intervals bridge_masquerade_routed_peers(const struct bridge_masquerade *m,
+                                                       const struct bridge_ranges *ranges);

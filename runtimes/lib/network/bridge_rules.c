@@ -18,8 +18,6 @@
  */
 #include "bridge_rules.h"
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/str.h"
 
@@ -63,7 +61,7 @@ void bridge_rules_pod(const struct bridge_rules *t, const struct bridge_pod *pod
                IP_ADDRESS_TEXT(&pod->addresses.of[BRIDGE_IPV6]), link, IP_ADDRESS_TEXT(&link_local));
 }
 
-/* Replaces the elements of an interval set. intervals may be NULL. */
+/* Replaces the elements of an interval set. */
 static void put_intervals(const struct bridge_rules *t, const char *set, int family,
                           const struct bridge_intervals *intervals, struct buf *ret)
 {
@@ -71,7 +69,7 @@ static void put_intervals(const struct bridge_rules *t, const char *set, int fam
     bool any = false;
 
     buf_printf(ret, "flush set inet %s %s%s\n", t->table, set, suffix);
-    for (size_t i = 0; intervals && i < intervals->len; i++) {
+    for (size_t i = 0; i < intervals->len; i++) {
         const struct bridge_interval *interval = &intervals->items[i];
         if (bridge_family(interval->first.len) != family)
             continue;
@@ -89,13 +87,9 @@ static void put_intervals(const struct bridge_rules *t, const char *set, int fam
 
 void bridge_rules_peers(const struct bridge_rules *t, struct buf *ret)
 {
-    const struct bridge_masquerade *m = t->masquerade;
-
-    for (int f = 0; f < BRIDGE_FAMILIES && m->knows_peers; f++) {
-        const bool is_routed = memcmp(&m->routed[f], &t->ranges->of[f], sizeof(m->routed[f])) == 0;
+    for (int f = 0; f < BRIDGE_FAMILIES && t->peers.items; f++)
         if (bridge_ranges_have(t->ranges, f))
-            put_intervals(t, "unmasqueraded", f, is_routed ? &m->peers : NULL, ret);
-    }
+            put_intervals(t, "unmasqueraded", f, &t->peers, ret);
     if (t->serves && t->tunnel_port >= 0)
         buf_printf(ret, "flush set inet %s tunnel_ports\n", t->table);
     if (t->serves && t->tunnel_port > 0)
@@ -181,7 +175,7 @@ static void put_masquerade_rules(const struct bridge_rules *t, int family, const
     buf_printf(ret, "\t\t%s saddr { %s} meta mark & %#x != 0 ct status dnat masquerade\n", w->ip, pods, HOST_PORT_MARK);
     buf_printf(ret, "\t\t%s saddr { %s} %s daddr != { %s%s } oifname != \"%s\" masquerade\n\t}\n}\n", w->ip, pods,
                w->ip, pods, w->multicast, t->bridge);
-    put_intervals(t, "non_masquerade_cidrs", family, &t->masquerade->configured, ret);
+    put_intervals(t, "non_masquerade_cidrs", family, &t->non_masquerade, ret);
 }
 
 /* A pod's own VXLAN packet could carry any source address into a node's tunnel. */

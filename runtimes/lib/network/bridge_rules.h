@@ -17,7 +17,8 @@ enum { BRIDGE_PORT_GROUP_IPV6 = 0x4f415236, BRIDGE_PORT_GROUP_DUAL_STACK = 0x4f4
 struct bridge_rules {
     const char *table, *bridge;
     const struct bridge_ranges *ranges;
-    const struct bridge_masquerade *masquerade;
+    struct bridge_intervals non_masquerade;
+    struct bridge_intervals peers; /* The items are NULL while the peers are not known. */
     const struct bridge_pod *pods; /* Some may have addresses of earlier ranges. */
     size_t pods_len;
     int tunnel_port; /* 0: none; -1: not known yet */

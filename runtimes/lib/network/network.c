@@ -7,6 +7,7 @@
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "address.h"
 #include "base/cidr.h"
@@ -69,7 +70,7 @@ static int set_bridge(struct rt_network *n, const struct rt_network_config *c, s
     n->bridge.mtu = c->mtu;
     list_init(&n->bridge.unlink_waiting);
     nft_runner_init(&n->bridge.nft, n->loop, str_or(c->nft, "nft"));
-    n->bridge.tunnel_port = -1;
+    n->bridge.tunnel_port = n->bridge.nft_socket = -1;
     n->bridge.guest = c->guest;
     int r = check_name("bridge", n->bridge.name, IFNAMSIZ - 1, err);
     if (r == 0)
@@ -137,6 +138,9 @@ static void network_free_now(struct loop_defer *d)
     free(n->cni.record_dir);
     free(n->cni.netns_dir);
     free(n->cni.host_process);
+    if (n->bridge.nft_socket >= 0)
+        (void)close(n->bridge.nft_socket);
+    free(n->bridge.table_peers.items);
     bridge_allocator_done(&n->bridge.allocator);
     bridge_masquerade_done(&n->bridge.masquerade);
     free(n->bridge.host);

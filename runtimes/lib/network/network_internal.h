@@ -18,6 +18,7 @@
 #include "network/network.h"
 #include "network_record.h"
 #include "nft.h"
+#include "nft_transaction.h"
 #include "operation/task.h"
 
 struct net_op;
@@ -65,7 +66,12 @@ struct rt_network {
         struct bridge_ranges ranges;
         struct bridge_allocator allocator;
         struct bridge_masquerade masquerade;
-        unsigned generation; /* It grows when the bridge and its table become outdated. */
+        unsigned generation;                 /* It grows when the bridge and its table become outdated. */
+        struct bridge_intervals table_peers; /* as in the last change of the table; NULL items: not known */
+        int table_tunnel_port;               /* likewise */
+        unsigned replacements;               /* It counts the batches that replace the whole table. */
+        int nft_socket;                      /* -1: not open, or lent to an operation */
+        bool nft_socket_lent;
         struct nft_runner nft;
         struct list unlink_waiting; /* struct net_op.unlink_node */
         struct unlink_batch *unlinking;
@@ -93,6 +99,14 @@ struct net_op {
     struct nft_batch nft;
     unsigned generation;     /* of the link job, or of the whole table, that is under way */
     bool trusting, in_place; /* as that table is */
+    struct {
+        struct worker_job job;
+        struct nft_transaction transaction;
+        unsigned replacements; /* at its start */
+        int socket;
+        bool borrows_socket;
+        struct err err;
+    } commit;
     struct cni_chain chain;
     bool tried_current; /* detach: the configuration in force has been tried, too */
     /* while it waits for the collection of stale attachments */

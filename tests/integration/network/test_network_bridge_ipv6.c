@@ -143,6 +143,8 @@ FACT(host_ports_work_in_both_families)
     ASSERT_SOURCE(NULL, "fd00:85::1", 8081, tcp, "nobody");
     ASSERT_SOURCE(B, NODE6, 8080, tcp, "fd00:85::1");
     ASSERT_SOURCE(A, NODE6, 8080, tcp, "fd00:85::1");
+    /* Kubernetes' conformance test connects to ::1 from the node's address. */
+    RUN("cd / && python3 -c 'import socket; socket.create_connection((\"::1\", 8080), 10, (\"" NODE6 "\", 0))'");
     assert_int_equal(node_connect(NULL, SOCK_STREAM, "::1", 8080), -1);
     assert_int_equal(errno, ECONNREFUSED);
     worker_drain(loop); /* The earlier flow's conntrack entry is deleted. */
@@ -372,11 +374,38 @@ FACT(peers_and_the_tunnel_port_outlast_a_restart)
     assert_non_null(node_reach(A, SOCK_DGRAM, "10.85.0.1", 8472, own_tunnel));
 }
 
+FACT(changes_of_peers_and_of_ipv6_pods_do_not_run_nft)
+{
+    static const struct cidr own[] = { { { 10, 85 }, 4, 16 }, { { 0xfd, 0, 0, 0x85 }, 16, 64 } };
+    static const struct cidr peers[] = {
+        { { 192, 0, 1 }, 4, 24 }, { { 192, 0, 3 }, 4, 24 }, { { 192, 0, 2 }, 4, 24 }, { { 0x20, 1, 0xd, 0xb8 }, 16, 64 }
+    };
+    AUTO(close) int outside = node_listen_dual_stack(OUTSIDE, SOCK_STREAM, 80);
+
+    RUN("ln -s $(command -v nft) /tmp/nft");
+    assert_int_equal(node_start(loop, &(struct rt_network_config){ .cidr = DUAL, .nft = "/tmp/nft" }, &network, NULL),
+                     0);
+    rt_network_set_routed_peers(network, &(struct rt_network_peers){ own, 2, peers, 2 });
+    attach("b", "10.85.0.2");
+    RUN("rm /tmp/nft");
+    attach("a", "10.85.0.3");
+    assert_true(reaches_b(&(struct frame){ "fd00:85::3", "ff02::1", .type = ICMP6_ECHO_REQUEST }));
+    assert_false(reaches_b(&(struct frame){ "fd00:85::2", "ff02::1", .type = ICMP6_ECHO_REQUEST }));
+    rt_network_set_routed_peers(network, &(struct rt_network_peers){ own, 2, peers, 4 });
+    wait_for("nft list set inet oarsman0 unmasqueraded | grep -qF '{ 192.0.1.0-192.0.3.255 }'");
+    ASSERT_SOURCE(A, NODE_OUTSIDE, 80, outside, "10.85.0.3");
+    ASSERT_SOURCE(A, OUTSIDE6, 80, outside, "fd00:85::3");
+    rt_network_set_routed_peers(network, &(struct rt_network_peers){ own, 2, peers, 2 });
+    wait_for("nft list set inet oarsman0 unmasqueraded | grep -qF '{ 192.0.1.0/24, 192.0.3.0/24 }'");
+    ASSERT_SOURCE(A, NODE_OUTSIDE, 80, outside, NODE_ADDRESS);
+    ASSERT_SOURCE(A, OUTSIDE6, 80, outside, NODE6);
+}
+
 FACT(a_table_with_conflicting_objects_is_recreated)
 {
-    RUN("nft 'table inet oarsman0 { set hostports { type mark; }; }'");
+    RUN("nft 'table inet oarsman0 { chain guard { type filter hook input priority 0; }; }'");
     start(DUAL);
     rt_services_enable_forwarding(network);
     attach("a", "10.85.0.2");
-    RUN("nft list map inet oarsman0 hostports | grep -q inet_service");
+    RUN("nft list chain inet oarsman0 guard | grep -q prerouting");
 }

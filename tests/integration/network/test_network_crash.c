@@ -45,7 +45,7 @@ static void live(const struct agent *a)
 {
     static const char *const dirs[] = { "/tmp/bin" };
     struct rt_network_config config = { .mode = a->mode,
-                                        .cidr = NODE_CIDR,
+                                        .cidr = NODE_CIDR ",fd00:85::/64",
                                         .cni_conf_dir = "/tmp/net.d",
                                         .cni_bin_dirs = { dirs, 1 },
                                         .netns_dir = "/tmp/named" };
@@ -97,6 +97,7 @@ static void assert_clean(void)
     assert_empty("links", "ip -o link show type veth");
     assert_empty("records", "ls -A " NODE_RUN_DIR "/attachments | grep -v '^\\.'");
     assert_empty("host ports", "nft list ruleset inet | grep elements");
+    assert_empty("IPv6 sources", "nft list ruleset bridge | grep fd00");
     assert_empty("plugins' state", "ls -A /tmp/state");
     assert_empty("named namespaces", "[ ! -d /tmp/named ] || ls -A /tmp/named");
 }
@@ -107,7 +108,7 @@ static void die_everywhere(enum rt_network_mode mode, const struct agent *succes
         const struct agent victim = { mode, true, true, true, n };
         (void)node_add_netns("a");
         (void)node_shell("ip link del oarsman0 2>/dev/null; echo 0 >/proc/sys/net/ipv4/ip_forward; "
-                         "nft flush ruleset");
+                         "echo 0 >/proc/sys/net/ipv6/conf/all/forwarding; nft flush ruleset");
         int status = run_agent(&victim);
         if (status != 0) {
             assert_int_equal(status, -SIGKILL);

@@ -92,11 +92,10 @@ FACT(an_ipv4_pod_without_host_ports_needs_no_run_of_nft)
 FACT(an_ipv4_guest_has_no_ipv6_rules_and_restricts_only_ipv4_forwarding)
 {
     struct bridge_ranges ranges;
-    const struct bridge_masquerade none = { .knows_peers = false };
     const struct bridge_rules t = { .table = "t",
                                     .bridge = "b",
                                     .ranges = &ranges,
-                                    .masquerade = &none,
+
                                     .guest = true,
                                     .restricts_forwarding[BRIDGE_IPV4] = true };
     AUTO(buf_done) struct buf text = BUF_TEXT;
