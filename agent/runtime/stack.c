@@ -258,6 +258,7 @@ static void runtime_stack_close_layers(struct runtime_stack *s)
     node_cgroups_cancel_alarms(s->cgroups);
     write_retry_stop(&s->run_files);
     runtime_backends_close(&s->backends);
+    rt_network_drain(s->network);
     rt_images_close(s->images); /* This runs the loop, so every layer that may get a callback must still exist. */
     wasm_backend_free(s->wasm);
     wasm_cache_free(s->wasm_cache);

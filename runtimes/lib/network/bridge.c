@@ -19,6 +19,7 @@
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/ip.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/program.h"
 #include "base/str.h"
@@ -28,6 +29,8 @@
 #include "network/policy.h"
 #include "network/routes.h"
 #include "network/services.h"
+
+enum { REPAIR_FAILURES_NOT_READY = 3, REPAIR_RETRY_MS = 500, REPAIR_RETRY_NOT_READY_MS = 5000 };
 
 static bool program_exists(const char *program)
 {
@@ -49,6 +52,8 @@ static struct rt_network_health bridge_health(struct rt_network *n)
     n->bridge.nft_found = n->bridge.nft_found || program_exists(n->bridge.nft.program);
     if (!n->bridge.nft_found) /* until it is found; if it is removed later, attaching fails */
         return (struct rt_network_health){ false, "bridge network: the program nft was not found (install nftables)" };
+    if (n->bridge.repair_failures >= REPAIR_FAILURES_NOT_READY)
+        return (struct rt_network_health){ false, n->message };
     return (struct rt_network_health){ true, "" };
 }
 
@@ -266,15 +271,32 @@ static void bridge_repair_run(struct net_op *op)
 
 static void start_repair(struct rt_network *n);
 
+static void note_repair_result(struct rt_network *n, const struct err *err)
+{
+    const bool was_ready = n->bridge.repair_failures < REPAIR_FAILURES_NOT_READY;
+    n->bridge.repair_failures = err ? n->bridge.repair_failures + 1 : 0;
+    const bool is_ready = n->bridge.repair_failures < REPAIR_FAILURES_NOT_READY;
+    if (err) {
+        if (n->bridge.repair_failures == 1)
+            log_warn("network", "cannot set up the bridge, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
+        (void)snprintf(n->message, sizeof(n->message), "bridge network: %.200s", err->msg);
+        loop_timer_start(&n->bridge.repair_retry, is_ready ? REPAIR_RETRY_MS : REPAIR_RETRY_NOT_READY_MS);
+    }
+    if (is_ready != was_ready)
+        network_changed(n);
+}
+
 static void on_repaired(void *user, const struct err *err, const void *result)
 {
     struct rt_network *n = user;
-    (void)err; /* The next attachment tries again, and reports it. */
     (void)result;
     n->bridge.repairing = false;
-    if (n->closing)
+    if (n->closing) {
         loop_defer_start(&n->free_later); /* The operation that calls this has not ended yet. */
-    else if (TAKE(n->bridge.repair_again, false))
+        return;
+    }
+    note_repair_result(n, err);
+    if (TAKE(n->bridge.repair_again, false))
         start_repair(n);
 }
 
@@ -291,6 +313,26 @@ void bridge_repair(struct rt_network *n)
 {
     n->bridge.link_outdated = true;
     start_repair(n);
+}
+
+static void on_repair_retry(struct loop_timer *t)
+{
+    bridge_repair(container_of(t, struct rt_network, bridge.repair_retry));
+}
+
+void bridge_repair_init(struct rt_network *n)
+{
+    loop_timer_init(&n->bridge.repair_retry, n->loop, "bridge repair", on_repair_retry);
+}
+
+void rt_network_drain(struct rt_network *n)
+{
+    if (!n)
+        return;
+    n->changed = NULL;
+    while (n->bridge.repairing && loop_once(n->loop, 100))
+        ;
+    loop_timer_stop(&n->bridge.repair_retry);
 }
 
 /* Without the built-in proxy, the bridge is created for the first pod. */
@@ -331,6 +373,7 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
         ;
     if (network_record_next(&n->records, &i))
         return err_set(err, -EBUSY, "pods are attached to the network");
+    loop_timer_stop(&n->bridge.repair_retry);
     if (n->mode == &network_cni && n->cni.netns_dir) {
         worker_drain(n->loop);         /* The files of stale attachments are removed in the background. */
         (void)rmdir(n->cni.netns_dir); /* It stays while another program has a namespace or a mount there. */

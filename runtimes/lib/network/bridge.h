@@ -12,6 +12,7 @@ bool bridge_is_stray(const struct rt_network *n,
 bool bridge_has_strays(const struct rt_network *n);
 /* Updates the bridge and its table soon. A range has changed, or an earlier one has no pods left. */
 void bridge_follow_range(struct rt_network *n);
+void bridge_repair_init(struct rt_network *n);
 void bridge_repair(struct rt_network *n);       /* soon; repairs the bridge and the table */
 void bridge_follow_peers(struct rt_network *n); /* Updates the peers and the tunnel port in the table soon. */
 
@@ -27,7 +28,7 @@ void bridge_nft_map(struct net_op *op, net_step_fn then); /* those of op's recor
 void bridge_nft_unmap(struct net_op *op, net_step_fn then);
 void bridge_nft_replace(struct net_op *op, net_step_fn then); /* all, from the records */
 void bridge_nft_peers(struct net_op *op, net_step_fn then);
-/* Checks the host ports of a pod that has no addresses yet. -EADDRINUSE; -ENOTSUP */
+/* Checks the host ports of a pod that has no addresses yet. -EADDRINUSE */
 int bridge_nft_check(const struct rt_network *n, const struct network_record *want, struct err *err);
 void bridge_localnet_start(struct rt_network *n);  /* when the records have been read */
 void bridge_localnet_follow(struct rt_network *n); /* after each change of host ports, or of the table */

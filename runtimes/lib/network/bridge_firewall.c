@@ -17,6 +17,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "bridge.h"
@@ -290,7 +291,12 @@ int bridge_nft_check(const struct rt_network *n, const struct network_record *wa
             return err_set(err, -EADDRINUSE, "host port %d is taken by pod %s/%s", port, str_or(r->namespace_, "?"),
                            str_or(r->name, "?"));
     }
-    return bridge_pod_check_ports(&pod, err);
+    /* As with CNI's portmap, a manifest with one hostIP for each family also runs on a single-stack node. */
+    struct err unmapped = ERR_INIT;
+    if (bridge_pod_check_ports(&pod, &unmapped) < 0)
+        log_warn("network", "ignoring a host port", "pod=%s/%s error=" LOG_Q, str_or(want->namespace_, "?"),
+                 str_or(want->name, "?"), LOG_QUOTE(unmapped.msg));
+    return 0;
 }
 
 /*

@@ -30,11 +30,26 @@ static bool map_host_port(const struct bridge_pod *pod, const struct network_por
     return true;
 }
 
+/* Two hostIPs can mean the same, but a map has only one value for each key. */
+static bool is_mapped_earlier(const struct bridge_pod *pod, size_t index, const struct bridge_mapping *m)
+{
+    struct bridge_mapping earlier;
+
+    for (size_t i = 0; i < index; i++) {
+        const struct network_port *p = &pod->record->ports.items[i];
+        if (p->host_port == m->host.port && p->protocol == m->protocol && map_host_port(pod, p, m->family, &earlier) &&
+            ip_endpoint_compare(&earlier.host, &m->host) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool bridge_pod_next_mapping(const struct bridge_pod *pod, size_t *i, struct bridge_mapping *ret)
 {
     while (*i < pod->record->ports.len * BRIDGE_FAMILIES) {
         const size_t at = (*i)++;
-        if (map_host_port(pod, &pod->record->ports.items[at / BRIDGE_FAMILIES], (int)(at % BRIDGE_FAMILIES), ret))
+        if (map_host_port(pod, &pod->record->ports.items[at / BRIDGE_FAMILIES], (int)(at % BRIDGE_FAMILIES), ret) &&
+            !is_mapped_earlier(pod, at / BRIDGE_FAMILIES, ret))
             return true;
     }
     return false;

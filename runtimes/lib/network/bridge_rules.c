@@ -172,9 +172,11 @@ static void put_masquerade_rules(const struct bridge_rules *t, int family, const
     for (size_t i = 0; i < ARRAY_LEN(exempt_sets) && range->network.len; i++)
         buf_printf(ret, "\t\t%s saddr %s/%u oifname != \"%s\" %s daddr @%s%s accept\n", w->ip,
                    IP_ADDRESS_TEXT(&range->network), range->prefix_len, t->bridge, w->ip, exempt_sets[i], w->suffix);
+    if (t->serves) /* The reply to any other source would not come back through the tunnel. */
+        buf_printf(ret, "\t\toifname \"flannel*\" %s saddr != { %s} masquerade fully-random\n", w->ip, pods);
     buf_printf(ret, "\t\t%s saddr { %s} meta mark & %#x != 0 ct status dnat masquerade\n", w->ip, pods, HOST_PORT_MARK);
-    buf_printf(ret, "\t\t%s saddr { %s} %s daddr != { %s%s } oifname != \"%s\" masquerade\n\t}\n}\n", w->ip, pods,
-               w->ip, pods, w->multicast, t->bridge);
+    buf_printf(ret, "\t\t%s saddr { %s} %s daddr != { %s%s } oifname != \"%s\" masquerade fully-random\n\t}\n}\n",
+               w->ip, pods, w->ip, pods, w->multicast, t->bridge);
     put_intervals(t, "non_masquerade_cidrs", family, &t->non_masquerade, ret);
 }
 

@@ -34,20 +34,6 @@ int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err)
     return 0;
 }
 
-size_t rt_network_cidrs(const struct rt_network *n, struct cidr ret[2])
-{
-    size_t len = 0;
-
-    for (int i = 0; i < BRIDGE_FAMILIES && n->mode == &network_bridge; i++) {
-        const struct bridge_range *range = &n->bridge.ranges.of[(n->bridge.ranges.primary + i) % BRIDGE_FAMILIES];
-        if (!range->network.len)
-            continue;
-        ret[len] = (struct cidr){ .address_len = range->network.len, .prefix_len = range->prefix_len };
-        memcpy(ret[len++].address, range->network.bytes, range->network.len);
-    }
-    return len;
-}
-
 const char *rt_network_ipv6_error(const struct rt_network *n)
 {
     return n->mode == &network_bridge ? n->bridge.ipv6_error : NULL;
@@ -71,17 +57,6 @@ void rt_network_set_routed_peers(struct rt_network *n, const struct rt_network_p
 {
     if (bridge_masquerade_set_peers(&n->bridge.masquerade, peers))
         bridge_follow_peers(n);
-}
-
-void rt_network_set_peers(struct rt_network *n, const char *routed_cidr, struct rt_strings peer_cidrs)
-{
-    AUTO(free) struct cidr *cidrs = xcalloc(peer_cidrs.len + 1, sizeof(*cidrs));
-    struct cidr own;
-    struct rt_network_peers peers = { &own, cidr_parse_network(routed_cidr, &own) == 0, cidrs, 0 };
-
-    for (size_t i = 0; i < peer_cidrs.len; i++)
-        peers.cidrs_len += cidr_parse_network(peer_cidrs.items[i], &cidrs[peers.cidrs_len]) == 0;
-    rt_network_set_routed_peers(n, &peers);
 }
 
 void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu)

@@ -127,22 +127,37 @@ struct nlmsghdr *netlink_begin(struct netlink *nl, uint16_t type, uint16_t flags
     return h;
 }
 
+/* NLMSG_ERROR and NLMSG_DONE both begin with 0 or -errno. */
+static int final_status(const struct nlmsghdr *h)
+{
+    int status = 0;
+    if (mnl_nlmsg_get_payload_len(h) >= sizeof(status))
+        memcpy(&status, mnl_nlmsg_get_payload(h), sizeof(status));
+    return status < 0 ? status : 0;
+}
+
+/* mnl_cb_run() would stop in the middle of an interrupted dump, and the next request would then read the rest. */
 int netlink_talk(struct netlink *nl, const struct nlmsghdr *h, netlink_message_fn cb, void *user)
 {
-    unsigned port = mnl_socket_get_portid(nl->socket);
+    int r = 0;
     if (mnl_socket_sendto(nl->socket, h, h->nlmsg_len) < 0)
         return -errno;
     for (;;) {
-        ssize_t n = mnl_socket_recvfrom(nl->socket, nl->answer, sizeof(nl->answer));
+        int n = (int)mnl_socket_recvfrom(nl->socket, nl->answer, sizeof(nl->answer));
+        if (n < 0 && errno == EINTR)
+            continue;
         if (n < 0)
             return errno == EAGAIN ? -ETIMEDOUT : -errno;
-        int r = mnl_cb_run(nl->answer, (size_t)n, nl->seq, port, cb, user);
-        if (r < 0 && errno == ESRCH)
-            continue; /* an answer to an earlier request */
-        if (r < 0)
-            return -errno;
-        if (r == MNL_CB_STOP)
-            return 0;
+        for (const struct nlmsghdr *m = (const void *)nl->answer; mnl_nlmsg_ok(m, n); m = mnl_nlmsg_next(m, &n)) {
+            if (m->nlmsg_seq != nl->seq)
+                continue;
+            if (m->nlmsg_flags & NLM_F_DUMP_INTR)
+                r = -EINTR;
+            if (m->nlmsg_type == NLMSG_ERROR || m->nlmsg_type == NLMSG_DONE)
+                return r < 0 ? r : final_status(m);
+            if (r == 0 && cb && m->nlmsg_type >= NLMSG_MIN_TYPE && cb(m, user) == MNL_CB_ERROR)
+                r = -EBADMSG;
+        }
     }
 }
 

@@ -2,15 +2,12 @@
 /* The whole: configuration, health, records, and how requests become operations. */
 #include "network/network.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "address.h"
-#include "base/cidr.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -71,6 +68,7 @@ static int set_bridge(struct rt_network *n, const struct rt_network_config *c, s
     list_init(&n->bridge.unlink_waiting);
     nft_runner_init(&n->bridge.nft, n->loop, str_or(c->nft, "nft"));
     n->bridge.tunnel_port = n->bridge.nft_socket = -1;
+    bridge_repair_init(n);
     n->bridge.guest = c->guest;
     int r = check_name("bridge", n->bridge.name, IFNAMSIZ - 1, err);
     if (r == 0)
@@ -154,6 +152,7 @@ struct rt_network *rt_network_free(struct rt_network *n)
     if (!n)
         return NULL;
     bridge_watch_stop(n);
+    loop_timer_stop(&n->bridge.repair_retry);
     cni_collect_stop(n);
     n->closing = true;
     if (!n->bridge.repairing)
@@ -420,67 +419,4 @@ const struct network_record *network_record_next(const struct map *records, size
     const char *key;
     void *value;
     return map_next(records, i, &key, &value) ? &((struct kept *)value)->record : NULL;
-}
-
-/* ---- addresses ---- */
-
-enum { PREFIX_MIN = 8, PREFIX_MAX = 29 };
-
-int address_parse(const char *text, uint32_t *ret)
-{
-    struct in_addr in;
-    if (inet_pton(AF_INET, text, &in) != 1)
-        return -EINVAL;
-    *ret = ntohl(in.s_addr);
-    return 0;
-}
-
-void address_text(uint32_t address, char out[ADDRESS_TEXT_BYTES])
-{
-    struct in_addr in = { .s_addr = htonl(address) };
-    (void)inet_ntop(AF_INET, &in, out, ADDRESS_TEXT_BYTES);
-}
-
-static int address_split_cidr(const char *cidr, uint32_t *ret_address, int64_t *ret_prefix_len)
-{
-    struct cidr range;
-    uint32_t address;
-    if (cidr_parse(cidr, &range) < 0 || range.address_len != sizeof(address))
-        return -EINVAL;
-    memcpy(&address, range.address, sizeof(address));
-    *ret_address = ntohl(address);
-    *ret_prefix_len = range.prefix_len;
-    return 0;
-}
-
-int address_cidr_parse(const char *text, struct address_cidr *ret)
-{
-    int64_t prefix_len;
-    uint32_t address;
-    if (address_split_cidr(text, &address, &prefix_len) < 0)
-        return -EINVAL;
-    *ret = (struct address_cidr){ address & ~(uint32_t)(UINT64_C(0xffffffff) >> prefix_len), (unsigned)prefix_len };
-    return 0;
-}
-
-int address_range_parse(const char *cidr, struct address_range *ret, struct err *err)
-{
-    int64_t prefix_len;
-    uint32_t network;
-    if (address_split_cidr(cidr, &network, &prefix_len) < 0)
-        return err_set(err, -EINVAL, "network range \"%.64s\": expected an IPv4 range such as 10.85.0.0/16", cidr);
-    if (prefix_len < PREFIX_MIN || prefix_len > PREFIX_MAX)
-        return err_set(err, -EINVAL, "network range \"%.64s\": the prefix must be between /%d and /%d", cidr,
-                       PREFIX_MIN, PREFIX_MAX);
-    uint32_t host_bits = UINT32_MAX >> prefix_len;
-    if (network & host_bits)
-        return err_set(err, -EINVAL, "network range \"%.64s\": has bits set beyond its prefix", cidr);
-    *ret = (struct address_range){
-        .network = network,
-        .gateway = network + 1,
-        .first = network + 2,
-        .last = network + host_bits - 1,
-        .prefix_len = (unsigned)prefix_len,
-    };
-    return 0;
 }

@@ -61,6 +61,8 @@ struct rt_network {
         const char *ipv6_error; /* static */
         struct nft_watch watch;
         struct loop_timer settling; /* another program's firewall */
+        struct loop_timer repair_retry;
+        int repair_failures; /* in a row; message has the last one */
         bool localnet, repairing, repair_again;
         bool link_outdated, peers_outdated; /* what the next repair has to do, besides a table that is not ready */
         struct bridge_ranges ranges;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The bridge with IPv6, and what Services, policies and the overlay need from it. */
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <net/ethernet.h>
 #include <net/if.h>
 #include <netinet/icmp6.h>
@@ -13,6 +14,7 @@
 #include "base/loop.h"
 #include "base/worker.h"
 #include "fact.h"
+#include "netlink.h"
 #include "network/services.h"
 #include "node.h"
 
@@ -277,14 +279,11 @@ FACT(the_machine_keeps_its_advertised_default_route_and_gets_its_settings_back)
 
 FACT(without_ipv6_only_the_ipv4_range_is_used)
 {
-    struct cidr cidrs[2];
-
     RUN("mount -t tmpfs none /proc/sys/net/ipv6");
     start(CIDR6);
     assert_non_null(strstr(rt_network_health(network).message, "no IPv6"));
     assert_int_equal(rt_network_set_cidr(network, CIDR6 "," NODE_CIDR, NULL), 0);
     assert_non_null(rt_network_ipv6_error(network));
-    assert_int_equal(rt_network_cidrs(network, cidrs), 1);
     attach("a", "10.85.0.2");
     RUN("umount /proc/sys/net/ipv6");
 }
@@ -399,6 +398,53 @@ FACT(changes_of_peers_and_of_ipv6_pods_do_not_run_nft)
     wait_for("nft list set inet oarsman0 unmasqueraded | grep -qF '{ 192.0.1.0/24, 192.0.3.0/24 }'");
     ASSERT_SOURCE(A, NODE_OUTSIDE, 80, outside, NODE_ADDRESS);
     ASSERT_SOURCE(A, OUTSIDE6, 80, outside, NODE6);
+}
+
+FACT(host_ports_for_both_families_are_accepted_on_an_ipv4_node)
+{
+    static const struct rt_port_mapping ports[] = { { RT_TCP, 80, 8080, "0.0.0.0" },
+                                                    { RT_TCP, 81, 8080, "::" },
+                                                    { RT_TCP, 80, 8081, NODE6 } };
+
+    start(NODE_CIDR);
+    attach_with_ports("a", "10.85.0.2", ports, ARRAY_LEN(ports));
+    AUTO(close) int a = node_listen(A, SOCK_STREAM, 80);
+    ASSERT_SOURCE(OUTSIDE, NODE_ADDRESS, 8080, a, NODE_OUTSIDE);
+}
+
+FACT(a_failing_repair_is_reported_and_retried)
+{
+    RUN("ln -sf /bin/false /tmp/nft");
+    assert_int_equal(node_start(loop, &(struct rt_network_config){ .cidr = DUAL, .nft = "/tmp/nft" }, &network, NULL),
+                     0);
+    rt_services_enable_forwarding(network);
+    while (rt_network_health(network).ready)
+        assert_true(loop_once(loop, 100));
+    assert_non_null(strstr(rt_network_health(network).message, "/tmp/nft"));
+    RUN("ln -sf $(command -v nft) /tmp/nft");
+    while (!rt_network_health(network).ready)
+        assert_true(loop_once(loop, 100));
+    RUN("nft list table inet oarsman0 >/dev/null");
+}
+
+static void add_link_once(void *user, const struct netlink_link *bridge)
+{
+    (void)bridge;
+    if (++*(int *)user == 1)
+        RUN(IN(A) "ip link add late type bridge");
+}
+
+FACT(an_interrupted_dump_is_repeated)
+{
+    AUTO(close) int netns = open(node_add_netns("a"), O_RDONLY | O_CLOEXEC);
+    AUTO(netlink_close) struct netlink *nl = NULL;
+    int calls = 0;
+
+    start(NODE_CIDR);
+    RUN("seq -f 'link add b%g type bridge' 50 | " IN(A) "ip -batch -");
+    assert_int_equal(netlink_open_in(netns, &nl, NULL), 0);
+    assert_int_equal(netlink_each_bridge(nl, add_link_once, &calls, NULL), 0);
+    assert_true(calls > 51);
 }
 
 FACT(a_table_with_conflicting_objects_is_recreated)

@@ -315,7 +315,11 @@ static void assert_source(const char *address, const char *service, const char *
 
 static void set_peers(struct rt_network *network, const char *routed_cidr, const char *peer)
 {
-    rt_network_set_peers(network, routed_cidr, (struct rt_strings){ &peer, 1 });
+    struct cidr own, other;
+
+    assert_int_equal(cidr_parse(routed_cidr, &own), 0);
+    assert_int_equal(cidr_parse(peer, &other), 0);
+    rt_network_set_routed_peers(network, &(struct rt_network_peers){ &own, 1, &other, 1 });
     while (node_shell("nft list table inet oarsman0 | grep -q 10.86.0.0") != !str_eq(routed_cidr, NODE_CIDR))
         (void)loop_once(loop, 20);
 }

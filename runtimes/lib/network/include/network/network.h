@@ -64,6 +64,9 @@ struct rt_network_config {
  * for up to two seconds if CNI plugins are slow to respond to STATUS.
  * -EINVAL: a value of config is wrong. */
 int rt_network_new(struct loop *loop, const struct rt_network_config *config, struct rt_network **ret, struct err *err);
+/* For a process that is about to exit: runs the loop until a repair of the bridge has ended, without calling changed().
+ * Otherwise rt_network_free() finishes only when the loop runs again. NULL */
+void rt_network_drain(struct rt_network *n);
 /* Attached pods stay attached. No operation may be under way. NULL */
 struct rt_network *rt_network_free(struct rt_network *n);
 DEFINE_CLEANUP(struct rt_network *, rt_network_free)
@@ -76,9 +79,6 @@ int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err)
 /* bridge: the machine's own address. Where the configuration sets no MTU, pods get 1500, or that of the link with
  * this address, if it is less. It is read at each attachment. Copied. */
 void rt_network_set_host(struct rt_network *n, const char *address);
-/* bridge: the pod CIDRs of the nodes that have a route to routed_cidr. Traffic to them keeps its source address while
- * that is the bridge's range. The call replaces the earlier ones. Invalid CIDRs are ignored. The strings are copied. */
-void rt_network_set_peers(struct rt_network *n, const char *routed_cidr, struct rt_strings peer_cidrs);
 struct rt_network_peers {
     const struct cidr *own; /* this node's pod CIDRs, as the peers route them */
     size_t own_len;
@@ -103,9 +103,6 @@ bool rt_network_is_trusting(const struct rt_network *n);
  * kernel's br_netfilter. The result is valid as soon as that call has returned. */
 bool rt_network_filters_bridged(const struct rt_network *n);
 
-/* bridge: stores the ranges that new pods get addresses from, the primary one first, and returns their number. The
- * bridge has the address after each network address. changed() reports a change. */
-size_t rt_network_cidrs(const struct rt_network *n, struct cidr ret[2]);
 /* bridge: why the node's IPv6 range is not used; NULL: it is used, or there is none. */
 const char *rt_network_ipv6_error(const struct rt_network *n);
 
