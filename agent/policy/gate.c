@@ -43,8 +43,7 @@ bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns
                (!expects_policies(s) && (source->is_forbidden || (!arrival_boot_ns && s->first_list_is_overdue)));
     if (!arrival_boot_ns || source->stays_forbidden)
         return true;
-    return source->data == DATA_LISTED &&
-           (!s->has_policies || !source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns);
+    return source->data == DATA_LISTED && (!source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns);
 }
 
 bool policy_has_failing_watch(const struct policy_state *s)

@@ -12,7 +12,9 @@ enum {
 };
 
 static const struct k8s_watch_opts source_opts[POLICY_SOURCE_NR] = {
-    [WATCH_POLICIES] = { .kind = K8S_KIND_NETWORK_POLICY, .snapshot = "network-policies" },
+    [WATCH_POLICIES] = { .kind = K8S_KIND_NETWORK_POLICY,
+                         .snapshot = "network-policies",
+                         .relist_after_trouble = true },
     [WATCH_PEER_PODS] = { .kind = K8S_KIND_POD, .type = &peer_pod_type, .snapshot = "peer-pods" },
     [WATCH_NAMESPACES] = { .kind = K8S_KIND_NAMESPACE, .type = &peer_namespace_type, .snapshot = "namespaces" },
 };

@@ -56,7 +56,7 @@ struct watch {
     int64_t quiet_from_ms, quiet_until_ms;
     struct watch_cache cache;
     enum watch_phase phase;
-    bool listed, restored, troubled;
+    bool listed, restored, troubled, relist_after_trouble;
     struct snapshot *snapshot; /* NULL: none */
     k8s_watch_restored_fn on_restored;
     void (*on_resumed)(struct k8s_watch *w);
@@ -183,6 +183,8 @@ static void watch_trouble(struct watch *w, enum k8s_outcome outcome, const struc
     if (!expired)
         snapshot_restore_in(w->snapshot, outcome == K8S_FORBIDDEN || outcome == K8S_NOT_FOUND ? -1 : 0);
     w->troubled |= !quiet;
+    if (!quiet && w->relist_after_trouble)
+        forget_version(w);
     if (quiet || !w->owner->on_trouble)
         return;
     w->busy++;
@@ -509,6 +511,7 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     loop_timer_start(&w->timer, 0); /* so no trouble is reported from within start */
     w->on_restored = opts->on_restored;
     w->on_resumed = opts->on_resumed;
+    w->relist_after_trouble = opts->relist_after_trouble;
     const struct snapshot_owner snapshot = { .objects = &w->cache.objects,
                                              .type = w->type,
                                              .on_object = watch_on_stored_object,

@@ -58,6 +58,8 @@ struct k8s_watch_opts {
     k8s_watch_restored_fn on_restored; /* NULL: not wanted */
     /* The server has accepted a watch request, for the first time since an on_trouble. NULL: not wanted. */
     void (*on_resumed)(struct k8s_watch *w);
+    /* Each on_trouble is followed by a new list. A resumed watch cannot tell when it has caught up. */
+    bool relist_after_trouble;
 };
 
 struct k8s_watch {

@@ -120,6 +120,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.answer(int(text), b"")
         elif text == "close":
             self.close_connection = True
+        elif text == "only-lists":
+            self.answer(500 if watch else 200, {"metadata": {"resourceVersion": "1"}, "items": []})
         elif text == "silence":
             time.sleep(1000)
         elif not watch:

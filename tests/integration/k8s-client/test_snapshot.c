@@ -16,7 +16,7 @@ static struct k8s_client *client;
 static struct k8s_watch watch;
 static struct buf events = BUF_TEXT;
 static int troubles, resumptions;
-static bool stop_on_change;
+static bool stop_on_change, relists;
 
 static void start_server(void)
 {
@@ -44,7 +44,7 @@ static void on_change(struct k8s_watch *w, struct k8s_object *before, struct k8s
 
 static void on_listed(struct k8s_watch *w, bool first)
 {
-    assert_true(first && !k8s_watch_restored(w));
+    assert_true((first || relists) && !k8s_watch_restored(w));
     buf_puts(&events, "listed ");
 }
 
@@ -97,7 +97,8 @@ static void start_at(const char *host, const char *script)
                                               .label_selector = fact_path("script"),
                                               .snapshot = "maps",
                                               .on_restored = on_restored,
-                                              .on_resumed = on_resumed });
+                                              .on_resumed = on_resumed,
+                                              .relist_after_trouble = relists });
 }
 
 static void start(const char *script)
@@ -142,6 +143,17 @@ FACT(the_first_list_is_the_difference_to_the_snapshot)
     expect("-gone ~changed ~more-fields +new listed ");
     while (resumptions == 0)
         (void)loop_once(loop, -1);
+}
+
+FACT(a_failed_watch_is_followed_by_a_list_on_request)
+{
+    for (int wanted = 1; wanted >= 0; wanted--) {
+        relists = wanted;
+        start("only-lists");
+        while (troubles < 2)
+            (void)loop_once(loop, -1);
+        assert_int_equal(strstr(buf_str(&events), "listed listed") != NULL, wanted);
+    }
 }
 
 FACT(a_snapshot_is_the_newest_state_until_a_list_arrives_in_this_boot)

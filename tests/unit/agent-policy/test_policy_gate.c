@@ -30,7 +30,7 @@ FACT(commits_starts_and_the_condition_follow_what_is_known)
         { "offline restart", { POLICIES(.data = DATA_OLD_SNAPSHOT), SOME, INHERITED }, "---", "Enforced" },
         { "flushed after it", { POLICIES(.data = DATA_OLD_SNAPSHOT), SOME }, "co-", "Enforced" },
         { "outage", { POLICIES(.data = DATA_LISTED, FAILED), SOME }, "co-", "Enforced" },
-        { "outage without policies", { POLICIES(.data = DATA_LISTED, FAILED) }, "con", "Enforced" },
+        { "outage without policies", { POLICIES(.data = DATA_LISTED, FAILED) }, "co-", "Enforced" },
         { "never permitted", { POLICIES(AWAITED, FORBIDDEN) }, "-on", "Forbidden" },
         { "server starting", { POLICIES(.data = DATA_LISTED, FORBIDDEN), SOME }, "co-", "Forbidden" },
         { "permission lost",
