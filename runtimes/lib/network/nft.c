@@ -171,9 +171,20 @@ static int detect_foreign_program(const struct nlattr *a, void *user)
     return MNL_CB_OK;
 }
 
+/* A chain's use count includes its rules. */
+static bool shows_empty_chain(const struct nft_watch *w, const struct nlmsghdr *h)
+{
+    if (h->nlmsg_type != (TYPE_NFT | NFT_MSG_NEWCHAIN) || h->nlmsg_pid != mnl_socket_get_portid(w->socket))
+        return false;
+    const struct nlattr *use = nfnetlink_attr(h, NFTA_CHAIN_USE);
+
+    return use && mnl_attr_get_u32(use) == 0;
+}
+
 static void nft_watch_read(struct nft_watch *w, const char *messages, int len)
 {
-    for (const struct nlmsghdr *h = (const void *)messages; mnl_nlmsg_ok(h, len); h = mnl_nlmsg_next(h, &len)) {
+    for (const struct nlmsghdr *h = (const void *)messages; w->socket && mnl_nlmsg_ok(h, len);
+         h = mnl_nlmsg_next(h, &len)) {
         const struct nlmsgerr *e = mnl_nlmsg_get_payload(h);
         if (h->nlmsg_type == (TYPE_NFT | NFT_MSG_NEWGEN)) {
             bool foreign = false;
@@ -181,8 +192,10 @@ static void nft_watch_read(struct nft_watch *w, const char *messages, int len)
             (void)mnl_attr_parse(h, sizeof(struct nfgenmsg), detect_foreign_program, &foreign);
             if (w->on_foreign_change && foreign)
                 w->on_foreign_change(w);
-        } else if (h->nlmsg_type == NLMSG_ERROR && e->error == -ENOENT)
+        } else if ((h->nlmsg_type == NLMSG_ERROR && e->error == -ENOENT) || shows_empty_chain(w, h)) {
+            w->is_empty = h->nlmsg_type != NLMSG_ERROR;
             w->fn(w);
+        }
     }
 }
 

@@ -58,13 +58,14 @@ int nft_delete_table(uint8_t family, const char *table);
  */
 struct mnl_socket;
 struct nft_watch;
-typedef void (*nft_watch_fn)(struct nft_watch *w); /* the chain is gone, or its whole table */
+typedef void (*nft_watch_fn)(struct nft_watch *w); /* The chain is gone or empty. */
 struct nft_watch {
     const char *table, *chain;          /* The names are borrowed. The table's family is inet. */
     nft_watch_fn fn, on_foreign_change; /* The second is optional and is set after the start. */
     struct mnl_socket *socket;          /* It is NULL while the watch is stopped. */
     struct loop_fd fd;
     bool changed;
+    bool is_empty; /* During fn: the chain exists, but has been flushed. */
 };
 
 int nft_watch_start(struct nft_watch *w, struct loop *loop, const char *table, const char *chain, nft_watch_fn fn,

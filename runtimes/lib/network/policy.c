@@ -108,7 +108,7 @@ static void policy_on_table_lost(struct nft_watch *w)
     struct rt_policy *p = container_of(w, struct rt_policy, watch);
     struct err err = ERR_INIT;
 
-    if (p->steps_len || !p->has_table || (policy_find_table(p, &err) == 0 && p->has_table))
+    if (p->steps_len || !p->has_table || (!w->is_empty && policy_find_table(p, &err) == 0 && p->has_table))
         return;
     p->is_outdated = true;
     p->changed(p->user);

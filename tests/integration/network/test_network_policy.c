@@ -334,11 +334,15 @@ FACT(a_removed_table_is_noticed_and_restored)
 {
     set_policy("x", "p", DENY_ALL);
     (void)commit();
-    assert_int_equal(node_shell("nft delete table inet oarsman0-policies"), 0);
-    while (is_installed())
-        (void)loop_once(loop, 10);
-    (void)commit();
-    expect("restored", "-abu80 -bau80");
+    for (int flush = 0; flush < 2; flush++) {
+        assert_int_equal(
+            node_shell(flush ? "nft flush table inet oarsman0-policies" : "nft delete table inet oarsman0-policies"),
+            0);
+        while (is_installed())
+            (void)loop_once(loop, 10);
+        (void)commit();
+        expect("restored", "-abu80 -bau80");
+    }
 }
 
 FACT(a_successor_finds_the_addresses_in_the_inherited_table)

@@ -255,8 +255,8 @@ FACT(pods_and_node_reach_services)
         assert_int_equal(node_connect("/tmp/ns/a", SOCK_STREAM, "10.96.0.3", 80), -1);
         assert_int_equal(errno, ECONNREFUSED); /* nobody serves there: no silence */
         /* somebody reloads the firewall: the table comes back by itself */
-        assert_int_equal(node_shell("nft delete table inet services"), 0);
-        while (node_shell("nft list table inet services 2>/dev/null | grep -q '30081 : goto'"))
+        assert_int_equal(node_shell(round ? "nft flush table inet services" : "nft delete table inet services"), 0);
+        while (node_shell("nft list table inet services 2>/dev/null | grep -qz '30081 : goto.*goto one_of'"))
             (void)loop_once(loop, 20);
     }
     (void)close(at_b);
