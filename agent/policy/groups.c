@@ -9,6 +9,7 @@ struct policy_group {
     struct policy_plan *plan;
     char *key;
     size_t refs;
+    int64_t members;
     struct list node;          /* in the groups of its scope, or of the cluster */
     struct k8s_object *policy; /* holds the selectors */
     struct policy_selection selection;
@@ -26,6 +27,8 @@ static bool group_selects_namespace(const struct policy_group *group, const stru
 
 static void group_count_addresses(struct policy_group *group, const struct policy_pod *pod, int32_t port, int delta)
 {
+    group->members += delta * (int64_t)pod->addresses_len;
+    group->plan->members += delta * (int64_t)pod->addresses_len;
     for (size_t i = 0; i < pod->addresses_len; i++)
         rt_policy_set_count(group->set, &(struct ip_endpoint){ pod->addresses[i], (uint16_t)port }, delta);
 }
@@ -34,7 +37,8 @@ static void group_count_pod(struct policy_group *group, const struct policy_pod 
 {
     const struct policy_selection *s = &group->selection;
 
-    if ((s->local_only && !pod->is_local) || (s->pods && !k8s_label_selector_matches(s->pods, pod->labels)))
+    if (s->is_empty || (s->local_only && !pod->is_local) ||
+        (s->pods && !k8s_label_selector_matches(s->pods, pod->labels)))
         return;
     if (!s->port_name) {
         group_count_addresses(group, pod, 0, delta);
@@ -91,12 +95,23 @@ static struct policy_group *policy_group_new(struct policy_plan *plan, const cha
     return group;
 }
 
+int64_t policy_groups_members(const struct map *groups)
+{
+    const struct policy_group *group;
+    int64_t members = 0;
+
+    map_each(group, groups)
+        members += group->members;
+    return members;
+}
+
 void policy_group_unref(struct policy_group *group)
 {
     struct policy_plan *plan = group->plan;
 
     if (--group->refs)
         return;
+    plan->members -= group->members;
     plan->remote_groups -= !group->selection.local_only;
     plan->labelled_groups -= group->selection.namespaces != NULL;
     (void)map_remove(&plan->groups, group->key);
@@ -126,11 +141,19 @@ const struct rt_policy_set *policy_group_use(struct policy_plan *plan, struct po
                str_or(selection.protocol, ""), str_or(selection.port_name, ""));
     selection.namespaces = key_add_selector(&key, selection.namespaces);
     selection.pods = key_add_selector(&key, selection.pods);
+    if (user->members > LIMIT_POLICY_MEMBERS && !map_get(&user->used_groups, buf_str(&key))) {
+        selection.is_empty = true;
+        buf_puts(&key, " empty");
+        list_remove(&user->oversized);
+        list_push_back(&plan->oversized, &user->oversized);
+    }
     struct policy_group *group = map_get(&plan->groups, buf_str(&key));
 
     if (!group)
         group = policy_group_new(plan, buf_str(&key), policy, &selection);
-    if (!map_put(&user->used_groups, group->key, group))
+    if (!map_put(&user->used_groups, group->key, group)) {
         group->refs++;
+        user->members += group->members;
+    }
     return group->set;
 }

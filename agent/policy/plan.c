@@ -137,10 +137,11 @@ static void namespace_update(struct policy_plan *plan, struct policy_namespace *
 
     list_remove(&ns->dirty);
     list_remove(&ns->oversized);
+    ns->members = 0;
     ns->has_rules = map_len(&ns->policies) && (ns->local_pods || plan->policies <= LIMIT_POLICY_EAGER);
     if (!ns->has_rules)
         rt_policy_table_remove_rules(plan->table, ns->name);
-    else if (!policy_compile(plan, ns))
+    else if (!policy_compile(plan, ns) && !list_linked(&ns->oversized))
         list_push_back(&plan->oversized, &ns->oversized);
     map_destroy(&old_groups, policy_group_unref);
     map_each(pod, &ns->pods)
@@ -148,10 +149,24 @@ static void namespace_update(struct policy_plan *plan, struct policy_namespace *
     namespace_free_if_unused(plan, ns);
 }
 
+/* Groups grow and shrink with the pods, so the limit is applied again after each large change. */
+static void check_member_limit(struct policy_plan *plan)
+{
+    struct policy_namespace *ns;
+
+    if (llabs(plan->members - plan->checked_members) < LIMIT_POLICY_MEMBERS / 10)
+        return;
+    plan->checked_members = plan->members;
+    map_each(ns, &plan->namespaces)
+        if (list_linked(&ns->oversized) || policy_groups_members(&ns->used_groups) > LIMIT_POLICY_MEMBERS)
+            namespace_mark_dirty(plan, ns);
+}
+
 void policy_plan_update(struct policy_plan *plan)
 {
     struct policy_namespace *ns;
 
+    check_member_limit(plan);
     list_each(ns, &plan->dirty, struct policy_namespace, dirty)
         namespace_update(plan, ns);
 }

@@ -13,8 +13,9 @@
  * namespace gets its rules with its first pod on this node. */
 #define LIMIT_POLICY_EAGER 256
 /* A policy that would take its namespace beyond these isolates its pods, but allows nothing. */
-#define LIMIT_POLICY_ENTRIES 2048  /* rules, selector peers and ports */
-#define LIMIT_POLICY_CIDRS   32768 /* ipBlocks and their exceptions */
+#define LIMIT_POLICY_ENTRIES 2048   /* rules, selector peers and ports */
+#define LIMIT_POLICY_MEMBERS 100000 /* addresses, summed over its selectors; further selectors match nothing */
+#define LIMIT_POLICY_CIDRS   32768  /* ipBlocks and their exceptions */
 
 struct policy_plan;
 

@@ -205,6 +205,33 @@ FACT(an_oversized_policy_isolates_and_allows_nothing)
     assert_null(policy_plan_oversized(plan));
 }
 
+FACT(the_selectors_of_a_namespace_match_a_limited_number_of_addresses)
+{
+    enum { SELECTORS = 200, PODS = LIMIT_POLICY_MEMBERS / SELECTORS * 3 / 2 };
+    AUTO(buf_done) struct buf spec = BUF_TEXT;
+
+    for (int i = 0; i < SELECTORS; i++)
+        buf_printf(&spec, "%s{'podSelector':{'matchExpressions':[{'key':'k%d','operator':'DoesNotExist'}]}}",
+                   i ? "," : "'ingress':[{'from':[", i);
+    buf_puts(&spec, "]}]");
+    set_policy("x", buf_str(&spec));
+    (void)commit();
+    for (int exist = 1; exist >= 0; exist--) {
+        for (int i = 0; i < PODS; i++) {
+            AUTO(free) char *name = xasprintf("p%d", i);
+
+            if (exist)
+                set_peer("x", name, "web", "");
+            else
+                policy_plan_set_pod(plan, "x", name, NULL);
+        }
+        const char *changes = commit();
+        assert_non_null(strstr(changes, PEER));
+        assert_null(strstr(changes, "pods-200-v4 { 10.2.0.2 }"));
+        assert_int_equal(policy_plan_oversized(plan) != NULL, exist);
+    }
+}
+
 FACT(blocks_become_disjoint_ranges)
 {
 #define BLOCK(cidr, except) "{'ipBlock':{'cidr':'" cidr "','except':[" except "]}}"
