@@ -11,6 +11,12 @@ on() { on_node bash -c "$1" </dev/null; } # on SCRIPT
 
 values() { on "set -o pipefail; cd /sys/fs/cgroup$1 && cat ${*:2} | xargs"; } # values CGROUP FILE...
 
+pods_weight() { # pods_weight RESERVED-MILLICORES : the cpu.weight that a kubelet gives all pods
+	local cpus
+	cpus=$(field node n1 '{.status.capacity.cpu}')
+	echo $((1 + ((cpus * 1000 - $1) * 1024 / 1000 - 2) * 9999 / 262142))
+}
+
 sleeper() { # sleeper NAME [RESOURCES [SPEC-LINES]] : starts a pod, which serves its files on port 80
 	pod "$1" <<<"nodeName: n1
 terminationGracePeriodSeconds: 1
