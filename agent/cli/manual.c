@@ -73,6 +73,8 @@ static const char manual_tail[] =
     ".TP\n.B \\-\\-below arguments|socket\nwith socket, receive the lower layers on descriptor 3\n"
     ".SS oarsman\\-erofs\n"
     "writes the EROFS metadata of a layer, and takes no arguments\n"
+    ".SS oarsman\\-dns DOMAIN RESOLV\\-CONF POD\\-ADDRESS POD\\-PORT [OWN\\-ADDRESS...] <ZONE\n"
+    "answers the pods' DNS queries after a reboot without the API server, in a sandbox\n"
     ".SS oarsman\\-pause DIR net|\\- ipc|\\- uts|\\- user|\\- [LABEL]\n"
     "is PID 1 of a pod with shareProcessNamespace.\n"
     "It joins the named namespaces in DIR/ns; \\- skips one. LABEL is its SELinux label.\n"

@@ -40,6 +40,7 @@
 #include "pinning/pinning.h"
 #include "pod/reclaim.h"
 #include "policy/policy.h"
+#include "runtime/programs.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
 
@@ -554,11 +555,18 @@ static int daemon_start(struct daemon *d, struct err *err)
     report_skipped_cni_config(d);
     if (str_eq(d->config->network_services, "builtin")) {
         AUTO(free) char *table = xasprintf("%s" RT_SERVICES_TABLE, d->config->bridge_name);
+        d->dns_program = runtime_program("oarsman-dns");
+        const struct offline_dns_config dns = { .program = d->dns_program,
+                                                .bridge = d->config->bridge_name,
+                                                .domain = d->config->cluster_domain,
+                                                .addresses = d->config->cluster_dns,
+                                                .resolv_conf = d->config->resolv_conf };
         d->proxy = proxy_new(&(struct proxy_opts){ .client = d->client,
                                                    .network = runtime_stack_network(d->stack),
                                                    .node_name = d->facts.name,
                                                    .bridge = d->config->bridge_name,
                                                    .table = table,
+                                                   .dns = dns,
                                                    .on_failure = on_proxy_failure,
                                                    .user = d });
         d->routes = routes_new(&(struct routes_opts){ .client = d->client,
@@ -631,6 +639,7 @@ static void daemon_stop(struct daemon *d)
     strv_free(d->cloud_ips);
     strv_free(d->cloud_names);
     free(d->server_url);
+    free(d->dns_program);
     free(d->range);
     arena_unref(d->labels);
     arena_unref(d->node_spec);

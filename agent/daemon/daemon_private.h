@@ -105,7 +105,8 @@ struct daemon {
     struct plugins *plugins;
     struct write_retry plugin_dirs;
     struct k8s_watch pod_watch;
-    struct proxy *proxy;                            /* NULL: another program implements Services */
+    struct proxy *proxy; /* NULL: another program implements Services */
+    char *dns_program;
     struct routes *routes;                          /* NULL: another program routes to other nodes */
     struct arena *labels, *node_spec, *allocatable; /* hold the copies that pods' settings borrow from */
     struct trust trust;

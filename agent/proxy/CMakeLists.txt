@@ -2,5 +2,5 @@
 oarsman_component(agent_proxy
   SOURCES health.c plan.c proxy.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK k8s_client
+  LINK agent_offline_dns k8s_client
   LINK_PRIVATE base_httpd base_io rt_network)

@@ -23,6 +23,7 @@
 static const char mod[] = "proxy";
 
 enum { SYNCS_PER_SECOND = 10, SYNCS_BURST = 10 };
+enum { DNS_GRACE_S = 30 };
 enum watched { SERVICES, SLICES, WATCHED_NR };
 
 /* It exists while the Service or one of its slices does. The objects are borrowed from the watches. */
@@ -53,6 +54,10 @@ struct proxy {
     struct rt_services *rules;
     struct proxy_health health;
     char *failure;
+    struct offline_dns_config dns_config;
+    struct offline_dns *dns;
+    struct loop_timer dns_timer;
+    int dns_grace_s;
 };
 
 static void proxy_service_free(struct proxy_service *s)
@@ -240,6 +245,36 @@ static void proxy_on_ranges_trouble(struct k8s_watch *w, enum k8s_outcome outcom
         k8s_watch_stop(w);
 }
 
+/* A DNS pod on this node needs a token and a restart after the outage, so the responder stays until the API server has
+ * been reachable for a while. After a slow first list, that time is only as long as the delay was. */
+static void proxy_on_dns_timer(struct loop_timer *t)
+{
+    struct proxy *p = container_of(t, struct proxy, dns_timer);
+    const bool listed = k8s_watch_listed(&p->kinds[SERVICES].watch) || k8s_watch_listed(&p->kinds[SLICES].watch);
+
+    if (listed && !k8s_client_trouble(p->client))
+        p->dns_grace_s--;
+    else if (p->dns_grace_s < DNS_GRACE_S)
+        p->dns_grace_s++;
+    if (p->dns_grace_s > 0)
+        loop_timer_start(t, 1000);
+    else
+        p->dns = offline_dns_stop(p->dns);
+}
+
+static void update_offline_dns(struct proxy *p)
+{
+    const struct k8s_watch *services = &p->kinds[SERVICES].watch, *slices = &p->kinds[SLICES].watch;
+
+    if (p->dns)
+        offline_dns_update(p->dns, services, slices);
+    else if (p->kinds[SERVICES].complete && p->kinds[SLICES].complete && k8s_watch_restored(services) &&
+             k8s_watch_restored(slices))
+        p->dns = offline_dns_start(k8s_client_loop(p->client), &p->dns_config, services, slices);
+    if (p->dns)
+        loop_timer_start(&p->dns_timer, 1000);
+}
+
 static void proxy_on_listed(struct k8s_watch *w, bool first)
 {
     struct watched_kind *kind = container_of(w, struct watched_kind, watch);
@@ -247,6 +282,7 @@ static void proxy_on_listed(struct k8s_watch *w, bool first)
 
     (void)first;
     kind->complete = true;
+    update_offline_dns(p);
     pass_schedule(&p->pass);
     if (kind != &p->kinds[SLICES] || k8s_watch_listed(&p->ranges))
         return;
@@ -301,6 +337,9 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
 
     *p = (struct proxy){ .client = opts->client, .on_failure = opts->on_failure, .user = opts->user };
     p->node.name = p->node_name = xstrdup(opts->node_name);
+    p->dns_config = opts->dns;
+    p->dns_config.node_name = p->node_name;
+    loop_timer_init(&p->dns_timer, loop, "offline dns", proxy_on_dns_timer);
     list_init(&p->dirty);
     pass_init(&p->pass, loop, "proxy", proxy_on_pass);
     rate_limit_init(&p->rate, SYNCS_PER_SECOND, SYNCS_BURST, clock_boot_ms());
@@ -324,6 +363,8 @@ struct proxy *proxy_free(struct proxy *p)
     if (!p)
         return NULL;
     pass_stop(&p->pass);
+    loop_timer_stop(&p->dns_timer);
+    offline_dns_stop(p->dns);
     k8s_watch_stop(&p->ranges);
     rt_services_free(p->rules, true);
     proxy_health_done(&p->health);

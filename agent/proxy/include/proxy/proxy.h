@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/cleanup.h"
+#include "offline_dns/offline_dns.h"
 
 struct k8s_client;
 struct k8s_node;
@@ -18,6 +19,7 @@ struct proxy_opts {
     /* Receives the reason why the rules cannot be installed, and NULL when that is over. */
     void (*on_failure)(void *user, const char *message);
     void *user;
+    struct offline_dns_config dns; /* Its strings outlive the proxy. */
 };
 struct proxy *proxy_new(const struct proxy_opts *opts);
 /* Passes each version of this node's own object. p may be NULL. */
