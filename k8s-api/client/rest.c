@@ -607,6 +607,8 @@ const struct k8s_access *client_access(struct k8s_client *c)
     int r = access_renew(c->access, &err);
     for (size_t i = 0; r == ACCESS_RENEWED && i < POOL_NR; i++)
         http_pool_retire(c->pools[i]);
+    if (r == ACCESS_RENEWED)
+        snapshots_certificates_changed(c->snapshots);
     if (r != 0 && c->on_identity)
         c->on_identity(c->user, r < 0 ? &err : NULL);
     return c->access;

@@ -2,9 +2,11 @@
 /*
  * snapshot.c - saves the objects of a watch, and restores them when the API server cannot be reached at the start.
  *
- * The file is {"version":1,"source":HASH,"items":[…]}. The hash covers the cluster's CA and the watch's query. Objects
- * are immutable, so a worker encodes them while the loop only holds references. An empty file in the run directory
- * records that a list has arrived in this boot; the snapshot cannot say so, because its write may be late or fail.
+ * The file is {"version":1,"source":"HASH HASH…","items":[…]}. The first hash is of the watch's query, and the others
+ * are of the cluster's CA certificates. One shared certificate is enough, so a snapshot survives their rotation.
+ *
+ * Objects are immutable, so a worker encodes them while the loop only holds references. An empty file in the run
+ * directory records that a list has arrived in this boot; the snapshot cannot say so, because its write may be late.
  *
  * A struct snapshot belongs to the client and outlives its watch. Its jobs run in order, so a watch that is stopped and
  * started again neither overtakes its own writes nor escapes their rate limit.
@@ -29,6 +31,7 @@
 
 #define WRITE_OVERHEAD_BYTES (16 * KIB) /* an estimate for the journal and the directory */
 #define CHUNK_BYTES          (64 * KIB)
+#define PEM_BEGIN            "-----BEGIN CERTIFICATE-----"
 #define HEAD_START           "{\"version\":1,\"source\":\""
 
 enum { VERSION = 1, SETTLE_MS = 1000, RETRY_MS = 10000, FLUSH_MS = 5000, OBJECTS_PER_ROUND = 500 };
@@ -49,6 +52,7 @@ enum snapshot_state {
 struct snapshot {
     struct k8s_client *client;
     char *path, *temporary, *marker; /* constant, so workers may read them */
+    const char *dir;
     char *query;
     struct snapshot_owner owner;
     enum snapshot_state state;
@@ -66,7 +70,7 @@ struct snapshot_job {
     int (*run)(struct snapshot_job *job);
     void (*done)(struct snapshot_job *job);
     const struct json_type *type;
-    char *head; /* the text before the first item */
+    char *source;
     struct k8s_object **objects;
     size_t len, cap, delivered, written_bytes;
     bool found;
@@ -79,7 +83,7 @@ static int write_objects(struct snapshot_job *job, int fd)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;
 
-    buf_puts(&text, job->head);
+    buf_printf(&text, HEAD_START "%s\",\"items\":[", job->source);
     for (size_t i = 0; i <= job->len; i++) {
         buf_puts(&text, i == job->len ? "]}\n" : i > 0 ? ",\n" : "\n");
         if (i < job->len)
@@ -94,8 +98,15 @@ static int write_objects(struct snapshot_job *job, int fd)
     return 0;
 }
 
+static int sync_snapshot_dir(struct snapshot_job *job)
+{
+    AUTO(close) int fd = open(job->snapshot->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return fd < 0 || fsync(fd) < 0 ? err_errno(&job->err, errno, "sync the directory") : 0;
+}
+
 /* file_write_atomic() would need the whole text in memory. */
-static int run_save(struct snapshot_job *job)
+static int run_snapshot_save(struct snapshot_job *job)
 {
     const struct snapshot *s = job->snapshot;
 
@@ -107,10 +118,10 @@ static int run_save(struct snapshot_job *job)
         r = err_errno(&job->err, errno, "replace");
     if (r < 0)
         (void)unlink(s->temporary);
-    return r;
+    return r < 0 ? r : sync_snapshot_dir(job);
 }
 
-static int run_discard(struct snapshot_job *job)
+static int run_snapshot_discard(struct snapshot_job *job)
 {
     return path_unlink(job->snapshot->path, &job->err);
 }
@@ -124,15 +135,28 @@ static int job_take_object(void *user, struct k8s_object *object, struct err *er
     return str_empty(k8s_object_id(object).name) ? err_set(err, -EINVAL, "an object has no name") : 0;
 }
 
+bool snapshot_sources_match(const char *a, const char *b)
+{
+    AUTO(strv_free) char **x = strv_split(a, ' '), **y = strv_split(b, ' ');
+
+    if (!x[0] || !str_eq(x[0], y[0]))
+        return false;
+    for (char **certificate = x + 1; *certificate; certificate++)
+        if (strv_has(y + 1, *certificate))
+            return true;
+    return false;
+}
+
 static int parse_snapshot(void *user, const char *text, size_t len, struct err *err)
 {
     struct snapshot_job *job = user;
     struct k8s_list list;
 
-    if (!str_has_prefix(text, HEAD_START) || len < strlen(job->head))
+    if (!str_has_prefix(text, HEAD_START) || !strchr(text + strlen(HEAD_START), '"'))
         return err_set(err, -EINVAL, "the header is invalid");
-    if (!str_has_prefix(text, job->head)) /* It is from another cluster or query. */
-        return 0;
+    AUTO(free) char *source = xstrndup(text + strlen(HEAD_START), strcspn(text + strlen(HEAD_START), "\""));
+    if (!snapshot_sources_match(source, job->source))
+        return err_set(err, -ENOTSUP, "it is from another cluster or query");
     AUTO(k8s_list_decoder_free) struct k8s_list_decoder *d = k8s_list_decoder_new(job->type, job_take_object, job);
     if (k8s_list_decoder_feed(d, text, len, err) < 0 || k8s_list_decoder_finish(d, &list, err) < 0)
         return err->code;
@@ -140,7 +164,7 @@ static int parse_snapshot(void *user, const char *text, size_t len, struct err *
     return 0;
 }
 
-static int run_load(struct snapshot_job *job)
+static int run_snapshot_load(struct snapshot_job *job)
 {
     const struct state_file file = { .path = job->snapshot->path,
                                      .max_bytes = LIMIT_K8S_LIST_BYTES,
@@ -163,15 +187,21 @@ static void job_on_worker(struct worker_job *worker)
 /* ---- jobs ---- */
 
 /* The CA identifies a cluster better than the URL does, which may be that of a local load balancer. */
-static char *format_head(const struct snapshot *s, struct err *err)
+static char *format_source(const struct snapshot *s, struct err *err)
 {
     const struct k8s_access *access = s->client->access;
-    AUTO(buf_done) struct buf source = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
+    AUTO(buf_done) struct buf bundle = BUF_INIT(LIMIT_KUBECONFIG_BYTES), source = BUF_TEXT;
 
-    if (identity_read_part(access->identity, IDENTITY_CA, &source, err) < 0)
+    if (identity_read_part(access->identity, IDENTITY_CA, &bundle, err) < 0)
         return NULL;
-    buf_printf(&source, "%s\n%s", source.len > 0 ? "" : access->server, s->query);
-    return xasprintf(HEAD_START "%016" PRIx64 "\",\"items\":[", str_hash(source.data, source.len));
+    buf_printf(&source, "%016" PRIx64, str_hash(s->query, strlen(s->query)));
+    for (const char *at = buf_str(&bundle); (at = strstr(at, PEM_BEGIN));) {
+        at += strlen(PEM_BEGIN);
+        buf_printf(&source, " %016" PRIx64, str_hash(at, strcspn(at, "-")));
+    }
+    if (!strchr(source.data, ' '))
+        buf_printf(&source, " %016" PRIx64, str_hash(access->server, strlen(access->server)));
+    return buf_take(&source);
 }
 
 static struct snapshot_job *job_new(struct snapshot *s, int (*run)(struct snapshot_job *),
@@ -183,7 +213,7 @@ static struct snapshot_job *job_new(struct snapshot *s, int (*run)(struct snapsh
     job->run = run;
     job->done = done;
     job->type = s->owner.type;
-    job->head = format_head(s, &job->err);
+    job->source = run == run_snapshot_discard ? NULL : format_source(s, &job->err);
     return job;
 }
 
@@ -192,7 +222,7 @@ static void job_free(struct snapshot_job *job)
     for (size_t i = 0; i < job->len; i++)
         k8s_object_unref(job->objects[i]);
     free(job->objects);
-    free(job->head);
+    free(job->source);
     free(job);
 }
 
@@ -206,7 +236,7 @@ static void job_on_done(struct worker_job *worker)
     if (next)
         worker_submit(s->client->loop, WORKER_DISK, &next->worker, job_on_worker, job_on_done);
     if (job->err.code && log_is_news(clock_boot_ms(), "snapshot %s %d", s->path, job->err.code))
-        log_warn("state", job->run == run_load ? "cannot read a snapshot" : "cannot update a snapshot",
+        log_warn("state", job->run == run_snapshot_load ? "cannot read a snapshot" : "cannot update a snapshot",
                  "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(s->path), LOG_QUOTE(job->err.msg));
     job->done(job);
 }
@@ -223,7 +253,7 @@ static void job_submit(struct snapshot_job *job)
 
 /* ---- restoring ---- */
 
-static void set_state(struct snapshot *s, enum snapshot_state state)
+static void snapshot_set_state(struct snapshot *s, enum snapshot_state state)
 {
     struct snapshot_job *restore = TAKE_PTR(s->restore);
 
@@ -242,7 +272,7 @@ static void on_loaded(struct snapshot_job *job)
     } else if (job->found) {
         loop_timer_start(&s->timer, 0);
     } else {
-        set_state(s, job->err.code && job->err.code != -ENOTSUP ? SNAPSHOT_WAITING : SNAPSHOT_IDLE);
+        snapshot_set_state(s, job->err.code && job->err.code != -ENOTSUP ? SNAPSHOT_WAITING : SNAPSHOT_IDLE);
         snapshot_restore_in(s, RETRY_MS);
     }
 }
@@ -262,7 +292,7 @@ static void deliver_objects(struct snapshot *s)
         loop_timer_start(&s->timer, 0);
         return;
     }
-    set_state(s, SNAPSHOT_IDLE);
+    snapshot_set_state(s, SNAPSHOT_IDLE);
     s->owner.on_restored(s->owner.user, path_presence(s->marker, NULL) != PATH_ABSENT);
 }
 
@@ -287,7 +317,7 @@ void snapshot_supersede(struct snapshot *s)
 {
     if (!s || s->state == SNAPSHOT_SAVING)
         return;
-    set_state(s, SNAPSHOT_IDLE);
+    snapshot_set_state(s, SNAPSHOT_IDLE);
     mark_listed(s);
 }
 
@@ -308,7 +338,7 @@ static void save_in(struct snapshot *s, int64_t delay_ms)
     loop_timer_start(&s->timer, delay_ms + (int64_t)map_len(s->owner.objects));
 }
 
-static void on_saved(struct snapshot_job *job)
+static void on_snapshot_saved(struct snapshot_job *job)
 {
     struct snapshot *s = job->snapshot;
 
@@ -325,7 +355,7 @@ static void save_changes(struct snapshot *s)
     if (!TAKE(s->dirty, false))
         return;
     mark_listed(s);
-    struct snapshot_job *job = job_new(s, run_save, on_saved);
+    struct snapshot_job *job = job_new(s, run_snapshot_save, on_snapshot_saved);
     job->objects = xcalloc(map_len(s->owner.objects) + 1, sizeof(struct k8s_object *));
     map_each(object, s->owner.objects)
         job->objects[job->len++] = k8s_object_ref(object);
@@ -338,7 +368,7 @@ void snapshot_start_saving(struct snapshot *s)
         save_in(s, SETTLE_MS);
 }
 
-static const struct json_field *find_field(const struct json_type *type, const char *key)
+static const struct json_field *find_embedded_field(const struct json_type *type, const char *key)
 {
     size_t len;
     const struct json_field *fields = type->fields(&len);
@@ -352,8 +382,8 @@ static const struct json_field *find_field(const struct json_type *type, const c
 static uint64_t hash_without_version(const struct k8s_object *object)
 {
     const struct json_type *type = k8s_object_type(object);
-    const struct json_field *metadata = find_field(type, "metadata");
-    const struct json_field *version = metadata ? find_field(metadata->type, "resourceVersion") : NULL;
+    const struct json_field *metadata = find_embedded_field(type, "metadata");
+    const struct json_field *version = metadata ? find_embedded_field(metadata->type, "resourceVersion") : NULL;
     AUTO(free) char *copy = memcpy(xmalloc(type->size), k8s_object_get(object), type->size);
 
     if (version)
@@ -370,6 +400,17 @@ void snapshot_changed(struct snapshot *s, const struct k8s_object *before, const
         save_in(s, SETTLE_MS);
 }
 
+void snapshots_certificates_changed(struct snapshots *all)
+{
+    struct snapshot *s;
+
+    if (!all)
+        return;
+    map_each(s, &all->by_name)
+        if (s->state == SNAPSHOT_SAVING && !s->dirty)
+            save_in(s, SETTLE_MS);
+}
+
 /* ---- lifecycle ---- */
 
 static void snapshot_on_timer(struct loop_timer *t)
@@ -379,7 +420,7 @@ static void snapshot_on_timer(struct loop_timer *t)
 
     if (s->state == SNAPSHOT_WAITING) {
         s->state = SNAPSHOT_RESTORING;
-        s->restore = job_new(s, run_load, on_loaded);
+        s->restore = job_new(s, run_snapshot_load, on_loaded);
         job_submit(s->restore);
     } else if (s->state == SNAPSHOT_RESTORING) {
         deliver_objects(s);
@@ -403,6 +444,7 @@ struct snapshot *snapshot_open(struct k8s_client *client, const struct k8s_watch
     if (!s) {
         s = NEW(struct snapshot);
         s->client = client;
+        s->dir = all->dir;
         s->path = xasprintf("%s/%s.json", all->dir, opts->snapshot);
         s->temporary = xasprintf("%s/.%s.json.tmp", all->dir, opts->snapshot);
         s->marker = xasprintf("%s/%s.listed", all->run_dir, opts->snapshot);
@@ -424,11 +466,11 @@ void snapshot_close(struct snapshot *s, bool discard)
     if (!s)
         return;
     if (discard)
-        job_submit(job_new(s, run_discard, job_free));
+        job_submit(job_new(s, run_snapshot_discard, job_free));
     else
         save_changes(s);
     s->dirty = false;
-    set_state(s, SNAPSHOT_CLOSED);
+    snapshot_set_state(s, SNAPSHOT_CLOSED);
     free(TAKE_PTR(s->query));
 }
 

@@ -32,6 +32,9 @@ void snapshot_supersede(struct snapshot *s);
 /* The owner's objects are the server's from now on, so they are saved. */
 void snapshot_start_saving(struct snapshot *s);
 void snapshot_changed(struct snapshot *s, const struct k8s_object *before, const struct k8s_object *after);
+void snapshots_certificates_changed(struct snapshots *all);
 
+/* Compares two values of the file's key "source". Pure. */
+bool snapshot_sources_match(const char *a, const char *b);
 /* Returns the earliest time of the next write, after one of that size. Pure. */
 int64_t snapshot_next_write_ms(int64_t previous_ms, int64_t now_ms, size_t bytes);

@@ -182,6 +182,15 @@ FACT(a_refusal_or_another_cluster_restores_nothing)
     expect_no_restore();
 }
 
+FACT(a_snapshot_survives_the_rotation_of_the_ca)
+{
+    assert_true(snapshot_sources_match("query old", "query new old"));
+    assert_true(snapshot_sources_match("query old new", "query new"));
+    assert_false(snapshot_sources_match("query old", "query new"));
+    assert_false(snapshot_sources_match("query old", "other old"));
+    assert_false(snapshot_sources_match("", "query old"));
+}
+
 FACT(a_new_resource_version_alone_is_not_saved)
 {
     start("a:1:x");
