@@ -20,6 +20,7 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <netinet/ip.h>
 #include <netinet/ip6.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/mem.h"
