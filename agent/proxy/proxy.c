@@ -22,7 +22,7 @@
 
 static const char mod[] = "proxy";
 
-enum { SYNCS_PER_SECOND = 10, SYNCS_BURST = 10 };
+enum { SYNCS_PER_SECOND = 10, SYNCS_BURST = 10, DNS_PORT = 53, DNS_BYPASS_TRIAL_MS = 20000 };
 enum { DNS_GRACE_S = 30 };
 enum watched { SERVICES, SLICES, WATCHED_NR };
 
@@ -54,6 +54,8 @@ struct proxy {
     struct rt_services *rules;
     struct proxy_health health;
     char *failure;
+    bool bypasses_dns;
+    int64_t dns_trial_end_boot_ms;
     struct offline_dns_config dns_config;
     struct offline_dns *dns;
     struct loop_timer dns_timer;
@@ -102,6 +104,24 @@ static void bypass_api_server(struct proxy *p)
         frontends[i] = (struct rt_frontend){ .kind = RT_FRONTEND_BYPASS, .protocol = RT_TCP, .at = peers[i] };
     if (len)
         rt_services_set(p->rules, "API server", frontends, len);
+}
+
+/* A Service can block the node's name server, but it can also be that server. While the API server's name does not
+ * resolve, the node therefore tries it with and without Services in turn, and keeps what works. */
+static void alternate_dns_bypass(struct proxy *p)
+{
+    static const struct rt_frontend frontends[] = {
+        { .kind = RT_FRONTEND_BYPASS, .protocol = RT_UDP, .at = { { .len = 4 }, DNS_PORT } },
+        { .kind = RT_FRONTEND_BYPASS, .protocol = RT_TCP, .at = { { .len = 4 }, DNS_PORT } },
+        { .kind = RT_FRONTEND_BYPASS, .protocol = RT_UDP, .at = { { .len = 16 }, DNS_PORT } },
+        { .kind = RT_FRONTEND_BYPASS, .protocol = RT_TCP, .at = { { .len = 16 }, DNS_PORT } },
+    };
+
+    if (clock_boot_ms() < p->dns_trial_end_boot_ms)
+        return;
+    p->dns_trial_end_boot_ms = clock_boot_ms() + DNS_BYPASS_TRIAL_MS;
+    p->bypasses_dns = !p->bypasses_dns;
+    rt_services_set(p->rules, "name servers", frontends, p->bypasses_dns ? ARRAY_LEN(frontends) : 0);
 }
 
 static void sync_service(struct proxy *p, struct proxy_service *s)
@@ -303,6 +323,9 @@ static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, cons
 
     kind->forbidden = outcome == K8S_FORBIDDEN;
     bypass_api_server(kind->proxy); /* Its address may be new. */
+    /* libcurl has no error code for "Resolving timed out". The other message is "Could not resolve host". */
+    if (outcome == K8S_UNREACHABLE && strcasestr(err->msg, " resolv"))
+        alternate_dns_bypass(kind->proxy);
     if (!log_is_news(clock_boot_ms(), "watch services %d %d", outcome, err->code))
         return;
     log_warn(mod,

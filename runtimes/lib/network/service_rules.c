@@ -257,7 +257,7 @@ static void need_base_chain(const struct service_rules *r, const char *name, con
 
 /* Declares a set or verdict map for each family, and appends the rules that look the packet up in them. */
 static void put_lookups(const struct service_rules *r, enum service_match match, enum service_role role,
-                        struct buf *ret)
+                        const char *verdict, struct buf *ret)
 {
     for (const struct family *f = families; f < families + ARRAY_LEN(families); f++) {
         const struct service_key key = { .match = match, .at.address.len = f->len };
@@ -277,7 +277,7 @@ static void put_lookups(const struct service_rules *r, enum service_match match,
         if (role == ROLE_DISPATCH)
             buf_printf(ret, "%s vmap @%s\n", lookup, set);
         else
-            buf_printf(ret, "%s @%s %s\n", lookup, set, role == ROLE_BYPASS ? "accept" : "goto refuse");
+            buf_printf(ret, "%s @%s %s\n", lookup, set, verdict);
     }
 }
 
@@ -285,7 +285,10 @@ static void need_bypass(const struct service_rules *r)
 {
     AUTO(buf_done) struct buf rules = BUF_TEXT;
 
-    put_lookups(r, MATCH_FROM_NODE, ROLE_BYPASS, &rules);
+    put_lookups(r, MATCH_FROM_NODE, ROLE_BYPASS, "accept", &rules);
+    put_lookups(r, MATCH_ADDRESS, ROLE_UNSERVED, "return", &rules);
+    buf_puts(&rules, "ip daddr & 0.0.0.0 . meta l4proto . th dport @node4_bypass accept\n"
+                     "ip6 daddr & :: . meta l4proto . th dport @node6_bypass accept\n");
     need_base_chain(r, "bypass", "", buf_str(&rules));
 }
 
@@ -294,7 +297,7 @@ static void need_dispatch(const struct service_rules *r)
     AUTO(buf_done) struct buf rules = BUF_TEXT;
 
     for (enum service_match match = MATCH_PORT; match <= MATCH_ADDRESS; match++)
-        put_lookups(r, match, ROLE_DISPATCH, &rules);
+        put_lookups(r, match, ROLE_DISPATCH, NULL, &rules);
     need_base_chain(r, SERVICE_ENTRY_CHAIN, "", buf_str(&rules));
     need_base_chain(r, "nat_prerouting", "type nat hook prerouting priority -101;", "goto " SERVICE_ENTRY_CHAIN "\n");
     need_base_chain(r, "nat_output", "type nat hook output priority -101;",
@@ -307,10 +310,10 @@ static void need_refusal(const struct service_rules *r)
 
     /* TCP clients would heed an ICMP error a second late. */
     need_base_chain(r, "refuse", "", "meta l4proto tcp reject with tcp reset\nreject\n");
-    put_lookups(r, MATCH_ADDRESS, ROLE_UNSERVED, &rules);
+    put_lookups(r, MATCH_ADDRESS, ROLE_UNSERVED, "goto refuse", &rules);
     buf_puts(&rules, "ct status dnat accept\n"); /* An endpoint may be the external address of another Service. */
-    put_lookups(r, MATCH_PORT, ROLE_UNSERVED, &rules);
-    put_lookups(r, MATCH_NODE_PORT, ROLE_UNSERVED, &rules);
+    put_lookups(r, MATCH_PORT, ROLE_UNSERVED, "goto refuse", &rules);
+    put_lookups(r, MATCH_NODE_PORT, ROLE_UNSERVED, "goto refuse", &rules);
     need_base_chain(r, "unallocated", "", "");
     buf_puts(&rules, "goto unallocated\n");
     need_base_chain(r, "no_endpoints", "", buf_str(&rules));

@@ -28,6 +28,7 @@ struct table_frontend {
     struct service_elements installed;
     struct table_objects objects; /* without the common ones */
     uint64_t flows_hash;
+    bool was_claimed; /* in this process */
 };
 
 struct claim {
@@ -209,12 +210,12 @@ static void sync_frontend(struct service_table *t, struct table_frontend *f, str
     char text[SERVICE_KEY_TEXT_BYTES];
 
     list_remove(&f->node);
-    if (!wanted && !t->complete)
+    if (!wanted && !t->complete && !f->was_claimed)
         return;
     if (wanted)
         service_rules_frontend(&(struct service_rules){ t->config, use_object, &user }, wanted, &elements);
     service_elements_diff(&f->key, &f->installed, &elements, &ret->transaction);
-    if (f->key.protocol == RT_UDP)
+    if (f->key.protocol == RT_UDP && f->key.match != MATCH_FROM_NODE)
         allow_flows(f, wanted, &ret->flows);
     free(TAKE(f->installed, elements).items);
     release_objects(t, TAKE(f->objects, objects));
@@ -280,6 +281,7 @@ void service_table_set(struct service_table *t, const char *owner, const struct 
         c->wanted.local.items = copy_array(f->local.items, f->local.len, sizeof(*f->local.items));
         c->wanted.serving.items = copy_array(f->serving.items, f->serving.len, sizeof(*f->serving.items));
         c->wanted.sources = copy_array(f->sources, f->sources_len, sizeof(*f->sources));
+        c->frontend->was_claimed = true;
         list_push_back(&c->frontend->claims, &c->node);
         mark_dirty(t, c->frontend);
     }

@@ -301,6 +301,12 @@ FACT(a_machine_with_an_external_address_loses_only_the_ports_of_the_service)
     set_services(s, services, 1);
     assert_non_null(node_reach(NULL, SOCK_STREAM, NODE_OUTSIDE, 80, there_80));
     assert_non_null(node_reach("/tmp/ns/outside", SOCK_STREAM, NODE_ADDRESS, 80, here_80));
+
+    rt_services_set(s, "server", &FRONTEND(BYPASS, "0.0.0.0", 80, ), 1);
+    set_services(s, services, 1);
+    assert_non_null(node_reach(NULL, SOCK_STREAM, NODE_OUTSIDE, 80, there_80));
+    set_services(s, &FRONTEND(CLUSTER_IP, NODE_OUTSIDE, 0, ), 1);
+    assert_refused(NULL, NODE_OUTSIDE, 80);
     rt_services_free(s, false);
 }
 

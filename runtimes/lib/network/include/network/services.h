@@ -20,7 +20,9 @@ struct rt_services;
 
 /* If several frontends have the same address and port, the first kind wins. */
 enum rt_frontend_kind {
-    RT_FRONTEND_BYPASS, /* No rule touches connections from the node itself. Other clients get the next kind. */
+    /* No rule touches connections from the node itself, and other clients get the next kind. 0.0.0.0 and :: stand for
+     * all addresses but cluster IPs. */
+    RT_FRONTEND_BYPASS,
     RT_FRONTEND_CLUSTER_IP,
     RT_FRONTEND_NODE_PORT, /* Its address is 0.0.0.0 or ::, which stands for this node's addresses of that family. */
     RT_FRONTEND_LOAD_BALANCER,
