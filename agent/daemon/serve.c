@@ -38,7 +38,7 @@ static void list_usage(void *user, struct arena *arena, struct server_usage *ret
 static bool put_node(void *user, struct buf *out)
 {
     const struct daemon *d = user;
-    const struct k8s_node *node = node_object(d->node);
+    const struct k8s_node *node = node_latest_object(d->node);
 
     return node && json_encode(&k8s_node_type, node, out) == 0;
 }
@@ -62,7 +62,7 @@ static void serve_trouble(struct server *s, struct httpd_request *r)
 /* The stored Ready condition may be that of the previous agent, so it supplies only the message. */
 static const char *reason_not_ready(const struct daemon *d)
 {
-    const struct k8s_node *node = node_object(d->node);
+    const struct k8s_node *node = node_latest_object(d->node);
     const char *trouble = k8s_client_trouble(d->client);
 
     if (trouble)

@@ -362,6 +362,11 @@ const struct k8s_node *node_object(const struct node *n)
     return node_of(n->notified);
 }
 
+const struct k8s_node *node_latest_object(const struct node *n)
+{
+    return n->notified ? node_of(n->object ? n->object : n->notified) : NULL;
+}
+
 const struct k8s_resource_list *node_allocatable(const struct node *n)
 {
     return &n->allocatable;

@@ -77,8 +77,9 @@ void node_images_changed(struct node *n); /* the list is read again with the nex
 void node_read(struct node *n);
 int64_t node_read_boot_ns(const struct node *n); /* when the last one that succeeded was begun; 0: none */
 
-/* The object as the API server has it; NULL: not known yet. Borrowed until the next round of the loop. */
+/* The object as of the last changed(); NULL: not known yet. Borrowed until the next round of the loop. */
 const struct k8s_node *node_object(const struct node *n);
+const struct k8s_node *node_latest_object(const struct node *n); /* the same, with its current conditions */
 /* What admission measures pods against; computed here, also before registration. Borrowed, like the above. */
 const struct k8s_resource_list *node_allocatable(const struct node *n);
 /* The version that the node reports, such as "v1.34.0". It is not newer than the API server's, once that is known. */
