@@ -22,7 +22,7 @@
 
 static const char mod[] = "proxy";
 
-enum { SYNCS_PER_SECOND = 10, SYNCS_BURST = 10, DNS_PORT = 53, DNS_BYPASS_TRIAL_MS = 20000 };
+enum { SYNCS_PER_SECOND = 10, SYNCS_BURST = 10, SERVICES_PER_PASS = 500, DNS_PORT = 53, DNS_BYPASS_TRIAL_MS = 20000 };
 enum { DNS_GRACE_S = 30 };
 enum watched { SERVICES, SLICES, WATCHED_NR };
 
@@ -51,6 +51,7 @@ struct proxy {
     struct list dirty;
     struct pass pass;
     struct rate_limit rate;
+    bool has_backlog; /* The last pass has left Services for the next one, so that the loop is not blocked. */
     struct rt_services *rules;
     struct proxy_health health;
     char *failure;
@@ -146,14 +147,23 @@ static void proxy_on_pass(struct pass *pass)
 
     if (!p->kinds[SERVICES].complete || !p->kinds[SLICES].complete)
         return;
-    if (!rate_limit_try(&p->rate, clock_boot_ms())) {
+    if (!p->has_backlog && !rate_limit_try(&p->rate, clock_boot_ms())) {
         pass_schedule_at(pass, clock_boot_ms() + 1000 / SYNCS_PER_SECOND);
         return;
     }
     bypass_api_server(p);
-    list_each(s, &p->dirty, struct proxy_service, node)
+    size_t count = 0;
+
+    list_each(s, &p->dirty, struct proxy_service, node) {
+        if (count++ == SERVICES_PER_PASS)
+            break;
         sync_service(p, s);
-    rt_services_complete(p->rules);
+    }
+    p->has_backlog = !list_empty(&p->dirty);
+    if (p->has_backlog)
+        pass_schedule(pass);
+    else
+        rt_services_complete(p->rules);
 }
 
 static void proxy_on_sync(void *user, const struct err *err)
