@@ -267,7 +267,7 @@ void service_table_set(struct service_table *t, const char *owner, const struct 
     struct owner *old = map_remove(&t->owners, owner);
     struct owner *o = len ? xcalloc(1, sizeof(*o) + len * sizeof(*o->claims)) : NULL;
 
-    if (o) {
+    if (len) {
         o->name = xstrdup(owner);
         (void)map_put(&t->owners, owner, o);
     }
