@@ -34,13 +34,11 @@
 #include "image_gc/image_gc.h"
 #include "leftovers/leftovers.h"
 #include "machine/oom_watcher.h"
-#include "network/services.h"
 #include "network/util_chains.h"
 #include "node/resources.h"
 #include "pinning/pinning.h"
 #include "pod/reclaim.h"
 #include "policy/policy.h"
-#include "runtime/programs.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
 
@@ -258,12 +256,6 @@ static void on_node_seen(void *user, const struct k8s_node *node)
     csi_set_node(d->csi, node);
     routes_set_node(d->routes, node);
     proxy_set_node(d->proxy, node);
-}
-
-static void on_proxy_failure(void *user, const char *message)
-{
-    struct daemon *d = user;
-    node_set_proxy_failure(d->node, message);
 }
 
 static size_t daemon_volumes_in_use(void *user, const char **ret, size_t max)
@@ -553,31 +545,7 @@ static int daemon_start(struct daemon *d, struct err *err)
         return err->code;
     daemon_renew_certificates(d);
     report_skipped_cni_config(d);
-    if (str_eq(d->config->network_services, "builtin")) {
-        AUTO(free) char *table = xasprintf("%s" RT_SERVICES_TABLE, d->config->bridge_name);
-        d->dns_program = runtime_program("oarsman-dns");
-        const struct offline_dns_config dns = { .program = d->dns_program,
-                                                .bridge = d->config->bridge_name,
-                                                .domain = d->config->cluster_domain,
-                                                .addresses = d->config->cluster_dns,
-                                                .resolv_conf = d->config->resolv_conf };
-        d->proxy = proxy_new(&(struct proxy_opts){ .client = d->client,
-                                                   .network = runtime_stack_network(d->stack),
-                                                   .node_name = d->facts.name,
-                                                   .bridge = d->config->bridge_name,
-                                                   .table = table,
-                                                   .dns = dns,
-                                                   .on_failure = on_proxy_failure,
-                                                   .user = d });
-        d->routes = routes_new(&(struct routes_opts){ .client = d->client,
-                                                      .network = runtime_stack_network(d->stack),
-                                                      .node_name = d->facts.name,
-                                                      .bridge = d->config->bridge_name,
-                                                      .mtu = (unsigned)d->config->bridge_mtu,
-                                                      .non_masquerade_cidrs = d->config->bridge_non_masquerade_cidrs,
-                                                      .overlay_mode = d->config->overlay_mode,
-                                                      .overlay_port = (uint16_t)d->config->overlay_port });
-    }
+    daemon_open_proxy_and_routes(d);
     if (pods_len(d->runner->pods) > 0) /* After a reboot, recorded pods start without the API server. */
         daemon_maintain_util_chains(d);
     daemon_watch_machine(d);

@@ -154,8 +154,9 @@ void daemon_measure_machine(void *user);
 void daemon_watch_machine(struct daemon *d);
 /* Reads certificates again if their files have changed. user: the daemon. */
 void daemon_check_certificates(void *user);
-/* network_policy.c */
+/* builtin_network.c */
 int daemon_open_policy(struct daemon *d, struct err *err);
+void daemon_open_proxy_and_routes(struct daemon *d);
 /* pinning.c */
 int daemon_open_pinning(struct daemon *d, struct err *err);
 uint64_t daemon_numa_affinity(void *user, const char *pod_uid, const char *container);
