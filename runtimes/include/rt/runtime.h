@@ -204,10 +204,18 @@ struct rt_sandbox {
     const char *cgroup;      /* The pod's cgroup, which is normally cgroup_parent. It is NULL if there is none. */
     bool cgroup_is_absolute; /* The cgroups of the pod and its containers are not below the node's cgroup prefix. */
     bool own_network;
+    bool is_asleep; /* Its containers are frozen. It stays READY, and they stay RUNNING. */
 };
 struct rt_sandbox_list {
     const struct rt_sandbox *items;
     size_t len;
+};
+/* A probe sets this IP_TTL or IPV6_UNICAST_HOPS, so that its packets are not traffic. A socket's mark would be lost
+ * between network namespaces. No system starts its packets near this value. */
+enum { RT_PROBE_TTL = 160 };
+struct rt_activity {
+    bool had_traffic;      /* since the previous call. It is true in this process's first call, and after a sleep. */
+    uint64_t cpu_usage_ns; /* of the pod's cgroup, in total */
 };
 struct rt_sandboxes {
     const struct rt_sandboxes_ops *ops;
@@ -229,6 +237,16 @@ struct rt_sandboxes_ops {
     /* Likewise of a group that those of pods lie in, the front of their cgroup_parent; made where it is missing. */
     struct rt_op *(*update_parent)(struct rt_sandboxes *s, const char *cgroup, const struct rt_resources *r,
                                    const struct rt_call *call);
+
+    /* The last three are NULL in a backend whose pods cannot sleep. The first two fail with -ENOTSUP and a message for
+     * the user if this sandbox cannot. The first call of activity() starts the observation. result: rt_activity */
+    struct rt_op *(*activity)(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
+    /* Ends once the containers are frozen; their memory is reclaimed afterwards. -EBUSY: the pod is not idle, because
+     * traffic has come since the last activity(), an operation or a command is running, or a connection has sent data
+     * in the last idle_ms. Traffic, the exit of a container, and every operation that needs the pod wake it, and
+     * RT_EVENT_SANDBOX_WOKE follows. */
+    struct rt_op *(*sleep)(struct rt_sandboxes *s, const char *id, int64_t idle_ms, const struct rt_call *call);
+    struct rt_op *(*wake)(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
 };
 
 /* ---- Containers ------------------------------------------------------------------------------------------- */
@@ -432,6 +450,7 @@ enum rt_event_kind {
     RT_EVENT_SANDBOX_CHANGED,
     RT_EVENT_IMAGES_CHANGED,
     RT_EVENT_HEALTH_CHANGED,
+    RT_EVENT_SANDBOX_WOKE, /* The message is "traffic", "operation" or "fault". */
 };
 struct rt_event {
     enum rt_event_kind kind;
