@@ -314,6 +314,8 @@ const struct setting settings[] = {
       .fallback = "0s",
       .help = "longest time that a starting container may run without its CPU limit, if an annotation "
               "requests it; 0s allows none" },
+    { OARSMAN("podSleep"), BOOL(pod_sleep), .flag = "pod-sleep", .fallback = "false",
+      .help = "let idle pods sleep if the annotation oarsman.dev/sleep-after requests it" },
     { OARSMAN("stallTimeout"), DURATION(stall_timeout_ms, 2000, 3600000), .flag = "stall-timeout", .fallback = "1m",
       .help = "time after which blocked workers make /healthz fail and the node NotReady; a blocked event loop gets "
               "half of it" },

@@ -93,6 +93,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .log_check_ms = c->log_monitor_ms,
         .old_logs_bytes = c->old_logs_bytes,
         .max_boost_ms = c->max_boost_ms,
+        .allows_sleep = c->pod_sleep,
         .image_access = { .mode = rt_access_mode_from_name(config_image_verification_policy(c)),
                           .allowlist = (const char *const *)c->image_verification_allowlist },
         .compute = { .memory_capacity_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),

@@ -20,6 +20,7 @@ extern struct metric pods_start_seconds; /* from a pod's arrival until it runs *
 extern struct metric pods_work_seconds;  /* by operation_type: "create" is the same, and "sync" is one pass */
 /* The duration and the period of the check of all logs, which is the only regular visit of all containers. */
 extern struct metric pods_log_check_seconds, pods_log_check_interval_seconds;
+extern struct metric pods_sleeps, pods_wakeups;
 
 /* ---- Lifetime ---- */
 
@@ -43,6 +44,8 @@ void pods_sources_ready(struct pods *p);
 void pods_settings_changed(struct pods *p);
 /* Something that the pod waits for may have happened. */
 void pods_wake(struct pods *p, const char *uid);
+/* A session, such as an exec, has begun (1) or ended (-1). The pod does not sleep while it has one. */
+void pods_count_session(struct pods *p, const char *uid, int change);
 /* An object that the pod refers to has been resolved or has changed. Steps that need it are retried at once. */
 void pods_refs_changed(struct pods *p, const char *uid);
 /* Stops the pod, which fails with this reason. Only the reason "Evicted" has an event, which gets the annotations if
@@ -98,8 +101,9 @@ struct pod_view { /* borrowed until the next round of the loop */
     const struct k8s_pod_status *status; /* the latest; NULL before the first one */
     const char *sandbox_id;              /* NULL if no sandbox is ready */
     const char *waits_for;               /* a sentence that says why the pod makes no progress, or NULL */
-    bool has_volumes;                    /* Its volumes have been mounted. */
-    bool is_evicted;                     /* by eviction, not by preemption or a shutdown */
+    bool is_asleep;
+    bool has_volumes;  /* Its volumes have been mounted. */
+    bool is_evicted;   /* by eviction, not by preemption or a shutdown */
     bool is_abandoned; /* It has been removed and has stopped, but its quarantine prevents the cleanup. */
     bool is_cleaned;   /* It has ended, and has no sandbox, container or volume left. */
     /* See pod_record_is_remnant(). If a source wants the pod again, it starts as a new one once this one has gone. */

@@ -19,6 +19,14 @@ void probes_listen(struct probes *p, pod_probed_fn fn, void *user);
  * call. Its pointers, except for id and address, stay valid for as long as pod.
  */
 void probes_set(struct probes *p, struct k8s_object *pod, const struct probe_target *targets, size_t len);
+/* Called before the first of a pod's overlapping checks starts, and after the last has ended or was cancelled. */
+typedef void (*pod_probing_fn)(void *user, const char *uid, bool is_probing);
+/* fn gets the user of probes_listen(). It must not call the functions of this header. */
+void probes_on_probing(struct probes *p, pod_probing_fn fn);
+/* Paused probes finish their checks, start no new ones, and keep their verdicts. It applies to those that are set. */
+void probes_pause(struct probes *p, const char *uid, bool is_paused);
+/* Returns true if the last check of one of the pod's probes has failed. */
+bool probes_are_failing(const struct probes *p, const char *uid);
 
 struct hooks;
 struct pod_hook {                     /* postStart or preStop */

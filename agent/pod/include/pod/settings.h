@@ -37,8 +37,9 @@ struct pod_settings {
     int64_t log_max_bytes;             /* of one log file: beyond it is rotated */
     int64_t log_max_files;             /* of one container, the current one included */
     int64_t log_check_ms;
-    int64_t old_logs_bytes;   /* of one container's runs before the previous one; 0: none are kept */
-    int64_t max_boost_ms;     /* the longest startup CPU boost; 0: none is allowed */
+    int64_t old_logs_bytes; /* of one container's runs before the previous one; 0: none are kept */
+    int64_t max_boost_ms;   /* the longest startup CPU boost; 0: none is allowed */
+    bool allows_sleep;
     struct crash_log crashes; /* of earlier agents; a subject is a pod's UID */
     struct rlimit_policy rlimits;
     struct rt_access_policy image_access;

@@ -101,6 +101,7 @@ struct server_pods {
     bool (*is_running)(void *user, const struct server_container *c, const char *id); /* that run */
     /* 0; SERVER_NOT_FOUND: there is no such pod; SERVER_BAD_REQUEST: nothing of it runs that could be spoken with. */
     int (*find_target)(void *user, const struct server_container *c, struct server_target *ret, struct err *err);
+    void (*count_session)(void *user, const char *uid, int change); /* as pods_count_session(); may be NULL */
 };
 
 /* Functions of its owner, likewise. NULL: not available. */

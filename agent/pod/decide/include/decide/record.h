@@ -172,6 +172,8 @@ struct pod_live {
     bool replaced;     /* The reason in unsupported is that the node does the pod's job itself. */
     bool reported_unsupported, reported_network;
 
+    bool shows_sleep; /* The status has the condition of sleep.h. */
+
     bool status_delivered; /* The API server has the latest status. */
     bool api_deleted;      /* The API server has accepted the DELETE request. */
 

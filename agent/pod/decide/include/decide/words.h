@@ -62,13 +62,16 @@ enum word {
     WORD_BOOST_ENDED,     /* cause */
     WORD_BOOST_FAILED,    /* error */
     WORD_KILLING_BOOSTED, /* container */
-    WORD_PULL_SECRETS,    /* names, separated by commas */
-    WORD_DNS_CONFIG,      /* message */
-    WORD_NO_CLUSTER_DNS,  /* pod */
-    WORD_ENV_NAMES,       /* message */
-    WORD_DATA_FOLDERS,    /* error: nothing of the pod can be written to the disk */
-    WORD_OWNERSHIP_SLOW,  /* volume */
-    WORD_CLAIMS_AWAITED,  /* why */
+    WORD_SLEEP_REFUSED,   /* cause */
+    WORD_SLEEP_FAILED,    /* error */
+    WORD_IDLE,
+    WORD_PULL_SECRETS,   /* names, separated by commas */
+    WORD_DNS_CONFIG,     /* message */
+    WORD_NO_CLUSTER_DNS, /* pod */
+    WORD_ENV_NAMES,      /* message */
+    WORD_DATA_FOLDERS,   /* error: nothing of the pod can be written to the disk */
+    WORD_OWNERSHIP_SLOW, /* volume */
+    WORD_CLAIMS_AWAITED, /* why */
     WORD_PINNING_AWAITED,
     WORD_NOT_PINNED,
     WORD_CPUSET_FAILED,
