@@ -107,6 +107,8 @@ function(oarsman_unit_test name)
     set(target ${name}_${folder})
   endif()
   add_executable(${target} ${name}.c ${A_SOURCES})
+  # The code under test keeps the flags of the build. Optimizing the test itself takes longer than running it.
+  set_property(SOURCE ${name}.c APPEND PROPERTY COMPILE_OPTIONS -O0 -U_FORTIFY_SOURCE)
   target_include_directories(${target} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${A_INCLUDE})
   target_link_libraries(${target} PRIVATE ${A_LINK} fact oarsman_flags)
   set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
