@@ -418,6 +418,14 @@ const struct setting settings[] = {
     { OARSMAN("images.preloadDir"), PATH(image_preload_dir), .flag = "image-preload-dir",
       .help = "watched directory of image archives, which are loaded and never garbage-collected; if empty, "
               "STATE-DIR/preload" },
+    { OARSMAN("apiServer.addresses"), STRINGS(api_server_addresses), .flag = "api-server-addresses",
+      .help = "API servers, as HOST:PORT, that the agent can use when the kubeconfig's server fails" },
+    { OARSMAN("apiServer.discovery"), BOOL(api_server_discovery), .flag = "api-server-discovery", .fallback = "false",
+      .help = "also use the API servers in the endpoints of the Service kubernetes, and remember them" },
+    { OARSMAN("apiServer.localPorts"), STRINGS(api_server_local_ports), .flag = "api-server-local-ports",
+      .help = "loopback ports forwarded to the API servers: PORT, or PORT:REMOTE_PORT for another port there" },
+    { OARSMAN("apiServer.tunnelURL"), STRING(api_server_tunnel_url), .flag = "api-server-tunnel-url",
+      .help = "tunnel of k3s or RKE2 for logs and exec, such as https://HOST:6443/v1-k3s/connect" },
     { OARSMAN("registerTaint"), BOOL(register_taint), .flag = "register-taint", .fallback = "true",
       .help = "register with the taint oarsman.dev/node=:NoSchedule, in addition to configured ones" },
 };

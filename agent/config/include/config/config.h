@@ -169,6 +169,9 @@ struct config {
     int64_t image_pull_memory_bytes, image_progress_timeout_ms, image_min_free_bytes;
     int64_t image_max_layer_bytes, image_max_layer_entries, image_max_layers, image_max_config_bytes;
     bool register_taint;
+    char **api_server_addresses, **api_server_local_ports;
+    bool api_server_discovery;
+    char *api_server_tunnel_url;
 
     const struct config_virtual_node *virtual_node; /* no setting, and borrowed; NULL on an ordinary node */
 };
