@@ -2,6 +2,8 @@
 /* fit.c - valid settings that have no effect, because of a feature gate or because of the machine. Pure. */
 #include "setting.h"
 
+#include <stdio.h>
+
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -62,6 +64,14 @@ static bool gate_or(const struct config *c, const char *name, bool fallback)
 const char *config_image_verification_policy(const struct config *c)
 {
     return gate_or(c, VERIFIED_IMAGES, true) ? c->image_verification_policy : "NeverVerify";
+}
+
+const char *config_reported_version(const struct config *c)
+{
+    int end = 0;
+
+    (void)sscanf(str_or(c->version, ""), "v1.%*[0-9].%*[0-9]%n%*1[+-]%*[0-9A-Za-z.+-]%n", &end, &end);
+    return end > 0 && !c->version[end] ? c->version : NULL;
 }
 
 bool config_has_memory_qos(const struct config *c)
@@ -133,6 +143,8 @@ void config_check_machine(const struct config *c, const struct config_machine *m
 
     findings_init(&findings);
     warn_of_cri_settings(c, &findings);
+    if (!str_eq(str_or(c->version, "false"), "false") && !config_reported_version(c))
+        findings_warn_value(&findings, c, &c->version, "not honoured: expected a version such as v1.33.4");
     if (!machine->cgroup_v2 && str_eq(c->swap_behavior, "LimitedSwap"))
         findings_warn_value(&findings, c, &c->swap_behavior,
                             "not honoured: LimitedSwap needs cgroup v2, so NoSwap applies");

@@ -41,6 +41,9 @@ const struct setting settings[] = {
     { .flag = "cloud-provider",
       STRING(cloud_provider),
       .help = "external: a cloud controller manager sets the node's addresses and removes its initial taint" },
+    { .flag = "version",
+      STRING(version),
+      .help = "exact kubeletVersion of the Node, such as v1.33.4; if empty, it follows the API server" },
     { .flag = "node-labels",
       MAP(node_labels),
       .value_optional = true,
@@ -426,6 +429,8 @@ const struct setting settings[] = {
       .help = "loopback ports forwarded to the API servers: PORT, or PORT:REMOTE_PORT for another port there" },
     { OARSMAN("apiServer.tunnelURL"), STRING(api_server_tunnel_url), .flag = "api-server-tunnel-url",
       .help = "tunnel of k3s or RKE2 for logs and exec, such as https://HOST:6443/v1-k3s/connect" },
+    { OARSMAN("k3sURL"), STRING(k3s_url), .flag = "k3s-url",
+      .help = "k3s or RKE2 server that renews the node's certificates, such as https://HOST:6443/v1-k3s" },
     { OARSMAN("registerTaint"), BOOL(register_taint), .flag = "register-taint", .fallback = "true",
       .help = "register with the taint oarsman.dev/node=:NoSchedule, in addition to configured ones" },
 };

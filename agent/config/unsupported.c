@@ -109,7 +109,6 @@ static const struct unsupported table[] = {
     ONLY_FLAG("housekeeping-interval", "", NO_CADVISOR),
 
     ONLY_FLAG("pod-sysctls", "", "sysctls are taken only from the pod spec"), /* GKE's kubelet has it. */
-    ONLY_FLAG("version", "false", "the node reports the version of Kubernetes that the agent implements"),
 
     /* Gone from the kubelet; scripts still carry them. */
     ONLY_FLAG("allow-privileged", "true", "admission control restricts privileged containers", .refuse = true,

@@ -183,8 +183,9 @@ static void set_node_info(const struct node_status_in *in, struct arena *arena, 
         .os_image = arena_strdup(arena, f->os_image),
         .container_runtime_version =
             arena_printf(arena, "%s://%s", str_or(in->runtime_name, "oarsman"), str_or(in->runtime_version, "unknown")),
-        .kubelet_version =
-            arena_printf(arena, "%s+%s", str_or(in->kubernetes_version, KUBERNETES_VERSION), build_version_metadata),
+        .kubelet_version = str_or(
+            config_reported_version(in->config),
+            arena_printf(arena, "%s+%s", str_or(in->kubernetes_version, KUBERNETES_VERSION), build_version_metadata)),
         .kube_proxy_version = "",
         .operating_system = "linux",
         .running_in_user_namespace = { true, f->in_user_namespace },

@@ -27,7 +27,7 @@ static const struct distribution distributions[] = {
       "--pod-sysctls=net.core.somaxconn=1024,net.ipv4.ip_forward=1 --version=v1.33.4-gke.1000",
       "featureGates: {ExecProbeTimeout: false}\nkernelMemcgNotification: true\nreadOnlyPort: 10255\n"
       "evictionHard: {pid.available: 10%}\n",
-      "readOnlyPort --experimental-mounter-path --volume-plugin-dir --pod-sysctls --version featureGates" },
+      "readOnlyPort --experimental-mounter-path --volume-plugin-dir --pod-sysctls featureGates" },
     { "AKS",
       "--enable-server --node-labels=kubernetes.azure.com/kubelet-identity-client-id=,agentpool=a --feature-gates= "
       "--azure-container-registry-config=/etc/kubernetes/azure.json --cgroups-per-qos=true --event-qps=0 "

@@ -58,6 +58,7 @@ struct config {
     char *hostname_override;
     char **node_ips;
     char *cloud_provider;
+    char *version; /* see config_reported_version() */
     struct config_map node_labels;
     char *root_dir;
     char *cert_dir;
@@ -172,6 +173,7 @@ struct config {
     char **api_server_addresses, **api_server_local_ports;
     bool api_server_discovery;
     char *api_server_tunnel_url;
+    char *k3s_url;
 
     const struct config_virtual_node *virtual_node; /* no setting, and borrowed; NULL on an ordinary node */
 };
@@ -201,6 +203,8 @@ struct config_graces config_shutdown_graces(const struct config *c);
 
 int64_t config_shutdown_seconds(const struct config *c); /* the sum of those times. Pure */
 
+/* Returns the value of --version if it is a version of Kubernetes, and otherwise NULL. Pure. */
+const char *config_reported_version(const struct config *c);
 /* Returns whether the feature gate MemoryQoS is enabled, which is the default. Pure. */
 bool config_has_memory_qos(const struct config *c);
 /* Returns imagePullCredentialsVerificationPolicy, or "NeverVerify" if its feature gate is disabled. */
