@@ -63,6 +63,7 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                                .dns = dns,
                                                .on_failure = on_proxy_failure,
                                                .user = d });
+    refs_api_share_services(d->refs, proxy_service_watch(d->proxy));
     d->routes = routes_new(&(struct routes_opts){ .client = d->client,
                                                   .network = runtime_stack_network(d->stack),
                                                   .node_name = d->facts.name,

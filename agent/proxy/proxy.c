@@ -345,6 +345,11 @@ static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, cons
              LOG_QUOTE(err->msg));
 }
 
+struct k8s_watch *proxy_service_watch(struct proxy *p)
+{
+    return &p->kinds[SERVICES].watch;
+}
+
 const char *proxy_trouble(const struct proxy *p)
 {
     for (size_t i = 0; p && i < WATCHED_NR; i++)

@@ -13,7 +13,7 @@
 #include "k8s/persistent_volume.h"
 #include "k8s/runtime_class.h"
 #include "k8s/secret.h"
-#include "k8s/service.h"
+#include "k8s/service_brief.h"
 #include "k8s/token_request.h"
 #include "refs_private.h"
 
@@ -36,7 +36,7 @@ static const struct {
     [REFERENCE_CONFIG_MAP] = { "ConfigMap", &k8s_config_map_type },
     [REFERENCE_SECRET] = { "Secret", &k8s_secret_type },
     [REFERENCE_TOKEN] = { "TokenRequest", &k8s_token_request_type },
-    [REFERENCE_SERVICES] = { "Service", &k8s_service_type },
+    [REFERENCE_SERVICES] = { "Service", &k8s_service_brief_type },
     [REFERENCE_RUNTIME_CLASS] = { "RuntimeClass", &k8s_runtime_class_type },
     [REFERENCE_CLAIM] = { "PersistentVolumeClaim", &k8s_persistent_volume_type },
     [REFERENCE_OWN_CLAIM] = { "EphemeralVolume", &k8s_persistent_volume_type },
@@ -66,7 +66,7 @@ static void write_saved_object(struct json_writer *w, const struct fetched *f)
 /* Returns true if the Service appears in the environment of containers in this namespace. */
 static bool is_service_visible(const struct k8s_object *service, const char *namespace_)
 {
-    const struct k8s_object_meta *meta = k8s_object_metadata(service);
+    const struct k8s_service_meta *meta = &K8S_OBJECT_AS(service, k8s_service_brief)->metadata;
 
     return str_eq(meta->namespace, namespace_) ||
            (str_eq(meta->namespace, "default") && str_eq(meta->name, "kubernetes"));

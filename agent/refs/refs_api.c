@@ -26,6 +26,7 @@
 #include "io/store.h"
 #include "k8s/client.h"
 #include "k8s/interest.h"
+#include "k8s/service_brief.h"
 #include "k8s/token_request.h"
 #include "k8s/watch.h"
 #include "pod_certificates.h"
@@ -408,7 +409,7 @@ static int held_collect(struct held *h, const struct references *want, struct fe
             (answer == REMEMBERED ? fetched_add : fetched_add_current)(ret, ref, object);
         if (ref->kind != REFERENCE_SERVICES)
             continue;
-        for (size_t n = 0; k8s_watch_next(&r->services, &n, &object);)
+        for (size_t n = 0; k8s_watch_listed(&r->services) && k8s_watch_next(&r->services, &n, &object);)
             fetched_add_service(ret, object);
         for (size_t n = 0; n < h->kept.services_len && !k8s_watch_listed(&r->services); n++)
             fetched_add_service(ret, h->kept.services[n]);
@@ -496,6 +497,12 @@ static void on_services_trouble(struct k8s_watch *w, enum k8s_outcome outcome, c
     all_changed(r);
 }
 
+void refs_api_share_services(struct refs_api *r, struct k8s_watch *services)
+{
+    k8s_watch_stop(&r->services);
+    k8s_watch_share(&r->services, services);
+}
+
 void refs_api_keep(struct refs_api *r, struct pod_store *store, bool secrets)
 {
     r->store = store;
@@ -514,7 +521,10 @@ struct refs_api *refs_api_new(struct k8s_client *client, const struct refs_event
                             .credentials = credentials };
     (void)k8s_decode(&k8s_token_request_type, "{}", 2, &r->no_token, NULL);
     k8s_watch_init(&r->services, on_service, on_services_listed, on_services_trouble);
-    k8s_watch_start(&r->services, client, &(struct k8s_watch_opts){ .kind = K8S_KIND_SERVICE });
+    k8s_watch_start(&r->services, client,
+                    &(struct k8s_watch_opts){ .kind = K8S_KIND_SERVICE,
+                                              .type = &k8s_service_brief_type,
+                                              .field_selector = "spec.clusterIP!=None" });
     return r;
 }
 

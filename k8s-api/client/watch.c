@@ -46,8 +46,9 @@
 enum watch_phase { WATCH_WAITING, WATCH_LISTING, WATCH_REPORTING, WATCH_WATCHING };
 
 struct watch {
-    struct k8s_watch *owner; /* NULL: stopped */
-    unsigned busy;           /* callbacks on the stack: a stopped watch is freed when they have returned */
+    struct k8s_watch *owner;  /* NULL: stopped */
+    struct k8s_watch *reader; /* see k8s_watch_share() */
+    unsigned busy;            /* callbacks on the stack: a stopped watch is freed when they have returned */
     struct k8s_client *client;
     const struct k8s_kind *kind;
     const char *api_version;
@@ -185,6 +186,8 @@ static void watch_trouble(struct watch *w, enum k8s_outcome outcome, const struc
     w->troubled |= !quiet;
     if (!quiet && w->relist_after_trouble)
         forget_version(w);
+    if (!quiet && w->reader && w->reader->on_trouble)
+        w->reader->on_trouble(w->reader, outcome, err, wait_ms);
     if (quiet || !w->owner->on_trouble)
         return;
     w->busy++;
@@ -232,6 +235,8 @@ static void report_list(struct watch *w)
     w->restored = false;
     snapshot_start_saving(w->snapshot);
     w->busy++;
+    if (w->reader && w->reader->on_listed)
+        w->reader->on_listed(w->reader, first);
     if (w->owner->on_listed)
         w->owner->on_listed(w->owner, first);
     w->busy--;
@@ -521,10 +526,22 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     snapshot_restore_in(w->snapshot, RESTORE_AFTER_MS);
 }
 
+void k8s_watch_share(struct k8s_watch *reader, struct k8s_watch *source)
+{
+    struct watch *w = source->impl;
+    assert(!reader->impl && !w->reader);
+    reader->impl = w;
+    w->reader = reader;
+}
+
 void k8s_watch_stop(struct k8s_watch *owner)
 {
     struct watch *w = owner->impl;
     if (!w)
+        return;
+    if (w->reader)
+        w->reader->impl = NULL;
+    if (TAKE_PTR(w->reader) == owner)
         return;
     owner->impl = NULL;
     w->owner = NULL;

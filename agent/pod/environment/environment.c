@@ -12,7 +12,7 @@
 #include "k8s/config_map.h"
 #include "k8s/object.h"
 #include "k8s/secret.h"
-#include "k8s/service.h"
+#include "k8s/service_brief.h"
 
 static const char reason[] = "CreateContainerConfigError";
 
@@ -484,7 +484,7 @@ static int add_link(struct env *e, const char *name, const char *ip, const struc
     return 0;
 }
 
-static int add_service(struct env *e, const struct k8s_service *s, struct err *err)
+static int add_service(struct env *e, const struct k8s_service_brief *s, struct err *err)
 {
     AUTO(free) char *name = upper_name(s->metadata.name);
     const char *ip = s->spec.cluster_ip;
@@ -508,7 +508,7 @@ static int add_service(struct env *e, const struct k8s_service *s, struct err *e
     return 0;
 }
 
-static bool is_visible(const struct k8s_service *s, const char *namespace_, bool links)
+static bool is_visible(const struct k8s_service_brief *s, const char *namespace_, bool links)
 {
     bool is_master = str_eq(s->metadata.namespace, "default") && str_eq(s->metadata.name, "kubernetes");
 
@@ -525,7 +525,7 @@ int env_add_services(struct env *e, const char *namespace_, bool links, const st
         err = &unwanted;
     for (int own = 0; own < 2; own++) /* a "kubernetes" of the pod's own namespace wins */
         for (size_t i = 0; i < fetched->services_len; i++) {
-            const struct k8s_service *s = K8S_OBJECT_AS(fetched->services[i], k8s_service);
+            const struct k8s_service_brief *s = K8S_OBJECT_AS(fetched->services[i], k8s_service_brief);
             bool is_own = s && links && str_eq(s->metadata.namespace, namespace_);
             if (s && is_own == own && is_visible(s, namespace_, links) && add_service(e, s, err) < 0)
                 return err->code;

@@ -9,7 +9,8 @@
  * any call, also its own, and free its owner after cancelling or in on_done.
  *
  * A connection whose peer has fallen silent (no answer to data or to keep-alive probes) fails after
- * HTTP_SILENCE_MS; after a failure the pool opens a new connection instead of trusting an old one.
+ * HTTP_SILENCE_MS; after a failure the pool opens a new connection instead of trusting an old one. An HTTP/2
+ * connection survives one slow response, but not two in a row.
  *
  * The transport (libcurl) is hidden here: a simulator links another implementation of this header.
  */
@@ -89,6 +90,10 @@ struct http_request {
     size_t body_max_bytes;      /* of the answer: -E2BIG beyond it. 0: 64 KiB. SIZE_MAX: streamed without bound */
     size_t receive_bytes;       /* buffer, and so the largest chunk; 0: 16 KiB. With less, libcurl's HTTP/2
                                    keeps the rest of a large piece to itself until more comes */
+    bool gzip; /* The response may be compressed. It is delivered inflated, and body_max_bytes limits that size. */
+    /* A starting server answers all queued TLS handshakes at once. To restore the spacing between its clients, a call that
+     * has waited for the first byte waits as long again, but less than this. The timeouts keep running. */
+    int64_t stagger_max_ms;
 };
 
 enum http_data { HTTP_DATA_OK, HTTP_DATA_PAUSE };
@@ -122,6 +127,9 @@ void http_call_resume(struct http_call *c); /* after HTTP_DATA_PAUSE */
 struct buf *http_call_body(const struct http_call *c);
 /* From on_head until on_done returns. */
 int http_call_status(const struct http_call *c); /* 200, …; 0: no head yet */
+/* In on_done: how far a failed call got. HTTP_CONNECTING includes the TLS handshake. */
+enum http_stage { HTTP_RESOLVING, HTTP_CONNECTING, HTTP_CONNECTED };
+enum http_stage http_call_stage(const struct http_call *c);
 /* Last of that name, trailers included; NULL: absent. */
 const char *http_call_header(const struct http_call *c, const char *name);
 char *http_call_header_all(const struct http_call *c,

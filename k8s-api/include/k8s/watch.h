@@ -14,6 +14,7 @@
  */
 #pragma once
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -24,6 +25,8 @@
 #include "k8s/rest.h"
 
 struct k8s_watch;
+
+#define K8S_ERR_UNRESOLVED (-EDESTADDRREQ) /* err->code with K8S_UNREACHABLE: a name lookup failed or timed out */
 
 /* before NULL: it is new; after NULL: it is gone (then last is its final state if the server sent it, else before).
  * All borrowed. May stop and free the watch. */
@@ -60,6 +63,7 @@ struct k8s_watch_opts {
     void (*on_resumed)(struct k8s_watch *w);
     /* Each on_trouble is followed by a new list. A resumed watch cannot tell when it has caught up. */
     bool relist_after_trouble;
+    bool urgent; /* After an outage it returns before the other watches, and its lists are not delayed. */
 };
 
 struct k8s_watch {
@@ -71,6 +75,9 @@ struct k8s_watch {
 void k8s_watch_init(struct k8s_watch *w, k8s_watch_change_fn on_change, k8s_watch_listed_fn on_listed,
                     k8s_watch_trouble_fn on_trouble);
 void k8s_watch_start(struct k8s_watch *w, struct k8s_client *client, const struct k8s_watch_opts *opts);
+/* Starts w as a second reader of a running watch, until either is stopped. It gets only on_listed and on_trouble, which
+ * must not stop the source. */
+void k8s_watch_share(struct k8s_watch *w, struct k8s_watch *source);
 void k8s_watch_stop(struct k8s_watch *w);         /* drops the cache without on_change; also when not running */
 bool k8s_watch_listed(const struct k8s_watch *w); /* the first list was complete */
 struct k8s_object *k8s_watch_get(const struct k8s_watch *w, const char *namespace, const char *name); /* borrowed */

@@ -4,7 +4,7 @@
 #include "fact_object.h"
 #include "k8s/config_map.h"
 #include "k8s/secret.h"
-#include "k8s/service.h"
+#include "k8s/service_brief.h"
 
 struct arena *arena;
 struct fetched_set fetched;
@@ -43,7 +43,7 @@ void fixture_setup(void)
     items[0] = (struct fetched){ .kind = REFERENCE_CONFIG_MAP, .name = "cm", .object = config_map };
     items[1] = (struct fetched){ .kind = REFERENCE_SECRET, .name = "se", .object = secret };
     for (size_t i = 0; i < ARRAY_LEN(services); i++)
-        services[i] = fact_object(&k8s_service_type, service_texts[i]);
+        services[i] = fact_object(&k8s_service_brief_type, service_texts[i]);
     fetched =
         (struct fetched_set){ .items = items, .len = 2, .services = services, .services_len = ARRAY_LEN(services) };
     allocatable_items[0] = (struct k8s_resource){ "cpu", k8s_quantity_from_milli(3500, K8S_DECIMAL_SI) };

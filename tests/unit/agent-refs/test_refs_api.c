@@ -93,6 +93,11 @@ void k8s_watch_start(struct k8s_watch *w, struct k8s_client *client, const struc
     server.watch = w;
 }
 
+void k8s_watch_share(struct k8s_watch *w, struct k8s_watch *source)
+{
+    (void)w, (void)source;
+}
+
 void k8s_watch_stop(struct k8s_watch *w)
 {
     (void)w;

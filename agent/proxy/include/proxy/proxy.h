@@ -7,6 +7,7 @@
 
 struct k8s_client;
 struct k8s_node;
+struct k8s_watch;
 struct proxy;
 struct rt_network;
 
@@ -22,6 +23,7 @@ struct proxy_opts {
     struct offline_dns_config dns; /* Its strings outlive the proxy. */
 };
 struct proxy *proxy_new(const struct proxy_opts *opts);
+struct k8s_watch *proxy_service_watch(struct proxy *p); /* for k8s_watch_share() */
 /* Passes each version of this node's own object. p may be NULL. */
 void proxy_set_node(struct proxy *p, const struct k8s_node *node);
 /* Returns a static message if a lack of permissions keeps the proxy from starting, or else NULL. p may be NULL. */

@@ -14,6 +14,7 @@
 
 struct credentials;
 struct k8s_client;
+struct k8s_watch;
 struct refs_api;
 struct refs_static;
 
@@ -34,6 +35,8 @@ struct refs_api *refs_api_new(struct k8s_client *client, const struct refs_event
 /* Keeps what pods are given in their folders, secrets (tokens, too) only if that is wanted, and gives it to them as
  * long as the API server has not answered since the start. */
 void refs_api_keep(struct refs_api *r, struct pod_store *store, bool secrets);
+/* Reads Services from a watch of k8s_service_brief that has just been started, instead of its own. */
+void refs_api_share_services(struct refs_api *r, struct k8s_watch *services);
 /* Fetches under way are dropped without an answer. */
 struct refs_api *refs_api_free(struct refs_api *r); /* NULL */
 DEFINE_CLEANUP(struct refs_api *, refs_api_free)
