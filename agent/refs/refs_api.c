@@ -68,6 +68,7 @@ struct held { /* for one pod */
     struct list objects, tokens, claims, bundles, certificates;
     struct loop_timer timeout; /* runs: answers are waited for */
     struct loop_timer keep;    /* runs: what the pod was given is to be written */
+    bool has_container;        /* One has been created since the agent started. */
     uint64_t kept_hash;        /* of what was written last */
     enum { KEPT_UNREAD, KEPT_BEING_READ, KEPT_READ } kept_state;
     struct arena *kept_arena; /* NULL: nothing was kept */
@@ -373,6 +374,13 @@ static bool is_awaited(struct held *h, const struct reference *ref)
     return held_answer(h, ref, &object, NULL) == 0;
 }
 
+/* A burst of requests is written once. */
+static void keep_later(struct held *h)
+{
+    if (h->refs->store && !loop_timer_running(&h->keep))
+        loop_timer_start(&h->keep, KEEP_DELAY_MS);
+}
+
 static enum refs_known refs_api_known(struct pod_refs *port, struct k8s_object *pod)
 {
     struct held *h = held_of(container_of(port, struct refs_api, port), pod);
@@ -388,6 +396,9 @@ static enum refs_known refs_api_known(struct pod_refs *port, struct k8s_object *
     }
     if (known == REFS_ALL)
         loop_timer_stop(&h->timeout);
+    /* A running pod requests nothing, and the previous agent may have been killed before it had saved. */
+    if (known == REFS_ALL && !h->kept_hash && k8s_watch_listed(&h->refs->services))
+        keep_later(h);
     return known;
 }
 
@@ -428,11 +439,12 @@ static void on_keep(struct loop_timer *t)
         return;
     saved_refs_encode(&set, meta->namespace, h->refs->keep_secrets, &text);
     uint64_t hash = str_hash(buf_str(&text), text.len);
+    if (TAKE(h->kept_hash, hash) == hash)
+        return;
     if (buf_too_large(&text)) {
         log_warn("pod", "a pod's objects are too large to save: after a reboot it will wait for the API server",
                  "pod=%s/%s", meta->namespace, meta->name);
-    } else if (hash != h->kept_hash) {
-        h->kept_hash = hash;
+    } else {
         pod_store_save_refs(h->refs->store, meta->uid, buf_str(&text));
     }
 }
@@ -443,8 +455,14 @@ static int refs_api_get(struct pod_refs *port, struct k8s_object *pod, const str
     struct refs_api *r = container_of(port, struct refs_api, port);
     struct held *h = held_of(r, pod);
 
-    if (r->store && !loop_timer_running(&h->keep)) /* a burst of starts is written once */
-        loop_timer_start(&h->keep, KEEP_DELAY_MS);
+    keep_later(h);
+    /* Only a new container needs Services. The objects are saved while the first one is created. */
+    for (size_t i = 0; r->store && i < want->len; i++) {
+        if (want->items[i].kind != REFERENCE_SERVICES || TAKE(h->has_container, true))
+            continue;
+        h->kept_hash = 0; /* An earlier write may have found no directory. */
+        loop_timer_start(&h->keep, 0);
+    }
     return held_collect(h, want, ret, err);
 }
 

@@ -376,6 +376,24 @@ FACT(without_a_server_a_pod_gets_its_persisted_objects)
     free(TAKE_PTR(disk.text));
 }
 
+FACT(objects_are_saved_for_an_adopted_pod_and_at_once_for_a_first_container)
+{
+    struct reference services = { .kind = REFERENCE_SERVICES };
+    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
+    refs_api_keep(refs, (struct pod_store *)&disk, false);
+    server.states[K8S_KIND_RUNTIME_CLASS] = server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_PRESENT;
+    server.services = server.has_token = true;
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+    sim_run_for(server.loop, 2001);
+    assert_non_null(disk.text);
+    free(TAKE_PTR(disk.text));
+
+    assert_int_equal(port->ops->get(port, pod, &(struct references){ .items = &services, .len = 1 }, &set, NULL), 0);
+    sim_run_for(server.loop, 1);
+    assert_non_null(disk.text);
+    free(TAKE_PTR(disk.text));
+}
+
 FACT(trust_bundles_are_stored_for_a_reboot_but_private_keys_are_not)
 {
     const struct reference bundle = { .kind = REFERENCE_TRUST_BUNDLE, .name = "v", .source_index = 2 };
