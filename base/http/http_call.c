@@ -59,11 +59,21 @@ static bool casts_doubt(int code)
     return code != 0 && code != -E2BIG && code != -EINVAL && code != -ELOOP;
 }
 
-static bool transfer_had_connection(const struct transfer *t)
+static enum http_stage transfer_stage(const struct transfer *t, CURLcode result)
 {
-    curl_off_t ready_us = 0;
-    (void)curl_easy_getinfo(t->easy, CURLINFO_PRETRANSFER_TIME_T, &ready_us);
-    return ready_us > 0;
+    curl_off_t resolved_us = 0;
+    (void)curl_easy_getinfo(t->easy, CURLINFO_NAMELOOKUP_TIME_T, &resolved_us);
+    if (result == CURLE_COULDNT_RESOLVE_HOST || result == CURLE_COULDNT_RESOLVE_PROXY ||
+        (result == CURLE_OPERATION_TIMEDOUT && t->began_lookup && resolved_us == 0))
+        return HTTP_RESOLVING;
+    return t->has_connection ? HTTP_CONNECTED : HTTP_CONNECTING;
+}
+
+/* A new TLS handshake would only add to the load of a slow server. TCP detects one that has vanished. */
+static bool is_first_slow_response(const struct transfer *t, CURLcode result)
+{
+    return result == CURLE_OPERATION_TIMEDOUT && !t->failure && !t->pool->http1_only && t->stage == HTTP_CONNECTED &&
+           t->channel->timeouts++ == 0;
 }
 
 void transfer_end(struct transfer *t, CURLcode result)
@@ -76,8 +86,9 @@ void transfer_end(struct transfer *t, CURLcode result)
     }
     struct err err = ERR_INIT;
     transfer_error(t, result, &err);
+    t->stage = transfer_stage(t, result);
     /* An HTTP/1 pool serves many hosts, and one that is unreachable says nothing about the others. */
-    if (casts_doubt(err.code) && (!t->pool->http1_only || transfer_had_connection(t)))
+    if (casts_doubt(err.code) && (!t->pool->http1_only || t->has_connection) && !is_first_slow_response(t, result))
         pool_doubt(t->channel);
     pool_remove(t);
     loop_timer_stop(&t->idle);
@@ -149,6 +160,7 @@ static size_t on_header_line(char *line, size_t size, size_t n, void *user)
     if (status < 200 || is_redirect(t, status))
         return len;
     t->head_seen = true;
+    t->channel->timeouts = 0;
     if (t->call->on_head)
         t->call->on_head(t->call);
     return t->call ? len : len + 1;
@@ -162,6 +174,7 @@ static size_t http_call_on_body(char *data, size_t size, size_t n, void *user)
     if (!t->call)
         return len + 1;
     t->active_ms = clock_boot_ms();
+    t->channel->delivered += len;
     if (len > t->body_max - t->body_seen) {
         transfer_fail(t, -E2BIG, "the response is larger than expected");
         return len + 1;
@@ -179,6 +192,23 @@ static size_t http_call_on_body(char *data, size_t size, size_t n, void *user)
     return t->call ? len : len + 1;
 }
 
+static int on_lookup_start(void *resolver, void *reserved, void *user)
+{
+    struct transfer *t = user;
+    (void)resolver, (void)reserved;
+    t->began_lookup = true;
+    return 0;
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): libcurl's signature */
+static int on_connection_ready(void *user, char *peer, char *local, int peer_port, int local_port)
+{
+    struct transfer *t = user;
+    (void)peer, (void)local, (void)peer_port, (void)local_port;
+    t->has_connection = true;
+    return CURL_PREREQFUNC_OK;
+}
+
 enum { KEEPALIVE_PROBES = 4 }; /* One probe is sent in each of the last seconds of HTTP_SILENCE_MS. */
 
 /* A silent peer: keep-alive probes start early, and unanswered data or probes end the connection (tcp(7)). */
@@ -186,6 +216,7 @@ static int on_socket_made(void *user, curl_socket_t fd, curlsocktype purpose)
 {
     int silence_ms = HTTP_SILENCE_MS;
     struct transfer *t = user;
+    t->has_connection = false; /* libcurl replaces a reused connection that is dead. */
     t->sockets[1] = TAKE(t->sockets[0], fd);
     if (purpose == CURLSOCKTYPE_IPCXN)
         (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms);
@@ -225,13 +256,13 @@ static void on_idle(struct loop_timer *timer)
 static void on_dial_timeout(struct loop_timer *timer)
 {
     struct transfer *t = container_of(timer, struct transfer, dial);
-    bool connected = transfer_had_connection(t); /* This covers a reused connection. */
+    bool connected = t->has_connection; /* This covers a reused connection. */
     for (size_t i = 0; !connected && i < ARRAY_LEN(t->sockets); i++) {
         struct sockaddr_storage peer;
         socklen_t len = sizeof(peer);
         connected = t->sockets[i] >= 0 && getpeername(t->sockets[i], (struct sockaddr *)&peer, &len) == 0;
     }
-    if (connected)
+    if (connected || (!t->pool->http1_only && channel_is_connected(t->channel))) /* It may wait to share that one. */
         return;
     AUTO(free) char *why = xasprintf("no connection after %lld ms", (long long)t->dial_timeout_ms);
     transfer_fail(t, -ETIMEDOUT, why);
@@ -396,14 +427,15 @@ static void set_transport(struct transfer *t, const struct http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_CONNECTTIMEOUT_MS,
                            (long)(r->connect_timeout_ms > 0 ? r->connect_timeout_ms : CONNECT_TIMEOUT_MS));
     /* Without this option, libcurl blocks until an abandoned name lookup has ended. */
-    if (r->dial_timeout_ms > 0 || pool->http1_only)
-        (void)curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
+    (void)curl_easy_setopt(e, CURLOPT_QUICK_EXIT, 1L);
     (void)curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)r->total_timeout_ms);
     if (pool->user_agent)
         (void)curl_easy_setopt(e, CURLOPT_USERAGENT, pool->user_agent);
     set_proxy(t, t->url);
     if (r->socket)
         (void)curl_easy_setopt(e, CURLOPT_UNIX_SOCKET_PATH, r->socket);
+    if (r->gzip)
+        (void)curl_easy_setopt(e, CURLOPT_ACCEPT_ENCODING, "gzip");
     if (r->receive_bytes)
         (void)curl_easy_setopt(e, CURLOPT_BUFFERSIZE, (long)r->receive_bytes);
     if (r->redirects_max > 0) {
@@ -421,6 +453,10 @@ static void set_callbacks(struct transfer *t)
     (void)curl_easy_setopt(e, CURLOPT_HEADERDATA, t);
     (void)curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, http_call_on_body);
     (void)curl_easy_setopt(e, CURLOPT_WRITEDATA, t);
+    (void)curl_easy_setopt(e, CURLOPT_RESOLVER_START_FUNCTION, on_lookup_start);
+    (void)curl_easy_setopt(e, CURLOPT_RESOLVER_START_DATA, t);
+    (void)curl_easy_setopt(e, CURLOPT_PREREQFUNCTION, on_connection_ready);
+    (void)curl_easy_setopt(e, CURLOPT_PREREQDATA, t);
 }
 
 static int transfer_prepare(struct transfer *t, const struct http_request *r, struct err *err)
@@ -460,6 +496,7 @@ int http_call_start(struct http_call *c, struct http_pool *pool, const struct ht
     t->redirects_max = r->redirects_max;
     t->idle_timeout_ms = r->idle_timeout_ms;
     t->dial_timeout_ms = r->dial_timeout_ms;
+    t->stagger_max_ms = r->stagger_max_ms;
     t->sockets[0] = t->sockets[1] = -1;
     t->body_max = r->body_max_bytes ? r->body_max_bytes : BODY_MAX_BYTES;
     buf_init(&t->body, t->body_max);
@@ -546,6 +583,12 @@ int http_call_status(const struct http_call *c)
     if (t && t->head_seen)
         (void)curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
     return (int)status;
+}
+
+enum http_stage http_call_stage(const struct http_call *c)
+{
+    const struct transfer *t = transfer_of(c);
+    return t ? t->stage : HTTP_CONNECTING;
 }
 
 const char *http_call_header(const struct http_call *c, const char *name)

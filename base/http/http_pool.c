@@ -11,16 +11,22 @@
 #include <assert.h>
 #include <dlfcn.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "http_private.h"
 
-#define CACHED_CONNECTIONS 8  /* idle ones kept by a channel */
-#define STREAMS_MAX        90 /* of a connection; servers allow 100 and more */
+#define CACHED_CONNECTIONS 8                         /* idle ones kept by a channel */
+#define STREAMS_MAX        90                        /* of a connection; servers allow 100 and more */
+#define FLUSH_BYTES        (CURL_MAX_WRITE_SIZE / 2) /* Headers may fill the rest of a buffer. */
+#define FLUSHES            3                         /* The end of a gzip stream is progress that delivers nothing. */
 
 struct channel_socket {
     struct list node;
     struct loop_fd source;
     struct channel *channel;
+    int fd, events;
+    int64_t changed_ms, stagger_max_ms; /* when events were set; 0 after the first byte */
+    struct loop_timer stagger;
 };
 
 static unsigned pools; /* libcurl's global state lives as long as one of them */
@@ -40,11 +46,69 @@ static void channel_reap(struct channel *c)
     }
 }
 
+/*
+ * Before 8.1, libcurl pauses an HTTP/2 connection when a stream's buffer is full, which happens when other streams read
+ * on its behalf. cf_h2_recv() later returns the excess, but schedules no further run. The rest of its input, such as
+ * the end of the response, then waits for the socket's next event, which may never come. We supply that event after a
+ * full buffer, and after a stream was cancelled that may have been paused.
+ */
+static void channel_flush(struct channel *c)
+{
+    if (c->pool->http1_only || curl_version_info(CURLVERSION_NOW)->version_num >= CURL_VERSION_BITS(8, 1, 0))
+        return;
+    c->flushes = FLUSHES;
+    loop_timer_start(&c->flush, 0);
+}
+
 static void channel_drive(struct channel *c, curl_socket_t fd, int events)
 {
     int running = 0;
     (void)curl_multi_socket_action(c->multi, fd, events, &running);
+    if (TAKE(c->delivered, 0) >= (c->flushes ? 1 : FLUSH_BYTES))
+        channel_flush(c);
     channel_reap(c);
+}
+
+static void channel_on_flush(struct loop_timer *timer)
+{
+    struct channel *c = container_of(timer, struct channel, flush);
+    AUTO(free) int *fds = xcalloc(list_len(&c->sockets) + 1, sizeof(*fds)); /* libcurl may close any of them. */
+    struct channel_socket *s;
+    size_t len = 0;
+
+    list_each(s, &c->sockets, struct channel_socket, node)
+        fds[len++] = s->fd;
+    for (size_t i = 0; i < len; i++)
+        channel_drive(c, fds[i], CURL_CSELECT_IN);
+    if (--c->flushes > 0)
+        loop_timer_start(timer, 0);
+}
+
+/* The resolver's descriptor is a Unix socket. */
+static bool socket_has_ip_peer(const struct channel_socket *s)
+{
+    struct sockaddr_storage peer = { .ss_family = AF_UNIX };
+    socklen_t len = sizeof(peer);
+
+    return getpeername(s->fd, (struct sockaddr *)&peer, &len) == 0 && peer.ss_family != AF_UNIX;
+}
+
+bool channel_is_connected(struct channel *c)
+{
+    struct channel_socket *s;
+
+    list_each(s, &c->sockets, struct channel_socket, node) {
+        if (socket_has_ip_peer(s))
+            return true;
+    }
+    return false;
+}
+
+static void socket_on_stagger(struct loop_timer *timer)
+{
+    struct channel_socket *s = container_of(timer, struct channel_socket, stagger);
+
+    (void)loop_fd_start(&s->source, s->fd, s->events); /* After a failure, the call times out. */
 }
 
 static void on_socket_ready(struct loop_fd *f, int events)
@@ -52,6 +116,11 @@ static void on_socket_ready(struct loop_fd *f, int events)
     struct channel_socket *s = container_of(f, struct channel_socket, source);
     int mask = (events & (LOOP_READ | LOOP_HANGUP) ? CURL_CSELECT_IN : 0) |
                (events & LOOP_WRITE ? CURL_CSELECT_OUT : 0);
+    if (s->stagger_max_ms && events == LOOP_READ && socket_has_ip_peer(s)) {
+        loop_fd_stop(f);
+        loop_timer_start(&s->stagger, (clock_boot_ms() - s->changed_ms) % TAKE(s->stagger_max_ms, 0));
+        return;
+    }
     channel_drive(s->channel, f->fd, mask);
 }
 
@@ -60,10 +129,15 @@ static void http_pool_on_timer(struct loop_timer *timer)
     channel_drive(container_of(timer, struct channel, timer), CURL_SOCKET_TIMEOUT, 0);
 }
 
-static struct channel_socket *socket_new(struct channel *c)
+static struct channel_socket *socket_new(struct channel *c, CURL *easy, int fd)
 {
+    struct transfer *t = NULL;
     struct channel_socket *s = NEW(struct channel_socket);
     s->channel = c;
+    s->fd = fd;
+    (void)curl_easy_getinfo(easy, CURLINFO_PRIVATE, &t);
+    s->stagger_max_ms = t && !t->has_connection ? t->stagger_max_ms : 0;
+    loop_timer_init(&s->stagger, c->pool->loop, c->pool->name, socket_on_stagger);
     loop_fd_init(&s->source, c->pool->loop, c->pool->name, on_socket_ready);
     list_push_back(&c->sockets, &s->node);
     return s;
@@ -72,6 +146,7 @@ static struct channel_socket *socket_new(struct channel *c)
 static void socket_free(struct channel_socket *s)
 {
     loop_fd_stop(&s->source);
+    loop_timer_stop(&s->stagger);
     list_remove(&s->node);
     free(s);
 }
@@ -80,7 +155,6 @@ static int curl_wants_socket(CURL *easy, curl_socket_t fd, int what, void *user,
 {
     struct channel *c = user;
     struct channel_socket *s = assigned;
-    (void)easy;
     if (what == CURL_POLL_REMOVE) {
         if (s)
             socket_free(s);
@@ -88,11 +162,12 @@ static int curl_wants_socket(CURL *easy, curl_socket_t fd, int what, void *user,
         return 0;
     }
     if (!s) {
-        s = socket_new(c);
+        s = socket_new(c, easy, fd);
         (void)curl_multi_assign(c->multi, fd, s);
     }
-    int events = (what & CURL_POLL_IN ? LOOP_READ : 0) | (what & CURL_POLL_OUT ? LOOP_WRITE : 0);
-    return loop_fd_start(&s->source, fd, events) < 0 ? -1 : 0;
+    s->changed_ms = clock_boot_ms();
+    s->events = (what & CURL_POLL_IN ? LOOP_READ : 0) | (what & CURL_POLL_OUT ? LOOP_WRITE : 0);
+    return loop_fd_start(&s->source, fd, s->events) < 0 ? -1 : 0;
 }
 
 static int curl_wants_timer(CURLM *multi, long timeout_ms, void *user)
@@ -113,6 +188,7 @@ static struct channel *channel_new(struct http_pool *pool)
     list_init(&c->sockets);
     list_push_back(&pool->channels, &c->node);
     loop_timer_init(&c->timer, pool->loop, pool->name, http_pool_on_timer);
+    loop_timer_init(&c->flush, pool->loop, pool->name, channel_on_flush);
     c->multi = curl_multi_init();
     if (!c->multi)
         abort();
@@ -132,6 +208,7 @@ static void channel_free(struct channel *c)
     for (struct channel_socket *s; (s = list_first(&c->sockets, struct channel_socket, node));)
         socket_free(s);
     loop_timer_stop(&c->timer);
+    loop_timer_stop(&c->flush);
     list_remove(&c->node);
     free(c);
 }
@@ -172,8 +249,10 @@ void pool_remove(struct transfer *t)
     struct channel *c = t->channel;
     if (!c)
         return;
-    t->channel = NULL;
     (void)curl_multi_remove_handle(c->multi, t->easy);
+    t->channel = NULL;
+    if (!t->call && c->transfers > 1)
+        channel_flush(c);
     if (--c->transfers == 0)
         loop_defer_start(&c->pool->queue_run); /* its own callbacks may be on the stack */
     channel_size_cache(c);

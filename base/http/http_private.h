@@ -52,6 +52,10 @@ struct channel {
     struct loop_timer timer; /* libcurl's one timer */
     struct list sockets;
     size_t transfers;
+    size_t delivered;        /* bytes, in the current call of libcurl */
+    struct loop_timer flush; /* see channel_flush() */
+    unsigned flushes;        /* that are still to come */
+    unsigned timeouts;       /* since the last response */
     bool retired;
 };
 
@@ -66,6 +70,9 @@ struct transfer {
     bool resume;             /* wanted */
     bool paused;
     bool head_seen;
+    bool began_lookup, has_connection;
+    enum http_stage stage; /* set at its end */
+    int64_t stagger_max_ms;
     bool keep_url; /* the URL given to libcurl is not the caller's (server name) */
     unsigned redirects_max;
     int64_t idle_timeout_ms, active_ms; /* active: when a byte came last, boot time */
@@ -93,8 +100,9 @@ struct http_tls {
 /* http_pool.c */
 void pool_queue(struct http_pool *pool, struct transfer *t);
 CURLMcode pool_add(struct http_pool *pool, struct transfer *t);
-void pool_remove(struct transfer *t); /* from its channel, if it is in one */
-void pool_doubt(struct channel *c);   /* NULL: it never got so far */
+void pool_remove(struct transfer *t);         /* from its channel, if it is in one */
+bool channel_is_connected(struct channel *c); /* One of its sockets has completed the TCP handshake. */
+void pool_doubt(struct channel *c);           /* NULL: it never got so far */
 
 /* http_call.c */
 void transfer_run_queued(struct transfer *t);

@@ -10,6 +10,7 @@
   /echo               what arrived, as text
   /status/N           status N with a small body
   /bytes/N            N bytes, with their length
+  /gzip/N             N bytes, compressed if the client accepts that
   /drip               one byte every 50 ms, without end
   /hang               the head, then nothing
   /mute               nothing at all
@@ -18,6 +19,7 @@
 
 It is a proxy, too: it answers "GET http://anywhere/text" itself.
 """
+import gzip
 import http.server
 import os
 import re
@@ -62,6 +64,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(length) if length else b""
         if path == "/text":
             self.answer(200, b"hello")
+        elif parts[1] == "gzip" and self.headers["Accept-Encoding"] == "gzip":
+            self.answer(200, gzip.compress(b"x" * int(parts[2])), [("Content-Encoding", "gzip")])
         elif path == "/echo":
             lines = [f"{self.command} {self.path} {self.request_version}"]
             lines += [f"from: {self.client_address[1]}"]

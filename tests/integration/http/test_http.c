@@ -8,7 +8,7 @@
 #include "base/http.h"
 #include "fact.h"
 
-static int plain, secure, other; /* ports */
+static int plain, secure, other, http2; /* ports */
 static const char *certs;
 
 static void setup(void)
@@ -18,6 +18,7 @@ static void setup(void)
     fact_server((const char *const[3]){ SERVER }, &plain, 1);
     fact_server((const char *const[3]){ SERVER }, &other, 1);
     fact_server((const char *const[3]){ SERVER, certs, "--client" }, &secure, 1);
+    fact_server((const char *const[3]){ HTTP2_SERVER, certs }, &http2, 1);
 }
 ALL_FACTS(setup, NULL);
 
@@ -29,6 +30,7 @@ struct probe {
     struct http_pool *pool;
     int heads, dones, status, chunks;
     size_t bytes;
+    enum http_stage stage;
     int cancel_after; /* chunks; 0: never */
     int pause_every;
     bool paused;
@@ -69,6 +71,7 @@ static void on_done(struct http_call *c, const struct err *err)
 {
     struct probe *p = container_of(c, struct probe, call);
     p->dones++;
+    p->stage = http_call_stage(c);
     p->status = http_call_status(c);
     err_copy(&p->err, err);
     free(p->body);
@@ -293,6 +296,7 @@ FACT(failures_have_names)
         loop_run(p.loop);
         assert_int_equal(p.err.code, cases[i].code);
         assert_int_equal(p.dones, 1);
+        assert_int_equal(p.stage, cases[i].code == -ECONNREFUSED ? HTTP_CONNECTING : HTTP_RESOLVING);
         assert_null(strstr(p.err.msg, "secret"));
         assert_non_null(strstr(p.err.msg, "GET http://"));
         probe_done(&p);
@@ -574,5 +578,77 @@ FACT(freeing_a_pool_cancels_its_calls)
     p.pool = http_pool_free(p.pool);
     assert_null(p.call.impl);
     assert_int_equal(p.dones, 0);
+    probe_done(&p);
+}
+
+FACT(the_limit_applies_to_the_inflated_body)
+{
+    struct probe p;
+    probe_init(&p, false);
+    probe_run(&p, &(struct http_request){ .gzip = true, .body_max_bytes = 100000 }, "/gzip/100000");
+    assert_int_equal(p.err.code, 0);
+    assert_int_equal(strspn(p.body, "x"), 100000);
+    probe_run(&p, &(struct http_request){ .gzip = true, .body_max_bytes = 100000 }, "/gzip/100001");
+    assert_int_equal(p.err.code, -E2BIG);
+    probe_done(&p);
+}
+
+/* ---- HTTP/2 ---------------------------------------------------------------------------------------------- */
+
+static void http2_start(struct http_call *call, struct http_pool *pool, struct http_tls *tls, const char *command,
+                        int64_t timeout_ms)
+{
+    AUTO(free) char *url = url_of(http2, "https", "/");
+    const struct http_request r = { .method = "POST",
+                                    .url = url,
+                                    .tls = tls,
+                                    .body = command,
+                                    .body_len = strlen(command),
+                                    .total_timeout_ms = timeout_ms };
+    assert_int_equal(http_call_start(call, pool, &r, NULL), 0);
+}
+
+static void on_unexpected_done(struct http_call *c, const struct err *err)
+{
+    (void)c;
+    fail_msg("%s", err->msg);
+}
+
+FACT(a_response_ends_although_idle_streams_have_read_it)
+{
+    AUTO(http_tls_unref) struct http_tls *tls = NULL;
+    struct http_call idle[8];
+    struct probe p;
+    probe_init(&p, false);
+    assert_int_equal(http_tls_new(&(struct http_tls_opts){ .insecure = true }, &tls, &p.err), 0);
+    for (size_t i = 0; i < ARRAY_LEN(idle); i++) {
+        http_call_init(&idle[i], NULL, NULL, on_unexpected_done);
+        http2_start(&idle[i], p.pool, tls, "mute", 0);
+    }
+    for (int last = 500; last < 16000; last += 500) {
+        AUTO(free) char *sizes = xasprintf("9000 9000 %d", last);
+        http2_start(&p.call, p.pool, tls, sizes, 10000);
+        loop_run(p.loop);
+        assert_string_equal(p.err.msg, "");
+        assert_int_equal(strlen(p.body), 18000 + last);
+    }
+    probe_done(&p);
+}
+
+FACT(a_connection_survives_one_slow_response_but_not_two)
+{
+    static const char *const streams[] = { "1", NULL, "5", NULL, "9", NULL, NULL, "1" }; /* NULL: no response */
+    AUTO(http_tls_unref) struct http_tls *tls = NULL;
+    struct probe p;
+    probe_init(&p, false);
+    assert_int_equal(http_tls_new(&(struct http_tls_opts){ .insecure = true }, &tls, &p.err), 0);
+    for (size_t i = 0; i < ARRAY_LEN(streams); i++) {
+        http2_start(&p.call, p.pool, tls, streams[i] ? "stream" : "mute", streams[i] ? 30000 : 500);
+        loop_run(p.loop);
+        assert_int_equal(p.err.code, streams[i] ? 0 : -ETIMEDOUT);
+        assert_int_equal(p.stage, HTTP_CONNECTED);
+        if (streams[i])
+            assert_string_equal(p.body, streams[i]);
+    }
     probe_done(&p);
 }

@@ -1,0 +1,53 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""An HTTP/2 server for test_http: prints its port, then answers until its standard input ends.
+
+Its argument is the directory with the certificates of server.py. The body of a request is a command:
+  mute        no response
+  stream      the number of the request's stream
+  N N ...     DATA frames of these sizes, in several TLS records that arrive together
+"""
+import socket
+import ssl
+import struct
+import sys
+import threading
+
+DATA, HEADERS, SETTINGS = 0, 1, 4
+END_STREAM, ACK, END_HEADERS = 1, 1, 4
+PREFACE_BYTES, STATUS_200 = 24, b"\x88"
+
+
+def frame(kind, flags, stream, payload=b""):
+    return struct.pack(">IBI", len(payload) << 8 | kind, flags, stream) + payload
+
+
+def serve(connection):
+    connection = context.wrap_socket(connection, server_side=True)
+    reader = connection.makefile("rb")
+    reader.read(PREFACE_BYTES)
+    connection.sendall(frame(SETTINGS, 0, 0) + frame(SETTINGS, ACK, 0))
+    while head := reader.read(9):
+        word, _, stream = struct.unpack(">IBI", head)
+        command = reader.read(word >> 8)
+        if word & 0xff != DATA or command in (b"", b"mute"):
+            continue
+        parts = [b"%d" % stream] if command == b"stream" else [b"x" * int(size) for size in command.split()]
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+        connection.sendall(frame(HEADERS, END_HEADERS, stream, STATUS_200)
+                           + b"".join(frame(DATA, 0, stream, part) for part in parts) + frame(DATA, END_STREAM, stream))
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
+
+
+def accept(listener):
+    while True:
+        threading.Thread(target=serve, args=(listener.accept()[0],), daemon=True).start()
+
+
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+context.load_cert_chain(sys.argv[1] + "/server.crt", sys.argv[1] + "/server.key")
+context.set_alpn_protocols(["h2"])
+server = socket.create_server(("127.0.0.1", 0))
+threading.Thread(target=accept, args=(server,), daemon=True).start()
+print(server.getsockname()[1], flush=True)
+sys.stdin.read()
