@@ -92,7 +92,7 @@ void daemon_watch_pods(struct daemon *d)
 
     k8s_watch_init(&d->pod_watch, on_pod, on_pods_listed, on_pods_trouble);
     k8s_watch_start(&d->pod_watch, d->client,
-                    &(struct k8s_watch_opts){ .kind = K8S_KIND_POD, .field_selector = selector });
+                    &(struct k8s_watch_opts){ .kind = K8S_KIND_POD, .field_selector = selector, .urgent = true });
 }
 
 /* ---- manifests ---- */

@@ -15,18 +15,32 @@
 #define NAMESPACE "kube-node-lease"
 
 enum { PATCHES_PER_CHECK = 6 };
+enum { UNREACHABLE_MAX_MS = 1000, REFUSED_MAX_MS = 4666 }; /* With its jitter, the latter is the kubelet's 7 s. */
 
 static void node_lease_next(struct node_lease *l);
 
-static void retry(struct node_lease *l, const struct err *why)
+/* The client has its own back-off for connections, and a request that timed out has waited already. */
+static void retry(struct node_lease *l, enum k8s_outcome outcome, const struct err *why)
 {
+    l->backoff.max_ms = outcome == K8S_UNREACHABLE ? UNREACHABLE_MAX_MS : REFUSED_MAX_MS;
     int64_t wait_ms = backoff_next_ms(&l->backoff, backoff_chance(l->name));
-    l->object = k8s_object_unref(l->object);
+    if (outcome != K8S_UNREACHABLE)
+        l->object = k8s_object_unref(l->object);
     loop_timer_start(&l->timer, wait_ms);
     if (!l->failing)
         log_warn("lease", "renewal failed, retrying", "node=%s retry_ms=%lld error=" LOG_Q, l->name, (long long)wait_ms,
                  LOG_QUOTE(why->msg));
     l->failing = true;
+}
+
+/* The kubelet's 4 % would need hours to separate nodes that have started or recovered together. */
+static int64_t node_lease_interval_ms(const struct node_lease *l)
+{
+    const int64_t period_ms = l->duration_s * 1000 / 4;
+
+    if (!l->renewed_ms)
+        return node_jitter_ms(l->name, period_ms, 4, 104);
+    return l->failing ? node_jitter_ms(l->name, period_ms, 50, 150) : node_jitter_ms(l->name, period_ms, 100, 104);
 }
 
 static void node_lease_on_answer(struct k8s_call *c, const struct k8s_result *r)
@@ -38,7 +52,7 @@ static void node_lease_on_answer(struct k8s_call *c, const struct k8s_result *r)
         return;
     }
     if (r->outcome != K8S_OK) {
-        retry(l, &r->err);
+        retry(l, r->outcome, &r->err);
         return;
     }
     if (r->object) {
@@ -54,8 +68,11 @@ static void node_lease_on_answer(struct k8s_call *c, const struct k8s_result *r)
     backoff_reset(&l->backoff);
     if (l->failing)
         log_info("lease", "renewal has recovered", "node=%s", l->name);
+    loop_timer_start(&l->timer, node_lease_interval_ms(l));
+    if (l->renewed_ms && clock_boot_ms() - l->renewed_ms > l->duration_s * 1000)
+        l->on_lapse(l);
+    l->renewed_ms = clock_boot_ms();
     l->failing = false;
-    loop_timer_start(&l->timer, l->duration_s * 1000 / 4);
 }
 
 /* Renewals are most of an idle node's traffic, so only some of them request the whole Lease, to check its other fields.
@@ -117,7 +134,7 @@ static void node_lease_next(struct node_lease *l)
     if (!l->object && l->doing == LEASE_UPDATE)
         l->doing = LEASE_GET;
     if (node_lease_send(l, &err) < 0)
-        retry(l, &err);
+        retry(l, K8S_INVALID, &err);
 }
 
 static void node_lease_on_timer(struct loop_timer *t)
@@ -127,11 +144,12 @@ static void node_lease_on_timer(struct loop_timer *t)
     node_lease_next(l);
 }
 
-void node_lease_init(struct node_lease *l, struct k8s_client *client, const char *name, int64_t duration_s)
+void node_lease_init(struct node_lease *l, struct k8s_client *client, const char *name, int64_t duration_s,
+                     void (*on_lapse)(struct node_lease *l))
 {
-    *l = (struct node_lease){ .client = client, .duration_s = duration_s };
+    *l = (struct node_lease){ .client = client, .duration_s = duration_s, .on_lapse = on_lapse };
     l->name = xstrdup(name);
-    l->backoff = (struct backoff){ .first_ms = 200, .max_ms = 1600, .jitter_percent = 50 };
+    l->backoff = (struct backoff){ .first_ms = 200, .jitter_percent = 50 };
     k8s_call_init(&l->call, node_lease_on_answer);
     loop_timer_init(&l->timer, k8s_client_loop(client), "lease", node_lease_on_timer);
 }

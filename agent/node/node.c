@@ -109,20 +109,40 @@ static void node_notify(struct node *n, bool anyway)
 
 /* ---- a pass ----------------------------------------------------------------------------------------------- */
 
+int64_t node_jitter_ms(const char *name, int64_t period_ms, int first_percent, int last_percent)
+{
+    const int64_t span_ms = period_ms * (last_percent - first_percent) / 100;
+
+    return period_ms * first_percent / 100 + (int64_t)(backoff_chance(name) % (uint64_t)(span_ms + 1));
+}
+
+/* The control plane may have set Ready=Unknown, and in a large cluster the watch takes up to a minute to return. */
+static void node_on_lease_lapse(struct node_lease *l)
+{
+    struct node *n = container_of(l, struct node, lease);
+
+    n->lease_has_lapsed = true;
+    if (n->watch_is_broken)
+        loop_timer_start(&n->timer, node_jitter_ms(n->facts->name, n->config->status_update_ms, 0, 100));
+}
+
 static void node_reconcile(struct node *n)
 {
     const struct k8s_node *now = node_of(n->object);
     if (k8s_call_running(&n->call))
         return; /* its answer starts the next pass */
     bool fast = !n->was_ready && clock_boot_ms() - n->started_ms < FAST_FOR_MS;
-    int64_t period_ms = fast ? FAST_MS : n->config->status_update_ms;
+    int64_t period_ms = fast ? FAST_MS : node_jitter_ms(n->facts->name, n->config->status_update_ms, 100, 104);
     n->timer_due_ms = clock_boot_ms() + period_ms;
     loop_timer_start(&n->timer, period_ms);
     node_list_images(n);
     node_measure(n);
     if (!k8s_watch_listed(&n->watch))
         return;
-    bool has_version = node_version_refresh(n); /* Its response starts the next pass. */
+    if (TAKE(n->lease_has_lapsed, false) && n->watch_is_broken)
+        node_read(n);
+    /* The response with the version starts the next pass. */
+    bool has_version = (n->watch_is_broken && n->version.attempted) || node_version_refresh(n);
     if (!now) {
         if (has_version)
             node_create(n);
@@ -187,6 +207,7 @@ static void node_on_read(struct k8s_call *c, const struct k8s_result *r)
     node_take_newer(n, r->object);
     n->read_boot_ns = n->read_began_ns;
     node_notify(n, true);
+    loop_defer_start(&n->reconcile_soon);
 }
 
 static void on_read_again(struct loop_timer *t)
@@ -231,14 +252,21 @@ static void node_on_change(struct k8s_watch *w, struct k8s_object *before, struc
 static void node_on_listed(struct k8s_watch *w, bool first)
 {
     struct node *n = container_of(w, struct node, watch);
+    n->watch_is_broken = false;
     if (!first)
         n->version.stale = true;
     loop_defer_start(&n->reconcile_soon);
 }
 
+static void node_on_resumed(struct k8s_watch *w)
+{
+    container_of(w, struct node, watch)->watch_is_broken = false;
+}
+
 static void node_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
     struct node *n = container_of(w, struct node, watch);
+    n->watch_is_broken = true;
     n->version.stale = true; /* An upgrade of the API server interrupts the watch. */
     if (!log_is_news(clock_boot_ms(), "watch node %s %d %d", n->facts->name, outcome, err->code))
         return;
@@ -264,8 +292,8 @@ struct node *node_new(const struct node_opts *opts)
     n->facts = opts->facts;
     n->config = opts->config;
     n->started_ms = clock_boot_ms();
-    n->reported_ms = n->started_ms - n->config->status_report_ms; /* the first status is sent in any case */
-    n->backoff = (struct backoff){ .first_ms = 100, .max_ms = 2000, .jitter_percent = 30 };
+    n->reports_change = true;
+    n->backoff = (struct backoff){ .first_ms = 100, .max_ms = 5400, .jitter_percent = 30 };
     n->labels_backoff = (struct backoff){ .first_ms = 1000, .max_ms = 60000, .jitter_percent = 30 };
     n->images_dirty = true;
     n->annotations.waiting_percent = n->annotations_sent.waiting_percent = -1;
@@ -275,7 +303,7 @@ struct node *node_new(const struct node_opts *opts)
     k8s_call_init(&n->read, node_on_read);
     loop_timer_init(&n->read_again, loop, "node read", on_read_again);
     node_version_init(&n->version);
-    node_lease_init(&n->lease, opts->client, n->facts->name, n->config->lease_duration_s);
+    node_lease_init(&n->lease, opts->client, n->facts->name, n->config->lease_duration_s, node_on_lease_lapse);
     node_note_runtime_health(n);
     node_measure(n);
     node_build_status(n, true);
@@ -283,8 +311,9 @@ struct node *node_new(const struct node_opts *opts)
     node_record(n, EVENT_NORMAL, "Starting", "Starting kubelet.");
     AUTO(free) char *selector = xasprintf("metadata.name=%s", n->facts->name);
     k8s_watch_init(&n->watch, node_on_change, node_on_listed, node_on_trouble);
-    k8s_watch_start(&n->watch, opts->client,
-                    &(struct k8s_watch_opts){ .kind = K8S_KIND_NODE, .field_selector = selector });
+    k8s_watch_start(
+        &n->watch, opts->client,
+        &(struct k8s_watch_opts){ .kind = K8S_KIND_NODE, .field_selector = selector, .on_resumed = node_on_resumed });
     loop_defer_start(&n->reconcile_soon);
     return n;
 }

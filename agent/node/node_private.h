@@ -138,7 +138,7 @@ void node_images_pick(const struct rt_image_list *list, int64_t max, struct aren
 /*
  * ---- lease.c: the heartbeat, a Lease in kube-node-lease, renewed every quarter of its duration ----
  *
- * get → (create) → update → update …; a conflict or a failure goes back to get, soon. An update that only
+ * get → (create) → update → update …; a refusal goes back to get, soon. An update that only
  * changes the time is sent as a patch.
  */
 
@@ -153,9 +153,12 @@ struct node_lease {
     enum { LEASE_GET, LEASE_CREATE, LEASE_UPDATE } doing;
     unsigned patches; /* It counts the renewals since the whole Lease was written. */
     struct backoff backoff;
-    bool failing; /* and logged */
+    bool failing;                           /* and logged */
+    int64_t renewed_ms;                     /* 0: never */
+    void (*on_lapse)(struct node_lease *l); /* It was renewed after it had expired. */
 };
-void node_lease_init(struct node_lease *l, struct k8s_client *client, const char *name, int64_t duration_s);
+void node_lease_init(struct node_lease *l, struct k8s_client *client, const char *name, int64_t duration_s,
+                     void (*on_lapse)(struct node_lease *l));
 void node_lease_done(struct node_lease *l);
 /* From now on, with the node as owner. Again with another uid: the node was made anew. */
 void node_lease_run(struct node_lease *l, const char *node_uid);
@@ -206,7 +209,9 @@ struct node {
     int64_t annotations_due_ms; /* Changes that are not urgent wait until this time. */
     struct machine_energy energy;
     bool was_ready; /* it was Ready once, and the API server knows */
-    int64_t started_ms, reported_ms;
+    int64_t started_ms, report_due_ms;
+    bool reports_change; /* The status that was sent last is more than a heartbeat, or the first one. */
+    bool watch_is_broken, lease_has_lapsed;
     int64_t runtime_lost_ms; /* It is 0 while the default backend can be reached. */
     struct node_lease lease;
     struct arena *status_arena;
@@ -238,6 +243,8 @@ static inline const struct k8s_node *node_of(struct k8s_object *o)
     return K8S_OBJECT_AS(o, k8s_node);
 }
 
+/* Returns a random time between those percentages of period_ms. */
+int64_t node_jitter_ms(const char *name, int64_t period_ms, int first_percent, int last_percent);
 void node_record(void *user, const char *type, const char *reason, const char *message); /* user: the node */
 void node_record_status(void *user, const char *reason);                                 /* likewise */
 void node_take_newer(struct node *n, struct k8s_object *o); /* answers and watch events cross: the newer one stays */

@@ -190,7 +190,7 @@ void node_measure(struct node *n)
     if (now_ms < n->annotations_due_ms && !node_annotations_are_urgent(&n->annotations, &measured))
         return;
     n->annotations = measured;
-    n->annotations_due_ms = now_ms + n->config->status_report_ms;
+    n->annotations_due_ms = now_ms + node_jitter_ms(n->facts->name, n->config->status_report_ms, 50, 150);
 }
 
 /* ---- requests -------------------------------------------------------------------------------------------- */
@@ -329,7 +329,7 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
 bool node_patch_status(struct node *n, const struct k8s_node *now)
 {
     struct k8s_writer *writer = &n->writers[NODE_PATCHES_STATUS];
-    const bool beat = n->in_use_pending || clock_boot_ms() - n->reported_ms >= n->config->status_report_ms;
+    const bool beat = n->in_use_pending || clock_boot_ms() >= n->report_due_ms;
     const uint64_t difference = status_difference(n, &now->status);
     AUTO(buf_done) struct buf patch = BUF_TEXT;
 
@@ -344,6 +344,7 @@ bool node_patch_status(struct node *n, const struct k8s_node *now)
     const uint64_t desired = json_hash_mix(status_difference(n, &no_status), json_hash_string(now->metadata.uid));
     if (!node_take_turn(n, NODE_PATCHES_STATUS, desired, difference))
         return desired != writer->desired;
+    n->reports_change |= difference != 0;
     n->in_use_pending |= strstr(buf_str(&patch), "\"volumesInUse\"") != NULL;
     send_patch(n, NODE_PATCHES_STATUS, &patch);
     return true;
@@ -363,7 +364,10 @@ static void node_note_written(struct node *n, const struct k8s_node *stored)
     else
         k8s_writer_set_remaining(&n->writers[NODE_PATCHES_STATUS], status_difference(n, &stored->status));
     node_status_events(before ? &before->status : &no_status, &n->status, node_record_status, n);
-    n->reported_ms = clock_boot_ms();
+    /* As in the kubelet, a change shifts the periodic reports: it may have happened on all nodes at once. */
+    const int shift = TAKE(n->reports_change, false) ? 50 : 0;
+    n->report_due_ms =
+        clock_boot_ms() + node_jitter_ms(n->facts->name, n->config->status_report_ms, 100 - shift, 100 + shift);
     n->in_use_pending = false;
 }
 

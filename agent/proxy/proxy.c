@@ -333,8 +333,7 @@ static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, cons
 
     kind->forbidden = outcome == K8S_FORBIDDEN;
     bypass_api_server(kind->proxy); /* Its address may be new. */
-    /* libcurl has no error code for "Resolving timed out". The other message is "Could not resolve host". */
-    if (outcome == K8S_UNREACHABLE && strcasestr(err->msg, " resolv"))
+    if (outcome == K8S_UNREACHABLE && err->code == K8S_ERR_UNRESOLVED)
         alternate_dns_bypass(kind->proxy);
     if (!log_is_news(clock_boot_ms(), "watch services %d %d", outcome, err->code))
         return;

@@ -19,6 +19,7 @@
 #include "k8s/kubeconfig.h"
 #include "k8s/object.h"
 #include "k8s/rest.h"
+#include "outage.h"
 
 /* ---- credentials (identity.c, kubeconfig.c) ---- */
 
@@ -34,7 +35,7 @@ struct identity_origin {
 
 struct k8s_identity {
     struct identity_origin origins[IDENTITY_PART_NR]; /* a text wins over a file */
-    bool insecure;
+    bool insecure, disable_compression;
     char *server_name;     /* NULL: the host of the URL */
     int64_t until_s;       /* when the client certificate expires; 0: there is none */
     struct plugin *plugin; /* NULL: none is needed */
@@ -109,12 +110,13 @@ bool client_renew_credentials(struct k8s_client *c, uint64_t rejected);
 
 enum client_pool { POOL_REQUESTS, POOL_HEARTBEAT, POOL_WATCH, POOL_NR };
 
+enum { API_CONNECT_TIMEOUT_MS = 10000 }; /* client-go's limit for the TLS handshake */
+
 struct purpose {
     const char *name;
     enum client_pool pool;
     struct k8s_rate rate;
     int64_t timeout_ms; /* of a request */
-    int64_t connect_timeout_ms;
 };
 extern const struct purpose client_purposes[K8S_PURPOSE_NR];
 
@@ -132,7 +134,18 @@ struct k8s_client {
     bool suspended;
     struct list waiting;         /* struct credentials_wait, while it is suspended */
     struct snapshots *snapshots; /* NULL: watches have none */
+    struct outage outage;
+    struct list watches;
+    char *server; /* NULL: that of access */
+    void (*on_server_failure)(void *user);
+    void *server_failure_user;
 };
+
+const char *client_server_url(const struct k8s_client *c);
+void client_reconnect_watches(struct k8s_client *c);
+/* Records a transport failure, and returns the error to report. */
+struct err client_note_failure(struct k8s_client *c, const struct outage_wait *w, const struct http_call *call,
+                               const struct err *err);
 
 /* Credentials for the next request, after access_renew(). Borrowed until the next call. */
 const struct k8s_access *client_access(struct k8s_client *c);
@@ -170,7 +183,7 @@ struct k8s_object *api_status_decode(const char *body, size_t len);
 /* Milliseconds; -1: not given. header: Retry-After, seconds only (the API server sends nothing else). */
 int64_t api_retry_after_ms(const char *header, const struct k8s_status *status);
 
-/* ---- the objects of a watch (watch.c); pure ---- */
+/* ---- the objects of a watch (watch_cache.c); pure ---- */
 
 /* Objects by "namespace/name", with a counted reference each, and a list that is not complete yet. */
 struct watch_cache {

@@ -248,6 +248,7 @@ static int take_cluster(const struct source *s, struct k8s_identity *i, struct e
 {
     const struct kubeconfig_cluster *c = s->cluster;
     i->insecure = c->insecure;
+    i->disable_compression = c->disable_compression;
     i->server_name = xstrdup(c->tls_server_name);
     take_origin(s, &i->origins[IDENTITY_CA], &c->ca_data, c->ca_file);
     if (c->insecure && identity_has(i, IDENTITY_CA))

@@ -40,6 +40,9 @@ struct request {
     const struct k8s_kind *kind;
     const char *method, *content_type;
     struct buf url, body;
+    size_t path_at; /* in url */
+    struct outage_wait turn;
+    bool is_paced; /* by outage.h */
     int64_t deadline_ms, sent_boot_ns;
     bool reserved; /* waits for its turn within the rate limit */
     unsigned retries;
@@ -66,6 +69,7 @@ static struct request *rest_request_free(struct request *r)
     http_call_cancel(&r->http);
     loop_timer_stop(&r->timer);
     list_remove(&r->wait.node);
+    outage_leave(&r->client->outage, &r->turn);
     buf_done(&r->url);
     buf_done(&r->body);
     free(r);
@@ -138,14 +142,30 @@ struct metric k8s_requests = METRIC_COUNTER("code,method,host"),
 
 void request_note(struct k8s_client *client, const char *method, int http_status, int64_t took_ns)
 {
-    const char *host = strstr(client->access->server, "://");
+    const char *host = strstr(client_server_url(client), "://");
     char code[16] = "<error>";
 
-    host = host ? host + 3 : client->access->server;
+    host = host ? host + 3 : client_server_url(client);
     if (http_status)
         (void)snprintf(code, sizeof(code), "%d", http_status);
     metric_count(&k8s_requests, code, method, host);
     metric_observe(&k8s_request_seconds, (double)took_ns / 1e9, method, host);
+}
+
+#define VERSION_ONLY_META_FIELDS(F) F(value, const char *, resource_version, "resourceVersion", 0)
+JSON_DEFINE(version_only_meta, VERSION_ONLY_META_FIELDS);
+#define VERSION_ONLY_FIELDS(F) F(embed, version_only_meta, metadata, "metadata", 0)
+JSON_DEFINE(version_only, VERSION_ONLY_FIELDS);
+
+static void note_lease_renewal(const struct buf *body)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(4 * KIB);
+    struct version_only lease;
+    uint64_t version;
+
+    if (json_decode(&version_only_type, buf_str(body), body->len, NULL, arena, &lease, NULL) == 0 &&
+        str_to_u64(str_or(lease.metadata.resource_version, ""), UINT64_MAX, &version) == 0)
+        pacing_note_renewal(&cluster_pacing, version, clock_boot_ms());
 }
 
 static void rest_on_answer(struct http_call *c, const struct err *err)
@@ -156,11 +176,14 @@ static void rest_on_answer(struct http_call *c, const struct err *err)
     request_note(r->client, r->method, err->code ? 0 : result.http_status, clock_boot_ns() - r->sent_boot_ns);
     if (err->code) {
         client_note_trouble(r->client, err->msg);
-        request_fail(r, K8S_UNREACHABLE, err);
+        const struct err failure = client_note_failure(r->client, &r->turn, c, err);
+        request_fail(r, K8S_UNREACHABLE, &failure);
         return;
     }
     client_note_answer(r->client, c);
     bool fine = result.http_status >= 200 && result.http_status < 300;
+    if (fine && r->kind == &k8s_kinds[K8S_KIND_LEASE] && r->verb != K8S_GET)
+        note_lease_renewal(body);
     AUTO(k8s_object_unref) struct k8s_object *status = fine ? NULL : api_status_decode(buf_str(body), body->len);
     result.status = K8S_OBJECT_AS(status, k8s_status);
     result.retry_after_ms = fine ? -1 : api_retry_after_ms(http_call_header(c, "Retry-After"), result.status);
@@ -200,6 +223,19 @@ static void request_on_credentials(struct credentials_wait *w, const struct err 
     request_fail(r, K8S_UNREACHABLE, &failure);
 }
 
+/* The wait for its turn does not count against a request's timeout. */
+static void request_on_turn(struct outage_wait *w, const struct err *err)
+{
+    struct request *r = container_of(w, struct request, turn);
+    if (err) {
+        client_note_trouble(r->client, err->msg);
+        request_fail(r, K8S_UNREACHABLE, err);
+        return;
+    }
+    r->deadline_ms = clock_boot_ms() + client_purposes[r->purpose].timeout_ms;
+    request_send(r);
+}
+
 static int request_start_http(struct request *r, struct err *err)
 {
     const char *accept = r->discard_response ? ACCEPT_METADATA : "application/json";
@@ -208,6 +244,10 @@ static int request_start_http(struct request *r, struct err *err)
         loop_timer_start(&r->timer, left_ms);
         return 0;
     }
+    if (r->is_paced && !outage_admit(&r->client->outage, &r->turn))
+        return 0;
+    const int64_t stagger_ms = outage_stagger_ms(&r->client->outage, &r->turn);
+    AUTO(free) char *url = xasprintf("%s%s", client_server_url(r->client), buf_str(&r->url) + r->path_at);
     r->credentials = client_credentials_version(r->client);
     r->sent_boot_ns = clock_boot_ns();
     const struct k8s_access *access = client_access(r->client);
@@ -216,15 +256,17 @@ static int request_start_http(struct request *r, struct err *err)
     return http_call_start(&r->http, r->client->pools[client_purposes[r->purpose].pool],
                            &(struct http_request){
                                .method = r->method,
-                               .url = buf_str(&r->url),
+                               .url = url,
                                .headers = headers,
                                .headers_len = headers_len,
                                .authorization = access->authorization,
                                .body = r->body.len > 0 ? r->body.data : NULL,
                                .body_len = r->body.len,
                                .tls = access->tls,
-                               .connect_timeout_ms = client_purposes[r->purpose].connect_timeout_ms,
-                               .total_timeout_ms = left_ms > 1 ? left_ms : 1,
+                               .connect_timeout_ms = API_CONNECT_TIMEOUT_MS + stagger_ms,
+                               .stagger_max_ms = stagger_ms,
+                               .gzip = !access->identity->disable_compression,
+                               .total_timeout_ms = (left_ms > 1 ? left_ms : 1) + stagger_ms,
                                .body_max_bytes = LIMIT_K8S_OBJECT_BYTES,
                            },
                            err);
@@ -247,11 +289,11 @@ static const struct k8s_kind version_kind = { .kind = "Version", .type = &k8s_ve
 static int build_url(struct request *r, const struct k8s_request *q, struct err *err)
 {
     if (r->kind == &version_kind) {
-        buf_printf(&r->url, "%s/version", r->client->access->server);
+        buf_printf(&r->url, "%s/version", client_server_url(r->client));
         return buf_too_large(&r->url) ? err_set(err, -E2BIG, "the URL is too long") : 0;
     }
     const struct resource_path path = {
-        .server = r->client->access->server,
+        .server = client_server_url(r->client),
         .api_version = q->api_version ? q->api_version : r->kind->api_version,
         .resource = q->resource ? q->resource : r->kind->plural,
         .namespace = q->namespace,
@@ -342,6 +384,9 @@ static int rest_request_start(struct k8s_call *c, struct k8s_client *client, con
     buf_init(&r->url, URL_BYTES);
     buf_init(&r->body, LIMIT_K8S_OBJECT_BYTES);
     r->wait.fn = request_on_credentials;
+    r->path_at = strlen(client_server_url(client));
+    r->is_paced = q->purpose == K8S_FOR_HEARTBEAT && q->timeout_ms <= 0;
+    r->turn = (struct outage_wait){ .fn = request_on_turn, .preferred = true };
     http_call_init(&r->http, NULL, NULL, rest_on_answer);
     loop_timer_init(&r->timer, client->loop, client_purposes[q->purpose].name, rest_on_timer);
     int ret = build_url(r, q, &local);
@@ -526,18 +571,17 @@ int64_t api_retry_after_ms(const char *header, const struct k8s_status *status)
 
 /*
  * Rates: those of the kubelet's defaults (kubeAPIQPS, kubeAPIBurst, eventRecordQPS, eventBurst).
- * Short waits for a connection: an unanswered SYN is repeated after 1, 3 and 7 s, so that a new attempt finds a network
- * that has come back earlier than an old one.
+ * The heartbeat's timeout is also the kubelet's.
  */
 const struct purpose client_purposes[K8S_PURPOSE_NR] = {
-    [K8S_FOR_ANYTHING] = { "anything", POOL_REQUESTS, { 50, 100 }, 30000, 5000 },
-    [K8S_FOR_STATUS] = { "status", POOL_REQUESTS, { 50, 100 }, 30000, 5000 },
-    [K8S_FOR_DELETION] = { "deletion", POOL_REQUESTS, { 50, 100 }, 30000, 5000 },
-    [K8S_FOR_HEARTBEAT] = { "heartbeat", POOL_HEARTBEAT, { 0, 0 }, 6000, 2500 },
-    [K8S_FOR_EVENTS] = { "events", POOL_REQUESTS, { 50, 100 }, 10000, 5000 },
-    [K8S_FOR_TOKEN_REVIEWS] = { "token reviews", POOL_REQUESTS, { 50, 100 }, 10000, 5000 },
-    [K8S_FOR_ACCESS_REVIEWS] = { "access reviews", POOL_REQUESTS, { 50, 100 }, 10000, 5000 },
-    [K8S_FOR_WATCH] = { "watch", POOL_WATCH, { 0, 0 }, 60000, 4000 },
+    [K8S_FOR_ANYTHING] = { "anything", POOL_REQUESTS, { 50, 100 }, 30000 },
+    [K8S_FOR_STATUS] = { "status", POOL_REQUESTS, { 50, 100 }, 30000 },
+    [K8S_FOR_DELETION] = { "deletion", POOL_REQUESTS, { 50, 100 }, 30000 },
+    [K8S_FOR_HEARTBEAT] = { "heartbeat", POOL_HEARTBEAT, { 0, 0 }, 10000 },
+    [K8S_FOR_EVENTS] = { "events", POOL_REQUESTS, { 50, 100 }, 10000 },
+    [K8S_FOR_TOKEN_REVIEWS] = { "token reviews", POOL_REQUESTS, { 50, 100 }, 10000 },
+    [K8S_FOR_ACCESS_REVIEWS] = { "access reviews", POOL_REQUESTS, { 50, 100 }, 10000 },
+    [K8S_FOR_WATCH] = { "watch", POOL_WATCH, { 0, 0 }, 60000 },
 };
 
 static const char *const pool_names[POOL_NR] = {
@@ -568,6 +612,8 @@ struct k8s_client *k8s_client_new(struct loop *loop, struct k8s_access *access, 
     struct k8s_client *c = NEW(struct k8s_client);
     opts = opts ? opts : &defaults;
     c->loop = loop;
+    outage_init(&c->outage, loop);
+    list_init(&c->watches);
     c->access = access;
     c->on_identity = opts->on_identity;
     c->user = opts->user;
@@ -595,6 +641,8 @@ struct k8s_client *k8s_client_free(struct k8s_client *c)
     snapshots_free(c->snapshots);
     for (size_t i = 0; i < POOL_NR; i++)
         http_pool_free(c->pools[i]);
+    outage_done(&c->outage);
+    free(c->server);
     k8s_access_free(c->access);
     free(c->trouble);
     free(c);
@@ -623,9 +671,24 @@ int client_take_credentials(struct k8s_client *c, const char *token, const char 
     return r < 0 ? r : 0;
 }
 
+struct err client_note_failure(struct k8s_client *c, const struct outage_wait *w, const struct http_call *call,
+                               const struct err *err)
+{
+    struct err failure = *err;
+    if (http_call_stage(call) == HTTP_RESOLVING)
+        failure.code = K8S_ERR_UNRESOLVED;
+    outage_note_failure(&c->outage, w, http_call_stage(call) == HTTP_CONNECTED, &failure);
+    if (c->on_server_failure)
+        c->on_server_failure(c->server_failure_user);
+    return failure;
+}
+
 void client_note_answer(struct k8s_client *c, const struct http_call *answer)
 {
     int64_t now_ns = clock_boot_ns();
+    outage_end(&c->outage);
+    if (http_call_status(answer) >= 500 && c->on_server_failure)
+        c->on_server_failure(c->server_failure_user);
     if (http_call_status(answer) != 401)
         client_credentials_accepted(c);
     /* One answer a minute is enough: callers need the time once an hour. */

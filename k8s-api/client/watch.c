@@ -9,14 +9,12 @@
  *                 └──── no version known ───────┼─────────────────────────────────────────┘ │
  *                                               └──── from the last version seen ───────────┘
  *
- * Lists are consistent reads (no resourceVersion): the cache of another API server may be older than the objects that
- * we have. The difference to those is reported when the list is complete.
+ * The first list is a consistent read in pages, because an API server's cache may be older than what the node has acted
+ * on. A repeated list names the last version seen and has no limit, so the server answers it from its cache, and with
+ * nothing older. If that fails, we return to pages. The difference to our objects is reported when a list is complete.
  *
- * The server keeps only the latest versions. When ours has expired, we list again at once, unless that happens again
- * and again.
- *
- * Two back-offs: after an error of the API server we wait 0.8 to 30 s, as client-go does; when it cannot be reached,
- * 0.1 to 3 s, so that a node is back soon after an outage. Both start anew after a good answer.
+ * After an error of the API server we wait 0.8 to 30 s, as client-go does. A broken connection is retried sooner, until
+ * outage.h takes over. pacing.h has the delays after an outage and before a repeated list.
  */
 #include "k8s/watch.h"
 
@@ -41,7 +39,10 @@
 #define WATCH_IDLE_MS     130000 /* the server sends a bookmark every minute: two have not come */
 #define SERVED_WELL_MS    5000   /* a watch that lived this long ends the back-off */
 #define RESTORE_AFTER_MS  2000   /* without a byte of the first list */
-#define CHANGES_PER_ROUND 500    /* of a list; the loop serves its other sources between two rounds */
+#define FIRST_DIAL_MS     4000   /* A node that boots without a network should learn so soon. */
+#define SMALL_LIST_BYTES  (16 * KIB)
+#define OBJECT_BYTES      KIB /* an estimate, until a list has had objects */
+#define CHANGES_PER_ROUND 500 /* of a list; the loop serves its other sources between two rounds */
 
 enum watch_phase { WATCH_WAITING, WATCH_LISTING, WATCH_REPORTING, WATCH_WATCHING };
 
@@ -57,11 +58,16 @@ struct watch {
     int64_t quiet_from_ms, quiet_until_ms;
     struct watch_cache cache;
     enum watch_phase phase;
-    bool listed, restored, troubled, relist_after_trouble;
+    bool listed, restored, troubled, relist_after_trouble, restore_if_forbidden, urgent;
+    struct list node;          /* in the client */
     struct snapshot *snapshot; /* NULL: none */
     k8s_watch_restored_fn on_restored;
     void (*on_resumed)(struct k8s_watch *w);
-    char *version;       /* to watch from; NULL: list first */
+    char *version;                   /* to watch from; NULL: list first */
+    char *list_version;              /* The next list must be at least this new. NULL: it is a consistent read. */
+    size_t list_bytes, object_bytes; /* received of this list; the average in the last one */
+    struct outage_wait turn;
+    unsigned outages;    /* how many had ended at the last request */
     char *continue_page; /* NULL: the first page */
     struct http_call call;
     struct credentials_wait wait;
@@ -85,6 +91,8 @@ static void report_list(struct watch *w);
 static void request_end(struct watch *w)
 {
     http_call_cancel(&w->call);
+    if (w->owner)
+        outage_leave(&w->client->outage, &w->turn);
     list_remove(&w->wait.node);
     w->list = k8s_list_decoder_free(w->list);
     w->events = k8s_watch_decoder_free(w->events);
@@ -101,6 +109,7 @@ static void watch_free(struct watch *w)
     free(w->label_selector);
     free(w->version);
     free(w->continue_page);
+    free(w->list_version);
     free(w->stream_err);
     free(w);
 }
@@ -134,11 +143,19 @@ static void set_version(struct watch *w, const char *version)
     w->version = xstrdup(version);
 }
 
+/* A watch is followed by a list from the server's cache, and a failed list by a consistent one. */
 static void forget_version(struct watch *w)
 {
-    free(w->version);
-    free(w->continue_page);
-    w->version = w->continue_page = NULL;
+    free(w->list_version);
+    w->list_version = TAKE_PTR(w->version);
+    free(TAKE_PTR(w->continue_page));
+    if (w->relist_after_trouble)
+        free(TAKE_PTR(w->list_version));
+}
+
+static size_t expected_list_bytes(const struct watch *w)
+{
+    return map_len(&w->cache.objects) * (w->object_bytes ? w->object_bytes : (size_t)OBJECT_BYTES);
 }
 
 /* ---- the snapshot ---------------------------------------------------------------------------------------- */
@@ -176,13 +193,17 @@ static void watch_trouble(struct watch *w, enum k8s_outcome outcome, const struc
         w->relisted_ms = now_ms;
     if (!quiet)
         wait_ms = backoff_next_ms(outcome == K8S_UNREACHABLE ? &w->unreachable : &w->refused, chance_of(w));
+    if (outcome == K8S_GONE && !w->urgent)
+        wait_ms += pacing_relist_ms(&cluster_pacing, expected_list_bytes(w), chance_of(w));
     if (retry_after_ms > wait_ms)
         wait_ms = retry_after_ms;
     request_end(w);
     w->phase = WATCH_WAITING;
     loop_timer_start(&w->timer, wait_ms);
     if (!expired)
-        snapshot_restore_in(w->snapshot, outcome == K8S_FORBIDDEN || outcome == K8S_NOT_FOUND ? -1 : 0);
+        snapshot_restore_in(
+            w->snapshot, (outcome == K8S_FORBIDDEN && !w->restore_if_forbidden) || outcome == K8S_NOT_FOUND ? -1 : 0);
+    quiet &= !(expired && w->relist_after_trouble);
     w->troubled |= !quiet;
     if (!quiet && w->relist_after_trouble)
         forget_version(w);
@@ -266,6 +287,9 @@ static void list_complete(struct watch *w)
     backoff_reset(&w->refused);
     backoff_reset(&w->unreachable);
     set_version(w, version);
+    free(TAKE_PTR(w->list_version));
+    const size_t objects = map_len(&w->cache.listing);
+    w->object_bytes = objects ? w->list_bytes / objects : 0;
     snapshot_supersede(w->snapshot);
     report_list(w);
 }
@@ -353,6 +377,7 @@ static enum http_data watch_on_data(struct http_call *c, const void *data, size_
     w->busy++;
     if (w->phase == WATCH_LISTING && http_call_status(c) == 200 && !w->list)
         w->list = k8s_list_decoder_new(w->type, on_list_item, w); /* not before: it is large */
+    w->list_bytes += len;
     if (w->list)
         ret = k8s_list_decoder_feed(w->list, data, len, &err);
     else if (w->events)
@@ -378,7 +403,9 @@ static void watch_refused(struct watch *w, struct http_call *c)
     struct err err = ERR_INIT;
     if (outcome == K8S_OK) /* 204 and the like */
         outcome = K8S_BAD_ANSWER;
-    if (outcome == K8S_GONE)
+    /* 504 is "Too large resource version": the server lags, or etcd has been restored. */
+    if (outcome == K8S_GONE ||
+        (w->list_version && (http_status == 504 || http_status == 500 || outcome == K8S_INVALID)))
         forget_version(w);
     if (outcome == K8S_UNAUTHORIZED)
         (void)client_renew_credentials(w->client, w->credentials);
@@ -387,13 +414,21 @@ static void watch_refused(struct watch *w, struct http_call *c)
     watch_trouble(w, outcome, &err, api_retry_after_ms(http_call_header(c, "Retry-After"), status));
 }
 
+static void watch_transport_failed(struct watch *w, const struct http_call *c, const struct err *err)
+{
+    const struct err failure = client_note_failure(w->client, &w->turn, c, err);
+    if (w->list_version && http_call_stage(c) == HTTP_CONNECTED) /* It may be too large or too slow for one response. */
+        forget_version(w);
+    watch_trouble(w, err->code == -E2BIG ? K8S_BAD_ANSWER : K8S_UNREACHABLE, &failure, -1);
+}
+
 static void watch_on_done(struct http_call *c, const struct err *err)
 {
     struct watch *w = container_of(c, struct watch, call);
     if (err->code && !http_call_status(c))
         request_note(w->client, "GET", 0, (clock_boot_ms() - w->started_ms) * NS_PER_MS);
     if (err->code)
-        watch_trouble(w, err->code == -E2BIG ? K8S_BAD_ANSWER : K8S_UNREACHABLE, err, -1);
+        watch_transport_failed(w, c, err);
     else if (http_call_status(c) != 200)
         watch_refused(w, c);
     else if (w->phase == WATCH_LISTING)
@@ -432,32 +467,75 @@ static void watch_on_credentials(struct credentials_wait *wait, const struct err
     (void)gone(w);
 }
 
+static void watch_on_turn(struct outage_wait *turn, const struct err *err)
+{
+    struct watch *w = container_of(turn, struct watch, turn);
+    backoff_reset(&w->unreachable);
+    if (err)
+        watch_trouble(w, K8S_UNREACHABLE, err, -1);
+    else
+        watch_go_on(w);
+    (void)gone(w);
+}
+
+/* False: the watch waits for the end of an outage, or for its turn after it. A first list is not delayed further. */
+static bool watch_has_turn(struct watch *w)
+{
+    struct outage *o = &w->client->outage;
+    const bool returns = TAKE(w->outages, o->ended) != o->ended;
+    if (!w->troubled)
+        return true;
+    if (o->ongoing || !returns || !w->listed)
+        return outage_admit(o, &w->turn);
+    const int64_t wait_ms = o->ended_ms - clock_boot_ms() +
+                            pacing_resume_ms(&cluster_pacing, o->ended_ms - o->began_ms, w->urgent, chance_of(w));
+    if (wait_ms <= 0)
+        return true;
+    /* A restarted server rejects the old version, and a small list costs it no more than that. */
+    if (w->version && expected_list_bytes(w) <= SMALL_LIST_BYTES)
+        forget_version(w);
+    w->refused.failures = 2; /* It also refuses requests until its caches are filled. */
+    loop_timer_start(&w->timer, wait_ms);
+    return false;
+}
+
+static void list_url(struct watch *w, struct buf *url)
+{
+    w->phase = WATCH_LISTING;
+    if (w->list_version && !w->continue_page)
+        url_add_query(url, "resourceVersion", w->list_version);
+    else
+        url_add_query(url, "limit", PAGE_ITEMS);
+    if (w->continue_page) {
+        url_add_query(url, "continue", w->continue_page);
+        return;
+    }
+    watch_cache_list_begin(&w->cache);
+    w->list_bytes = 0;
+}
+
 /* Lists if no version is known, watches from it otherwise. */
 static void watch_go_on(struct watch *w)
 {
     w->phase = WATCH_WAITING;
-    if (!client_has_credentials(w->client, &w->wait))
+    if (!client_has_credentials(w->client, &w->wait) || !watch_has_turn(w))
         return;
+    const int64_t stagger_ms = outage_stagger_ms(&w->client->outage, &w->turn);
     w->credentials = client_credentials_version(w->client);
     const struct k8s_access *access = client_access(w->client);
     AUTO(buf_done) struct buf url = BUF_INIT(URL_BYTES);
     struct err err = ERR_INIT;
-    const struct resource_path path = {
-        .server = access->server, .api_version = w->api_version, .resource = w->kind->plural, .namespace = w->namespace
-    };
+    const struct resource_path path = { .server = client_server_url(w->client),
+                                        .api_version = w->api_version,
+                                        .resource = w->kind->plural,
+                                        .namespace = w->namespace };
     int ret = resource_path_url(&path, &url, &err);
     buf_init(&w->error_body, ERROR_BYTES);
     w->started_ms = clock_boot_ms();
-    if (w->version) {
+    if (w->version)
         watch_url(w, &url);
-    } else {
-        url_add_query(&url, "limit", PAGE_ITEMS);
-        if (w->continue_page)
-            url_add_query(&url, "continue", w->continue_page);
-        else
-            watch_cache_list_begin(&w->cache);
-        w->phase = WATCH_LISTING;
-    }
+    else
+        list_url(w, &url);
     if (w->field_selector)
         url_add_query(&url, "fieldSelector", w->field_selector);
     if (w->label_selector)
@@ -475,13 +553,28 @@ static void watch_go_on(struct watch *w)
                                   .headers_len = headers_len,
                                   .authorization = access->authorization,
                                   .tls = access->tls,
-                                  .connect_timeout_ms = client_purposes[K8S_FOR_WATCH].connect_timeout_ms,
+                                  .connect_timeout_ms = API_CONNECT_TIMEOUT_MS + stagger_ms,
+                                  .dial_timeout_ms = w->listed || w->troubled ? 0 : FIRST_DIAL_MS,
+                                  .stagger_max_ms = stagger_ms,
+                                  .gzip = w->phase == WATCH_LISTING && !access->identity->disable_compression,
                                   .idle_timeout_ms = w->phase == WATCH_LISTING ? LIST_IDLE_MS : WATCH_IDLE_MS,
                                   .body_max_bytes = w->phase == WATCH_LISTING ? LIMIT_K8S_LIST_BYTES : SIZE_MAX,
                               },
                               &err);
     if (ret < 0)
         watch_trouble(w, K8S_UNREACHABLE, &err, -1);
+}
+
+void client_reconnect_watches(struct k8s_client *c)
+{
+    struct watch *w;
+    list_each(w, &c->watches, struct watch, node) {
+        if (w->phase == WATCH_REPORTING)
+            continue;
+        request_end(w);
+        w->phase = WATCH_WAITING;
+        loop_timer_start(&w->timer, 0);
+    }
 }
 
 /* ---- the header's functions ------------------------------------------------------------------------------ */
@@ -511,10 +604,14 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     w->refused = (struct backoff){ .first_ms = 800, .max_ms = 30000, .jitter_percent = 100 };
     w->unreachable = (struct backoff){ .first_ms = 100, .max_ms = 2000, .jitter_percent = 50 };
     w->wait.fn = watch_on_credentials;
+    w->turn.fn = watch_on_turn;
+    w->urgent = opts->urgent || opts->relist_after_trouble; /* Its owner waits for that list. */
+    list_push_back(&client->watches, &w->node);
     http_call_init(&w->call, on_head, watch_on_data, watch_on_done);
     loop_timer_init(&w->timer, client->loop, "watch", watch_on_timer);
     loop_timer_start(&w->timer, 0); /* so no trouble is reported from within start */
     w->on_restored = opts->on_restored;
+    w->restore_if_forbidden = opts->restore_if_forbidden;
     w->on_resumed = opts->on_resumed;
     w->relist_after_trouble = opts->relist_after_trouble;
     const struct snapshot_owner snapshot = { .objects = &w->cache.objects,
@@ -547,6 +644,8 @@ void k8s_watch_stop(struct k8s_watch *owner)
     w->owner = NULL;
     snapshot_close(TAKE_PTR(w->snapshot), false);
     http_call_cancel(&w->call);
+    outage_leave(&w->client->outage, &w->turn);
+    list_remove(&w->node);
     list_remove(&w->wait.node);
     loop_timer_stop(&w->timer);
     (void)gone(w);
@@ -592,108 +691,4 @@ bool k8s_watch_next(const struct k8s_watch *owner, size_t *i, struct k8s_object 
         return false;
     *ret_object = value;
     return true;
-}
-
-/* ---- objects by name, and the difference that a new list makes ---- */
-
-static char *watch_cache_key_of(const char *namespace, const char *name)
-{
-    return str_empty(namespace) ? xstrdup(str_or(name, "")) : xasprintf("%s/%s", namespace, str_or(name, ""));
-}
-
-static char *object_key(const struct k8s_object *o)
-{
-    struct k8s_object_id id = k8s_object_id(o);
-    return watch_cache_key_of(id.namespace, id.name);
-}
-
-static bool same_version(const struct k8s_object *a, const struct k8s_object *b)
-{
-    struct k8s_object_id x = k8s_object_id(a), y = k8s_object_id(b);
-    return str_eq(x.uid, y.uid) && x.resource_version && str_eq(x.resource_version, y.resource_version);
-}
-
-static void watch_cache_empty(struct map *m)
-{
-    const char *key;
-    void *value;
-    for (size_t i = 0; map_next(m, &i, &key, &value);)
-        k8s_object_unref(value);
-    map_done(m);
-    *m = (struct map)MAP_INIT;
-}
-
-void watch_cache_done(struct watch_cache *c)
-{
-    watch_cache_empty(&c->objects);
-    watch_cache_empty(&c->listing);
-}
-
-struct k8s_object *watch_cache_get(const struct watch_cache *c, const char *namespace, const char *name)
-{
-    AUTO(free) char *key = watch_cache_key_of(namespace, name);
-    return map_get(&c->objects, key);
-}
-
-struct k8s_object *watch_cache_put(struct watch_cache *c, struct k8s_object *o)
-{
-    AUTO(free) char *key = object_key(o);
-    return map_put(&c->objects, key, k8s_object_ref(o));
-}
-
-struct k8s_object *watch_cache_remove(struct watch_cache *c, struct k8s_object *o)
-{
-    AUTO(free) char *key = object_key(o);
-    return map_remove(&c->objects, key);
-}
-
-bool watch_cache_has(const struct watch_cache *c, const struct k8s_object *o)
-{
-    AUTO(free) char *key = object_key(o);
-    const struct k8s_object *known = map_get(&c->objects, key);
-    return known && same_version(known, o);
-}
-
-void watch_cache_list_begin(struct watch_cache *c)
-{
-    watch_cache_empty(&c->listing);
-    c->vanished_at = c->listed_at = 0;
-}
-
-void watch_cache_list_add(struct watch_cache *c, struct k8s_object *o)
-{
-    AUTO(free) char *key = object_key(o);
-    struct k8s_object *known = map_get(&c->objects, key);
-    /* A new list would otherwise hold a second copy of every object. The version is no proof, because an older release
-     * may have stored fewer fields in the snapshot. */
-    if (known && same_version(known, o) && json_equal(k8s_object_type(o), k8s_object_get(known), k8s_object_get(o))) {
-        k8s_object_unref(o);
-        o = k8s_object_ref(known);
-    }
-    k8s_object_unref(map_put(&c->listing, key, o));
-}
-
-bool watch_cache_list_step(struct watch_cache *c, struct k8s_object **ret_before, struct k8s_object **ret_after)
-{
-    const char *key;
-    void *value;
-    /* What is known, but was not listed, goes first: a name may have passed to another object. */
-    while (map_next(&c->objects, &c->vanished_at, &key, &value)) {
-        if (map_get(&c->listing, key))
-            continue;
-        *ret_before = map_remove(&c->objects, key);
-        *ret_after = NULL;
-        return true;
-    }
-    c->vanished_at = SIZE_MAX;
-    while (map_next(&c->listing, &c->listed_at, &key, &value)) {
-        const struct k8s_object *known = map_get(&c->objects, key);
-        if (known == value)
-            continue;
-        *ret_before = map_put(&c->objects, key, k8s_object_ref(value));
-        *ret_after = k8s_object_ref(value);
-        return true;
-    }
-    watch_cache_list_begin(c);
-    return false;
 }

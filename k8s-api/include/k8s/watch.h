@@ -58,6 +58,7 @@ struct k8s_watch_opts {
                          authorizer sees a new pod a little later than the node does */
     /* A file name that no other watch uses, such as "services". NULL: no snapshot. */
     const char *snapshot;
+    bool restore_if_forbidden;         /* A 403 also restores the snapshot. */
     k8s_watch_restored_fn on_restored; /* NULL: not wanted */
     /* The server has accepted a watch request, for the first time since an on_trouble. NULL: not wanted. */
     void (*on_resumed)(struct k8s_watch *w);

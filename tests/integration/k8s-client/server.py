@@ -15,6 +15,7 @@ Nodes by name (GET /api/v1/nodes/NAME):
   mute      nothing
 ConfigMaps by namespace (list and watch):
   gone      the first watch ends in an ERROR 410; the second list has changed
+  restored  like gone, but a list from the cache gets 504
   garbled   the first watch is nonsense; the second list has changed
   bookmark  the first watch sends a bookmark of version 77 and ends; the second must start there, and then adds one
   pages     the second page has expired the first time
@@ -138,12 +139,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         watch = "watch" in query
         seen[namespace, watch] += 1
         count = seen[namespace, watch]
-        if namespace in ("gone", "garbled"):
-            if not watch:
+        if namespace in ("gone", "garbled", "restored"):
+            if namespace == "restored" and not watch and "resourceVersion" in query:
+                self.answer(504, status(504, "Timeout", "Too large resource version"))
+            elif not watch:
                 self.list_items(namespace, ["a"] if count == 1 else ["b"], 4 + count)
             elif count > 1:
                 self.hang()
-            elif namespace == "gone":
+            elif namespace != "garbled":
                 self.begin_stream()
                 self.chunk({"type": "ERROR", "object": status(410, "Expired", "too old resource version")})
                 time.sleep(1000)

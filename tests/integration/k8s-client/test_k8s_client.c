@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_k8s_client.c - busy, broken and lying servers; tests/cluster/client has the real one. */
+#include <netinet/in.h>
 #include <signal.h>
 #include <sys/stat.h>
 
 #include "base/clock.h"
 #include "base/http.h"
 #include "fact.h"
+#include "k8s/failover.h"
 #include "k8s/rest.h"
 #include "k8s/watch.h"
 
@@ -208,7 +210,7 @@ static void wait_told(struct follower *f, const char *told)
 FACT(what_was_missed_is_told_as_a_difference)
 {
     static struct follower f;
-    static const char *const namespaces[] = { "gone", "garbled" };
+    static const char *const namespaces[] = { "gone", "garbled", "restored" };
     for (size_t i = 0; i < ARRAY_LEN(namespaces); i++) {
         follow(&f, namespaces[i], 0);
         wait_told(&f, "+a -a +b ");
@@ -282,6 +284,54 @@ FACT(a_watch_may_be_stopped_while_it_tells)
         (void)loop_once(loop, 20);
     }
     assert_null(f.watch.impl);
+}
+
+FACT(a_shared_watch_serves_both_readers_until_it_stops)
+{
+    static struct follower source, reader;
+    follow(&source, "later", 0);
+    k8s_watch_init(&reader.watch, on_change, on_listed, on_trouble);
+    k8s_watch_share(&reader.watch, &source.watch);
+    wait_told(&source, "+a ");
+    assert_int_equal(reader.lists, 1);
+    assert_non_null(k8s_watch_get(&reader.watch, "later", "a"));
+    k8s_watch_stop(&reader.watch);
+    assert_true(k8s_watch_listed(&source.watch));
+    k8s_watch_share(&reader.watch, &source.watch);
+    k8s_watch_stop(&source.watch);
+    assert_false(k8s_watch_listed(&reader.watch));
+}
+
+static void count_failure(void *user)
+{
+    ++*(int *)user;
+}
+
+FACT(watches_share_their_connection_attempts_and_move_to_another_server)
+{
+    static struct follower all[20];
+    struct sockaddr_in closed = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    socklen_t len = sizeof(closed);
+    AUTO(close) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&closed, len), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&closed, &len), 0);
+    AUTO(free) char *dead = xasprintf("http://127.0.0.1:%d", ntohs(closed.sin_port));
+    int attempts = 0, troubles = 0;
+
+    k8s_client_set_server(client, dead);
+    k8s_client_on_server_failure(client, count_failure, &attempts);
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        follow(&all[i], "later", 0);
+    while (attempts < (int)ARRAY_LEN(all) + 4) /* The first attempt of each is its own. */
+        (void)loop_once(loop, 20);
+    k8s_client_on_server_failure(client, NULL, NULL);
+    k8s_client_set_server(client, k8s_client_access(client)->server);
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        wait_told(&all[i], "+a ");
+        troubles += all[i].troubles;
+        k8s_watch_stop(&all[i].watch);
+    }
+    assert_true(troubles > attempts);
 }
 
 /* ---- credentials from a program ---------------------------------------------------------------------------- */
@@ -424,16 +474,28 @@ static void on_asked(struct http_call *c, const struct err *err)
     loop_stop(loop);
 }
 
-FACT(the_questions_are_the_right_ones)
+static void expect_queries(const char *namespace, const char *queries)
 {
     struct http_call c;
     struct http_pool *pool = http_pool_new(loop, &(struct http_pool_opts){ .name = "asked", .proxy = "" });
-    AUTO(free) char *url = xasprintf("http://127.0.0.1:%d/asked/bookmark", port);
+    AUTO(free) char *url = xasprintf("http://127.0.0.1:%d/asked/%s", port, namespace);
     http_call_init(&c, NULL, NULL, on_asked);
     assert_int_equal(http_call_start(&c, pool, &(struct http_request){ .method = "GET", .url = url }, NULL), 0);
     loop_run(loop);
     http_pool_free(pool);
-    assert_non_null(strstr(asked_text, "limit=500\nwatch=true allowWatchBookmarks=true resourceVersion=5\nwatch=true "
-                                       "allowWatchBookmarks=true resourceVersion=77"));
+    if (!strstr(asked_text, queries))
+        fail_msg("%s", asked_text);
     free(asked_text);
+}
+
+FACT(a_repeated_list_comes_from_the_cache_unless_that_is_too_old)
+{
+    expect_queries("restored",
+                   "limit=500\nwatch=true allowWatchBookmarks=true resourceVersion=5\nresourceVersion=5\nlimit=500");
+}
+
+FACT(the_questions_are_the_right_ones)
+{
+    expect_queries("bookmark", "limit=500\nwatch=true allowWatchBookmarks=true resourceVersion=5\nwatch=true "
+                               "allowWatchBookmarks=true resourceVersion=77");
 }

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* outage.c - waiters are called one per round of the loop, so that each may cancel any other. */
+#include "outage.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "k8s/backoff.h"
+
+enum { STAGGER_MS = 7000 };
+enum { PROBE_MAX_MS = 18000 }; /* A watch can wait for its response much longer, and must not block the heartbeat. */
+
+struct pacing cluster_pacing;
+
+static void outage_on_notify(struct loop_defer *d)
+{
+    struct outage *o = container_of(d, struct outage, notify);
+    struct outage_wait *w = list_first(&o->settled, struct outage_wait, node);
+
+    if (!w)
+        return;
+    list_remove(&w->node);
+    loop_defer_start(d);
+    w->fn(w, o->ongoing ? &o->cause : NULL);
+}
+
+static void outage_settle(struct outage *o)
+{
+    struct outage_wait *w;
+
+    list_each(w, &o->waiting, struct outage_wait, node) {
+        list_remove(&w->node);
+        list_push_back(&o->settled, &w->node);
+    }
+    loop_defer_start(&o->notify);
+}
+
+static void outage_set_probe(struct outage *o, struct outage_wait *w)
+{
+    o->probe = w;
+    o->probed_ms = clock_boot_ms();
+    loop_timer_start(&o->timer, PROBE_MAX_MS);
+}
+
+/* The back-off counts from the start of an attempt, because one that timed out has waited long enough. */
+static void outage_schedule_probe(struct outage *o)
+{
+    const int64_t wait_ms =
+        o->probed_ms + pacing_connect_ms(&cluster_pacing, o->attempts, backoff_chance("outage")) - clock_boot_ms();
+
+    o->probe = NULL;
+    loop_timer_start(&o->timer, wait_ms > 0 ? wait_ms : 0);
+}
+
+static void outage_on_timer(struct loop_timer *t)
+{
+    struct outage *o = container_of(t, struct outage, timer);
+    struct outage_wait *w = list_first(&o->waiting, struct outage_wait, node);
+
+    if (!w)
+        return;
+    list_remove(&w->node);
+    outage_set_probe(o, w);
+    w->fn(w, NULL);
+}
+
+bool outage_admit(struct outage *o, struct outage_wait *w)
+{
+    if (o->ongoing && !loop_timer_running(&o->timer))
+        outage_set_probe(o, w);
+    if (!o->ongoing || o->probe == w)
+        return true;
+    (w->preferred ? list_push_front : list_push_back)(&o->waiting, &w->node);
+    return false;
+}
+
+void outage_leave(struct outage *o, struct outage_wait *w)
+{
+    list_remove(&w->node);
+    if (o->probe == w)
+        outage_schedule_probe(o);
+}
+
+void outage_note_failure(struct outage *o, const struct outage_wait *w, bool had_connection, const struct err *err)
+{
+    if (o->ongoing ? o->probe != w : had_connection)
+        return;
+    if (TAKE(o->ongoing, true)) {
+        o->attempts++;
+    } else {
+        o->attempts = 0;
+        o->began_ms = o->probed_ms = clock_boot_ms();
+        cluster_pacing.version = 0; /* The other nodes may not be writing either. */
+    }
+    err_copy(&o->cause, err);
+    outage_schedule_probe(o);
+    outage_settle(o);
+}
+
+void outage_end(struct outage *o)
+{
+    if (!TAKE(o->ongoing, false))
+        return;
+    o->ended++;
+    o->ended_ms = clock_boot_ms();
+    o->probe = NULL;
+    loop_timer_stop(&o->timer);
+    outage_settle(o);
+}
+
+int64_t outage_stagger_ms(const struct outage *o, const struct outage_wait *w)
+{
+    return o->probe == w ? pacing_scale_ms(&cluster_pacing, STAGGER_MS) : 0;
+}
+
+void outage_init(struct outage *o, struct loop *loop)
+{
+    *o = (struct outage){ .ongoing = false };
+    list_init(&o->waiting);
+    list_init(&o->settled);
+    loop_timer_init(&o->timer, loop, "outage", outage_on_timer);
+    loop_defer_init(&o->notify, loop, "outage", outage_on_notify);
+}
+
+void outage_done(struct outage *o)
+{
+    loop_timer_stop(&o->timer);
+    loop_defer_stop(&o->notify);
+}
