@@ -66,10 +66,15 @@ static int open_network(struct runtime_stack *s, struct loop *loop, const struct
     return rt_network_new(loop, &c, &s->network, err);
 }
 
+#define SUPERVISOR_CGROUP "/oarsman-conmon"
+
 static int open_sandboxes(struct runtime_stack *s, struct loop *loop, const struct config *config, struct err *err)
 {
     AUTO(free) char *installed = runtime_program("oarsman-pause");
     AUTO(free) char *pause = NULL;
+    /* On cgroup v1, frozen processes would keep the host from killing a virtual node. */
+    const bool can_freeze = !config->virtual_node || rt_cgroups_version(node_cgroups_tree(s->cgroups)) == 2;
+    AUTO(free) char *waker = can_freeze ? runtime_program("oarsman-run") : NULL;
 
     if (path_presence(installed, NULL) != PATH_ABSENT &&
         rt_run_dir_pin_program(config->run_dir, NULL, installed, &pause, err) < 0)
@@ -77,6 +82,8 @@ static int open_sandboxes(struct runtime_stack *s, struct loop *loop, const stru
     const struct rt_sandboxes_config c = { .name = "oarsman",
                                            .run_dir = config->run_dir,
                                            .pause = pause,
+                                           .waker = waker,
+                                           .waker_cgroup = SUPERVISOR_CGROUP,
                                            .network = s->network,
                                            .cgroups = node_cgroups_tree(s->cgroups) };
 
@@ -186,7 +193,7 @@ static int open_runtime(struct runtime_stack *s, struct loop *loop, const struct
         .runtime = str_empty(config->runtime_path) ? NULL : config->runtime_path,
         .oarsman_run = oarsman_run,
         .oarsman_run_is_default = wants_oarsman_run(config),
-        .conmon_cgroup = "/oarsman-conmon",
+        .conmon_cgroup = SUPERVISOR_CGROUP,
         .cgroups = node_cgroups_tree(s->cgroups),
         .oom_group = !str_eq(config->single_process_oom_kill, "true"),
         .network = s->network,

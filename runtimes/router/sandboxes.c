@@ -140,6 +140,37 @@ static struct rt_op *router_update_sandbox(struct rt_sandboxes *s, const char *i
     return target->ops->update_resources(target, id, resources, call);
 }
 
+/* ---- Sleep ---- */
+
+static struct rt_op *router_refuse_sleep(struct rt_sandboxes *s, const struct rt_call *call)
+{
+    struct err err = ERR_INIT;
+
+    (void)err_set(&err, -ENOTSUP, "the pod runs in a CRI runtime");
+    return router_fail(router_of_sandboxes(s), call, &err);
+}
+
+static struct rt_op *router_activity(struct rt_sandboxes *s, const char *id, const struct rt_call *call)
+{
+    struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
+
+    return target->ops->activity ? target->ops->activity(target, id, call) : router_refuse_sleep(s, call);
+}
+
+static struct rt_op *router_sleep(struct rt_sandboxes *s, const char *id, int64_t idle_ms, const struct rt_call *call)
+{
+    struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
+
+    return target->ops->sleep ? (target->ops->sleep)(target, id, idle_ms, call) : router_refuse_sleep(s, call);
+}
+
+static struct rt_op *router_wake(struct rt_sandboxes *s, const char *id, const struct rt_call *call)
+{
+    struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
+
+    return target->ops->wake ? target->ops->wake(target, id, call) : router_refuse_sleep(s, call);
+}
+
 /* ---- Parent cgroups ----
  *
  * The local backend writes the parent cgroups, and the other backends share them. Only a backend that uses slices has
@@ -205,4 +236,7 @@ const struct rt_sandboxes_ops router_sandboxes_ops = {
     .list = router_list_sandboxes,
     .update_resources = router_update_sandbox,
     .update_parent = router_update_parent,
+    .activity = router_activity,
+    .sleep = router_sleep,
+    .wake = router_wake,
 };

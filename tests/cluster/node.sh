@@ -78,6 +78,8 @@ end_own_processes() {
 	while pids=$(own_pids) && [[ -n $pids ]]; do
 		((SECONDS < deadline)) || die "these processes do not end: ${pids//$'\n'/ }"
 		xargs -r kill -KILL <<<"$pids" 2>/dev/null || :
+		# On cgroup v1, the processes of a sleeping pod die only when they are thawed.
+		find "/sys/fs/cgroup/freezer/$cgroup" -name freezer.state -exec sh -c 'echo THAWED | tee "$@"' - {} + &>/dev/null || :
 		sleep 0.05
 	done
 }

@@ -90,3 +90,15 @@ char *rt_cgroup_name(const struct rt_cgroups *c, const char *path)
 {
     return rt_cgroup_name_below(c ? c->prefix : NULL, path);
 }
+
+char *rt_cgroup_memory_dir(const struct rt_cgroups *c, const char *path)
+{
+    return cgroup_path_in(c, cgroup_hierarchy_of(c, CGROUP_MEMORY), path, NULL);
+}
+
+char *rt_cgroup_freezer_dir(const struct rt_cgroups *c, const char *path)
+{
+    const struct cgroup_hierarchy *h = cgroup_hierarchy_of(c, c->version->number == 1 ? CGROUP_FREEZER : CGROUP_MEMORY);
+
+    return h ? cgroup_path_in(c, h, path, NULL) : NULL;
+}

@@ -107,6 +107,19 @@ void container_wait_for_exit(struct rt_operation *o, rt_operation_fn next)
     list_push_back(&c->for_exit, &o->task.node);
 }
 
+/* A container that has exited can be removed while its pod sleeps. */
+static bool container_operation_is_ready(struct rt_task *t)
+{
+    const struct container *c = container_of(t, struct rt_operation, task)->object;
+
+    return !c || c->exited || rt_sandboxes_hold_awake(c->s->sandboxes, c->record.sandbox_id, &t->hold_fd);
+}
+
+struct rt_op *container_once_awake(struct rt_op *op)
+{
+    return rt_op_when_ready(op, container_operation_is_ready);
+}
+
 /* ---- signals ---- */
 
 int container_signal(const struct container *c, int signum)
@@ -580,7 +593,7 @@ static void start_run(struct rt_operation *o)
 
 struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
 {
-    return rt_operation_start(&manager_of(cs)->objects, id, call, start_run);
+    return container_once_awake(rt_operation_start(&manager_of(cs)->objects, id, call, start_run));
 }
 
 /* ---- stop ---- */
@@ -631,5 +644,5 @@ struct rt_op *container_stop_call(struct rt_containers *cs, const char *id, int6
     grace_ms = grace_ms < 0 ? 0 : grace_ms;
     o = rt_operation_new(&manager_of(cs)->objects, id, call, grace_ms + RT_OPERATION_BOUND_MS, stop_run);
     o->grace_ms = grace_ms;
-    return &o->op.task.op;
+    return container_once_awake(&o->op.task.op);
 }

@@ -223,6 +223,7 @@ void container_save(struct container *c); /* Writes the record, and retries that
 void container_chown_pipes(const struct container *c, pid_t pid);
 /* Kills all remaining processes of the container's cgroup, on a worker. */
 void container_kill_cgroup(struct container *c);
+struct rt_op *container_once_awake(struct rt_op *op);     /* Makes a new operation wake the pod first. Returns op. */
 void container_update_sandbox(const struct container *c); /* after container_is_alive() has changed */
 void container_move_supervisor(struct container *c);      /* Moves the supervisor into its v2 cgroup, on a worker. */
 

@@ -150,6 +150,7 @@ struct exec_command {
     char *id;
     char **command;
     int log_fd, process_fd;
+    int hold_fd; /* It keeps the pod awake while the command runs. */
     /* The console receives the terminal, and is borrowed until the start. If it is NULL, fds holds all streams. */
     const struct console *console;
     struct proc proc;
@@ -161,7 +162,9 @@ static void exec_command_on_kill_retry(struct loop_timer *t);
 static void exec_command_init(struct exec_command *x, struct rt_container_manager *s, const char *id,
                               const struct rt_strings *command, proc_exit_fn fn)
 {
-    *x = (struct exec_command){ .s = s, .id = xstrdup(id), .command = strv_new(), .log_fd = -1, .process_fd = -1 };
+    *x = (struct exec_command){
+        .s = s, .id = xstrdup(id), .command = strv_new(), .log_fd = -1, .process_fd = -1, .hold_fd = -1
+    };
     for (size_t i = 0; i < command->len; i++)
         strv_push(&x->command, command->items[i]);
     proc_init(&x->proc, s->loop, "exec", fn);
@@ -172,10 +175,18 @@ static void exec_command_done(struct exec_command *x)
 {
     loop_timer_stop(&x->kill_retry);
     proc_done(&x->proc);
+    cleanup_close(&x->hold_fd);
     cleanup_close(&x->log_fd);
     cleanup_close(&x->process_fd);
     strv_free(x->command);
     free(x->id);
+}
+
+static bool exec_command_is_ready(struct exec_command *x)
+{
+    const struct container *c = map_get(&x->s->objects.by_id, x->id);
+
+    return !c || rt_sandboxes_hold_awake(x->s->sandboxes, c->record.sandbox_id, &x->hold_fd);
 }
 
 /* A command with a terminal gets TERM=xterm, which replaces the container's own value. */
@@ -425,6 +436,11 @@ static void exec_sync_run(struct rt_task *t)
         rt_task_end(&e->task, &err, NULL);
 }
 
+static bool exec_sync_is_ready(struct rt_task *t)
+{
+    return exec_command_is_ready(&container_of(t, struct exec_sync, task)->x);
+}
+
 struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const struct rt_strings *command,
                              const struct rt_call *call)
 {
@@ -435,7 +451,7 @@ struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const str
     (void)rt_task_init(&e->task, s->loop, call, 0, exec_sync_free);
     e->task.early = exec_sync_abandon;
     rt_task_start(&e->task, NULL, exec_sync_run);
-    return &e->task.op;
+    return rt_op_when_ready(&e->task.op, exec_sync_is_ready);
 }
 
 /*
@@ -631,6 +647,11 @@ static void exec_run(struct rt_task *t)
         rt_task_end(t, &err, r < 0 ? NULL : &s);
 }
 
+static bool exec_is_ready(struct rt_task *t)
+{
+    return exec_command_is_ready(&container_of(t, struct exec, task)->x);
+}
+
 struct rt_op *exec_call(struct rt_containers *cs, const struct rt_exec_request *req, const struct rt_call *call)
 {
     struct exec *e = NEW(struct exec);
@@ -647,5 +668,5 @@ struct rt_op *exec_call(struct rt_containers *cs, const struct rt_exec_request *
     e->user = call->user;
     (void)rt_task_init(&e->task, s->loop, call, 0, exec_on_reported);
     rt_task_start(&e->task, NULL, exec_run);
-    return &e->task.op;
+    return rt_op_when_ready(&e->task.op, exec_is_ready);
 }

@@ -112,7 +112,7 @@ static struct rt_op *container_update_call(struct rt_containers *cs, const char 
 
     o->op.arena = arena_new(SIZE_MAX);
     o->resources = rt_resources_copy(o->op.arena, r);
-    return &o->op.task.op;
+    return container_once_awake(&o->op.task.op);
 }
 
 static void container_stats_run(struct rt_operation *op)
@@ -123,6 +123,9 @@ static void container_stats_run(struct rt_operation *op)
 
     if (rt_cgroup_usage(c->s->cgroups, c->record.cgroup_path, &usage, &o->op.err) < 0)
         return;
+    /* A container without a share of the swap has pages there only from a sleep, and will need them back. */
+    if (c->record.resources.swap_bytes <= 0)
+        usage.memory_usage_bytes += usage.memory_swap_bytes;
     o->stats = (struct rt_container_stats){
         .cpu_usage_ns = usage.cpu_usage_ns,
         .memory_usage_bytes = usage.memory_usage_bytes,
@@ -169,12 +172,12 @@ static struct rt_op *container_reopen_log_call(struct rt_containers *cs, const c
 static struct rt_op *container_create_call(struct rt_containers *cs, const struct rt_container_config *config,
                                            const struct rt_call *call)
 {
-    return rt_object_create(&manager_of(cs)->objects, config, call);
+    return container_once_awake(rt_object_create(&manager_of(cs)->objects, config, call));
 }
 
 static struct rt_op *container_remove_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
 {
-    return rt_object_remove(&manager_of(cs)->objects, id, call);
+    return container_once_awake(rt_object_remove(&manager_of(cs)->objects, id, call));
 }
 
 static const struct rt_containers_ops ops = {
@@ -371,6 +374,7 @@ static void exits_ended(struct container *c, bool quiet)
         container_kill_cgroup(c);
     container_update_sandbox(c);
     if (!quiet) {
+        rt_sandboxes_wake(c->s->sandboxes, c->record.sandbox_id);
         if (c->oom_killed)
             exits_report(c, RT_EVENT_CONTAINER_OOM, NULL);
         exits_report(c, RT_EVENT_CONTAINER_EXITED, NULL);

@@ -97,8 +97,8 @@ static void attach_run_without_input(struct rt_operation *o)
 
 struct rt_op *attach_call(struct rt_containers *cs, const char *id, bool with_input, const struct rt_call *call)
 {
-    return rt_operation_start_concurrent(&manager_of(cs)->objects, id, call,
-                                         with_input ? attach_run_with_input : attach_run_without_input);
+    return container_once_awake(rt_operation_start_concurrent(
+        &manager_of(cs)->objects, id, call, with_input ? attach_run_with_input : attach_run_without_input));
 }
 
 /* A supervisor reaps the container's process before it closes its attach sockets. */
@@ -234,6 +234,13 @@ static void dial_run(struct rt_task *t)
         dial_begin(d);
 }
 
+static bool dial_is_ready(struct rt_task *t)
+{
+    const struct dial *d = container_of(t, struct dial, task);
+
+    return rt_sandboxes_hold_awake(d->s->sandboxes, d->sandbox_id, &t->hold_fd);
+}
+
 struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id, uint16_t port,
                                 const struct rt_call *call)
 {
@@ -248,5 +255,5 @@ struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id
     d->fd = d->netns_fd = -1;
     loop_fd_init(&d->source, s->loop, "port", dial_on_socket);
     rt_task_start(&d->task, NULL, dial_run);
-    return op;
+    return rt_op_when_ready(op, dial_is_ready);
 }

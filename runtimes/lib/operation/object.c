@@ -546,10 +546,28 @@ void rt_lane_init(struct rt_lane *lane, unsigned width, void (*unused)(struct rt
     list_init(&lane->waiting);
 }
 
+enum { READY_PAUSE_MAX_MS = 200 };
+
 static void task_begin(struct rt_task *t)
 {
+    if (t->is_ready && !t->is_ready(t)) {
+        t->ready_pause_ms += t->ready_pause_ms < READY_PAUSE_MAX_MS;
+        loop_timer_start(&t->ready_timer, t->ready_pause_ms);
+        return;
+    }
     t->begun = true;
     t->run(t);
+}
+
+static void task_on_ready_timer(struct loop_timer *timer)
+{
+    task_begin(container_of(timer, struct rt_task, ready_timer));
+}
+
+struct rt_op *rt_op_when_ready(struct rt_op *op, bool (*is_ready)(struct rt_task *t))
+{
+    container_of(op, struct rt_task, op)->is_ready = is_ready;
+    return op;
 }
 
 static void lane_dispatch(struct rt_lane *lane)
@@ -654,10 +672,11 @@ struct rt_op *rt_task_init(struct rt_task *t, struct loop *loop, const struct rt
 {
     int64_t deadline_ms = call->deadline_ms > 0 ? call->deadline_ms : bound_ms;
 
-    *t = (struct rt_task){ .op.cancel = task_cancel, .call = *call, .free = free_fn };
+    *t = (struct rt_task){ .op.cancel = task_cancel, .call = *call, .free = free_fn, .hold_fd = -1 };
     t->bound_ms = call->deadline_ms > 0 ? 0 : bound_ms;
     list_init(&t->node);
     loop_timer_init(&t->deadline, loop, "operation deadline", task_on_deadline);
+    loop_timer_init(&t->ready_timer, loop, "operation", task_on_ready_timer);
     loop_defer_init(&t->cancelled, loop, "operation cancel", task_on_cancelled);
     loop_defer_init(&t->later, loop, "operation", task_on_later);
     if (deadline_ms > 0)
@@ -691,6 +710,8 @@ void rt_task_end(struct rt_task *t, const struct err *err, const void *result)
 
     task_report(t, err, result);
     loop_defer_stop(&t->later);
+    loop_timer_stop(&t->ready_timer);
+    cleanup_close(&t->hold_fd);
     list_remove(&t->node);
     rt_task_give_turn(t);
     t->free(t);

@@ -119,7 +119,7 @@ struct rt_op *sandbox_update_call(struct rt_sandboxes *h, const char *id, const 
     struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, RT_OPERATION_BOUND_MS, update_pod);
 
     o->resources = *r;
-    return &o->op.task.op;
+    return sandbox_once_awake(&o->op.task.op);
 }
 
 /* ---- its parents ---- */

@@ -93,6 +93,7 @@ static void sandbox_init(void *object)
     b->hostname_path = arena_printf(a, "%s/hostname", b->files_path);
     b->pause_fd = -1;
     standby_init(b);
+    sleeper_init(b);
     sandbox_fill_place(b);
 }
 
@@ -110,6 +111,7 @@ static void sandbox_unwatch(void *object)
 {
     sandbox_unwatch_pause(object);
     standby_disable(object);
+    sleeper_disconnect(&((struct sandbox *)object)->sleeper);
 }
 
 /* Packets for one of its addresses go elsewhere. */
@@ -149,6 +151,7 @@ static struct rt_sandbox sandbox_show(const struct sandbox *b)
         .users = r->users,
         .cgroup = r->cgroup_parent,
         .own_network = r->own_network,
+        .is_asleep = b->sleeper.is_asleep,
     };
 }
 
@@ -269,6 +272,7 @@ static int sandbox_adopt(void *object, struct err *err)
     sandbox_watch_pause(b, true);
     sandbox_adopt_cgroup(b);
     standby_adopt(b);
+    sleeper_adopt(b);
     b->record.version = sandbox_kind.record_version;
     if (old && rt_object_save(b, NULL) < 0)
         b->s->needs_old_files = true;
@@ -284,6 +288,8 @@ static int sandbox_clean(struct rt_objects *all, const char *id, struct err *err
     bool had_mounts = false;
 
     effect("remove sandbox remains");
+    if (waker_undo(dir, err) < 0)
+        return err->code;
     for (size_t i = 0; i < ARRAY_LEN(mounts); i++) {
         AUTO(free) char *path = xasprintf("%s/%s", dir, mounts[i]);
         had_mounts |= umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW) == 0;
@@ -370,7 +376,7 @@ static struct rt_op *sandbox_create_call(struct rt_sandboxes *h, const struct rt
 
 static struct rt_op *sandbox_remove_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
 {
-    return rt_object_remove(&container_of(h, struct sandboxes, handle)->objects, id, call);
+    return sandbox_once_awake(rt_object_remove(&container_of(h, struct sandboxes, handle)->objects, id, call));
 }
 
 static const struct rt_sandboxes_ops sandboxes_ops = {
@@ -380,6 +386,9 @@ static const struct rt_sandboxes_ops sandboxes_ops = {
     .list = sandboxes_list,
     .update_resources = sandbox_update_call,
     .update_parent = sandbox_update_parent_call,
+    .activity = sandbox_activity_call,
+    .sleep = sandbox_sleep_call,
+    .wake = sandbox_wake_call,
 };
 
 int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config, struct rt_sandboxes **ret,
@@ -394,6 +403,8 @@ int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config
     s->handle.ops = &s->ops;
     s->run_dir = arena_strdup(s->arena, config->run_dir);
     s->pause = arena_strdup(s->arena, config->pause);
+    s->waker = arena_strdup(s->arena, config->waker);
+    s->waker_cgroup = arena_strdup(s->arena, config->waker_cgroup);
     s->network = config->network;
     s->cgroups = config->cgroups;
     r = rt_objects_init(&s->objects, &sandbox_kind, loop, xasprintf("%s/sandboxes", config->run_dir), err);

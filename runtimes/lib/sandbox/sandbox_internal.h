@@ -13,6 +13,7 @@
 #include "base/loop.h"
 #include "operation/object.h"
 #include "sandbox/sandbox.h"
+#include "waker/waker.h"
 
 /* It is written before anything is made, with the network that is planned, and again when all is there. */
 #define SANDBOX_RECORD_FIELDS(F)                                 \
@@ -48,8 +49,8 @@ struct sandboxes {
     struct rt_sandboxes handle; /* first */
     struct rt_sandboxes_ops ops;
     struct rt_objects objects;
-    struct arena *arena; /* of the two strings */
-    const char *run_dir, *pause;
+    struct arena *arena; /* of the strings */
+    const char *run_dir, *pause, *waker, *waker_cgroup;
     struct rt_network *network;
     bool has_cidr;        /* the node's range is known; before that there is only a configured one */
     bool needs_old_files; /* A record of version 1 could not be rewritten, so the next start reads its files again. */
@@ -73,6 +74,17 @@ struct standby {
     struct loop_fd exit_watch;
 };
 
+struct sleeper {
+    bool has_waker;    /* One may have been started. */
+    bool has_reported; /* The result of the last activity() has reached its caller. */
+    bool is_asleep;
+    enum waker_cause cause;       /* for the next event */
+    struct rt_operation *request; /* the sleep() that waits for the waker */
+    int connection;               /* It is open from that request until the wake-up. */
+    struct loop_fd watch;
+    struct loop_timer wake_timer;
+};
+
 struct sandbox {
     struct rt_object object; /* first */
     struct sandbox_record record;
@@ -88,6 +100,7 @@ struct sandbox {
     struct loop_fd pause_watch;
     struct loop_timer pause_retry; /* It runs after an error that leaves unknown whether the process exists. */
     struct standby standby;
+    struct sleeper sleeper;
 };
 
 struct sandbox_operation {
@@ -104,6 +117,8 @@ struct sandbox_operation {
     struct rt_sandbox_limits limits; /* those in force before the operation */
     struct rt_resources resources;   /* of an update */
     const char *parent;              /* the group that it is for, in the arena; NULL: the sandbox's */
+    struct rt_activity activity;
+    int64_t idle_ms;
 };
 
 /* ---- sandbox.c ---- */
@@ -144,6 +159,16 @@ struct rt_op *sandbox_update_call(struct rt_sandboxes *h, const char *id, const 
                                   const struct rt_call *call);
 struct rt_op *sandbox_update_parent_call(struct rt_sandboxes *h, const char *cgroup, const struct rt_resources *r,
                                          const struct rt_call *call);
+
+/* ---- sleep.c ---- */
+void sleeper_init(struct sandbox *b);
+void sleeper_adopt(struct sandbox *b);
+void sleeper_disconnect(struct sleeper *sleeper);   /* A sleeping pod sleeps on. */
+struct rt_op *sandbox_once_awake(struct rt_op *op); /* Makes a new operation wake the pod first. Returns op. */
+int sandbox_stop_waker(struct rt_operation *o);     /* Blocking. */
+struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
+struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, int64_t idle_ms, const struct rt_call *call);
+struct rt_op *sandbox_wake_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
 
 /* ---- standby.c ---- */
 void standby_init(struct sandbox *b);

@@ -337,7 +337,8 @@ static void sandbox_stop(struct rt_operation *o)
 
 struct rt_op *sandbox_stop_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
 {
-    return rt_operation_start(&container_of(h, struct sandboxes, handle)->objects, id, call, sandbox_stop);
+    return sandbox_once_awake(
+        rt_operation_start(&container_of(h, struct sandboxes, handle)->objects, id, call, sandbox_stop));
 }
 
 /* ---- remove ---- */
@@ -611,8 +612,10 @@ void sandbox_release(struct rt_operation *o)
     const struct sandbox *b = o->object;
     const char *const mounts[] = { b->shm_path, b->files_path };
     const char *const pinned[] = { b->net_path, b->ipc_path, b->uts_path, b->user_path, b->pid_path };
-    int r = kill_pause_process(o);
+    int r = sandbox_stop_waker(o);
 
+    if (r == 0)
+        r = kill_pause_process(o);
     effect("release namespaces");
     for (size_t i = 0; i < ARRAY_LEN(pinned) && r == 0; i++)
         r = namespaces_drop(pinned[i], &o->err);

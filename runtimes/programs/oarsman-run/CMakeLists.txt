@@ -2,7 +2,7 @@
 # oarsman-run is linked statically: it starts in a tenth of the time, and there is one for each container.
 find_library(YAJL_STATIC yajl_s REQUIRED)
 find_library(UV_STATIC NAMES uv_a libuv.a REQUIRED)
-set(parts base base_io base_json rt_bundle rt_cgroup rt_contract rt_init)
+set(parts base base_io base_json rt_bundle rt_cgroup rt_contract rt_init rt_waker)
 set(objects)
 foreach(part ${parts})
   list(APPEND objects $<TARGET_OBJECTS:${part}>)

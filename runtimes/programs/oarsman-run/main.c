@@ -4,7 +4,7 @@
  *
  * It has two command lines. With conmon's, it creates a container or lets another runtime do so, and stays as the
  * parent of the init process. With that of an OCI runtime, it creates, starts, kills or deletes a container, or runs a
- * command in it. README.md has an example.
+ * command in it. README.md has an example. The program is also the waker of a pod that may sleep (lib/waker).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "run.h"
+#include "waker/waker.h"
 
 #undef fork /* The child continues in this program, while the caller waits for the parent to exit. */
 
@@ -198,5 +199,7 @@ int main(int argc, char **argv)
         return supervisor_main(argc, argv);
     if (argc > 3 && str_eq(argv[1], "join"))
         return join_main(argv + 2);
+    if (argc == 6 && str_eq(argv[1], WAKER_COMMAND))
+        return waker_main(argv + 2);
     return init_run_command_line(&program, argc, argv);
 }

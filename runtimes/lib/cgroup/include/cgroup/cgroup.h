@@ -160,6 +160,8 @@ char *rt_cgroup_name(const struct rt_cgroups *c, const char *path);
 char *rt_cgroup_name_below(const char *prefix, const char *path);
 /* Returns the cgroup's directory in the cpuset hierarchy, or NULL if that is not mounted. The caller owns it. Pure */
 char *rt_cgroup_cpuset_dir(const struct rt_cgroups *c, const char *path);
+char *rt_cgroup_memory_dir(const struct rt_cgroups *c, const char *path);  /* likewise */
+char *rt_cgroup_freezer_dir(const struct rt_cgroups *c, const char *path); /* likewise */
 
 /* The files into which a process of one thread must write "0" to be in the group: caller owns,
  * strv_free(). For struct proc_spec. With version 1 these are the hierarchies of cpu, memory and

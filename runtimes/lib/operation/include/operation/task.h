@@ -44,6 +44,10 @@ struct rt_task {
     rt_task_fn run, step;
     rt_task_fn free;
     rt_task_fn early; /* after an early report, which ended nothing: what only waits may stop. NULL: nothing does */
+    bool (*is_ready)(struct rt_task *t); /* see rt_op_when_ready() */
+    struct loop_timer ready_timer;
+    int ready_pause_ms;
+    int hold_fd; /* is_ready() may leave a lock here, which is closed at the end. */
 };
 
 /* bound_ms: the deadline when the call has none; 0: none. free_fn releases the owner, in rt_task_end(). Returns what
@@ -54,6 +58,8 @@ struct rt_op *rt_task_init(struct rt_task *t, struct loop *loop, const struct rt
 void rt_task_start(struct rt_task *t, struct rt_lane *lane, rt_task_fn run);
 /* Without a turn, beside the others: for operations that only read. The lane is in use until the end. */
 void rt_task_start_beside(struct rt_task *t, struct rt_lane *lane, rt_task_fn run);
+/* A task that has just been started keeps its turn, but does not run, until is_ready() returns true. Returns op. */
+struct rt_op *rt_op_when_ready(struct rt_op *op, bool (*is_ready)(struct rt_task *t));
 /* Suspends the bound while the task waits for work that has its own time limit. The caller's deadline still applies,
  * and its error names the activity. The bound starts from the beginning when the wait ends. */
 void rt_task_wait_begin(struct rt_task *t, const char *activity);

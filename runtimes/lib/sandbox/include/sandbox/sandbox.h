@@ -26,6 +26,8 @@ struct rt_sandboxes_config {
     const char *name;           /* of the ops */
     const char *run_dir;        /* absolute, on a tmpfs; made when absent */
     const char *pause;          /* absolute path of oarsman-pause; NULL: pods cannot share a pid namespace */
+    const char *waker;          /* absolute path of oarsman-run; NULL: pods cannot sleep */
+    const char *waker_cgroup;   /* It is outside the cgroups of the agent and of the pods. */
     struct rt_network *network; /* borrowed; NULL: pods get a namespace with lo alone */
     struct rt_cgroups *cgroups; /* borrowed; NULL: no groups are made */
     bool observes;              /* another process runs the sandboxes: they are listed, and nothing else is allowed */
@@ -45,6 +47,11 @@ int rt_sandboxes_set_cidr(struct rt_sandboxes *s, const char *cidr, struct err *
 
 /* Tells a sandbox whether it has a live container. An unknown ID is ignored. */
 void rt_sandboxes_set_occupied(struct rt_sandboxes *s, const char *id, bool is_occupied);
+
+/* Returns true if the pod is awake or unknown. If it could sleep, *ret_fd gets a descriptor that prevents that until it
+ * is closed. Otherwise the pod is being woken: call again. An observer may call this too. */
+bool rt_sandboxes_hold_awake(struct rt_sandboxes *s, const char *id, int *ret_fd);
+void rt_sandboxes_wake(struct rt_sandboxes *s, const char *id); /* in the background */
 
 /* The limits of a pod's cgroup and of its parents. Other programs remove empty cgroups, as systemd does when a unit
  * stops, so whoever creates a cgroup below the pod's restores these first. */

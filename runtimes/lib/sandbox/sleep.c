@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sleep.c - starts a sandbox's waker (lib/waker), passes requests to it, and follows whether the pod is asleep. */
+#include <errno.h>
+#include <fcntl.h>
+
+#include "base/effect.h"
+#include "base/proc.h"
+#include "base/str.h"
+#include "sandbox_internal.h"
+
+enum { WAKER_TIMEOUT_MS = 5000, WAKE_RETRY_MS = 50 };
+
+/* ---- waking ---- */
+
+void sleeper_disconnect(struct sleeper *sleeper)
+{
+    loop_timer_stop(&sleeper->wake_timer);
+    loop_fd_stop(&sleeper->watch);
+    cleanup_close(&sleeper->connection);
+}
+
+static void sleeper_report_awake(struct sandbox *b)
+{
+    static const char *const causes[] = {
+        [WAKER_BY_TRAFFIC] = "traffic", [WAKER_BY_OPERATION] = "operation", [WAKER_BY_FAULT] = "fault"
+    };
+    const struct rt_event event = { .kind = RT_EVENT_SANDBOX_WOKE,
+                                    .pod_uid = b->record.uid,
+                                    .sandbox_id = b->record.id,
+                                    .message = causes[b->sleeper.cause] };
+
+    if (!TAKE(b->sleeper.is_asleep, false))
+        return;
+    sleeper_disconnect(&b->sleeper);
+    if (b->s->event_fn)
+        b->s->event_fn(b->s->event_user, &event);
+}
+
+/* An observer does not learn when the agent starts a waker, so it always takes the lock. */
+static bool sandbox_hold_awake(struct sandbox *b, int *ret_fd)
+{
+    if (!b || b->object.gone || (!b->sleeper.has_waker && !b->object.all->observed))
+        return true;
+    const int fd = waker_hold_awake(b->object.dir);
+    if (fd < 0 && fd != -ENOENT)
+        return false;
+    *ret_fd = fd;
+    sleeper_report_awake(b);
+    return true;
+}
+
+bool rt_sandboxes_hold_awake(struct rt_sandboxes *h, const char *id, int *ret_fd)
+{
+    return sandbox_hold_awake(map_get(&container_of(h, struct sandboxes, handle)->objects.by_id, str_or(id, "")),
+                              ret_fd);
+}
+
+static bool sandbox_operation_is_ready(struct rt_task *t)
+{
+    return sandbox_hold_awake(container_of(t, struct rt_operation, task)->object, &t->hold_fd);
+}
+
+struct rt_op *sandbox_once_awake(struct rt_op *op)
+{
+    return rt_op_when_ready(op, sandbox_operation_is_ready);
+}
+
+struct rt_op *sandbox_wake_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
+{
+    struct sandboxes *s = container_of(h, struct sandboxes, handle);
+
+    return sandbox_once_awake(rt_operation_start(&s->objects, id, call, rt_operation_end));
+}
+
+static void sleeper_on_wake_timer(struct loop_timer *t)
+{
+    AUTO(close) int hold = -1;
+
+    if (!sandbox_hold_awake(container_of(t, struct sandbox, sleeper.wake_timer), &hold))
+        loop_timer_start(t, WAKE_RETRY_MS);
+}
+
+/* Whatever ends the connection, the pod must be awake afterwards. */
+static void sleeper_end(struct sleeper *sleeper, enum waker_cause cause)
+{
+    sleeper_disconnect(sleeper);
+    sleeper->cause = cause;
+    loop_timer_start(&sleeper->wake_timer, 0);
+}
+
+void rt_sandboxes_wake(struct rt_sandboxes *h, const char *id)
+{
+    struct sandbox *b = map_get(&container_of(h, struct sandboxes, handle)->objects.by_id, id);
+
+    if (b && b->sleeper.is_asleep)
+        sleeper_end(&b->sleeper, WAKER_BY_FAULT);
+    else if (b && b->sleeper.request)
+        rt_op_cancel(&b->sleeper.request->task.op);
+}
+
+/* ---- falling asleep ---- */
+
+static void sleeper_on_response(struct loop_fd *f, int events)
+{
+    struct sleeper *sleeper = container_of(f, struct sleeper, watch);
+    struct rt_operation *request = TAKE_PTR(sleeper->request);
+    const int r = waker_receive(sleeper->connection, 0, request ? &request->err : NULL);
+
+    (void)events;
+    if (request && r == 0)
+        sleeper->is_asleep = true;
+    else
+        sleeper_end(sleeper, r < 0 || r > WAKER_BY_FAULT ? WAKER_BY_FAULT : (enum waker_cause)r);
+    if (request)
+        rt_operation_end(request);
+}
+
+static int sleeper_connect(struct sandbox *b, enum waker_verb verb, int64_t idle_ms, struct err *err)
+{
+    struct sleeper *sleeper = &b->sleeper;
+
+    sleeper_disconnect(sleeper);
+    sleeper->cause = WAKER_BY_OPERATION;
+    int r = sleeper->connection = waker_send(b->object.dir, verb, idle_ms, err);
+    if (r >= 0 && (r = loop_fd_start(&sleeper->watch, sleeper->connection, LOOP_READ)) < 0)
+        (void)err_errno(err, -r, "watch the pod's waker");
+    if (r < 0)
+        sleeper_end(sleeper, WAKER_BY_FAULT);
+    return r;
+}
+
+static int sandbox_check_can_sleep(const struct sandbox *b, struct err *err)
+{
+    if (!b || !b->record.made || b->record.stopped)
+        return err_set(err, -ENOENT, "no such sandbox, or it is not running");
+    if (!b->record.own_network)
+        return err_set(err, -ENOTSUP, "the pod uses the node's network");
+    if (!b->s->waker || !sandbox_has_cgroup(b))
+        return err_set(err, -ENOTSUP, "this node cannot freeze pods; a virtual node needs cgroup v2 for that");
+    return 0;
+}
+
+static void sandbox_sleep_abandon(struct rt_task *t)
+{
+    struct sandbox *b = container_of(t, struct rt_operation, task)->object;
+
+    sleeper_end(&b->sleeper, WAKER_BY_OPERATION);
+    rt_operation_end(TAKE_PTR(b->sleeper.request));
+}
+
+static void sandbox_sleep(struct rt_operation *op)
+{
+    struct sandbox *b = op->object;
+
+    effect("sleep");
+    if (sandbox_check_can_sleep(b, &op->err) < 0 || b->sleeper.is_asleep ||
+        sleeper_connect(b, WAKER_SLEEP, container_of(op, struct sandbox_operation, op)->idle_ms, &op->err) < 0) {
+        if (op->err.code == -ESRCH) /* Nobody has observed the traffic. */
+            op->err.code = -EBUSY;
+        rt_operation_end(op);
+        return;
+    }
+    b->sleeper.request = op;
+    op->task.early = sandbox_sleep_abandon;
+}
+
+struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, int64_t idle_ms, const struct rt_call *call)
+{
+    struct sandboxes *s = container_of(h, struct sandboxes, handle);
+    struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, 2 * WAKER_TIMEOUT_MS, sandbox_sleep);
+
+    o->idle_ms = idle_ms;
+    return &o->op.task.op;
+}
+
+/* ---- the waker's process, on workers ---- */
+
+/* The socket is the waker's record. It accepts connections exactly as long as a process has its descriptor. */
+static int sandbox_spawn_waker(const struct sandbox *b, struct err *err)
+{
+    const struct sandboxes *s = b->s;
+    AUTO(free) char *freezer = rt_cgroup_freezer_dir(s->cgroups, b->record.cgroup_parent);
+    AUTO(free) char *memory = rt_cgroup_memory_dir(s->cgroups, b->record.cgroup_parent);
+    AUTO(strv_free) char **procs = rt_cgroup_join_files(s->cgroups, s->waker_cgroup, RT_CGROUP_JOIN_ALL);
+    const char *version = rt_cgroups_version(s->cgroups) == 1 ? "1" : "2";
+    const char *const argv[] = { s->waker, WAKER_COMMAND, b->object.dir, version, freezer, memory, NULL };
+    struct proc_exit exit;
+
+    if (!freezer)
+        return err_set(err, -ENOTSUP, "the cgroup v1 freezer controller is not mounted");
+    AUTO(close) int netns = open(b->net_path, O_RDONLY | O_CLOEXEC);
+    if (netns < 0)
+        return err_errno(err, errno, "open %s", b->net_path);
+    effect("waker");
+    AUTO(close) int listener = waker_listen(b->object.dir, err);
+    const struct proc_spec spec = { .path = s->waker,
+                                    .argv = argv,
+                                    .fds = &(struct proc_fd){ listener, WAKER_LISTENER_FD },
+                                    .fds_len = 1,
+                                    .net_ns_fd = netns,
+                                    .cgroup_procs = (const char *const *)procs };
+    if (listener < 0 || rt_cgroup_make(s->cgroups, s->waker_cgroup, NULL, err) < 0 ||
+        proc_run(&spec, WAKER_TIMEOUT_MS, NULL, NULL, &exit, err) < 0)
+        return err->code;
+    return exit.code ? err_set(err, -EIO, "the pod's waker exited with code %d", exit.code) : 0;
+}
+
+static int sandbox_call_waker(const struct sandbox *b, enum waker_verb verb, struct err *err)
+{
+    AUTO(close) int connection = waker_send(b->object.dir, verb, 0, err);
+
+    return connection < 0 ? connection : waker_receive(connection, WAKER_TIMEOUT_MS, err);
+}
+
+int sandbox_stop_waker(struct rt_operation *o)
+{
+    const struct sandbox *b = o->object;
+
+    if (!b->sleeper.has_waker)
+        return 0;
+    effect("end waker");
+    const int r = sandbox_call_waker(b, WAKER_QUIT, NULL);
+    if (r < 0 && r != -ESRCH)
+        rt_object_kill_strays(o);
+    return o->err.code < 0 ? o->err.code : waker_undo(b->object.dir, &o->err);
+}
+
+static void sandbox_activity_run(struct rt_operation *op)
+{
+    const struct sandbox *b = op->object;
+    AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(b->s->cgroups);
+    struct rt_cgroup_usage usage;
+    int r = sandbox_call_waker(b, WAKER_ACTIVITY, &op->err);
+
+    if (r == -ESRCH || r == -ECONNRESET) {
+        err_clear(&op->err);
+        if (r == -ECONNRESET) /* The waker is exiting, so the next call replaces it. */
+            r = 1;
+        else if (sandbox_spawn_waker(b, &op->err) == 0)
+            r = sandbox_call_waker(b, WAKER_ACTIVITY, &op->err);
+    }
+    if (r >= 0 && rt_cgroup_read_usage(reader, b->record.cgroup_parent, RT_CGROUP_TOTALS, &usage, &op->err) == 0)
+        container_of(op, struct sandbox_operation, op)->activity = (struct rt_activity){ r > 0, usage.cpu_usage_ns };
+}
+
+static void sandbox_activity_done(struct rt_operation *op)
+{
+    struct rt_activity *activity = &container_of(op, struct sandbox_operation, op)->activity;
+    struct sandbox *b = op->object;
+
+    activity->had_traffic |= !TAKE(b->sleeper.has_reported, op->err.code == 0 && !op->task.reported);
+    rt_task_end(&op->task, &op->err, activity);
+}
+
+static void sandbox_activity(struct rt_operation *op)
+{
+    struct sandbox *b = op->object;
+
+    if (sandbox_check_can_sleep(b, &op->err) < 0) {
+        rt_operation_end(op);
+        return;
+    }
+    b->sleeper.has_waker = true;
+    rt_operation_worker(op, WORKER_RUNTIME, sandbox_activity_run, sandbox_activity_done);
+}
+
+struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
+{
+    return rt_operation_start(&container_of(h, struct sandboxes, handle)->objects, id, call, sandbox_activity);
+}
+
+/* ---- the sandbox's lifetime ---- */
+
+void sleeper_init(struct sandbox *b)
+{
+    loop_fd_init(&b->sleeper.watch, b->object.all->loop, "waker", sleeper_on_response);
+    loop_timer_init(&b->sleeper.wake_timer, b->object.all->loop, "wake", sleeper_on_wake_timer);
+    b->sleeper.connection = -1;
+}
+
+void sleeper_adopt(struct sandbox *b)
+{
+    if (b->object.all->observed)
+        return;
+    b->sleeper.is_asleep = waker_pod_is_asleep(b->object.dir);
+    b->sleeper.has_waker = b->sleeper.is_asleep || waker_was_started(b->object.dir);
+    if (b->sleeper.is_asleep)
+        (void)sleeper_connect(b, WAKER_WATCH, 0, NULL);
+}

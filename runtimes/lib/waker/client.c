@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* client.c - what the agent and the CRI server call. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include "base/file.h"
+#include "base/presence.h"
+#include "waker_private.h"
+
+/* The directory's path may not fit into an address, so it is named through a descriptor. */
+static int waker_socket(const char *dir, bool listens)
+{
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    AUTO(close) int dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    AUTO(close) int fd = dir_fd < 0 ? -1 : socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    if (fd < 0)
+        return -errno;
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" WAKER_SOCKET_FILE, dir_fd);
+    if (!listens)
+        return connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : TAKE_FD(fd);
+    (void)unlinkat(dir_fd, WAKER_SOCKET_FILE, 0);
+    if (fchmod(fd, 0600) < 0 || bind(fd, (struct sockaddr *)&address, sizeof(address)) < 0 || listen(fd, 16) < 0)
+        return -errno;
+    return TAKE_FD(fd);
+}
+
+int waker_listen(const char *dir, struct err *err)
+{
+    const int fd = waker_socket(dir, true);
+
+    return fd < 0 ? err_errno(err, -fd, "listen on %s/" WAKER_SOCKET_FILE, dir) : fd;
+}
+
+int waker_send(const char *dir, enum waker_verb verb, int64_t idle_ms, struct err *err)
+{
+    const struct waker_request request = { verb, idle_ms };
+    AUTO(close) int fd = waker_socket(dir, false);
+
+    if (fd == -ENOENT || fd == -ECONNREFUSED)
+        return err_set(err, -ESRCH, "the pod's waker does not run");
+    if (fd < 0 || send(fd, &request, sizeof(request), MSG_NOSIGNAL) < 0)
+        return err_errno(err, fd < 0 ? -fd : errno, "call the pod's waker");
+    return TAKE_FD(fd);
+}
+
+int waker_receive(int connection, int timeout_ms, struct err *err)
+{
+    struct waker_response response;
+
+    if (TEMP_FAILURE_RETRY(poll(&(struct pollfd){ .fd = connection, .events = POLLIN }, 1, timeout_ms)) <= 0)
+        return err_set(err, -ETIMEDOUT, "the pod's waker does not respond");
+    if (recv(connection, &response, sizeof(response), 0) != (ssize_t)sizeof(response))
+        return err_set(err, -ECONNRESET, "the pod's waker has closed the connection");
+    if (response.code < 0)
+        return err_set(err, response.code, "%.*s", (int)sizeof(response.message), response.message);
+    return response.code;
+}
+
+static bool waker_may_have_file(const char *dir, const char *name)
+{
+    AUTO(free) char *path = xasprintf("%s/%s", dir, name);
+
+    return path_presence(path, NULL) != PATH_ABSENT;
+}
+
+bool waker_was_started(const char *dir)
+{
+    return waker_may_have_file(dir, WAKER_SOCKET_FILE);
+}
+
+bool waker_pod_is_asleep(const char *dir)
+{
+    return waker_may_have_file(dir, WAKER_UNDO_FILE);
+}
+
+int waker_hold_awake(const char *dir)
+{
+    AUTO(close) int fd = -1;
+    int r = file_hold(dir, false, &fd);
+
+    if (r == -EBUSY) {
+        fd = waker_send(dir, WAKER_WAKE, 0, NULL);
+        return -EAGAIN;
+    }
+    if (r == 0)
+        r = waker_undo(dir, NULL);
+    return r < 0 ? r : TAKE_FD(fd);
+}

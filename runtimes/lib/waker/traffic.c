@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * traffic.c - notices a pod's traffic, with a packet socket on each of its interfaces.
+ *
+ * A socket's queue is tiny, and nobody waits on it while the pod is awake, so a busy pod pays only for the filter. One
+ * socket for all interfaces would slow down every packet of the node, because older kernels keep those in one list.
+ */
+#include <errno.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include "base/cleanup.h"
+#include "waker_private.h"
+
+enum { QUEUED_PACKETS_MAX = 16 };
+
+DEFINE_CLEANUP(struct if_nameindex *, if_freenameindex)
+
+static int tap_set_filter(int fd, bool is_asleep, bool is_loopback)
+{
+    struct sock_filter code[TRAFFIC_FILTER_MAX];
+    const struct sock_fprog program = { traffic_filter(is_asleep, is_loopback, code), code };
+
+    return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
+}
+
+static int traffic_add_tap(struct traffic *t, unsigned index, bool is_loopback, struct err *err)
+{
+    const struct sockaddr_ll address = { .sll_family = AF_PACKET,
+                                         .sll_protocol = htons(ETH_P_ALL),
+                                         .sll_ifindex = (int)index };
+    const int one = 1;
+
+    for (size_t i = 0; i < t->len; i++)
+        if (t->taps[i].index == index)
+            return 0;
+    if (t->len == LIMIT_POD_INTERFACES)
+        return err_set(err, -ENOTSUP, "the pod has more than %d network interfaces", LIMIT_POD_INTERFACES);
+    AUTO(close) int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0 && errno == EAFNOSUPPORT)
+        return err_set(err, -ENOTSUP, "the kernel has no packet sockets (CONFIG_PACKET)");
+    if (fd < 0 || tap_set_filter(fd, false, is_loopback) < 0 ||
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &one, sizeof(one)) < 0 ||
+        setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &one, sizeof(one)) < 0 ||
+        bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+        return err_errno(err, errno, "open a packet socket in the pod");
+    t->taps[t->len++] = (struct traffic_tap){ TAKE_FD(fd), index, is_loopback };
+    t->was_seen = true;
+    return 0;
+}
+
+/* The kernel unbinds a socket whose interface is removed. */
+static void traffic_drop_unbound_taps(struct traffic *t)
+{
+    for (size_t i = t->len; i-- > 0;) {
+        struct sockaddr_ll address = { .sll_ifindex = 0 };
+        socklen_t len = sizeof(address);
+
+        if (getsockname(t->taps[i].fd, (struct sockaddr *)&address, &len) == 0 && address.sll_ifindex > 0)
+            continue;
+        (void)close(t->taps[i].fd);
+        t->taps[i] = t->taps[--t->len];
+    }
+}
+
+int traffic_follow_interfaces(struct traffic *t, struct err *err)
+{
+    AUTO(close) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    AUTO(if_freenameindex) struct if_nameindex *all = fd < 0 ? NULL : if_nameindex();
+    int r = 0;
+
+    if (!all)
+        return err_errno(err, errno, "list the pod's network interfaces");
+    traffic_drop_unbound_taps(t);
+    for (const struct if_nameindex *each = all; r == 0 && each->if_index; each++) {
+        struct ifreq request = { .ifr_flags = 0 };
+
+        (void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", each->if_name);
+        if (ioctl(fd, SIOCGIFFLAGS, &request) < 0)
+            return err_errno(err, errno, "read the flags of a network interface");
+        if (request.ifr_flags & IFF_UP)
+            r = traffic_add_tap(t, each->if_index, request.ifr_flags & IFF_LOOPBACK, err);
+    }
+    return r;
+}
+
+int traffic_set_asleep(const struct traffic *t, bool is_asleep, struct err *err)
+{
+    for (size_t i = 0; i < t->len; i++)
+        if (tap_set_filter(t->taps[i].fd, is_asleep, t->taps[i].is_loopback) < 0)
+            return err_errno(err, errno, "replace the packet filter");
+    return 0;
+}
+
+bool traffic_collect(struct traffic *t)
+{
+    for (size_t i = 0; i < t->len; i++)
+        for (int n = 0; n < QUEUED_PACKETS_MAX && (recv(t->taps[i].fd, NULL, 0, 0) >= 0 || errno != EAGAIN); n++)
+            t->was_seen = true;
+    return t->was_seen;
+}
