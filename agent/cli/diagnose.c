@@ -16,6 +16,7 @@
 #include "instance/registry.h"
 #include "join_network.h"
 #include "k8s/object.h"
+#include "machine/swap.h"
 #include "pods.h"
 
 enum { NFT_MS = 10000 };
@@ -123,6 +124,15 @@ static size_t diagnose_backends(const char *socket, struct buf *text)
     return found;
 }
 
+static size_t diagnose_swap(const char *socket, struct buf *text)
+{
+    AUTO(buf_done) struct buf flags = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    if (agent_socket_get(socket, "/flagz", &flags, NULL) < 0 || !strstr(buf_str(&flags), "\npod-sleep=true\n"))
+        return 0;
+    return !machine_describe_swap("/sys", "/proc", text);
+}
+
 static int diagnose_get_node(const char *socket, struct k8s_object **ret, struct err *err)
 {
     AUTO(buf_done) struct buf json = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
@@ -183,8 +193,9 @@ static int diagnose_node(const char *run_dir)
         buf_printf(&text, "network: %s\n", warning);
         found++;
     }
+    found += diagnose_swap(socket, &text);
     if (found == 0)
-        (void)printf("node %s: no problem found\n", node->metadata.name);
+        (void)printf("node %s: no problem found\n%s", node->metadata.name, buf_str(&text));
     else
         (void)printf("%s\n%s", node->metadata.name, buf_str(&text));
     buf_clear(&text);

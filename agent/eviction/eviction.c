@@ -233,15 +233,22 @@ static void eviction_measure_cgroups(struct eviction *e)
 
 /* ---- disks and local storage limits ---- */
 
+/* A pod that has slept since before the previous scan has written nothing. */
+static bool eviction_checks_limits(const struct pod_view *pod, int64_t previous_boot_ns)
+{
+    return (!pod->asleep_boot_ns || pod->asleep_boot_ns >= previous_boot_ns) && storage_is_limited(pod->allocated);
+}
+
 /* A scan for the limits covers the pods that have one. A scan for a shortage covers all, and checks the limits too. */
 static void eviction_scan(struct eviction *e, bool for_limits)
 {
+    const int64_t previous_ns = e->scan.started_ms * NS_PER_MS;
     struct pod_view pod;
 
     loop_timer_stop(&e->limits_timer);
     scan_start(&e->scan, for_limits);
     for (size_t i = 0; pods_next_active(e->pods, &i, &pod);)
-        if (eviction_may_evict(e, &pod) && (!for_limits || storage_is_limited(pod.allocated)))
+        if (eviction_may_evict(e, &pod) && (!for_limits || eviction_checks_limits(&pod, previous_ns)))
             scan_add_pod(&e->scan, pod.uid);
 }
 

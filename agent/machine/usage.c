@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/str.h"
+#include "machine/swap.h"
 #include "machine_private.h"
 
 static void measure_fs(const char *path, int64_t *available, int64_t *bytes, int64_t *inodes_free, int64_t *inodes)
@@ -52,6 +53,8 @@ static void measure_node_memory(const struct config *config, struct machine_memo
     struct err ignored = ERR_INIT;
 
     machine_memory_measure("/sys", "/proc", ret);
+    if (config->pod_sleep)
+        machine_memory_add_swap_pools("/proc", ret);
     if (!config->virtual_node)
         return;
     if (machine_container_limits("/sys", &limits, &ignored) == 0)

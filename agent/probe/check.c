@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/ttl.h"
 #include "dial.h"
 #include "environment/environment.h"
 #include "rt/runtime.h"
@@ -237,6 +238,7 @@ static struct check *check_tcp_start(struct checks *all, const struct check_ques
     t->authority = check_authority(q, q->tcp_socket->host, port);
     if (q->timeout_ms)
         loop_timer_start(&t->deadline, q->timeout_ms);
+    t->dial.ttl = q->hook ? 0 : all->probe_ttl;
     dial_start(&t->dial, all->loop, str_or(q->tcp_socket->host, str_or(q->address, "")), port, tcp_check_on_connected);
     return &t->check;
 }
@@ -264,6 +266,12 @@ struct checks *checks_new(struct loop *loop, struct rt_containers *containers)
     all->containers = containers;
     all->grpc = grpc_pool_new(loop, "grpc probes");
     return all;
+}
+
+void checks_mark_probes(struct checks *c)
+{
+    c->probe_ttl = RT_PROBE_TTL;
+    http_pool_set_ttl(c->grpc, RT_PROBE_TTL);
 }
 
 struct checks *checks_free(struct checks *c)

@@ -51,7 +51,8 @@ static void http_check_send(struct http_check *h)
     h->transport = transport_free(h->transport);
     h->state = AWAITING_HEAD;
     if (port >= 0) {
-        h->transport = transport_start(h->check.all->loop, &h->request, port, http_check_on_response, h);
+        h->transport = transport_start(h->check.all->loop, &h->request, port,
+                                       h->first.hook ? 0 : h->check.all->probe_ttl, http_check_on_response, h);
         return;
     }
     loop_timer_stop(&h->deadline);

@@ -11,6 +11,7 @@ struct checks {
     struct loop *loop;
     struct rt_containers *containers;
     struct http_pool *grpc;
+    int probe_ttl;
 };
 
 struct check { /* first in the struct of each kind */

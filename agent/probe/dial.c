@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/ttl.h"
 
 enum {
     FALLBACK_MS = 300, /* After this time, the other addresses of a name get their turn. */
@@ -53,6 +54,7 @@ static void dial_connect(struct dial *d)
     dial_close(d);
     a->v4.sin_port = htons((uint16_t)d->port); /* The port is at the same offset in both families. */
     d->fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    socket_set_ttl(d->fd, d->ttl);
     if (d->fd < 0 || (connect(d->fd, &a->any, sizeof(*a)) < 0 && errno != EINPROGRESS))
         d->error = errno;
     else
@@ -211,7 +213,7 @@ static void dial_add_address(struct dial *d, const char *text)
 
 void dial_start(struct dial *d, struct loop *loop, const char *host, int port, dial_fn fn)
 {
-    *d = (struct dial){ .fn = fn, .host = xstrdup(host), .port = port, .fd = -1 };
+    *d = (struct dial){ .fn = fn, .host = xstrdup(host), .port = port, .fd = -1, .ttl = d->ttl };
     loop_fd_init(&d->source, loop, "probe", dial_on_ready);
     loop_timer_init(&d->timer, loop, "probe", dial_on_timer);
     dial_add_address(d, host);

@@ -29,6 +29,7 @@ struct probes {
     struct now began;
     struct map pods; /* uid → struct probed_pod */
     pod_probed_fn listener;
+    pod_probing_fn on_probing; /* may be NULL */
     void *listener_user;
 };
 
@@ -36,6 +37,8 @@ struct probed_pod {
     struct probes *all;
     struct k8s_object *object;
     struct list probes;
+    size_t checks; /* under way */
+    bool is_paused;
 };
 
 enum { RESULT_SUCCESSFUL, RESULT_FAILED, RESULT_UNKNOWN, RESULT_NR };
@@ -51,6 +54,8 @@ struct probe {
     struct check *check; /* under way; NULL: none */
     int tries;
     bool has_result; /* a success or a failure, also one that did not count */
+    bool is_failing; /* by its last result */
+    bool is_held;    /* It became due during a pause. */
     uint64_t results[RESULT_NR];
     bool wanted; /* while set() goes through them */
 };
@@ -138,10 +143,21 @@ int64_t probe_next_ms(const struct k8s_probe *probe, int64_t due_ms, int64_t now
 
 /* ---- one probe ---- */
 
+static void probed_pod_count_check(struct probed_pod *pod, bool starts)
+{
+    const struct probes *all = pod->all;
+    const size_t others = starts ? pod->checks++ : --pod->checks;
+
+    if (!others && all->listener && all->on_probing)
+        all->on_probing(all->listener_user, k8s_object_metadata(pod->object)->uid, starts);
+}
+
 static struct probe *probe_free(struct probe *p)
 {
-    if (p->check)
+    if (p->check) {
         check_cancel(p->check);
+        probed_pod_count_check(p->pod, false);
+    }
     loop_timer_stop(&p->timer);
     list_remove(&p->node);
     free((char *)(uintptr_t)p->target.id);
@@ -209,6 +225,8 @@ static void probe_answered(void *user, enum check_answer answer, const char *tex
         return;
     }
     p->tries = 0;
+    p->is_failing = answer == CHECK_BAD;
+    probed_pod_count_check(p->pod, false);
     if (answer != CHECK_BAD || probe_failure_counts(p->target.kind, !p->has_result))
         probe_record(p, answer, text);
     p->has_result |= answer < CHECK_BROKEN;
@@ -238,7 +256,13 @@ static void probe_ask(struct probe *p)
 
 static void probe_on_due(struct loop_timer *t)
 {
-    probe_ask(container_of(t, struct probe, timer));
+    struct probe *p = container_of(t, struct probe, timer);
+
+    p->is_held = p->pod->is_paused;
+    if (p->is_held)
+        return;
+    probed_pod_count_check(p->pod, true);
+    probe_ask(p);
 }
 
 static struct probe *probe_new(struct probed_pod *pod, const struct probe_target *target)
@@ -324,6 +348,34 @@ void probes_set(struct probes *all, struct k8s_object *object, const struct prob
     }
 }
 
+void probes_pause(struct probes *all, const char *uid, bool is_paused)
+{
+    struct probed_pod *pod = map_get(&all->pods, uid);
+    struct probe *p;
+
+    if (!pod)
+        return;
+    pod->is_paused = is_paused;
+    list_each(p, &pod->probes, struct probe, node)
+        if (!is_paused && TAKE(p->is_held, false)) {
+            p->due_ms = clock_boot_ms();
+            loop_timer_start(&p->timer, 0);
+        }
+}
+
+bool probes_are_failing(const struct probes *all, const char *uid)
+{
+    struct probed_pod *pod = map_get(&all->pods, uid);
+    struct probe *p;
+
+    if (!pod)
+        return false;
+    list_each(p, &pod->probes, struct probe, node)
+        if (p->is_failing)
+            return true;
+    return false;
+}
+
 /* ---- all of them ---- */
 
 static void probes_forget(struct probes *all)
@@ -343,6 +395,11 @@ void probes_listen(struct probes *all, pod_probed_fn fn, void *user)
     all->listener_user = user;
     if (!fn)
         probes_forget(all); /* the checks may be freed next */
+}
+
+void probes_on_probing(struct probes *all, pod_probing_fn fn)
+{
+    all->on_probing = fn;
 }
 
 void probes_metrics(const struct probes *all, struct buf *out)

@@ -206,8 +206,8 @@ static void transport_on_connected(struct dial *d, int fd, const struct err *dia
         t->fn(t->user, &t->response, &err);
 }
 
-struct transport *transport_start(struct loop *loop, const struct probe_request *request, int port, transport_fn fn,
-                                  void *user)
+struct transport *transport_start(struct loop *loop, const struct probe_request *request, int port, int ttl,
+                                  transport_fn fn, void *user)
 {
     struct transport *t = NEW(struct transport);
 
@@ -215,6 +215,7 @@ struct transport *transport_start(struct loop *loop, const struct probe_request 
         .request = request, .response = PROBE_RESPONSE_INIT, .fn = fn, .user = user, .fd = -1, .out = BUF_TEXT
     };
     loop_fd_init(&t->source, loop, "probe", transport_on_ready);
+    t->dial.ttl = ttl;
     dial_start(&t->dial, loop, request->url.host, port, transport_on_connected);
     return t;
 }

@@ -13,6 +13,6 @@ struct transport;
 typedef void (*transport_fn)(void *user, const struct probe_response *response, const struct err *err);
 
 /* request is borrowed until transport_free(). There is no time limit. */
-struct transport *transport_start(struct loop *loop, const struct probe_request *request, int port, transport_fn fn,
-                                  void *user);
+struct transport *transport_start(struct loop *loop, const struct probe_request *request, int port, int ttl,
+                                  transport_fn fn, void *user);
 struct transport *transport_free(struct transport *t);

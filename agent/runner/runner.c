@@ -150,6 +150,11 @@ static uint64_t runner_pod_working_set(struct pod_meter *m, const struct rt_sand
     return node_cgroups_pod_working_set(container_of(m, struct runner, meter)->cgroups, sandbox);
 }
 
+static uint64_t runner_pod_cpu_time(struct pod_meter *m, const struct rt_sandbox *sandbox)
+{
+    return node_cgroups_pod_cpu_ns(container_of(m, struct runner, meter)->cgroups, sandbox);
+}
+
 static void open_crash_log(const char *path, struct crash_log *ret)
 {
     struct err err = ERR_INIT;
@@ -168,7 +173,10 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
     r->csi = o->csi;
     r->cgroups = o->cgroups;
     r->meter.working_set = runner_pod_working_set;
+    r->meter.cpu_time = runner_pod_cpu_time;
     r->checks = checks_new(loop, o->runtime->containers);
+    if (o->config->pod_sleep)
+        checks_mark_probes(r->checks);
     r->ports = (struct pod_ports){
         .loop = loop,
         .runtime = o->runtime,

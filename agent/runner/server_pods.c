@@ -263,6 +263,11 @@ static int answer_find_target(void *user, const struct server_container *c, stru
     return id ? 0 : SERVER_BAD_REQUEST;
 }
 
+static void answer_count_session(void *user, const char *uid, int change)
+{
+    pods_count_session(((const struct runner *)user)->pods, uid, change);
+}
+
 struct server_pods runner_server_pods(struct runner *r)
 {
     return (struct server_pods){ .user = r,
@@ -272,5 +277,6 @@ struct server_pods runner_server_pods(struct runner *r)
                                  .probes = answer_probes,
                                  .volumes = answer_volumes,
                                  .is_running = answer_is_running,
-                                 .find_target = answer_find_target };
+                                 .find_target = answer_find_target,
+                                 .count_session = answer_count_session };
 }

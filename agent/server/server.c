@@ -211,6 +211,8 @@ int server_new(struct loop *loop, const struct server_opts *o, struct server **r
     cpu_sampler_init(&s->cpu_sampler, s, summary_sample_cpu, summary_start);
     list_init(&s->logs);
     streams_init(&s->streams, loop);
+    s->streams.count = s->deps.pods.count_session;
+    s->streams.count_user = s->deps.pods.user;
     list_init(&s->auth.waits);
     if (o->client_ca_pem && server_set_client_ca(s, o->client_ca_pem, err) < 0)
         return err_wrap(err, "client certificate authority");

@@ -45,6 +45,7 @@ static void streaming_on_upgrade(void *user, int fd, const void *more, size_t mo
     const struct stream_connection connection = { .transport = q->agreement.transport,
                                                   .version = q->agreement.version,
                                                   .idle_ms = q->server->stream_idle_ms,
+                                                  .pod_uid = q->uid,
                                                   .fd = fd,
                                                   .more = more,
                                                   .more_len = more_len };

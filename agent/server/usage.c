@@ -506,6 +506,9 @@ static void add_pod_rows(struct usage_rows *q, const struct rt_usage_pod *pod)
             continue;
         row->labels = usage_labels(q, pod, c, c->group.path);
         set_limits(row, &c->resources, c->started_wall_ns);
+        /* A sleeping container can have no resident memory. metrics-server would drop its pod for a value of 0. */
+        if (q->page == RESOURCE && !row->used.memory_working_set_bytes)
+            row->used.memory_working_set_bytes = 1;
     }
 }
 

@@ -64,7 +64,11 @@ void link_flush(struct link *l); /* Sends as much as the socket takes now, befor
 struct session {
     struct list node; /* of the streams' */
     void (*free)(struct session *s);
+    struct streams *streams;
+    char *pod_uid; /* NULL if the session is not counted */
 };
+void session_register(struct session *s, struct streams *streams, const struct stream_connection *connection);
+void session_unregister(struct session *s); /* It may be repeated. */
 
 /* remote_command.c: the size of a client's terminal, {"Width":80,"Height":24}, one message after the other. Pure.
  * Returns how many bytes of data the first one takes; 0: it is not complete. 0 rows: it is not a valid size. */

@@ -75,7 +75,7 @@ static void forward_free(struct session *s)
     while ((p = list_first(&f->pairs, struct pair, node)) != NULL)
         pair_free(p);
     link_free(f->link);
-    list_remove(&s->node);
+    session_unregister(s);
     free(f->sandbox_id);
     free(f->pod);
     free(f->uid);
@@ -311,7 +311,7 @@ void port_forward_start(struct streams *s, const struct port_forward *o, const s
                            .uid = xstrdup(o->uid),
                            .fixed = o->ports_len > 0 };
     list_init(&f->pairs);
-    list_push_back(&s->sessions, &f->session.node);
+    session_register(&f->session, s, connection);
     f->link = link_open(s->loop, connection, &events, f);
     for (size_t i = 0; i < o->ports_len; i++) {
         const unsigned char port[2] = { (unsigned char)o->ports[i], (unsigned char)(o->ports[i] >> 8) };

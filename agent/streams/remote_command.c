@@ -106,7 +106,7 @@ static void remote_free(struct session *s)
     loop_timer_stop(&r->patience);
     loop_timer_stop(&r->detach);
     r->link = link_free(r->link);
-    list_remove(&s->node);
+    session_unregister(s);
     r->gone = true;
     if (r->op)
         rt_op_cancel(TAKE_PTR(r->op));
@@ -564,7 +564,7 @@ void remote_command_start(struct streams *s, const struct remote_command *c, con
         loop_fd_init(&r->sources[role], s->loop, "stream", fns[role]);
     loop_timer_init(&r->patience, s->loop, "stream", remote_on_patience);
     loop_timer_init(&r->detach, s->loop, "stream", remote_on_detach);
-    list_push_back(&s->sessions, &r->session.node);
+    session_register(&r->session, s, connection);
     r->link = link_open(s->loop, connection, &events, r);
     if (connection->transport == STREAM_SPDY) {
         loop_timer_start(&r->patience, LIMIT_STREAM_CREATION_S * 1000);

@@ -13,7 +13,7 @@
 
 void streams_init(struct streams *s, struct loop *loop)
 {
-    s->loop = loop;
+    *s = (struct streams){ .loop = loop };
     list_init(&s->sessions);
 }
 
@@ -23,6 +23,23 @@ void streams_done(struct streams *s)
 
     while ((one = list_first(&s->sessions, struct session, node)) != NULL)
         one->free(one);
+}
+
+void session_register(struct session *s, struct streams *streams, const struct stream_connection *connection)
+{
+    list_push_back(&streams->sessions, &s->node);
+    s->streams = streams;
+    s->pod_uid = streams->count ? xstrdup(connection->pod_uid) : NULL;
+    if (s->pod_uid)
+        streams->count(streams->count_user, s->pod_uid, 1);
+}
+
+void session_unregister(struct session *s)
+{
+    list_remove(&s->node);
+    if (s->pod_uid)
+        s->streams->count(s->streams->count_user, s->pod_uid, -1);
+    free(TAKE_PTR(s->pod_uid));
 }
 
 struct dialect {

@@ -35,6 +35,7 @@ struct http_pool {
     char *user_agent;
     char *proxy;
     unsigned connections_max;
+    int ttl;
     bool http1_only, http2_only, single_use;
     void (*on_connect)(void *user, const struct ip_endpoint *peer);
     void *user;

@@ -48,6 +48,7 @@ void fake_tell_container(const struct fake_container *c, enum rt_fake_fact_kind 
 {
     struct rt_fake *f = c->fake;
     const struct fake_sandbox *s = f->watcher.fact ? map_get(&f->sandbox_map, c->view.sandbox_id) : NULL;
+    fake_sandbox_wake(f, c->view.sandbox_id, "operation");
     if (f->watcher.fact)
         f->watcher.fact(f->watcher.user, &(struct rt_fake_fact){ .kind = kind,
                                                                  .sandbox = s ? &s->view : NULL,

@@ -32,9 +32,11 @@ void fake_event_deliver(struct loop_defer *d)
     struct rt_fake *f = container_of(d, struct rt_fake, deliver);
     while (!list_empty(&f->events)) {
         struct fake_event *e = list_first(&f->events, struct fake_event, node);
-        struct rt_event event = {
-            .kind = e->kind, .pod_uid = e->pod_uid, .sandbox_id = e->sandbox_id, .container_id = e->container_id
-        };
+        struct rt_event event = { .kind = e->kind,
+                                  .pod_uid = e->pod_uid,
+                                  .sandbox_id = e->sandbox_id,
+                                  .container_id = e->container_id,
+                                  .message = e->message };
         list_remove(&e->node);
         if (f->event_fn)
             f->event_fn(f->event_user, &event);

@@ -40,6 +40,7 @@ struct fake_sandbox {
     struct rt_sandbox view;
     const char *identity; /* uid#attempt */
     const char *log_directory;
+    bool is_quiet; /* It has had no traffic since the last activity(). */
 };
 
 struct fake_container {
@@ -58,6 +59,7 @@ struct fake_event {
     struct list node;
     enum rt_event_kind kind;
     char *pod_uid, *sandbox_id, *container_id;
+    const char *message; /* static */
 };
 
 struct rt_fake {
@@ -160,6 +162,8 @@ bool fake_sandbox_comes_before(const void *a, const void *b);
 bool fake_container_comes_before(const void *a, const void *b);
 void fake_sandbox_free(struct fake_sandbox *s);
 void fake_sandbox_end(struct rt_fake *f, struct fake_sandbox *s); /* it is not ready any more */
+struct rt_op *fake_sandbox_by_id(struct rt_sandboxes *sandboxes, enum rt_fake_call what, const char *id,
+                                 const struct rt_call *call, fake_apply_fn apply, const char *journal);
 void fake_container_free(struct fake_container *c);
 void fake_container_remove(struct rt_fake *f, struct fake_container *c); /* out of the map, freed */
 
@@ -170,6 +174,12 @@ void fake_life_stop(struct fake_container *c, int64_t grace_ms); /* signal now, 
 void fake_life_end(struct fake_container *c, int exit_code, bool oom, const char *reason);
 void fake_life_end_silently(struct fake_container *c, int exit_code, const char *reason); /* no event */
 void fake_life_done(struct fake_container *c);                                            /* stops its timers */
+
+/* ---- fake_sleep.c ---- */
+struct rt_op *fake_activity(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
+struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, int64_t idle_ms, const struct rt_call *call);
+struct rt_op *fake_wake(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
+void fake_sandbox_wake(struct rt_fake *f, const char *id, const char *cause);
 
 /* ---- fake_exec.c ---- */
 struct rt_op *fake_exec(struct rt_containers *s, const struct rt_exec_request *req, const struct rt_call *call);

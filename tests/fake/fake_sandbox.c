@@ -118,6 +118,7 @@ static void kill_containers(struct rt_fake *f, const char *sandbox_id)
 void fake_sandbox_end(struct rt_fake *f, struct fake_sandbox *s)
 {
     bool ended = s->view.state == RT_SANDBOX_READY;
+    fake_sandbox_wake(f, s->view.id, "operation");
     s->view.state = RT_SANDBOX_NOTREADY;
     if (ended)
         fake_tell_sandbox(f, RT_FAKE_SANDBOX_ENDED, s);
@@ -167,8 +168,8 @@ static const char *fake_sandbox_name_of(struct rt_fake *f, const char *id)
     return s ? str_or(s->view.name, "") : id;
 }
 
-static struct rt_op *fake_sandbox_by_id(struct rt_sandboxes *sandboxes, enum rt_fake_call what, const char *id,
-                                        const struct rt_call *call, fake_apply_fn apply, const char *journal)
+struct rt_op *fake_sandbox_by_id(struct rt_sandboxes *sandboxes, enum rt_fake_call what, const char *id,
+                                 const struct rt_call *call, fake_apply_fn apply, const char *journal)
 {
     struct rt_fake *f = fake_of_sandboxes(sandboxes);
     struct fake_op *op = fake_op_new(f, what, call, 0, apply);
@@ -194,6 +195,7 @@ static int fake_sandbox_apply_update(struct fake_op *op, const void **ret_result
     struct fake_sandbox *s = map_get(&op->fake->sandbox_map, op->id);
     if (!s)
         return err_set(err, -ENOENT, "sandbox %s does not exist", op->id);
+    fake_sandbox_wake(op->fake, op->id, "operation");
     rt_resources_change(&s->view.resources, op->request);
     return 0;
 }
@@ -246,7 +248,10 @@ const struct rt_sandboxes_ops fake_sandboxes_ops = { .name = "fake",
                                                      .remove = remove_sandbox,
                                                      .list = fake_sandbox_list,
                                                      .update_resources = fake_sandbox_update,
-                                                     .update_parent = fake_sandbox_update_parent };
+                                                     .update_parent = fake_sandbox_update_parent,
+                                                     .activity = fake_activity,
+                                                     .sleep = fake_sleep,
+                                                     .wake = fake_wake };
 
 int rt_fake_break_sandbox(struct rt_fake *f, const char *sandbox_id)
 {

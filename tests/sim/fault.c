@@ -23,6 +23,7 @@ static const char *const call_names[CALL_NR] = {
     [RT_FAKE_REOPEN_LOG] = "reopen log",
     [RT_FAKE_STATS] = "measure container",
     [RT_FAKE_EXEC] = "execute in container",
+    [RT_FAKE_SLEEP] = "sleep or wake",
     [CALL_STATUS] = "report status",
     [CALL_DELETE] = "delete object",
     [CALL_FETCH] = "fetch references",

@@ -118,6 +118,8 @@ void world_damage_record(struct world *w, const char *uid); /* as a power cut ma
 const char *world_create(struct world *w, const char *json);
 void world_delete(struct world *w, const char *uid, int64_t grace_s); /* again with a shorter grace: shortens */
 void world_set_condition(struct world *w, const char *uid, const char *type, const char *status); /* as others do */
+void world_annotate(struct world *w, const char *uid, const char *key,
+                    const char *value); /* the only one; NULL: none */
 void world_set_image(struct world *w, const char *uid, const char *container, const char *image);
 void world_set_resources(struct world *w, const char *uid, const char *container, /* NULL: of the pod as a whole */
                          const struct k8s_resource_requirements *resources);

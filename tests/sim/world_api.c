@@ -183,6 +183,15 @@ void world_set_condition(struct world *w, const char *uid, const char *type, con
     replace(w, p, &pod);
 }
 
+void world_annotate(struct world *w, const char *uid, const char *key, const char *value)
+{
+    struct world_pod *p = world_pod(w, uid);
+    struct k8s_pod pod = *pod_of(p);
+    const struct json_pair annotation = { key, value };
+    pod.metadata.annotations = (struct json_map){ &annotation, value != NULL };
+    replace(w, p, &pod);
+}
+
 /* image, resources: NULL: unchanged; container NULL: resources of the pod as a whole */
 static void set_container(struct world *w, const char *uid, const char *container, const char *image,
                           const struct k8s_resource_requirements *resources)

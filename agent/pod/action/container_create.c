@@ -165,6 +165,7 @@ static int gather_current_state(struct create_action *c)
     in->image_id = rec->live.image_id;
     in->volume_image_ids = rec->live.volume_image_ids;
     in->backend_mounts_images = !w->backend.runtime->images->ops->mount;
+    in->backend_sleeps = w->backend.runtime->sandboxes->ops->sleep != NULL;
     in->target_id = target && target->current->state != RT_CONTAINER_CREATED ? target->current->id : NULL;
     return pod_devices_of(action_ports(a)->devices, in->pod, in->ref.spec, a->arena, &in->plugged, &c->base.err);
 }

@@ -15,6 +15,7 @@
 #include "base/str.h"
 #include "decide/resources.h"
 #include "decide/run_stop.h"
+#include "decide/sleep.h"
 #include "decide_private.h"
 
 /*
@@ -259,7 +260,7 @@ bool condition_is_ours(const char *type)
         if (str_eq(always[i].type, type))
             return true;
     return str_eq(type, disruption_target) || str_eq(type, resize_pending) || str_eq(type, resize_in_progress) ||
-           str_eq(type, restarting_all);
+           str_eq(type, restarting_all) || str_eq(type, SLEEP_CONDITION);
 }
 
 /*
@@ -346,11 +347,24 @@ static size_t add_resize(const struct conditions_in *in, struct k8s_pod_conditio
     return len;
 }
 
+/* A pod has this condition from its first sleep on. */
+static size_t add_sleep_condition(const struct conditions_in *in, struct k8s_pod_condition *list)
+{
+    const bool is_asleep = in->r->live.shows_sleep;
+    if (!is_asleep && !pod_record_condition(in->r, SLEEP_CONDITION) &&
+        !condition_find(&in->pod->status, SLEEP_CONDITION))
+        return 0;
+    *list = conditions_condition(
+        in, SLEEP_CONDITION,
+        (struct verdict_of_condition){ .ok = is_asleep, .word = WORD_IDLE, .has_word = is_asleep });
+    return 1;
+}
+
 /* Fills status->conditions. false: the arena is full. */
 static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_status *status)
 {
     const size_t foreign = in->pod->status.conditions.len;
-    struct k8s_pod_condition *list = arena_alloc(in->arena, (foreign + ARRAY_LEN(always) + 4) * sizeof(*list));
+    struct k8s_pod_condition *list = arena_alloc(in->arena, (foreign + ARRAY_LEN(always) + 5) * sizeof(*list));
     if (!list)
         return false;
     /* Others disrupt a pod; one that outgrows its own storage is "Evicted" for what it did itself. */
@@ -371,6 +385,7 @@ static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_st
     if (restart_all_may_be(in->pod))
         list[len++] = conditions_condition(in, restarting_all, all_restarting(in));
     len += add_resize(in, &list[len]);
+    len += add_sleep_condition(in, &list[len]);
     status->conditions.items = list;
     status->conditions.len = len;
     return true;

@@ -13,6 +13,7 @@
 #include "base/str.h"
 #include "manager.h"
 #include "worker/observe.h"
+#include "worker/sleep.h"
 #include "worker/task.h"
 
 /* After a rotation the logs are checked again soon, because the container may be flooding its log. The name of a
@@ -115,7 +116,8 @@ static void on_log_check(struct loop_timer *t)
     int64_t now_ns = clock_boot_ns(), before_ns = TAKE(p->log_check_boot_ns, now_ns);
     struct pod_worker *w;
     for (size_t i = 0; (w = worker_next_active(p, &i));)
-        rotate_pod(w);
+        if (!worker_asleep_since(w) || worker_asleep_since(w) >= before_ns)
+            rotate_pod(w);
     metric_observe(&pods_log_check_seconds, (double)(clock_boot_ns() - now_ns) / NS_PER_S, "");
     if (before_ns)
         metric_observe(&pods_log_check_interval_seconds, (double)(now_ns - before_ns) / NS_PER_S, "");

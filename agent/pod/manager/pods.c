@@ -12,12 +12,14 @@
 #include "decide/note.h"
 #include "decide/oom.h"
 #include "decide/resize.h"
+#include "decide/sleep.h"
 #include "manager.h"
 #include "worker/events.h"
 #include "worker/observe.h"
 #include "worker/pinning.h"
 #include "worker/qos_cgroups.h"
 #include "worker/report.h"
+#include "worker/sleep.h"
 #include "worker/task.h"
 
 enum { PASSES_PER_ROUND = 32 }; /* The loop serves its other sources between two rounds. */
@@ -118,6 +120,11 @@ void pods_set(struct pods *p, struct k8s_object *object)
         w->checkpoint.object_is_dirty = true; /* A change of the status alone needs no save. */
     if (known && p->ports->network_policy && !maps_are_equal(&known->metadata.labels, &pod->metadata.labels))
         w->checkpoint.object_is_dirty = true; /* After a restart, the stored labels select its policies. */
+    if (known && !str_eq(json_map_get(&known->metadata.annotations, SLEEP_ANNOTATION),
+                         json_map_get(&pod->metadata.annotations, SLEEP_ANNOTATION))) {
+        w->checkpoint.object_is_dirty = true;
+        w->sleep_request_is_read = false;
+    }
     if (!spec_same)
         w->admission.support_is_checked = false;
     if (known && !downward_fields_are_equal(known, pod))
@@ -188,6 +195,7 @@ void pods_refs_changed(struct pods *p, const char *uid)
     w->record->live.volumes_teardown.not_before_boot_ns = 0;
     w->record->live.volumes_stale = w->record->live.contents_stale = true;
     w->record->live.sandbox.not_before_boot_ns = 0;
+    w->sleep_request_is_read = false;
     worker_dirty(w);
 }
 
@@ -222,6 +230,13 @@ static void pods_on_probed(void *user, const char *uid, const char *container, u
         worker_dirty(w);
 }
 
+static void pods_on_probing(void *user, const char *uid, bool is_probing)
+{
+    struct pod_worker *w = worker_get(user, uid);
+    if (w)
+        worker_note_probing(w, is_probing);
+}
+
 static void pods_on_devices(void *user, const char *uid)
 {
     struct pod_worker *w = worker_get(user, uid);
@@ -253,6 +268,8 @@ static void pods_on_event(void *user, const struct rt_event *event)
 {
     struct pods *p = user;
     struct pod_worker *w = worker_get(p, event->pod_uid);
+    if (event->kind == RT_EVENT_SANDBOX_WOKE)
+        metric_count(&pods_wakeups, event->message);
     if (!p->is_stopped && (event->kind == RT_EVENT_HEALTH_CHANGED || (!w && event->kind == RT_EVENT_SANDBOX_CHANGED)))
         pods_adopt_running(p);
     else if (w && event->kind == RT_EVENT_LOG_ERROR)
@@ -283,6 +300,8 @@ int pods_new(const struct pod_settings *settings, const struct pod_ports *ports,
     }
     ports->runtime->set_events(ports->runtime, pods_on_event, p);
     probes_listen(ports->probes, pods_on_probed, p);
+    if (settings->allows_sleep)
+        probes_on_probing(ports->probes, pods_on_probing);
     pods_adopt_running(p);
     pods_listen_to_allocators(p, &(struct pod_devices_listener){ pods_liveness, pods_on_devices, p });
     log_rotation_start(p);

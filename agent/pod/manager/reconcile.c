@@ -19,6 +19,7 @@
 #include "worker/observe.h"
 #include "worker/pinning.h"
 #include "worker/report.h"
+#include "worker/sleep.h"
 
 static void start_planned_actions(struct pod_worker *w, const struct pod_plan *plan, const struct now *now,
                                   struct pod_events *events)
@@ -45,9 +46,12 @@ static void log_waiting(struct pod_worker *w, const struct pod_plan *plan)
 }
 
 static void arm_wake_timer(struct pod_worker *w, const struct pod_plan *plan, int64_t boost_wake_ns,
-                           const struct now *now)
+                           int64_t sleep_step_ns, const struct now *now)
 {
-    const int64_t deadlines_ns[] = { plan->wake_boot_ns, boost_wake_ns, w->admission.wake_boot_ns,
+    const int64_t deadlines_ns[] = { plan->wake_boot_ns,
+                                     boost_wake_ns,
+                                     sleep_step_ns,
+                                     w->admission.wake_boot_ns,
                                      worker_checkpoint_due(w),
                                      status_sync_due(&w->status, worker_pod(w), w->record, now) };
     int64_t due_ns = 0;
@@ -71,6 +75,7 @@ static void update_probes(struct pod_worker *w, struct arena *arena)
     if (len || w->has_probes)
         probes_set(w->pods->ports->probes, w->object, targets, len);
     w->has_probes = len;
+    worker_pause_probes(w);
 }
 
 /* A pod that is ending starts nothing, so it needs no devices. It needs its tokens until its containers stop. */
@@ -158,10 +163,11 @@ void reconcile_pod(struct pod_worker *w)
     log_waiting(w, &plan);
     start_planned_actions(w, &plan, &now, &events);
     if (!w->is_forgotten) {
+        const int64_t sleep_step_ns = worker_reconcile_sleep(w, &seen, &now);
         if (worker_status_compute(w, &seen, &now) || plan.len) /* Otherwise, the record has not changed. */
             worker_checkpoint_save(w, &now);
         worker_status_send(w, &now);
-        arm_wake_timer(w, &plan, worker_reconcile_boost(w, &seen, &now), &now);
+        arm_wake_timer(w, &plan, worker_reconcile_boost(w, &seen, &now), sleep_step_ns, &now);
     }
     for (size_t i = 0; i < seen.containers_len; i++)
         rt_container_unref(seen.containers[i]);

@@ -9,6 +9,7 @@
 #include "manager.h"
 #include "worker/observe.h"
 #include "worker/paths.h"
+#include "worker/sleep.h"
 
 static struct pod_view view_of(const struct pod_worker *w)
 {
@@ -28,6 +29,7 @@ static struct pod_view view_of(const struct pod_worker *w)
         .pod = K8S_OBJECT_AS(object, k8s_pod),
         .status = w->status.is_final ? &worker_pod(w)->status : w->status.latest.status,
         .waits_for = w->waits_for,
+        .asleep_boot_ns = worker_asleep_since(w),
         .has_volumes = w->record->live.volumes_ready || w->has_containers,
         .is_evicted = is_evicted,
         .is_abandoned = worker_is_abandoned(w),

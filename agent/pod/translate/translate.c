@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/sleep.h"
 #include "environment/environment.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/quantity.h"
@@ -565,11 +566,13 @@ static int translate_sleep(const struct translate_container_in *in, uint32_t *re
     int64_t ns;
     for (size_t i = 0; !value && i < ARRAY_LEN(names); i++)
         value = json_map_get(&in->pod->metadata.annotations, names[i]);
-    if (!value && class)
+    if (!value && class && !json_map_get(&in->pod->metadata.annotations, SLEEP_ANNOTATION))
         value = json_map_get(&class->metadata.annotations, WASM_POD_SLEEP_AFTER);
-    *ret_idle_ms = 0;
-    if (!value)
+    if (!value) { /* If this request cannot be honoured, the pod still runs, and gets an event. */
+        const int64_t ms = sleep_after_ms(&in->pod->metadata, class ? &class->metadata : NULL, NULL);
+        *ret_idle_ms = ms > 0 && in->backend_sleeps ? (uint32_t)ms : 0;
         return 0;
+    }
     if (duration_parse(value, &ns) < 0 || ns < 0 || ns / 1000000 > UINT32_MAX)
         return err_set(err, -EINVAL, "annotation " WASM_POD_SLEEP_AFTER ": \"%s\" is not a duration such as \"60s\"",
                        value);

@@ -192,6 +192,7 @@ void worker_free(struct pod_worker *w)
     k8s_object_unref(w->object);
     k8s_object_unref(w->desired);
     free(w->checkpoint.error);
+    free(w->sleep);
     free(w->waits_for);
     free(w);
     pods_wake_waiting(p);

@@ -697,6 +697,30 @@ FACT(few_annotations_of_a_pod_reach_its_containers)
     assert_null(json_map_get(&c.annotations, "dev.oarsman.wasm.artifact"));
 }
 
+FACT(a_wasm_handler_gets_its_idle_time_from_either_annotation)
+{
+    static const struct {
+        const char *annotations;
+        bool backend_sleeps;
+        uint32_t idle_ms;
+    } cases[] = {
+        { "'oarsman.dev/sleep-after':'2s'", true, 2000 },
+        { "'oarsman.dev/sleep-after':'2s'", false, 0 },
+        { "'oarsman.dev/sleep-after':'soon'", true, 0 },
+        { "'wasm.oarsman.dev/sleep-after':'3s'", true, 3000 },
+        { "'oarsman.dev/sleep-after':'2s','wasm.oarsman.dev/sleep-after':'3s'", true, 3000 },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct rt_container_config c;
+        const char *skipped;
+        struct translate_container_in in = container_in(arena_printf(
+            arena, "{'metadata':{'annotations':{%s}},'spec':{'containers':[{'name':'a'}]}}", cases[i].annotations));
+        in.backend_sleeps = cases[i].backend_sleeps;
+        assert_int_equal(container(&in, &c, &skipped, NULL), 0);
+        assert_int_equal(c.idle_ms, cases[i].idle_ms);
+    }
+}
+
 /* ---- runtime classes ---- */
 
 static int handler_of(const char *class, const char *handler, const char **ret, struct err *err)

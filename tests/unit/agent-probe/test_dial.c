@@ -31,7 +31,7 @@ FACT(a_lack_of_descriptors_is_reported_for_addresses_and_names)
     static const char *const hosts[] = { "127.0.0.1", "Localhost" };
     AUTO(loop_free) struct loop *loop = NULL;
     struct rlimit old;
-    struct dial dial;
+    struct dial dial = { .ttl = 0 };
 
     assert_int_equal(loop_new(&loop, NULL), 0);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &old), 0);
@@ -49,7 +49,7 @@ FACT(the_next_address_is_tried_if_one_refuses_or_does_not_respond)
     union dial_address v4 = { .v4 = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } } };
     union dial_address v6 = { .v6 = { .sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT } };
     const int first = socket(AF_INET, SOCK_STREAM, 0), second = socket(AF_INET6, SOCK_STREAM, 0);
-    struct dial dial;
+    struct dial dial = { .ttl = 0 };
 
     assert_int_equal(loop_new(&loop, NULL), 0);
     assert_int_equal(bind(first, &v4.any, sizeof(v4)), 0);

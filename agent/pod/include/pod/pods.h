@@ -101,9 +101,9 @@ struct pod_view { /* borrowed until the next round of the loop */
     const struct k8s_pod_status *status; /* the latest; NULL before the first one */
     const char *sandbox_id;              /* NULL if no sandbox is ready */
     const char *waits_for;               /* a sentence that says why the pod makes no progress, or NULL */
-    bool is_asleep;
-    bool has_volumes;  /* Its volumes have been mounted. */
-    bool is_evicted;   /* by eviction, not by preemption or a shutdown */
+    int64_t asleep_boot_ns;              /* since when it sleeps; 0 if it is awake */
+    bool has_volumes;                    /* Its volumes have been mounted. */
+    bool is_evicted;                     /* by eviction, not by preemption or a shutdown */
     bool is_abandoned; /* It has been removed and has stopped, but its quarantine prevents the cleanup. */
     bool is_cleaned;   /* It has ended, and has no sandbox, container or volume left. */
     /* See pod_record_is_remnant(). If a source wants the pod again, it starts as a new one once this one has gone. */

@@ -21,6 +21,7 @@ struct loop;
 struct pod_meter {
     /* Returns the memory working set of a pod's cgroup in bytes, or 0 if it is unknown. Reads a few small files. */
     uint64_t (*working_set)(struct pod_meter *m, const struct rt_sandbox *sandbox);
+    uint64_t (*cpu_time)(struct pod_meter *m, const struct rt_sandbox *sandbox); /* likewise, in nanoseconds */
 };
 
 struct pod_ports {

@@ -46,6 +46,7 @@ struct checks;
 struct checks *checks_new(struct loop *loop, struct rt_containers *containers);
 struct checks *checks_free(struct checks *c); /* none may be under way. NULL */
 DEFINE_CLEANUP(struct checks *, checks_free)
+void checks_mark_probes(struct checks *c); /* Their packets then do not keep a pod awake. */
 
 /* question is borrowed during the call. */
 struct check *check_start(struct checks *c, const struct check_question *question, check_done_fn done, void *user);

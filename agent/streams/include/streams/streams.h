@@ -20,6 +20,8 @@ struct loop;
 struct streams {
     struct loop *loop;
     struct list sessions;
+    void (*count)(void *user, const char *pod_uid, int change); /* a session begins (1) or ends (-1); may be NULL */
+    void *count_user;
 };
 void streams_init(struct streams *s, struct loop *loop);
 void streams_done(struct streams *s); /* cuts all of them */
@@ -28,10 +30,11 @@ void streams_done(struct streams *s); /* cuts all of them */
 enum stream_transport { STREAM_SPDY, STREAM_SPDY_IN_WEBSOCKET, STREAM_WEBSOCKET, STREAM_WEBSOCKET_BASE64 };
 struct stream_connection {
     enum stream_transport transport;
-    unsigned version; /* of the remote command protocol, 1 to 5 */
-    int64_t idle_ms;  /* closed when nothing has gone either way for this long; 0: LIMIT_STREAM_SILENCE_S */
-    int fd;           /* taken: a non-blocking stream socket */
-    const void *more; /* what was read from it already; borrowed during the call */
+    unsigned version;    /* of the remote command protocol, 1 to 5 */
+    int64_t idle_ms;     /* closed when nothing has gone either way for this long; 0: LIMIT_STREAM_SILENCE_S */
+    const char *pod_uid; /* may be NULL; borrowed during the call */
+    int fd;              /* taken: a non-blocking stream socket */
+    const void *more;    /* what was read from it already; borrowed during the call */
     size_t more_len;
 };
 

@@ -83,6 +83,7 @@ void rt_fake_faults(struct rt_fake *f, const struct rt_fake_faults *faults);
 /* Things that happen by themselves. -ENOENT: no such container or sandbox. */
 int rt_fake_lose_supervisor(struct rt_fake *f, const char *container_id); /* state UNKNOWN, event SUPERVISOR_LOST */
 int rt_fake_break_sandbox(struct rt_fake *f, const char *sandbox_id);     /* NOTREADY, its containers end with 137 */
+void rt_fake_traffic(struct rt_fake *f, const char *sandbox_id); /* A packet arrives. The sandbox must exist. */
 /* The machine restarts: containers end with 255 and no event, sandboxes are NOTREADY, operations
  * are dropped. */
 void rt_fake_reboot(struct rt_fake *f);
@@ -114,6 +115,7 @@ enum rt_fake_call {
     RT_FAKE_REOPEN_LOG,
     RT_FAKE_STATS,
     RT_FAKE_EXEC,
+    RT_FAKE_SLEEP,
     RT_FAKE_CALL_NR,
 };
 struct rt_fake_fate {            /* all zero: it goes as it should */

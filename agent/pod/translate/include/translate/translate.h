@@ -34,6 +34,7 @@ struct translate_container_in {
     const char *image_id;
     char *const *volume_image_ids; /* of the container's image volumes, in the order of container_image_at() */
     bool backend_mounts_images;    /* The backend gets the image's ID, not a directory. */
+    bool backend_sleeps;           /* It accepts rt_container_config.idle_ms. */
     bool image_has_uid;            /* who the image runs as, where translate_needs_image_user() */
     int64_t image_uid;
     const char *image_username;

@@ -97,6 +97,8 @@ struct pod_worker {
     struct worker_qos_share qos_share;
     struct worker_sleep *sleep; /* sleep.c; NULL until the pod requests sleep */
     int sessions;               /* See pods_count_session(). */
+    bool sleep_request_is_read; /* from the current annotations and RuntimeClass */
+    bool is_probing;
     struct worker_warnings warnings;
     bool user_namespace_failed; /* The start of the current sandbox has been counted as failed. */
     bool log_links_are_checked; /* for the containers that an earlier agent has started */

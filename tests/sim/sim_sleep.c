@@ -1,0 +1,359 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One pod that may sleep. check_invariants() runs after every step of every test. */
+#include "base/limits.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "decide/sleep.h"
+#include "k8s/runtime_class.h"
+#include "story.h"
+#include "world_private.h"
+
+enum { AFTER_MS = 20000, ASLEEP_BY_MS = 30000, PROBE_CPU_MS = 200, RANDOM_RUNS = 60 };
+
+/* The probe passes in the given seconds of its container's life. */
+#define PROBE(kind, from, until) \
+    "'" kind "Probe':{'exec':{'command':['" from "','" until "','999999']},'periodSeconds':2,'timeoutSeconds':9},"
+#define PROBES PROBE("readiness", "0", "999999") PROBE("liveness", "0", "999999")
+
+static struct sleeper {
+    const char *uid;
+    uint64_t cpu_ns;
+    int64_t traffic_ms;
+    size_t sleeps, probes;
+    bool was_asleep, was_probed;
+} pod;
+
+static const struct rt_sandbox *sandbox_of_pod(void)
+{
+    struct rt_sandboxes *sandboxes = world.ports.runtime->sandboxes;
+    const struct rt_sandbox_list list = sandboxes->ops->list(sandboxes, str_or(pod.uid, ""));
+
+    return list.len ? list.items : NULL;
+}
+
+static bool is_asleep(void)
+{
+    const struct rt_sandbox *sandbox = sandbox_of_pod();
+
+    return sandbox && sandbox->is_asleep;
+}
+
+static void check_invariants(void)
+{
+    const bool asleep = is_asleep();
+    bool is_probed = false;
+    struct answer *a;
+
+    list_each(a, &world.pending, struct answer, node)
+        is_probed = is_probed || (a->checked && a->effect);
+    if (!TAKE(pod.was_probed, is_probed) && is_probed) {
+        pod.probes++;
+        pod.cpu_ns += PROBE_CPU_MS * NS_PER_MS;
+    }
+    assert_false(asleep && is_probed);
+    if (!TAKE(pod.was_asleep, asleep) && asleep) {
+        pod.sleeps++;
+        assert_true(sim_now_ms() - pod.traffic_ms >= AFTER_MS);
+    }
+}
+
+static void ignore_change(void)
+{
+}
+
+static void ignore_fact(const struct rt_fake_fact *fact)
+{
+    (void)fact;
+}
+
+static uint64_t meter_cpu(struct pod_meter *m, const struct rt_sandbox *sandbox)
+{
+    (void)m, (void)sandbox;
+    return pod.cpu_ns;
+}
+
+static void restart_agent(void)
+{
+    world_kill_agent(&world);
+    world_start_agent(&world);
+}
+
+static void begin_world(uint64_t seed)
+{
+    static const struct world_extension extension = { ignore_change, ignore_change, ignore_change, ignore_fact,
+                                                      check_invariants };
+    static struct pod_meter meter = { .cpu_time = meter_cpu };
+
+    pod = (struct sleeper){ .cpu_ns = 1 };
+    world_init(&world, seed);
+    rt_fake_script(world.fake, "server:1", &(struct rt_fake_script){ .present = true });
+    world.extension = &extension;
+    world.ports.meter = &meter;
+    world.settings.allows_sleep = true;
+    world_start_agent(&world);
+}
+
+static void setup(void)
+{
+    begin_world(1);
+}
+EACH_FACT(setup, story_teardown);
+
+static void annotate(const char *value)
+{
+    world_annotate(&world, pod.uid, SLEEP_ANNOTATION, value);
+}
+
+static void create_pod(const char *value, const char *spec, const char *container)
+{
+    AUTO(free)
+    char *json = xasprintf("{'metadata':{'name':'web'},'spec':{%s'containers':[{%s'name':'c','image':'server:1',"
+                           "'resources':{'requests':{'cpu':'1'},'limits':{'cpu':'1'}}}]}}",
+                           spec, container);
+
+    pod.uid = world_create(&world, json);
+    annotate(value);
+}
+
+static bool sleeps_after(int64_t ms)
+{
+    sim_run_for(world.loop, ms);
+    return is_asleep();
+}
+
+static void send_traffic(void)
+{
+    if (!sandbox_of_pod())
+        return;
+    rt_fake_traffic(world.fake, sandbox_of_pod()->id);
+    pod.traffic_ms = sim_now_ms();
+    pod.was_asleep = false;
+}
+
+static void resize_to(int64_t cpus)
+{
+    struct k8s_resource cpu = { "cpu", k8s_quantity_from_value(cpus, K8S_DECIMAL_SI) };
+
+    world_set_resources(&world, pod.uid, "c",
+                        &(struct k8s_resource_requirements){ .limits = { &cpu, 1 }, .requests = { &cpu, 1 } });
+}
+
+static const char *condition_status(const char *type)
+{
+    const struct k8s_pod_status *s = world_status(&world, pod.uid);
+
+    for (size_t i = 0; i < s->conditions.len; i++)
+        if (str_eq(s->conditions.items[i].type, type))
+            return s->conditions.items[i].status;
+    return "";
+}
+
+static void assert_runtime_is_left_alone(void)
+{
+    rt_fake_journal_clear(world.fake);
+    sim_run_for(world.loop, 600000);
+    assert_null(rt_fake_journal(world.fake, 0));
+}
+
+FACT(an_idle_pod_sleeps_despite_costly_probes_which_resume_after_traffic)
+{
+    create_pod("20s", "", PROBES);
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+    assert_string_equal(condition_status(SLEEP_CONDITION), "True");
+    assert_string_equal(condition_status("Ready"), "True");
+    assert_runtime_is_left_alone();
+    pod.probes = 0;
+    send_traffic();
+    assert_false(sleeps_after(10000));
+    assert_true(pod.probes >= 4);
+    assert_string_equal(condition_status(SLEEP_CONDITION), "False");
+}
+
+FACT(traffic_work_and_sessions_keep_a_pod_awake)
+{
+    create_pod("20s", "", "");
+    for (int i = 0; i < 10; i++) {
+        sim_run_for(world.loop, AFTER_MS - 1000);
+        if (i < 5)
+            send_traffic();
+        else
+            pod.cpu_ns += 100 * NS_PER_MS;
+    }
+    assert_int_equal(pod.sleeps, 0);
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+    pods_count_session(world.pods, pod.uid, 1);
+    assert_false(sleeps_after(100000));
+    pods_count_session(world.pods, pod.uid, -1);
+    assert_false(sleeps_after(AFTER_MS - 1000));
+    assert_true(sleeps_after(5000));
+}
+
+FACT(a_probe_that_runs_all_the_time_neither_hides_work_nor_prevents_sleep)
+{
+    world.slower_ms[CALL_PROBE] = 3000;
+    create_pod("20s", "", PROBES);
+    for (int i = 0; i < 1000; i++) {
+        pod.cpu_ns += 50 * NS_PER_MS;
+        assert_false(sleeps_after(100));
+    }
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+}
+
+FACT(the_idle_time_starts_when_the_pod_is_ready)
+{
+    create_pod("20s", "'readinessGates':[{'conditionType':'gate'}],", PROBE("readiness", "50", "999999"));
+    assert_false(sleeps_after(100000));
+    world_set_condition(&world, pod.uid, "gate", "True");
+    assert_false(sleeps_after(AFTER_MS - 1000));
+    assert_true(sleeps_after(5000));
+}
+
+FACT(a_failing_probe_reaches_its_threshold)
+{
+    create_pod("20s", "", PROBE("liveness", "0", "17"));
+    assert_false(sleeps_after(ASLEEP_BY_MS));
+    assert_int_equal(world_container(&world, pod.uid, "c")->restart_count, 1);
+}
+
+FACT(a_running_pod_follows_its_annotation)
+{
+    static const char *const opt_outs[] = { NULL, "0s", "1h", "soon", "-1s", "", "60", "1001h" };
+
+    create_pod(NULL, "", "");
+    sim_run_for(world.loop, 1000);
+    assert_runtime_is_left_alone();
+    assert_string_equal(condition_status(SLEEP_CONDITION), "");
+    for (size_t i = 0; i < ARRAY_LEN(opt_outs); i++) {
+        annotate("20s");
+        assert_true(sleeps_after(ASLEEP_BY_MS));
+        annotate(opt_outs[i]);
+        if (str_eq(opt_outs[i], "1h"))
+            send_traffic();
+        assert_false(sleeps_after(100000));
+    }
+    assert_int_equal(world_count_events(&world, "SleepRefused"), 5);
+}
+
+FACT(a_runtime_class_requests_sleep_also_across_a_restart)
+{
+    const struct json_pair after = { SLEEP_ANNOTATION, "20s" };
+    const struct k8s_runtime_class class = { .metadata = { .name = "idle", .annotations = { &after, 1 } } };
+
+    assert_int_equal(k8s_object_new(&k8s_runtime_class_type, &class, NULL, &world.runtime_class, NULL), 0);
+    create_pod("0s", "'runtimeClassName':'idle',", PROBES);
+    assert_false(sleeps_after(100000));
+    annotate(NULL);
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+    world_pod(&world, pod.uid)->reports = 0;
+    restart_agent();
+    assert_true(sleeps_after(100000));
+    assert_int_equal(pod.sleeps, 1);
+    assert_int_equal(world_pod(&world, pod.uid)->reports, 0);
+    world_set_runtime_class(&world, "idle", "");
+    assert_false(sleeps_after(1000));
+}
+
+FACT(an_agent_without_the_setting_wakes_the_pod_and_says_why)
+{
+    create_pod("20s", "", PROBES);
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+    world.settings.allows_sleep = false;
+    restart_agent();
+    assert_false(sleeps_after(1000));
+    assert_runtime_is_left_alone();
+    assert_int_equal(world_count_events(&world, "--pod-sleep"), 1);
+    assert_string_equal(condition_status(SLEEP_CONDITION), "False");
+}
+
+FACT(a_refusal_of_the_runtime_is_reported_once)
+{
+    create_pod("20s", "'hostNetwork':true,", "");
+    assert_false(sleeps_after(ASLEEP_BY_MS));
+    assert_runtime_is_left_alone();
+    assert_int_equal(world_count_events(&world, "SleepRefused The pod does not sleep: it uses hostNetwork"), 1);
+}
+
+FACT(a_deleted_pod_runs_during_its_pre_stop_hook)
+{
+    create_pod("20s", "", "'lifecycle':{'preStop':{'exec':{'command':['25000']}}},");
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+    world_delete(&world, pod.uid, 30);
+    assert_false(sleeps_after(100));
+    assert_false(sleeps_after(24000));
+}
+
+FACT(a_pod_that_wakes_often_causes_few_writes)
+{
+    create_pod("20s", "", "");
+    for (int i = 0; i < 100; i++) {
+        send_traffic();
+        assert_true(sleeps_after(ASLEEP_BY_MS));
+    }
+    assert_in_range(world_pod(&world, pod.uid)->reports, 6, 30);
+    sim_run_for(world.loop, 301000);
+    assert_string_equal(condition_status(SLEEP_CONDITION), "True");
+}
+
+/* Half of the changes come while a call of the runtime is under way at the end of the idle time. */
+static void wait_for_a_race(void)
+{
+    const int64_t until_ms = sim_now_ms() + (int64_t)sim_random(60000);
+    const bool aims = sim_chance(50);
+
+    while (aims && sim_now_ms() < until_ms) {
+        rt_fake_journal_clear(world.fake);
+        if (!sim_step(world.loop) || str_eq(rt_fake_journal(world.fake, 0), "sandbox.sleep web"))
+            break;
+    }
+    sim_run_for(world.loop, aims ? (int64_t)sim_random(3) : until_ms - sim_now_ms());
+}
+
+static void run_random_changes(void)
+{
+    world.odds = (struct fault_odds){ .per_mille = 20, .deadly_per_cent = 20 };
+    for (int i = 0; i < 12; i++) {
+        const uint64_t change = sim_random(10);
+
+        wait_for_a_race();
+        if (change < 4)
+            send_traffic();
+        else if (change < 6)
+            resize_to(1 + (int64_t)sim_random(3));
+        else if (change < 8)
+            restart_agent();
+        else if (change < 9)
+            annotate(sim_chance(70) ? "20s" : NULL);
+        else
+            world_cut_power(&world);
+        if (!world.pods)
+            world_start_agent(&world);
+    }
+    world.odds.per_mille = 0;
+}
+
+FACT(sleep_races_with_traffic_resizes_restarts_faults_and_deletion)
+{
+    size_t sleeps = 0;
+
+    for (uint64_t seed = 1; seed <= RANDOM_RUNS; seed++) {
+        story_teardown();
+        begin_world(seed);
+        rt_fake_faults(world.fake, &(struct rt_fake_faults){ .latency_ms = 5 });
+        create_pod("20s", "", PROBES);
+        run_random_changes();
+        annotate("20s");
+        resize_to(4);
+        if (!sleeps_after(900000) || !str_eq(condition_status(SLEEP_CONDITION), "True"))
+            fail_msg("seed %d: the pod does not sleep", (int)seed);
+        assert_int_equal(sandbox_of_pod()->resources.cpu_quota_us, 400000);
+        world_check_calm(&world);
+        send_traffic();
+        wait_for_a_race();
+        world_delete(&world, pod.uid, 30);
+        sim_run_for(world.loop, 5000);
+        assert_string_equal(world_phase(&world, pod.uid), "gone");
+        assert_true(world_is_clean(&world, pod.uid));
+        sleeps += pod.sleeps;
+    }
+    assert_true(sleeps / RANDOM_RUNS >= 3);
+}
