@@ -45,6 +45,12 @@ foreach(network cni bridge)
     RESOURCE_LOCK compiler ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 endforeach()
 
+foreach(network cni bridge) # They add swap to the whole machine.
+  add_test(NAME cluster_sleep_${network} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/sleep ${network})
+  set_tests_properties(cluster_sleep_${network} PROPERTIES LABELS cluster TIMEOUT 600 SKIP_RETURN_CODE 77 RUN_SERIAL ON
+    ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+endforeach()
+
 add_test(NAME cluster_damage_sample COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/damage 8)
 add_test(NAME cluster_reboot_cni COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/reboot cni)
 set_tests_properties(cluster_damage_sample cluster_reboot_cni PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77

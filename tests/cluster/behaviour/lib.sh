@@ -174,6 +174,8 @@ power_off() { # all of the node ends but the holder of its mount namespace, whic
 	for pid in $("$node_oarsman" processes "$S" n1 | cut -d' ' -f1) $(pgrep -f "$run/"); do
 		[[ $pid -eq $holder ]] || kill -KILL "$pid" 2>/dev/null || :
 	done
+	# On cgroup v1, a frozen process does not even die.
+	find "/sys/fs/cgroup/freezer/${run##*/}" -name freezer.state -exec tee {} + <<<THAWED &>/dev/null || :
 	sleep 0.3
 	# shellcheck disable=SC2016 # for the other shell
 	"$node_oarsman" exec "$S" n1 sh -c 'awk "{ print \$5 }" /proc/self/mountinfo | grep -e "^$1/" -e "^$2/" | tac |
