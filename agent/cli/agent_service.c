@@ -25,7 +25,7 @@ struct service_commands {
 static const struct service_commands systemd_commands = {
     .exists = "systemctl cat oarsman.service",
     .enable = "systemctl enable oarsman.service",
-    .start = "systemctl start oarsman.service",
+    .start = "systemctl restart oarsman.service",
     .disable = "systemctl disable oarsman.service",
     .log = "journalctl -u oarsman",
     .flag_syntax = " \t\r\n\"'\\",
@@ -34,7 +34,7 @@ static const struct service_commands systemd_commands = {
 static const struct service_commands openrc_commands = {
     .exists = "rc-service --exists oarsman",
     .enable = "rc-update add oarsman default",
-    .start = "rc-service oarsman start",
+    .start = "rc-service oarsman restart",
     .disable = "rc-update del oarsman default",
     .log = "tail /var/log/oarsman.log",
     .flag_syntax = " \t\n",

@@ -9,7 +9,7 @@ struct err;
 
 /* Returns whether a service manager is running and has the service. The next two functions need that. */
 bool agent_service_is_installed(void);
-/* Starts the service now and at each boot. */
+/* Starts the service now and at each boot. A running agent is restarted, so that it reads its new files. */
 int agent_service_enable(struct err *err);
 int agent_service_disable(struct err *err);
 

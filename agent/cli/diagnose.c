@@ -14,7 +14,7 @@
 #include "config/config.h"
 #include "firewall.h"
 #include "instance/registry.h"
-#include "join_network.h"
+#include "join/network.h"
 #include "k8s/object.h"
 #include "machine/swap.h"
 #include "pods.h"

@@ -144,6 +144,41 @@ char *ufw_command_to_open(const char *verbose_status, int64_t port)
     return xasprintf("ufw allow %" PRId64 "/tcp", port);
 }
 
+/* ---- the built-in network ---- */
+
+#define NEXT_COMMAND "\n    → "
+
+char *firewalld_commands_for_bridge(const char *all_zones, const char *bridge, int64_t overlay_port)
+{
+    AUTO(free) char *port = xasprintf("%" PRId64, overlay_port);
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+
+    if (!strstr(all_zones, bridge))
+        buf_printf(&out,
+                   NEXT_COMMAND "firewall-cmd --permanent --zone=trusted --add-interface=%s --add-interface=flannel.1",
+                   bridge);
+    if (!strstr(all_zones, port))
+        buf_printf(&out,
+                   NEXT_COMMAND "firewall-cmd --permanent --add-rich-rule='rule family=ipv4 source address=NODE_SUBNET "
+                                "port port=%s protocol=udp accept'",
+                   port);
+    return out.len ? xasprintf("%s" NEXT_COMMAND "firewall-cmd --reload", out.data) : NULL;
+}
+
+char *ufw_commands_for_bridge(const char *verbose_status, const char *bridge, int64_t overlay_port)
+{
+    AUTO(free) char *port = xasprintf("%" PRId64, overlay_port);
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+
+    if (!strstr(verbose_status, "Status: active"))
+        return NULL;
+    if (!strstr(verbose_status, bridge) && !strstr(verbose_status, "allow (routed)"))
+        buf_printf(&out, NEXT_COMMAND "ufw route allow in on %s && ufw route allow out on %s", bridge, bridge);
+    if (!strstr(verbose_status, port) && !strstr(verbose_status, "allow (incoming)"))
+        buf_printf(&out, NEXT_COMMAND "ufw allow proto udp from NODE_SUBNET to any port %s", port);
+    return out.len ? buf_take(&out) : NULL;
+}
+
 /* ---- queries ---- */
 
 /* Returns the program's output, or NULL if it is missing or fails. Its minimal environment selects English. */
@@ -177,4 +212,15 @@ char *firewall_port_warning(int64_t port)
     return command ? xasprintf("%s blocks port %" PRId64 ", so kubectl logs, exec and metrics fail\n    → %s", name,
                                port, command)
                    : NULL;
+}
+
+char *firewall_bridge_warning(const char *bridge, int64_t overlay_port)
+{
+    AUTO(free) char *zones = firewall_query("firewall-cmd", "--list-all-zones", NULL);
+    AUTO(free) char *status = zones ? NULL : firewall_query("ufw", "status", "verbose");
+    AUTO(free)
+    char *commands = zones ? firewalld_commands_for_bridge(zones, bridge, overlay_port)
+                           : ufw_commands_for_bridge(str_or(status, ""), bridge, overlay_port);
+
+    return commands ? xasprintf("%s may block the traffic of pods%s", zones ? "firewalld" : "ufw", commands) : NULL;
 }

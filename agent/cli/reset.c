@@ -27,7 +27,7 @@
 #include "csi/csi.h"
 #include "instance/layout.h"
 #include "instance/registry.h"
-#include "join_files.h"
+#include "join/files.h"
 #include "leftovers/leftovers.h"
 #include "logs/deleted_logs.h"
 #include "network/collect.h"

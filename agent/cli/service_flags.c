@@ -74,3 +74,19 @@ char *service_flags_value(const char *text)
     }
     return buf_take(&out);
 }
+
+char *service_flags_for_shell(char *const *words)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789%+,-./:=@_";
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+
+    for (; *words; words++) {
+        const char *quote = **words && !(*words)[strspn(*words, plain)] ? "" : "'";
+
+        buf_printf(&out, "%s%s", out.len ? " " : "", quote);
+        for (const char *c = *words; *c; c++)
+            buf_printf(&out, "%s%c", *c == '\'' ? "'\\'" : "", *c);
+        buf_puts(&out, quote);
+    }
+    return buf_take(&out);
+}

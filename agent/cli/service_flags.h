@@ -7,3 +7,5 @@ char *service_flags_replace(const char *text, const char *flags);
 
 /* Returns the value of the last double-quoted assignment, or NULL if there is none. The caller frees it. */
 char *service_flags_value(const char *text);
+/* Joins the words with spaces, and quotes those that a shell would interpret. The caller frees the result. */
+char *service_flags_for_shell(char *const *words);

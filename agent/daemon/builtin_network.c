@@ -25,7 +25,7 @@ static void daemon_on_policy_condition(void *user)
 /* With external Services the node runs the cluster's network DaemonSets, and leaves policies to them. */
 int daemon_open_policy(struct daemon *d, struct err *err)
 {
-    const struct policy_agent_opts opts = { .client = d->client,
+    const struct policy_agent_opts opts = { .client = d->policy_client,
                                             .network = runtime_stack_network(d->stack),
                                             .node_name = d->facts.name,
                                             .state_dir = d->config->state_dir,
@@ -55,7 +55,7 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                             .domain = d->config->cluster_domain,
                                             .addresses = d->config->cluster_dns,
                                             .resolv_conf = d->config->resolv_conf };
-    d->proxy = proxy_new(&(struct proxy_opts){ .client = d->client,
+    d->proxy = proxy_new(&(struct proxy_opts){ .client = d->proxy_client,
                                                .network = runtime_stack_network(d->stack),
                                                .node_name = d->facts.name,
                                                .bridge = d->config->bridge_name,
@@ -65,6 +65,7 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                                .user = d });
     refs_api_share_services(d->refs, proxy_service_watch(d->proxy));
     d->routes = routes_new(&(struct routes_opts){ .client = d->client,
+                                                  .watch_client = d->proxy_client,
                                                   .network = runtime_stack_network(d->stack),
                                                   .node_name = d->facts.name,
                                                   .bridge = d->config->bridge_name,

@@ -21,6 +21,7 @@
 #include "daemon_private.h"
 #include "io/store.h"
 #include "k8s/identity_file.h"
+#include "pki/k3s.h"
 #include "pki/rotation.h"
 
 static const char mod[] = "agent";
@@ -174,7 +175,7 @@ static char *client_certificate_path(const struct config *c)
 {
     AUTO(free) char *dir = config_cert_dir(c);
 
-    return xasprintf("%s/kubelet-client-current.pem", dir);
+    return pki_store_path(dir, PKI_CLIENT);
 }
 
 /* Returns 1, 0 or an error. An embedded certificate that has expired is no identity, unless rotation has stored a
@@ -339,14 +340,17 @@ static struct pki *renew(struct daemon *d, enum pki_use use, const char *path,
 {
     char **addresses = d->cloud_names ? d->cloud_names : d->facts.ips;
 
-    return pki_new(&(struct pki_opts){
-        .client = d->client,
-        .subject = { .use = use, .node_name = d->facts.name, .addresses = (const char *const *)addresses },
-        .path = path,
-        .renew_at_once = use == PKI_CLIENT && d->trust.renew_identity_at_once,
-        .sends_no_request = use == PKI_SERVING && d->awaits_cloud_addresses,
-        .usable = usable,
-        .user = d });
+    return pki_new(&(struct pki_opts){ .client = d->client,
+                                       .subject = { .use = use,
+                                                    .node_name = d->facts.name,
+                                                    .addresses = (const char *const *)addresses,
+                                                    .k3s_program = k3s_program(d->config->k3s_url) },
+                                       .path = path,
+                                       .renew_at_once = use == PKI_CLIENT && d->trust.renew_identity_at_once,
+                                       .sends_no_request = use == PKI_SERVING && d->awaits_cloud_addresses,
+                                       .send_to_k3s = daemon_send_to_k3s,
+                                       .usable = usable,
+                                       .user = d });
 }
 
 static void daemon_rotate_identity(struct daemon *d)
@@ -394,7 +398,7 @@ static void renew_serving(struct daemon *d)
     if (!d->config->server_tls_bootstrap || !d->config->enable_server)
         return;
     AUTO(free) char *dir = config_cert_dir(d->config);
-    AUTO(free) char *path = xasprintf("%s/kubelet-server-current.pem", dir);
+    AUTO(free) char *path = pki_store_path(dir, PKI_SERVING);
 
     (void)pki_store_check(path, NULL); /* Without the file, another certificate is requested. */
     pki_free(d->trust.serving);

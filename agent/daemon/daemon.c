@@ -209,6 +209,14 @@ static void on_identity(void *user, const struct err *err)
         log_info(mod, "reloaded a changed file", "what=kubeconfig path=" LOG_Q, LOG_QUOTE(d->config->kubeconfig));
 }
 
+void daemon_enable_snapshots(const struct daemon *d, struct k8s_client *client)
+{
+    AUTO(free) char *snapshots = xasprintf("%s/" INSTANCE_SNAPSHOTS_DIR, d->config->state_dir);
+    AUTO(free) char *snapshot_markers = xasprintf("%s/" INSTANCE_SNAPSHOTS_DIR, d->config->run_dir);
+
+    k8s_watch_enable_snapshots(client, snapshots, snapshot_markers);
+}
+
 static int open_cluster(struct daemon *d, struct err *err)
 {
     const struct k8s_client_opts opts = {
@@ -232,9 +240,9 @@ static int open_cluster(struct daemon *d, struct err *err)
         return err_set(err, -EINVAL, "--kubeconfig: expected a file (without a cluster: oarsman play)");
     if (daemon_open_client(d, &opts, err) < 0)
         return err->code;
-    AUTO(free) char *snapshots = xasprintf("%s/" INSTANCE_SNAPSHOTS_DIR, d->config->state_dir);
-    AUTO(free) char *snapshot_markers = xasprintf("%s/" INSTANCE_SNAPSHOTS_DIR, d->config->run_dir);
-    k8s_watch_enable_snapshots(d->client, snapshots, snapshot_markers);
+    daemon_enable_snapshots(d, d->client);
+    if (daemon_open_k3s(d, &opts, err) < 0)
+        return err->code;
     d->events = events_new(&(struct events_opts){ .client = d->client, .component = "kubelet", .host = d->facts.name });
     d->cluster = cluster_api_new(d->client, d->events, on_status_reported, d);
     d->mirrors = mirrors_new(d->client, cluster_api_port(d->cluster));
@@ -600,6 +608,7 @@ static void daemon_stop(struct daemon *d)
     credentials_free(d->credentials);
     accounts_free(d->accounts);
     events_free(d->events);
+    daemon_close_k3s(d);
     k8s_client_free(d->client);
     loop_free(d->loop);
     free(d->shutdown_groups);
@@ -629,6 +638,7 @@ int daemon_run(const struct config *config, struct err *err)
     log_info(mod, "started", "version=%s node=%s", build_version, d.facts.name);
     loop_run(d.loop);
     k8s_watch_flush_snapshots(d.client);
+    daemon_flush_k3s(&d);
     daemon_check_leaks();
     server_free(d.server); /* Open sessions get an error status. A SPDY client takes a bare disconnect for success. */
     /* Crash-only: the next start copes with an end at any moment. An orderly one during operations would only be a

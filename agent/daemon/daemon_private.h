@@ -79,6 +79,8 @@ struct daemon {
     struct loop *loop;
     struct loop_signal terminate, interrupt;
     struct k8s_client *client;
+    struct k8s_client *proxy_client, *policy_client; /* They differ from client only on k3s. */
+    struct daemon_k3s *k3s;
     struct events *events;
     struct cluster_api *cluster;
     struct mirrors *mirrors;
@@ -157,6 +159,13 @@ void daemon_check_certificates(void *user);
 /* builtin_network.c */
 int daemon_open_policy(struct daemon *d, struct err *err);
 void daemon_open_proxy_and_routes(struct daemon *d);
+void daemon_enable_snapshots(const struct daemon *d, struct k8s_client *client);
+/* k3s.c. The first function sets proxy_client and policy_client in every kind of cluster. */
+int daemon_open_k3s(struct daemon *d, const struct k8s_client_opts *opts, struct err *err);
+int daemon_send_to_k3s(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
+                       struct err *err);
+void daemon_flush_k3s(struct daemon *d);
+void daemon_close_k3s(struct daemon *d);
 /* pinning.c */
 int daemon_open_pinning(struct daemon *d, struct err *err);
 uint64_t daemon_numa_affinity(void *user, const char *pod_uid, const char *container);

@@ -28,6 +28,7 @@
 #include "k8s/backoff.h"
 #include "k8s/certificate_signing_request.h"
 #include "k8s/watch.h"
+#include "pki/k3s.h"
 #include "request.h"
 
 static const char mod[] = "pki";
@@ -53,6 +54,9 @@ struct pki {
     char *key, *request, *name; /* PEM and name of the pending request; NULL: there is none */
     struct k8s_watch watch;     /* of that request */
     struct k8s_call create;
+    int (*send_to_k3s)(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
+                       struct err *err);
+    struct http_call k3s_call;
 };
 
 static const struct {
@@ -60,11 +64,14 @@ static const struct {
 } uses[] = {
     [PKI_CLIENT] = { "client", "kubernetes.io/kube-apiserver-client-kubelet", "client auth" },
     [PKI_SERVING] = { "serving", "kubernetes.io/kubelet-serving", "server auth" },
+    [PKI_K3S_PROXY] = { .word = "kube-proxy" },
+    [PKI_K3S_CONTROLLER] = { .word = "k3s-controller" },
 };
 
 static void pki_forget_request(struct pki *p)
 {
     k8s_call_cancel(&p->create);
+    http_call_cancel(&p->k3s_call);
     k8s_watch_stop(&p->watch);
     if (p->key)
         explicit_bzero(p->key, strlen(p->key));
@@ -80,7 +87,7 @@ struct metric pki_failures[] = { [PKI_CLIENT] = METRIC_COUNTER(""), [PKI_SERVING
 static void pki_try_later(struct pki *p, bool key_is_bad, const char *why)
 {
     int64_t wait_ms = backoff_next_ms(&p->backoff, backoff_chance(p->path));
-    metric_count(&pki_failures[p->subject.use], "");
+    metric_count(&pki_failures[p->subject.use == PKI_SERVING ? PKI_SERVING : PKI_CLIENT], "");
 
     log_warn(mod, "no certificate yet", "use=%s request=%s retry_ms=%lld error=" LOG_Q, uses[p->subject.use].word,
              str_or(p->name, "none"), (long long)wait_ms, LOG_QUOTE(why));
@@ -109,20 +116,18 @@ static struct certificate_plan pki_plan(const struct pki *p, struct certificate 
     return plan;
 }
 
-static void pki_accept(struct pki *p, const struct json_bytes *signed_pem)
+static void pki_accept(struct pki *p, const struct certificate *c)
 {
-    AUTO(free) char *cert = xstrndup((const char *)signed_pem->data, signed_pem->len);
-    const struct certificate c = { .cert = cert, .key = p->key };
     struct certificate_facts facts;
     struct err err = ERR_INIT;
 
     /* It may be old (the request of an agent that was killed), or differ from the request. */
-    bool wrong = certificate_facts(&c, &p->subject, &facts, &err) < 0;
+    bool wrong = certificate_facts(c, &p->subject, &facts, &err) < 0;
     if (!wrong && (facts.lacks_address || !certificate_plan(&facts, pki_now_s(p)).usable)) {
         wrong = true;
         (void)err_set(&err, -EINVAL, "the signed certificate has expired, or does not match the request");
     }
-    if (wrong || pki_store_keep(p->path, &c, &err) < 0) {
+    if (wrong || pki_store_keep(p->path, c, &err) < 0) {
         pki_try_later(p, wrong, err.msg);
         return;
     }
@@ -208,8 +213,24 @@ static void pki_on_request(struct k8s_watch *w, struct k8s_object *before, struc
             return;
         }
     }
-    if (r->status.certificate.len > 0)
-        pki_accept(p, &r->status.certificate);
+    if (r->status.certificate.len == 0)
+        return;
+    AUTO(free) char *cert = xstrndup((const char *)r->status.certificate.data, r->status.certificate.len);
+    pki_accept(p, &(struct certificate){ .cert = cert, .key = p->key });
+}
+
+static void pki_on_k3s_response(struct http_call *call, const struct err *failure)
+{
+    struct pki *p = container_of(call, struct pki, k3s_call);
+    const char *body = buf_str(http_call_body(call));
+    AUTO(certificate_done) struct certificate c = { 0 };
+    struct err err = *failure;
+
+    if (err.code || k3s_check_status(http_call_status(call), body, &err) < 0 ||
+        k3s_parse_certificate(body, p->key, &c, &err) < 0)
+        pki_try_later(p, false, err.msg);
+    else
+        pki_accept(p, &c);
 }
 
 static void pki_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
@@ -264,6 +285,11 @@ static void pki_send_request(struct pki *p, const struct certificate *current)
         pki_try_later(p, !errno_is_transient(err.code), err.msg);
         return;
     }
+    if (p->subject.k3s_program) {
+        if (p->send_to_k3s(p->user, &p->k3s_call, &p->subject, p->key, &err) < 0)
+            pki_try_later(p, false, err.msg);
+        return;
+    }
     AUTO(free) char *selector = xasprintf("metadata.name=%s", p->name);
     k8s_watch_start(
         &p->watch, p->client,
@@ -303,10 +329,12 @@ struct pki *pki_new(const struct pki_opts *opts)
     p->renew_at_once = opts->renew_at_once || opts->ignore_stored;
     p->reported = opts->ignore_stored;
     p->sends_no_request = opts->sends_no_request;
+    p->send_to_k3s = opts->send_to_k3s;
     p->usable = opts->usable;
     p->user = opts->user;
     p->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 300000, .jitter_percent = 20 };
     k8s_call_init(&p->create, pki_on_created);
+    http_call_init(&p->k3s_call, NULL, NULL, pki_on_k3s_response);
     k8s_watch_init(&p->watch, pki_on_request, pki_on_listed, pki_on_trouble);
     loop_timer_init(&p->timer, k8s_client_loop(p->client), "pki", pki_on_check);
     loop_timer_start(&p->timer, 0);

@@ -136,10 +136,19 @@ static bool is_issued_to(gnutls_x509_crt_t crt, const char *user)
     return valid && str_eq(subject.common_name, user);
 }
 
+static char *expected_common_name(const struct pki_subject *s)
+{
+    if (s->use == PKI_K3S_PROXY)
+        return xstrdup("system:kube-proxy");
+    if (s->use == PKI_K3S_CONTROLLER)
+        return xasprintf("system:%s-controller", s->k3s_program);
+    return xasprintf("%s%s", s->use == PKI_SERVING && s->k3s_program ? "" : "system:node:", s->node_name);
+}
+
 int certificate_facts(const struct certificate *c, const struct pki_subject *subject, struct certificate_facts *ret,
                       struct err *err)
 {
-    AUTO(free) char *user = xasprintf("system:node:%s", subject->node_name);
+    AUTO(free) char *user = expected_common_name(subject);
     const gnutls_datum_t pem = pem_datum(c->cert);
     bool serving = subject->use == PKI_SERVING;
     gnutls_x509_crt_t crt;
@@ -153,7 +162,8 @@ int certificate_facts(const struct certificate *c, const struct pki_subject *sub
                     (!serving || gnutls_x509_crt_check_hostname(crt, subject->node_name));
         bool lacks_address = false;
         for (const char *const *a = serving ? subject->addresses : NULL; !lacks_address && a && *a; a++)
-            lacks_address = !gnutls_x509_crt_check_hostname(crt, *a);
+            if (!subject->k3s_program || ip_address_parse(*a).len) /* k3s signs no further DNS names. */
+                lacks_address = !gnutls_x509_crt_check_hostname(crt, *a);
         *ret = (struct certificate_facts){
             /* came_s: not known here */
             .from_s = gnutls_x509_crt_get_activation_time(crt),

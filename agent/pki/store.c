@@ -24,6 +24,16 @@
 
 enum { DATED_BYTES = sizeof("2026-12-22-23-14-05.pem") - 1 };
 
+char *pki_store_path(const char *cert_dir, enum pki_use use)
+{
+    static const char *const prefixes[PKI_USE_NR] = { [PKI_CLIENT] = "kubelet-client",
+                                                      [PKI_SERVING] = "kubelet-server",
+                                                      [PKI_K3S_PROXY] = "kube-proxy-client",
+                                                      [PKI_K3S_CONTROLLER] = "k3s-controller-client" };
+
+    return xasprintf("%s/%s" CURRENT, cert_dir, prefixes[use]);
+}
+
 /* Returns "DIR/PREFIX" for "DIR/PREFIX-current.pem", or NULL if the path has another form. */
 static char *store_stem(const char *path)
 {

@@ -291,7 +291,7 @@ struct routes *routes_new(const struct routes_opts *opts)
     announcer_init(&r->announcer, opts->client, &r->nodes, opts->node_name);
     k8s_watch_init(&r->nodes, routes_on_node, routes_on_listed, routes_on_trouble);
     k8s_watch_start(
-        &r->nodes, opts->client,
+        &r->nodes, opts->watch_client ? opts->watch_client : opts->client,
         &(struct k8s_watch_opts){
             .kind = K8S_KIND_NODE, .type = &route_node_type, .snapshot = "nodes", .on_restored = routes_on_restored });
     return r;

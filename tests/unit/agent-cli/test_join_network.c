@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
-#include "join_network.h"
+#include "join/network.h"
 
 #define FLANNEL "kube-flannel/kube-flannel-ds"
 #define PROXY   "kube-system/kube-proxy"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests the preflight checks that run before a machine joins a cluster. */
-#include "join.h"
+#include "join/preflight.h"
 
 #include <arpa/inet.h>
 #include <sys/socket.h>

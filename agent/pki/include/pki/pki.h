@@ -17,16 +17,24 @@
 
 struct certificate;
 struct err;
+struct http_call;
 struct k8s_access;
 struct k8s_client;
 struct loop;
 
-enum pki_use { PKI_CLIENT, PKI_SERVING };
+enum pki_use {
+    PKI_CLIENT,
+    PKI_SERVING,
+    PKI_K3S_PROXY,      /* system:kube-proxy, which may read EndpointSlices and Nodes */
+    PKI_K3S_CONTROLLER, /* system:k3s-controller, which may read what NetworkPolicies need */
+    PKI_USE_NR,
+};
 
 struct pki_subject {
     enum pki_use use;
     const char *node_name;
     const char *const *addresses; /* further IP addresses and DNS names of a serving certificate; NULL-terminated */
+    const char *k3s_program;      /* It is set if a k3s or RKE2 server signs; see k3s.h. */
 };
 
 struct pki_opts {
@@ -36,6 +44,9 @@ struct pki_opts {
     bool renew_at_once;         /* The certificate that is in the file now is replaced without delay. */
     bool ignore_stored;         /* That certificate is also not reported as usable. */
     bool sends_no_request;      /* The addresses are not known yet, so only the stored certificate is reported. */
+    /* With subject.k3s_program, it must start the call with k3s_request_certificate(). */
+    int (*send_to_k3s)(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
+                       struct err *err);
     /* On the loop: the file holds a usable certificate, the first or a new one. May call pki_free(). */
     void (*usable)(void *user, const struct certificate *c);
     void *user;
@@ -85,6 +96,7 @@ int discovery_check_authority(const char *pem, const char *const *hashes, struct
  *
  * PREFIX-current.pem is a link to the newest PREFIX-DATE.pem; a kubelet would not renew a plain file. */
 
+char *pki_store_path(const char *cert_dir, enum pki_use use); /* The caller frees it. */
 /* Readers see the old pair or the new one. A path with another name is a plain file, and stays one. */
 int pki_store_keep(const char *path, const struct certificate *c, struct err *err);
 /* Completes the work of a kubelet that was killed before it renamed the link to the newest pair. */

@@ -12,6 +12,7 @@ struct rt_network;
 
 struct routes_opts { /* all borrowed until routes_free() */
     struct k8s_client *client;
+    struct k8s_client *watch_client; /* It watches the Nodes. NULL means client. */
     struct rt_network *network;
     const char *node_name;
     const char *bridge;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* join_network.c - chooses the network mode, and describes the node that results. */
-#include "join_network.h"
+/* network.c - chooses the network mode, and describes the node that results. */
+#include "join/network.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/cidr.h"
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -26,6 +27,9 @@ static void choose_by_probe(const struct network_evidence *e, struct network_cho
 {
     if (e->plugin && e->proxy)
         choose_mode(choice, "cni", "the cluster runs the DaemonSets %s and %s on this node", e->plugin, e->proxy);
+    else if (e->plugin && e->embeds_proxy && (strstr(e->plugin, "canal") || strstr(e->plugin, "flannel")))
+        choose_mode(choice, "bridge", "the cluster has no DaemonSet of kube-proxy, and %s uses flannel's overlay",
+                    e->plugin);
     else if (e->plugin)
         choose_mode(choice, "cni",
                     "the cluster runs the DaemonSet %s on this node. It runs no kube-proxy here, so that plugin or "
@@ -48,10 +52,13 @@ bool join_network_choose(const struct network_evidence *e, struct network_choice
         choose_mode(ret, e->earlier.mode, "this machine used it before");
     else if (e->is_kind)
         choose_mode(ret, "bridge", "this is a kind cluster, whose network DaemonSets work only in kind's containers");
+    else if (e->embeds_flannel)
+        choose_mode(ret, "bridge", "it replaces the flannel and kube-proxy inside k3s");
     else if (e->probed)
         choose_by_probe(e, ret);
     else
         return false;
+    ret->has_permissions = e->has_permissions;
     const char *usual = str_eq(ret->settings.mode, "bridge") ? "builtin" : "external";
     const char *earlier = str_eq(ret->settings.mode, e->earlier.mode) ? e->earlier.services : NULL;
     ret->settings.services = str_or(e->requested.services, str_or(earlier, usual));
@@ -69,6 +76,8 @@ void join_network_describe(const struct network_choice *choice, struct buf *out)
         buf_puts(out, "  The node becomes Ready when its CNI plugin is configured.\n");
         return;
     }
+    if (str_eq(choice->settings.services, "builtin") && choice->has_permissions)
+        return;
     if (str_eq(choice->settings.services, "builtin"))
         buf_puts(
             out,
@@ -90,6 +99,25 @@ bool join_is_kind(const char *server, const char *kubelet_config)
 {
     return server && kubelet_config && strstr(kubelet_config, "cgroupRoot: /kubelet\n") &&
            (strstr(server, "-control-plane:") || strstr(server, "-external-load-balancer:"));
+}
+
+static bool is_private_ipv4(const struct ip_address *a)
+{
+    static const struct cidr ranges[] = {
+        { { 10 }, 4, 8 }, { { 100, 64 }, 4, 10 }, { { 127 }, 4, 8 }, { { 172, 16 }, 4, 12 }, { { 192, 168 }, 4, 16 }
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(ranges); i++)
+        if (cidr_contains(&ranges[i], a->bytes, a->len))
+            return true;
+    return false;
+}
+
+bool join_is_behind_nat(const char *node_ip, const struct ip_address *server)
+{
+    const struct ip_address node = ip_address_parse(node_ip);
+
+    return is_private_ipv4(&node) && server->len == node.len && !is_private_ipv4(server);
 }
 
 static void write_tolerations(struct json_writer *w, const struct k8s_node *node)
@@ -135,18 +163,33 @@ void join_describe_taints(const struct k8s_node *node, struct buf *out)
     buf_puts(out, "' -- sleep 3600\n");
 }
 
-void join_describe_daemonsets(const struct k8s_node *node, struct buf *out)
+static bool has_own_taint(const struct k8s_node *node)
 {
     for (size_t i = 0; i < node->spec.taints.len; i++) {
         const struct k8s_taint *t = &node->spec.taints.items[i];
 
-        if (!str_eq(t->key, NODE_TAINT) || str_eq(t->effect, "PreferNoSchedule"))
-            continue;
+        if (str_eq(t->key, NODE_TAINT) && !str_eq(t->effect, "PreferNoSchedule"))
+            return true;
+    }
+    return false;
+}
+
+void join_describe_daemonsets(const struct k8s_node *node, struct buf *out)
+{
+    if (has_own_taint(node))
         buf_puts(out,
                  "note: DaemonSets skip this node unless they tolerate its taint " NODE_TAINT ", and most log and\n"
                  "security agents do not. Add the toleration to each, or with Kubernetes 1.36 or newer run:\n"
                  "  kubectl apply -f manifests/cluster/daemonsets.yaml\n"
                  "  kubectl label daemonset -n NAMESPACE NAME oarsman.dev/tolerate=true\n");
-        return;
-    }
+}
+
+void join_describe_k0s_dns(const struct k8s_node *node, struct buf *out)
+{
+    if (has_own_taint(node))
+        buf_printf(
+            out,
+            "warning: k0s counts tainted nodes when it scales CoreDNS, so a replica can stay Pending and stall its rollouts\n"
+            "    → kubectl taint node %s " NODE_TAINT "-\n",
+            node->metadata.name);
 }

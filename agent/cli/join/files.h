@@ -3,6 +3,8 @@
  * returned string. */
 #pragma once
 
+#include <stdint.h>
+
 struct err;
 
 #define JOIN_CONFIG         "/etc/oarsman/config.yaml"
@@ -12,6 +14,12 @@ struct err;
 /* Returns the comments that start the configuration. They tell join_undo() where the other files are. */
 char *join_config_header(const char *node, const char *kubeconfig, const char *cert_dir);
 char *join_authority_path(const char *kubeconfig);
+char *join_client_authority_path(const char *cert_dir);
+
+/* The agent would serve another cluster's certificate until it expires. One of this cluster stays, because a new one
+ * may need a manual approval. */
+int join_remove_foreign_serving_certificate(const char *cert_dir, const char *authority_path, const char *node,
+                                            int64_t now_s, struct err *err);
 
 /* Creates the parent directories, and atomically writes a file that only its owner can read. */
 int join_write_file(const char *path, const char *text, struct err *err);

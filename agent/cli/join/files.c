@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "join_files.h"
+#include "join/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +11,7 @@
 
 #include "agent_service.h"
 #include "base/buf.h"
+#include "base/certificate.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -19,7 +20,7 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "k8s/rest.h"
-#include "pki/pki.h"
+#include "pki/k3s.h"
 #include "service_flags.h"
 
 #define MARK      "# Written by \"oarsman join\" for node "
@@ -35,6 +36,24 @@ char *join_authority_path(const char *kubeconfig)
     AUTO(free) char *copy = xstrdup(kubeconfig);
 
     return xasprintf("%s/pki/ca.crt", dirname(copy));
+}
+
+char *join_client_authority_path(const char *cert_dir)
+{
+    return xasprintf("%s/k3s-client-ca.crt", cert_dir);
+}
+
+int join_remove_foreign_serving_certificate(const char *cert_dir, const char *authority_path, const char *node,
+                                            int64_t now_s, struct err *err)
+{
+    AUTO(free) char *path = pki_store_path(cert_dir, PKI_SERVING);
+    AUTO(certificate_done) struct certificate c = { 0 };
+    struct err cause = ERR_INIT;
+
+    if (certificate_load(path, path, &c, &cause) == 0 &&
+        certificate_verify((const char *const *)&c.cert, 1, authority_path, node, now_s, &cause) == 0)
+        return 0;
+    return pki_store_forget(path, err);
 }
 
 int join_write_file(const char *path, const char *text, struct err *err)
@@ -97,14 +116,16 @@ int join_node_name(const char *config, char **ret, struct err *err)
 
 static int remove_keys_in(const char *dir, struct err *err)
 {
-    static const char *const certificates[] = { "kubelet-client-current.pem", "kubelet-server-current.pem" };
+    AUTO(free) char *password = xasprintf("%s/" K3S_PASSWORD_FILE, dir), *client_ca = join_client_authority_path(dir);
 
-    for (size_t i = 0; i < ARRAY_LEN(certificates); i++) {
-        AUTO(free) char *path = xasprintf("%s/%s", dir, certificates[i]);
+    for (enum pki_use use = 0; use < PKI_USE_NR; use++) {
+        AUTO(free) char *path = pki_store_path(dir, use);
         AUTO(free) char *next = xasprintf("%s.next", path);
         if (pki_store_forget(path, err) < 0 || path_unlink(next, err) < 0)
             return err->code;
     }
+    if (path_unlink(password, err) < 0 || path_unlink(client_ca, err) < 0)
+        return err->code;
     (void)rmdir(dir);
     return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* join_probe.c - collects the evidence for the network mode from the settings, the cluster and this machine. */
+/* probe.c - collects the evidence for the network mode from the settings, the cluster and this machine. */
 #include <errno.h>
 
 #include "base/arena.h"
@@ -12,7 +12,7 @@
 #include "base/transient.h"
 #include "config/config.h"
 #include "decide/network_pods.h"
-#include "join_network.h"
+#include "join/network.h"
 #include "k8s/watch.h"
 
 enum {

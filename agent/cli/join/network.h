@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* join_network.h - how "oarsman join" chooses between the cluster's network and the built-in one. */
+/* network.h - how "oarsman join" chooses between the cluster's network and the built-in one. */
 #pragma once
 
 #include <stdbool.h>
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/ip.h"
 #include "k8s/node.h"
 
 /* The values of network.mode and network.services. A NULL value is not set. */
@@ -18,6 +19,8 @@ struct network_evidence {
     struct network_settings earlier;   /* of this machine's earlier join */
     bool is_kind;
     bool has_cri_endpoint;
+    bool embeds_flannel, embeds_proxy; /* The cluster's own agents contain these, so there is no DaemonSet. */
+    bool has_permissions;              /* The built-in network needs no manifests. */
     /* The rest is known once the cluster has been probed. */
     bool probed;
     const char *plugin, *proxy; /* "NAMESPACE/NAME" of the DaemonSets that have a pod on the node, or NULL */
@@ -26,10 +29,11 @@ struct network_evidence {
 
 struct network_choice {
     struct network_settings settings;
+    bool has_permissions;
     char reason[ERR_MSG_MAX];
 };
 
-/* ---- join_network.c. Pure ---- */
+/* ---- network.c. Pure ---- */
 
 /* Returns false if the choice needs a probe of the cluster. */
 bool join_network_choose(const struct network_evidence *e, struct network_choice *ret);
@@ -38,12 +42,16 @@ void join_network_describe(const struct network_choice *choice, struct buf *out)
 /* server is the URL in the ConfigMap cluster-info, and kubelet_config the cluster's KubeletConfiguration. Either may
  * be NULL. */
 bool join_is_kind(const char *server, const char *kubelet_config);
+/* Returns whether the node has a private IPv4 address and the server a public one. */
+bool join_is_behind_nat(const char *node_ip, const struct ip_address *server);
 /* Writes the node's taints, and a command that starts a pod which tolerates them. */
 void join_describe_taints(const struct k8s_node *node, struct buf *out);
 /* If the node has oarsman's taint, writes what that means for DaemonSets. */
 void join_describe_daemonsets(const struct k8s_node *node, struct buf *out);
+/* Likewise for the CoreDNS of k0s. */
+void join_describe_k0s_dns(const struct k8s_node *node, struct buf *out);
 
-/* ---- join_probe.c. Blocking ---- */
+/* ---- probe.c. Blocking ---- */
 
 /* Returns the network settings that flags and the files named by them set explicitly. The strings are static.
  * Invalid settings are ignored, so only a transient error is a failure. */

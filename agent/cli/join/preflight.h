@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* join.h - the checks before a machine becomes a node. */
+/* preflight.h - the checks before a machine becomes a node. */
 #pragma once
 
 #include <stdbool.h>

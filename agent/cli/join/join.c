@@ -1,0 +1,421 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * join.c - "oarsman join": the steps that all kinds of cluster share.
+ *
+ *   1. arguments, token file or environment ─▶ kind of cluster (input.c)
+ *   2. this machine (preflight.c), the server, the token, the node's name and the cluster's settings ─▶ no problem
+ *   3. configuration ─▶ CAs ─▶ certificates
+ *   4. the network mode (network.h) ─▶ configuration ─▶ kubeconfig ─▶ service ─▶ checks (verify.c)
+ *
+ * Steps 1 and 2 write nothing, and the token is never written. The kubeconfig is written last: its presence means that
+ * the machine has joined. The README lists the files, and "reset" removes them.
+ */
+#include "join/join.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "join/files.h"
+#include "node/registration.h"
+#include "pki/pki.h"
+#include "service_flags.h"
+
+/* network is NULL while the mode has not been chosen. */
+static int write_settings(const struct join *j, const struct network_settings *network, struct err *err)
+{
+    AUTO(free) char *header = join_config_header(j->facts.name, j->kubeconfig, j->cert_dir);
+    AUTO(free)
+    char *client_ca =
+        j->client_authority ? join_client_authority_path(j->cert_dir) : join_authority_path(j->kubeconfig);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    buf_printf(&text,
+               "%sapiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
+               "authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: \"%s\"}}\n"
+               "authorization: {mode: Webhook}\nrotateCertificates: true\n%s"
+               "---\napiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\n%s",
+               header, client_ca, buf_str(&j->settings.kubelet), buf_str(&j->settings.own));
+    if (network)
+        buf_printf(&text, "network: {mode: %s, services: %s}\n", network->mode, network->services);
+    return join_write_file(j->config, buf_str(&text), err);
+}
+
+static int write_authorities(const struct join *j, struct err *err)
+{
+    AUTO(free)
+    char *server_ca = join_authority_path(j->kubeconfig),
+         *client_ca = join_client_authority_path(j->cert_dir);
+
+    if (join_write_file(server_ca, j->target.authority, err) < 0 ||
+        (j->client_authority && join_write_file(client_ca, j->client_authority, err) < 0))
+        return err->code;
+    return join_remove_foreign_serving_certificate(j->cert_dir, server_ca, j->facts.name,
+                                                   clock_wall_ns() / NS_PER_S - j->ahead_s, err);
+}
+
+/* ---- checks ---- */
+
+enum { CLOCK_OFF_S = 60 };
+
+/* Reading the Node also tests the credentials. The server does not say why it rejects a token. */
+static int join_check_cluster(struct join *j, const struct preflight *p, struct complaints *out, struct err *err)
+{
+    const struct k8s_request request = { .kind = K8S_KIND_NODE, .name = j->facts.name };
+    enum k8s_outcome outcome;
+
+    if (j->kind->discover && j->kind->discover(j, err) < 0)
+        return err->code;
+    AUTO(k8s_object_unref) struct k8s_object *node = join_read(j, &j->target, &request, &outcome, err);
+    if (outcome == K8S_UNAUTHORIZED)
+        return err_set(
+            err, -EKEYREJECTED,
+            "the server rejects the token: it has expired, has been deleted, or is wrong (%s prints a new one)",
+            j->kind->token_command);
+    if (outcome == K8S_UNREACHABLE && err->code == -EKEYREJECTED)
+        return err_wrap(err, "the token or CA is for another cluster or address, or this machine's clock is wrong");
+    if (outcome != K8S_OK && outcome != K8S_NOT_FOUND && outcome != K8S_FORBIDDEN)
+        return err->code;
+    preflight_name(p, K8S_OBJECT_AS(node, k8s_node), out);
+    if (!out->texts && j->kind->read_settings(j, err) < 0)
+        return err->code;
+    j->name_is_unchecked = outcome == K8S_FORBIDDEN;
+    return 0;
+}
+
+/* k0s's tokens may not read Nodes, but the node's certificate may. Without this check, two machines with the same
+ * hostname would run each other's pods. */
+static int join_check_name_late(struct join *j, const char *kubeconfig, struct err *err)
+{
+    const struct k8s_request request = { .kind = K8S_KIND_NODE, .name = j->facts.name };
+    AUTO(complaints_done) struct complaints found = { .texts = NULL };
+    struct join_target own;
+
+    if (join_target_parse(j->kubeconfig, kubeconfig, strlen(kubeconfig), j->arena, &own, err) < 0)
+        return err->code;
+    AUTO(k8s_object_unref) struct k8s_object *node = join_read(j, &own, &request, NULL, &(struct err)ERR_INIT);
+    preflight_name(&(struct preflight){ .facts = &j->facts }, K8S_OBJECT_AS(node, k8s_node), &found);
+    if (!found.texts)
+        return 0;
+    AUTO(free) char *identity = pki_store_path(j->cert_dir, PKI_CLIENT);
+    (void)pki_store_forget(identity, err);
+    return err_set(err, -EEXIST, "%s", found.texts[0]);
+}
+
+/* Returns whether an earlier join to the same server has left a valid identity. */
+static bool join_is_repeated(const struct join *j)
+{
+    AUTO(free) char *node = NULL;
+    AUTO(k8s_access_free) struct k8s_access *access = NULL;
+    AUTO(buf_done) struct buf config = BUF_INIT(LIMIT_CONFIG_BYTES);
+    struct err err = ERR_INIT;
+
+    if (join_node_name(j->config, &node, &err) < 0 || !node || pki_is_bootstrapped(j->kubeconfig, node, &err) <= 0 ||
+        k8s_kubeconfig_load(j->kubeconfig, NULL, &access, &err) < 0 ||
+        file_read(AT_FDCWD, j->config, &config, &err) < 0)
+        return false;
+    /* RKE2's API server has another port than the URL that joins it. */
+    return str_eq(access->server, j->target.server) ||
+           strstr(buf_str(&config), arena_printf(j->arena, "%s/v1-", j->target.server));
+}
+
+/* Collects all problems, so that one attempt reports everything. */
+static void join_check(struct join *j, const struct config *c, struct complaints *out)
+{
+    struct machine_facts *facts = &j->facts;
+    AUTO(free) char *joined = NULL;
+    struct err err = ERR_INIT;
+
+    if (join_node_name(j->config, &joined, &err) < 0) {
+        complaints_add(out, "%s", err.msg);
+        return;
+    }
+    AUTO(free) char *folder = path_clean(c->root_dir);
+    struct config existing = *c;
+
+    /* The root directory may not exist yet. Then the one that will hold it is measured. */
+    while (path_presence(folder, NULL) == PATH_ABSENT && folder[1])
+        (void)dirname(folder);
+    existing.root_dir = folder;
+    if (machine_facts_measure(&existing, j->target.server, facts, &err) < 0 || facts->no_ip) {
+        complaints_add(out, "%s", err.code ? err.msg : facts->no_ip);
+        return;
+    }
+    /* A node whose identity has expired joins again: its agent, if it runs, goes on with the new one. */
+    const int is_node = pki_is_bootstrapped(j->kubeconfig, facts->name, &err);
+    if (is_node < 0) {
+        complaints_add(out, "%s", err.msg);
+        return;
+    }
+    if (joined && is_node)
+        complaints_add(out, "this machine has joined a cluster: %s exists (oarsman reset undoes it)", j->kubeconfig);
+    if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
+        complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",
+                       j->config);
+    const struct preflight p = { .config = c,
+                                 .facts = facts,
+                                 .kubeconfig = j->kubeconfig,
+                                 .ignored = j->ignored_checks,
+                                 .joins_again = joined,
+                                 .has_identity = is_node };
+    preflight_machine(&p, out);
+    const char *server = j->target.server;
+    if (join_check_cluster(j, &p, out, &err) < 0)
+        complaints_add(out, "%s: %s", server, err.msg);
+    if (llabs(j->ahead_s) > CLOCK_OFF_S)
+        (void)fprintf(out->texts ? stderr : stdout,
+                      "this machine's clock is %lld s %s the cluster's: timedatectl set-ntp true sets it\n",
+                      llabs(j->ahead_s), j->ahead_s > 0 ? "ahead of" : "behind");
+}
+
+/* ---- the network mode ---- */
+
+/* Returns the arguments for config_parse() that the agent gets with these flags. The caller owns them. */
+static char **join_agent_argv(const struct join *j, char *const *flags)
+{
+    char **argv = strv_new();
+
+    strv_push(&argv, "agent");
+    strv_pushf(&argv, "--config=%s", j->config);
+    for (; *flags; flags++)
+        if (**flags)
+            strv_push(&argv, *flags);
+    return argv;
+}
+
+/* The service's flags override the configuration file. */
+static int join_earlier_network(struct join *j, struct err *err)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+    AUTO(free) char *joined = NULL;
+
+    if (join_node_name(j->config, &joined, err) < 0)
+        return err->code;
+    if (!joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
+        return 0;
+    if (file_read_optional(AT_FDCWD, JOIN_FLAGS_FILE, &text, err) < 0)
+        return err->code;
+    AUTO(free) char *line = service_flags_value(buf_str(&text));
+    AUTO(strv_free) char **flags = strv_split(line && strstr(line, j->config) ? line : "", ' ');
+    AUTO(strv_free) char **argv = join_agent_argv(j, flags);
+    return join_network_settings(argv, &j->network.earlier, err);
+}
+
+static int join_choose_by_probe(struct join *j, const char *kubeconfig, const struct config *c,
+                                const struct k8s_node *node, struct arena *arena, struct network_choice *ret,
+                                struct err *err)
+{
+    (void)puts("waiting for the pods of the cluster's network DaemonSets");
+    (void)fflush(stdout);
+    j->network.cni_config = join_find_cni_config(c->cni_conf_dir, arena);
+    if (join_probe(kubeconfig, node, c->register_node, arena, &j->network, err) < 0)
+        return err_wrap(err, "cannot choose the network mode (--network-mode sets it)");
+    (void)join_network_choose(&j->network, ret);
+    return write_settings(j, &ret->settings, err);
+}
+
+static void join_print_network(const struct join *j, const struct network_choice *choice)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    const bool is_cni = str_eq(choice->settings.mode, "cni");
+
+    join_network_describe(choice, &text);
+    if (is_cni)
+        join_describe_prerequisites(&j->network, &text);
+    for (char **flag = j->line.settings + 1; is_cni && *flag; flag++)
+        if (str_has_prefix(*flag, "--bridge-") || str_has_prefix(*flag, "--pod-cidr"))
+            buf_printf(&text, "  %.*s has no effect in this mode.\n", (int)strcspn(*flag, "="), *flag);
+    (void)fputs(buf_str(&text), stdout);
+}
+
+/* ---- the command ---- */
+
+/* Reads the configuration as the agent will. */
+static int join_load_config(const struct join *j, struct config *ret, struct err *err)
+{
+    AUTO(strv_free) char **argv = join_agent_argv(j, j->line.settings + 1);
+
+    config_init(ret);
+    return config_parse(ret, (int)strv_len(argv), argv, NULL, err);
+}
+
+static int join_start(struct join *j, const struct k8s_node *node, struct err *err)
+{
+    AUTO(buf_done) struct buf advice = BUF_TEXT;
+    AUTO(config_done) struct config c;
+
+    if (join_load_config(j, &c, err) < 0)
+        return err->code;
+    const int r = join_start_service(j, err);
+    if (r < 0)
+        return r;
+    if (r != JOIN_NO_SERVICE)
+        join_verify_agent(j, &c);
+    join_verify_network(j, &c);
+    if (j->counts_tainted_nodes)
+        join_describe_k0s_dns(node, &advice);
+    if (c.enable_server)
+        buf_printf(&advice,
+                   "to check that the API server reaches the node for logs and exec:\n"
+                   "  kubectl get --raw /api/v1/nodes/%s/proxy/healthz\n",
+                   j->facts.name);
+    join_describe_daemonsets(node, &advice);
+    join_describe_taints(node, &advice);
+    (void)fputs(buf_str(&advice), stdout);
+    return 0;
+}
+
+/* pending is the node's new kubeconfig. choice is NULL if the cluster must be probed first. */
+static int join_finish(struct join *j, const char *pending, const struct network_choice *choice, struct err *err)
+{
+    AUTO(buf_done) struct buf kubeconfig = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
+    AUTO(config_done) struct config c;
+    struct network_choice probed;
+    struct k8s_node node;
+
+    if (join_load_config(j, &c, err) < 0 || file_read(AT_FDCWD, pending, &kubeconfig, err) < 0 ||
+        (j->name_is_unchecked && join_check_name_late(j, buf_str(&kubeconfig), err) < 0))
+        return err->code;
+    node_registration(&j->facts, &c, j->arena, &node);
+    if (!choice && join_choose_by_probe(j, pending, &c, &node, j->arena, &probed, err) < 0)
+        return err->code;
+    if (join_write_file(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
+        return err->code;
+    (void)printf("joined %s as node %s: %s, %s\n", j->target.server + strlen("https://"), j->facts.name, j->kubeconfig,
+                 j->config);
+    join_print_network(j, choice ? choice : &probed);
+    return join_start(j, &node, err);
+}
+
+static int join_cluster(struct join *j, const struct config *c, struct err *err)
+{
+    AUTO(free) char *pending = xasprintf("%s" JOIN_PENDING_SUFFIX, j->kubeconfig);
+    struct network_choice choice;
+
+    j->cert_dir = config_cert_dir(c);
+    j->network.has_cri_endpoint = !str_empty(c->cri_endpoint);
+    const bool is_chosen = join_network_choose(&j->network, &choice);
+    if (write_settings(j, is_chosen ? &choice.settings : NULL, err) < 0 || write_authorities(j, err) < 0 ||
+        j->kind->enroll(j, pending, err) < 0)
+        return err->code;
+    const int r = join_finish(j, pending, is_chosen ? &choice : NULL, err);
+    (void)unlink(pending);
+    return r;
+}
+
+static int join_run(struct join *j)
+{
+    AUTO(config_done) struct config config;
+    AUTO(complaints_done) struct complaints found = { .texts = NULL };
+    struct err err = ERR_INIT;
+
+    config_init(&config);
+    if (j->cri_socket)
+        (void)printf("--cri-socket: not honoured: containers are run by oarsman itself\n");
+    if (loop_new(&j->loop, &err) < 0 || join_read_input(j, &err) < 0)
+        complaints_add(&found, "%s", err.msg);
+    if (!found.texts && j->skip_if_joined && join_is_repeated(j)) {
+        (void)puts("this machine has already joined that cluster, so the arguments of join were not applied");
+        return 0;
+    }
+    join_check_service_flags(j, &found);
+    if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, NULL, &err) < 0)
+        complaints_add(&found, "%s", err.msg);
+    if (!found.texts &&
+        (join_network_settings(j->line.settings, &j->network.requested, &err) < 0 || join_earlier_network(j, &err) < 0))
+        complaints_add(&found, "%s", err.msg);
+    if (!found.texts)
+        join_check(j, &config, &found);
+    for (char **text = found.texts; text && *text; text++)
+        (void)command_fail("join", "%s", *text);
+    if (found.texts)
+        return 1;
+    return join_cluster(j, &config, &err) < 0 ? command_fail("join", "%s", err.msg) : 0;
+}
+
+static int run_join(int argc, char **argv)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct join j = { .kubeconfig = "/etc/kubernetes/kubelet.conf",
+                      .config = JOIN_CONFIG,
+                      .arena = arena,
+                      .settings = JOIN_SETTINGS_INIT };
+
+    if (command_parse(&command_join, argc, argv, &j, &j.line)) {
+        if (j.node_name)
+            strv_pushf(&j.line.settings, "--hostname-override=%s", j.node_name);
+        /* The service and "oarsman reset" have other working directories. */
+        AUTO(free) char *kubeconfig = path_absolute(j.kubeconfig), *config = path_absolute(j.config);
+        AUTO(strv_free) char **typed = j.line.settings;
+        j.line.settings = config_flags_normalize(typed);
+        j.kubeconfig = kubeconfig;
+        j.config = config;
+        j.line.code = join_run(&j);
+    }
+    join_settings_done(&j.settings);
+    machine_facts_done(&j.facts);
+    loop_free(j.loop);
+    strv_free(j.hashes);
+    free(j.cert_dir);
+    command_line_done(&j.line);
+    return j.line.code;
+}
+
+static const struct command_option join_options[] = {
+    { 't', "token", "TOKEN", "token of kubeadm, k0s, k3s or RKE2 (default: K3S_TOKEN, RKE2_TOKEN or K0S_TOKEN)",
+      offsetof(struct join, token) },
+    { '\0', "token-file", "FILE", "file with the token, or - for the standard input (default: K3S_TOKEN_FILE)",
+      offsetof(struct join, token_file) },
+    { 's', "server", "ADDRESS", "the same as the argument (default: K3S_URL or RKE2_URL)",
+      offsetof(struct join, address) },
+    { '\0', "profile", "NAME", "worker profile of k0s (default: default)", offsetof(struct join, profile) },
+    { '\0', "skip-if-joined", NULL, "succeed without a change if this machine has joined that server",
+      offsetof(struct join, skip_if_joined) },
+    { '\0', "discovery-file", "FILE",
+      "kubeconfig with the server, its CA and optionally credentials; a path or an HTTPS URL",
+      offsetof(struct join, discovery_file) },
+    { '\0', "tls-bootstrap-token", "TOKEN", "token that requests the node's certificate (default: --token)",
+      offsetof(struct join, bootstrap_token) },
+    { '\0', "discovery-token", "TOKEN", "token that verifies the cluster (default: --token)",
+      offsetof(struct join, discovery_token) },
+    { '\0', "discovery-token-ca-cert-hash", "HASH…",
+      "hash of the cluster's CA key, sha256:HEX; if several are given, one must match", offsetof(struct join, hashes) },
+    { '\0', "discovery-token-unsafe-skip-ca-verification", NULL, "trust any server that knows the token",
+      offsetof(struct join, any_authority) },
+    { '\0', "node-name", "NAME", "name of the node (default: the hostname)", offsetof(struct join, node_name) },
+    { '\0', "ignore-preflight-errors", "CHECKS",
+      "checks whose failure is ignored: all, or kubeadm's names, such as Port-10250",
+      offsetof(struct join, ignored_checks) },
+    { '\0', "cri-socket", "SOCKET", "has no effect; accepted for compatibility with kubeadm",
+      offsetof(struct join, cri_socket) },
+    { '\0', "kubeconfig", "FILE", "kubeconfig to write (default /etc/kubernetes/kubelet.conf)",
+      offsetof(struct join, kubeconfig) },
+    { '\0', "config", "FILE", "configuration file to write (default /etc/oarsman/config.yaml)",
+      offsetof(struct join, config) },
+    { .word = NULL },
+};
+static const char *const join_examples[] = {
+    "kubeadm token create --print-join-command    # prints the whole line; type oarsman instead of kubeadm",
+    "oarsman join 10.0.0.1:6443 --token abcdef.0123456789abcdef --discovery-token-ca-cert-hash sha256:…",
+    "oarsman join https://10.0.0.1:6443 --token-file node-token    # k3s; RKE2 has port 9345",
+    "oarsman join --token-file worker-token    # k0s", NULL
+};
+
+const struct command command_join = {
+    .name = "join",
+    .arguments = "[ADDRESS] --token TOKEN | --token-file FILE | --discovery-file FILE …",
+    .summary = "add this machine to a cluster as a node",
+    .about =
+        "Checks the machine and the cluster first, and writes nothing if it finds a problem. Then it copies the cluster's kubelet\n"
+        "settings, lists those it cannot honour, and starts the service, with the agent's flags given here. oarsman reset undoes it.\n"
+        "The node uses the cluster's CNI plugin if there is one, and otherwise the built-in bridge; --network-mode overrides that.",
+    .examples = join_examples,
+    .options = join_options,
+    .takes_settings = true,
+    .run = run_join,
+};

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* join.h - the state of "oarsman join", and what each kind of cluster implements. All functions block. */
+#pragma once
+
+#include "base/ip.h"
+#include "command.h"
+#include "join/network.h"
+#include "join/preflight.h"
+#include "join/settings.h"
+#include "join/token.h"
+#include "k8s/rest.h"
+
+struct join;
+
+/* The steps run in this order. Only the last one changes the machine or the cluster. */
+struct join_kind {
+    const char *token_command; /* It prints a new token. */
+    /* Checks the arguments, and sets target.server. */
+    int (*parse)(struct join *j, struct err *err);
+    /* Verifies the server, and completes the target. It is optional. */
+    int (*discover)(struct join *j, struct err *err);
+    int (*read_settings)(struct join *j, struct err *err);
+    /* Stores the node's certificates, and writes a kubeconfig that names them. */
+    int (*enroll)(struct join *j, const char *kubeconfig, struct err *err);
+};
+extern const struct join_kind join_kubeadm, join_k0s, join_k3s;
+
+struct join {
+    /* These are the options. */
+    const char *address, *token, *token_file;
+    const char *discovery_file, *discovery_token, *bootstrap_token;
+    char **hashes;
+    const char *profile;
+    const char *kubeconfig, *config, *node_name;
+    const char *ignored_checks, *cri_socket;
+    bool any_authority, skip_if_joined;
+    struct command_line line; /* Its settings are the agent's. */
+
+    struct arena *arena;
+    struct loop *loop;
+    const struct join_kind *kind;
+    const char *token_source; /* the option, file or variable, for messages */
+    struct join_target target;
+    const char *target_dir;        /* Relative paths in target.user start here. */
+    const char *client_authority;  /* PEM; NULL if the server's CA also signs the clients */
+    const char *advertised_server; /* the URL in cluster-info, or NULL */
+    struct {
+        struct k3s_token token;
+        const char *url;
+        struct k3s_config config;
+    } k3s;
+    struct machine_facts facts;
+    char *cert_dir;
+    struct join_settings settings;
+    struct network_evidence network;
+    bool name_is_unchecked;    /* The token may not read Nodes. */
+    bool counts_tainted_nodes; /* The cluster scales CoreDNS by the number of all nodes. */
+    struct ip_address server_ip;
+    int64_t ahead_s; /* how far this machine's clock is ahead of the cluster's */
+};
+
+/* ---- input.c ---- */
+
+/* Takes the address and the token from the arguments, a file or the environment, and recognizes the kind of cluster. */
+int join_read_input(struct join *j, struct err *err);
+
+/* ---- requests.c ---- */
+
+struct k8s_access *join_access(const struct join *j, const struct join_target *target, struct err *err);
+/* Gets an object, or the server's version if request is NULL. ret_outcome may be NULL. */
+struct k8s_object *join_read(struct join *j, const struct join_target *target, const struct k8s_request *request,
+                             enum k8s_outcome *ret_outcome, struct err *err);
+#define JOIN_CONFIG_MAP(namespace_, name_) \
+    (&(struct k8s_request){ .kind = K8S_KIND_CONFIG_MAP, .namespace = (namespace_), .name = (name_) })
+const char *join_config_map_value(const struct k8s_object *o, const char *key); /* o may be NULL. */
+
+typedef int (*join_send_fn)(struct http_call *call, struct http_pool *pool, const void *user, struct err *err);
+/* Returns the errors of k3s_check_status(), or -ECOMM without a response. It retries while the server is busy. The body is in the arena. */
+int join_http(struct join *j, join_send_fn start, const void *user, const char **ret_body, struct err *err);
+int join_http_get(struct join *j, const struct http_request *request, const char **ret_body, struct err *err);
+void join_pause(struct join *j, int64_t ms);
+
+/* ---- kubeadm.c, also for k0s ---- */
+
+int join_take_kubelet_config(struct join *j, const char *name, const char *text, struct err *err);
+int join_enroll_by_request(struct join *j, const char *kubeconfig, struct err *err);
+
+/* ---- service.c ---- */
+
+void join_check_service_flags(const struct join *j, struct complaints *out);
+enum { JOIN_NO_SERVICE = 1 }; /* The command that starts the agent has been printed instead. */
+int join_start_service(const struct join *j, struct err *err);
+
+/* ---- verify.c: these print warnings, because the machine has joined by then ---- */
+
+void join_verify_network(const struct join *j, const struct config *c);
+/* Waits for the agent that the service has started. */
+void join_verify_agent(struct join *j, const struct config *c);

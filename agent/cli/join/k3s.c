@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* k3s.c - joins k3s or RKE2. Their servers hand out the CAs, settings and certificates below /v1-k3s or /v1-rke2. */
+#include "pki/k3s.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/random.h>
+
+#include "base/certificate.h"
+#include "base/mem.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "join/files.h"
+#include "join/join.h"
+
+#define AGENT_PASSWORD_PATH "/etc/rancher/node/password"
+
+enum { PASSWORD_BYTES = 16 };
+
+static int k3s_parse(struct join *j, struct err *err)
+{
+    if (k3s_token_parse(j->token, j->arena, &j->k3s.token, err) < 0)
+        return err_wrap(err, "%s", j->token_source);
+    if (!j->address)
+        return err_set(err, -EINVAL,
+                       "expected the server's URL, as an argument or in K3S_URL: https://HOST:6443 for k3s, "
+                       "or https://HOST:9345 for RKE2");
+    j->target.server = j->address;
+    return 0;
+}
+
+/* ---- requests ---- */
+
+static int k3s_tls(const struct join *j, struct http_tls **ret, struct err *err)
+{
+    const char *ca = j->target.authority;
+
+    return http_tls_new(&(struct http_tls_opts){ .ca = ca, .ca_len = ca ? strlen(ca) : 0, .insecure = !ca }, ret, err);
+}
+
+/* The token is sent only once the CA is known. */
+static int k3s_get(struct join *j, const char *base, const char *name, const char **ret_body, struct err *err)
+{
+    AUTO(http_tls_unref) struct http_tls *tls = NULL;
+
+    if (k3s_tls(j, &tls, err) < 0)
+        return err->code;
+    const struct http_request request = { .url = arena_printf(j->arena, "%s/%s", base, name),
+                                          .tls = tls,
+                                          .authorization = j->target.authority ? j->k3s.token.authorization : NULL };
+    return join_http_get(j, &request, ret_body, err);
+}
+
+struct k3s_signing {
+    struct k3s_server server;
+    struct pki_subject subject;
+    const char *key;
+};
+
+static int k3s_send_signing(struct http_call *call, struct http_pool *pool, const void *user, struct err *err)
+{
+    const struct k3s_signing *s = user;
+
+    return k3s_request_certificate(call, pool, &s->server, &s->subject, s->key, err);
+}
+
+static int k3s_issue(struct join *j, enum pki_use use, const char *password, struct certificate *ret, struct err *err)
+{
+    AUTO(http_tls_unref) struct http_tls *tls = NULL;
+    AUTO(certificate_done) struct certificate pending = { 0 };
+    const char *body = NULL;
+
+    if (k3s_tls(j, &tls, err) < 0 || certificate_key_new(&pending.key, err) < 0)
+        return err->code;
+    const struct k3s_signing signing = {
+        .server = { .url = j->k3s.url,
+                    .tls = tls,
+                    .authorization = j->k3s.token.authorization,
+                    .node_password = password },
+        .subject = { .use = use, .node_name = j->facts.name, .addresses = (const char *const *)j->facts.ips },
+        .key = pending.key,
+    };
+    if (join_http(j, k3s_send_signing, &signing, &body, err) < 0 ||
+        k3s_parse_certificate(body, pending.key, ret, err) < 0)
+        return err_wrap(err, "request a certificate");
+    return 0;
+}
+
+/* ---- discovery ---- */
+
+static int k3s_read_authority(struct join *j, struct err *err)
+{
+    AUTO(free) char *pinned = NULL;
+    const char *bundle = NULL;
+    const int r = k3s_get(j, j->address, "cacerts", &bundle, err);
+
+    if (r == -ECOMM || r == -EAGAIN)
+        return r;
+    if (r < 0 || certificate_check_authorities(bundle, err) < 0)
+        return err_wrap(err, "this is not a server of k3s (port 6443) or RKE2 (port 9345), and kubeadm needs "
+                             "--discovery-token-ca-cert-hash: GET /cacerts");
+    if (j->k3s.token.ca_hash && k3s_pinned_authorities(bundle, j->k3s.token.ca_hash, &pinned, err) < 0)
+        return err->code;
+    j->target.authority = arena_strdup(j->arena, str_or(pinned, bundle));
+    return 0;
+}
+
+static int k3s_try_program(struct join *j, bool is_rke2, struct err *err)
+{
+    const char *body = NULL;
+
+    j->k3s.url = arena_printf(j->arena, "%s/v1-%s", j->address, is_rke2 ? "rke2" : "k3s");
+    if (k3s_get(j, j->k3s.url, "config", &body, err) < 0 ||
+        k3s_config_parse(body, strlen(body), j->arena, &j->k3s.config, err) < 0)
+        return err_wrap(err, "read the cluster's settings");
+    return 0;
+}
+
+/* Some versions respond under either program's name, but grant permissions only to their own. The likelier name
+ * therefore goes first. */
+static int k3s_read_config(struct join *j, struct err *err)
+{
+    const char *program = k3s_program_of_authority(j->target.authority);
+    const bool is_rke2 = program ? str_eq(program, "rke2") : str_has_suffix(j->address, ":9345");
+    int r = k3s_try_program(j, is_rke2, err);
+    const bool is_rejected = r == -EKEYREJECTED || r == -EACCES;
+
+    if (is_rejected || r == -ENOENT)
+        r = k3s_try_program(j, !is_rke2, err);
+    if (r == 0 || !(is_rejected || r == -EKEYREJECTED || r == -EACCES))
+        return r;
+    program = is_rke2 ? "rke2" : "k3s";
+    if (j->k3s.token.can_expire)
+        return err_set(err, -EKEYREJECTED,
+                       "the server rejects the token: it has expired, has been deleted, or is wrong "
+                       "(%s token create prints a new one)",
+                       program);
+    return err_set(err, -EKEYREJECTED,
+                   "the server rejects the token: its password is wrong, incomplete or outdated "
+                   "(the server has the current one in /var/lib/rancher/%s/server/agent-token)",
+                   program);
+}
+
+/* The API server does not accept the token. kube-proxy's certificate can check the node's name instead, and leaves no
+ * trace in the cluster. */
+static int k3s_discover(struct join *j, struct err *err)
+{
+    AUTO(certificate_done) struct certificate c = { 0 };
+    const struct k3s_config *config = &j->k3s.config;
+
+    if (k3s_read_authority(j, err) < 0 || k3s_read_config(j, err) < 0 || k3s_issue(j, PKI_K3S_PROXY, NULL, &c, err) < 0)
+        return err->code;
+    if (!j->k3s.token.ca_hash)
+        (void)fputs("warning: a short token cannot verify the server; the full one starts with K10 and a hash\n",
+                    stderr);
+    /* If both share a port, the given one stays, because a load balancer may have mapped it. */
+    if (config->supervisor_port && config->supervisor_port != config->api_port)
+        j->target.server = join_server_with_port(j->address, config->api_port, j->arena);
+    AUTO(free) char *cert = str_base64_encode(c.cert, strlen(c.cert)), *key = str_base64_encode(c.key, strlen(c.key));
+    j->target.user =
+        arena_printf(j->arena, "{\"client-certificate-data\":\"%s\",\"client-key-data\":\"%s\"}", cert, key);
+    return 0;
+}
+
+static int k3s_read_settings(struct join *j, struct err *err)
+{
+    const struct k3s_config *config = &j->k3s.config;
+    const char *backend = str_or(config->flannel_backend, "none");
+    struct network_evidence *e = &j->network;
+
+    if (k3s_get(j, j->k3s.url, "client-ca.crt", &j->client_authority, err) < 0 ||
+        certificate_check_authorities(j->client_authority, err) < 0)
+        return err_wrap(err, "read the client CA");
+    e->has_permissions = true;
+    e->embeds_proxy = !config->disables_kube_proxy;
+    e->embeds_flannel = str_eq(backend, "vxlan") || str_eq(backend, "host-gw");
+    if (!e->embeds_flannel && !str_eq(backend, "none") && !e->requested.mode && !e->earlier.mode)
+        return err_set(err, -ENOTSUP,
+                       "the flannel backend %s is not supported, only vxlan and host-gw: with "
+                       "--network-mode bridge the node joins, but its pods cannot reach other nodes' pods",
+                       backend);
+    if (e->embeds_flannel && config->disables_policies)
+        (void)puts("note: the cluster disables NetworkPolicies, but the built-in network enforces them on this node");
+    k3s_config_translate(config, j->k3s.url, &j->settings);
+    return 0;
+}
+
+/* ---- certificates ---- */
+
+/* A machine that ran k3s's agent keeps that password, and with it its name. */
+static int k3s_store_password(struct join *j, const char **ret, struct err *err)
+{
+    const char *path = arena_printf(j->arena, "%s/" K3S_PASSWORD_FILE, j->cert_dir);
+    AUTO(free) char *existing = NULL;
+    unsigned char bytes[PASSWORD_BYTES];
+    char generated[2 * PASSWORD_BYTES + 1];
+    int r = k3s_password_read(path, &existing, err);
+
+    if (r == PATH_ABSENT)
+        r = k3s_password_read(AGENT_PASSWORD_PATH, &existing, err);
+    if (r < 0)
+        return r;
+    if (getrandom(bytes, sizeof(bytes), 0) < 0)
+        return err_errno(err, errno, "create the node's password");
+    str_hex(bytes, sizeof(bytes), generated);
+    *ret = arena_strdup(j->arena, str_or(existing, generated));
+    return join_write_file(path, *ret, err);
+}
+
+static int k3s_enroll(struct join *j, const char *kubeconfig, struct err *err)
+{
+    AUTO(free) char *identity = pki_store_path(j->cert_dir, PKI_CLIENT);
+    AUTO(k8s_access_free) struct k8s_access *access = join_access(j, &j->target, err);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    const char *password = NULL, *name = j->facts.name;
+
+    if (!access || k3s_store_password(j, &password, err) < 0)
+        return err->code;
+    for (enum pki_use use = 0; use < PKI_USE_NR; use++) {
+        AUTO(free) char *path = pki_store_path(j->cert_dir, use);
+        AUTO(certificate_done) struct certificate c = { 0 };
+        const int r = k3s_issue(j, use, password, &c, err);
+
+        if (r == -EACCES && use == PKI_CLIENT)
+            return err_set(err, r,
+                           "the server has another machine's password for the name %s: use --node-name, or run "
+                           "kubectl delete -n kube-system node/%s secret/%s.node-password.%s",
+                           name, name, name, k3s_program(j->k3s.url));
+        if (r < 0 || pki_store_keep(path, &c, err) < 0)
+            return err->code;
+    }
+    k8s_kubeconfig_write(access, identity, &text);
+    return join_write_file(kubeconfig, buf_str(&text), err);
+}
+
+const struct join_kind join_k3s = {
+    .token_command = "k3s token create",
+    .parse = k3s_parse,
+    .discover = k3s_discover,
+    .read_settings = k3s_read_settings,
+    .enroll = k3s_enroll,
+};

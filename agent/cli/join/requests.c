@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* requests.c - blocking requests to the cluster that is being joined. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "join/join.h"
+#include "k8s/config_map.h"
+#include "k8s/version.h"
+#include "pki/k3s.h"
+
+enum { REQUEST_MS = 30000, RETRY_MS = 2000, ATTEMPTS = 60 };
+
+static void join_on_pause_end(struct loop_timer *timer)
+{
+    loop_stop(timer->loop);
+}
+
+void join_pause(struct join *j, int64_t ms)
+{
+    struct loop_timer timer;
+
+    (void)fflush(stdout);
+    loop_timer_init(&timer, j->loop, "pause", join_on_pause_end);
+    loop_timer_start(&timer, ms);
+    loop_run(j->loop);
+}
+
+/* ---- the API server ---- */
+
+struct k8s_access *join_access(const struct join *j, const struct join_target *target, struct err *err)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    struct k8s_access *access = NULL;
+
+    join_target_write_kubeconfig(target, &text);
+    (void)k8s_kubeconfig_parse(str_or(j->discovery_file, target->server), str_or(j->target_dir, "/"), text.data,
+                               text.len, NULL, &access, err);
+    return access;
+}
+
+struct answer {
+    struct k8s_call call;
+    struct loop *loop;
+    struct k8s_object *object;
+    enum k8s_outcome outcome;
+    struct err *err;
+};
+
+static void join_on_answer(struct k8s_call *c, const struct k8s_result *result)
+{
+    struct answer *a = container_of(c, struct answer, call);
+
+    a->object = result->object ? k8s_object_ref(result->object) : NULL;
+    a->outcome = result->outcome;
+    err_copy(a->err, &result->err);
+    loop_stop(a->loop);
+}
+
+struct k8s_object *join_read(struct join *j, const struct join_target *target, const struct k8s_request *request,
+                             enum k8s_outcome *ret_outcome, struct err *err)
+{
+    struct answer a = { .loop = j->loop, .outcome = K8S_UNREACHABLE, .err = err };
+    struct k8s_access *access = join_access(j, target, err);
+    AUTO(k8s_client_free) struct k8s_client *client = access ? k8s_client_new(j->loop, access, NULL) : NULL;
+    size_t peers_len = 0;
+
+    k8s_call_init(&a.call, join_on_answer);
+    if (client &&
+        (request ? k8s_call_start(&a.call, client, request, err) : k8s_call_for_version(&a.call, client, err)) == 0) {
+        loop_run(j->loop);
+        j->ahead_s = (clock_wall_ns() - k8s_client_wall_ns(client)) / NS_PER_S;
+        const struct ip_endpoint *peers = k8s_client_peers(client, &peers_len);
+        if (peers_len > 0)
+            j->server_ip = peers[peers_len - 1].address;
+    }
+    if (ret_outcome)
+        *ret_outcome = a.outcome;
+    return a.object;
+}
+
+const char *join_config_map_value(const struct k8s_object *o, const char *key)
+{
+    const struct k8s_config_map *map = K8S_OBJECT_AS(o, k8s_config_map);
+
+    return map ? json_map_get(&map->data, key) : NULL;
+}
+
+/* ---- other servers ---- */
+
+struct join_response {
+    struct http_call call;
+    struct join *join;
+    const char *body;
+    struct err err;
+};
+
+static void join_on_response(struct http_call *call, const struct err *failure)
+{
+    struct join_response *r = container_of(call, struct join_response, call);
+
+    r->body = arena_strdup(r->join->arena, buf_str(http_call_body(call)));
+    err_clear(&r->err);
+    if (failure->code) /* Its own code could be mistaken for a status. */
+        (void)err_set(&r->err, -ECOMM, "%s", failure->msg);
+    else
+        (void)k3s_check_status(http_call_status(call), r->body, &r->err);
+    loop_stop(r->join->loop);
+}
+
+int join_http(struct join *j, join_send_fn start, const void *user, const char **ret_body, struct err *err)
+{
+    AUTO(http_pool_free) struct http_pool *pool = http_pool_new(j->loop, &(struct http_pool_opts){ .name = "join" });
+    struct join_response r = { .join = j };
+
+    http_call_init(&r.call, NULL, NULL, join_on_response);
+    for (int attempt = 1;; attempt++) {
+        if (start(&r.call, pool, user, err) < 0)
+            return err->code;
+        loop_run(j->loop);
+        if (r.err.code != -EAGAIN || attempt == ATTEMPTS)
+            break;
+        if (attempt == 1)
+            (void)printf("waiting for the server: %s\n", r.err.msg);
+        join_pause(j, RETRY_MS);
+    }
+    *ret_body = r.body;
+    err_copy(err, &r.err);
+    return r.err.code;
+}
+
+static int join_send_get(struct http_call *call, struct http_pool *pool, const void *user, struct err *err)
+{
+    struct http_request request = *(const struct http_request *)user;
+
+    request.method = "GET";
+    request.total_timeout_ms = REQUEST_MS;
+    request.body_max_bytes = LIMIT_CONFIG_BYTES;
+    return http_call_start(call, pool, &request, err);
+}
+
+int join_http_get(struct join *j, const struct http_request *request, const char **ret_body, struct err *err)
+{
+    return join_http(j, join_send_get, request, ret_body, err);
+}

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "join/settings.h"
+
+#include <errno.h>
+
+#include "base/ip.h"
+#include "base/json_write.h"
+#include "base/str.h"
+
+void join_settings_done(struct join_settings *s)
+{
+    buf_done(&s->kubelet);
+    buf_done(&s->own);
+}
+
+/* ---- k3s ---- */
+
+JSON_TYPE(k3s_range, K3S_RANGE_FIELDS);
+JSON_TYPE(k3s_config, K3S_CONFIG_FIELDS);
+
+int k3s_config_parse(const char *text, size_t len, struct arena *arena, struct k3s_config *ret, struct err *err)
+{
+    struct k3s_config config;
+
+    if (json_decode(&k3s_config_type, text, len, NULL, arena, &config, err) < 0)
+        return err->code;
+    if (config.api_port < 1 || config.api_port > UINT16_MAX)
+        return err_set(err, -EINVAL, "HTTPSPort: expected a port, got %d", config.api_port);
+    for (size_t i = 0; i < config.dns.len; i++)
+        if (!ip_address_parse(config.dns.items[i]).len)
+            return err_set(err, -EINVAL, "ClusterDNSs[%zu]: expected an IP address", i);
+    *ret = config;
+    return 0;
+}
+
+void k3s_config_translate(const struct k3s_config *config, const char *url, struct join_settings *out)
+{
+    buf_puts(&out->kubelet, "serverTLSBootstrap: true\nclusterDNS: [");
+    for (size_t i = 0; i < config->dns.len; i++)
+        buf_printf(&out->kubelet, "%s\"%s\"", i ? "," : "", config->dns.items[i]);
+    buf_puts(&out->kubelet, "]\nclusterDomain: ");
+    json_write_string(&(struct json_writer)JSON_WRITER(&out->kubelet), str_or(config->domain, "cluster.local"));
+    buf_putc(&out->kubelet, '\n');
+    if (!config->disables_load_balancer) /* The pods of ServiceLB set these. */
+        buf_puts(&out->kubelet, "allowedUnsafeSysctls: [net.ipv4.ip_forward, net.ipv6.conf.all.forwarding]\n");
+    /* Like k3s's agent, the node opens the tunnel in every egress mode, so the servers can change theirs. */
+    buf_printf(&out->own, "k3sURL: \"%s\"\napiServer: {discovery: true, tunnelURL: \"%s/connect\"}\n", url, url);
+    out->is_dual_stack = config->pod_ranges.len > 1;
+    out->has_tunnel = !str_eq(config->egress_mode, "disabled");
+}
+
+/* ---- k0s ---- */
+
+enum { K0S_LOCAL_API_PORT = 7443, K0S_LOCAL_KONNECTIVITY_PORT = 7132, K0S_KONNECTIVITY_PORT = 8132 };
+
+#define K0S_PORTS_FIELDS(F)                        \
+    F(value, int32_t, api, "apiServerBindPort", 0) \
+    F(value, int32_t, konnectivity, "konnectivityServerBindPort", 0)
+JSON_STRUCT(k0s_ports, K0S_PORTS_FIELDS);
+JSON_TYPE(k0s_ports, K0S_PORTS_FIELDS);
+
+#define K0S_BALANCER_FIELDS(F)                  \
+    F(value, bool, enabled, "enabled", 0)       \
+    F(value, const char *, type, "type", 0)     \
+    F(embed, k0s_ports, envoy, "envoyProxy", 0) \
+    F(embed, k0s_ports, traefik, "traefik", 0)
+JSON_STRUCT(k0s_balancer, K0S_BALANCER_FIELDS);
+JSON_TYPE(k0s_balancer, K0S_BALANCER_FIELDS);
+
+#define K0S_KONNECTIVITY_FIELDS(F)        \
+    F(value, bool, enabled, "enabled", 0) \
+    F(value, int32_t, port, "agentPort", 0)
+JSON_STRUCT(k0s_konnectivity, K0S_KONNECTIVITY_FIELDS);
+JSON_TYPE(k0s_konnectivity, K0S_KONNECTIVITY_FIELDS);
+
+static int k0s_profile_decode(const struct json_map *profile, const char *key, const struct json_type *type,
+                              struct arena *arena, void *ret, struct err *err)
+{
+    const char *text = str_or(json_map_get(profile, key), "null");
+
+    if (str_eq(text, "null"))
+        return 0;
+    return json_decode(type, text, strlen(text), NULL, arena, ret, err) < 0 ? err_wrap(err, "%s", key) : 0;
+}
+
+int k0s_profile_translate(const struct json_map *profile, struct join_settings *out, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_CONFIG_BYTES);
+    struct k0s_balancer balancer = { .enabled = false };
+    struct k0s_konnectivity konnectivity = { .enabled = false };
+
+    if (k0s_profile_decode(profile, "nodeLocalLoadBalancing", &k0s_balancer_type, arena, &balancer, err) < 0 ||
+        k0s_profile_decode(profile, "konnectivity", &k0s_konnectivity_type, arena, &konnectivity, err) < 0)
+        return err->code;
+    out->is_dual_stack = str_eq(json_map_get(profile, "dualStackEnabled"), "true");
+    out->has_tunnel = konnectivity.enabled;
+    if (!balancer.enabled)
+        return 0;
+    const struct k0s_ports *local = str_eq(balancer.type, "Traefik") ? &balancer.traefik : &balancer.envoy;
+    buf_printf(&out->own, "apiServer: {discovery: true, localPorts: [\"%d\"",
+               local->api ? local->api : K0S_LOCAL_API_PORT);
+    if (konnectivity.enabled)
+        buf_printf(&out->own, ", \"%d:%d\"", local->konnectivity ? local->konnectivity : K0S_LOCAL_KONNECTIVITY_PORT,
+                   konnectivity.port ? konnectivity.port : K0S_KONNECTIVITY_PORT);
+    buf_puts(&out->own, "]}\n");
+    return 0;
+}
