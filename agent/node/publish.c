@@ -342,9 +342,12 @@ bool node_patch_status(struct node *n, const struct k8s_node *now)
     if (beat)
         k8s_writer_forget(writer);
     const uint64_t desired = json_hash_mix(status_difference(n, &no_status), json_hash_string(now->metadata.uid));
+    /* What the server does not store waits for the periodic report, because the writer's own resync has no jitter. */
+    if (writer->has_desired && desired == writer->desired && difference == writer->persistent)
+        return false;
     if (!node_take_turn(n, NODE_PATCHES_STATUS, desired, difference))
         return desired != writer->desired;
-    n->reports_change |= difference != 0;
+    n->reports_change |= difference && difference != writer->persistent;
     n->in_use_pending |= strstr(buf_str(&patch), "\"volumesInUse\"") != NULL;
     send_patch(n, NODE_PATCHES_STATUS, &patch);
     return true;

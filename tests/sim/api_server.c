@@ -26,6 +26,7 @@ struct watcher {
     struct list events;
     struct loop_timer timer;
     bool listed;
+    void (*on_resumed)(struct k8s_watch *w);
 };
 
 struct pending_call {
@@ -83,7 +84,7 @@ void k8s_watch_start(struct k8s_watch *w, struct k8s_client *client, const struc
     struct watcher *watcher = NEW(struct watcher);
 
     (void)client;
-    *watcher = (struct watcher){ .owner = w, .kind = opts->kind };
+    *watcher = (struct watcher){ .owner = w, .kind = opts->kind, .on_resumed = opts->on_resumed };
     w->impl = watcher;
     list_init(&watcher->events);
     list_push_back(&watchers, &watcher->node);
@@ -116,9 +117,12 @@ void api_interrupt_watches(void)
     const struct err err = { .code = -ECONNRESET, .msg = "connection reset" };
     struct watcher *w;
 
-    list_each(w, &watchers, struct watcher, node)
+    list_each(w, &watchers, struct watcher, node) {
         if (w->owner->on_trouble)
             w->owner->on_trouble(w->owner, K8S_UNREACHABLE, &err, 0);
+        if (w->on_resumed)
+            w->on_resumed(w->owner);
+    }
 }
 
 /* ---- storage ---- */

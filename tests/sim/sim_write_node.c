@@ -42,6 +42,11 @@ size_t devices_resources(struct devices *d, const struct device_resource **ret)
     return 0;
 }
 
+const char *config_reported_version(const struct config *c)
+{
+    return c->version;
+}
+
 bool config_enforces(const struct config *c, const char *what)
 {
     (void)c, (void)what;
@@ -189,11 +194,24 @@ FACT(an_idle_node_sends_only_heartbeats_whatever_the_server_stores)
         teardown();
         setup();
         api.kinds[K8S_KIND_NODE].mutation = mutations[i];
-        const unsigned at_start = api_requests_during(K8S_KIND_NODE, 4LL * MINUTE_MS);
+        const unsigned at_start = api_requests_during(K8S_KIND_NODE, 2LL * MINUTE_MS);
         const unsigned later = api_requests_during(K8S_KIND_NODE, 30LL * MINUTE_MS);
         if (at_start > 4 || later < 5 || later > 6 || api.version_requests != 1)
             fail_msg("%u requests at the start and %u later: %s", at_start, later, str_or(mutations[i], "unchanged"));
     }
+}
+
+FACT(nodes_that_start_together_report_at_different_times)
+{
+    unsigned early = 0;
+
+    for (int i = 0; i < 40; i++) {
+        teardown();
+        setup();
+        sim_run_for(api.loop, 2LL * MINUTE_MS);
+        early += api_requests_during(K8S_KIND_NODE, 170LL * SECOND_MS);
+    }
+    assert_in_range(early, 8, 30);
 }
 
 FACT(a_server_that_drops_fields_still_gets_changes_and_corrections)
@@ -284,9 +302,9 @@ static enum k8s_outcome reject(const struct k8s_object *stored, const struct k8s
 FACT(rejected_writes_back_off)
 {
     api.kinds[K8S_KIND_NODE].validate = api.kinds[K8S_KIND_LEASE].validate = reject;
-    assert_in_range(api_requests_during(K8S_KIND_NODE, MINUTE_MS), 20, 40);
+    assert_in_range(api_requests_during(K8S_KIND_NODE, MINUTE_MS), 12, 18);
     api.kinds[K8S_KIND_NODE].validate = NULL;
-    assert_in_range(api_requests_during(K8S_KIND_LEASE, MINUTE_MS), 40, 90);
+    assert_in_range(api_requests_during(K8S_KIND_LEASE, MINUTE_MS), 20, 34);
     assert_true(node_status_ready(stored_status()));
 }
 
@@ -325,7 +343,7 @@ FACT(a_lease_is_renewed_every_ten_seconds_whatever_the_server_stores)
     sim_run_for(api.loop, MINUTE_MS);
     for (size_t i = 0; i < ARRAY_LEN(mutations); i++) {
         api.kinds[K8S_KIND_LEASE].mutation = mutations[i];
-        assert_in_range(api_requests_during(K8S_KIND_LEASE, 10LL * MINUTE_MS), 59, 60);
+        assert_in_range(api_requests_during(K8S_KIND_LEASE, 10LL * MINUTE_MS), 57, 60);
     }
 }
 

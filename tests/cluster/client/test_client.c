@@ -450,7 +450,9 @@ FACT(hundreds_of_references_share_a_connection)
     scene_pass(&S, 5000);
     scene_cluster("start", "apiserver");
     start_ms = clock_boot_ms();
-    scene_pass(&S, 5000);
+    while (connections() == before && clock_boot_ms() - start_ms < 20000)
+        scene_pass(&S, 100);
+    scene_pass(&S, 4000);
     print_message("# after the server died: %d connections, %ld KiB\n", connections() - before,
                   resident_kib() - before_kib);
     assert_in_range(connections() - before, 1, 8);
