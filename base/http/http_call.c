@@ -85,6 +85,11 @@ void transfer_end(struct transfer *t, CURLcode result)
         transfer_free(t);
         return;
     }
+    if (t->connect_only && result == CURLE_OK) {
+        loop_timer_stop(&t->dial);
+        c->on_head(c);
+        return;
+    }
     struct err err = ERR_INIT;
     transfer_error(t, result, &err);
     t->stage = transfer_stage(t, result);

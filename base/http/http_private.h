@@ -74,7 +74,8 @@ struct transfer {
     bool began_lookup, has_connection;
     enum http_stage stage; /* set at its end */
     int64_t stagger_max_ms;
-    bool keep_url; /* the URL given to libcurl is not the caller's (server name) */
+    bool connect_only; /* on_head reports the connection, and the transfer stays (http_stream.c) */
+    bool keep_url;     /* the URL given to libcurl is not the caller's (server name) */
     unsigned redirects_max;
     int64_t idle_timeout_ms, active_ms; /* active: when a byte came last, boot time */
     struct loop_timer idle;
