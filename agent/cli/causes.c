@@ -76,6 +76,12 @@ static const struct cause conditions[] = {
 
 /* Problems between the node and its cluster; the last row is for all others. */
 static const struct cause reaching[] = {
+    { "", "no tunnel to ", "kubectl logs, exec and port-forward fail through one server",
+      "check that it runs, and that this node can reach the address that it advertises; see docs/api-servers.md" },
+    { "", "API server discovery: ", "the node does not learn of new API servers",
+      "let nodes get the Endpoints default/kubernetes, or set apiServer.addresses instead" },
+    { "", "loopback port ", "local programs cannot reach the API servers through apiServer.localPorts",
+      "find the programs that use this port: ss -tanp" },
     { "", "has expired on", "the node's client certificate has expired", "run oarsman join again" },
     { "", "not yet valid", "the API server's certificate is not valid at this time",
       "compare the two times: set this machine's clock (timedatectl set-ntp true), or renew that certificate" },

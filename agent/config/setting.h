@@ -118,6 +118,8 @@ struct source {
 };
 void document_read(struct config *c, const struct source *source, const char *text, size_t len,
                    struct findings *findings);
+/* api_server.c */
+void api_server_settings_check(const struct config *c, struct findings *findings);
 /* fit.c */
 void feature_gates_check(const struct config *c, struct findings *findings);
 /* pinning.c */

@@ -645,6 +645,7 @@ void config_check(const struct config *c, struct findings *findings)
     check_reserved(&k, &c->system_reserved);
     check_enforcement(&k);
     check_eviction(&k);
+    api_server_settings_check(c, findings);
     pinning_settings_check(c, findings);
     feature_gates_check(c, findings);
     tls_check(c, findings);

@@ -32,6 +32,7 @@
 #include "daemon_private.h"
 #include "health/service_manager.h"
 #include "image_gc/image_gc.h"
+#include "k8s/failover.h"
 #include "leftovers/leftovers.h"
 #include "machine/oom_watcher.h"
 #include "network/util_chains.h"
@@ -217,6 +218,18 @@ void daemon_enable_snapshots(const struct daemon *d, struct k8s_client *client)
     k8s_watch_enable_snapshots(client, snapshots, snapshot_markers);
 }
 
+static int open_api_servers(struct daemon *d, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/" INSTANCE_SNAPSHOTS_DIR "/api-servers.json", d->config->state_dir);
+    const struct k8s_access *access = k8s_client_access(d->client);
+    const struct api_servers_opts opts = { .config = d->config,
+                                           .client = d->client,
+                                           .url = access ? access->server : str_or(d->server_url, ""),
+                                           .state_path = path };
+
+    return api_servers_new(&opts, &d->api_servers, err);
+}
+
 static int open_cluster(struct daemon *d, struct err *err)
 {
     const struct k8s_client_opts opts = {
@@ -238,7 +251,7 @@ static int open_cluster(struct daemon *d, struct err *err)
 
     if (str_empty(d->config->kubeconfig))
         return err_set(err, -EINVAL, "--kubeconfig: expected a file (without a cluster: oarsman play)");
-    if (daemon_open_client(d, &opts, err) < 0)
+    if (daemon_open_client(d, &opts, err) < 0 || open_api_servers(d, err) < 0)
         return err->code;
     daemon_enable_snapshots(d, d->client);
     if (daemon_open_k3s(d, &opts, err) < 0)
@@ -569,6 +582,7 @@ static void daemon_stop(struct daemon *d)
 {
     if (d->runner)
         pods_stop(d->runner->pods);
+    d->api_servers = api_servers_free(d->api_servers);
     if (d->loop)
         worker_drain(d->loop);
     loop_signal_stop(&d->terminate);

@@ -2,6 +2,7 @@
 /* daemon_private.h - the state of the daemon. Private to daemon/. */
 #pragma once
 
+#include "api_servers/api_servers.h"
 #include "base/certificate.h"
 #include "base/file.h"
 #include "base/json.h"
@@ -81,6 +82,7 @@ struct daemon {
     struct k8s_client *client;
     struct k8s_client *proxy_client, *policy_client; /* They differ from client only on k3s. */
     struct daemon_k3s *k3s;
+    struct api_servers *api_servers; /* may be NULL */
     struct events *events;
     struct cluster_api *cluster;
     struct mirrors *mirrors;

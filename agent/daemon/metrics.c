@@ -265,6 +265,7 @@ void daemon_put_metrics(void *user, struct buf *out)
         put_sleep_metrics(d, out);
     eviction_metrics(d->runner->eviction, out);
     pinning_write_metrics(d->pinning, out);
+    api_servers_write_metrics(d->api_servers, out);
     refs_api_write_metrics(d->refs, out);
     expect_rows();
     for (size_t i = 0; i < ARRAY_LEN(kept); i++)

@@ -52,6 +52,7 @@ static void serve_trouble(struct server *s, struct httpd_request *r)
 
     if (trouble)
         buf_printf(&out, "%s\n", trouble);
+    api_servers_trouble(d->api_servers, &out);
     routes_trouble(d->routes, &out);
     if (d->trust.ahead_s)
         buf_printf(&out, "this machine's clock is %lld s %s the API server's\n", llabs(d->trust.ahead_s),

@@ -155,6 +155,11 @@ void websocket_write_text(struct websocket *w, const char *text, size_t len)
     websocket_queue(w, WSLAY_TEXT_FRAME, text, len);
 }
 
+void websocket_ping(struct websocket *w)
+{
+    websocket_queue(w, WSLAY_PING, "", 0);
+}
+
 void websocket_close(struct websocket *w)
 {
     (void)wslay_event_queue_close(w->ctx, WSLAY_CODE_NORMAL_CLOSURE, NULL, 0);

@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "client_private.h"
+#include "k8s/endpoints.h"
 #include "k8s/version.h"
 #include "snapshot.h"
 
@@ -412,6 +413,16 @@ int k8s_call_for_version(struct k8s_call *c, struct k8s_client *client, struct e
 {
     return rest_request_start(c, client, &version_kind,
                               &(struct k8s_request){ .verb = K8S_GET, .purpose = K8S_FOR_HEARTBEAT }, err);
+}
+
+int k8s_call_for_api_servers(struct k8s_call *c, struct k8s_client *client, struct err *err)
+{
+    static const struct k8s_kind kind = { "v1", "Endpoints", "endpoints", true, &k8s_endpoints_type };
+    const struct k8s_request request = {
+        .verb = K8S_GET, .namespace = "default", .name = "kubernetes", .query = "resourceVersion=0"
+    };
+
+    return rest_request_start(c, client, &kind, &request, err);
 }
 
 void k8s_call_cancel(struct k8s_call *c)

@@ -11,6 +11,7 @@
 #include "k8s/config_map.h"
 #include "k8s/container.h"
 #include "k8s/endpoint_slice.h"
+#include "k8s/endpoints.h"
 #include "k8s/event.h"
 #include "k8s/int_or_string.h"
 #include "k8s/kinds.h"
@@ -255,6 +256,11 @@ JSON_TYPE(k8s_service_meta, K8S_SERVICE_META_FIELDS);
 JSON_TYPE(k8s_service_brief, K8S_SERVICE_BRIEF_FIELDS);
 JSON_TYPE(k8s_endpoint_brief, K8S_ENDPOINT_BRIEF_FIELDS);
 JSON_TYPE(k8s_slice_brief, K8S_SLICE_BRIEF_FIELDS);
+JSON_TYPE(k8s_endpoints_address, K8S_ENDPOINTS_ADDRESS_FIELDS);
+JSON_TYPE(k8s_endpoints_port, K8S_ENDPOINTS_PORT_FIELDS);
+JSON_TYPE(k8s_endpoints_subset, K8S_ENDPOINTS_SUBSET_FIELDS);
+JSON_TYPE(k8s_endpoints, K8S_ENDPOINTS_FIELDS);
+
 JSON_TYPE(k8s_service_cidr_spec, K8S_SERVICE_CIDR_SPEC_FIELDS);
 JSON_TYPE(k8s_service_cidr, K8S_SERVICE_CIDR_FIELDS);
 

@@ -8,7 +8,7 @@ endforeach()
 
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims persistent csi devices images disk eviction
     add-ons dual-stack joining-network overlay csi-corners csi-recovery csi-takeover
-    backend-faults default-handler missing-programs damage full-start recovery quarantine
+    api-servers k3s backend-faults default-handler missing-programs damage full-start recovery quarantine
     image-access image-sources network-policies pod-certificates rotation skew volume-changes
     extensions pinning wasm-pinning health hung-mounts stale-mounts storage-limits
     admission cgroups resize scale weights shutdown runtimeclass scheduler wasm wasm-exit

@@ -67,3 +67,15 @@ k3s_end() {
 	k3s_stop 254
 	k3s_stop 253
 }
+
+# ---------------------------------------------------------------- node n1
+
+agent_page() { on_node curl --noproxy '*' -sS --unix-socket "$(agent run-dir)/oarsman.sock" "http://localhost/$1"; }
+has_metric() { agent_page metrics | grep -Fx "$1{server=\"10.77.0.$2:6443\"} $3" >/dev/null; } # has_metric NAME SERVER VALUE
+uses_server() { has_metric oarsman_api_server_in_use "$1" 1; }
+
+k3s_begin_with_tunnel() { # k3s_begin_with_tunnel [FLAG...] : n1 gets a tunnel without "oarsman join", and runs the pod "shell"
+	begin --api-server-tunnel-url https://10.77.0.254:6443/v1-k3s/connect "$@"
+	pod shell <<<"nodeName: n1"$'\n'"containers: [{name: c, image: $image, command: [sleep, '3600']}]"
+	eventually 60 is pod shell '{.status.phase}' Running
+}

@@ -34,6 +34,7 @@ DEFINE_CLEANUP(struct websocket *, websocket_free)
 ssize_t websocket_read(struct websocket *w, const void *data, size_t len, struct err *err);
 void websocket_write(struct websocket *w, const void *data, size_t len); /* one binary message */
 void websocket_write_text(struct websocket *w, const char *text, size_t len);
+void websocket_ping(struct websocket *w);
 void websocket_close(struct websocket *w);           /* after everything written: a normal end */
 bool websocket_is_closed(const struct websocket *w); /* the other side has closed */
 
