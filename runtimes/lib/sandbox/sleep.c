@@ -10,6 +10,14 @@
 
 enum { WAKER_TIMEOUT_MS = 5000, WAKE_RETRY_MS = 50 };
 
+/* Blocking. */
+static int sandbox_call_waker(const struct sandbox *b, enum waker_verb verb, struct err *err)
+{
+    AUTO(close) int connection = waker_send(b->object.dir, verb, 0, err);
+
+    return connection < 0 ? connection : waker_receive(connection, WAKER_TIMEOUT_MS, err);
+}
+
 /* ---- waking ---- */
 
 void sleeper_disconnect(struct sleeper *sleeper)
@@ -65,11 +73,25 @@ struct rt_op *sandbox_once_awake(struct rt_op *op)
     return rt_op_when_ready(op, sandbox_operation_is_ready);
 }
 
+static void sandbox_wake_run(struct rt_operation *op)
+{
+    (void)sandbox_call_waker(op->object, WAKER_QUIT, NULL);
+}
+
+/* The pod may never sleep again. If it may, the next activity() starts another waker. */
+static void sandbox_wake(struct rt_operation *op)
+{
+    if (op->object)
+        rt_operation_worker(op, WORKER_RUNTIME, sandbox_wake_run, rt_operation_end);
+    else
+        rt_operation_end(op);
+}
+
 struct rt_op *sandbox_wake_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
 {
     struct sandboxes *s = container_of(h, struct sandboxes, handle);
 
-    return sandbox_once_awake(rt_operation_start(&s->objects, id, call, rt_operation_end));
+    return sandbox_once_awake(rt_operation_start(&s->objects, id, call, sandbox_wake));
 }
 
 static void sleeper_on_wake_timer(struct loop_timer *t)
@@ -205,13 +227,6 @@ static int sandbox_spawn_waker(const struct sandbox *b, struct err *err)
     return exit.code ? err_set(err, -EIO, "the pod's waker exited with code %d", exit.code) : 0;
 }
 
-static int sandbox_call_waker(const struct sandbox *b, enum waker_verb verb, struct err *err)
-{
-    AUTO(close) int connection = waker_send(b->object.dir, verb, 0, err);
-
-    return connection < 0 ? connection : waker_receive(connection, WAKER_TIMEOUT_MS, err);
-}
-
 int sandbox_stop_waker(struct rt_operation *o)
 {
     const struct sandbox *b = o->object;
@@ -228,8 +243,6 @@ int sandbox_stop_waker(struct rt_operation *o)
 static void sandbox_activity_run(struct rt_operation *op)
 {
     const struct sandbox *b = op->object;
-    AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(b->s->cgroups);
-    struct rt_cgroup_usage usage;
     int r = sandbox_call_waker(b, WAKER_ACTIVITY, &op->err);
 
     if (r == -ESRCH || r == -ECONNRESET) {
@@ -239,8 +252,7 @@ static void sandbox_activity_run(struct rt_operation *op)
         else if (sandbox_spawn_waker(b, &op->err) == 0)
             r = sandbox_call_waker(b, WAKER_ACTIVITY, &op->err);
     }
-    if (r >= 0 && rt_cgroup_read_usage(reader, b->record.cgroup_parent, RT_CGROUP_TOTALS, &usage, &op->err) == 0)
-        container_of(op, struct sandbox_operation, op)->activity = (struct rt_activity){ r > 0, usage.cpu_usage_ns };
+    container_of(op, struct sandbox_operation, op)->activity.had_traffic = r > 0;
 }
 
 static void sandbox_activity_done(struct rt_operation *op)

@@ -44,7 +44,7 @@ int waker_send(const char *dir, enum waker_verb verb, int64_t idle_ms, struct er
     if (fd == -ENOENT || fd == -ECONNREFUSED)
         return err_set(err, -ESRCH, "the pod's waker does not run");
     if (fd < 0 || send(fd, &request, sizeof(request), MSG_NOSIGNAL) < 0)
-        return err_errno(err, fd < 0 ? -fd : errno, "call the pod's waker");
+        return err_errno(err, fd < 0 ? -fd : errno == EPIPE ? ECONNRESET : errno, "call the pod's waker");
     return TAKE_FD(fd);
 }
 

@@ -5,7 +5,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/syscall.h>
 
 #include "base/file.h"
@@ -95,11 +94,10 @@ int reclaim_start(const struct waker_pod *pod)
 
     if (child != 0)
         return child < 0 ? -1 : (int)syscall(SYS_pidfd_open, child, 0);
-    (void)close_range(WAKER_LISTENER_FD, ~0U, 0);
+    waker_enter_child("oarsman-reclaim", RECLAIM_NICE);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)
         _exit(1);
-    (void)prctl(PR_SET_NAME, "oarsman-reclaim");
-    (void)setpriority(PRIO_PROCESS, 0, RECLAIM_NICE);
+    prefetch_record(pod);
     for (int pass = 0; pass < RECLAIM_PASSES; pass++) {
         (void)poll(NULL, 0, pass * RECLAIM_PAUSE_MS);
         if (pod->is_v1)

@@ -20,6 +20,7 @@
 enum { REQUEST_TIMEOUT_MS = 5000, THAW_RETRY_MS = 100, WAKER_NICE = -10 };
 /* On cgroup v1, a killed process stays until it is thawed, and the kernel has no event for that. */
 enum { KILL_CHECK_MS = 60000 };
+enum { UNUSED_MS = 60000 }; /* The waker exits if the agent no longer asks about a pod that is awake. */
 enum { AT_SIGNALS, AT_LISTENER, AT_TAPS };
 
 struct waker {
@@ -31,6 +32,13 @@ struct waker {
     int watcher;   /* the connection that waits for the wake-up, or -1 */
     bool quits;
 };
+
+void waker_enter_child(const char *name, int nice)
+{
+    (void)close_range(WAKER_LISTENER_FD, ~0U, 0);
+    (void)prctl(PR_SET_NAME, name);
+    (void)setpriority(PRIO_PROCESS, 0, nice);
+}
 
 static bool waker_respond(int connection, int code, const char *message)
 {
@@ -47,6 +55,8 @@ static void waker_wake(struct waker *w, enum waker_cause cause)
     if (w->lock >= 0) {
         while (freezer_thaw(&w->pod, NULL) < 0)
             (void)poll(NULL, 0, THAW_RETRY_MS);
+        if (cause == WAKER_BY_TRAFFIC)
+            prefetch_start(&w->pod);
         (void)traffic_set_asleep(&w->traffic, false, NULL);
         w->traffic.was_seen = true;
     }
@@ -148,11 +158,11 @@ static void waker_step(struct waker *w)
 
     for (size_t i = 0; i < taps; i++)
         fds[AT_TAPS + i] = (struct pollfd){ .fd = w->traffic.taps[i].fd, .events = POLLIN };
-    const int ready = poll(fds, AT_TAPS + taps, is_asleep && w->pod.is_v1 ? KILL_CHECK_MS : -1);
+    const int ready = poll(fds, AT_TAPS + taps, !is_asleep ? UNUSED_MS : w->pod.is_v1 ? KILL_CHECK_MS : -1);
     for (size_t i = 0; i < taps; i++)
         if (fds[AT_TAPS + i].revents)
             waker_wake(w, WAKER_BY_TRAFFIC);
-    w->quits = fds[AT_SIGNALS].revents;
+    w->quits = fds[AT_SIGNALS].revents || (ready == 0 && !is_asleep);
     if (w->quits || ready < 0 || (ready == 0 && tasks_have_been_killed(&w->pod)))
         waker_wake(w, WAKER_BY_FAULT);
     else if (fds[AT_LISTENER].revents)
@@ -187,7 +197,9 @@ int waker_main(char **argv)
     (void)prctl(PR_SET_NAME, "oarsman-waker");
     (void)setpriority(PRIO_PROCESS, 0, WAKER_NICE);
     (void)file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", "-1000", NULL);
+    w.pod.pages = prefetch_new();
     while (!w.quits)
         waker_step(&w);
+    (void)close(WAKER_LISTENER_FD); /* The packet sockets take long to close. */
     return 0;
 }

@@ -23,7 +23,11 @@ struct waker_pod {
     const char *dir;
     bool is_v1;
     const char *freezer, *memory; /* the directories of the pod's cgroup */
+    struct page_list *pages;      /* shared with the children; may be NULL */
 };
+
+/* ---- waker.c ---- */
+void waker_enter_child(const char *name, int nice); /* Drops the lock and the sockets. */
 
 /* ---- filter.c ---- */
 enum { TRAFFIC_FILTER_MAX = 38 };
@@ -67,3 +71,8 @@ int waker_read_value(const char *cgroup, const char *file, struct buf *ret, stru
 /* ---- reclaim.c ---- */
 int reclaim_plan(const struct waker_pod *pod, struct cgroup_changes *changes, struct err *err);
 int reclaim_start(const struct waker_pod *pod); /* Returns the pidfd of the process that does it, or -1. */
+
+/* ---- prefetch.c: a failure only costs time ---- */
+struct page_list *prefetch_new(void);
+void prefetch_record(const struct waker_pod *pod); /* in a child, before the reclaim */
+void prefetch_start(const struct waker_pod *pod);
