@@ -7,3 +7,4 @@ oarsman_unit_test(test_join_network SOURCES ${cli}/join/network.c ${cli}/join/pr
   LINK agent_config agent_decide k8s_client base_io)
 oarsman_unit_test(test_service_flags SOURCES ${cli}/service_flags.c INCLUDE ${cli} LINK base)
 oarsman_unit_test(test_firewall SOURCES ${cli}/firewall.c INCLUDE ${cli} LINK base_io)
+oarsman_unit_test(test_join_parsers LINK agent_join_parsers)

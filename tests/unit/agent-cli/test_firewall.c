@@ -80,3 +80,14 @@ FACT(a_firewall_that_is_not_running_is_passed_over)
     assert_string_equal(warning,
                         "ufw blocks port 4711, so kubectl logs, exec and metrics fail\n    → ufw allow 4711/tcp");
 }
+
+FACT(only_the_missing_rules_for_the_bridge_are_suggested)
+{
+    AUTO(free) char *ufw = ufw_commands_for_bridge("Status: active\n8472/udp ALLOW IN Anywhere\n", "pods0", 8472);
+    AUTO(free)
+    char *firewalld = firewalld_commands_for_bridge(ZONE("trusted", "ACCEPT", "pods0", "", ""), "pods0", 8472);
+
+    assert_true(strstr(ufw, "route allow in on pods0") && !strstr(ufw, "8472"));
+    assert_true(strstr(firewalld, "port=8472") && !strstr(firewalld, "pods0"));
+    assert_null(ufw_commands_for_bridge("Status: inactive\n", "pods0", 8472));
+}

@@ -17,6 +17,8 @@ static const struct {
     { { PROBED, .proxy = PROXY }, "bridge", "builtin", "no CNI plugin" },
     { { PROBED, .proxy = PROXY, .requested = { NULL, "external" } }, "bridge", "external", "no CNI plugin" },
     { { PROBED, .has_cri_endpoint = true }, "cni", "external", "CRI runtime" },
+    { { .embeds_flannel = true }, "bridge", "builtin", "k3s" },
+    { { PROBED, .embeds_proxy = true, .plugin = "kube-system/rke2-canal" }, "bridge", "builtin", "rke2-canal" },
     { { .is_kind = true }, "bridge", "builtin", "kind" },
     { { .is_kind = true, .requested = { "cni", NULL } }, "cni", "external", "you requested" },
     { { .requested = { "bridge", NULL } }, "bridge", "builtin", "you requested" },
@@ -92,4 +94,13 @@ FACT(the_example_pod_tolerates_every_taint)
     join_describe_taints(&node, &text);
     assert_non_null(strstr(buf_str(&text), "no taint"));
     assert_null(strstr(buf_str(&text), "tolerations"));
+}
+
+FACT(a_private_node_of_a_public_server_is_behind_nat)
+{
+    const struct ip_address public = ip_address_parse("192.0.2.1"), vpn = ip_address_parse("100.100.0.1");
+
+    assert_true(join_is_behind_nat("192.168.1.2", &public));
+    assert_false(join_is_behind_nat("192.168.1.2", &vpn));
+    assert_false(join_is_behind_nat("192.0.2.2", &public));
 }

@@ -44,3 +44,11 @@ FACT(characters_that_a_shell_would_expand_are_escaped)
     assert_true(str_has_suffix(text, "=\"-a=\\$b -c=\\`d\\` -e=\\\"\\\\\"\n"));
     assert_string_equal(value, flags);
 }
+
+FACT(a_shell_reads_the_printed_flags_unchanged)
+{
+    AUTO(strv_free) char **words = strv_split("--a=/b,c|--d=e<1%|f'g h|", '|');
+    AUTO(free) char *line = service_flags_for_shell(words);
+
+    assert_string_equal(line, "--a=/b,c '--d=e<1%' 'f'\\''g h' ''");
+}
