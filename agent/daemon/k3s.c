@@ -9,6 +9,7 @@
 
 #include <errno.h>
 
+#include "api_servers/api_servers.h"
 #include "base/log.h"
 #include "base/presence.h"
 #include "base/str.h"
@@ -34,7 +35,7 @@ int daemon_send_to_k3s(void *user, struct http_call *call, const struct pki_subj
     struct daemon *d = user;
     AUTO(free) char *dir = config_cert_dir(d->config), *password = NULL;
     AUTO(free) char *password_path = xasprintf("%s/" K3S_PASSWORD_FILE, dir);
-    AUTO(free) char *url = xstrdup(d->config->k3s_url);
+    AUTO(free) char *url = api_servers_url_in_use(d->api_servers, d->config->k3s_url);
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
     const int r = k3s_password_read(password_path, &password, err);
 
@@ -83,6 +84,7 @@ static int k3s_identity_open(struct k3s_identity *identity, struct daemon *d, en
         return err->code;
     identity->client = k8s_client_new(d->loop, TAKE_PTR(access), opts);
     daemon_enable_snapshots(d, identity->client);
+    api_servers_attach(d->api_servers, identity->client);
     identity->pki = pki_new(&(struct pki_opts){
         .client = d->client,
         .subject = { .use = use, .node_name = d->facts.name, .k3s_program = k3s_program(d->config->k3s_url) },
