@@ -20,6 +20,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "service_rules.h"
 
 enum { HOST_PORT_MARK = 0x2000 };
 
@@ -34,10 +35,8 @@ static const struct family_words {
 
 static void put_host_port(const struct bridge_rules *t, const struct bridge_mapping *m, bool add, struct buf *ret)
 {
-    static const char *const protocol_names[] = { [RT_TCP] = "tcp", [RT_UDP] = "udp", [RT_SCTP] = "sctp" };
-
     buf_printf(ret, "%s element inet %s hostports%s%s { %s . ", add ? "add" : "delete", t->table,
-               m->wildcard ? "" : "_at", family_words[m->family].suffix, protocol_names[m->protocol]);
+               m->wildcard ? "" : "_at", family_words[m->family].suffix, service_protocol_name(m->protocol));
     if (!m->wildcard)
         buf_printf(ret, "%s . ", IP_ADDRESS_TEXT(&m->host.address));
     buf_printf(ret, "%u", m->host.port);
@@ -215,7 +214,6 @@ static void put_guest_rules(const struct bridge_rules *t, struct buf *ret)
 
 /* ---- the bridge table ---- */
 
-/* nftables cannot compare two fields, but it can look up each pair of their bytes in a set of equal pairs. */
 static void put_drop_unless_equal(const char *match, int network_bit, const char *header, int bit, int bits,
                                   struct buf *ret)
 {
@@ -252,11 +250,10 @@ static void put_owners(const struct bridge_rules *t, bool has_ipv6, struct buf *
 
     buf_printf(ret,
                "table bridge %s\ndelete table bridge %s\ntable bridge %s {\n"
-               "\tset same { typeof ip ttl . ip ttl; elements = { ",
+               "\tset same { ",
                t->table, t->table, t->table);
-    for (int i = 0; i <= UINT8_MAX; i++)
-        buf_printf(ret, "%s%d . %d", i ? ", " : "", i, i);
-    buf_puts(ret, " }; }\n");
+    service_rules_format_equal_bytes(ret);
+    buf_puts(ret, " }\n");
     if (has_ipv6)
         put_ipv6_owners(ret);
     buf_puts(ret, "\tchain owners {\n"

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "cni.h"
+#include "service_elements.h"
 
 /* ---- the configuration ---- */
 
@@ -179,14 +180,13 @@ static void write_prev_result(struct json_writer *w, const struct cni_request *q
 
 static void write_ports(struct json_writer *w, const struct network_record *pod)
 {
-    static const char *const protocols[] = { [RT_TCP] = "tcp", [RT_UDP] = "udp", [RT_SCTP] = "sctp" };
     json_write_array(w);
     for (size_t i = 0; i < pod->ports.len; i++) {
         const struct network_port *p = &pod->ports.items[i];
         json_write_object(w);
         json_write_key_int(w, "hostPort", p->host_port);
         json_write_key_int(w, "containerPort", p->container_port);
-        json_write_key_string(w, "protocol", protocols[p->protocol]);
+        json_write_key_string(w, "protocol", service_protocol_name(p->protocol));
         json_write_key_string(w, "hostIP", str_or(p->host_ip, ""));
         json_write_end(w);
     }

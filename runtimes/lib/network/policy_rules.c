@@ -21,6 +21,7 @@
 #include "base/str.h"
 #include "network/policy.h"
 #include "policy_internal.h"
+#include "service_elements.h"
 
 #define ACCEPT_NEIGHBOUR_DISCOVERY "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255 accept\n"
 
@@ -133,8 +134,7 @@ char *policy_rules_chain(const char *namespace_, enum rt_policy_direction direct
 
 static void write_port_match(const struct rt_policy_port *port, const struct packet_view *view, struct buf *out)
 {
-    static const char *const names[] = { [RT_TCP] = "tcp", [RT_UDP] = "udp", [RT_SCTP] = "sctp" };
-    const char *protocol = names[port->protocol];
+    const char *protocol = service_protocol_name(port->protocol);
 
     if (port->named) {
         for (const struct policy_family *f = policy_families; f->header; f++)

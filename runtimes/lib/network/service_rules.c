@@ -338,6 +338,13 @@ void service_rules_format_ranges(const char *table, const struct cidr *ranges, s
                           ret);
 }
 
+void service_rules_format_equal_bytes(struct buf *ret)
+{
+    buf_puts(ret, "typeof ip ttl . ip ttl; elements = { ");
+    for (int i = 0; i <= UINT8_MAX; i++)
+        buf_printf(ret, "%d . %d%s", i, i, i < UINT8_MAX ? ", " : " };");
+}
+
 static void need_masquerading(const struct service_rules *r)
 {
     AUTO(buf_done) struct buf pairs = BUF_TEXT, rules = BUF_TEXT;
@@ -348,16 +355,14 @@ static void need_masquerading(const struct service_rules *r)
     buf_printf(&rules, "oifname != \"%s\" accept\n", bridge);
     /* Only without br_netfilter is a packet routed from the bridge to the bridge. Its reply would bypass conntrack. */
     buf_printf(&rules, "iifname \"%s\" " MASQUERADE "\n", bridge);
-    /* A pod has reached itself. nftables cannot compare two fields, but it can look up each pair of their bytes. */
+    /* A pod has reached itself. */
     for (const struct family *f = families; f < families + ARRAY_LEN(families); f++) {
         buf_printf(&rules, "meta nfproto %s ", f->nfproto);
         for (int bit = f->source_bit + 8 * (f->len - 1); bit >= f->source_bit; bit -= 8)
             buf_printf(&rules, "@nh,%d,8 . @nh,%d,8 @equal_bytes ", bit, bit + 8 * f->len);
         buf_puts(&rules, MASQUERADE "\n");
     }
-    buf_puts(&pairs, "typeof ip ttl . ip ttl; elements = { ");
-    for (int i = 0; i <= UINT8_MAX; i++)
-        buf_printf(&pairs, "%d . %d%s", i, i, i < UINT8_MAX ? ", " : " };");
+    service_rules_format_equal_bytes(&pairs);
     need_set(r, "equal_bytes", buf_str(&pairs), true);
     need_base_chain(r, "masquerading", "", buf_str(&rules));
     need_base_chain(r, "nat_postrouting", "type nat hook postrouting priority 99;",
