@@ -133,6 +133,7 @@ static void on_pod_gone(void *user, const char *uid, const char *namespace_, con
 {
     struct daemon *d = user;
 
+    rt_network_unreserve(runtime_stack_network(d->stack), uid);
     mirrors_remove(d->mirrors, uid);
     static_pods_pod_gone(d->static_pods, namespace_, name);
 }

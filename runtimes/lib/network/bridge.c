@@ -74,6 +74,12 @@ void rt_network_reserve(struct rt_network *n, const char *pod_uid, struct rt_str
         bridge_allocator_reserve(&n->bridge.allocator, pod_uid, &parsed);
 }
 
+void rt_network_unreserve(struct rt_network *n, const char *pod_uid)
+{
+    if (n)
+        bridge_allocator_unreserve(&n->bridge.allocator, pod_uid);
+}
+
 static int bridge_plan(struct rt_network *n, struct network_record *want, struct arena *arena, struct err *err)
 {
     char *link = arena_alloc(arena, BRIDGE_LINK_NAME_BYTES);

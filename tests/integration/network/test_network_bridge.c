@@ -739,3 +739,15 @@ FACT(many_pods_come_and_go_at_once)
     }
     assert_clean();
 }
+
+FACT(a_reservation_ends_with_its_pod)
+{
+    static const char *const address = "10.85.0.2";
+    char ip[64];
+
+    rt_network_reserve(network, "deleted", (struct rt_strings){ &address, 1 });
+    rt_network_unreserve(network, "deleted");
+    attach_pod("a", NULL, 0, ip);
+    assert_string_equal(ip, address);
+    detach_pod("a");
+}

@@ -157,6 +157,7 @@ int rt_network_adopt(struct rt_network *n, const char *sandbox_id, const struct 
 /* bridge: after adopted(), for each pod that had addresses and may need a new sandbox, as after a reboot. Its next
  * plan() gets them again. Other pods get them only if no other address is free. The strings are copied. */
 void rt_network_reserve(struct rt_network *n, const char *pod_uid, struct rt_strings addresses);
+void rt_network_unreserve(struct rt_network *n, const char *pod_uid); /* The pod is gone. n may be NULL. */
 /* That was all: repairs the bridge and the host ports that they share, soon. */
 void rt_network_adopted(struct rt_network *n);
 
