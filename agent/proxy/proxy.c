@@ -244,16 +244,12 @@ static void proxy_on_slice(struct k8s_watch *w, struct k8s_object *before, struc
     }
 }
 
-static void proxy_on_range(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
-                           struct k8s_object *last)
+static void update_service_ranges(struct k8s_watch *w)
 {
     AUTO(free) struct cidr *ranges = NULL;
     struct k8s_object *o;
     size_t len = 0, cap = 0;
 
-    (void)before;
-    (void)after;
-    (void)last;
     for (size_t i = 0; k8s_watch_next(w, &i, &o);) {
         const struct k8s_service_cidr_spec *spec = &K8S_OBJECT_AS(o, k8s_service_cidr)->spec;
 
@@ -265,14 +261,25 @@ static void proxy_on_range(struct k8s_watch *w, struct k8s_object *before, struc
     rt_services_set_ranges(container_of(w, struct proxy, ranges)->rules, ranges, len);
 }
 
+static void proxy_on_range(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                           struct k8s_object *last)
+{
+    (void)before;
+    (void)after;
+    (void)last;
+    update_service_ranges(w);
+}
+
 /* Kubernetes has ServiceCIDRs from 1.33 on. The next list of EndpointSlices starts the watch again. */
 static void proxy_on_ranges_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err,
                                     int64_t retry_ms)
 {
     (void)err;
     (void)retry_ms;
-    if (outcome == K8S_FORBIDDEN || outcome == K8S_NOT_FOUND)
-        k8s_watch_stop(w);
+    if (outcome != K8S_FORBIDDEN && outcome != K8S_NOT_FOUND)
+        return;
+    k8s_watch_discard(w);
+    update_service_ranges(w);
 }
 
 /* A DNS pod on this node needs a token and a restart after the outage, so the responder stays until the API server has
@@ -317,7 +324,8 @@ static void proxy_on_listed(struct k8s_watch *w, bool first)
     if (kind != &p->kinds[SLICES] || k8s_watch_listed(&p->ranges))
         return;
     k8s_watch_stop(&p->ranges);
-    k8s_watch_start(&p->ranges, p->client, &(struct k8s_watch_opts){ .kind = K8S_KIND_SERVICE_CIDR });
+    k8s_watch_start(&p->ranges, p->client,
+                    &(struct k8s_watch_opts){ .kind = K8S_KIND_SERVICE_CIDR, .snapshot = "servicecidrs" });
 }
 
 static void proxy_on_restored(struct k8s_watch *w, bool listed_this_boot)

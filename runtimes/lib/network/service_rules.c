@@ -50,7 +50,7 @@ void service_object_format(const char *table, const struct service_object *o, st
     const char *type = o->kind == NFT_KIND_CHAIN ? "chain" : strstr(o->declaration, " : ") ? "map" : "set", *end;
 
     buf_printf(ret, "add %s inet %s %s { %s }\n", type, table, o->name, o->declaration);
-    if (o->kind != NFT_KIND_CHAIN)
+    if (!o->rules)
         return;
     buf_printf(ret, "flush chain inet %s %s\n", table, o->name);
     for (const char *line = o->rules; (end = strchr(line, '\n')); line = end + 1)
@@ -314,7 +314,7 @@ static void need_refusal(const struct service_rules *r)
     buf_puts(&rules, "ct status dnat accept\n"); /* An endpoint may be the external address of another Service. */
     put_lookups(r, MATCH_PORT, ROLE_UNSERVED, "goto refuse", &rules);
     put_lookups(r, MATCH_NODE_PORT, ROLE_UNSERVED, "goto refuse", &rules);
-    need_base_chain(r, "unallocated", "", "");
+    need_base_chain(r, "unallocated", "", NULL);
     buf_puts(&rules, "goto unallocated\n");
     need_base_chain(r, "no_endpoints", "", buf_str(&rules));
     need_base_chain(r, "check_input", "type filter hook input priority -1;",

@@ -11,7 +11,7 @@ struct service_object {
     enum nft_object_kind kind;
     const char *name;
     const char *declaration; /* the type of a set or the hook of a chain; may be "" */
-    const char *rules;       /* the lines of a chain */
+    const char *rules;       /* the lines of a chain; with NULL, an existing one keeps its rules */
     bool common;             /* It will probably be needed again, so it stays while it is unused. */
 };
 /* Appends nft commands that define it, whether it exists or not. A set keeps its elements. */
