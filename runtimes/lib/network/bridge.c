@@ -141,6 +141,7 @@ static void fill_link(struct net_op *op)
     op->link.host = arena_strdup(op->arena, n->bridge.host);
     op->link.ranges = n->bridge.ranges;
     op->link.route_mtu = n->bridge.tunnel_mtu;
+    op->link.serves = n->bridge.serves;
     op->link.filters = n->bridge.serves;
     op->generation = n->bridge.generation;
     op->link.prepare = !n->bridge.link_ready;

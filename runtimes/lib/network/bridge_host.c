@@ -13,6 +13,7 @@
 #include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "service_rules.h"
 
 #define IPV4_FORWARDING "/proc/sys/net/ipv4/ip_forward"
 #define IPV6_CONF       "/proc/sys/net/ipv6/conf"
@@ -222,20 +223,27 @@ void bridge_host_load_netfilter(void)
  * which Docker itself needs, so the rule lands in the same backend as Docker's rules.
  */
 
+/* The bridge's name follows each match. It keeps the rules of two agents apart. */
+#define TRANSIT_MATCH                                                                               \
+    "-m conntrack --ctstate DNAT -m connmark --mark " SERVICE_TRANSIT_MARK "/" SERVICE_TRANSIT_MARK \
+    " -m comment --comment"
+
 static const struct docker_rule {
-    bool ipv6;
-    const char *direction;
-} docker_rules[] = { { false, "-i" }, { false, "-o" }, { true, "-i" }, { true, "-o" } };
+    const char *match;
+    bool ipv6, is_for_services;
+} docker_rules[] = { { "-i", false, false }, { "-o", false, false }, { TRANSIT_MATCH, false, true },
+                     { "-i", true, false },  { "-o", true, false },  { TRANSIT_MATCH, true, true } };
 
 static bool docker_rule_run(const struct docker_rule *rule, const char *verb, const char *bridge)
 {
-    const char *program = rule->ipv6 ? "ip6tables" : "iptables";
-    const char *const argv[] = {
-        program, "--wait", verb, "DOCKER-USER", rule->direction, bridge, "-j", "ACCEPT", NULL
-    };
+    AUTO(free)
+    char *command =
+        xasprintf("%s --wait %s DOCKER-USER -j ACCEPT %s", rule->ipv6 ? "ip6tables" : "iptables", verb, rule->match);
+    AUTO(strv_free) char **argv = strv_split(command, ' ');
 
+    strv_push(&argv, bridge);
     effect("iptables");
-    return host_command_succeeds(argv);
+    return host_command_succeeds((const char *const *)argv);
 }
 
 bool docker_bridge_exists(void)
@@ -243,10 +251,11 @@ bool docker_bridge_exists(void)
     return if_nametoindex("docker0") != 0;
 }
 
-void docker_admit_bridge(const char *bridge, bool ipv6)
+void docker_admit_bridge(const char *bridge, bool ipv6, bool serves)
 {
     for (size_t i = 0; i < ARRAY_LEN(docker_rules) && docker_bridge_exists(); i++)
-        if ((ipv6 || !docker_rules[i].ipv6) && !docker_rule_run(&docker_rules[i], "-C", bridge))
+        if ((ipv6 || !docker_rules[i].ipv6) && (serves || !docker_rules[i].is_for_services) &&
+            !docker_rule_run(&docker_rules[i], "-C", bridge))
             (void)docker_rule_run(&docker_rules[i], "-I", bridge);
 }
 

@@ -32,5 +32,5 @@ void bridge_host_load_netfilter(void);
 
 /* Docker's firewall drops other forwarded packets. Failures are ignored, because not every Docker has these rules. */
 bool docker_bridge_exists(void);
-void docker_admit_bridge(const char *bridge, bool ipv6); /* It is idempotent. */
+void docker_admit_bridge(const char *bridge, bool ipv6, bool serves); /* It is idempotent. */
 void docker_forget_bridge(const char *bridge);

@@ -129,7 +129,7 @@ static int prepare_bridge(struct bridge_link *l, struct netlink *nl, int *ret_in
         r = netlink_get_link(nl, l->bridge, &bridge, err);
     if (r < 0)
         return r;
-    docker_admit_bridge(l->bridge, bridge_ranges_have(&l->ranges, BRIDGE_IPV6));
+    docker_admit_bridge(l->bridge, bridge_ranges_have(&l->ranges, BRIDGE_IPV6), l->serves);
     l->prepare = true;
     l->enabled_forwarding[BRIDGE_IPV4] = bridge.group != BRIDGE_GROUP_OF_ROUTER;
     l->enabled_forwarding[BRIDGE_IPV6] = bridge_host_enabled_ipv6(&bridge);

@@ -17,6 +17,7 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     uint64_t ingress_bits, egress_bits; /* as in struct rt_network_pod */
     unsigned route_mtu;                 /* of the default routes; 0: that of the interface */
     struct bridge_ranges ranges;
+    bool serves;      /* The node runs the built-in proxy. */
     bool filters;     /* Bridged packets pass the inet hooks. */
     bool prepare;     /* check and complete the bridge even if it is there; the job sets it if it is missing */
     bool strays;      /* pods with addresses of an older range live on: the bridge keeps its own there */

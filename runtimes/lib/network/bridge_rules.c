@@ -205,7 +205,8 @@ static void put_guest_rules(const struct bridge_rules *t, struct buf *ret)
                "\t\tiifname != \"%s\" oifname \"%s\" ct state new ct status & dnat == 0 drop\n",
                t->table, t->bridge, t->bridge);
     if (t->restricts_forwarding[BRIDGE_IPV4] || t->restricts_forwarding[BRIDGE_IPV6])
-        buf_puts(ret, "\t\tmeta iifkind \"bridge\" accept\n\t\tmeta oifkind \"bridge\" accept\n");
+        buf_puts(ret, "\t\tmeta iifkind \"bridge\" accept\n\t\tmeta oifkind \"bridge\" accept\n"
+                      "\t\tct status dnat ct mark & " SERVICE_TRANSIT_MARK " != 0 accept\n");
     for (int f = 0; f < BRIDGE_FAMILIES; f++)
         if (t->restricts_forwarding[f])
             buf_printf(ret, "\t\tmeta nfproto %s drop\n", family_words[f].nfproto);

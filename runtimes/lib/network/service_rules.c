@@ -319,7 +319,14 @@ static void need_refusal(const struct service_rules *r)
     need_base_chain(r, "no_endpoints", "", buf_str(&rules));
     need_base_chain(r, "check_input", "type filter hook input priority -1;",
                     "ct state new iif != lo goto no_endpoints\n");
-    need_base_chain(r, "check_forward", "type filter hook forward priority -1;", "ct state new goto no_endpoints\n");
+    buf_clear(&rules);
+    buf_printf(&rules,
+               "ct state != new accept\n"
+               "meta mark & " MARK
+               " != 0 iifname != \"%s\" oifname != \"%s\" ct mark set ct mark | " SERVICE_TRANSIT_MARK "\n"
+               "goto no_endpoints\n",
+               r->config->bridge, r->config->bridge);
+    need_base_chain(r, "check_forward", "type filter hook forward priority -1;", buf_str(&rules));
     need_base_chain(r, "check_output", "type filter hook output priority 1;",
                     "ct state new jump bypass\nct state new goto no_endpoints\n");
 }

@@ -5,6 +5,8 @@
 #include "service_elements.h"
 
 #define SERVICE_ENTRY_CHAIN "services"
+/* This bit of the conntrack mark lets firewalls recognize a Service's connections that do not pass the bridge. */
+#define SERVICE_TRANSIT_MARK "0x2000"
 
 /* A set or a chain. Its name determines its definition, so frontends share it. */
 struct service_object {

@@ -8,6 +8,7 @@
 #include "base/loop.h"
 #include "base/worker.h"
 #include "fact.h"
+#include "network/services.h"
 #include "node.h"
 
 static struct loop *loop;
@@ -255,6 +256,52 @@ FACT(pods_get_out_beside_docker)
     assert_int_equal(rt_network_uninstall(network, NULL), 0);
     assert_int_equal(count("iptables -S DOCKER-USER | grep -c ACCEPT"), 0);
     assert_int_equal(node_shell(STOP_DOCKER), 0);
+}
+
+static void on_services_synced(void *is_synced, const struct err *err)
+{
+    assert_null(err);
+    *(bool *)is_synced = true;
+}
+
+/* The machine outside is both the client and the other node. Port 30081 is another program's, and stays blocked. */
+FACT(a_node_port_leads_to_another_node_beside_docker_and_a_guest)
+{
+    const struct ip_endpoint backend = { ip_address_parse(NODE_OUTSIDE), 91 };
+    const struct rt_frontend port = { .kind = RT_FRONTEND_NODE_PORT,
+                                      .at = { { .len = 4 }, 30080 },
+                                      .cluster = { &backend, 1 } };
+    AUTO(close) int listener = node_listen("/tmp/ns/outside", SOCK_STREAM, backend.port);
+    bool is_synced = false;
+    char ip[64];
+
+    assert_int_equal(rt_network_uninstall(network, NULL), 0);
+    network = rt_network_free(network);
+    assert_int_equal(node_shell("echo 0 >/proc/sys/net/ipv4/ip_forward && " START_DOCKER " && "
+                                "iptables -t nat -A PREROUTING -p tcp --dport 30081 -j DNAT --to " NODE_OUTSIDE
+                                ":91 && "
+                                "iptables -t nat -A POSTROUTING -p tcp --dport 91 -j MASQUERADE"),
+                     0);
+    assert_int_equal(node_start(loop, &(struct rt_network_config){ .cidr = NODE_CIDR, .guest = true }, &network, NULL),
+                     0);
+    attach_pod("a", NULL, 0, ip);
+    rt_services_enable_forwarding(network);
+    wait_for(
+        "iptables -S DOCKER-USER | grep -q connmark && nft list table inet oarsman0 | grep -q 'nfproto ipv4 drop'");
+    struct rt_services *s = rt_services_new(
+        loop, &(struct rt_services_config){
+                  .table = "services", .bridge = "oarsman0", .on_sync = on_services_synced, .user = &is_synced });
+    rt_services_set(s, "test", &port, 1);
+    rt_services_complete(s);
+    while (!is_synced)
+        (void)loop_once(loop, -1);
+    assert_reached("/tmp/ns/outside", SOCK_STREAM, NODE_ADDRESS, 30080, listener, NODE_ADDRESS);
+    assert_null(node_reach("/tmp/ns/outside", SOCK_STREAM, NODE_ADDRESS, 30081, listener));
+    rt_services_free(s, false);
+    detach_pod("a");
+    assert_int_equal(rt_network_uninstall(network, NULL), 0);
+    assert_int_equal(count("iptables -S DOCKER-USER | grep -c ACCEPT"), 0);
+    assert_int_equal(node_shell("iptables -t nat -F && " STOP_DOCKER), 0);
 }
 
 FACT(a_host_port_is_reached_from_everywhere)
