@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "health.h"
 
+#include "base/clock.h"
 #include "base/httpd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "k8s/time.h"
 
-#define NODE_CHECK "" /* its key */
+/* These two checks have no Service. */
+#define NODE_CHECK   "node"
+#define STATUS_CHECK "status"
 
-enum { NODE_HEALTH_PORT = 10256, CONNECTIONS_MAX = 64, LISTEN_RETRY_MS = 5000 };
+enum { NODE_HEALTH_PORT = 10256, STATUS_PORT = 10249, FIXED_CHECKS = 2, CONNECTIONS_MAX = 64, LISTEN_RETRY_MS = 5000 };
 
 struct health_check {
     const struct proxy_health *health;
@@ -34,13 +38,27 @@ static void serve_node_check(void *user, struct httpd_request *r)
 {
     const struct health_check *c = user;
     const struct proxy_health *h = c->health;
+    char updated[K8S_TIME_TEXT_BYTES], now[K8S_TIME_TEXT_BYTES];
     AUTO(free)
-    char *json = xasprintf("{\"healthy\":%s,\"nodeEligible\":%s}", boolean(h->in_sync), boolean(!h->leaving));
+    char *json = xasprintf("{\"lastUpdated\":\"%s\",\"currentTime\":\"%s\",\"nodeEligible\":%s,\"healthy\":%s}",
+                           k8s_time_print(h->synced_wall_ns, 6, updated), k8s_time_print(clock_wall_ns(), 6, now),
+                           boolean(!h->leaving), boolean(h->in_sync));
 
     if (str_eq(httpd_request_path(r), "/healthz"))
         respond(r, h->in_sync && !h->leaving, json);
     else if (str_eq(httpd_request_path(r), "/livez"))
         respond(r, h->in_sync, json);
+    else
+        httpd_answer_text(r, 404, "404 page not found\n");
+}
+
+static void serve_proxy_status(void *user, struct httpd_request *r)
+{
+    (void)user;
+    if (str_eq(httpd_request_path(r), "/proxyMode"))
+        httpd_answer_text(r, 200, "nftables");
+    else if (str_eq(httpd_request_path(r), "/healthz"))
+        httpd_answer_text(r, 200, "ok");
     else
         httpd_answer_text(r, 404, "404 page not found\n");
 }
@@ -68,16 +86,22 @@ static void health_on_listen(struct loop_timer *t)
     struct health_check *c;
 
     map_each(c, &h->checks) {
-        const struct httpd_opts opts = { .serve = str_eq(c->service, NODE_CHECK) ? serve_node_check
-                                                                                 : serve_service_check,
+        const bool is_status = str_eq(c->service, STATUS_CHECK);
+        const struct httpd_opts opts = { .serve = is_status                        ? serve_proxy_status
+                                                  : str_eq(c->service, NODE_CHECK) ? serve_node_check
+                                                                                   : serve_service_check,
                                          .user = c };
-        const struct httpd_listen at = { .address = "::", .port = c->port, .connections_max = CONNECTIONS_MAX };
+        const struct httpd_listen at = {
+            .address = is_status ? "127.0.0.1" : "::", .port = c->port, .connections_max = CONNECTIONS_MAX
+        };
         struct err err = ERR_INIT;
 
         if (!c->port || c->server ||
             (httpd_new(h->loop, &opts, &c->server, &err) == 0 && httpd_listen(c->server, &at, &err) == 0))
             continue;
         c->server = httpd_free(c->server);
+        if (is_status || map_len(&h->checks) == FIXED_CHECKS) /* No load balancer needs the port. */
+            continue;
         if (!TAKE(c->warned, true))
             log_warn("proxy", "cannot serve the health checks of load balancers, retrying",
                      "service=" LOG_Q " error=" LOG_Q, LOG_QUOTE(c->service), LOG_QUOTE(err.msg));
@@ -110,20 +134,18 @@ static struct health_check *health_get_check(struct proxy_health *h, const char 
 
 void proxy_health_update(struct proxy_health *h, const char *service, const struct proxy_plan *plan)
 {
-    if (plan->load_balancer) {
+    if (plan->load_balancer)
         health_get_check(h, service, plan->health_port)->endpoints = plan->healthy_local;
-        (void)health_get_check(h, NODE_CHECK, NODE_HEALTH_PORT);
-        return;
-    }
-    health_check_free(map_remove(&h->checks, service));
-    if (map_len(&h->checks) == 1)
-        health_check_free(map_remove(&h->checks, NODE_CHECK));
+    else
+        health_check_free(map_remove(&h->checks, service));
 }
 
 bool proxy_health_set_in_sync(struct proxy_health *h, bool in_sync)
 {
     const bool begins = !TAKE(h->in_sync, in_sync) && in_sync;
 
+    if (in_sync)
+        h->synced_wall_ns = clock_wall_ns();
     if (begins)
         loop_timer_start(&h->listen, 0);
     return begins;
@@ -133,6 +155,8 @@ void proxy_health_init(struct proxy_health *h, struct loop *loop)
 {
     *h = (struct proxy_health){ .loop = loop };
     loop_timer_init(&h->listen, loop, "health check ports", health_on_listen);
+    (void)health_get_check(h, NODE_CHECK, NODE_HEALTH_PORT);
+    (void)health_get_check(h, STATUS_CHECK, STATUS_PORT);
 }
 
 void proxy_health_done(struct proxy_health *h)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * health.h - answers the health checks of load balancers as kube-proxy does: each Service's healthCheckNodePort, and
- * port 10256 for the node as a whole. That one is open only while the cluster has a Service of type LoadBalancer.
+ * port 10256 for the node as a whole. Port 10249 tells local programs the proxy's mode.
  */
 #pragma once
 
@@ -13,8 +13,9 @@ struct proxy_health {
     bool leaving; /* The Node is about to be deleted. */
     /* private */
     bool in_sync;
+    int64_t synced_wall_ns;
     struct loop *loop;
-    struct map checks; /* one for each load balancer, and one for the node */
+    struct map checks; /* one for each load balancer, and two for the node */
     struct loop_timer listen;
 };
 
