@@ -12,6 +12,8 @@
  * Every packet is checked, and a reply is checked with its ends swapped. Accepting established connections would be
  * cheaper, but they would outlive a new policy, and a pod would inherit those of the last owner of its address.
  *
+ * With fixed UDP ports at both ends, conntrack takes the server's own requests for replies, and they keep the entry alive. A denied reply therefore swaps the roles of the two ends, as if the entry had expired.
+ *
  * The inet hooks cannot see which port of the bridge receives a frame. The bridge table therefore delivers to an
  * isolated pod only what is sent to its own address, which excludes broadcast and multicast.
  */
@@ -24,6 +26,9 @@
 #include "service_elements.h"
 
 #define ACCEPT_NEIGHBOUR_DISCOVERY "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ip6 hoplimit 255 accept\n"
+/* The conntrack mark of a flow with swapped roles. It is a whole value, because another program could set a bit. */
+#define SWAPPED      "0x4f00004f"
+#define IS_PLAIN_UDP "meta l4proto udp ct status & (snat | dnat) == 0"
 
 static const struct policy_family {
     const char *header, *suffix;
@@ -47,6 +52,14 @@ static struct packet_view packet_view(enum rt_policy_direction direction, bool i
                                  .server_port = is_reply ? "sport" : "dport" };
 }
 
+static void write_if_reply(const char *verdict, struct buf *out)
+{
+    buf_printf(out,
+               "ct direction reply ct mark != " SWAPPED " %s\n"
+               "ct mark " SWAPPED " ct direction original %s\n",
+               verdict, verdict);
+}
+
 /* ---- The fixed part ---- */
 
 static void write_dispatch(enum rt_policy_direction direction, bool is_reply, struct buf *out)
@@ -60,6 +73,7 @@ static void write_dispatch(enum rt_policy_direction direction, bool is_reply, st
 static void write_forward_hook(enum rt_policy_direction direction, const char *bridge, struct buf *out)
 {
     const char *name = direction_names[direction];
+    AUTO(free) char *replies = xasprintf("goto check-%s-replies", name);
 
     for (const struct policy_family *f = policy_families; f->header; f++)
         buf_printf(out, "map %s-%s { type ip%s_addr : verdict; }\n", name, f->suffix, f->suffix);
@@ -69,10 +83,28 @@ static void write_forward_hook(enum rt_policy_direction direction, const char *b
                "}\nchain check-%s {\n"
                "type filter hook forward priority 0; policy accept;\n"
                "ct state related accept\n"
-               "iifname \"%s\" oifname \"%s\" jump on-bridge\n"
-               "ct direction reply goto check-%s-replies\n",
-               name, bridge, bridge, name);
+               "iifname \"%s\" oifname \"%s\" jump on-bridge\n",
+               name, bridge, bridge);
+    write_if_reply(replies, out);
     write_dispatch(direction, false, out);
+    buf_puts(out, "}\n");
+}
+
+/* The node's own packets are checked only to swap the roles. They have no input interface, and always pass. */
+static void write_role_swap(const char *bridge, struct buf *out)
+{
+    buf_printf(out,
+               "chain swap-roles {\n"
+               "ct mark " SWAPPED " ct mark set 0 return\n"
+               "ct mark 0 ct mark set " SWAPPED "\n"
+               "}\nchain denied-reply {\n" IS_PLAIN_UDP " jump swap-roles\n"
+               "meta iif 0 accept\n"
+               "drop\n"
+               "}\nchain from-node {\n"
+               "type filter hook output priority 0; policy accept;\n"
+               "oifname != \"%s\" accept\n",
+               bridge);
+    write_if_reply(IS_PLAIN_UDP " goto check-egress-replies", out);
     buf_puts(out, "}\n");
 }
 
@@ -100,13 +132,14 @@ void policy_rules_write_base(const char *table, const char *bridge, struct buf *
     buf_puts(out, "}\n");
     write_forward_hook(RT_EGRESS, bridge, out);
     write_forward_hook(RT_INGRESS, bridge, out);
+    write_role_swap(bridge, out);
     buf_printf(out,
                "chain " POLICY_WATCHED_CHAIN " {\n"
                "type filter hook input priority %d; policy accept;\n"
                "iifname != \"%s\" accept\n"
-               "ct state related accept\n"
-               "ct direction reply accept\n" ACCEPT_NEIGHBOUR_DISCOVERY,
+               "ct state related accept\n" ACCEPT_NEIGHBOUR_DISCOVERY,
                RT_POLICY_INPUT_PRIORITY, bridge);
+    write_if_reply("accept", out);
     write_dispatch(RT_EGRESS, false, out);
     buf_puts(out, "}\n}\n");
     write_bridge_table(table, out);
@@ -189,10 +222,11 @@ static void write_direction(const struct namespace_writer *w, enum rt_policy_dir
     const struct packet_view view = packet_view(direction, is_reply);
     AUTO(free) char *entry = policy_rules_chain(w->name, direction);
     AUTO(free) char *chain = xasprintf("%s%s", entry, is_reply ? "/replies" : "");
+    AUTO(free) char *replies = xasprintf("goto %s/replies", entry);
     AUTO(buf_done) struct buf body = BUF_TEXT;
 
     if (!is_reply)
-        buf_printf(&body, "ct direction reply goto %s/replies\n", entry);
+        write_if_reply(replies, &body);
     for (size_t i = 0; i < w->len; i++) {
         const struct rt_policy_rule *rule = &w->rules[i];
 
@@ -210,7 +244,7 @@ static void write_direction(const struct namespace_writer *w, enum rt_policy_dir
         buf_puts(w->out, "}\n");
     }
     begin_policy_chain(w, chain);
-    buf_printf(w->out, "%scounter drop\n}\n", buf_str(&body));
+    buf_printf(w->out, "%scounter %s\n}\n", buf_str(&body), is_reply ? "goto denied-reply" : "drop");
 }
 
 void policy_rules_write_namespace(const char *namespace_, const struct rt_policy_rule *rules, size_t len,

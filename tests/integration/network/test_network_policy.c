@@ -311,6 +311,56 @@ FACT(a_new_policy_cuts_an_established_flow_in_both_directions)
     }
 }
 
+static void expect_datagram(int from, int to, bool is_expected)
+{
+    char byte = 0;
+
+    assert_int_equal(send(from, &byte, 1, 0), 1);
+    assert_int_equal(arrives(to, is_expected), is_expected);
+    (void)recv(to, &byte, 1, 0);
+}
+
+static int open_with_fixed_ports(char name, char peer, int v6)
+{
+    const int fd = open_at(name, 'u', v6 ? "::" : "0.0.0.0", 7946);
+    struct addrinfo *a;
+
+    assert_int_equal(getaddrinfo(host(peer)->addresses[v6], "7946", NULL, &a), 0);
+    assert_int_equal(connect(fd, a->ai_addr, a->ai_addrlen), 0);
+    freeaddrinfo(a);
+    return fd;
+}
+
+FACT(a_udp_flow_with_fixed_ports_passes_to_the_end_that_may_open_it)
+{
+    for (int i = 0; i < 4; i++) {
+        const bool is_node = i >= 2;
+        const char name = is_node ? 'n' : 'b';
+        AUTO(close) int a = open_with_fixed_ports('a', name, i % 2), peer = open_with_fixed_ports(name, 'a', i % 2);
+
+        set_policy("x", "p", INGRESS(""));
+        (void)commit();
+        expect_datagram(a, peer, true);
+        set_policy("x", "p", EGRESS(""));
+        (void)commit();
+        expect_datagram(a, peer, false);
+        expect_datagram(peer, a, is_node);
+        expect_datagram(peer, a, true);
+        expect_datagram(a, peer, true);
+        if (is_node)
+            continue;
+        set_policy("x", "p", DENY_ALL);
+        (void)commit();
+        for (int k = 0; k < 8; k++)
+            expect_datagram(k & 2 ? peer : a, k & 2 ? a : peer, false);
+        set_policy("x", "p", INGRESS(""));
+        (void)commit();
+        expect_datagram(a, peer, false);
+        expect_datagram(a, peer, true);
+        expect_datagram(peer, a, true);
+    }
+}
+
 FACT(an_isolated_pod_neither_sends_nor_receives_broadcast_and_multicast)
 {
     static const char *const groups[] = { "10.85.255.255", "255.255.255.255", "224.0.0.1" };
