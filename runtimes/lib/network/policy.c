@@ -15,6 +15,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/work.h"
 #include "network_internal.h"
 #include "nft_transaction.h"
 #include "policy_internal.h"
@@ -37,13 +38,21 @@ struct rt_policy {
     struct backoff backoff;
     struct loop_timer retry;
 
-    int socket; /* -1 before the first change of elements */
+    int socket; /* -1 before the first change of elements, and while a job has it */
+    struct elements_job *job;
     struct nft_watch watch;
     struct nft_runner runner;
     struct nft_batch batch;
     char *steps[COMMIT_STEPS_MAX]; /* the input for each run of nft in the current commit */
     size_t steps_len, next_step;   /* steps_len is 0 between commits. */
     bool is_deleting;
+};
+
+struct elements_job {
+    struct work work;
+    struct rt_policy *policy; /* NULL if that has been freed */
+    struct nft_transaction inet, bridge;
+    int socket;
 };
 
 /* ---- The kernel's state ---- */
@@ -209,35 +218,69 @@ static void policy_commit_with_nft(struct rt_policy *p)
         policy_run_step(p);
 }
 
-/* Returns false if nft must do it. nft then also reports any error that persists. */
+/* ---- Commits of elements. They block while any other commit on the machine is in progress. ---- */
+
+static int elements_job_run(void *request, struct err *err)
+{
+    struct elements_job *job = request;
+
+    if (job->socket < 0)
+        job->socket = nft_socket_open(err);
+    if (job->socket < 0 || nft_transaction_commit(&job->inet, job->socket, err) < 0)
+        return err->code;
+    return nft_transaction_commit(&job->bridge, job->socket, err);
+}
+
+/* After a failure, nft replaces the table and reports any error that persists. */
+static void elements_job_done(void *user, const struct err *err)
+{
+    struct elements_job *job = user;
+    struct rt_policy *p = job->policy;
+    AUTO(close) int fd = job->socket;
+
+    nft_transaction_done(&job->inet);
+    nft_transaction_done(&job->bridge);
+    if (!p)
+        return;
+    p->job = NULL;
+    p->socket = TAKE_FD(fd);
+    p->is_outdated |= err != NULL;
+    if (!p->is_outdated)
+        policy_end_commit(p, NULL);
+    p->changed(p->user);
+}
+
+/* Returns false if nft must do it. */
 static bool policy_commit_elements(struct rt_policy *p)
 {
-    AUTO(nft_transaction_done) struct nft_transaction inet = NFT_TRANSACTION_INIT(NFPROTO_INET, p->name);
-    AUTO(nft_transaction_done) struct nft_transaction bridge = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, p->name);
-    struct err err = ERR_INIT;
+    struct nft_transaction inet = NFT_TRANSACTION_INIT(NFPROTO_INET, p->name);
+    struct nft_transaction bridge = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, p->name);
 
     if (p->is_outdated || !policy_table_encode_changes(p->table, &inet, &bridge))
         return false;
-    if (p->socket < 0)
-        p->socket = nft_socket_open(&err);
-    if (p->socket < 0)
-        return false;
-    p->is_outdated = nft_transaction_commit(&inet, p->socket, &err) < 0 ||
-                     nft_transaction_commit(&bridge, p->socket, &err) < 0;
-    return !p->is_outdated;
+    struct elements_job *job = p->job = work_new(sizeof(*job));
+
+    inet.table = bridge.table = arena_strdup(job->work.arena, p->name);
+    job->policy = p;
+    job->inet = inet;
+    job->bridge = bridge;
+    job->socket = TAKE_FD(p->socket);
+    work_start(&job->work, p->network->loop, WORKER_RUNTIME, elements_job_run, elements_job_done, job);
+    return true;
 }
 
 /* ---- The interface ---- */
 
 void rt_policy_commit(struct rt_policy *p)
 {
-    if (p->steps_len || loop_timer_running(&p->retry) || !(p->is_outdated || policy_table_has_changes(p->table)))
+    if (p->steps_len || p->job || loop_timer_running(&p->retry) ||
+        !(p->is_outdated || policy_table_has_changes(p->table)))
         return;
     p->started++;
     p->is_deleting = policy_table_is_empty(p->table);
-    if ((p->is_deleting && !p->has_table) || policy_commit_elements(p))
+    if (p->is_deleting && !p->has_table)
         policy_end_commit(p, NULL);
-    else
+    else if (!policy_commit_elements(p))
         policy_commit_with_nft(p);
     policy_table_mark_committed(p->table);
 }
@@ -304,6 +347,8 @@ struct rt_policy *rt_policy_free(struct rt_policy *p)
 {
     if (!p)
         return NULL;
+    if (p->job)
+        p->job->policy = NULL;
     loop_timer_stop(&p->retry);
     nft_watch_stop(&p->watch);
     nft_runner_done(&p->runner);

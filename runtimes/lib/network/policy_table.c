@@ -13,7 +13,7 @@
 #include "nft_transaction.h"
 #include "policy_internal.h"
 
-#define LIMIT_POLICY_INLINE_CHANGES 1000 /* elements that the event loop commits itself; nft commits more */
+#define LIMIT_POLICY_INLINE_CHANGES 1000 /* elements in one netlink transaction; nft commits more */
 
 enum { SET_NAME_BYTES = 32, ELEMENT_KEY_BYTES = 32, ELEMENTS_PER_COMMAND = 250 };
 

@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
+#include <sys/resource.h>
 
 #include "base/loop.h"
 #include "fact_object.h"
@@ -112,19 +113,21 @@ static bool is_installed(void)
     return rt_policy_is_installed(kernel, rt_policy_generation(kernel));
 }
 
-/* Returns whether the commit was complete at once. */
+/* Returns whether the commit did without nft, whose page faults would count as those of a child. */
 static bool commit(void)
 {
-    policy_plan_update(plan);
-    rt_policy_commit(kernel);
-    const bool was_immediate = is_installed();
+    struct rusage before, after;
 
+    assert_int_equal(getrusage(RUSAGE_CHILDREN, &before), 0);
+    policy_plan_update(plan);
     while (!is_installed()) {
+        rt_policy_commit(kernel);
         (void)loop_once(loop, 10);
         if (rt_policy_status(kernel).error)
             fail_msg("%s", rt_policy_status(kernel).error);
     }
-    return was_immediate;
+    assert_int_equal(getrusage(RUSAGE_CHILDREN, &after), 0);
+    return before.ru_minflt == after.ru_minflt;
 }
 
 static void start_agent(void)
@@ -289,6 +292,10 @@ FACT(pods_change_without_nft)
     set_pod(&successor, "a");
     assert_true(commit());
     expect("a reused address", "+bat81 -bat80");
+    assert_int_equal(node_shell("nft flush set inet oarsman0-policies hairpin-v4"), 0);
+    set_pod(&successor, "other");
+    assert_false(commit());
+    expect("a failed transaction", "+bat80");
 }
 
 FACT(a_new_policy_cuts_an_established_flow_in_both_directions)

@@ -15,8 +15,8 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
                   struct rt_policy **ret, struct err *err);
 struct rt_policy *rt_policy_free(struct rt_policy *p); /* NULL */
 
-/* Sends the table's changes to the kernel: at once if only a few elements have changed, and otherwise through nft in
- * the background. It does nothing during another commit, or during the back-off after a failed one. */
+/* Sends the table's changes to the kernel in the background: over netlink if only a few elements have changed, and
+ * otherwise through nft. It does nothing during another commit, or during the back-off after a failed one. */
 void rt_policy_commit(struct rt_policy *p);
 /* Returns a positive number that stands for the table's present content. */
 uint64_t rt_policy_generation(const struct rt_policy *p);
