@@ -52,6 +52,33 @@ static struct policy_peer_list peers_of_rule(const struct k8s_network_policy_rul
                                    : (struct policy_peer_list){ rule->to.items, rule->to.len };
 }
 
+static unsigned peers_needed_by(const struct k8s_network_policy_peer *peer)
+{
+    const struct k8s_label_selector *namespaces = peer->namespace_selector;
+
+    if (namespaces && (namespaces->match_labels.len || namespaces->match_expressions.len))
+        return PEERS_PODS | PEERS_NAMESPACES;
+    return namespaces || peer->pod_selector ? PEERS_PODS : 0;
+}
+
+unsigned policy_needed_peers(const struct k8s_network_policy *policy, enum rt_policy_direction direction)
+{
+    const struct policy_rule_list rules = rules_of_policy(policy, direction);
+    unsigned needed = 0;
+
+    for (size_t i = 0; i < rules.len; i++) {
+        const struct k8s_network_policy_rule *rule = &rules.items[i];
+        const struct policy_peer_list peers = peers_of_rule(rule, direction);
+
+        for (size_t k = 0; k < peers.len; k++)
+            needed |= peers_needed_by(&peers.items[k]);
+        for (size_t k = 0; direction == RT_EGRESS && k < rule->ports.len; k++)
+            if (rule->ports.items[k].port.has && !rule->ports.items[k].port.is_int)
+                needed |= PEERS_PODS;
+    }
+    return needed;
+}
+
 static const struct rt_policy_set *compile_selection(struct policy_compiler *c, struct policy_selection selection)
 {
     return policy_group_use(c->plan, c->ns, c->policy, selection);

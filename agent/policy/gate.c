@@ -24,8 +24,6 @@ bool policy_may_commit(const struct policy_state *s)
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++) {
         const struct policy_source_state *source = &s->sources[i];
 
-        if (source->data == DATA_AWAITED && !source->failed_boot_ns)
-            return false;
         if (s->kernel.is_inherited && (source->data == DATA_AWAITED || source->data == DATA_OLD_SNAPSHOT) &&
             !source->stays_forbidden)
             return false;
@@ -44,6 +42,12 @@ bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns
     if (!arrival_boot_ns || source->stays_forbidden)
         return true;
     return source->data == DATA_LISTED && (!source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns);
+}
+
+/* After a failure, rules go on without the peers. */
+bool policy_awaits_list(const struct policy_source_state *source)
+{
+    return source->data <= DATA_AWAITED && !source->failed_boot_ns;
 }
 
 bool policy_has_failing_watch(const struct policy_state *s)

@@ -43,6 +43,7 @@ struct policy_start {
 };
 
 bool policy_knows_policies(const struct policy_state *s);
+bool policy_awaits_list(const struct policy_source_state *source);
 bool policy_has_failing_watch(const struct policy_state *s);
 bool policy_may_commit(const struct policy_state *s);
 /* Returns whether the known policies are recent enough for a pod that arrived at this time. */

@@ -64,26 +64,44 @@ void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struc
 
 /* ---- Pods ---- */
 
-static bool is_selected_by_policy(const struct policy_namespace *ns, const struct policy_pod *pod,
-                                  enum rt_policy_direction direction)
+static void set_needed_peers(struct policy_plan *plan, struct policy_pod *pod, unsigned peers)
+{
+    const unsigned old = TAKE(pod->needed_peers, peers);
+
+    plan->needing_pods += (peers & PEERS_PODS) != 0;
+    plan->needing_pods -= (old & PEERS_PODS) != 0;
+    plan->needing_namespaces += (peers & PEERS_NAMESPACES) != 0;
+    plan->needing_namespaces -= (old & PEERS_NAMESPACES) != 0;
+}
+
+/* Returns whether the policies that select the pod need missing peers. */
+static bool match_policies(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod)
 {
     const struct k8s_object *object;
+    unsigned peers = 0;
 
+    if (!pod->is_local)
+        return false;
+    memset(pod->is_selected, 0, sizeof(pod->is_selected));
     map_each(object, &ns->policies) {
         const struct k8s_network_policy *policy = k8s_object_get(object);
 
-        if (policy_has_direction(policy, direction) &&
-            k8s_label_selector_matches(&policy->spec.pod_selector, pod->labels))
-            return true;
+        if (!k8s_label_selector_matches(&policy->spec.pod_selector, pod->labels))
+            continue;
+        for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++) {
+            pod->is_selected[direction] |= policy_has_direction(policy, direction);
+            peers |= policy_needed_peers(policy, direction);
+        }
     }
-    return false;
+    set_needed_peers(plan, pod, peers);
+    return peers & plan->missing_peers;
 }
 
 static void update_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
-                             bool exists)
+                             const bool wanted[RT_DIRECTION_NR])
 {
     for (enum rt_policy_direction direction = 0; pod->is_local && direction < RT_DIRECTION_NR; direction++) {
-        const bool is_isolated = exists && is_selected_by_policy(ns, pod, direction);
+        const bool is_isolated = wanted[direction];
 
         if (TAKE(pod->is_isolated[direction], is_isolated) == is_isolated || !pod->link)
             continue;
@@ -103,16 +121,20 @@ void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const
     if (pod) {
         ns->local_pods += pod->is_local;
         policy_groups_count(plan, ns, pod, 1);
-        update_isolation(plan, ns, pod, true);
+        if (match_policies(plan, ns, pod) || (pod->is_local && map_len(&ns->policies) && !ns->has_rules))
+            namespace_mark_dirty(plan, ns);
+        if (!list_linked(&ns->dirty))
+            update_isolation(plan, ns, pod, pod->is_selected);
+        else if (old)
+            update_isolation(plan, ns, pod, old->is_isolated);
     }
     if (old) {
         ns->local_pods -= old->is_local;
         policy_groups_count(plan, ns, old, -1);
-        update_isolation(plan, ns, old, false);
+        update_isolation(plan, ns, old, (const bool[RT_DIRECTION_NR]){ false });
+        set_needed_peers(plan, old, 0);
         policy_pod_free(old);
     }
-    if (ns->local_pods && map_len(&ns->policies) && !ns->has_rules)
-        namespace_mark_dirty(plan, ns);
     namespace_free_if_unused(plan, ns);
 }
 
@@ -132,8 +154,14 @@ void policy_plan_set_policy(struct policy_plan *plan, const char *namespace_, co
 /* The old groups are released last, so that those which are still used keep their members. */
 static void namespace_update(struct policy_plan *plan, struct policy_namespace *ns)
 {
-    struct map old_groups = TAKE(ns->used_groups, (struct map)MAP_INIT);
     struct policy_pod *pod;
+    bool awaits_peers = false;
+
+    map_each(pod, &ns->pods)
+        awaits_peers |= match_policies(plan, ns, pod);
+    if (awaits_peers)
+        return;
+    struct map old_groups = TAKE(ns->used_groups, (struct map)MAP_INIT);
 
     list_remove(&ns->dirty);
     list_remove(&ns->oversized);
@@ -145,7 +173,7 @@ static void namespace_update(struct policy_plan *plan, struct policy_namespace *
         list_push_back(&plan->oversized, &ns->oversized);
     map_destroy(&old_groups, policy_group_unref);
     map_each(pod, &ns->pods)
-        update_isolation(plan, ns, pod, true);
+        update_isolation(plan, ns, pod, pod->is_selected);
     namespace_free_if_unused(plan, ns);
 }
 
@@ -173,14 +201,26 @@ void policy_plan_update(struct policy_plan *plan)
 
 /* ---- The plan ---- */
 
-bool policy_plan_needs_pods(const struct policy_plan *plan)
+void policy_plan_set_missing_peers(struct policy_plan *plan, unsigned peers)
 {
-    return plan->remote_groups;
+    plan->missing_peers = peers;
 }
 
-bool policy_plan_needs_namespaces(const struct policy_plan *plan)
+bool policy_plan_uses(const struct policy_plan *plan, enum policy_peers peers)
 {
-    return plan->labelled_groups;
+    return (peers == PEERS_PODS ? plan->remote_groups : plan->labelled_groups) > 0;
+}
+
+bool policy_plan_needs(const struct policy_plan *plan, enum policy_peers peers)
+{
+    return (peers == PEERS_PODS ? plan->needing_pods : plan->needing_namespaces) > 0;
+}
+
+bool policy_plan_awaits_peers(const struct policy_plan *plan, const char *namespace_)
+{
+    const struct policy_namespace *ns = map_get(&plan->namespaces, namespace_);
+
+    return ns && list_linked(&ns->dirty);
 }
 
 const char *policy_plan_oversized(const struct policy_plan *plan)

@@ -29,9 +29,13 @@ void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struc
 /* Takes the pod, which stays valid until its key is set again. */
 void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const char *key, struct policy_pod *pod);
 
+/* Names the enum policy_peers that have not been listed. Rules without them would cut allowed connections, so a namespace whose local pods need them keeps its earlier rules. */
+void policy_plan_set_missing_peers(struct policy_plan *plan, unsigned peers);
+
 /* Compiles the namespaces whose policies have changed. It must precede a commit of the table, and the calls below. */
 void policy_plan_update(struct policy_plan *plan);
-bool policy_plan_needs_pods(const struct policy_plan *plan); /* those of other nodes */
-bool policy_plan_needs_namespaces(const struct policy_plan *plan);
+bool policy_plan_uses(const struct policy_plan *plan, enum policy_peers peers);  /* in any rule */
+bool policy_plan_needs(const struct policy_plan *plan, enum policy_peers peers); /* for a local pod */
+bool policy_plan_awaits_peers(const struct policy_plan *plan, const char *namespace_);
 /* Returns a namespace whose policies exceed the limits, or NULL. */
 const char *policy_plan_oversized(const struct policy_plan *plan);

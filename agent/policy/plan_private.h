@@ -27,8 +27,10 @@ struct policy_plan {
     struct list cluster_groups;   /* those that select pods of any namespace */
     struct list dirty, oversized; /* struct policy_namespace */
     size_t policies;
-    int64_t members, checked_members;      /* of all groups, now and at the last check of the limit */
-    size_t remote_groups, labelled_groups; /* those that need other nodes' pods, and the labels of namespaces */
+    int64_t members, checked_members;        /* of all groups, now and at the last check of the limit */
+    size_t remote_groups, labelled_groups;   /* those that need other nodes' pods, and the labels of namespaces */
+    size_t needing_pods, needing_namespaces; /* local pods */
+    unsigned missing_peers;
 };
 
 /* ---- groups.c: a group is the set of the pods that match a selection. Equal selections share one. ---- */
@@ -53,5 +55,6 @@ void policy_groups_count(struct policy_plan *plan, struct policy_namespace *ns, 
 /* ---- compile.c ---- */
 
 bool policy_has_direction(const struct k8s_network_policy *policy, enum rt_policy_direction direction);
+unsigned policy_needed_peers(const struct k8s_network_policy *policy, enum rt_policy_direction direction);
 /* Sets the namespace's rules in the table. Returns false if it has left out a policy because of the limits. */
 bool policy_compile(struct policy_plan *plan, struct policy_namespace *ns);

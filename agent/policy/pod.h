@@ -37,6 +37,9 @@ JSON_STRUCT(peer_pod, PEER_POD_FIELDS);
 #define PEER_NAMESPACE_FIELDS(F) F(embed, peer_metadata, metadata, "metadata", 0)
 JSON_STRUCT(peer_namespace, PEER_NAMESPACE_FIELDS);
 
+/* What rules can need to know about the cluster: the pods of other nodes, and the labels of namespaces. */
+enum policy_peers { PEERS_PODS = 1, PEERS_NAMESPACES = 2 };
+
 struct policy_pod {
     struct k8s_object *object; /* holds the namespace, the labels and the ports */
     const char *namespace_;
@@ -47,7 +50,10 @@ struct policy_pod {
     size_t addresses_len;
     char *link; /* NULL unless the pod is on this node's bridge */
     bool is_local;
-    bool is_isolated[RT_DIRECTION_NR]; /* set by the plan, for local pods */
+    /* The plan sets the rest, for local pods. */
+    bool is_selected[RT_DIRECTION_NR];
+    bool is_isolated[RT_DIRECTION_NR]; /* It lags behind is_selected while the namespace waits for peers. */
+    unsigned needed_peers;
 };
 
 /* object is a peer_pod or NULL. Returns NULL if the pod has no address of its own. */

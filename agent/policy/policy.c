@@ -56,6 +56,14 @@ static char *policy_marker_path(const char *state_dir)
     return xasprintf("%s/has-network-policies", state_dir);
 }
 
+static void update_missing_peers(struct policy_agent *a)
+{
+    const unsigned pods = policy_awaits_list(&a->sources[WATCH_PEER_PODS].state) ? PEERS_PODS : 0;
+    const unsigned namespaces = policy_awaits_list(&a->sources[WATCH_NAMESPACES].state) ? PEERS_NAMESPACES : 0;
+
+    policy_plan_set_missing_peers(a->plan, pods | namespaces);
+}
+
 /* Brings the plan up to date, unless it has only a part of the first list. */
 static struct policy_state policy_agent_observe(struct policy_agent *a)
 {
@@ -67,9 +75,10 @@ static struct policy_state policy_agent_observe(struct policy_agent *a)
     };
 
     if (a->sources[WATCH_POLICIES].state.data > DATA_AWAITED) {
+        update_missing_peers(a);
         policy_plan_update(a->plan);
-        policy_source_set_needed(&a->sources[WATCH_PEER_PODS], policy_plan_needs_pods(a->plan));
-        policy_source_set_needed(&a->sources[WATCH_NAMESPACES], policy_plan_needs_namespaces(a->plan));
+        policy_source_follow_plan(&a->sources[WATCH_PEER_PODS], PEERS_PODS);
+        policy_source_follow_plan(&a->sources[WATCH_NAMESPACES], PEERS_NAMESPACES);
         s.oversized = policy_plan_oversized(a->plan);
     }
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
@@ -96,6 +105,7 @@ static void local_pod_plan(struct policy_agent *a, struct local_pod *pod, struct
 {
     AUTO(free) char *key = xasprintf("/%s", pod->uid);
 
+    update_missing_peers(a);
     policy_plan_set_pod(a->plan, (planned ? planned : pod->planned)->namespace_, key, planned);
     pod->planned = planned;
     pass_schedule(&a->pass);
@@ -178,11 +188,13 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
         return true;
     const struct policy_state state = policy_agent_observe(a);
     const uint64_t generation = pod->generation ? pod->generation : rt_policy_generation(a->kernel);
+    const bool is_selected = pod->planned->is_selected[RT_INGRESS] || pod->planned->is_selected[RT_EGRESS];
+    const bool is_planned = !is_selected || !policy_plan_awaits_peers(a->plan, pod->planned->namespace_);
     struct policy_start start = {
         .arrival_boot_ns = arrival_boot_ns,
-        .is_isolated = pod->planned->is_isolated[RT_INGRESS] || pod->planned->is_isolated[RT_EGRESS],
+        .is_isolated = is_selected,
         .is_on_bridge = pod->planned->link,
-        .is_installed = rt_policy_is_installed(a->kernel, generation),
+        .is_installed = is_planned && rt_policy_is_installed(a->kernel, generation),
     };
 
     for (size_t i = 0; state.kernel.has_table && i < pod->planned->addresses_len; i++)
@@ -193,7 +205,7 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
             rt_policy_lacks_addresses(a->kernel, pod->planned->addresses, pod->planned->addresses_len);
     const bool may_start = policy_may_start(&state, &start, ret_warning);
 
-    pod->generation = !may_start && policy_is_current_for(&state, arrival_boot_ns) ? generation : 0;
+    pod->generation = !may_start && is_planned && policy_is_current_for(&state, arrival_boot_ns) ? generation : 0;
     list_remove(&pod->waiting);
     if (!may_start)
         list_push_back(&a->waiting, &pod->waiting);

@@ -8,6 +8,7 @@
 
 enum {
     PEER_BATCH_MS = 10,
+    PEER_IDLE_MS = 600000,      /* Short-lived pods must not cause a list of all pods each. */
     FORBIDDEN_GRACE_MS = 15000, /* An API server refuses requests until it has loaded its RBAC rules. */
 };
 
@@ -123,4 +124,21 @@ void policy_source_set_needed(struct policy_source *s, bool is_needed)
     for (size_t i = 0; k8s_watch_next(&s->watch, &i, &object);)
         source_feed_plan(s, k8s_object_id(object), NULL);
     k8s_watch_discard(&s->watch);
+}
+
+void policy_source_follow_plan(struct policy_source *s, enum policy_peers peers)
+{
+    if (policy_plan_needs(s->plan, peers)) {
+        s->is_idle = false;
+        policy_source_set_needed(s, true);
+        return;
+    }
+    if (!TAKE(s->is_idle, true))
+        pass_set_deadline(s->pass, &s->idle_end_boot_ms, PEER_IDLE_MS);
+    const bool has_expired = pass_is_due(s->pass, &s->idle_end_boot_ms);
+
+    if (has_expired) /* Only a started watch can discard the snapshot of an earlier agent. */
+        policy_source_set_needed(s, true);
+    if (has_expired || !policy_plan_uses(s->plan, peers))
+        policy_source_set_needed(s, false);
 }

@@ -39,7 +39,7 @@ FACT(commits_starts_and_the_condition_follow_what_is_known)
           "Forbidden" },
         { "brief 403", { POLICIES(AWAITED, FORBIDDEN), INHERITED }, "---", "Forbidden" },
         { "lasting 403", { POLICIES(AWAITED, FORBIDDEN, .stays_forbidden = true), INHERITED }, "c--", "Forbidden" },
-        { "peers awaited", { LISTED, PEERS(AWAITED) }, "-on", "Enforced" },
+        { "peers awaited", { LISTED, PEERS(AWAITED) }, "con", "Enforced" },
         { "peers forbidden", { LISTED, PEERS(AWAITED, FORBIDDEN) }, "con", "Forbidden" },
         { "restart without peers", { LISTED, PEERS(AWAITED, FAILED), INHERITED }, "---", "PeersUnknown" },
         { "no module", { LISTED, .missing_module = "m" }, "con", "KernelModuleMissing" },

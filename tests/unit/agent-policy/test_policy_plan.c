@@ -84,7 +84,7 @@ FACT(there_is_a_table_only_while_there_are_policies)
     policy_plan_set_policy(plan, "x", "p", NULL);
     (void)commit();
     assert_true(policy_table_is_empty(table));
-    assert_false(policy_plan_needs_pods(plan));
+    assert_false(policy_plan_needs(plan, PEERS_PODS));
 }
 
 FACT(pods_and_namespaces_are_watched_only_when_needed)
@@ -98,14 +98,42 @@ FACT(pods_and_namespaces_are_watched_only_when_needed)
         { "'ingress':[{'from':[{'ipBlock':{'cidr':'10.0.0.0/8'}}],'ports':[{'port':'http'}]}]", false, false },
         { "'egress':[{'ports':[{'port':'http'}]}]", true, false },
         { "'policyTypes':['Egress']," FROM_WEB, false, false },
+        { "'podSelector':{'matchLabels':{'a':'b'}}," FROM_WEB, false, false },
     };
 
+    set_local("x");
+    set_policy("elsewhere", cases[0].spec);
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         set_policy("x", cases[i].spec);
         (void)commit();
-        if (policy_plan_needs_pods(plan) != cases[i].pods || policy_plan_needs_namespaces(plan) != cases[i].namespaces)
+        if (policy_plan_needs(plan, PEERS_PODS) != cases[i].pods ||
+            policy_plan_needs(plan, PEERS_NAMESPACES) != cases[i].namespaces)
             fail_msg("%s", cases[i].spec);
     }
+}
+
+FACT(missing_peers_delay_only_the_namespaces_that_need_them)
+{
+    policy_plan_set_missing_peers(plan, PEERS_PODS);
+    set_policy("x", "'policyTypes':['Egress']");
+    set_local("x");
+    (void)commit();
+    set_policy("x", FROM_WEB);
+    set_local("x");
+    assert_string_equal(commit(), "");
+    assert_true(policy_plan_awaits_peers(plan, "x"));
+    set_policy("y", FROM_WEB);
+    assert_non_null(strstr(commit(), "chain ingress/y {"));
+    set_local("y");
+    assert_null(strstr(commit(), "goto ingress/y"));
+    assert_true(policy_plan_awaits_peers(plan, "y"));
+    policy_plan_set_pod(plan, "y", "local", NULL);
+    policy_plan_set_missing_peers(plan, 0);
+    assert_non_null(strstr(commit(), "fd00::2 : goto ingress/x"));
+    assert_false(policy_plan_awaits_peers(plan, "x"));
+    policy_plan_set_pod(plan, "x", "local", NULL);
+    assert_false(policy_plan_needs(plan, PEERS_PODS));
+    assert_true(policy_plan_uses(plan, PEERS_PODS));
 }
 
 FACT(a_pods_start_adds_only_elements)
