@@ -161,6 +161,8 @@ struct json_map node_annotations_missing(const struct node_annotations *w, const
 {
     const char *was_compiled = json_map_get(before, "hooks.oarsman.dev/compiled");
     const bool adds_routes = str_eq(config->network_services, "builtin");
+    const bool is_new_network = !str_eq(json_map_get(before, NODE_POD_ROUTES), "true") ||
+                                str_eq(config->overlay_mode, "cross-subnet") || str_eq(config->overlay_mode, "always");
     const struct json_pair all[] = {
         { NODE_PROVIDED_IPS, node_provided_ips(config, arena) },
         { "hooks.oarsman.dev/compiled", *compiled || was_compiled ? compiled : NULL },
@@ -171,6 +173,7 @@ struct json_map node_annotations_missing(const struct node_annotations *w, const
                                           ? NULL
                                           : arena_printf(arena, "good=%llu failed=%llu", (unsigned long long)w->good,
                                                          (unsigned long long)w->failed) },
+        { NODE_NETWORK_REVISION, adds_routes && is_new_network ? "2" : NULL },
         { NODE_POD_ROUTES, adds_routes                             ? "true"
                            : json_map_get(before, NODE_POD_ROUTES) ? "false"
                                                                    : NULL },

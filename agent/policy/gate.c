@@ -72,7 +72,7 @@ bool policy_may_start(const struct policy_state *s, const struct policy_start *p
                                          : "the pod's runtime does not use the built-in bridge";
         return false;
     }
-    if (pod->is_installed || !(pod->is_isolated || pod->reuses_address))
+    if ((pod->is_installed && !s->awaits_filter) || !(pod->is_isolated || pod->reuses_address))
         return true;
     *ret_warning = s->kernel.error;
     return false;

@@ -29,6 +29,7 @@ struct policy_state {
     struct rt_policy_status kernel;
     const char *missing_module; /* a kernel module without which pods can evade the rules, or NULL */
     const char *oversized;      /* see policy_plan_oversized() */
+    bool awaits_filter;         /* Packets between local pods may still bypass the rules. */
     bool has_policies;
     bool had_policies; /* according to the marker file */
     bool first_list_is_overdue;

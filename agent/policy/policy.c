@@ -7,6 +7,7 @@
  */
 #include "policy/policy.h"
 
+#include <errno.h>
 #include <fcntl.h>
 
 #include "base/clock.h"
@@ -20,7 +21,7 @@
 #include "base/str.h"
 #include "sources.h"
 
-enum { FIRST_LIST_MS = 5000, MARKER_RETRY_MS = 5000 };
+enum { FIRST_LIST_MS = 5000, MARKER_RETRY_MS = 5000, FILTER_POLL_MS = 100 };
 
 struct local_pod {
     char *uid, *sandbox_id;
@@ -83,7 +84,10 @@ static struct policy_state policy_agent_observe(struct policy_agent *a)
     }
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
         s.sources[i] = a->sources[i].state;
-    if (s.has_policies && !rt_network_filters_bridged(a->opts.network))
+    const int filter = s.has_policies ? rt_network_filter_bridged(a->opts.network) : 0;
+
+    s.awaits_filter = filter == -EINPROGRESS;
+    if (filter == -ENOTSUP)
         s.missing_module = "br_netfilter";
     else if (rt_network_is_trusting(a->opts.network))
         s.missing_module = "nf_tables with NF_TABLES_BRIDGE";
@@ -209,6 +213,8 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
     list_remove(&pod->waiting);
     if (!may_start)
         list_push_back(&a->waiting, &pod->waiting);
+    if (!may_start && state.awaits_filter)
+        pass_schedule_at(&a->pass, clock_boot_ms() + FILTER_POLL_MS);
     return may_start;
 }
 

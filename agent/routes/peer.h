@@ -25,6 +25,7 @@ JSON_STRUCT(route_announcement, ROUTE_ANNOUNCEMENT_FIELDS);
 #define ROUTE_ANNOTATIONS_FIELDS(F)                                             \
     F(inline, route_announcement, announced, "", 0)                             \
     F(value, const char *, pod_routes, NODE_POD_ROUTES, 0)                      \
+    F(value, const char *, revision, NODE_NETWORK_REVISION, 0)                  \
     F(value, const char *, local_ip, FLANNEL_KEY("node-public-ip"), 0)          \
     F(value, const char *, local_ipv6, FLANNEL_KEY("node-public-ipv6"), 0)      \
     F(value, const char *, overwrite_ip, FLANNEL_KEY("public-ip-overwrite"), 0) \
@@ -68,6 +69,7 @@ enum { FLANNEL_DEFAULT_VNI = 1 };
 struct peer {
     const struct route_node *node;
     enum peer_kind kind;
+    bool predates_overlay; /* see NODE_NETWORK_REVISION */
     enum flannel_backend backend;
     uint32_t vni;
     struct peer_family { /* An absent or invalid value has the length 0. */

@@ -129,6 +129,7 @@ static bool has_our_backend(const struct planner *p, const struct peer *peer)
 static void choose_backend(struct planner *p)
 {
     size_t lead = 0;
+    bool has_flannel = false;
 
     p->backend = BACKEND_VXLAN;
     p->vni = FLANNEL_DEFAULT_VNI;
@@ -141,7 +142,11 @@ static void choose_backend(struct planner *p)
             p->vni = peer->vni;
         }
         lead = has_our_backend(p, peer) ? lead + 1 : lead - 1;
+        has_flannel = true;
     }
+    /* flannel sends to every tunnel that a node announces, so such a node can have none. */
+    if (has_flannel && p->backend == BACKEND_VXLAN && p->self.predates_overlay)
+        p->backend = BACKEND_NONE;
 }
 
 /* ---- this node ---- */
@@ -271,6 +276,8 @@ static bool tunnel_to_builtin(struct planner *p, const struct peer *peer, enum r
 {
     const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
 
+    if (p->self.predates_overlay && peer->predates_overlay)
+        return false;
     if (p->backend != BACKEND_VXLAN || !to->subnet.prefix_len || p->is_routed[f] || !own->subnet.address_len ||
         (p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address) && covers(&to->subnet, &own->address)))
         return false;
@@ -433,6 +440,7 @@ struct route_plan route_plan(const struct route_plan_input *in)
         route_family(&p, f);
     if (p.self.node)
         p.plan.announcement = plan_announcement(&p);
+    p.plan.filters_bridged = p.self.node && !p.self.predates_overlay;
     free(p.peers);
     return p.plan;
 }

@@ -43,6 +43,7 @@ struct route_plan {
     bool needs_tunnel[RT_ROUTE_FAMILY_NR];
     struct rt_tunnel tunnels[RT_ROUTE_FAMILY_NR];
     const struct route_announcement *announcement; /* NULL: this node has no Node. */
+    bool filters_bridged;                          /* for rt_network_filter_bridged() */
     bool joined_flannel;                           /* A node that runs flannel has a route back. */
     const char *problems[ROUTE_PROBLEM_NR];        /* a message about the first node that has each, or NULL */
 };

@@ -152,6 +152,8 @@ static void apply_plan(struct routes *r, const struct route_pass *p)
     const unsigned mtu = ipv4 && (!ipv6 || ipv4 < ipv6) ? ipv4 : ipv6;
 
     rt_network_set_overlay(r->opts.network, mtu ? r->opts.overlay_port : 0, mtu);
+    if (plan->filters_bridged)
+        (void)rt_network_filter_bridged(r->opts.network);
     if (!p->only_restores) {
         const struct rt_network_peers peers = { plan->own, plan->own_len, plan->unmasqueraded,
                                                 plan->unmasqueraded_len };

@@ -142,7 +142,7 @@ static void fill_link(struct net_op *op)
     op->link.ranges = n->bridge.ranges;
     op->link.route_mtu = n->bridge.tunnel_mtu;
     op->link.serves = n->bridge.serves;
-    op->link.filters = n->bridge.serves;
+    op->link.filters = n->bridge.wants_filter;
     op->generation = n->bridge.generation;
     op->link.prepare = !n->bridge.link_ready;
     op->link.strays = op->link.prepare && bridge_has_strays(n);
@@ -170,6 +170,7 @@ static void bridge_prepared(const struct net_op *op)
     }
     if (op->link.prepare)
         memcpy(n->bridge.enabled_forwarding, op->link.enabled_forwarding, sizeof(n->bridge.enabled_forwarding));
+    n->bridge.has_filter |= op->link.prepare && op->link.filters;
     if (op->generation == n->bridge.generation)
         n->bridge.link_ready = true;
 }

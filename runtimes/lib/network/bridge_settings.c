@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* bridge_settings.c - what the agent tells the bridge about the node and the cluster, and what it can query. */
+#include <errno.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -75,9 +76,13 @@ void rt_services_enable_forwarding(struct rt_network *n)
         bridge_follow_range(n);
 }
 
-bool rt_network_filters_bridged(const struct rt_network *n)
+int rt_network_filter_bridged(struct rt_network *n)
 {
-    return n->bridge.serves && bridge_host_has_netfilter();
+    if (!bridge_host_has_netfilter())
+        return -ENOTSUP;
+    if (!TAKE(n->bridge.wants_filter, true))
+        bridge_repair(n);
+    return n->bridge.has_filter ? 0 : -EINPROGRESS;
 }
 
 bool rt_network_is_trusting(const struct rt_network *n)

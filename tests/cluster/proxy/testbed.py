@@ -60,7 +60,8 @@ class Testbed:
     def _register(self, name, host):
         cidrs = [POD_CIDRS[name][family] for family in self.families]
         self.api.call("POST", NODES, {
-            "metadata": {"name": name, "annotations": {"node.oarsman.dev/pod-routes": "true"}},
+            "metadata": {"name": name, "annotations": {"node.oarsman.dev/pod-routes": "true",
+                                                       "node.oarsman.dev/network-revision": "2"}},
             "spec": {"podCIDR": cidrs[0], "podCIDRs": cidrs},
             "status": {"addresses": [{"type": "InternalIP", "address": a} for a in self.addresses[host].values()]}})
 

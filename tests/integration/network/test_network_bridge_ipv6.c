@@ -315,9 +315,9 @@ FACT(a_service_keeps_the_callers_address_on_the_bridge)
 {
     start(DUAL);
     attach("a", "10.85.0.2");
-    assert_false(rt_network_filters_bridged(network));
     rt_services_enable_forwarding(network);
-    assert_true(rt_network_filters_bridged(network));
+    while (rt_network_filter_bridged(network) == -EINPROGRESS)
+        (void)loop_once(loop, -1);
     attach("b", "10.85.0.3");
     AUTO(close) int b = node_listen_dual_stack(B, SOCK_STREAM, 80);
     RUN("nft 'table inet test { chain c { type nat hook prerouting priority -99;"

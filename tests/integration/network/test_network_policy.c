@@ -59,7 +59,7 @@ static void enter(void)
     assert_int_equal(node_start(loop, &(struct rt_network_config){ .cidr = NODE_CIDR ",fd00:85::/64" }, &network, NULL),
                      0);
     rt_services_enable_forwarding(network);
-    if (!rt_network_filters_bridged(network))
+    if (rt_network_filter_bridged(network) == -ENOTSUP)
         exit(77);
     for (size_t i = 0; i < PODS; i++) {
         const struct rt_network_pod pod = { .sandbox_id = hosts[i].name, .netns_path = node_add_netns(hosts[i].name) };

@@ -71,6 +71,7 @@ FACT(a_selected_pod_starts_only_behind_its_rules)
     } cases[] = {
         { { LISTED }, { SELECTED }, false, false },
         { { LISTED }, { SELECTED, .is_installed = true }, true, false },
+        { { LISTED, .awaits_filter = true }, { SELECTED, .is_installed = true }, false, false },
         { { LISTED, INHERITED }, { .is_new_to_inherited = true }, true, false },
         { { LISTED, PEERS(AWAITED, FAILED), INHERITED }, { SELECTED }, false, true },
         { { LISTED }, { .reuses_address = true }, false, false },

@@ -7,7 +7,8 @@
 #include "k8s/object.h"
 
 #define BUILTIN           "node.oarsman.dev/pod-routes: 'true', "
-#define SUBNETS(s)        BUILTIN "node.oarsman.dev/direct-subnets: '" s "', "
+#define SUBNETS(s)        UPGRADED(s) NODE_NETWORK_REVISION ": '2', "
+#define UPGRADED(s)       BUILTIN "node.oarsman.dev/direct-subnets: '" s "', "
 #define KEY(name, value)  FLANNEL_KEY(name) ": '" value "', "
 #define BACKEND(type, ip) KEY("kube-subnet-manager", "true") KEY("backend-type", type) KEY("public-ip", ip)
 #define VTEP(vni, mac)    "{\"VNI\":" vni ",\"VtepMAC\":\"" mac "\"}"
@@ -114,6 +115,14 @@ static const struct test_case cases[] = {
     { "0.2.0", .peers = { { NEAR, .meta = BUILTIN } }, .routes = "=via " NEAR },
     { "0.2.0, on another interface", .peers = { { "172.16.0.2", .meta = BUILTIN } }, .routes = "via 172.16.0.2" },
     { "0.2.0, after flannel", .peers = { { FAR, .meta = BUILTIN VXLAN(FAR) } }, .problem = "no tunnel" },
+    { "both upgraded", .self.meta = BUILTIN, .peers = { { FAR, .meta = UPGRADED(FAR "/24") VXLAN(FAR) } },
+      .problem = "no tunnel" },
+    { "upgraded, with a new peer", .self.meta = BUILTIN, .peers = { { FAR, .meta = SUBNETS(FAR "/24") VXLAN(FAR) } },
+      .routes = "=tunnel " FAR, .state = "link.1 vxlan v4" },
+    { "new, with an upgraded peer", .peers = { { FAR, .meta = UPGRADED(FAR "/24") VXLAN(FAR) } },
+      .routes = "=tunnel " FAR, .state = "link.1 vxlan v4" },
+    { "upgraded, with flannel", .self.meta = BUILTIN, .peers = { { NEAR, .meta = VXLAN(NEAR) } },
+      .routes = "via " NEAR },
     { "same machine", .peers = { { "192.0.2.77", .meta = SUBNETS("192.0.2.77/32") } } },
     { "built-in, near", .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") VXLAN(NEAR) } }, .routes = "=via " NEAR },
     { "built-in, far", .peers = { { FAR, .meta = SUBNETS(FAR "/24") VXLAN(FAR) } }, .routes = "=tunnel " FAR,
