@@ -124,7 +124,7 @@ static void put_bridge_hooks(const struct bridge_rules *t, struct buf *ret)
                "\tchain guard { type filter hook prerouting priority -300; policy accept; }\n"
                "}\n"
                "table inet %s {\n"
-               "\tchain prerouting { fib daddr type local jump hostports; }\n"
+               "\tchain prerouting { ip daddr 127.0.0.0/8 return; fib daddr type local jump hostports; }\n"
                "\tchain output { fib daddr type local jump hostports; }\n"
                "\tchain postrouting { ip saddr 127.0.0.0/8 oifname \"%s\" masquerade; }\n"
                "\tchain guard {\n"

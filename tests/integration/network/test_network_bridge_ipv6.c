@@ -455,3 +455,15 @@ FACT(a_table_with_conflicting_objects_is_recreated)
     attach("a", "10.85.0.2");
     RUN("nft list chain inet oarsman0 guard | grep -q prerouting");
 }
+
+FACT(a_host_port_on_loopback_is_closed_to_other_machines)
+{
+    start(NODE_CIDR);
+    attach_with_ports("a", "10.85.0.2", &(struct rt_port_mapping){ RT_TCP, 80, 8080, "127.0.0.1" }, 1);
+    AUTO(close) int a = node_listen(A, SOCK_STREAM, 80);
+    RUN(IN(
+        OUTSIDE) "sh -ec 'ip link set lo up; ip -4 address flush lo; echo 1 >/proc/sys/net/ipv4/conf/eth0/route_localnet;"
+                 "ip route add 127.0.0.1 via " NODE_ADDRESS "'");
+    ASSERT_SOURCE(OUTSIDE, "127.0.0.1", 8080, a, "nobody");
+    ASSERT_SOURCE(NULL, "127.0.0.1", 8080, a, "10.85.0.1");
+}
