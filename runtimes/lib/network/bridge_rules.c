@@ -122,6 +122,7 @@ static void put_bridge_hooks(const struct bridge_rules *t, struct buf *ret)
                "\tchain output { type nat hook output priority -100; policy accept; }\n"
                "\tchain postrouting { type nat hook postrouting priority 100; policy accept; }\n"
                "\tchain guard { type filter hook prerouting priority -300; policy accept; }\n"
+               "\tchain untranslated { type filter hook forward priority 0; policy accept; }\n"
                "}\n"
                "table inet %s {\n"
                "\tchain prerouting { ip daddr 127.0.0.0/8 return; fib daddr type local jump hostports; }\n"
@@ -176,6 +177,12 @@ static void put_masquerade_rules(const struct bridge_rules *t, int family, const
     buf_printf(ret, "\t\t%s saddr { %s} meta mark & %#x != 0 ct status dnat masquerade\n", w->ip, pods, HOST_PORT_MARK);
     buf_printf(ret, "\t\t%s saddr { %s} %s daddr != { %s%s } oifname != \"%s\" masquerade fully-random\n\t}\n}\n",
                w->ip, pods, w->ip, pods, w->multicast, t->bridge);
+    /* NAT skips packets that belong to no connection, such as a late FIN. They would leave with the pod's address. */
+    buf_printf(ret, "add rule inet %s untranslated ct state invalid meta l4proto tcp iifname \"%s\" oifname != \"%s\"",
+               t->table, t->bridge, t->bridge);
+    for (size_t i = 0; i < ARRAY_LEN(exempt_sets); i++)
+        buf_printf(ret, " %s daddr != @%s%s", w->ip, exempt_sets[i], w->suffix);
+    buf_puts(ret, " drop\n");
     put_intervals(t, "non_masquerade_cidrs", family, &t->non_masquerade, ret);
 }
 

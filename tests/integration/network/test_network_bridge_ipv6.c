@@ -456,6 +456,20 @@ FACT(a_table_with_conflicting_objects_is_recreated)
     RUN("nft list chain inet oarsman0 guard | grep -q prerouting");
 }
 
+FACT(a_packet_without_a_connection_does_not_leave_with_the_pods_address)
+{
+    start(NODE_CIDR);
+    attach("a", "10.85.0.2");
+    AUTO(close) int outside = node_listen_dual_stack(OUTSIDE, SOCK_STREAM, 80);
+    RUN(IN(
+        OUTSIDE) "nft 'table ip leaks { chain c { type filter hook input priority 0; ip saddr 10.85.0.2 counter; }; }'");
+    RUN(IN(
+        A) "nft 'table ip fin { chain c { type filter hook output priority 0; tcp dport 81 @th,104,8 set 0x11; }; }'");
+    ASSERT_SOURCE(A, NODE_OUTSIDE, 81, outside, "nobody");
+    ASSERT_SOURCE(A, NODE_OUTSIDE, 80, outside, NODE_ADDRESS);
+    RUN(IN(OUTSIDE) "nft list table ip leaks | grep -q 'packets 0 '");
+}
+
 FACT(a_host_port_on_loopback_is_closed_to_other_machines)
 {
     start(NODE_CIDR);
