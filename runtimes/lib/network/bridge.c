@@ -31,6 +31,7 @@
 #include "network/services.h"
 
 enum { REPAIR_FAILURES_NOT_READY = 3, REPAIR_RETRY_MS = 500, REPAIR_RETRY_NOT_READY_MS = 5000 };
+enum { CHECK_INTERVAL_MS = 1000 }; /* Pods that start together share one check of the bridge. */
 
 static bool program_exists(const char *program)
 {
@@ -145,7 +146,10 @@ static void fill_link(struct net_op *op)
     op->link.filters = n->bridge.wants_filter;
     op->generation = n->bridge.generation;
     op->link.prepare = !n->bridge.link_ready;
-    op->link.strays = op->link.prepare && bridge_has_strays(n);
+    op->link.checks = !op->link.prepare && clock_boot_ms() >= n->bridge.next_check_ms;
+    if (op->link.checks)
+        n->bridge.next_check_ms = clock_boot_ms() + CHECK_INTERVAL_MS;
+    op->link.strays = (op->link.prepare || op->link.checks) && bridge_has_strays(n);
 }
 
 static void mapped(struct net_op *op, const struct err *err)
@@ -168,9 +172,11 @@ static void bridge_prepared(const struct net_op *op)
         n->bridge.host_mtu = op->link.mtu;
         n->bridge.host_mtu_until_ms = clock_boot_ms() + HOST_MTU_VALID_MS;
     }
-    if (op->link.prepare)
+    if (op->link.prepare) {
         memcpy(n->bridge.enabled_forwarding, op->link.enabled_forwarding, sizeof(n->bridge.enabled_forwarding));
-    n->bridge.has_filter |= op->link.prepare && op->link.filters;
+        n->bridge.has_filter |= op->link.filters;
+        bridge_localnet_restore(n);
+    }
     if (op->generation == n->bridge.generation)
         n->bridge.link_ready = true;
 }

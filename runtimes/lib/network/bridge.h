@@ -33,3 +33,4 @@ int bridge_nft_check(const struct rt_network *n, const struct network_record *wa
 void bridge_localnet_start(struct rt_network *n);  /* when the records have been read */
 void bridge_localnet_follow(struct rt_network *n); /* after each change of host ports, or of the table */
 void bridge_watch_stop(struct rt_network *n);
+void bridge_localnet_restore(const struct rt_network *n); /* The bridge may have been recreated. */

@@ -335,6 +335,12 @@ void bridge_localnet_follow(struct rt_network *n)
     n->bridge.localnet = wanted;
 }
 
+void bridge_localnet_restore(const struct rt_network *n)
+{
+    if (n->bridge.localnet && n->bridge.nft_ready)
+        localnet_set(n, true);
+}
+
 void bridge_localnet_start(struct rt_network *n)
 {
     n->bridge.localnet = has_host_port(n); /* The previous agent process left this setting. */

@@ -143,6 +143,11 @@ int bridge_host_choose_group(struct netlink *nl, uint32_t *ret, struct err *err)
     return 0;
 }
 
+bool bridge_host_forwarding_is_off(bool ipv6)
+{
+    return read_sysctl_digit(ipv6 ? IPV6_FORWARDING : IPV4_FORWARDING, NULL) == '0';
+}
+
 int bridge_host_forward_ipv4(struct err *err)
 {
     const int forwarding = read_sysctl_digit(IPV4_FORWARDING, err);

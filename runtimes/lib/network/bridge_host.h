@@ -17,6 +17,7 @@ static inline bool bridge_group_is_ours(uint32_t group)
 }
 
 int bridge_host_choose_group(struct netlink *nl, uint32_t *ret, struct err *err); /* for a new bridge */
+bool bridge_host_forwarding_is_off(bool ipv6);
 int bridge_host_forward_ipv4(struct err *err);
 int bridge_host_forward_ipv6(struct netlink *nl, const struct netlink_link *bridge, struct err *err);
 bool bridge_host_enabled_ipv6(const struct netlink_link *bridge); /* IPv6 forwarding was off before our bridges. */

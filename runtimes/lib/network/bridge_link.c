@@ -137,6 +137,27 @@ static int prepare_bridge(struct bridge_link *l, struct netlink *nl, int *ret_in
     return 0;
 }
 
+/* Network managers and "sysctl --system" can undo the set-up. After an error, a later pod checks again. */
+static bool bridge_is_damaged(const struct bridge_link *l, struct netlink *nl)
+{
+    const struct bridge_addresses gateways = bridge_ranges_gateways(&l->ranges);
+    struct netlink_addresses found;
+    struct netlink_link bridge;
+
+    if (netlink_get_link(nl, l->bridge, &bridge, NULL) < 0 ||
+        netlink_global_addresses(nl, bridge.index, &found, NULL) < 0)
+        return false;
+    for (int f = 0; f < BRIDGE_FAMILIES; f++) {
+        bool has_gateway = false;
+
+        for (size_t i = 0; i < found.len; i++)
+            has_gateway |= ip_address_compare(&found.items[i].address, &gateways.of[f]) == 0;
+        if (gateways.of[f].len && (!has_gateway || bridge_host_forwarding_is_off(f == BRIDGE_IPV6)))
+            return true;
+    }
+    return !bridge.is_up;
+}
+
 /* ---- a pod ---- */
 
 static int add_default_routes(const struct bridge_link *l, struct netlink *pod, int eth, struct err *err)
@@ -238,7 +259,7 @@ static void bridge_link_on_worker(struct worker_job *job)
             l->mtu = netlink_mtu_at(nl, l->host, MTU_USUAL);
         if (bridge_ranges_have(&l->ranges, BRIDGE_IPV6) && l->mtu < BRIDGE_IPV6_MTU_MIN)
             l->mtu = BRIDGE_IPV6_MTU_MIN;
-        if (l->prepare || netlink_index(nl, l->bridge, &bridge, NULL) < 0)
+        if (l->prepare || netlink_index(nl, l->bridge, &bridge, NULL) < 0 || (l->checks && bridge_is_damaged(l, nl)))
             r = prepare_bridge(l, nl, &bridge, &err);
     }
     if (r == 0 && l->name)

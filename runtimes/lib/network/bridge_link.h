@@ -20,6 +20,7 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     bool serves;      /* The node runs the built-in proxy. */
     bool filters;     /* Bridged packets pass the inet hooks. */
     bool prepare;     /* check and complete the bridge even if it is there; the job sets it if it is missing */
+    bool checks;      /* The job also sets prepare if the bridge is damaged. */
     bool strays;      /* pods with addresses of an older range live on: the bridge keeps its own there */
     const char *name; /* of the pod's interface outside; NULL: only the bridge */
     const char *netns_path;

@@ -192,6 +192,7 @@ static int take_link(const struct nlmsghdr *h, void *user)
     const struct ifinfomsg *m = mnl_nlmsg_get_payload(h);
     struct netlink_link *s = user;
     s->index = m->ifi_index;
+    s->is_up = m->ifi_flags & IFF_UP;
     return mnl_attr_parse(h, sizeof(*m), take_attribute, s);
 }
 

@@ -36,7 +36,7 @@ enum { NETLINK_DUMP_TRIES = 1000 };
 struct netlink_link {
     int index;
     uint32_t group, mtu;
-    bool is_bridge;
+    bool is_bridge, is_up;
     uint8_t operstate; /* RFC 2863; IF_OPER_UP */
     uint8_t mac[NETLINK_MAC_BYTES];
     char alias[NETLINK_ALIAS_BYTES];

@@ -51,7 +51,7 @@ struct rt_network {
         char *name, *table, *host; /* host: as rt_network_set_host() has it; NULL: not known */
         unsigned mtu;              /* 0: as the machine's link has it */
         unsigned host_mtu;         /* The MTU that was found for host is cached until host_mtu_until_ms. */
-        int64_t host_mtu_until_ms;
+        int64_t host_mtu_until_ms, next_check_ms;
         bool has_range, link_ready, nft_ready, nft_coming, nft_found;
         bool serves; /* The node forwards for Services, so the bridge does not wait for the first pod. */
         bool guest, trusting, enabled_forwarding[BRIDGE_FAMILIES];

@@ -481,3 +481,20 @@ FACT(a_host_port_on_loopback_is_closed_to_other_machines)
     ASSERT_SOURCE(OUTSIDE, "127.0.0.1", 8080, a, "nobody");
     ASSERT_SOURCE(NULL, "127.0.0.1", 8080, a, "10.85.0.1");
 }
+
+FACT(a_new_pod_repairs_the_bridge)
+{
+    static const char *const damages[] = { "ip link set oarsman0 down", "ip address flush oarsman0",
+                                           "echo 0 >/proc/sys/net/ipv4/ip_forward", "ip link delete oarsman0" };
+    AUTO(close) int outside = node_listen_dual_stack(OUTSIDE, SOCK_STREAM, 80);
+
+    for (size_t i = 0; i < ARRAY_LEN(damages); i++) {
+        start(NODE_CIDR);
+        attach_with_ports("a", "10.85.0.2", &(struct rt_port_mapping){ RT_TCP, 80, 8080, NULL }, 1);
+        RUN(damages[i]);
+        attach("b", "10.85.0.3");
+        ASSERT_SOURCE(B, NODE_OUTSIDE, 80, outside, NODE_ADDRESS);
+        RUN("grep -q 1 /proc/sys/net/ipv4/conf/oarsman0/route_localnet");
+        uninstall();
+    }
+}
