@@ -53,6 +53,7 @@ struct proxy {
     struct rate_limit rate;
     bool has_backlog; /* The last pass has left Services for the next one, so that the loop is not blocked. */
     struct rt_services *rules;
+    bool table_was_empty; /* Any snapshot is then better than what the kernel has. */
     struct proxy_health health;
     char *failure;
     bool bypasses_dns;
@@ -312,14 +313,11 @@ static void update_offline_dns(struct proxy *p)
         loop_timer_start(&p->dns_timer, 1000);
 }
 
-static void proxy_on_listed(struct k8s_watch *w, bool first)
+static void complete_kind(struct watched_kind *kind)
 {
-    struct watched_kind *kind = container_of(w, struct watched_kind, watch);
     struct proxy *p = kind->proxy;
 
-    (void)first;
     kind->complete = true;
-    update_offline_dns(p);
     pass_schedule(&p->pass);
     if (kind != &p->kinds[SLICES] || k8s_watch_listed(&p->ranges))
         return;
@@ -328,10 +326,33 @@ static void proxy_on_listed(struct k8s_watch *w, bool first)
                     &(struct k8s_watch_opts){ .kind = K8S_KIND_SERVICE_CIDR, .snapshot = "servicecidrs" });
 }
 
+static void proxy_on_listed(struct k8s_watch *w, bool first)
+{
+    struct watched_kind *kind = container_of(w, struct watched_kind, watch);
+
+    (void)first;
+    complete_kind(kind);
+    update_offline_dns(kind->proxy);
+}
+
 static void proxy_on_restored(struct k8s_watch *w, bool listed_this_boot)
 {
+    struct watched_kind *kind = container_of(w, struct watched_kind, watch);
+
     if (!listed_this_boot)
         proxy_on_listed(w, true);
+    else if (kind->proxy->table_was_empty)
+        complete_kind(kind);
+}
+
+static void proxy_on_empty_table(void *user)
+{
+    struct proxy *p = user;
+
+    p->table_was_empty = true;
+    for (size_t i = 0; i < WATCHED_NR; i++)
+        if (!p->kinds[i].complete && k8s_watch_restored(&p->kinds[i].watch))
+            complete_kind(&p->kinds[i]);
 }
 
 /* Nodes may read these only with a binding for their group: the message has the command. */
@@ -389,9 +410,11 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     pass_init(&p->pass, loop, "proxy", proxy_on_pass);
     rate_limit_init(&p->rate, SYNCS_PER_SECOND, SYNCS_BURST, clock_boot_ms());
     proxy_health_init(&p->health, loop);
-    p->rules =
-        rt_services_new(loop, &(struct rt_services_config){
-                                  .table = opts->table, .bridge = opts->bridge, .on_sync = proxy_on_sync, .user = p });
+    p->rules = rt_services_new(loop, &(struct rt_services_config){ .table = opts->table,
+                                                                   .bridge = opts->bridge,
+                                                                   .on_sync = proxy_on_sync,
+                                                                   .on_empty = proxy_on_empty_table,
+                                                                   .user = p });
     k8s_watch_init(&p->ranges, proxy_on_range, NULL, proxy_on_ranges_trouble);
     rt_services_enable_forwarding(opts->network);
     for (size_t i = 0; i < WATCHED_NR; i++) {

@@ -150,13 +150,14 @@ static void apply_plan(struct routes *r, const struct route_pass *p)
     const struct route_plan *plan = &p->plan;
     const unsigned ipv4 = p->underlay.tunnel_mtu[RT_ROUTE_IPV4], ipv6 = p->underlay.tunnel_mtu[RT_ROUTE_IPV6];
     const unsigned mtu = ipv4 && (!ipv6 || ipv4 < ipv6) ? ipv4 : ipv6;
+    const struct rt_network_peers peers = { plan->own, plan->own_len, plan->unmasqueraded, plan->unmasqueraded_len };
 
     rt_network_set_overlay(r->opts.network, mtu ? r->opts.overlay_port : 0, mtu);
     if (plan->filters_bridged)
         (void)rt_network_filter_bridged(r->opts.network);
-    if (!p->only_restores) {
-        const struct rt_network_peers peers = { plan->own, plan->own_len, plan->unmasqueraded,
-                                                plan->unmasqueraded_len };
+    if (p->only_restores) {
+        rt_network_set_stored_peers(r->opts.network, &peers);
+    } else {
         rt_network_set_routed_peers(r->opts.network, &peers);
         announcer_set_plan(&r->announcer, plan);
     }

@@ -34,3 +34,4 @@ void bridge_localnet_start(struct rt_network *n);  /* when the records have been
 void bridge_localnet_follow(struct rt_network *n); /* after each change of host ports, or of the table */
 void bridge_watch_stop(struct rt_network *n);
 void bridge_localnet_restore(const struct rt_network *n); /* The bridge may have been recreated. */
+bool bridge_nft_is_absent(const struct rt_network *n);    /* It blocks, and returns false after an error. */

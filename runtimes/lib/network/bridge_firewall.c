@@ -66,9 +66,28 @@ static void delete_flows_of(const struct net_op *op)
         conntrack_sweep(n->loop, allowed);
 }
 
+static void count_table_object(void *count, enum nft_object_kind kind, const char *name)
+{
+    (void)kind;
+    (void)name;
+    ++*(size_t *)count;
+}
+
+bool bridge_nft_is_absent(const struct rt_network *n)
+{
+    size_t count = 0;
+
+    return nft_list_objects(NFPROTO_INET, n->bridge.table, count_table_object, &count, NULL) == 0 && count == 0;
+}
+
+static bool bridge_knows_peers(const struct rt_network *n)
+{
+    return n->bridge.masquerade.knows_peers && (!n->bridge.peers_are_stored || n->bridge.table_was_lost);
+}
+
 static struct bridge_rules bridge_rules_of(const struct rt_network *n)
 {
-    const bool knows_cluster = n->bridge.masquerade.knows_peers && n->bridge.tunnel_port >= 0;
+    const bool knows_cluster = bridge_knows_peers(n) && n->bridge.tunnel_port >= 0;
     return (struct bridge_rules){
         .table = n->bridge.table,
         .bridge = n->bridge.name,
@@ -192,7 +211,7 @@ static void commit_elements(struct net_op *op, struct nft_transaction transactio
 static struct bridge_intervals swap_table_peers(struct rt_network *n)
 {
     const struct bridge_intervals previous = n->bridge.table_peers;
-    if (n->bridge.masquerade.knows_peers)
+    if (bridge_knows_peers(n))
         n->bridge.table_peers = bridge_masquerade_routed_peers(&n->bridge.masquerade, &n->bridge.ranges);
     n->bridge.table_tunnel_port = n->bridge.tunnel_port;
     n->bridge.peers_outdated = false;
@@ -354,6 +373,7 @@ static void on_table_lost(struct nft_watch *w)
 {
     struct rt_network *n = container_of(w, struct rt_network, bridge.watch);
     n->bridge.nft_ready = n->bridge.nft_coming = false;
+    n->bridge.table_was_lost = true;
     bridge_localnet_follow(n);
     bridge_repair(n);
 }

@@ -56,7 +56,16 @@ void rt_network_set_host(struct rt_network *n, const char *address)
 
 void rt_network_set_routed_peers(struct rt_network *n, const struct rt_network_peers *peers)
 {
-    if (bridge_masquerade_set_peers(&n->bridge.masquerade, peers))
+    const bool were_stored = TAKE(n->bridge.peers_are_stored, false);
+
+    if (bridge_masquerade_set_peers(&n->bridge.masquerade, peers) || were_stored)
+        bridge_follow_peers(n);
+}
+
+void rt_network_set_stored_peers(struct rt_network *n, const struct rt_network_peers *peers)
+{
+    n->bridge.peers_are_stored = true;
+    if (bridge_masquerade_set_peers(&n->bridge.masquerade, peers) && n->bridge.table_was_lost)
         bridge_follow_peers(n);
 }
 
@@ -72,6 +81,7 @@ void rt_services_enable_forwarding(struct rt_network *n)
     if (TAKE(n->bridge.serves, true))
         return;
     bridge_host_load_netfilter();
+    n->bridge.table_was_lost |= bridge_nft_is_absent(n);
     if (n->bridge.has_range)
         bridge_follow_range(n);
 }

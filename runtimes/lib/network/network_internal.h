@@ -55,9 +55,10 @@ struct rt_network {
         bool has_range, link_ready, nft_ready, nft_coming, nft_found;
         bool serves; /* The node forwards for Services, so the bridge does not wait for the first pod. */
         bool guest, trusting, enabled_forwarding[BRIDGE_FAMILIES];
-        bool wants_filter, has_filter; /* see rt_network_filter_bridged() */
-        bool must_recreate;            /* The table could not be changed in place. */
-        int tunnel_port;               /* 0: none; -1: not known yet */
+        bool wants_filter, has_filter;         /* see rt_network_filter_bridged() */
+        bool peers_are_stored, table_was_lost; /* see rt_network_set_stored_peers() */
+        bool must_recreate;                    /* The table could not be changed in place. */
+        int tunnel_port;                       /* 0: none; -1: not known yet */
         unsigned tunnel_mtu;
         const char *ipv6_error; /* static */
         struct nft_watch watch;

@@ -231,6 +231,8 @@ int nft_watch_start(struct nft_watch *w, struct loop *loop, const char *table, c
         r = loop_fd_start(&w->fd, mnl_socket_get_fd(w->socket), LOOP_READ);
     if (r < 0)
         nft_watch_stop(w);
+    else
+        nft_watch_query_chain(w);
     return r < 0 ? err_errno(err, -r, "watch the nftables rules") : 0;
 }
 

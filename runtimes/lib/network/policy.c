@@ -120,6 +120,7 @@ static void policy_on_table_lost(struct nft_watch *w)
     if (p->steps_len || !p->has_table || (!w->is_empty && policy_find_table(p, &err) == 0 && p->has_table))
         return;
     p->is_outdated = true;
+    p->is_inherited &= !w->is_empty;
     p->changed(p->user);
 }
 

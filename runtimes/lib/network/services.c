@@ -184,6 +184,8 @@ static void services_on_lost(struct nft_watch *w)
 {
     struct rt_services *s = container_of(w, struct rt_services, watch);
 
+    if (s->config.on_empty)
+        s->config.on_empty(s->config.user);
     s->resync_boot_ms = 0;
     pass_schedule(&s->pass);
 }
@@ -209,6 +211,7 @@ static void services_on_read(void *user, const struct err *err)
 {
     struct services_job *job = user;
     struct rt_services *s = job->services;
+    bool is_empty = true;
 
     if (!s || err) {
         services_on_committed(job, err);
@@ -218,8 +221,12 @@ static void services_on_read(void *user, const struct err *err)
     for (enum nft_object_kind kind = NFT_KIND_SET; kind <= NFT_KIND_CHAIN; kind++)
         names_each(name, &job->names[kind])
             service_table_adopt_object(&s->table, kind, name);
-    for (size_t i = 0; i < job->len; i++)
+    for (size_t i = 0; i < job->len; i++) {
         service_table_adopt_element(&s->table, &job->elements[i].key, &job->elements[i].element);
+        is_empty &= job->elements[i].element.role == ROLE_BYPASS;
+    }
+    if (is_empty && s->config.on_empty)
+        s->config.on_empty(s->config.user);
     services_end_job(job);
     nft_run(&s->runner, &s->batch, buf_take(&s->change.commands), services_on_hooks);
 }

@@ -373,6 +373,35 @@ FACT(peers_and_the_tunnel_port_outlast_a_restart)
     assert_non_null(node_reach(A, SOCK_DGRAM, "10.85.0.1", 8472, own_tunnel));
 }
 
+static const struct rt_network_peers *outside_as_peer(void)
+{
+    static const struct cidr own = { { 10, 85 }, 4, 16 }, outside = { { 192, 0, 2 }, 4, 24 };
+    static const struct rt_network_peers peers = { &own, 1, &outside, 1 };
+
+    return &peers;
+}
+
+#define OUTSIDE_IS_PEER "nft list table inet oarsman0 2>&1 | grep -qF 192.0.2.0/24"
+
+FACT(stored_peers_apply_only_to_a_lost_table)
+{
+    start(NODE_CIDR);
+    attach("a", "10.85.0.2");
+    start(NODE_CIDR);
+    rt_services_enable_forwarding(network);
+    rt_network_set_stored_peers(network, outside_as_peer());
+    attach("b", "10.85.0.3");
+    rt_network_drain(network);
+    RUN("! " OUTSIDE_IS_PEER " && nft delete table inet oarsman0");
+    wait_for(OUTSIDE_IS_PEER);
+    rt_network_drain(network);
+    start(NODE_CIDR);
+    RUN("nft delete table inet oarsman0");
+    rt_services_enable_forwarding(network);
+    rt_network_set_stored_peers(network, outside_as_peer());
+    wait_for(OUTSIDE_IS_PEER);
+}
+
 FACT(changes_of_peers_and_of_ipv6_pods_do_not_run_nft)
 {
     static const struct cidr own[] = { { { 10, 85 }, 4, 16 }, { { 0xfd, 0, 0, 0x85 }, 16, 64 } };

@@ -402,6 +402,17 @@ FACT(a_removed_table_is_noticed_and_restored)
     }
 }
 
+FACT(a_flushed_table_is_not_inherited)
+{
+    set_policy("x", "p", DENY_ALL);
+    (void)commit();
+    stop_agent();
+    assert_int_equal(node_shell("nft flush table inet oarsman0-policies"), 0);
+    start_agent();
+    (void)loop_once(loop, ARRIVAL_MS);
+    assert_false(rt_policy_status(kernel).is_inherited);
+}
+
 FACT(a_successor_finds_the_addresses_in_the_inherited_table)
 {
     set_policy("x", "p", INGRESS("{'from':[{" IN_Y "}]}"));

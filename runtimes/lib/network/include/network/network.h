@@ -89,6 +89,8 @@ struct rt_network_peers {
  * call replaces the earlier ones. The arrays are copied. Until the first call, a node with the built-in proxy keeps
  * the peers of its previous process, and the same holds for the tunnel port below. */
 void rt_network_set_routed_peers(struct rt_network *n, const struct rt_network_peers *peers);
+/* The same for peers that may be older than those of the previous process. They apply only if its table is lost. */
+void rt_network_set_stored_peers(struct rt_network *n, const struct rt_network_peers *peers);
 /* bridge: describes the node's VXLAN tunnel; 0, 0: there is none. Pods cannot send to that UDP port beyond the bridge.
  * New pods get mtu on their default routes, and older ones learn it from ICMP errors. */
 void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu);
