@@ -310,6 +310,8 @@ static void on_repaired(void *user, const struct err *err, const void *result)
         return;
     }
     note_repair_result(n, err);
+    if (!err && !n->bridge.repair_again && TAKE(n->bridge.flows_outdated, false) && map_len(&n->records))
+        bridge_sweep_sources(n);
     if (TAKE(n->bridge.repair_again, false))
         start_repair(n);
 }
@@ -365,7 +367,7 @@ void bridge_follow_range(struct rt_network *n)
 
 void bridge_follow_peers(struct rt_network *n)
 {
-    n->bridge.peers_outdated = true;
+    n->bridge.peers_outdated = n->bridge.flows_outdated = true;
     if (bridge_is_in_use(n))
         start_repair(n);
 }

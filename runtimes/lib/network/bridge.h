@@ -35,3 +35,6 @@ void bridge_localnet_follow(struct rt_network *n); /* after each change of host 
 void bridge_watch_stop(struct rt_network *n);
 void bridge_localnet_restore(const struct rt_network *n); /* The bridge may have been recreated. */
 bool bridge_nft_is_absent(const struct rt_network *n);    /* It blocks, and returns false after an error. */
+
+/* ---- bridge_flows.c ---- */
+void bridge_sweep_sources(const struct rt_network *n); /* in the background */

@@ -373,7 +373,7 @@ static void on_table_lost(struct nft_watch *w)
 {
     struct rt_network *n = container_of(w, struct rt_network, bridge.watch);
     n->bridge.nft_ready = n->bridge.nft_coming = false;
-    n->bridge.table_was_lost = true;
+    n->bridge.table_was_lost = n->bridge.flows_outdated = true;
     bridge_localnet_follow(n);
     bridge_repair(n);
 }

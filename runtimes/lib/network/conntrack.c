@@ -72,7 +72,8 @@ bool conntrack_flow_fits(const struct conntrack_flows *c, struct conntrack_flow 
 /* ---- the flows that the kernel has ---- */
 
 struct sweep {
-    const struct conntrack_flows *fit;
+    conntrack_keep_fn keep;
+    const void *user;
     struct local_addresses here;
     struct buf unfit; /* requests that delete them */
 };
@@ -98,7 +99,8 @@ static void conntrack_on_flow(const struct nlmsghdr *h, void *user)
 {
     struct sweep *s = user;
     const struct nlattr *original = nfnetlink_attr(h, CTA_TUPLE_ORIG), *zone = nfnetlink_attr(h, CTA_ZONE);
-    const struct conntrack_flow one = { read_end(original, false), read_end(nfnetlink_attr(h, CTA_TUPLE_REPLY), true) };
+    const struct nlattr *reply = nfnetlink_attr(h, CTA_TUPLE_REPLY);
+    const struct conntrack_flow one = { read_end(original, false), read_end(reply, true) };
     const uint8_t family = one.service.address.len == 4 ? AF_INET : AF_INET6;
     bool here = false;
 
@@ -107,7 +109,8 @@ static void conntrack_on_flow(const struct nlmsghdr *h, void *user)
     for (size_t i = 0; i < s->here.len && !here; i++)
         here = s->here.items[i].family == family &&
                memcmp(s->here.items[i].bytes, one.service.address.bytes, one.service.address.len) == 0;
-    if (conntrack_flow_fits(s->fit, one, here))
+    if (s->keep(s->user, &(struct conntrack_entry){ one, read_end(original, true).address,
+                                                    read_end(reply, false).address, here }))
         return;
     union nfnetlink_request request = { .bytes = "" };
     struct nlmsghdr *forget = nfnetlink_put_header(&request, TYPE_CT | IPCTNL_MSG_CT_DELETE, 0, family);
@@ -118,13 +121,11 @@ static void conntrack_on_flow(const struct nlmsghdr *h, void *user)
     buf_add(&s->unfit, forget, forget->nlmsg_len);
 }
 
-/* A missed flow is found at the next change of its service, and ends by itself once its sender is quiet. */
-void conntrack_sweep_now(struct conntrack_flows *c)
+void conntrack_filter_udp(conntrack_keep_fn keep, const void *user)
 {
-    struct sweep s = { .fit = c, .unfit = BUF_TEXT };
+    struct sweep s = { .keep = keep, .user = user, .unfit = BUF_TEXT };
     union nfnetlink_request request;
 
-    conntrack_flows_sort(c);
     (void)local_addresses_list(AF_UNSPEC, &s.here, NULL);
     (void)nfnetlink_dump(nfnetlink_put_header(&request, TYPE_CT | IPCTNL_MSG_CT_GET, NLM_F_DUMP, AF_UNSPEC),
                          conntrack_on_flow, &s);
@@ -138,6 +139,18 @@ void conntrack_sweep_now(struct conntrack_flows *c)
     }
     buf_done(&s.unfit);
     local_addresses_done(&s.here);
+}
+
+static bool entry_fits_services(const void *flows, const struct conntrack_entry *e)
+{
+    return conntrack_flow_fits(flows, e->flow, e->is_to_node);
+}
+
+/* A missed flow is found at the next change of its service, and ends by itself once its sender is quiet. */
+void conntrack_sweep_now(struct conntrack_flows *c)
+{
+    conntrack_flows_sort(c);
+    conntrack_filter_udp(entry_fits_services, c);
 }
 
 struct sweep_request {

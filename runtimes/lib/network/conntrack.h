@@ -37,3 +37,11 @@ struct loop;
 /* Deletes the flows that c does not allow from the kernel, on a worker. Takes ownership of c. */
 void conntrack_sweep(struct loop *loop, struct conntrack_flows c);
 void conntrack_sweep_now(struct conntrack_flows *c); /* The same, but it blocks, and only sorts c. */
+
+struct conntrack_entry {
+    struct conntrack_flow flow;
+    struct ip_address source, translated_source;
+    bool is_to_node;
+};
+typedef bool (*conntrack_keep_fn)(const void *user, const struct conntrack_entry *e);
+void conntrack_filter_udp(conntrack_keep_fn keep, const void *user); /* Deletes the other entries. It blocks. */

@@ -67,6 +67,7 @@ struct rt_network {
         int repair_failures; /* in a row; message has the last one */
         bool localnet, repairing, repair_again;
         bool link_outdated, peers_outdated; /* what the next repair has to do, besides a table that is not ready */
+        bool flows_outdated;                /* bridge_sweep_sources() follows the next repair. */
         struct bridge_ranges ranges;
         struct bridge_allocator allocator;
         struct bridge_masquerade masquerade;

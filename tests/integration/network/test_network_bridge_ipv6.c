@@ -402,6 +402,33 @@ FACT(stored_peers_apply_only_to_a_lost_table)
     wait_for(OUTSIDE_IS_PEER);
 }
 
+static void send_until_seen_as(int sender, int listener, const char *source)
+{
+    struct sockaddr_in from = { .sin_port = 0 };
+
+    for (const int64_t end = clock_boot_ms() + 30000; from.sin_addr.s_addr != inet_addr(source);) {
+        if (clock_boot_ms() > end)
+            fail_msg("no packet from %s", source);
+        (void)send(sender, "", 1, 0);
+        (void)loop_once(loop, 20);
+        (void)recvfrom(listener, NULL, 0, MSG_DONTWAIT, (struct sockaddr *)&from, &(socklen_t){ sizeof(from) });
+    }
+}
+
+FACT(a_udp_flow_follows_the_masquerading_rules)
+{
+    start(NODE_CIDR);
+    attach("a", "10.85.0.2");
+    AUTO(close) int outside = node_listen(OUTSIDE, SOCK_DGRAM, 7946);
+    AUTO(close) int sender = node_connect(A, SOCK_DGRAM, NODE_OUTSIDE, 7946);
+    RUN("nft flush chain inet oarsman0 postrouting");
+    send_until_seen_as(sender, outside, "10.85.0.2");
+    RUN("nft flush chain inet oarsman0 guard");
+    send_until_seen_as(sender, outside, NODE_ADDRESS);
+    rt_network_set_routed_peers(network, outside_as_peer());
+    send_until_seen_as(sender, outside, "10.85.0.2");
+}
+
 FACT(changes_of_peers_and_of_ipv6_pods_do_not_run_nft)
 {
     static const struct cidr own[] = { { { 10, 85 }, 4, 16 }, { { 0xfd, 0, 0, 0x85 }, 16, 64 } };
