@@ -51,7 +51,8 @@ static void write_service(const char *name, const struct k8s_service_spec *spec,
     bool has_address = false;
 
     buf_printf(out, "%s EMPTY -\n", name + strcspn(name, ".") + 1);
-    if (str_eq(spec->type, "ExternalName") && !str_empty(spec->external_name))
+    if (str_eq(spec->type, "ExternalName") && !str_empty(spec->external_name) &&
+        !ip_address_parse(spec->external_name).len)
         buf_printf(out, "%s CNAME %.*s\n", name,
                    (int)strlen(spec->external_name) - str_has_suffix(spec->external_name, "."), spec->external_name);
     for (size_t i = 0; i < spec->cluster_ips.len; i++) {
@@ -88,10 +89,7 @@ static void write_endpoint(const char *service, bool headless, const struct k8s_
         if (address.len == 0)
             continue;
         AUTO(free) char *name = endpoint_domain_name(endpoint->hostname, &address, service);
-        if (headless || !str_empty(endpoint->hostname))
-            write_host(name, &address, out);
-        else
-            write_address(name, &address, out);
+        write_host(name, &address, out);
         if (!headless)
             continue;
         write_address(service, &address, out);

@@ -202,11 +202,14 @@ static bool is_in_domain(const char *name, const char *domain)
 
 /* With ndots:5, a client tries web.default.svc.cluster.local with each of the node's search domains first. The upstream
  * servers may be unreachable too, and musl ends its search at the first failure. */
-static bool is_service_with_search_domain(const char *name, const char *domain)
+static bool is_cluster_name_with_search_domain(const char *name, const char *domain)
 {
     char infix[DNS_NAME_BYTES + sizeof(".svc..")];
 
     (void)snprintf(infix, sizeof(infix), ".svc.%s.", domain);
+    if (strstr(name, infix))
+        return true;
+    (void)snprintf(infix, sizeof(infix), ".pod.%s.", domain);
     return strstr(name, infix) != NULL;
 }
 
@@ -270,7 +273,7 @@ static enum dns_action resolve_question(struct resolution *r)
         const struct dns_records found = dns_zone_find(r->zone, name);
         const struct dns_records alias = dns_records_of_type(found, DNS_CNAME);
 
-        if (found.len == 0 && !is_in_domain(name, domain) && !is_service_with_search_domain(name, domain))
+        if (found.len == 0 && !is_in_domain(name, domain) && !is_cluster_name_with_search_domain(name, domain))
             return aliases == 0 ? forward_query(r) : forward_alias(r, name);
         if (alias.len == 0 || r->question.type == DNS_CNAME)
             return respond_from_zone(r, name, found);

@@ -59,6 +59,7 @@ OBJECTS = [
     endpoint_slice("large", [], *(endpoint(f"10.3.0.{i}") for i in range(200))),
     service("inside", type="ExternalName", externalName=f"web.{ZONE}."),
     service("outside", type="ExternalName", externalName="example.test"),
+    service("address", type="ExternalName", externalName="192.0.2.7"),
     service("loop", type="ExternalName", externalName=f"loop.{ZONE}"),
 ]
 ANSWERS = {
@@ -77,6 +78,9 @@ ANSWERS = {
     f"web\\.{ZONE} A": ["NXDOMAIN"],
     f"web.{ZONE}.search.test A": ["NXDOMAIN"],
     f"{ZONE} A": ["NOERROR"],
+    "10-2-0-1.n.pod.cluster.local.search.test A": ["NXDOMAIN"],
+    f"address.{ZONE} A": ["NXDOMAIN"],
+    "-x 10.2.0.53": ["NOERROR", f"10-2-0-53.dns.{ZONE}."],
     "-x 10.2.0.1": ["NOERROR", f"db-0.db.{ZONE}."],
     f"-x {V6}": ["NOERROR", f"dns.{ZONE}."],
     "fd00--7.n.pod.cluster.local AAAA": ["NOERROR", "fd00::7"],
