@@ -108,3 +108,23 @@ FACT(a_node_announces_and_withdraws_its_pod_routes)
     assert_string_equal(json_map_get(&announced, key), "true");
     assert_string_equal(json_map_get(&withdrawn, key), "false");
 }
+
+FACT(a_node_of_release_0_2_gets_the_network_revision_only_with_an_overlay_mode)
+{
+    static char builtin[] = "builtin", always[] = "always";
+    static const struct json_pair routes = { "node.oarsman.dev/pod-routes", "true" };
+    static const struct {
+        struct json_map before;
+        char *mode;
+        bool is_set;
+    } cases[] = { { { NULL, 0 }, NULL, true }, { { &routes, 1 }, NULL, false }, { { &routes, 1 }, always, true } };
+    AUTO(arena_unref) struct arena *arena = arena_new(100000);
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct config config = { .network_services = builtin, .overlay_mode = cases[i].mode };
+        const struct json_map added =
+            node_annotations_missing(&(struct node_annotations){ .good = 0 }, &config, "", &cases[i].before, arena);
+
+        assert_int_equal(json_map_get(&added, "node.oarsman.dev/network-revision") != NULL, cases[i].is_set);
+    }
+}
