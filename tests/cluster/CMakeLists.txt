@@ -7,7 +7,7 @@ foreach(part ${parts})
 endforeach()
 
 foreach(behaviour workloads logs metrics autoscaling streaming restart probes hooks static outages configuration identity joining reboot security users network ranges services cni volumes hugepages claims persistent csi devices images disk eviction
-    add-ons dual-stack joining-k0s joining-k3s joining-network overlay csi-corners csi-recovery csi-takeover
+    add-ons dual-stack ipv6-only joining-k0s joining-k3s joining-network overlay csi-corners csi-recovery csi-takeover
     api-servers k3s backend-faults default-handler missing-programs damage full-start recovery quarantine
     image-access image-sources network-policies pod-certificates rotation skew volume-changes
     extensions pinning wasm-pinning health hung-mounts stale-mounts storage-limits
