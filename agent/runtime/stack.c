@@ -47,12 +47,14 @@ static int open_network(struct runtime_stack *s, struct loop *loop, const struct
 {
     bool bridge = str_eq(config->network_mode, "bridge");
     AUTO(free) char *attachments = instance_attachments_dir(config);
+    AUTO(free) char *cursor = xasprintf("%s/last-pod-addresses", config->run_dir);
     const struct rt_network_config c = {
         .mode = bridge ? RT_NETWORK_BRIDGE : RT_NETWORK_CNI,
         .bridge = config->bridge_name,
         .mtu = (unsigned)config->bridge_mtu,
         .non_masquerade_cidrs = strings_of(config->bridge_non_masquerade_cidrs),
         .guest = config->guest,
+        .cursor_path = config->guest ? NULL : cursor,
         .cidr = !str_empty(config->bridge_cidr) ? config->bridge_cidr
                 : !str_empty(config->pod_cidr)  ? config->pod_cidr
                                                 : NULL,

@@ -11,6 +11,7 @@
 
 #include <arpa/inet.h> /* before the kernel's headers, which make way for it */
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/netfilter.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,9 +19,11 @@
 
 #include "base/clock.h"
 #include "base/effect.h"
+#include "base/file.h"
 #include "base/ip.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/program.h"
 #include "base/str.h"
 #include "bridge_host.h"
@@ -81,6 +84,29 @@ void rt_network_unreserve(struct rt_network *n, const char *pod_uid)
         bridge_allocator_unreserve(&n->bridge.allocator, pod_uid);
 }
 
+/* The cursor only delays the reuse of addresses after a restart, so errors and damage are ignored. */
+void bridge_load_cursor(struct rt_network *n)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(256);
+
+    if (!n->bridge.cursor_path || file_read(AT_FDCWD, n->bridge.cursor_path, &text, NULL) < 0)
+        return;
+    AUTO(strv_free) char **lines = strv_split(buf_str(&text), '\n');
+    const struct bridge_addresses last = bridge_addresses_parse((const char *const *)lines, strv_len(lines));
+
+    memcpy(n->bridge.allocator.last, last.of, sizeof(last.of));
+}
+
+static void bridge_save_cursor(const struct rt_network *n)
+{
+    const char *path = n->bridge.cursor_path;
+    AUTO(close) int fd = path ? open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600) : -1;
+
+    for (int f = 0; fd >= 0 && f < BRIDGE_FAMILIES; f++)
+        if (n->bridge.allocator.last[f].len)
+            (void)dprintf(fd, "%s\n", IP_ADDRESS_TEXT(&n->bridge.allocator.last[f]));
+}
+
 static int bridge_plan(struct rt_network *n, struct network_record *want, struct arena *arena, struct err *err)
 {
     char *link = arena_alloc(arena, BRIDGE_LINK_NAME_BYTES);
@@ -98,6 +124,7 @@ static int bridge_plan(struct rt_network *n, struct network_record *want, struct
         if (a->len)
             texts[want->addresses.len++] = arena_strdup(arena, IP_ADDRESS_TEXT(a));
     }
+    bridge_save_cursor(n);
     bridge_link_name(want->sandbox_id, link);
     want->link = link;
     want->addresses.items = texts;
@@ -390,6 +417,8 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
     if (network_record_next(&n->records, &i))
         return err_set(err, -EBUSY, "pods are attached to the network");
     loop_timer_stop(&n->bridge.repair_retry);
+    if (n->bridge.cursor_path && path_unlink(n->bridge.cursor_path, err) < 0)
+        return err->code;
     if (n->mode == &network_cni && n->cni.netns_dir) {
         worker_drain(n->loop);         /* The files of stale attachments are removed in the background. */
         (void)rmdir(n->cni.netns_dir); /* It stays while another program has a namespace or a mount there. */

@@ -12,6 +12,7 @@ bool bridge_is_stray(const struct rt_network *n,
 bool bridge_has_strays(const struct rt_network *n);
 /* Updates the bridge and its table soon. A range has changed, or an earlier one has no pods left. */
 void bridge_follow_range(struct rt_network *n);
+void bridge_load_cursor(struct rt_network *n);
 void bridge_repair_init(struct rt_network *n);
 void bridge_repair(struct rt_network *n);       /* soon; repairs the bridge and the table */
 void bridge_follow_peers(struct rt_network *n); /* Updates the peers and the tunnel port in the table soon. */

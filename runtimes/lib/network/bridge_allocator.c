@@ -92,7 +92,7 @@ static struct ip_address find_unused_address(const struct bridge_allocator *a, c
     return reserved;
 }
 
-/* After a restart or a change of the range, the round continues after the highest claimed address. */
+/* After a reboot or a change of the range, the round continues after the highest claimed address. */
 static uint32_t round_robin_offset(const struct bridge_allocator *a, const struct bridge_ranges *ranges, int family)
 {
     uint32_t last = bridge_ranges_offset(ranges, &a->last[family]);

@@ -70,6 +70,8 @@ static int set_bridge(struct rt_network *n, const struct rt_network_config *c, s
     n->bridge.tunnel_port = n->bridge.nft_socket = -1;
     bridge_repair_init(n);
     n->bridge.guest = c->guest;
+    n->bridge.cursor_path = xstrdup(c->cursor_path);
+    bridge_load_cursor(n);
     int r = check_name("bridge", n->bridge.name, IFNAMSIZ - 1, err);
     if (r == 0)
         r = check_name("nft table", n->bridge.table, 64, err);
@@ -142,6 +144,7 @@ static void network_free_now(struct loop_defer *d)
     bridge_allocator_done(&n->bridge.allocator);
     bridge_masquerade_done(&n->bridge.masquerade);
     free(n->bridge.host);
+    free(n->bridge.cursor_path);
     free(n->bridge.name);
     free(n->bridge.table);
     free(n);

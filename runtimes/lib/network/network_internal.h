@@ -70,6 +70,7 @@ struct rt_network {
         bool flows_outdated;                /* bridge_sweep_sources() follows the next repair. */
         struct bridge_ranges ranges;
         struct bridge_allocator allocator;
+        char *cursor_path;
         struct bridge_masquerade masquerade;
         unsigned generation;                 /* It grows when the bridge and its table become outdated. */
         struct bridge_intervals table_peers; /* as in the last change of the table; NULL items: not known */

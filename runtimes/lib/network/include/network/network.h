@@ -38,12 +38,13 @@ enum rt_network_mode { RT_NETWORK_BRIDGE, RT_NETWORK_CNI };
 struct rt_network_config {
     enum rt_network_mode mode;
     /* bridge */
-    const char *bridge;    /* NULL: "oarsman0" */
-    const char *cidr;      /* as for rt_network_set_cidr(); NULL: not known yet */
-    const char *nft;       /* NULL: "nft" in PATH */
-    const char *nft_table; /* family inet; NULL: named as the bridge, so that two on one machine do
+    const char *bridge;      /* NULL: "oarsman0" */
+    const char *cidr;        /* as for rt_network_set_cidr(); NULL: not known yet */
+    const char *nft;         /* NULL: "nft" in PATH */
+    const char *nft_table;   /* family inet; NULL: named as the bridge, so that two on one machine do
                               not collide */
-    unsigned mtu;          /* 0: as rt_network_set_host() finds it */
+    unsigned mtu;            /* 0: as rt_network_set_host() finds it */
+    const char *cursor_path; /* a file on tmpfs for the last assigned addresses; NULL: none */
     /* Destinations that have a route back to the pods, so traffic to them keeps its source address. */
     struct rt_strings non_masquerade_cidrs;
     /* The machine is for other things, too. Other machines reach pods by their host ports alone, and a machine that
