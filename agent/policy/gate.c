@@ -16,16 +16,16 @@ bool policy_knows_policies(const struct policy_state *s)
     return data == DATA_LISTED || (data > DATA_AWAITED && (s->has_policies || !expects_policies(s)));
 }
 
-/* Rules without their peers cut allowed connections. That is better than no rules, but worse than inherited ones. */
+/* Rules without their peers cut allowed connections. That is better than no rules, but worse than inherited ones. A lost permission removes inherited rules only if the administrator has deleted the marker file. */
 bool policy_may_commit(const struct policy_state *s)
 {
     if (!policy_knows_policies(s))
-        return s->sources[WATCH_POLICIES].stays_forbidden;
+        return s->sources[WATCH_POLICIES].stays_forbidden && !s->had_policies;
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++) {
         const struct policy_source_state *source = &s->sources[i];
 
         if (s->kernel.is_inherited && (source->data == DATA_AWAITED || source->data == DATA_OLD_SNAPSHOT) &&
-            !source->stays_forbidden)
+            (i == WATCH_POLICIES || !source->stays_forbidden))
             return false;
     }
     return true;
@@ -37,7 +37,7 @@ bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns
     const struct policy_source_state *source = &s->sources[WATCH_POLICIES];
 
     if (!policy_knows_policies(s))
-        return source->stays_forbidden ||
+        return (source->stays_forbidden && !s->had_policies) ||
                (!expects_policies(s) && (source->is_forbidden || (!arrival_boot_ns && s->first_list_is_overdue)));
     if (!arrival_boot_ns || source->stays_forbidden)
         return true;
@@ -95,8 +95,8 @@ struct policy_condition policy_condition_of(const struct policy_state *s)
                 "Forbidden",
                 xasprintf(
                     "%s, because the node lacks permission to watch %s. Apply manifests/cluster/network-policies.yaml.",
-                    s->has_policies ? "NetworkPolicy rules are not kept up to date"
-                                    : "NetworkPolicies are not enforced",
+                    s->has_policies || s->had_policies ? "NetworkPolicy rules are not kept up to date"
+                                                       : "NetworkPolicies are not enforced",
                     kinds[i]));
     if (s->has_policies && s->missing_module)
         return unavailable("KernelModuleMissing",

@@ -271,12 +271,7 @@ static void policy_agent_on_pass(struct pass *pass)
     if (policy_may_commit(&state)) {
         rt_policy_commit(a->kernel);
         state.kernel = rt_policy_status(a->kernel);
-        update_marker(a, state.has_policies || state.kernel.has_table);
-    }
-    if (state.had_policies && !a->has_marker && state.sources[WATCH_POLICIES].data == DATA_AWAITED) {
-        /* The permission is gone. This discards the snapshot, which a later reboot would otherwise enforce. */
-        policy_source_set_needed(&a->sources[WATCH_POLICIES], false);
-        policy_source_set_needed(&a->sources[WATCH_POLICIES], true);
+        update_marker(a, state.has_policies || (a->has_marker && state.kernel.has_table));
     }
     if (!state.kernel.has_table || rt_policy_is_installed(a->kernel, a->release_generation)) {
         map_done(&a->released);

@@ -88,7 +88,7 @@ static void source_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, con
         s->state.stays_forbidden |= now_ms - s->forbidden_boot_ms >= FORBIDDEN_GRACE_MS;
     } else {
         s->forbidden_boot_ms = 0; /* The server may be starting again. */
-        if (log_is_news(now_ms, "policy watch %s %d %d", resource, outcome, err->code))
+        if (outcome != K8S_GONE && log_is_news(now_ms, "policy watch %s %d %d", resource, outcome, err->code))
             log_warn("policy", "a watch failed, retrying", "resource=%s retry_ms=%lld error=" LOG_Q, resource,
                      (long long)retry_ms, LOG_QUOTE(err->msg));
     }
@@ -104,6 +104,7 @@ static void source_start(struct policy_source *s)
     struct k8s_watch_opts opts = source_opts[s->id];
 
     opts.field_selector = s->id == WATCH_PEER_PODS ? pods : NULL;
+    opts.restore_if_forbidden = true;
     opts.on_restored = source_on_restored;
     opts.on_resumed = source_on_resumed;
     k8s_watch_init(&s->watch, source_on_change, source_on_listed, source_on_trouble);

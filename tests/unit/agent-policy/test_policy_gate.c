@@ -9,6 +9,7 @@
 #define AWAITED       .data = DATA_AWAITED
 #define FAILED        .failed_boot_ns = 10
 #define FORBIDDEN     FAILED, .is_forbidden = true
+#define REVOKED       FORBIDDEN, .stays_forbidden = true
 #define SOME          .has_policies = true
 #define LISTED        POLICIES(.data = DATA_LISTED), SOME
 #define INHERITED     .kernel.is_inherited = true
@@ -33,12 +34,15 @@ FACT(commits_starts_and_the_condition_follow_what_is_known)
         { "outage without policies", { POLICIES(.data = DATA_LISTED, FAILED) }, "co-", "Enforced" },
         { "never permitted", { POLICIES(AWAITED, FORBIDDEN) }, "-on", "Forbidden" },
         { "server starting", { POLICIES(.data = DATA_LISTED, FORBIDDEN), SOME }, "co-", "Forbidden" },
-        { "permission lost",
-          { POLICIES(.data = DATA_LISTED, FORBIDDEN, .stays_forbidden = true), SOME },
-          "con",
-          "Forbidden" },
+        { "permission lost", { POLICIES(.data = DATA_LISTED, REVOKED), SOME }, "con", "Forbidden" },
         { "brief 403", { POLICIES(AWAITED, FORBIDDEN), INHERITED }, "---", "Forbidden" },
-        { "lasting 403", { POLICIES(AWAITED, FORBIDDEN, .stays_forbidden = true), INHERITED }, "c--", "Forbidden" },
+        { "restart without permission",
+          { POLICIES(.data = DATA_OLD_SNAPSHOT, REVOKED), SOME, INHERITED },
+          "---",
+          "Forbidden" },
+        { "reboot without permission", { POLICIES(.data = DATA_SNAPSHOT, REVOKED), SOME }, "con", "Forbidden" },
+        { "nor a snapshot", { POLICIES(AWAITED, REVOKED), .had_policies = true }, "---", "Forbidden" },
+        { "marker deleted", { POLICIES(AWAITED, REVOKED), INHERITED }, "c--", "Forbidden" },
         { "peers awaited", { LISTED, PEERS(AWAITED) }, "con", "Enforced" },
         { "peers forbidden", { LISTED, PEERS(AWAITED, FORBIDDEN) }, "con", "Forbidden" },
         { "restart without peers", { LISTED, PEERS(AWAITED, FAILED), INHERITED }, "---", "PeersUnknown" },
