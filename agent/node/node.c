@@ -166,15 +166,20 @@ static void on_reconcile_soon(struct loop_defer *d)
     node_reconcile(container_of(d, struct node, reconcile_soon));
 }
 
+static bool node_is_older(const struct k8s_object *a, const struct k8s_object *b)
+{
+    const struct k8s_object_meta *x = k8s_object_metadata(a), *y = k8s_object_metadata(b);
+    uint64_t x_version, y_version;
+    return str_eq(x->uid, y->uid) && str_to_u64(x->resource_version, UINT64_MAX, &x_version) == 0 &&
+           str_to_u64(y->resource_version, UINT64_MAX, &y_version) == 0 && x_version < y_version;
+}
+
 void node_take_newer(struct node *n, struct k8s_object *o)
 {
-    const struct k8s_object_meta *new = k8s_object_metadata(o),
-                                 *old = n->object ? k8s_object_metadata(n->object) : NULL;
-    uint64_t new_version, old_version;
+    const struct k8s_object_meta *new = k8s_object_metadata(o);
     if (n->deleted_uid && str_eq(n->deleted_uid, new->uid)) /* The deletion has overtaken a response. */
         return;
-    if (old && str_eq(old->uid, new->uid) && str_to_u64(new->resource_version, UINT64_MAX, &new_version) == 0 &&
-        str_to_u64(old->resource_version, UINT64_MAX, &old_version) == 0 && new_version < old_version)
+    if (n->object && node_is_older(o, n->object))
         return;
     k8s_object_unref(n->object);
     n->object = k8s_object_ref(o);
@@ -197,13 +202,16 @@ void node_object_is_gone(struct node *n)
 static void node_on_read(struct k8s_call *c, const struct k8s_result *r)
 {
     struct node *n = container_of(c, struct node, read);
-    if (r->outcome != K8S_OK)
+    if (r->outcome == K8S_NOT_FOUND && n->object)
+        node_object_is_gone(n);
+    else if (r->outcome != K8S_OK && !n->read_backoff.failures)
         log_warn("node", "cannot read the Node object, retrying", "node=%s error=" LOG_Q, n->facts->name,
                  LOG_QUOTE(r->err.msg));
     if (r->outcome != K8S_OK || !n->object) { /* deleted meanwhile: what was read is of the past */
-        loop_timer_start(&n->read_again, READ_AGAIN_MS);
+        loop_timer_start(&n->read_again, backoff_next_ms(&n->read_backoff, backoff_chance(n->facts->name)));
         return;
     }
+    backoff_reset(&n->read_backoff);
     node_take_newer(n, r->object);
     n->read_boot_ns = n->read_began_ns;
     node_notify(n, true);
@@ -239,7 +247,8 @@ static void node_on_change(struct k8s_watch *w, struct k8s_object *before, struc
                            struct k8s_object *last)
 {
     struct node *n = container_of(w, struct node, watch);
-    (void)before;
+    if (before && after && node_is_older(after, before)) /* etcd has been restored. */
+        n->object = k8s_object_unref(n->object);
     free(n->deleted_uid);
     n->deleted_uid = after ? NULL : xstrdup(k8s_object_metadata(last)->uid);
     if (after)
@@ -294,6 +303,7 @@ struct node *node_new(const struct node_opts *opts)
     n->started_ms = clock_boot_ms();
     n->reports_change = true;
     n->backoff = (struct backoff){ .first_ms = 100, .max_ms = 5400, .jitter_percent = 30 };
+    n->read_backoff = (struct backoff){ .first_ms = READ_AGAIN_MS, .max_ms = 5400, .jitter_percent = 30 };
     n->labels_backoff = (struct backoff){ .first_ms = 1000, .max_ms = 60000, .jitter_percent = 30 };
     n->images_dirty = true;
     n->annotations.waiting_percent = n->annotations_sent.waiting_percent = -1;

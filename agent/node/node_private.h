@@ -199,6 +199,7 @@ struct node {
     struct node_version version;
     struct k8s_call read; /* of the object, when the watch may be behind */
     struct loop_timer read_again;
+    struct backoff read_backoff;
     int64_t read_began_ns, read_boot_ns;
     struct backoff backoff;
     struct backoff labels_backoff; /* Failing label patches must leave room for the status. */

@@ -47,6 +47,7 @@ struct refs_api {
     struct credentials *credentials;
     struct pod_store *store; /* NULL: nothing is kept */
     bool keep_secrets;
+    bool awaits_services;        /* A new pod has asked for a list, because they may be stale. */
     bool silent;                 /* the server has not answered since the start */
     struct k8s_object *no_token; /* an empty one */
     /* These two are created for the first pod that needs them. */
@@ -190,6 +191,7 @@ static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
     if (!h) {
         h = NEW(struct held);
         h->refs = r;
+        r->awaits_services |= k8s_watch_hurry(&r->services);
         list_init(&h->objects);
         list_init(&h->tokens);
         list_init(&h->claims);
@@ -282,7 +284,9 @@ static int server_answer(const struct held *h, const struct reference *ref, stru
         const struct pod_certificate *certificate = pod_certificate_find(&h->certificates, ref);
         *ret_object = certificate ? pod_certificate_content(certificate) : NULL;
     } else if (ref->kind == REFERENCE_SERVICES) { /* a static pod takes those that are known: it may be the server */
-        return k8s_watch_listed(&h->refs->services) || pod_is_static(K8S_OBJECT_AS(h->pod, k8s_pod));
+        return (k8s_watch_listed(&h->refs->services) &&
+                (!h->refs->awaits_services || !loop_timer_running(&h->timeout))) ||
+               pod_is_static(K8S_OBJECT_AS(h->pod, k8s_pod));
     } else {
         o = held_find(h, ref);
         enum k8s_interest_state state = o ? k8s_interest_state(&o->interest) : K8S_INTEREST_PENDING;
@@ -500,7 +504,7 @@ static void on_services_listed(struct k8s_watch *w, bool first)
     struct refs_api *r = container_of(w, struct refs_api, services);
 
     r->silent = false;
-    if (first)
+    if (TAKE(r->awaits_services, false) || first)
         all_changed(r);
 }
 
@@ -508,8 +512,11 @@ static void on_services_trouble(struct k8s_watch *w, enum k8s_outcome outcome, c
 {
     struct refs_api *r = container_of(w, struct refs_api, services);
 
-    (void)err;
     (void)retry_ms;
+    if (outcome == K8S_INVALID && log_is_news(clock_boot_ms(), "services invalid"))
+        log_warn("pod", "cannot list Services, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    if (TAKE(r->awaits_services, false))
+        all_changed(r);
     if (k8s_watch_listed(w) || outcome == K8S_FORBIDDEN || TAKE(r->silent, true))
         return;
     all_changed(r);

@@ -135,14 +135,15 @@ struct k8s_client {
     struct list waiting;         /* struct credentials_wait, while it is suspended */
     struct snapshots *snapshots; /* NULL: watches have none */
     struct outage outage;
-    struct list watches;
-    char *server; /* NULL: that of access */
+    unsigned heartbeat_timeouts; /* in a row */
+    char *server;                /* NULL: that of access */
     void (*on_server_failure)(void *user);
     void *server_failure_user;
 };
 
 const char *client_server_url(const struct k8s_client *c);
 void client_reconnect_watches(struct k8s_client *c);
+void watches_forget_versions(void); /* those of all clients */
 /* Records a transport failure, and returns the error to report. */
 struct err client_note_failure(struct k8s_client *c, const struct outage_wait *w, const struct http_call *call,
                                const struct err *err);

@@ -36,7 +36,8 @@ struct entry {
     struct list notified, unnotified; /* Each interest is in one of the two. */
     struct k8s_object *object;        /* NULL: absent, or not known */
     enum k8s_interest_state state;
-    struct err *err; /* NULL: none */
+    bool awaits_list; /* The state may be stale, so new interests stay pending. */
+    struct err *err;  /* NULL: none */
 };
 
 static void entry_free(struct entry *e)
@@ -124,10 +125,25 @@ static void interest_on_change(struct k8s_watch *w, struct k8s_object *before, s
         loop_defer_start(&e->settled);
 }
 
+static void end_wait_for_list(struct entry *e)
+{
+    struct k8s_interest *i;
+    if (!TAKE(e->awaits_list, false))
+        return;
+    list_each(i, &e->notified, struct k8s_interest, node) {
+        list_remove(&i->node);
+        list_push_back(&e->unnotified, &i->node);
+    }
+    list_each(i, &e->unnotified, struct k8s_interest, node)
+        i->awaits_list = false;
+    loop_defer_start(&e->notify);
+}
+
 static void interest_on_listed(struct k8s_watch *w, bool first)
 {
     struct entry *e = container_of(w, struct entry, watch);
     (void)first;
+    end_wait_for_list(e);
     if (!e->object && e->state != K8S_INTEREST_ABSENT)
         set_absent(e);
 }
@@ -137,6 +153,7 @@ static void interest_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, c
 {
     (void)outcome;
     (void)retry_ms;
+    end_wait_for_list(container_of(w, struct entry, watch));
     if (!k8s_watch_listed(w))
         set_state(container_of(w, struct entry, watch), K8S_INTEREST_FAILED, NULL, err);
 }
@@ -219,8 +236,11 @@ void k8s_interest_start(struct k8s_interest *i, struct k8s_interests *s, enum k8
         e = interest_entry_new(s, kind, namespace, name, key);
     loop_timer_stop(&e->linger);
     i->entry = e;
-    list_push_back(e->state == K8S_INTEREST_PENDING ? &e->notified : &e->unnotified, &i->node);
-    if (e->state != K8S_INTEREST_PENDING)
+    e->awaits_list |= k8s_watch_hurry(&e->watch);
+    i->awaits_list = e->awaits_list;
+    const bool is_pending = k8s_interest_state(i) == K8S_INTEREST_PENDING;
+    list_push_back(is_pending ? &e->notified : &e->unnotified, &i->node);
+    if (!is_pending)
         loop_defer_start(&e->notify);
 }
 
@@ -239,7 +259,7 @@ void k8s_interest_stop(struct k8s_interest *i)
 enum k8s_interest_state k8s_interest_state(const struct k8s_interest *i)
 {
     const struct entry *e = i->entry;
-    return e ? e->state : K8S_INTEREST_PENDING;
+    return e && !i->awaits_list ? e->state : K8S_INTEREST_PENDING;
 }
 
 struct k8s_object *k8s_interest_object(const struct k8s_interest *i)

@@ -23,11 +23,13 @@ static void outage_on_notify(struct loop_defer *d)
     w->fn(w, o->ongoing ? &o->cause : NULL);
 }
 
-static void outage_settle(struct outage *o)
+static void outage_settle(struct outage *o, bool heartbeats)
 {
     struct outage_wait *w;
 
     list_each(w, &o->waiting, struct outage_wait, node) {
+        if (w->is_heartbeat && !heartbeats)
+            continue;
         list_remove(&w->node);
         list_push_back(&o->settled, &w->node);
     }
@@ -67,9 +69,9 @@ bool outage_admit(struct outage *o, struct outage_wait *w)
 {
     if (o->ongoing && !loop_timer_running(&o->timer))
         outage_set_probe(o, w);
-    if (!o->ongoing || o->probe == w)
+    if (!o->ongoing || o->probe == w || (w->is_heartbeat && !o->affects_heartbeat))
         return true;
-    (w->preferred ? list_push_front : list_push_back)(&o->waiting, &w->node);
+    (w->is_heartbeat ? list_push_front : list_push_back)(&o->waiting, &w->node);
     return false;
 }
 
@@ -82,6 +84,7 @@ void outage_leave(struct outage *o, struct outage_wait *w)
 
 void outage_note_failure(struct outage *o, const struct outage_wait *w, bool had_connection, const struct err *err)
 {
+    o->affects_heartbeat |= w->is_heartbeat && !had_connection;
     if (o->ongoing ? o->probe != w : had_connection)
         return;
     if (TAKE(o->ongoing, true)) {
@@ -89,22 +92,23 @@ void outage_note_failure(struct outage *o, const struct outage_wait *w, bool had
     } else {
         o->attempts = 0;
         o->began_ms = o->probed_ms = clock_boot_ms();
-        cluster_pacing.version = 0; /* The other nodes may not be writing either. */
+        cluster_pacing.renewed_ms = 0; /* The other nodes may not be writing either. */
     }
     err_copy(&o->cause, err);
     outage_schedule_probe(o);
-    outage_settle(o);
+    outage_settle(o, w->is_heartbeat);
 }
 
 void outage_end(struct outage *o)
 {
     if (!TAKE(o->ongoing, false))
         return;
+    o->affects_heartbeat = false;
     o->ended++;
     o->ended_ms = clock_boot_ms();
     o->probe = NULL;
     loop_timer_stop(&o->timer);
-    outage_settle(o);
+    outage_settle(o, true);
 }
 
 int64_t outage_stagger_ms(const struct outage *o, const struct outage_wait *w)

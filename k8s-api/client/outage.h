@@ -2,8 +2,8 @@
 /*
  * outage.h - one connection back-off for all watches and heartbeats of a client.
  *
- * An outage begins when a connection cannot be made, and ends with any response. Meanwhile, the callers wait here. After
- * each back-off one of them, the probe, sends its request, and the others share the result. Requests that a pod or a user
+ * An outage begins when a connection cannot be made, and ends with any response. Meanwhile, callers wait here. After
+ * each back-off one of them, the probe, sends its request, and all share the result. Requests that a pod or a user
  * waits for do not pass through here.
  */
 #pragma once
@@ -18,11 +18,12 @@ extern struct pacing cluster_pacing; /* All clients of a process use one cluster
 struct outage_wait {
     void (*fn)(struct outage_wait *w, const struct err *err); /* err NULL: call outage_admit() again */
     struct list node;
-    bool preferred; /* as the probe */
+    bool is_heartbeat; /* It is preferred as the probe, and never fails because of a watch. */
 };
 
 struct outage {
     bool ongoing;
+    bool affects_heartbeat;   /* Its connection may still work when new ones fail. */
     unsigned ended, attempts; /* the number of past outages, and of failed probes in this one */
     int64_t began_ms, ended_ms, probed_ms;
     struct err cause;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pacing.c - the windows are as short as a peak of five times a fleet's idle request rate allows. */
+/* pacing.c - the windows keep a fleet without pods below five times its idle request rate. */
 #include "pacing.h"
 
 #include "base/backoff.h"
+#include "base/cleanup.h"
 #include "base/mem.h"
 
 enum { SMALL_NODES = 25, LARGE_NODES = 125, RENEWAL_MS = 10000, SAMPLE_MIN_MS = 5000 };
@@ -15,17 +16,17 @@ static int64_t pacing_between(int64_t first_ms, int64_t last_ms, uint64_t chance
     return first_ms + (int64_t)(chance % (uint64_t)(last_ms - first_ms + 1));
 }
 
-void pacing_note_renewal(struct pacing *p, uint64_t version, int64_t now_ms)
+bool pacing_note_renewal(struct pacing *p, uint64_t version, int64_t now_ms)
 {
     const int64_t elapsed_ms = now_ms - p->renewed_ms;
 
-    if (p->version && version > p->version) {
+    if (p->renewed_ms && version > p->version) {
         if (elapsed_ms < SAMPLE_MIN_MS)
-            return;
+            return false;
         p->writes[p->samples++ % ARRAY_LEN(p->writes)] = (version - p->version) * RENEWAL_MS / (uint64_t)elapsed_ms;
     }
-    p->version = version;
     p->renewed_ms = now_ms;
+    return version < TAKE(p->version, version);
 }
 
 int64_t pacing_scale_ms(const struct pacing *p, int64_t ms)

@@ -165,8 +165,20 @@ static void note_lease_renewal(const struct buf *body)
     uint64_t version;
 
     if (json_decode(&version_only_type, buf_str(body), body->len, NULL, arena, &lease, NULL) == 0 &&
-        str_to_u64(str_or(lease.metadata.resource_version, ""), UINT64_MAX, &version) == 0)
-        pacing_note_renewal(&cluster_pacing, version, clock_boot_ms());
+        str_to_u64(str_or(lease.metadata.resource_version, ""), UINT64_MAX, &version) == 0 &&
+        pacing_note_renewal(&cluster_pacing, version, clock_boot_ms()))
+        watches_forget_versions();
+}
+
+/* After two timeouts the heartbeat has a new connection. The others may lead to a frozen server behind a proxy. */
+static void note_heartbeat(struct k8s_client *c, const struct err *err)
+{
+    c->heartbeat_timeouts += err->code == -ETIMEDOUT;
+    if (err->code || TAKE(c->heartbeat_timeouts, 0) < 2)
+        return;
+    http_pool_retire(c->pools[POOL_REQUESTS]);
+    http_pool_retire(c->pools[POOL_WATCH]);
+    client_reconnect_watches(c);
 }
 
 static void rest_on_answer(struct http_call *c, const struct err *err)
@@ -175,6 +187,8 @@ static void rest_on_answer(struct http_call *c, const struct err *err)
     struct k8s_result result = { .http_status = http_call_status(c), .retry_after_ms = -1 };
     const struct buf *body = http_call_body(c);
     request_note(r->client, r->method, err->code ? 0 : result.http_status, clock_boot_ns() - r->sent_boot_ns);
+    if (r->is_paced)
+        note_heartbeat(r->client, err);
     if (err->code) {
         client_note_trouble(r->client, err->msg);
         const struct err failure = client_note_failure(r->client, &r->turn, c, err);
@@ -387,7 +401,7 @@ static int rest_request_start(struct k8s_call *c, struct k8s_client *client, con
     r->wait.fn = request_on_credentials;
     r->path_at = strlen(client_server_url(client));
     r->is_paced = q->purpose == K8S_FOR_HEARTBEAT && q->timeout_ms <= 0;
-    r->turn = (struct outage_wait){ .fn = request_on_turn, .preferred = true };
+    r->turn = (struct outage_wait){ .fn = request_on_turn, .is_heartbeat = r->is_paced };
     http_call_init(&r->http, NULL, NULL, rest_on_answer);
     loop_timer_init(&r->timer, client->loop, client_purposes[q->purpose].name, rest_on_timer);
     int ret = build_url(r, q, &local);
@@ -624,7 +638,6 @@ struct k8s_client *k8s_client_new(struct loop *loop, struct k8s_access *access, 
     opts = opts ? opts : &defaults;
     c->loop = loop;
     outage_init(&c->outage, loop);
-    list_init(&c->watches);
     c->access = access;
     c->on_identity = opts->on_identity;
     c->user = opts->user;

@@ -31,18 +31,19 @@
 #include "k8s/object.h"
 #include "snapshot.h"
 
-#define URL_BYTES         (64 * KIB) /* continue tokens and selectors are long */
-#define ERROR_BYTES       (64 * KIB)
-#define PAGE_ITEMS        "500"
-#define LIST_IDLE_MS      30000
-#define WATCH_SECONDS_MIN 300    /* the server ends a watch after that time, doubled at most */
-#define WATCH_IDLE_MS     130000 /* the server sends a bookmark every minute: two have not come */
-#define SERVED_WELL_MS    5000   /* a watch that lived this long ends the back-off */
-#define RESTORE_AFTER_MS  2000   /* without a byte of the first list */
-#define FIRST_DIAL_MS     4000   /* A node that boots without a network should learn so soon. */
-#define SMALL_LIST_BYTES  (16 * KIB)
-#define OBJECT_BYTES      KIB /* an estimate, until a list has had objects */
-#define CHANGES_PER_ROUND 500 /* of a list; the loop serves its other sources between two rounds */
+#define URL_BYTES            (64 * KIB) /* continue tokens and selectors are long */
+#define ERROR_BYTES          (64 * KIB)
+#define PAGE_ITEMS           "500"
+#define LIST_IDLE_MS         30000
+#define WATCH_SECONDS_MIN    300    /* the server ends a watch after that time, doubled at most */
+#define WATCH_IDLE_MS        130000 /* the server sends a bookmark every minute: two have not come */
+#define SERVED_WELL_MS       5000   /* a watch that lived this long ends the back-off */
+#define RESTORE_AFTER_MS     2000   /* without a byte of the first list */
+#define FIRST_DIAL_MS        4000   /* A node that boots without a network should learn so soon. */
+#define SMALL_LIST_BYTES     (16 * KIB)
+#define OBJECT_BYTES         KIB /* an estimate, until a list has had objects */
+#define CACHED_LIST_ATTEMPTS 3
+#define CHANGES_PER_ROUND    500 /* of a list; the loop serves its other sources between two rounds */
 
 enum watch_phase { WATCH_WAITING, WATCH_LISTING, WATCH_REPORTING, WATCH_WATCHING };
 
@@ -59,7 +60,7 @@ struct watch {
     struct watch_cache cache;
     enum watch_phase phase;
     bool listed, restored, troubled, relist_after_trouble, restore_if_forbidden, urgent;
-    struct list node;          /* in the client */
+    struct list node;          /* in all_watches */
     struct snapshot *snapshot; /* NULL: none */
     k8s_watch_restored_fn on_restored;
     void (*on_resumed)(struct k8s_watch *w);
@@ -67,8 +68,10 @@ struct watch {
     char *list_version;              /* The next list must be at least this new. NULL: it is a consistent read. */
     size_t list_bytes, object_bytes; /* received of this list; the average in the last one */
     struct outage_wait turn;
-    unsigned outages;    /* how many had ended at the last request */
-    char *continue_page; /* NULL: the first page */
+    bool is_delayed;        /* It has waited only to spare the server, and has not caught up. */
+    unsigned list_failures; /* with this list_version */
+    unsigned outages;       /* how many had ended at the last request */
+    char *continue_page;    /* NULL: the first page */
     struct http_call call;
     struct credentials_wait wait;
     uint64_t credentials; /* their version */
@@ -82,6 +85,8 @@ struct watch {
     int64_t started_ms;
     int64_t relisted_ms; /* when a version had expired last */
 };
+
+static struct list all_watches = LIST_INIT(all_watches);
 
 static void watch_go_on(struct watch *w);
 static void report_list(struct watch *w);
@@ -148,6 +153,7 @@ static void forget_version(struct watch *w)
 {
     free(w->list_version);
     w->list_version = TAKE_PTR(w->version);
+    w->list_failures = 0;
     free(TAKE_PTR(w->continue_page));
     if (w->relist_after_trouble)
         free(TAKE_PTR(w->list_version));
@@ -193,7 +199,8 @@ static void watch_trouble(struct watch *w, enum k8s_outcome outcome, const struc
         w->relisted_ms = now_ms;
     if (!quiet)
         wait_ms = backoff_next_ms(outcome == K8S_UNREACHABLE ? &w->unreachable : &w->refused, chance_of(w));
-    if (outcome == K8S_GONE && !w->urgent)
+    w->is_delayed = expired && w->listed;
+    if (!w->urgent && (outcome == K8S_GONE || (w->listed && w->phase == WATCH_LISTING && !w->client->outage.ongoing)))
         wait_ms += pacing_relist_ms(&cluster_pacing, expected_list_bytes(w), chance_of(w));
     if (retry_after_ms > wait_ms)
         wait_ms = retry_after_ms;
@@ -252,6 +259,7 @@ static void report_list(struct watch *w)
             return;
         }
     }
+    w->is_delayed = false;
     bool first = !TAKE(w->listed, true);
     w->restored = false;
     snapshot_start_saving(w->snapshot);
@@ -363,7 +371,7 @@ static void stream_failed(struct watch *w, const struct err *err)
     if (!reported)
         w->stream_outcome = K8S_BAD_ANSWER;
     /* After a broken event we may have missed a change. */
-    if (w->stream_outcome == K8S_GONE || w->stream_outcome == K8S_BAD_ANSWER)
+    if (w->stream_outcome != K8S_TOO_MANY_REQUESTS)
         forget_version(w);
     watch_trouble(w, w->stream_outcome, reported ? reported : err, -1);
 }
@@ -393,6 +401,12 @@ static enum http_data watch_on_data(struct http_call *c, const void *data, size_
     return HTTP_DATA_OK;
 }
 
+/* The list may be too slow for one response. But pages cost an overloaded server more, so they are the last resort. */
+static bool cached_list_keeps_failing(struct watch *w)
+{
+    return w->list_version && ++w->list_failures >= CACHED_LIST_ATTEMPTS;
+}
+
 static void watch_refused(struct watch *w, struct http_call *c)
 {
     AUTO(k8s_object_unref) struct k8s_object *o = api_status_decode(buf_str(&w->error_body), w->error_body.len);
@@ -403,9 +417,10 @@ static void watch_refused(struct watch *w, struct http_call *c)
     struct err err = ERR_INIT;
     if (outcome == K8S_OK) /* 204 and the like */
         outcome = K8S_BAD_ANSWER;
-    /* 504 is "Too large resource version": the server lags, or etcd has been restored. */
-    if (outcome == K8S_GONE ||
-        (w->list_version && (http_status == 504 || http_status == 500 || outcome == K8S_INVALID)))
+    /* The server lags, or etcd has been restored. */
+    const bool is_ahead = status && strstr(str_or(status->message, ""), "Too large resource version");
+    if (outcome == K8S_GONE || outcome == K8S_INVALID || is_ahead ||
+        ((http_status == 500 || http_status == 504) && cached_list_keeps_failing(w)))
         forget_version(w);
     if (outcome == K8S_UNAUTHORIZED)
         (void)client_renew_credentials(w->client, w->credentials);
@@ -417,7 +432,7 @@ static void watch_refused(struct watch *w, struct http_call *c)
 static void watch_transport_failed(struct watch *w, const struct http_call *c, const struct err *err)
 {
     const struct err failure = client_note_failure(w->client, &w->turn, c, err);
-    if (w->list_version && http_call_stage(c) == HTTP_CONNECTED) /* It may be too large or too slow for one response. */
+    if (err->code == -E2BIG || (http_call_stage(c) == HTTP_CONNECTED && cached_list_keeps_failing(w)))
         forget_version(w);
     watch_trouble(w, err->code == -E2BIG ? K8S_BAD_ANSWER : K8S_UNREACHABLE, &failure, -1);
 }
@@ -451,6 +466,7 @@ static void watch_url(struct watch *w, struct buf *url)
     url_add_query(url, "resourceVersion", w->version);
     w->events = k8s_watch_decoder_new(w->type, on_watch_event, w);
     w->phase = WATCH_WATCHING;
+    w->is_delayed = false;
 }
 
 static void watch_on_credentials(struct credentials_wait *wait, const struct err *err)
@@ -494,6 +510,7 @@ static bool watch_has_turn(struct watch *w)
     /* A restarted server rejects the old version, and a small list costs it no more than that. */
     if (w->version && expected_list_bytes(w) <= SMALL_LIST_BYTES)
         forget_version(w);
+    w->is_delayed = true;
     w->refused.failures = 2; /* It also refuses requests until its caches are filled. */
     loop_timer_start(&w->timer, wait_ms);
     return false;
@@ -568,12 +585,27 @@ static void watch_go_on(struct watch *w)
 void client_reconnect_watches(struct k8s_client *c)
 {
     struct watch *w;
-    list_each(w, &c->watches, struct watch, node) {
-        if (w->phase == WATCH_REPORTING)
+    list_each(w, &all_watches, struct watch, node) {
+        if (w->client != c || w->phase == WATCH_REPORTING || (w->is_delayed && w->phase == WATCH_WAITING))
             continue;
         request_end(w);
         w->phase = WATCH_WAITING;
         loop_timer_start(&w->timer, 0);
+    }
+}
+
+/* A server accepts a watch from a version that it has not reached, and then sends nothing. */
+void watches_forget_versions(void)
+{
+    struct watch *w;
+    list_each(w, &all_watches, struct watch, node) {
+        forget_version(w);
+        free(TAKE_PTR(w->list_version));
+        if (w->phase == WATCH_REPORTING || w->phase == WATCH_WAITING)
+            continue;
+        request_end(w);
+        w->phase = WATCH_WAITING;
+        loop_timer_start(&w->timer, pacing_relist_ms(&cluster_pacing, expected_list_bytes(w), chance_of(w)));
     }
 }
 
@@ -606,7 +638,7 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     w->wait.fn = watch_on_credentials;
     w->turn.fn = watch_on_turn;
     w->urgent = opts->urgent || opts->relist_after_trouble; /* Its owner waits for that list. */
-    list_push_back(&client->watches, &w->node);
+    list_push_back(&all_watches, &w->node);
     http_call_init(&w->call, on_head, watch_on_data, watch_on_done);
     loop_timer_init(&w->timer, client->loop, "watch", watch_on_timer);
     loop_timer_start(&w->timer, 0); /* so no trouble is reported from within start */
@@ -621,6 +653,19 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
                                              .user = w };
     w->snapshot = snapshot_open(client, opts, &snapshot);
     snapshot_restore_in(w->snapshot, RESTORE_AFTER_MS);
+}
+
+bool k8s_watch_hurry(struct k8s_watch *owner)
+{
+    struct watch *w = owner->impl;
+    if (!w || !w->is_delayed)
+        return false;
+    if (w->phase != WATCH_WAITING || !loop_timer_running(&w->timer))
+        return !w->version;
+    if (w->version)
+        forget_version(w);
+    loop_timer_start(&w->timer, 0);
+    return true;
 }
 
 void k8s_watch_share(struct k8s_watch *reader, struct k8s_watch *source)

@@ -34,6 +34,7 @@ typedef void (*k8s_interest_fn)(struct k8s_interest *i);
 struct k8s_interest {
     k8s_interest_fn fn;
     /* private */
+    bool awaits_list; /* private */
     struct list node;
     void *entry; /* NULL: not started */
 };

@@ -79,6 +79,8 @@ void k8s_watch_start(struct k8s_watch *w, struct k8s_client *client, const struc
 /* Starts w as a second reader of a running watch, until either is stopped. It gets only on_listed and on_trouble, which
  * must not stop the source. */
 void k8s_watch_share(struct k8s_watch *w, struct k8s_watch *source);
+/* Ends a delay that only spares the server. True: the objects may be stale, and on_listed or on_trouble follows. */
+bool k8s_watch_hurry(struct k8s_watch *w);
 void k8s_watch_stop(struct k8s_watch *w);         /* drops the cache without on_change; also when not running */
 bool k8s_watch_listed(const struct k8s_watch *w); /* the first list was complete */
 struct k8s_object *k8s_watch_get(const struct k8s_watch *w, const char *namespace, const char *name); /* borrowed */

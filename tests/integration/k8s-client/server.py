@@ -16,6 +16,7 @@ Nodes by name (GET /api/v1/nodes/NAME):
 ConfigMaps by namespace (list and watch):
   gone      the first watch ends in an ERROR 410; the second list has changed
   restored  like gone, but a list from the cache gets 504
+  stale     like gone
   garbled   the first watch is nonsense; the second list has changed
   bookmark  the first watch sends a bookmark of version 77 and ends; the second must start there, and then adds one
   pages     the second page has expired the first time
@@ -23,6 +24,7 @@ ConfigMaps by namespace (list and watch):
   many      a list of 1,200
   refused   403 for half a second, then a list
   scripted  the label selector names a file with a status code, "close", "silence", or objects as NAME:VERSION:VALUE
+A PATCH of the Lease named N returns the version N.
 /asked/NAMESPACE: the queries so far, a line each.
 """
 import collections
@@ -139,7 +141,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         watch = "watch" in query
         seen[namespace, watch] += 1
         count = seen[namespace, watch]
-        if namespace in ("gone", "garbled", "restored"):
+        if namespace in ("gone", "garbled", "restored", "stale"):
             if namespace == "restored" and not watch and "resourceVersion" in query:
                 self.answer(504, status(504, "Timeout", "Too large resource version"))
             elif not watch:
@@ -196,6 +198,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.answer(403, status(403, "Forbidden", "configmaps is forbidden"))
             else:
                 self.list_items(namespace, ["a"], 5)
+
+    def do_PATCH(self):
+        self.answer(200, {"metadata": {"resourceVersion": self.path.rpartition("/")[2]}})
 
     def do_GET(self):
         url = urllib.parse.urlsplit(self.path)

@@ -8,8 +8,10 @@
 #include "base/http.h"
 #include "fact.h"
 #include "k8s/failover.h"
+#include "k8s/interest.h"
 #include "k8s/rest.h"
 #include "k8s/watch.h"
+#include "outage.h"
 
 static int port;
 static struct loop *loop;
@@ -300,6 +302,53 @@ FACT(a_shared_watch_serves_both_readers_until_it_stops)
     k8s_watch_share(&reader.watch, &source.watch);
     k8s_watch_stop(&source.watch);
     assert_false(k8s_watch_listed(&reader.watch));
+}
+
+FACT(a_lease_with_a_lower_version_makes_watches_list_again)
+{
+    static const char *const versions[] = { "900", "901", "3" };
+    static struct follower f;
+    follow(&f, "later", 0);
+    wait_told(&f, "+a ");
+    for (size_t i = 0; i < ARRAY_LEN(versions); i++) {
+        const struct k8s_request q = { .verb = K8S_PATCH, .kind = K8S_KIND_LEASE, .name = versions[i] };
+        assert_int_equal(f.lists, 1);
+        k8s_call_init(&call, on_call);
+        assert_int_equal(k8s_call_start(&call, client, &q, NULL), 0);
+        while (k8s_call_running(&call))
+            (void)loop_once(loop, 20);
+    }
+    while (f.lists < 2)
+        (void)loop_once(loop, 20);
+    k8s_watch_stop(&f.watch);
+}
+
+static void ignore_interest(struct k8s_interest *i)
+{
+    (void)i;
+}
+
+FACT(a_new_interest_waits_for_a_delayed_list)
+{
+    struct k8s_interests *set = k8s_interests_new(client);
+    struct k8s_interest old, new;
+    cluster_pacing = (struct pacing){ .writes = { 5000, 5000, 5000 } };
+    k8s_interest_init(&old, ignore_interest);
+    k8s_interest_init(&new, ignore_interest);
+    k8s_interest_start(&old, set, K8S_KIND_CONFIG_MAP, "stale", "a");
+    do { /* until the 410 has arrived */
+        k8s_interest_stop(&new);
+        (void)loop_once(loop, 20);
+        k8s_interest_start(&new, set, K8S_KIND_CONFIG_MAP, "stale", "a");
+    } while (k8s_interest_state(&new) == k8s_interest_state(&old));
+    assert_int_equal(k8s_interest_state(&old), K8S_INTEREST_PRESENT);
+    while (k8s_interest_state(&new) == K8S_INTEREST_PENDING)
+        (void)loop_once(loop, 20);
+    assert_string_equal(k8s_object_metadata(k8s_interest_object(&new))->name, "b");
+    k8s_interest_stop(&old);
+    k8s_interest_stop(&new);
+    k8s_interests_free(set);
+    cluster_pacing = (struct pacing){ .version = 0 };
 }
 
 static void count_failure(void *user)

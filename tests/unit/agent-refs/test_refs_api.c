@@ -25,7 +25,7 @@ static struct {
     enum k8s_interest_state states[K8S_KIND_NR]; /* All objects of a kind share one state. */
     struct k8s_object *object;
     struct err why;
-    bool services, has_token;
+    bool services, services_are_stale, has_token;
     struct token token;
     struct k8s_watch *watch; /* the watch on Services */
 } server;
@@ -96,6 +96,12 @@ void k8s_watch_start(struct k8s_watch *w, struct k8s_client *client, const struc
 void k8s_watch_share(struct k8s_watch *w, struct k8s_watch *source)
 {
     (void)w, (void)source;
+}
+
+bool k8s_watch_hurry(struct k8s_watch *w)
+{
+    (void)w;
+    return TAKE(server.services_are_stale, false);
 }
 
 void k8s_watch_stop(struct k8s_watch *w)
@@ -392,6 +398,16 @@ FACT(objects_are_saved_for_an_adopted_pod_and_at_once_for_a_first_container)
     sim_run_for(server.loop, 1);
     assert_non_null(disk.text);
     free(TAKE_PTR(disk.text));
+}
+
+FACT(a_new_pod_waits_for_services_that_may_be_stale)
+{
+    server.states[K8S_KIND_RUNTIME_CLASS] = server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_PRESENT;
+    server.services = server.services_are_stale = server.has_token = true;
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    server.watch->on_listed(server.watch, false);
+    assert_int_equal(changes, 1);
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
 }
 
 FACT(trust_bundles_are_stored_for_a_reboot_but_private_keys_are_not)

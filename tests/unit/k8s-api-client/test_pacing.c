@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_pacing.c - the delays after an outage, for one node and for a fleet. */
 #include "fact.h"
-#include "pacing.h"
+#include "outage.h"
 
 static uint64_t chance(void)
 {
@@ -21,7 +21,7 @@ static struct pacing cluster_of(uint64_t nodes)
 FACT(a_small_cluster_returns_at_once_even_after_a_burst_of_writes)
 {
     struct pacing p = cluster_of(10);
-    pacing_note_renewal(&p, 100000, 50000);
+    assert_false(pacing_note_renewal(&p, 100000, 50000));
     assert_int_equal(pacing_resume_ms(&p, 60000, false, chance()), 0);
     assert_in_range(pacing_connect_ms(&p, 0, chance()), 100, 200);
     assert_in_range(pacing_connect_ms(&p, 1000, chance()), 6300, 7000);
@@ -31,7 +31,7 @@ FACT(a_restored_database_does_not_look_like_a_large_cluster)
 {
     struct pacing p = cluster_of(10);
     for (unsigned i = 5; i < 9; i++)
-        pacing_note_renewal(&p, 10 - i, (int64_t)i * 10000);
+        assert_true(pacing_note_renewal(&p, 10 - i, (int64_t)i * 10000));
     assert_int_equal(pacing_scale_ms(&p, 1000), 0);
 }
 
@@ -63,4 +63,34 @@ FACT(a_fleet_stays_below_four_times_its_idle_rate)
     }
     for (int s = 0; s < END_S; s++)
         assert_in_range(requests[s], 0, 4 * NODES / 10);
+}
+
+static void expect_turn(struct outage_wait *w, const struct err *err)
+{
+    (void)w;
+    assert_null(err);
+}
+
+FACT(failing_watches_do_not_hold_back_the_heartbeat)
+{
+    const struct err err = { .code = -ETIMEDOUT };
+    struct outage_wait watch = { .fn = expect_turn }, heartbeat = { .fn = expect_turn, .is_heartbeat = true };
+    struct loop *loop;
+    struct outage o;
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    outage_init(&o, loop);
+    outage_note_failure(&o, &watch, false, &err);
+    assert_false(outage_admit(&o, &watch));
+    assert_true(outage_admit(&o, &heartbeat));
+    outage_note_failure(&o, &heartbeat, false, &err);
+    while (!o.probe)
+        (void)loop_once(loop, 20);
+    assert_false(outage_admit(&o, &heartbeat));
+    outage_note_failure(&o, &watch, false, &err);
+    assert_false(outage_admit(&o, &watch));
+    while (!o.probe)
+        (void)loop_once(loop, 20);
+    assert_ptr_equal(o.probe, &heartbeat);
+    outage_done(&o);
+    loop_free(loop);
 }
