@@ -16,7 +16,8 @@ bool policy_knows_policies(const struct policy_state *s)
     return data == DATA_LISTED || (data > DATA_AWAITED && (s->has_policies || !expects_policies(s)));
 }
 
-/* Rules without their peers cut allowed connections. That is better than no rules, but worse than inherited ones. A lost permission removes inherited rules only if the administrator has deleted the marker file. */
+/* Rules without their peers cut allowed connections. That is better than no rules, but worse than inherited ones. A
+ * lost permission removes inherited rules only if the administrator has deleted the marker file. */
 bool policy_may_commit(const struct policy_state *s)
 {
     if (!policy_knows_policies(s))

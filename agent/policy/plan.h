@@ -29,7 +29,8 @@ void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struc
 /* Takes the pod, which stays valid until its key is set again. */
 void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const char *key, struct policy_pod *pod);
 
-/* Names the enum policy_peers that have not been listed. Rules without them would cut allowed connections, so a namespace whose local pods need them keeps its earlier rules. */
+/* Names the enum policy_peers that have not been listed. Rules without them would cut allowed connections, so a
+ * namespace whose local pods need them keeps its earlier rules. */
 void policy_plan_set_missing_peers(struct policy_plan *plan, unsigned peers);
 
 /* Compiles the namespaces whose policies have changed. It must precede a commit of the table, and the calls below. */

@@ -12,7 +12,8 @@
  * Every packet is checked, and a reply is checked with its ends swapped. Accepting established connections would be
  * cheaper, but they would outlive a new policy, and a pod would inherit those of the last owner of its address.
  *
- * With fixed UDP ports at both ends, conntrack takes the server's own requests for replies, and they keep the entry alive. A denied reply therefore swaps the roles of the two ends, as if the entry had expired.
+ * With fixed UDP ports at both ends, conntrack takes the server's own requests for replies, and they keep the entry
+ * alive. A denied reply therefore swaps the roles of the two ends, as if the entry had expired.
  *
  * The inet hooks cannot see which port of the bridge receives a frame. The bridge table therefore delivers to an
  * isolated pod only what is sent to its own address, which excludes broadcast and multicast.

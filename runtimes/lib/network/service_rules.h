@@ -29,5 +29,6 @@ void service_rules_base(const struct service_rules *r); /* the hooks, and the se
 void service_rules_frontend(const struct service_rules *r, const struct rt_frontend *f, struct service_elements *ret);
 /* Appends the nft commands for rt_services_set_ranges(). */
 void service_rules_format_ranges(const char *table, const struct cidr *ranges, size_t len, struct buf *ret);
-/* Appends the body of a set of all pairs of equal bytes. nftables cannot compare two fields, but it can look up each pair of their bytes. */
+/* Appends the body of a set of all pairs of equal bytes. nftables cannot compare two fields, but it can look up each
+ * pair of their bytes. */
 void service_rules_format_equal_bytes(struct buf *ret);

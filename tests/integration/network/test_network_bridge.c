@@ -786,30 +786,3 @@ FACT(many_pods_come_and_go_at_once)
     }
     assert_clean();
 }
-
-FACT(a_reservation_ends_with_its_pod)
-{
-    static const char *const address = "10.85.0.2";
-    char ip[64];
-
-    rt_network_reserve(network, "deleted", (struct rt_strings){ &address, 1 });
-    rt_network_unreserve(network, "deleted");
-    attach_pod("a", NULL, 0, ip);
-    assert_string_equal(ip, address);
-    detach_pod("a");
-}
-
-FACT(a_restart_does_not_reuse_the_last_address)
-{
-    static const char *const expected[] = { "10.85.0.2", "10.85.0.3" };
-    const struct rt_network_config config = { .cidr = NODE_CIDR, .cursor_path = fact_file("cursor", "damaged") };
-    char ip[64];
-
-    for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
-        network = rt_network_free(network);
-        assert_int_equal(node_start(loop, &config, &network, NULL), 0);
-        attach_pod("a", NULL, 0, ip);
-        assert_string_equal(ip, expected[i]);
-        detach_pod("a");
-    }
-}

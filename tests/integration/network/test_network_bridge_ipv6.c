@@ -554,3 +554,25 @@ FACT(a_new_pod_repairs_the_bridge)
         uninstall();
     }
 }
+
+FACT(a_reservation_ends_with_its_pod)
+{
+    static const char *const addresses[] = { "10.85.0.2", "fd00:85::2" };
+
+    start(DUAL);
+    rt_network_reserve(network, "deleted", (struct rt_strings){ addresses, ARRAY_LEN(addresses) });
+    rt_network_unreserve(network, "deleted");
+    attach("a", addresses[0]);
+}
+
+FACT(a_restart_does_not_reuse_the_last_address)
+{
+    const struct rt_network_config config = { .cidr = DUAL, .cursor_path = fact_file("cursor", "damaged") };
+
+    for (int restarts = 0; restarts <= 1; restarts++) {
+        network = rt_network_free(network);
+        assert_int_equal(node_start(loop, &config, &network, NULL), 0);
+        attach("a", restarts ? "10.85.0.3" : "10.85.0.2");
+        (void)node_sweep(loop, network, NULL);
+    }
+}

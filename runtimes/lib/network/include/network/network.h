@@ -103,7 +103,8 @@ bool rt_network_has_address(const struct rt_network *n, const char *address);
 bool rt_network_is_trusting(const struct rt_network *n);
 
 /* Passes packets between pods of the bridge through the inet hooks, and so through the machine's firewall, until the
- * bridge is deleted. Policies need that, and Services then keep a local client's address. It follows rt_services_enable_forwarding(), and may be repeated. Returns 0, -EINPROGRESS, or -ENOTSUP without br_netfilter. */
+ * bridge is deleted. Policies need that, and Services then keep a local client's address. It follows
+ * rt_services_enable_forwarding(), and may be repeated. Returns 0, -EINPROGRESS, or -ENOTSUP without br_netfilter. */
 int rt_network_filter_bridged(struct rt_network *n);
 
 /* bridge: why the node's IPv6 range is not used; NULL: it is used, or there is none. */

@@ -71,7 +71,8 @@ struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_
 /* Replaces the frontends of one owner, such as a Service. Everything is copied. Each frontend changes atomically. */
 void rt_services_set(struct rt_services *s, const char *owner, const struct rt_frontend *frontends, size_t len);
 /* Replaces the ranges of cluster IPs. Packets to their unknown addresses are dropped. They would otherwise leave the
- * node, and their connection would stay untranslated even after its Service has arrived. Until the first call, the ranges of an earlier process stay. */
+ * node, and their connection would stay untranslated even after its Service has arrived. Until the first call, the
+ * ranges of an earlier process stay. */
 void rt_services_set_ranges(struct rt_services *s, const struct cidr *ranges, size_t len);
 /* All owners have been set. Until this call, the other rules of an earlier process stay. */
 void rt_services_complete(struct rt_services *s);
