@@ -18,14 +18,15 @@
 enum { SERVICE_COMMAND_MS = 120000 };
 
 struct service_commands {
-    const char *exists, *enable, *start, *disable, *log;
+    const char *exists, *enable, *start, *restart, *disable, *log;
     const char *flag_syntax;
 };
 
 static const struct service_commands systemd_commands = {
     .exists = "systemctl cat oarsman.service",
     .enable = "systemctl enable oarsman.service",
-    .start = "systemctl restart oarsman.service",
+    .start = "systemctl start oarsman.service",
+    .restart = "systemctl restart oarsman.service",
     .disable = "systemctl disable oarsman.service",
     .log = "journalctl -u oarsman",
     .flag_syntax = " \t\r\n\"'\\",
@@ -34,7 +35,8 @@ static const struct service_commands systemd_commands = {
 static const struct service_commands openrc_commands = {
     .exists = "rc-service --exists oarsman",
     .enable = "rc-update add oarsman default",
-    .start = "rc-service oarsman restart",
+    .start = "rc-service oarsman start",
+    .restart = "rc-service oarsman restart",
     .disable = "rc-update del oarsman default",
     .log = "tail /var/log/oarsman.log",
     .flag_syntax = " \t\n",
@@ -76,12 +78,12 @@ static const struct service_commands *service_commands_or_default(void)
     return commands ? commands : &systemd_commands;
 }
 
-int agent_service_enable(struct err *err)
+int agent_service_enable(bool restart, struct err *err)
 {
     const struct service_commands *commands = service_commands_or_default();
     const int r = service_command_run(commands->enable, err);
 
-    return r < 0 ? r : service_command_run(commands->start, err);
+    return r < 0 ? r : service_command_run(restart ? commands->restart : commands->start, err);
 }
 
 int agent_service_disable(struct err *err)

@@ -9,8 +9,8 @@ struct err;
 
 /* Returns whether a service manager is running and has the service. The next two functions need that. */
 bool agent_service_is_installed(void);
-/* Starts the service now and at each boot. A running agent is restarted, so that it reads its new files. */
-int agent_service_enable(struct err *err);
+/* Starts the service now and at each boot. With restart, a running agent reads its new files. */
+int agent_service_enable(bool restart, struct err *err);
 int agent_service_disable(struct err *err);
 
 /* Returns the command that shows the agent's log. */

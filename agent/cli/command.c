@@ -83,8 +83,8 @@ static bool take_option(struct command_parser *p, const struct command_option *o
 {
     char *place = (char *)p->values + o->offset;
 
-    if (!o->value && !given) {
-        *(bool *)place = true;
+    if (!o->value && (!given || str_eq(given, "true") || str_eq(given, "false"))) {
+        *(bool *)place = !str_eq(given, "false");
         return true;
     }
     if (o->value && o->value[0] == '[' && !given)

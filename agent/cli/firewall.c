@@ -173,7 +173,8 @@ char *ufw_commands_for_bridge(const char *verbose_status, const char *bridge, in
     if (!strstr(verbose_status, "Status: active"))
         return NULL;
     if (!strstr(verbose_status, bridge) && !strstr(verbose_status, "allow (routed)"))
-        buf_printf(&out, NEXT_COMMAND "ufw route allow in on %s && ufw route allow out on %s", bridge, bridge);
+        buf_printf(&out, NEXT_COMMAND "ufw allow in on %s && ufw route allow in on %s && ufw route allow out on %s",
+                   bridge, bridge, bridge);
     if (!strstr(verbose_status, port) && !strstr(verbose_status, "allow (incoming)"))
         buf_printf(&out, NEXT_COMMAND "ufw allow proto udp from NODE_SUBNET to any port %s", port);
     return out.len ? buf_take(&out) : NULL;

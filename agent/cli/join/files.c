@@ -144,7 +144,7 @@ static int remove_keys(const struct membership *m, struct err *err)
     return remove_keys_in(dirname(identity), err);
 }
 
-int join_undo(const char *config, struct err *err)
+static int join_remove(const char *config, bool has_service, struct err *err)
 {
     struct membership m = { .node = "" };
     const int joined = membership_read(config, &m, err);
@@ -153,7 +153,7 @@ int join_undo(const char *config, struct err *err)
         return joined;
     if (remove_keys(&m, err) < 0) /* The files that name the keys must stay for the next attempt. */
         return err->code;
-    if (disable_service(err) < 0)
+    if (has_service && disable_service(err) < 0)
         return err->code;
     AUTO(free) char *authority = join_authority_path(m.kubeconfig);
     AUTO(free) char *pending = xasprintf("%s" JOIN_PENDING_SUFFIX, m.kubeconfig);
@@ -163,4 +163,14 @@ int join_undo(const char *config, struct err *err)
         if (unlink(files[i]) < 0 && errno != ENOENT)
             return err_errno(err, errno, "%s", files[i]);
     return 0;
+}
+
+int join_undo(const char *config, struct err *err)
+{
+    return join_remove(config, true, err);
+}
+
+int join_remove_files(const char *config, struct err *err)
+{
+    return join_remove(config, false, err);
 }

@@ -30,3 +30,5 @@ int join_write_service_flags(const char *flags, struct err *err);
 int join_node_name(const char *config, char **ret, struct err *err);
 /* Removes the keys, the kubeconfig and the configuration, and disables the service. Missing files are ignored. */
 int join_undo(const char *config, struct err *err);
+/* Does the same for a join that has not touched the service. */
+int join_remove_files(const char *config, struct err *err);

@@ -83,6 +83,17 @@ static const struct join_kind *join_recognize(const struct join *j)
     return &join_kubeadm;
 }
 
+static void join_read_name_variables(struct join *j)
+{
+    const char *name = str_or(join_variable(j, "K3S", "NODE_NAME"), join_variable(j, "RKE2", "NODE_NAME"));
+
+    for (char **flag = j->line.settings; *flag; flag++)
+        if (str_has_prefix(*flag, "--hostname-override="))
+            return;
+    if (name)
+        strv_pushf(&j->line.settings, "--hostname-override=%s", name);
+}
+
 int join_read_input(struct join *j, struct err *err)
 {
     if (join_read_arguments(j, err) < 0)
@@ -105,5 +116,7 @@ int join_read_input(struct join *j, struct err *err)
         return err_set(err, -EINVAL, "--profile is only for the tokens of k0s");
     if (j->address && !(j->address = join_server_url(j->address, j->arena)))
         return err_set(err, -EINVAL, "the server's address is malformed: expected HOST:PORT or https://HOST:PORT");
+    if (j->kind == &join_k3s)
+        join_read_name_variables(j);
     return j->kind->parse(j, err);
 }

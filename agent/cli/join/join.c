@@ -17,6 +17,7 @@
 #include <libgen.h>
 #include <stdio.h>
 
+#include "agent_service.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/presence.h"
@@ -31,8 +32,8 @@ static int write_settings(const struct join *j, const struct network_settings *n
 {
     AUTO(free) char *header = join_config_header(j->facts.name, j->kubeconfig, j->cert_dir);
     AUTO(free)
-    char *client_ca =
-        j->client_authority ? join_client_authority_path(j->cert_dir) : join_authority_path(j->kubeconfig);
+    char *client_ca = j->client_authority ? join_client_authority_path(j->cert_dir)
+                                          : join_authority_path(j->kubeconfig);
     AUTO(buf_done) struct buf text = BUF_TEXT;
 
     buf_printf(&text,
@@ -49,8 +50,7 @@ static int write_settings(const struct join *j, const struct network_settings *n
 static int write_authorities(const struct join *j, struct err *err)
 {
     AUTO(free)
-    char *server_ca = join_authority_path(j->kubeconfig),
-         *client_ca = join_client_authority_path(j->cert_dir);
+    char *server_ca = join_authority_path(j->kubeconfig), *client_ca = join_client_authority_path(j->cert_dir);
 
     if (join_write_file(server_ca, j->target.authority, err) < 0 ||
         (j->client_authority && join_write_file(client_ca, j->client_authority, err) < 0))
@@ -104,7 +104,7 @@ static int join_check_name_late(struct join *j, const char *kubeconfig, struct e
         return 0;
     AUTO(free) char *identity = pki_store_path(j->cert_dir, PKI_CLIENT);
     (void)pki_store_forget(identity, err);
-    return err_set(err, -EEXIST, "%s", found.texts[0]);
+    return err_set(err, -ENOTUNIQ, "%s", found.texts[0]);
 }
 
 /* Returns whether an earlier join to the same server has left a valid identity. */
@@ -147,7 +147,7 @@ static void join_check(struct join *j, const struct config *c, struct complaints
         return;
     }
     /* A node whose identity has expired joins again: its agent, if it runs, goes on with the new one. */
-    const int is_node = pki_is_bootstrapped(j->kubeconfig, facts->name, &err);
+    const int is_node = pki_is_bootstrapped(j->kubeconfig, str_or(joined, facts->name), &err);
     if (is_node < 0) {
         complaints_add(out, "%s", err.msg);
         return;
@@ -157,10 +157,13 @@ static void join_check(struct join *j, const struct config *c, struct complaints
     if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
         complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",
                        j->config);
+    const char *ignored = "";
+    for (char **checks = j->ignored_checks; checks && *checks; checks++)
+        ignored = arena_printf(j->arena, "%s,%s", ignored, *checks);
     const struct preflight p = { .config = c,
                                  .facts = facts,
                                  .kubeconfig = j->kubeconfig,
-                                 .ignored = j->ignored_checks,
+                                 .ignored = ignored,
                                  .joins_again = joined,
                                  .has_identity = is_node };
     preflight_machine(&p, out);
@@ -227,6 +230,10 @@ static void join_print_network(const struct join *j, const struct network_choice
     join_network_describe(choice, &text);
     if (is_cni)
         join_describe_prerequisites(&j->network, &text);
+    else if (j->network.embeds_proxy && j->network.plugin && strstr(j->network.plugin, "flannel"))
+        buf_puts(
+            &text,
+            "  --overlay-port must be flannel's port, which \"ip -d link show type vxlan\" shows on another node.\n");
     for (char **flag = j->line.settings + 1; is_cni && *flag; flag++)
         if (str_has_prefix(*flag, "--bridge-") || str_has_prefix(*flag, "--pod-cidr"))
             buf_printf(&text, "  %.*s has no effect in this mode.\n", (int)strcspn(*flag, "="), *flag);
@@ -257,7 +264,9 @@ static int join_start(struct join *j, const struct k8s_node *node, struct err *e
     if (r != JOIN_NO_SERVICE)
         join_verify_agent(j, &c);
     join_verify_network(j, &c);
-    if (j->counts_tainted_nodes)
+    if (j->is_k0s && !strstr(c.root_dir, "k0s"))
+        buf_puts(&advice, "note: CSI drivers that are set up for k0s need --root-dir /var/lib/k0s/kubelet\n");
+    if (j->is_k0s)
         join_describe_k0s_dns(node, &advice);
     if (c.enable_server)
         buf_printf(&advice,
@@ -284,7 +293,7 @@ static int join_finish(struct join *j, const char *pending, const struct network
     node_registration(&j->facts, &c, j->arena, &node);
     if (!choice && join_choose_by_probe(j, pending, &c, &node, j->arena, &probed, err) < 0)
         return err->code;
-    if (join_write_file(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
+    if (join_configure_service(j, err) < 0 || join_write_file(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
         return err->code;
     (void)printf("joined %s as node %s: %s, %s\n", j->target.server + strlen("https://"), j->facts.name, j->kubeconfig,
                  j->config);
@@ -308,6 +317,19 @@ static int join_cluster(struct join *j, const struct config *c, struct err *err)
     return r;
 }
 
+/* A name that is taken can show only after files have been written. After other failures they stay, because k3s may
+ * have stored the node's password. */
+static int join_or_withdraw(struct join *j, const struct config *c, struct err *err)
+{
+    const bool is_first = path_presence(j->config, NULL) == PATH_ABSENT &&
+                          path_presence(j->kubeconfig, NULL) == PATH_ABSENT;
+    const int r = join_cluster(j, c, err);
+
+    if (r == -ENOTUNIQ && is_first)
+        (void)join_remove_files(j->config, &(struct err)ERR_INIT);
+    return r;
+}
+
 static int join_run(struct join *j)
 {
     AUTO(config_done) struct config config;
@@ -321,7 +343,10 @@ static int join_run(struct join *j)
         complaints_add(&found, "%s", err.msg);
     if (!found.texts && j->skip_if_joined && join_is_repeated(j)) {
         (void)puts("this machine has already joined that cluster, so the arguments of join were not applied");
-        return 0;
+        /* That join may have been interrupted before it enabled the service. */
+        return agent_service_is_installed() && agent_service_enable(false, &err) < 0
+                   ? command_fail("join", "%s", err.msg)
+                   : 0;
     }
     join_check_service_flags(j, &found);
     if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, NULL, &err) < 0)
@@ -335,7 +360,7 @@ static int join_run(struct join *j)
         (void)command_fail("join", "%s", *text);
     if (found.texts)
         return 1;
-    return join_cluster(j, &config, &err) < 0 ? command_fail("join", "%s", err.msg) : 0;
+    return join_or_withdraw(j, &config, &err) < 0 ? command_fail("join", "%s", err.msg) : 0;
 }
 
 static int run_join(int argc, char **argv)
@@ -361,6 +386,7 @@ static int run_join(int argc, char **argv)
     machine_facts_done(&j.facts);
     loop_free(j.loop);
     strv_free(j.hashes);
+    strv_free(j.ignored_checks);
     free(j.cert_dir);
     command_line_done(&j.line);
     return j.line.code;
@@ -388,7 +414,7 @@ static const struct command_option join_options[] = {
     { '\0', "discovery-token-unsafe-skip-ca-verification", NULL, "trust any server that knows the token",
       offsetof(struct join, any_authority) },
     { '\0', "node-name", "NAME", "name of the node (default: the hostname)", offsetof(struct join, node_name) },
-    { '\0', "ignore-preflight-errors", "CHECKS",
+    { '\0', "ignore-preflight-errors", "CHECKS…",
       "checks whose failure is ignored: all, or kubeadm's names, such as Port-10250",
       offsetof(struct join, ignored_checks) },
     { '\0', "cri-socket", "SOCKET", "has no effect; accepted for compatibility with kubeadm",

@@ -29,10 +29,10 @@ struct join {
     /* These are the options. */
     const char *address, *token, *token_file;
     const char *discovery_file, *discovery_token, *bootstrap_token;
-    char **hashes;
+    char **hashes, **ignored_checks;
     const char *profile;
     const char *kubeconfig, *config, *node_name;
-    const char *ignored_checks, *cri_socket;
+    const char *cri_socket;
     bool any_authority, skip_if_joined;
     struct command_line line; /* Its settings are the agent's. */
 
@@ -53,8 +53,8 @@ struct join {
     char *cert_dir;
     struct join_settings settings;
     struct network_evidence network;
-    bool name_is_unchecked;    /* The token may not read Nodes. */
-    bool counts_tainted_nodes; /* The cluster scales CoreDNS by the number of all nodes. */
+    bool name_is_unchecked; /* The token may not read Nodes. */
+    bool is_k0s;            /* It is also set if kubeadm's arguments have joined k0s. */
     struct ip_address server_ip;
     int64_t ahead_s; /* how far this machine's clock is ahead of the cluster's */
 };
@@ -88,6 +88,7 @@ int join_enroll_by_request(struct join *j, const char *kubeconfig, struct err *e
 /* ---- service.c ---- */
 
 void join_check_service_flags(const struct join *j, struct complaints *out);
+int join_configure_service(const struct join *j, struct err *err);
 enum { JOIN_NO_SERVICE = 1 }; /* The command that starts the agent has been printed instead. */
 int join_start_service(const struct join *j, struct err *err);
 

@@ -35,7 +35,10 @@ static int k3s_tls(const struct join *j, struct http_tls **ret, struct err *err)
 {
     const char *ca = j->target.authority;
 
-    return http_tls_new(&(struct http_tls_opts){ .ca = ca, .ca_len = ca ? strlen(ca) : 0, .insecure = !ca }, ret, err);
+    return http_tls_new(
+        &(struct http_tls_opts){
+            .ca = ca, .ca_len = ca ? strlen(ca) : 0, .insecure = !ca, .server_name = j->target.server_name },
+        ret, err);
 }
 
 /* The token is sent only once the CA is known. */
@@ -105,6 +108,16 @@ static int k3s_read_authority(struct join *j, struct err *err)
     return 0;
 }
 
+/* k3s's agent connects through a proxy on loopback, so its users need not put the URL's host into the server's
+ * certificate. That always has the name "kubernetes". The host goes first, because a load balancer may route by it. */
+static void k3s_choose_server_name(struct join *j)
+{
+    const char *body = NULL;
+
+    if (!j->target.server_name && k3s_get(j, j->target.server, "ping", &body, &(struct err)ERR_INIT) == -ECOMM)
+        j->target.server_name = "kubernetes";
+}
+
 static int k3s_try_program(struct join *j, bool is_rke2, struct err *err)
 {
     const char *body = NULL;
@@ -148,14 +161,19 @@ static int k3s_discover(struct join *j, struct err *err)
     AUTO(certificate_done) struct certificate c = { 0 };
     const struct k3s_config *config = &j->k3s.config;
 
-    if (k3s_read_authority(j, err) < 0 || k3s_read_config(j, err) < 0 || k3s_issue(j, PKI_K3S_PROXY, NULL, &c, err) < 0)
+    if (k3s_read_authority(j, err) < 0)
+        return err->code;
+    k3s_choose_server_name(j);
+    if (k3s_read_config(j, err) < 0 || k3s_issue(j, PKI_K3S_PROXY, NULL, &c, err) < 0)
         return err->code;
     if (!j->k3s.token.ca_hash)
         (void)fputs("warning: a short token cannot verify the server; the full one starts with K10 and a hash\n",
                     stderr);
     /* If both share a port, the given one stays, because a load balancer may have mapped it. */
-    if (config->supervisor_port && config->supervisor_port != config->api_port)
+    if (config->supervisor_port && config->supervisor_port != config->api_port) {
         j->target.server = join_server_with_port(j->address, config->api_port, j->arena);
+        k3s_choose_server_name(j);
+    }
     AUTO(free) char *cert = str_base64_encode(c.cert, strlen(c.cert)), *key = str_base64_encode(c.key, strlen(c.key));
     j->target.user =
         arena_printf(j->arena, "{\"client-certificate-data\":\"%s\",\"client-key-data\":\"%s\"}", cert, key);
@@ -181,6 +199,11 @@ static int k3s_read_settings(struct join *j, struct err *err)
                        backend);
     if (e->embeds_flannel && config->disables_policies)
         (void)puts("note: the cluster disables NetworkPolicies, but the built-in network enforces them on this node");
+    if (e->embeds_flannel && config->flannel_uses_external_ip)
+        (void)fprintf(stderr,
+                      "warning: flannel uses the nodes' external addresses; if this one's differs from %s, run\n"
+                      "    → kubectl annotate node %s flannel.alpha.coreos.com/public-ip-overwrite=ADDRESS\n",
+                      j->facts.ips[0], j->facts.name);
     k3s_config_translate(config, j->k3s.url, &j->settings);
     return 0;
 }
@@ -222,8 +245,9 @@ static int k3s_enroll(struct join *j, const char *kubeconfig, struct err *err)
         const int r = k3s_issue(j, use, password, &c, err);
 
         if (r == -EACCES && use == PKI_CLIENT)
-            return err_set(err, r,
-                           "the server has another machine's password for the name %s: use --node-name, or run "
+            return err_set(err, -ENOTUNIQ,
+                           "the name %s has another password, from another machine or from before a reset: "
+                           "use --node-name, or run "
                            "kubectl delete -n kube-system node/%s secret/%s.node-password.%s",
                            name, name, name, k3s_program(j->k3s.url));
         if (r < 0 || pki_store_keep(path, &c, err) < 0)

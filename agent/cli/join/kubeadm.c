@@ -17,7 +17,7 @@
 
 #define TOKEN_COMMAND "kubeadm token create --print-join-command"
 
-enum { REDIRECTS_MAX = 10 };
+enum { REDIRECTS_MAX = 10, SIGNATURE_RETRIES = 5, SIGNATURE_RETRY_MS = 1000 };
 
 /* ---- arguments ---- */
 
@@ -136,7 +136,7 @@ static int kubeadm_read_cluster_info(struct join *j, struct err *err)
     if (!kubeconfig)
         return err_set(err, -EINVAL, "cluster-info contains no kubeconfig");
     if (!signature)
-        return err_set(err, -EKEYREJECTED,
+        return err_set(err, -ENOKEY,
                        "the cluster does not know the token %s: it has expired, or belongs to another cluster", id);
     if (discovery_check_signature(j->discovery_token, kubeconfig, strlen(kubeconfig), signature, err) < 0 ||
         join_target_parse("cluster-info", kubeconfig, strlen(kubeconfig), j->arena, &advertised, err) < 0)
@@ -145,13 +145,20 @@ static int kubeadm_read_cluster_info(struct join *j, struct err *err)
         return err_set(err, -EINVAL, "cluster-info contains no certificate authority");
     j->advertised_server = advertised.server;
     j->target.authority = advertised.authority;
-    return j->any_authority ? 0 : discovery_check_authority(advertised.authority, (const char *const *)j->hashes, err);
+    return !*j->hashes ? 0 : discovery_check_authority(advertised.authority, (const char *const *)j->hashes, err);
 }
 
 static int kubeadm_discover(struct join *j, struct err *err)
 {
-    if (!j->discovery_file && kubeadm_read_cluster_info(j, err) < 0)
-        return err->code;
+    int r = j->discovery_file ? 0 : kubeadm_read_cluster_info(j, err);
+
+    /* A controller adds the signature shortly after the token's creation. */
+    for (int i = 0; r == -ENOKEY && i < SIGNATURE_RETRIES; i++) {
+        join_pause(j, SIGNATURE_RETRY_MS);
+        r = kubeadm_read_cluster_info(j, err);
+    }
+    if (r < 0)
+        return r;
     if (j->bootstrap_token)
         j->target.user = join_token_user(j->bootstrap_token, j->arena);
     return 0;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* probe.c - collects the evidence for the network mode from the settings, the cluster and this machine. */
 #include <errno.h>
+#include <fcntl.h>
 
 #include "base/arena.h"
 #include "base/file.h"
@@ -188,10 +189,17 @@ const char *join_find_cni_config(const char *dir, struct arena *arena)
 void join_describe_prerequisites(const struct network_evidence *e, struct buf *out)
 {
     static const char *const argv[] = { "iptables", "--version", NULL };
+    AUTO(buf_done) struct buf forwarding = BUF_INIT(16);
     struct proc_exit exit;
 
     if (proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, IPTABLES_MS, NULL, NULL, &exit, NULL) == -ENOENT)
         buf_puts(out, "  Install iptables: the plugin portmap needs it for host ports.\n");
-    if (e->plugin && strstr(e->plugin, "flannel") && path_presence("/proc/sys/net/bridge", NULL) == PATH_ABSENT)
-        buf_puts(out, "  flannel needs a kernel module: modprobe br_netfilter, and name it in /etc/modules-load.d.\n");
+    if (file_read(AT_FDCWD, "/proc/sys/net/ipv4/ip_forward", &forwarding, NULL) == 0 &&
+        str_eq(buf_str(&forwarding), "0\n"))
+        buf_puts(out,
+                 "  Forwarding is off: run sysctl net.ipv4.ip_forward=1, and add that setting to /etc/sysctl.d.\n");
+    if (e->plugin && (strstr(e->plugin, "flannel") || strstr(e->plugin, "canal") || strstr(e->plugin, "kube-router")) &&
+        path_presence("/proc/sys/net/bridge", NULL) == PATH_ABSENT)
+        buf_puts(out,
+                 "  The plugin needs a kernel module: modprobe br_netfilter, and name it in /etc/modules-load.d.\n");
 }

@@ -11,7 +11,7 @@
 #include "k8s/version.h"
 #include "pki/k3s.h"
 
-enum { REQUEST_MS = 30000, RETRY_MS = 2000, ATTEMPTS = 60 };
+enum { REQUEST_MS = 30000, RETRY_MS = 2000, ATTEMPTS = 30 };
 
 static void join_on_pause_end(struct loop_timer *timer)
 {
@@ -104,7 +104,7 @@ static void join_on_response(struct http_call *call, const struct err *failure)
     r->body = arena_strdup(r->join->arena, buf_str(http_call_body(call)));
     err_clear(&r->err);
     if (failure->code) /* Its own code could be mistaken for a status. */
-        (void)err_set(&r->err, -ECOMM, "%s", failure->msg);
+        (void)err_set(&r->err, failure->code == -ECONNREFUSED ? -EAGAIN : -ECOMM, "%s", failure->msg);
     else
         (void)k3s_check_status(http_call_status(call), r->body, &r->err);
     loop_stop(r->join->loop);

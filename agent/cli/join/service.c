@@ -31,21 +31,25 @@ void join_check_service_flags(const struct join *j, struct complaints *out)
     }
 }
 
-int join_start_service(const struct join *j, struct err *err)
+int join_configure_service(const struct join *j, struct err *err)
 {
     AUTO(strv_free) char **words = join_service_flags(j);
     AUTO(buf_done) struct buf flags = BUF_TEXT;
 
+    for (char **word = words; *word; word++)
+        buf_printf(&flags, "%s%s", word == words ? "" : " ", *word);
+    return agent_service_is_installed() ? join_write_service_flags(buf_str(&flags), err) : 0;
+}
+
+int join_start_service(const struct join *j, struct err *err)
+{
     if (!agent_service_is_installed()) {
+        AUTO(strv_free) char **words = join_service_flags(j);
         AUTO(free) char *quoted = service_flags_for_shell(words);
         (void)printf("start it: oarsman agent %s\n", quoted);
         return JOIN_NO_SERVICE;
     }
-    for (char **word = words; *word; word++)
-        buf_printf(&flags, "%s%s", word == words ? "" : " ", *word);
-    if (join_write_service_flags(buf_str(&flags), err) < 0)
-        return err->code;
-    if (agent_service_enable(err) < 0)
+    if (agent_service_enable(true, err) < 0)
         return err_wrap(err, "cannot start the service (see %s)", agent_service_log_command());
     (void)puts("the service oarsman is running");
     return 0;

@@ -35,6 +35,9 @@ int k3s_config_parse(const char *text, size_t len, struct arena *arena, struct k
 
 void k3s_config_translate(const struct k3s_config *config, const char *url, struct join_settings *out)
 {
+    /* These thresholds are fixed in k3s's agent. The kubelet's would evict pods that k3s runs on a small machine. */
+    buf_puts(&out->kubelet, "evictionHard: {imagefs.available: 5%, nodefs.available: 5%}\n"
+                            "evictionMinimumReclaim: {imagefs.available: 10%, nodefs.available: 10%}\n");
     buf_puts(&out->kubelet, "serverTLSBootstrap: true\nclusterDNS: [");
     for (size_t i = 0; i < config->dns.len; i++)
         buf_printf(&out->kubelet, "%s\"%s\"", i ? "," : "", config->dns.items[i]);

@@ -21,16 +21,17 @@ DEFINE_CLEANUP_DONE(struct join_settings, join_settings_done)
 JSON_STRUCT(k3s_range, K3S_RANGE_FIELDS);
 
 /* This is the response to /v1-k3s/config. */
-#define K3S_CONFIG_FIELDS(F)                                     \
-    F(value, int32_t, api_port, "HTTPSPort", 0)                  \
-    F(value, int32_t, supervisor_port, "SupervisorPort", 0)      \
-    F(values, const char *, dns, "ClusterDNSs", 0)               \
-    F(value, const char *, domain, "ClusterDomain", 0)           \
-    F(objects, k3s_range, pod_ranges, "ClusterIPRanges", 0)      \
-    F(value, const char *, flannel_backend, "FlannelBackend", 0) \
-    F(value, const char *, egress_mode, "EgressSelectorMode", 0) \
-    F(value, bool, disables_kube_proxy, "DisableKubeProxy", 0)   \
-    F(value, bool, disables_policies, "DisableNPC", 0)           \
+#define K3S_CONFIG_FIELDS(F)                                         \
+    F(value, int32_t, api_port, "HTTPSPort", 0)                      \
+    F(value, int32_t, supervisor_port, "SupervisorPort", 0)          \
+    F(values, const char *, dns, "ClusterDNSs", 0)                   \
+    F(value, const char *, domain, "ClusterDomain", 0)               \
+    F(objects, k3s_range, pod_ranges, "ClusterIPRanges", 0)          \
+    F(value, const char *, flannel_backend, "FlannelBackend", 0)     \
+    F(value, bool, flannel_uses_external_ip, "FlannelExternalIP", 0) \
+    F(value, const char *, egress_mode, "EgressSelectorMode", 0)     \
+    F(value, bool, disables_kube_proxy, "DisableKubeProxy", 0)       \
+    F(value, bool, disables_policies, "DisableNPC", 0)               \
     F(value, bool, disables_load_balancer, "DisableServiceLB", 0)
 JSON_STRUCT(k3s_config, K3S_CONFIG_FIELDS);
 
