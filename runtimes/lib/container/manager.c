@@ -112,7 +112,9 @@ static struct rt_op *container_update_call(struct rt_containers *cs, const char 
 
     o->op.arena = arena_new(SIZE_MAX);
     o->resources = rt_resources_copy(o->op.arena, r);
-    return container_once_awake(&o->op.task.op);
+    /* A change of the shared CPUs reaches every pod at once, and works on frozen processes. */
+    const struct rt_resources cpuset = { .cpuset_cpus = r->cpuset_cpus, .cpuset_mems = r->cpuset_mems };
+    return json_equal(&rt_resources_type, r, &cpuset) ? &o->op.task.op : container_once_awake(&o->op.task.op);
 }
 
 static void container_stats_run(struct rt_operation *op)

@@ -78,6 +78,7 @@ struct sleeper {
     bool has_waker;    /* One may have been started. */
     bool has_reported; /* The result of the last activity() has reached its caller. */
     bool is_asleep;
+    int64_t kill_at_ms;           /* when the waker has had its time to thaw the pod; 0: nobody is waiting */
     enum waker_cause cause;       /* for the next event */
     struct rt_operation *request; /* the sleep() that waits for the waker */
     int connection;               /* It is open from that request until the wake-up. */

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/proc.h"
 #include "base/str.h"
@@ -50,6 +51,12 @@ static bool sandbox_hold_awake(struct sandbox *b, int *ret_fd)
     if (!b || b->object.gone || (!b->sleeper.has_waker && !b->object.all->observed))
         return true;
     const int fd = waker_hold_awake(b->object.dir);
+    if (fd != -EAGAIN || b->object.all->observed)
+        b->sleeper.kill_at_ms = 0;
+    else if (b->sleeper.kill_at_ms == 0)
+        b->sleeper.kill_at_ms = clock_boot_ms() + WAKER_TIMEOUT_MS;
+    else if (clock_boot_ms() > b->sleeper.kill_at_ms)
+        waker_kill(b->object.dir);
     if (fd < 0 && fd != -ENOENT)
         return false;
     *ret_fd = fd;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -90,4 +91,14 @@ int waker_hold_awake(const char *dir)
     if (r == 0)
         r = waker_undo(dir, NULL);
     return r < 0 ? r : TAKE_FD(fd);
+}
+
+/* Unlike flock(), a POSIX lock tells who has it. */
+void waker_kill(const char *dir)
+{
+    AUTO(close) int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct flock lock = { .l_type = F_WRLCK };
+
+    if (fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_pid > 1)
+        (void)kill(lock.l_pid, SIGKILL);
 }

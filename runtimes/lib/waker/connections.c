@@ -16,6 +16,9 @@
 #include "waker_private.h"
 
 enum { DUMP_BYTES = 8192 };
+/* A server gets extra time to close an unused connection. If its timer expires during the sleep instead, it may close
+ * the connection on waking, before it reads the request that woke it. */
+enum { SILENCE_IDLE_TIMES = 2 };
 
 static int64_t connection_silence_ms(const struct nlmsghdr *message)
 {
@@ -41,7 +44,7 @@ static bool connection_is_busy(struct nlmsghdr *message, int64_t idle_ms)
     const bool is_internal = memcmp(c->id.idiag_src, c->id.idiag_dst, sizeof(c->id.idiag_src)) == 0;
 
     return c->idiag_state == TCP_SYN_RECV || c->idiag_wqueue > 0 ||
-           (!is_internal && connection_silence_ms(message) < idle_ms);
+           (!is_internal && connection_silence_ms(message) / SILENCE_IDLE_TIMES < idle_ms);
 }
 
 /* Returns 1 if a connection is busy, 0 or an error. */

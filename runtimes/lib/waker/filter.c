@@ -18,8 +18,10 @@ enum { AT_IPV4 = 5, AT_IPV6 = 15, AT_TCP = 23, AT_ACCEPT = 36, AT_IGNORE = 37 };
 #define NEXT                             0
 
 /*
- * Two things wake a pod but do not keep it awake. One is a reset, because the node's kernel sends those for closed
- * probes without their TTL. The other is loopback: it carries the talk between containers, but also port-forward.
+ * These packets wake a pod but do not keep it awake:
+ *   - a probe's, because the pod's own probes pause during sleep;
+ *   - a reset, because the node's kernel sends those for closed probes without their TTL;
+ *   - those on loopback, which connects the containers, but also carries port-forward.
  */
 unsigned short traffic_filter(bool is_asleep, bool is_loopback, struct sock_filter ret[TRAFFIC_FILTER_MAX])
 {
@@ -52,7 +54,7 @@ unsigned short traffic_filter(bool is_asleep, bool is_loopback, struct sock_filt
         LOAD(BPF_B, 7),
 
         [AT_TCP] = BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, RT_PROBE_TTL - PROBE_HOPS_MAX),
-        IF(BPF_JGT, PROBE_HOPS_MAX, NEXT, AT_IGNORE),
+        IF(BPF_JGT, PROBE_HOPS_MAX, NEXT, is_asleep ? NEXT : AT_IGNORE),
         BPF_STMT(BPF_LD | BPF_B | BPF_IND, 13),
         IF(BPF_JSET, TH_RST, is_asleep ? AT_ACCEPT : AT_IGNORE, NEXT),
         IF(BPF_JSET, TH_SYN | TH_FIN | TH_PUSH, AT_ACCEPT, NEXT),

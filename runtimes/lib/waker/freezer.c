@@ -6,7 +6,7 @@
 
 #include "base/file.h"
 #include "base/limits.h"
-#include "base/str.h"
+#include "base/presence.h"
 #include "waker_private.h"
 
 /* A process in a long system call does not freeze. Requests wait meanwhile, so the attempt is short. */
@@ -45,13 +45,24 @@ static int freezer_await(const char *cgroup, const struct freezer_files *files, 
     return err_set(err, -EBUSY, "a process does not freeze");
 }
 
+/* oarsman-pause only waits, so it need not freeze. */
+static int freezer_lacks_container(int dirfd, const char *name, void *user)
+{
+    const struct waker_pod *const *pod = user;
+    AUTO(free) char *procs = xasprintf("%s/cgroup.procs", name), *twin = xasprintf("%s/%s", (*pod)->freezer, name);
+    AUTO(close) int fd = strstr(name, "pause") ? -1 : openat(dirfd, procs, O_RDONLY | O_CLOEXEC);
+    char digit;
+
+    return fd >= 0 && path_presence(twin, NULL) == PATH_ABSENT && read(fd, &digit, 1) == 1;
+}
+
 int freezer_freeze(const struct waker_pod *pod, struct err *err)
 {
     const struct freezer_files *files = pod->is_v1 ? &freezer_v1 : &freezer_v2;
     struct cgroup_changes changes = { BUF_TEXT, BUF_TEXT };
 
-    if (access(pod->freezer, F_OK) < 0 && errno == ENOENT)
-        return err_set(err, -ENOTSUP, "no container of the pod has a freezer cgroup");
+    if (pod->is_v1 && path_each(pod->memory, freezer_lacks_container, &pod, NULL) > 0)
+        return err_set(err, -ENOTSUP, "a container has no freezer cgroup; WebAssembly needs cgroup v2 to be frozen");
     cgroup_changes_add(&changes, pod->freezer, files->control, files->thawed, files->frozen);
     int r = reclaim_plan(pod, &changes, err);
     if (r == 0)

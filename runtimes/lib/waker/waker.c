@@ -76,8 +76,10 @@ static int waker_freeze_if_idle(struct waker *w, int64_t idle_ms, struct err *er
         return err->code;
     if (traffic_collect(&w->traffic))
         return err_set(err, -EBUSY, "traffic has arrived");
-    if (tasks_check_idle(&w->pod, err) < 0 || freezer_freeze(&w->pod, err) < 0)
+    if (connections_check_idle(idle_ms, err) < 0 || tasks_check_idle(&w->pod, err) < 0 ||
+        freezer_freeze(&w->pod, err) < 0)
         return err->code;
+    (void)fcntl(w->lock, F_SETLK, &(struct flock){ .l_type = F_RDLCK }); /* for waker_kill() */
     return connections_check_idle(idle_ms, err);
 }
 

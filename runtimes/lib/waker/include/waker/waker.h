@@ -39,5 +39,6 @@ bool waker_pod_is_asleep(const char *dir);
 /* Returns a descriptor that keeps the pod awake until it is closed. -EAGAIN: the waker has been asked to thaw the pod;
  * call again. If the waker has died, the function thaws the pod itself. */
 int waker_hold_awake(const char *dir);
+void waker_kill(const char *dir); /* for a waker that keeps its pod asleep and does not respond */
 /* Restores what a sleep has changed, if anything. The pod's waker must not be in that sleep any more. */
 int waker_undo(const char *dir, struct err *err);

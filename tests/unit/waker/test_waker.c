@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_waker.c - the packet filter, which the kernel runs on a socket pair, and the recovery from a waker's death. */
+#include <fcntl.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
+#include "base/file.h"
+#include "fact.h"
+#include "rt/runtime.h"
+#include "waker_private.h"
+
+enum packet_effect { IGNORED, ONLY_WAKES, COUNTS };
+
+static const struct packet_case {
+    const char *name;
+    enum packet_effect effect;
+    uint8_t protocol, flags, payload, ttl, type;
+    bool is_loopback;
+} packet_cases[] = {
+    { "SYN", COUNTS, IPPROTO_TCP, .flags = TH_SYN },
+    { "FIN", COUNTS, IPPROTO_TCP, .flags = TH_FIN },
+    { "one byte", COUNTS, IPPROTO_TCP, .flags = TH_PUSH, .payload = 1 },
+    { "data without PSH", COUNTS, IPPROTO_TCP, .payload = 2 },
+    { "datagram", COUNTS, .protocol = IPPROTO_UDP },
+    { "SCTP", COUNTS, .protocol = IPPROTO_SCTP },
+    { "TTL above a probe's", COUNTS, IPPROTO_TCP, .flags = TH_SYN, .ttl = RT_PROBE_TTL + 1 },
+    { "RST", ONLY_WAKES, IPPROTO_TCP, .flags = TH_RST },
+    { "probe", ONLY_WAKES, IPPROTO_TCP, .flags = TH_SYN, .ttl = RT_PROBE_TTL },
+    { "routed probe", ONLY_WAKES, IPPROTO_TCP, .payload = 9, .ttl = RT_PROBE_TTL - 1 },
+    { "loopback", ONLY_WAKES, IPPROTO_TCP, .flags = TH_SYN, .is_loopback = true },
+    { "keep-alive", IGNORED, IPPROTO_TCP, .payload = 0 },
+    { "keep-alive with a byte", IGNORED, IPPROTO_TCP, .payload = 1 },
+    { "ICMP", IGNORED, .protocol = IPPROTO_ICMP },
+    { "multicast", IGNORED, IPPROTO_UDP, .type = PACKET_MULTICAST },
+    { "flooded by the bridge", IGNORED, IPPROTO_UDP, .type = PACKET_OTHERHOST },
+};
+
+/* The packet has IPv4 and TCP options, and padding. */
+static bool filter_accepts(const struct packet_case *c, uint32_t family, bool is_asleep)
+{
+    struct sock_filter code[TRAFFIC_FILTER_MAX];
+    const struct sock_fprog program = { traffic_filter(is_asleep, c->is_loopback, code), code };
+    const bool v6 = family == ETH_P_IPV6;
+    uint8_t packet[128] = { v6 ? 0x60 : 0x46 }, *tcp = packet + (v6 ? 40 : 24);
+    int pair[2];
+
+    packet[v6 ? 5 : 3] = (uint8_t)((v6 ? 32 : 56) + c->payload);
+    packet[v6 ? 6 : 9] = v6 && c->protocol == IPPROTO_ICMP ? IPPROTO_ICMPV6 : c->protocol;
+    packet[v6 ? 7 : 8] = c->ttl ? c->ttl : 64;
+    tcp[12] = 8 << 4;
+    tcp[13] = c->flags | TH_ACK;
+    code[0] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_IMM, c->type); /* These two come from an interface. */
+    code[2] = (struct sock_filter)BPF_STMT(BPF_LD | BPF_IMM, family);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair), 0);
+    AUTO(close) int from = pair[0], to = pair[1];
+    assert_int_equal(setsockopt(to, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)), 0);
+    assert_int_equal(send(from, packet, sizeof(packet), 0), sizeof(packet));
+    return recv(to, packet, sizeof(packet), 0) >= 0;
+}
+
+FACT(only_packets_for_the_application_are_traffic)
+{
+    static const uint32_t families[] = { ETH_P_IP, ETH_P_IPV6, ETH_P_ARP };
+
+    for (const struct packet_case *c = packet_cases; c < packet_cases + ARRAY_LEN(packet_cases); c++)
+        for (size_t i = 0; i < ARRAY_LEN(families); i++) {
+            const enum packet_effect effect = families[i] == ETH_P_ARP ? IGNORED : c->effect;
+
+            if (filter_accepts(c, families[i], false) != (effect == COUNTS) ||
+                filter_accepts(c, families[i], true) != (effect != IGNORED))
+                fail_msg("%s, family %#x", c->name, families[i]);
+        }
+}
+
+FACT(an_operation_thaws_the_pod_once_its_waker_has_died)
+{
+    const char *dir = fact_folder();
+    AUTO(free) char *file = xasprintf("%s/cgroup.freeze", dir);
+    AUTO(buf_done) struct buf value = BUF_TEXT;
+    struct cgroup_changes changes = { BUF_TEXT, BUF_TEXT };
+    int lock;
+
+    assert_int_equal(file_write_atomic(AT_FDCWD, file, "0", 1, 0600, 0, NULL), 0);
+    assert_int_equal(file_hold(dir, true, &lock), 0);
+    cgroup_changes_add(&changes, dir, "cgroup.freeze", "0", "1");
+    cgroup_changes_add(&changes, dir, "removed/memory.swap.max", "0", "max");
+    assert_int_equal(cgroup_changes_apply(&changes, dir, NULL), -ENOENT);
+    buf_done(&changes.apply);
+    buf_done(&changes.undo);
+    assert_int_equal(waker_hold_awake(dir), -EAGAIN);
+    assert_int_equal(waker_read_value(dir, "cgroup.freeze", &value, NULL), 0);
+    assert_string_equal(buf_str(&value), "1");
+
+    cleanup_close(&lock);
+    AUTO(close) int hold = waker_hold_awake(dir);
+    assert_true(hold >= 0);
+    assert_int_equal(waker_read_value(dir, "cgroup.freeze", &value, NULL), 0);
+    assert_string_equal(buf_str(&value), "0");
+    assert_false(waker_pod_is_asleep(dir));
+    assert_int_equal(file_hold(dir, true, &lock), -EBUSY);
+}
