@@ -137,28 +137,26 @@ int64_t node_cgroups_working_set(const struct node_cgroups *c, struct rt_runtime
     return all.known ? (int64_t)all.used.memory_working_set_bytes : -1;
 }
 
-/* All figures are 0 if they are unknown. */
-static struct rt_cgroup_usage node_cgroups_pod_usage(const struct node_cgroups *c, const struct rt_sandbox *sandbox)
+uint64_t node_cgroups_pod_working_set(const struct node_cgroups *c, const struct rt_sandbox *sandbox)
 {
-    const struct rt_cgroup_usage unknown = { .cpu_usage_ns = 0 };
-
     if (str_empty(sandbox->cgroup))
-        return unknown;
+        return 0;
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     const struct rt_cgroups *tree = sandbox->cgroup_is_absolute ? rt_cgroups_without_prefix(c->tree, arena) : c->tree;
     const struct rt_usage_group pod = rt_usage_group(tree, sandbox->cgroup, arena, false);
 
-    return pod.known ? pod.used : unknown;
-}
-
-uint64_t node_cgroups_pod_working_set(const struct node_cgroups *c, const struct rt_sandbox *sandbox)
-{
-    return node_cgroups_pod_usage(c, sandbox).memory_working_set_bytes;
+    return pod.known ? pod.used.memory_working_set_bytes : 0;
 }
 
 uint64_t node_cgroups_pod_cpu_ns(const struct node_cgroups *c, const struct rt_sandbox *sandbox)
 {
-    return node_cgroups_pod_usage(c, sandbox).cpu_usage_ns;
+    AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(c->tree);
+    struct rt_cgroup_usage usage;
+
+    if (str_empty(sandbox->cgroup) || sandbox->cgroup_is_absolute ||
+        rt_cgroup_read_usage(reader, sandbox->cgroup, RT_CGROUP_TOTALS, &usage, NULL) < 0)
+        return 0;
+    return usage.cpu_usage_ns;
 }
 
 struct memory_alarm {

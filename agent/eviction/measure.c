@@ -19,6 +19,7 @@
 #include "base/work.h"
 #include "cgroups/cgroups.h"
 #include "decide/storage.h"
+#include "machine/swap.h"
 #include "machine/usage.h"
 #include "pod/settings.h"
 #include "sandbox/usage.h"
@@ -120,6 +121,7 @@ static int measurement_read_cgroups(void *request, struct err *err)
 {
     struct measurement *job = request;
     struct arena *arena = job->work.arena;
+    const double swap_cost = job->config->pod_sleep && !job->config->virtual_node ? machine_swap_cost("/proc") : 0;
 
     (void)err;
     rt_usage_measure(job->cgroups, RT_USAGE_PODS | RT_USAGE_CONTAINERS);
@@ -137,6 +139,7 @@ static int measurement_read_cgroups(void *request, struct err *err)
             .uid = pod->uid,
             .complete = pod->group.known,
             .working_set_bytes = (int64_t)pod->group.used.memory_working_set_bytes,
+            .swap_pool_bytes = (int64_t)((double)pod->group.used.memory_swap_bytes * swap_cost),
             .pids = (int64_t)pod->group.used.pids,
             .containers = containers,
             .containers_len = pod->containers_len,
@@ -150,6 +153,7 @@ void measure_pod_cgroups(struct measurer *m, measure_done_fn done, void *user)
     struct measurement *job = work_new(sizeof(*job));
 
     job->cgroups = node_cgroups_list_usage(m->cgroups, m->runtime, job->work.arena);
+    job->config = m->config;
     job->done = done;
     job->user = user;
     measurement_start(m, job, WORKER_RUNTIME, measurement_read_cgroups);

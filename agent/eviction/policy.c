@@ -46,6 +46,8 @@ int64_t policy_usage(const struct shortage *s, const struct pod_usage *usage)
         return pod_disk_amount(usage, s->resource,
                                FILES_OF_HISTORY | (s->on_nodefs ? FILES_ON_NODEFS : 0) |
                                    (s->on_imagefs ? FILES_ON_IMAGEFS : 0));
+    if (s->resource == RESOURCE_MEMORY && s->signal == SIGNAL_MEMORY)
+        return usage->working_set_bytes + usage->swap_pool_bytes;
     return s->resource == RESOURCE_PIDS ? usage->pids : usage->working_set_bytes;
 }
 

@@ -33,6 +33,7 @@ struct pod_usage {
     const char *uid;
     bool complete; /* If a part could not be measured, the figures are lower bounds. */
     int64_t working_set_bytes, pids;
+    int64_t swap_pool_bytes;            /* its estimated part of zram or zswap, which is outside of its cgroup */
     struct container_usage *containers; /* For cgroups the running ones, and for files all that the runtime has. */
     size_t containers_len;
     struct volume_usage *volumes; /* the volumes that count as ephemeral storage */

@@ -17,21 +17,43 @@
 enum { SWAP_FULL_PERCENT = 90 };
 
 /* zram always uses the allocator zsmalloc, and zswap does on newer kernels. */
-void machine_memory_add_swap_pools(const char *proc, struct machine_memory *memory)
+static int64_t swap_pool_bytes(const char *proc, struct buf *ret_meminfo)
 {
     AUTO(buf_done) struct buf vmstat = BUF_INIT(TEXT_BYTES);
-    AUTO(buf_done) struct buf meminfo = BUF_INIT(TEXT_BYTES);
 
     (void)machine_read_below(proc, "vmstat", &vmstat, NULL);
-    (void)machine_read_below(proc, "meminfo", &meminfo, NULL);
+    (void)machine_read_below(proc, "meminfo", ret_meminfo, NULL);
     const int64_t zsmalloc = vmstat_number(buf_str(&vmstat), "nr_zspages") * sysconf(_SC_PAGESIZE);
-    const int64_t zswap = meminfo_bytes(buf_str(&meminfo), "Zswap"), bytes = MAX(zsmalloc, zswap);
+    const int64_t zswap = meminfo_bytes(buf_str(ret_meminfo), "Zswap"), bytes = MAX(zsmalloc, zswap);
 
-    if (bytes <= 0 || memory->capacity_bytes < 0)
+    return MAX(bytes, 0);
+}
+
+void machine_memory_add_kernel(const char *proc, struct machine_memory *memory)
+{
+    static const char *const unreclaimable[] = { "PageTables", "KernelStack", "SUnreclaim", "Percpu" };
+    AUTO(buf_done) struct buf meminfo = BUF_INIT(TEXT_BYTES);
+    int64_t bytes = swap_pool_bytes(proc, &meminfo);
+
+    if (memory->capacity_bytes < 0)
         return;
+    for (size_t i = 0; i < ARRAY_LEN(unreclaimable); i++) {
+        const int64_t part = meminfo_bytes(buf_str(&meminfo), unreclaimable[i]);
+
+        bytes += MAX(part, 0);
+    }
     memory->usage_bytes += bytes;
     memory->working_set_bytes += bytes;
     memory->available_bytes = MAX(memory->available_bytes - bytes, 0);
+}
+
+double machine_swap_cost(const char *proc)
+{
+    AUTO(buf_done) struct buf meminfo = BUF_INIT(TEXT_BYTES);
+    const int64_t pool = swap_pool_bytes(proc, &meminfo);
+    const int64_t used = meminfo_bytes(buf_str(&meminfo), "SwapTotal") - meminfo_bytes(buf_str(&meminfo), "SwapFree");
+
+    return used > 0 ? (double)MIN(pool, used) / (double)used : 0;
 }
 
 struct swap_areas {

@@ -54,7 +54,7 @@ static void measure_node_memory(const struct config *config, struct machine_memo
 
     machine_memory_measure("/sys", "/proc", ret);
     if (config->pod_sleep)
-        machine_memory_add_swap_pools("/proc", ret);
+        machine_memory_add_kernel("/proc", ret);
     if (!config->virtual_node)
         return;
     if (machine_container_limits("/sys", &limits, &ignored) == 0)

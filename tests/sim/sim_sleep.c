@@ -188,6 +188,17 @@ FACT(traffic_work_and_sessions_keep_a_pod_awake)
     assert_true(sleeps_after(5000));
 }
 
+FACT(a_busy_pod_with_a_tiny_idle_time_is_sampled_once_a_second)
+{
+    create_pod("1ms", "", "");
+    for (int i = 0; i < 6000; i++) {
+        send_traffic();
+        sim_run_for(world.loop, 10);
+    }
+    assert_non_null(rt_fake_journal(world.fake, 60));
+    assert_null(rt_fake_journal(world.fake, 90));
+}
+
 FACT(a_probe_that_runs_all_the_time_neither_hides_work_nor_prevents_sleep)
 {
     world.slower_ms[CALL_PROBE] = 3000;

@@ -12,6 +12,8 @@ enum {
     SAMPLES_PER_IDLE_TIME = 4,
     SAMPLE_MIN_MS = 25,
     SAMPLE_MAX_MS = 10000,
+    BUSY_SAMPLES = 8, /* After so many active samples, a short idle time no longer causes frequent ones. */
+    BUSY_SAMPLE_MIN_MS = 1000,
     QUIET_MAX_MS = 1000,  /* No probe runs for this long before a sleep, and after it, while the pages come back. */
     IDLE_CPU_PERCENT = 1, /* of one core */
     IDLE_CPU_SLACK_MS = 2,
@@ -69,16 +71,21 @@ static void sleep_note_cpu(struct sleep_history *h, uint64_t total_ns)
     h->cpu_total_ns = total_ns;
 }
 
-void sleep_note_sample(struct sleep_history *h, bool had_traffic, uint64_t cpu_total_ns, int64_t now_boot_ns)
+bool sleep_note_sample(struct sleep_history *h, bool had_traffic, uint64_t cpu_total_ns, int64_t now_boot_ns)
 {
     const int64_t allowed_ns =
         (now_boot_ns - h->sampled_boot_ns) / 100 * IDLE_CPU_PERCENT + IDLE_CPU_SLACK_MS * NS_PER_MS;
 
     sleep_note_cpu(h, cpu_total_ns);
-    if (!h->active_boot_ns || had_traffic || h->cpu_own_ns > (uint64_t)allowed_ns)
+    const bool is_active = had_traffic || h->cpu_own_ns > (uint64_t)allowed_ns;
+
+    if (is_active || !h->active_boot_ns) {
         h->active_boot_ns = now_boot_ns;
+        h->active_samples++;
+    }
     h->sampled_boot_ns = now_boot_ns;
     h->cpu_own_ns = 0;
+    return is_active;
 }
 
 void sleep_note_probing(struct sleep_history *h, bool is_probing, uint64_t cpu_total_ns, int64_t now_boot_ns)
@@ -112,6 +119,7 @@ void sleep_note_state(struct sleep_history *h, bool is_asleep, int64_t now_boot_
         h->asleep_boot_ns = is_asleep ? now_boot_ns : 0;
         h->woke_boot_ns = is_asleep ? 0 : now_boot_ns;
         h->is_shown = false;
+        h->active_samples = 0;
         sleep_note_activity(h);
     }
     if (is_asleep && !h->is_shown && sleep_showable_boot_ns(h) <= now_boot_ns) {
@@ -132,7 +140,8 @@ static bool sleep_is_due(struct sleep_step *step, const struct sleep_input *in, 
 
 static void sleep_plan_awake(const struct sleep_history *h, const struct sleep_input *in, struct sleep_step *step)
 {
-    const int64_t share_ms = MAX(in->after_ms / SAMPLES_PER_IDLE_TIME, SAMPLE_MIN_MS);
+    const int64_t min_ms = h->active_samples > BUSY_SAMPLES ? BUSY_SAMPLE_MIN_MS : SAMPLE_MIN_MS;
+    const int64_t share_ms = MAX(in->after_ms / SAMPLES_PER_IDLE_TIME, min_ms);
     const int64_t interval_ns = MIN(share_ms, SAMPLE_MAX_MS) * NS_PER_MS;
     const int64_t quiet_ns = MIN(share_ms, QUIET_MAX_MS) * NS_PER_MS;
     const int64_t idle_boot_ns = h->active_boot_ns + MAX(in->after_ms * NS_PER_MS, 2 * interval_ns);

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/effect.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "translate/translate.h"
@@ -18,7 +19,7 @@
 #include "worker/sleep.h"
 #include "worker/task.h"
 
-enum { SAMPLE_DEADLINE_MS = 10000 };
+enum { SAMPLE_DEADLINE_MS = 10000, BUSY_FREEZES_REPORTED = 10 };
 
 struct metric pods_sleeps = METRIC_COUNTER(""), pods_wakeups = METRIC_COUNTER("cause");
 
@@ -26,7 +27,9 @@ struct worker_sleep {
     struct sleep_history history;
     int64_t after_ms; /* 0 if the pod requests no sleep, or cannot have it */
     enum sleep_act in_flight;
+    uint64_t busy_freezes; /* attempts since the last sleep that the runtime has found too early */
     bool pauses_probes;
+    bool is_wasm;     /* Its only container is WebAssembly. A handler sleeps by itself, without a freeze. */
     uint64_t warning; /* See worker_warning_is_new(). */
 };
 
@@ -60,11 +63,14 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
 
     if (!str_empty(pod->spec.runtime_class_name)) {
         references_of_sandbox(&wanted, pod);
-        if (seen->refs < REFS_CLASS || ports->refs->ops->get(ports->refs, w->object, &wanted, &set, &err) < 0)
+        if (seen->refs < REFS_CLASS || (ports->refs->ops->get(ports->refs, w->object, &wanted, &set, &err) < 0 &&
+                                        !json_map_get(&pod->metadata.annotations, SLEEP_ANNOTATION)))
             return false;
+        err_clear(&err);
         class = fetched_get(&set, REFERENCE_RUNTIME_CLASS, pod->spec.runtime_class_name);
     }
     const int64_t after_ms = sleep_after_ms(&pod->metadata, class ? k8s_object_metadata(class) : NULL, &err);
+    const bool is_wasm = class && pod->spec.containers.len == 1 && translate_prefers_wasm(pod, &set, ports->runtime);
 
     if (after_ms == 0) {
         if (w->sleep) {
@@ -77,7 +83,8 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
         sleep_refuse(w, "its container runtime does not support it");
     } else if (w->pods->settings->allows_sleep) {
         worker_need_sleep(w)->after_ms = after_ms;
-    } else if (pod->spec.containers.len > 1 || !translate_prefers_wasm(pod, &set, ports->runtime)) {
+        w->sleep->is_wasm = is_wasm;
+    } else if (!is_wasm) {
         sleep_refuse(w, "this node runs without --pod-sleep, so only WebAssembly handlers sleep");
     }
     return true;
@@ -118,24 +125,38 @@ void pods_count_session(struct pods *p, const char *uid, int change)
 
 /* ---- Steps ---- */
 
+static void sleep_log_awake(const struct pod_worker *w, const char *reason)
+{
+    log_debug("pod", "not idle", "pod=%s/%s why=" LOG_Q, w->record->namespace_, w->record->name, LOG_QUOTE(reason));
+}
+
 static void sleep_end_step(struct pod_worker *w, const struct err *err, const struct rt_activity *activity)
 {
     struct worker_sleep *s = w->sleep;
     const enum sleep_act act = TAKE(s->in_flight, SLEEP_NONE);
 
     if (!err && act == SLEEP_SAMPLE) {
-        sleep_note_sample(&s->history, activity->had_traffic, sleep_read_cpu(w), clock_boot_ns());
+        if (sleep_note_sample(&s->history, activity->had_traffic, sleep_read_cpu(w), clock_boot_ns()))
+            sleep_log_awake(w, activity->had_traffic ? "traffic" : "CPU usage");
         return;
     }
     sleep_note_activity(&s->history);
     if (!err && act == SLEEP_FREEZE) {
         metric_count(&pods_sleeps, "");
-        s->warning = 0;
+        s->warning = s->busy_freezes = 0;
     }
-    if (!err || (err->code == -EBUSY && act == SLEEP_FREEZE))
+    if (!err)
         return;
+    if (err->code == -EBUSY && act == SLEEP_FREEZE) {
+        sleep_log_awake(w, err->msg);
+        if (++s->busy_freezes == BUSY_FREEZES_REPORTED)
+            worker_event(w, WORD_SLEEP_FAILED, err->msg);
+        return;
+    }
     sleep_note_failure(&s->history, clock_boot_ns());
-    if (err->code == -ENOTSUP)
+    if (err->code == -ENOTSUP && s->is_wasm)
+        s->after_ms = 0;
+    else if (err->code == -ENOTSUP)
         sleep_refuse(w, err->msg);
     else if (!w->has_ended && worker_warning_is_new(&s->warning, err->msg))
         worker_event(w, WORD_SLEEP_FAILED, err->msg);

@@ -231,3 +231,13 @@ FACT(a_pod_that_exceeds_a_storage_limit_is_evicted)
             fail_msg("row %zu: %s", i, str_or(result, "not evicted"));
     }
 }
+
+FACT(compressed_swap_counts_for_the_machine_but_not_for_the_cgroup_of_all_pods)
+{
+    const struct pod_usage sleeper = { .complete = true, .working_set_bytes = 1, .swap_pool_bytes = 50 };
+    struct shortage shortage = { .resource = RESOURCE_MEMORY, .signal = SIGNAL_MEMORY };
+
+    assert_int_equal(policy_usage(&shortage, &sleeper), 51);
+    shortage.signal = SIGNAL_PODS_MEMORY;
+    assert_int_equal(policy_usage(&shortage, &sleeper), 1);
+}

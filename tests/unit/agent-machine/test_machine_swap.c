@@ -50,11 +50,14 @@ FACT(compressed_pools_are_not_available_memory)
     const int64_t page = sysconf(_SC_PAGESIZE);
     struct machine_memory memory = { .capacity_bytes = 100 * page, .available_bytes = 100 * page };
 
-    machine_memory_add_swap_pools(fact_path("proc"), &memory);
+    machine_memory_add_kernel(fact_path("proc"), &memory);
     assert_int_equal(memory.available_bytes, 100 * page);
     (void)fact_file("proc/vmstat", "nr_mlock 1\nnr_zspages 30\n");
-    (void)fact_file("proc/meminfo", "Zswap: 8 kB\nZswapped: 99999 kB\n");
-    machine_memory_add_swap_pools(fact_path("proc"), &memory);
-    assert_int_equal(memory.available_bytes, 70 * page);
-    assert_int_equal(memory.working_set_bytes, 30 * page);
+    (void)fact_file(
+        "proc/meminfo",
+        "Zswap: 8 kB\nZswapped: 99999 kB\nPageTables: 1 kB\nSReclaimable: 7 kB\nSwapTotal: 8192 kB\nSwapFree: 4096 kB\n");
+    machine_memory_add_kernel(fact_path("proc"), &memory);
+    assert_int_equal(memory.available_bytes, 70 * page - 1024);
+    assert_int_equal(memory.working_set_bytes, 30 * page + 1024);
+    assert_int_equal((int64_t)(machine_swap_cost(fact_path("proc")) * 4096 * 1024), 30 * page);
 }

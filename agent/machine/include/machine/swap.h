@@ -7,7 +7,10 @@
 struct buf;
 struct machine_memory;
 
-/* Adds the compressed pools of zram and zswap to the usage. The root cgroup's figures lack them. */
-void machine_memory_add_swap_pools(const char *proc, struct machine_memory *memory);
+/* Adds the pools of zram and zswap and the kernel's other unreclaimable memory to the usage. They are most of what a
+ * sleeping pod occupies, and the root cgroup's figures lack them. */
+void machine_memory_add_kernel(const char *proc, struct machine_memory *memory);
+/* Returns the memory that one byte in swap occupies on average: 0 on a disk, and up to 1 in a pool. */
+double machine_swap_cost(const char *proc);
 /* Says whether the swap suits sleeping pods. Returns false if it needs attention; having none is a valid choice. */
 bool machine_describe_swap(const char *sys, const char *proc, struct buf *out);

@@ -28,15 +28,16 @@ struct sleep_history {       /* All zero at first. */
     int64_t asleep_boot_ns;  /* the start of the current sleep; 0 while the pod is awake */
     int64_t woke_boot_ns;
     int64_t failed_boot_ns;
-    int64_t budget_boot_ns; /* when the budget for showing a sleep is full again */
-    uint64_t cpu_total_ns;  /* the last reading */
-    uint64_t cpu_own_ns;    /* since the last sample, outside of probes */
+    int64_t budget_boot_ns;  /* when the budget for showing a sleep is full again */
+    uint64_t cpu_total_ns;   /* the last reading */
+    uint64_t cpu_own_ns;     /* since the last sample, outside of probes */
+    uint64_t active_samples; /* since the last sleep */
     bool is_probing;
     bool is_shown; /* The pod's condition shows the sleep. */
 };
 
-/* cpu_total_ns is the CPU time of the pod's cgroup, or 0 if that is unknown. */
-void sleep_note_sample(struct sleep_history *h, bool had_traffic, uint64_t cpu_total_ns, int64_t now_boot_ns);
+/* cpu_total_ns is the CPU time of the pod's cgroup, or 0 if that is unknown. Returns true if the pod was active. */
+bool sleep_note_sample(struct sleep_history *h, bool had_traffic, uint64_t cpu_total_ns, int64_t now_boot_ns);
 void sleep_note_probing(struct sleep_history *h, bool is_probing, uint64_t cpu_total_ns, int64_t now_boot_ns);
 void sleep_note_activity(struct sleep_history *h);
 void sleep_note_failure(struct sleep_history *h, int64_t now_boot_ns);
