@@ -21,7 +21,7 @@
 #include "waker_private.h"
 
 /* A pod that exceeds a limit keeps its earlier list. Reading more would delay the pages that are needed first. */
-#define LIMIT_PREFETCH_BYTES (64 * MIB)
+#define LIMIT_PREFETCH_BYTES (24 * MIB)
 #define LIMIT_SCANNED_BYTES  (16384 * MIB)
 #define LIMIT_MAPPING_BYTES  (2048 * MIB) /* A larger mapping is only skipped. */
 #define LIMIT_MAPS_BYTES     (4 * MIB)
