@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <linux/inet_diag.h>
 #include <linux/rtnetlink.h>
-#include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stddef.h>
@@ -47,17 +46,16 @@ static bool connection_is_busy(struct nlmsghdr *message, int64_t idle_ms)
            (!is_internal && connection_silence_ms(message) / SILENCE_IDLE_TIMES < idle_ms);
 }
 
-/* Returns 1 if a connection is busy, 0 or an error. */
-static int connections_search(int fd, uint8_t family, int64_t idle_ms)
+/* Returns 1 if a connection is busy, 0 or an error. A dump scans the node's whole hash table, which takes milliseconds.
+ * Only the old form of the request covers both address families in one scan. */
+static int connections_search(int fd, int64_t idle_ms)
 {
     const struct {
         struct nlmsghdr header;
-        struct inet_diag_req_v2 body;
+        struct inet_diag_req body;
     } request = {
-        { .nlmsg_len = sizeof(request), .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP },
-        { .sdiag_family = family,
-          .sdiag_protocol = IPPROTO_TCP,
-          .idiag_ext = 1 << (INET_DIAG_INFO - 1),
+        { .nlmsg_len = sizeof(request), .nlmsg_type = TCPDIAG_GETSOCK, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP },
+        { .idiag_ext = 1 << (INET_DIAG_INFO - 1),
           .idiag_states = 1 << TCP_ESTABLISHED | 1 << TCP_CLOSE_WAIT | 1 << TCP_SYN_RECV },
     };
     AUTO(free) char *dump = xmalloc(DUMP_BYTES);
@@ -87,10 +85,8 @@ int connections_check_idle(int64_t idle_ms, struct err *err)
     int r = fd < 0 || connect(fd, (const struct sockaddr *)&kernel, sizeof(kernel)) < 0 ? -errno : 0;
 
     if (r == 0)
-        r = connections_search(fd, AF_INET, idle_ms);
-    if (r == 0)
-        r = connections_search(fd, AF_INET6, idle_ms);
-    if (r == -ENOENT)
+        r = connections_search(fd, idle_ms);
+    if (r == -ENOENT || r == -EOPNOTSUPP)
         return err_set(err, -ENOTSUP, "the kernel lacks the module tcp_diag (CONFIG_INET_DIAG)");
     if (r < 0)
         return err_errno(err, -r, "list the pod's connections");

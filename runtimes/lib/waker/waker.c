@@ -27,9 +27,10 @@ struct waker {
     struct waker_pod pod;
     struct traffic traffic;
     int signals;
-    int lock;      /* the exclusive lock on the sandbox's directory; -1: the pod is awake */
-    int reclaimer; /* a pidfd, or -1 */
-    int watcher;   /* the connection that waits for the wake-up, or -1 */
+    int lock;                 /* the exclusive lock on the sandbox's directory; -1: the pod is awake */
+    int reclaimer;            /* a pidfd, or -1 */
+    int watcher;              /* the connection that waits for the wake-up, or -1 */
+    bool had_busy_connection; /* The costly check then also runs before a freeze, which would stall the connection. */
     bool quits;
 };
 
@@ -76,11 +77,13 @@ static int waker_freeze_if_idle(struct waker *w, int64_t idle_ms, struct err *er
         return err->code;
     if (traffic_collect(&w->traffic))
         return err_set(err, -EBUSY, "traffic has arrived");
-    if (connections_check_idle(idle_ms, err) < 0 || tasks_check_idle(&w->pod, err) < 0 ||
-        freezer_freeze(&w->pod, err) < 0)
+    if (w->had_busy_connection && connections_check_idle(idle_ms, err) < 0)
+        return err->code;
+    if (tasks_check_idle(&w->pod, err) < 0 || freezer_freeze(&w->pod, err) < 0)
         return err->code;
     (void)fcntl(w->lock, F_SETLK, &(struct flock){ .l_type = F_RDLCK }); /* for waker_kill() */
-    return connections_check_idle(idle_ms, err);
+    w->had_busy_connection = connections_check_idle(idle_ms, err) < 0;
+    return err->code;
 }
 
 static void waker_on_sleep(struct waker *w, int *connection, int64_t idle_ms)

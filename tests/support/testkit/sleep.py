@@ -40,7 +40,7 @@ def count(connection: socket.socket) -> Count:
     return Count(*map(int, response.split()))
 
 
-def restart_with_swap(kind: str = "file") -> None:
+def restart_with_swap(kind: str = "zram") -> None:
     """Runs this program again under tests/support/with-swap, unless it does already."""
     require_root()
     if not ON_MACHINE and "SWAP_AREA" not in os.environ:
@@ -96,8 +96,9 @@ def counter_node() -> Iterator[SleepNode]:
             cluster.tool("stop", part)
         node = SleepNode(cluster, "n1")
         node.start("--pod-sleep=true")
-        if ON_MACHINE:  # The swap file ends with the machine.
-            node.shell("fallocate -l 256M /swap; chmod 600 /swap; mkswap -q /swap; swapon /swap")
+        if ON_MACHINE:  # The swap ends with the machine.
+            node.shell("busybox modprobe zram || :; echo 256M >/sys/block/zram0/disksize; mkswap -q /dev/zram0; "
+                       "swapon /dev/zram0")
         try:
             yield node
         except Exception:
