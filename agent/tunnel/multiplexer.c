@@ -2,14 +2,17 @@
 /*
  * multiplexer.c - the connections inside a tunnel, and their flow control.
  *
- * The server has one "paused" flag for both directions of a connection, which has two consequences:
+ * The server has one "paused" flag for both directions of a connection. While it is set, the server sends neither data
+ * nor Pause. When it reads our data and little is left, it clears the flag and says Resume. So:
  *
- * - It forgets our Pause as soon as it reads our data, and says Resume. We then repeat the Pause. So Pause bounds
- *   nothing: at LIMIT_TUNNEL_QUEUED_BYTES we stop reading the WebSocket, and close a connection that makes no progress.
- * - Our Resume cancels its own Pause, and no Resume follows. So it ends that Pause here too. The two messages can
- *   cross, so we repeat a Resume at a later tick if we are paused then.
+ * - Our Pause does not last, and we repeat it after each Resume. It bounds nothing: at LIMIT_TUNNEL_QUEUED_BYTES we
+ *   stop reading the WebSocket, and close a connection that makes no progress.
+ * - Our Pause suppresses the server's, whose buffer has no limit. We therefore wait for Resume after WINDOW_BYTES.
+ * - Our Resume can cancel a Pause that is on its way, and no Resume would follow. Before we wait, we therefore send
+ *   a Pause and one more byte.
+ * - Clearing the flag does not wake the server's own blocked writer, but our Resume does. So we answer every Resume.
  *
- * The message SyncConnections is not sent. It repairs lost Error messages, but closes a connection that is just opening.
+ * SyncConnections is not sent. It repairs lost Error messages, but closes a connection that is just opening.
  */
 #include "multiplexer.h"
 
@@ -27,6 +30,7 @@ enum {
     CHUNK_BYTES = 16 << 10,
     MESSAGE_BYTES = (64 << 10) - 8, /* With its frame header, it fills four TLS records. */
     OUTPUT_FULL_BYTES = 128 << 10,  /* No connection is read while this much waits for the server. */
+    WINDOW_BYTES = 1 << 20,
     PAUSE_CHUNKS = 32,
     RESUME_CHUNKS = 8,
     BLOCKING_TICKS = 2, /* how long a connection may make no progress while the queues are full */
@@ -48,7 +52,9 @@ struct tunneled {
     struct list queue; /* struct queued_chunk, for the socket */
     size_t chunks;
     unsigned stalled_ticks;
-    bool paused, sent_pause, repeat_resume;
+    uint64_t credit; /* the bytes that may be sent before the next Resume */
+    bool pausing;    /* Our last flow control message was Pause. */
+    bool must_confirm_pause;
     bool draining; /* The server has closed it, but the queue is not empty. */
 };
 
@@ -102,14 +108,22 @@ static void tunneled_close(struct tunneled *c, const char *reason)
 
 static bool tunneled_may_read(const struct tunneled *c)
 {
-    return c->draining || (!c->paused && c->owner->opts.out->len < OUTPUT_FULL_BYTES);
+    return c->draining || (c->credit && c->owner->opts.out->len < OUTPUT_FULL_BYTES);
+}
+
+static void tunneled_send_pause(struct tunneled *c)
+{
+    multiplexer_send(c->owner, c->id, REMOTEDIALER_PAUSE, "");
+    c->pausing = true;
+    c->must_confirm_pause = false;
+    c->credit = c->credit < WINDOW_BYTES ? c->credit : WINDOW_BYTES;
 }
 
 static void tunneled_send_resume(struct tunneled *c)
 {
     multiplexer_send(c->owner, c->id, REMOTEDIALER_RESUME, "");
-    c->repeat_resume = TAKE(c->sent_pause, false);
-    c->paused = false;
+    c->pausing = c->must_confirm_pause = false;
+    c->credit = UINT64_MAX;
 }
 
 /* It may free the connection. */
@@ -119,9 +133,9 @@ static void tunneled_update(struct tunneled *c)
         tunneled_free(c);
         return;
     }
-    if (c->chunks >= PAUSE_CHUNKS && !TAKE(c->sent_pause, true))
-        multiplexer_send(c->owner, c->id, REMOTEDIALER_PAUSE, "");
-    if (c->chunks <= RESUME_CHUNKS && c->sent_pause)
+    if (c->chunks >= PAUSE_CHUNKS && !c->pausing)
+        tunneled_send_pause(c);
+    if (c->chunks <= RESUME_CHUNKS && c->pausing && c->credit)
         tunneled_send_resume(c);
     const int events = (tunneled_may_read(c) ? LOOP_READ : 0) | (c->chunks ? LOOP_WRITE : 0);
     const int r = TAKE(c->events, events) == events ? 0 : loop_fd_start(&c->source, c->fd, events);
@@ -173,14 +187,19 @@ static const char *tunneled_read(struct tunneled *c)
 {
     uint8_t message[MESSAGE_BYTES];
     const size_t header_len = remotedialer_put_header(message, c->id, REMOTEDIALER_DATA);
-    const ssize_t n = recv(c->fd, message + header_len, sizeof(message) - header_len, 0);
+    const size_t capacity = sizeof(message) - header_len;
+    const ssize_t n = recv(c->fd, message + header_len, c->credit < capacity ? (size_t)c->credit : capacity, 0);
 
     if (n < 0)
         return errno == EAGAIN ? NULL : strerror(errno);
     if (n == 0)
         return "EOF";
-    if (!c->draining)
-        websocket_write(c->owner->websocket, message, header_len + (size_t)n);
+    if (c->draining)
+        return NULL;
+    if (c->must_confirm_pause)
+        tunneled_send_pause(c);
+    c->credit -= (size_t)n;
+    websocket_write(c->owner->websocket, message, header_len + (size_t)n);
     list_remove(&c->node); /* Others go first when the output has capacity again. */
     list_push_back(&c->owner->connections, &c->node);
     return NULL;
@@ -219,7 +238,7 @@ static const char *multiplexer_dial(struct multiplexer *m)
     const socklen_t len = host_port_to_sockaddr(&m->opts.target, &address);
 
     if (!remotedialer_asks_for(&m->message, m->opts.target.port))
-        return "connect not allowed: only the kubelet's port is served";
+        return "connect not allowed: only the kubelet's port is served; remove the label egress.k3s.io/cluster";
     if (list_len(&m->connections) >= LIMIT_TUNNEL_CONNECTIONS)
         return "too many connections";
     AUTO(close) int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -228,7 +247,7 @@ static const char *multiplexer_dial(struct multiplexer *m)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
 
     struct tunneled *c = NEW(struct tunneled);
-    *c = (struct tunneled){ .owner = m, .id = m->message.connection, .fd = TAKE_FD(fd) };
+    *c = (struct tunneled){ .owner = m, .id = m->message.connection, .fd = TAKE_FD(fd), .credit = UINT64_MAX };
     list_init(&c->queue);
     list_push_front(&m->connections, &c->node);
     loop_fd_init(&c->source, m->opts.loop, "tunneled connection", tunneled_on_ready);
@@ -275,14 +294,18 @@ static void multiplexer_on_part(void *user, const void *data, size_t len, bool f
         break;
     case REMOTEDIALER_ERROR:
         c->draining = true;
+        c->credit = UINT64_MAX;
         break;
     case REMOTEDIALER_PAUSE:
-        c->paused = true;
+        c->must_confirm_pause = true;
+        c->credit = 1;
         break;
     case REMOTEDIALER_RESUME:
-        c->paused = false;
-        if (c->sent_pause)
-            multiplexer_send(m, c->id, REMOTEDIALER_PAUSE, "");
+        c->credit = UINT64_MAX;
+        if (c->chunks > RESUME_CHUNKS)
+            tunneled_send_pause(c);
+        else
+            tunneled_send_resume(c);
         break;
     default:
         break;
@@ -339,12 +362,8 @@ void multiplexer_tick(struct multiplexer *m)
     websocket_ping(m->websocket);
     list_each(c, &m->connections, struct tunneled, node) {
         c->stalled_ticks += c->chunks > 0;
-        if (c->paused && c->repeat_resume && !c->sent_pause)
-            tunneled_send_resume(c);
         if (c->draining && c->stalled_ticks > DRAIN_TICKS)
             tunneled_free(c);
-        else
-            tunneled_update(c);
     }
     if (!multiplexer_has_capacity(m))
         multiplexer_close_blocker(m);

@@ -40,5 +40,5 @@ size_t remotedialer_put_header(uint8_t *out, int64_t connection, enum remotedial
 /* Returns whether a Connect message asks for this TCP port on a loopback address. */
 bool remotedialer_asks_for(const struct remotedialer_message *m, uint16_t port);
 
-/* Checks the response to a WebSocket request with this key. Returns the length of its head, or 0 if that is incomplete. */
+/* Checks the response to a WebSocket request with this key. Returns the length of its head, 0 if incomplete. */
 ssize_t remotedialer_check_upgrade(const struct buf *response, const char *key, struct err *err);

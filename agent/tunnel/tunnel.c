@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <gnutls/crypto.h>
+#include <netinet/tcp.h>
 
 #include "base/clock.h"
 #include "base/http_stream.h"
@@ -21,7 +22,8 @@ static const char mod[] = "tunnel";
 enum {
     DIAL_TIMEOUT_MS = 2500, /* A new attempt finds a rebooted server sooner than the kernel's next SYN. */
     UPGRADE_TICKS = 2,
-    SILENT_TICKS = 12, /* The server waits as long for our pings. */
+    SILENT_TICKS = 12,         /* The server waits as long for our pings. */
+    UNACKNOWLEDGED_MS = 30000, /* Sessions survive a short outage. With more, a rebooted server is noticed late. */
     READS_PER_TURN = 8,
 };
 
@@ -179,6 +181,7 @@ static void tunnel_on_open(void *user, int fd, const struct err *err)
     (void)gnutls_rnd(GNUTLS_RND_NONCE, nonce, sizeof(nonce)); /* It is no secret. */
     t->key = str_base64_encode(nonce, sizeof(nonce));
     t->fd = fd;
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){ UNACKNOWLEDGED_MS }, sizeof(int));
     buf_printf(&t->out,
                "GET %s HTTP/1.1\r\nHost: %s:%u\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
                "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: %s\r\n\r\n",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* http_stream.c - libcurl's CONNECT_ONLY. Each stream has its own pool, because libcurl prunes connections that look idle. */
+/* http_stream.c - libcurl's CONNECT_ONLY. Each stream has its own pool, as libcurl prunes idle connections. */
 #include "base/http_stream.h"
 
 #include <errno.h>

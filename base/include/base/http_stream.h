@@ -15,7 +15,7 @@ struct http_stream_opts {
     const char *proxy; /* as in struct http_pool_opts */
     struct http_tls *tls;
     int64_t dial_timeout_ms; /* as in struct http_request */
-    /* Called once, later. It may free the stream. err is NULL on success; fd then is the socket, which the stream owns. */
+    /* Called once, later. It may free the stream. On success, err is NULL and fd is the stream's socket. */
     void (*on_open)(void *user, int fd, const struct err *err);
     void *user;
 };
@@ -24,6 +24,6 @@ struct http_stream *http_stream_new(struct loop *loop, const struct http_stream_
 struct http_stream *http_stream_free(struct http_stream *s); /* NULL */
 
 enum { HTTP_STREAM_RECORD_BYTES = 16384 }; /* A smaller read can leave data behind that the socket does not signal. */
-/* Both return a number of bytes, -EAGAIN or -ECONNRESET. After -EAGAIN, the next write must start with the same data. */
+/* Both return a length, -EAGAIN or -ECONNRESET. After -EAGAIN, the next write must start with the same data. */
 ssize_t http_stream_read(struct http_stream *s, void *data, size_t len);
 ssize_t http_stream_write(struct http_stream *s, const void *data, size_t len);

@@ -46,6 +46,7 @@ func (s *supervisor) connect(tunnel *remotedialer.Server, w http.ResponseWriter,
 	go func() {
 		_, _ = io.Copy(node, buffered)
 		_ = node.Close()
+		_ = client.Close() // As in k3s, the first error in either direction drops what is still buffered.
 	}()
 	if _, err := io.Copy(client, node); err != nil {
 		log.Printf("connection to %s: %v", r.Host, err)

@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "../fuzz.h"
 #include "base/log.h"
+#include "fuzz.h"
 #include "multiplexer.h"
 #include "remotedialer.h"
 

@@ -146,7 +146,7 @@ FACT(only_the_kubelets_port_is_reachable)
 
     for (size_t i = 0; i < ARRAY_LEN(refused); i++) {
         server_dials(2, refused[i][0], refused[i][1]);
-        expect_control("2:3:connect not allowed: only the kubelet's port is served ");
+        expect_control("2:3:connect not allowed: only the kubelet's port is served; remove  ");
     }
 }
 
@@ -162,14 +162,16 @@ FACT(a_paused_connection_waits_with_its_data_and_its_end_while_others_go_on)
     const int paused = open_tunneled(2), other = open_tunneled(3);
 
     server_sends(2, REMOTEDIALER_PAUSE, "", 0);
-    assert_int_equal(write(paused, "late", 4), 4);
+    assert_int_equal(write(paused, ">late", 5), 5);
     close(paused);
+    expect_control("2:6: ");
     assert_int_equal(write(other, "early ", 6), 6);
     close(other);
     expect_control("3:3:EOF ");
     server_sends(2, REMOTEDIALER_RESUME, "", 0);
+    expect_control("2:7: ");
     expect_control("2:3:EOF ");
-    assert_string_equal(buf_str(&t.data), "early late");
+    assert_string_equal(buf_str(&t.data), ">early late");
 }
 
 FACT(queued_data_is_delivered_after_the_server_has_closed)
@@ -193,9 +195,30 @@ FACT(flow_control_survives_the_servers_shared_pause_flag)
     EXCHANGE_UNTIL(!reads_eof(fd, &received) && received == sent);
     expect_control("2:7: ");
     server_sends(2, REMOTEDIALER_PAUSE, "", 0); /* It has crossed that Resume. */
-    assert_int_equal(write(fd, "x", 1), 1);
-    multiplexer_tick(t.m);
-    EXCHANGE_UNTIL(t.data.len);
+    assert_int_equal(write(fd, "xy", 2), 2);
+    expect_control("2:6: ");
+    exchange();
+    assert_string_equal(buf_str(&t.data), "x");
+    server_sends(2, REMOTEDIALER_RESUME, "", 0);
+    expect_control("2:7: ");
+    EXCHANGE_UNTIL(t.data.len == 2);
+    server_sends(2, REMOTEDIALER_PAUSE, "", 0);
+    server_sends(2, REMOTEDIALER_RESUME, "", 0);
+    expect_control("2:7: ");
+}
+
+FACT(a_server_that_we_have_paused_gets_limited_data)
+{
+    AUTO(close) int fd = open_tunneled(2);
+
+    do /* The socket's buffers may still grow. */
+        server_sends(2, REMOTEDIALER_DATA, block, sizeof(block));
+    while (!t.in.len);
+    while (write(fd, block, sizeof(block)) > 0) {
+        exchange();
+        assert_in_range(t.data.len, 0, MIB);
+    }
+    EXCHANGE_UNTIL(t.data.len == MIB);
 }
 
 FACT(a_connection_that_fills_the_queues_is_closed_and_others_go_on)
