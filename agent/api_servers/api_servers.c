@@ -9,6 +9,7 @@
 #include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "base/str.h"
+#include "k8s/backoff.h"
 #include "k8s/client.h"
 #include "k8s/failover.h"
 
@@ -72,7 +73,6 @@ static int api_servers_add_configured(struct api_servers *s, struct err *err)
             err, -EINVAL,
             "apiServer.addresses: must be set, because the kubeconfig's server %s is one of apiServer.localPorts",
             s->url);
-    s->current = s->list.items[0].at;
     return 0;
 }
 
@@ -94,6 +94,7 @@ int api_servers_new(const struct api_servers_opts *opts, struct api_servers **re
     }
     if (c->api_server_discovery)
         s->discovery = discovery_new(s, opts->state_path);
+    s->current = *server_list_pick(&s->list, backoff_chance(MOD));
     s->failover = failover_new(s);
     api_servers_attach(s, opts->client);
     if (has_tunnel)

@@ -31,6 +31,7 @@ struct failover {
     struct loop_timer ask_current, ask_others;
     struct backoff pause; /* between checks */
     int64_t not_before_ms;
+    struct host_port choice; /* the best server of this check so far; port 0: none */
 };
 
 static void readiness_probe_free(struct readiness_probe *p)
@@ -72,19 +73,23 @@ static void failover_on_response(struct http_call *call, const struct err *err)
     const int status = err->code ? 0 : http_call_status(call);
 
     readiness_probe_free(p);
-    /* A cluster may forbid /readyz, and an expired token is renewed only when a server rejects a request. */
-    if (status == 200 || status == 401 || status == 403) {
-        failover_end_check(f);
-        if (!host_port_equal(&server, &f->servers->current))
-            api_servers_switch(f->servers, &server);
-        return;
-    }
-    if (log_is_news(clock_boot_ms(), "readyz %s %u", server.host, server.port))
+    if (status != 200 && log_is_news(clock_boot_ms(), "readyz %s %u", server.host, server.port))
         log_warn(MOD, "an API server is not ready", "server=%s:%u status=%d error=" LOG_Q, server.host, server.port,
                  status, LOG_QUOTE(err->msg));
-    if (loop_timer_running(&f->ask_others))
+    /* A server that rejects us may be starting, but is better than none: a cluster may forbid /readyz, and an expired
+     * token is renewed only when a request is rejected. */
+    if (status == 200 || ((status == 401 || status == 403) && !f->choice.port))
+        f->choice = server;
+    if (status == 200)
+        failover_end_check(f);
+    else if (loop_timer_running(&f->ask_others))
         loop_timer_start(&f->ask_others, 0);
-    failover_check_soon(f);
+    if (failover_is_checking(f))
+        return;
+    if (!f->choice.port)
+        failover_check_soon(f);
+    else if (!host_port_equal(&f->choice, &f->servers->current))
+        api_servers_switch(f->servers, &f->choice);
 }
 
 static void failover_ask(struct failover *f, const struct host_port *server)
@@ -118,6 +123,7 @@ static void failover_ask_current(struct loop_timer *timer)
     struct failover *f = container_of(timer, struct failover, ask_current);
 
     f->not_before_ms = clock_boot_ms() + backoff_next_ms(&f->pause, backoff_chance(MOD));
+    f->choice.port = 0;
     failover_ask(f, &f->servers->current);
     loop_timer_start(&f->ask_others, HEAD_START_MS);
 }

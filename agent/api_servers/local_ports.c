@@ -2,7 +2,7 @@
 /*
  * local_ports.c - forwards TCP connections from loopback ports to the API servers. TLS stays between the two ends.
  *
- * A connection to the API goes to the agent's server, which is known to work. Those to another port go to each server in
+ * API connections go to the agent's server, which is known to work. Those to another port go to each server in
  * turn, because konnectivity's agent dials until it has reached them all. If a server fails, the next one is tried.
  */
 #include <errno.h>
@@ -148,7 +148,11 @@ static void port_relay_dial_next(struct port_relay *r)
     const struct server_list *list = l->owner->list;
 
     while (r->attempts < list->len) {
-        r->to = list->items[(r->first + r->attempts++) % list->len].at;
+        const struct known_server *server = &list->items[(r->first + r->attempts++) % list->len];
+
+        if (server->sources == SERVER_FORMER && !host_port_equal(&server->at, l->owner->current))
+            continue;
+        r->to = server->at;
         if (l->remote_port)
             r->to.port = l->remote_port;
         if (local_ports_serve(l->owner, &r->to))

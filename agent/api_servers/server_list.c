@@ -10,7 +10,8 @@
 #define STORED_SERVERS_FIELDS(F)                       \
     F(value, int32_t, version, "version", JSON_ALWAYS) \
     F(value, const char *, url, "url", 0)              \
-    F(values, const char *, servers, "servers", 0)
+    F(values, const char *, servers, "servers", 0)     \
+    F(values, const char *, former, "former", 0)
 JSON_STRUCT(stored_servers, STORED_SERVERS_FIELDS);
 JSON_TYPE(stored_servers, STORED_SERVERS_FIELDS);
 
@@ -31,7 +32,7 @@ void server_list_add(struct server_list *l, const struct host_port *at, enum ser
         l->items = xgrow(l->items, &l->cap, ++l->len, sizeof(*l->items));
         l->items[i] = (struct known_server){ .at = *at };
     }
-    l->items[i].sources = (l->items[i].sources & ~(unsigned)SERVER_RETAINED) | source;
+    l->items[i].sources = (l->items[i].sources & ~(unsigned)(SERVER_RETAINED | SERVER_FORMER)) | source;
 }
 
 static void server_list_add_subset(struct server_list *l, const struct k8s_endpoints_subset *subset)
@@ -51,7 +52,7 @@ static void server_list_add_subset(struct server_list *l, const struct k8s_endpo
     }
 }
 
-/* Turns the servers of the previous endpoints into retained ones, and forgets the oldest of those. */
+/* Turns the servers of the previous endpoints into retained ones, and those into former ones. */
 static void server_list_age(struct server_list *l, int64_t now_ms)
 {
     size_t len = 0;
@@ -63,8 +64,10 @@ static void server_list_age(struct server_list *l, int64_t now_ms)
             s.sources ^= SERVER_FROM_ENDPOINTS | SERVER_RETAINED;
             s.left_ms = now_ms;
         }
-        if (now_ms - s.left_ms >= SERVER_RETENTION_MS || l->len - i > LIMIT_DISCOVERED_SERVERS)
-            s.sources &= ~(unsigned)SERVER_RETAINED;
+        if (s.sources & SERVER_RETAINED && now_ms - s.left_ms >= SERVER_RETENTION_MS)
+            s.sources ^= SERVER_RETAINED | SERVER_FORMER;
+        if (l->len - i > LIMIT_DISCOVERED_SERVERS)
+            s.sources &= SERVER_FROM_KUBECONFIG | SERVER_FROM_SETTINGS;
         if (s.sources)
             l->items[len++] = s;
     }
@@ -84,17 +87,26 @@ void server_list_update(struct server_list *l, const struct k8s_endpoints *endpo
     free(found.items);
 }
 
-char *server_list_encode(const struct server_list *l, const char *url)
+static char **server_list_format(const struct server_list *l, unsigned sources)
 {
-    AUTO(strv_free) char **servers = strv_new();
-    struct buf out = BUF_TEXT;
+    char **servers = strv_new();
 
     for (size_t i = 0; i < l->len; i++)
-        if (l->items[i].sources & (SERVER_FROM_ENDPOINTS | SERVER_RETAINED))
+        if (l->items[i].sources & sources)
             strv_pushf(&servers, "%s:%u", l->items[i].at.host, l->items[i].at.port);
+    return servers;
+}
+
+char *server_list_encode(const struct server_list *l, const char *url)
+{
+    AUTO(strv_free) char **servers = server_list_format(l, SERVER_FROM_ENDPOINTS);
+    AUTO(strv_free) char **former = server_list_format(l, SERVER_RETAINED | SERVER_FORMER);
     const struct stored_servers stored = { .version = SERVER_LIST_VERSION,
                                            .url = url,
-                                           .servers = { (const char *const *)servers, strv_len(servers) } };
+                                           .servers = { (const char *const *)servers, strv_len(servers) },
+                                           .former = { (const char *const *)former, strv_len(former) } };
+    struct buf out = BUF_TEXT;
+
     (void)json_encode(&stored_servers_type, &stored, &out); /* The buffer has no limit. */
     return buf_take(&out);
 }
@@ -110,12 +122,37 @@ int server_list_decode(struct server_list *l, const char *url, const char *text,
     if (stored.version != SERVER_LIST_VERSION)
         return err_set(err, stored.version > SERVER_LIST_VERSION ? -ENOTSUP : -EINVAL, "unknown version %d",
                        stored.version);
-    for (size_t i = 0; str_eq(stored.url, url) && i < stored.servers.len; i++) {
-        if (!host_port_parse(stored.servers.items[i], &at))
-            return err_set(err, -EINVAL, "servers[%zu]: expected HOST:PORT", i);
-        server_list_add(l, &at, SERVER_FROM_ENDPOINTS);
+    for (size_t i = 0; str_eq(stored.url, url) && i < stored.former.len + stored.servers.len; i++) {
+        const bool is_former = i < stored.former.len;
+
+        if (!host_port_parse(is_former ? stored.former.items[i] : stored.servers.items[i - stored.former.len], &at))
+            return err_set(err, -EINVAL, "a server is not HOST:PORT");
+        server_list_add(l, &at, is_former ? SERVER_FORMER : SERVER_FROM_ENDPOINTS);
     }
     return 0;
+}
+
+size_t server_list_count(const struct server_list *l, enum server_source source)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < l->len; i++)
+        count += (l->items[i].sources & source) != 0;
+    return count;
+}
+
+const struct host_port *server_list_pick(const struct server_list *l, uint64_t chance)
+{
+    const size_t count = server_list_count(l, SERVER_FROM_ENDPOINTS);
+    size_t i = 0;
+
+    if (count && l->items[0].sources & (SERVER_FROM_ENDPOINTS | SERVER_FORMER)) {
+        uint64_t skip = chance % count;
+
+        while (!(l->items[i].sources & SERVER_FROM_ENDPOINTS) || skip-- > 0)
+            i++;
+    }
+    return &l->items[i].at;
 }
 
 struct host_port server_sibling_port(const struct host_port *first, uint16_t port, const struct host_port *server)

@@ -16,6 +16,7 @@ enum server_source {
     SERVER_FROM_SETTINGS = 2,
     SERVER_FROM_ENDPOINTS = 4,
     SERVER_RETAINED = 8, /* It was in the endpoints until left_ms. */
+    SERVER_FORMER = 16,  /* Its retention is over. Only failover still tries it. */
 };
 
 struct known_server {
@@ -31,6 +32,9 @@ struct server_list {
 
 void server_list_add(struct server_list *l, const struct host_port *at, enum server_source source);
 size_t server_list_index(const struct server_list *l, const struct host_port *at); /* l->len: it is unknown */
+size_t server_list_count(const struct server_list *l, enum server_source source);
+/* Returns a random discovered server to start with, unless the first one may be a load balancer or a NAT address. */
+const struct host_port *server_list_pick(const struct server_list *l, uint64_t chance);
 /* Endpoints without a usable address change nothing. */
 void server_list_update(struct server_list *l, const struct k8s_endpoints *endpoints, int64_t now_ms);
 

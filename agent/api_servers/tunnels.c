@@ -66,20 +66,18 @@ static void tunnels_update(struct loop_defer *d)
     const struct server_list *list = &t->servers->list;
     struct server_tunnel *e = tunnels_find(t, &t->opts.server);
     const bool url_works = e && tunnel_is_connected(e->tunnel);
-    size_t discovered = 0;
+    const size_t discovered = server_list_count(list, SERVER_FROM_ENDPOINTS);
     bool has_gap = false;
 
     list_each(e, &t->all, struct server_tunnel, node)
         e->wanted = e->required = false;
-    for (size_t i = 0; i < list->len; i++)
-        discovered += (list->items[i].sources & SERVER_FROM_ENDPOINTS) != 0;
     for (size_t i = 0; i < list->len; i++) {
         const struct host_port at = server_sibling_port(&t->servers->first, t->opts.server.port, &list->items[i].at);
         const unsigned sources = list->items[i].sources;
         const bool is_behind_url = discovered == 1 && url_works;
         const bool required = sources & SERVER_FROM_SETTINGS || (sources & SERVER_FROM_ENDPOINTS && !is_behind_url);
 
-        if (sources != SERVER_FROM_KUBECONFIG)
+        if (sources & (SERVER_FROM_SETTINGS | SERVER_FROM_ENDPOINTS | SERVER_RETAINED))
             has_gap |= tunnel_error(tunnels_want(t, &at, required)) && required;
     }
     if (!discovered || has_gap || url_works)

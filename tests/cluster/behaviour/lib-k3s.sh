@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# shellcheck shell=bash disable=SC2154 # lib.sh, which is sourced first, sets the variables.
+# shellcheck shell=bash disable=SC2154,SC2120 # lib.sh, which is sourced first, sets the variables. Flags are optional.
 #
 # A stand-in for k3s. The real API server has k3s's flags and two CAs, and listens only on loopback. A "server" is one process of
 # ../k3s in front of it, named by the last number of its address: 254 or 253. Call k3s_prepare from prepare, and k3s_end from at_end.

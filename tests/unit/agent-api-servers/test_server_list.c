@@ -32,7 +32,7 @@ static void expect_servers(const char *expected)
     assert_string_equal(buf_str(&text), expected);
 }
 
-FACT(a_discovered_server_is_retained_for_a_while_and_a_configured_one_for_ever)
+FACT(a_server_that_leaves_the_endpoints_is_retained_and_then_a_former_one)
 {
     server_list_add(&list, &(struct host_port){ "10.0.0.1", 6443 }, SERVER_FROM_KUBECONFIG);
     discover(0, "10.0.0.1", "fd00:0::2");
@@ -42,7 +42,17 @@ FACT(a_discovered_server_is_retained_for_a_while_and_a_configured_one_for_ever)
     discover(SERVER_RETENTION_MS, "10.0.0.3", NULL);
     expect_servers("10.0.0.1:6443=9 [fd00::2]:6443=8 10.0.0.3:6443=4 ");
     discover(SERVER_RETENTION_MS + 1, "10.0.0.3", NULL);
-    expect_servers("10.0.0.1:6443=1 10.0.0.3:6443=4 ");
+    expect_servers("10.0.0.1:6443=17 [fd00::2]:6443=16 10.0.0.3:6443=4 ");
+}
+
+FACT(nodes_spread_over_the_servers_but_do_not_bypass_a_load_balancer)
+{
+    server_list_add(&list, &(struct host_port){ "10.0.0.1", 6443 }, SERVER_FROM_KUBECONFIG);
+    discover(0, "10.0.0.2", "10.0.0.3");
+    assert_string_equal(server_list_pick(&list, 1)->host, "10.0.0.1");
+    discover(0, "10.0.0.1", "10.0.0.3");
+    assert_string_equal(server_list_pick(&list, 1)->host, "10.0.0.3");
+    assert_string_equal(server_list_pick(&list, 2)->host, "10.0.0.1");
 }
 
 FACT(changing_endpoints_do_not_grow_the_list_without_limit)
@@ -58,6 +68,7 @@ FACT(stored_servers_count_only_for_the_same_kubeconfig)
 {
     server_list_add(&list, &(struct host_port){ "configured", 1 }, SERVER_FROM_SETTINGS);
     discover(0, "10.0.0.1", "fd00::2");
+    discover(0, NULL, "fd00::2");
     AUTO(free) char *text = server_list_encode(&list, "https://a");
     struct err err = ERR_INIT;
 
@@ -66,7 +77,7 @@ FACT(stored_servers_count_only_for_the_same_kubeconfig)
     assert_int_equal(server_list_decode(&list, "https://b", text, strlen(text), &err), 0);
     expect_servers("");
     assert_int_equal(server_list_decode(&list, "https://a", text, strlen(text), &err), 0);
-    expect_servers("10.0.0.1:6443=4 [fd00::2]:6443=4 ");
+    expect_servers("10.0.0.1:6443=16 [fd00::2]:6443=4 ");
 }
 
 FACT(the_tunnel_shares_the_port_of_the_api_only_in_k3s)
