@@ -135,13 +135,13 @@ static void join_check(struct join *j, const struct config *c, struct complaints
         complaints_add(out, "%s", err.msg);
         return;
     }
-    AUTO(free) char *folder = path_clean(c->root_dir);
+    AUTO(free) char *dir = path_clean(c->root_dir);
     struct config existing = *c;
 
     /* The root directory may not exist yet. Then the one that will hold it is measured. */
-    while (path_presence(folder, NULL) == PATH_ABSENT && folder[1])
-        (void)dirname(folder);
-    existing.root_dir = folder;
+    while (path_presence(dir, NULL) == PATH_ABSENT && dir[1])
+        (void)dirname(dir);
+    existing.root_dir = dir;
     if (machine_facts_measure(&existing, j->target.server, facts, &err) < 0 || facts->no_ip) {
         complaints_add(out, "%s", err.code ? err.msg : facts->no_ip);
         return;

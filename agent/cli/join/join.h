@@ -75,7 +75,8 @@ struct k8s_object *join_read(struct join *j, const struct join_target *target, c
 const char *join_config_map_value(const struct k8s_object *o, const char *key); /* o may be NULL. */
 
 typedef int (*join_send_fn)(struct http_call *call, struct http_pool *pool, const void *user, struct err *err);
-/* Returns the errors of k3s_check_status(), or -ECOMM without a response. It retries while the server is busy. The body is in the arena. */
+/* Returns the errors of k3s_check_status(), or -ECOMM without a response. It retries while the server is busy
+ * or refuses connections. The body is in the arena. */
 int join_http(struct join *j, join_send_fn start, const void *user, const char **ret_body, struct err *err);
 int join_http_get(struct join *j, const struct http_request *request, const char **ret_body, struct err *err);
 void join_pause(struct join *j, int64_t ms);

@@ -2,8 +2,8 @@
 /*
  * kubeadm.c - joins with the arguments of "kubeadm join".
  *
- * The CA comes from a discovery file, or from the public ConfigMap cluster-info. That is trusted if the token has signed
- * it and the CA has one of the given hashes.
+ * The CA comes from a discovery file, or from the public ConfigMap cluster-info. That is trusted if the token has
+ * signed it and the CA has one of the given hashes.
  */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* token.h - parses the join tokens of kubeadm, k0s and k3s. Pure. Results are in the arena, and no error quotes a token. */
+/* token.h - parses the join tokens of kubeadm, k0s and k3s. Pure. Results are in the arena,
+ * and no error quotes a token. */
 #pragma once
 
 #include <stdbool.h>

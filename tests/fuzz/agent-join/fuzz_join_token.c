@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_join_token.c - gives the input to each parser of "oarsman join": as a token, a kubeconfig and a server's response. */
-#include "../fuzz.h"
+/* fuzz_join_token.c - gives the input to each parser of "oarsman join". */
 #include "base/mem.h"
 #include "base/str.h"
+#include "fuzz.h"
 #include "join/settings.h"
 #include "join/token.h"
 #include "pki/k3s.h"
