@@ -215,7 +215,7 @@ static void set_requests_and_limits(const char *uid, int64_t cpu, int64_t memory
 
 FACT(a_shrink_below_the_usage_of_the_pods_cgroup_releases_nothing_until_it_is_applied)
 {
-    static struct pod_meter meter = { measure_pod };
+    static struct pod_meter meter = { .working_set = measure_pod };
     const char *uid = pod_of_1_cpu("p", ""), *other = pod_of_1_cpu("other", "");
     world.ports.meter = &meter;
     pod_working_set = 48 * MIB;
