@@ -154,7 +154,7 @@ uint64_t node_cgroups_pod_cpu_ns(const struct node_cgroups *c, const struct rt_s
     struct rt_cgroup_usage usage;
 
     if (str_empty(sandbox->cgroup) || sandbox->cgroup_is_absolute ||
-        rt_cgroup_read_usage(reader, sandbox->cgroup, RT_CGROUP_TOTALS, &usage, NULL) < 0)
+        rt_cgroup_read_usage(reader, sandbox->cgroup, RT_CGROUP_ONLY_CPU, &usage, NULL) < 0)
         return 0;
     return usage.cpu_usage_ns;
 }

@@ -66,6 +66,7 @@ struct remote {
     bool finished;            /* the status has been written */
     size_t read_after_exit;   /* bytes from a terminal */
     bool ends_with_input;     /* see struct rt_attach_result */
+    int hold_fd;              /* likewise */
     bool output_complete;     /* attach: nothing is added to what the socket holds */
     struct loop_timer detach; /* attach: polls until the supervisor has read all input */
 };
@@ -103,6 +104,7 @@ static void remote_free(struct session *s)
         release_stream(r, role);
     if (r->terminal_fd >= 0)
         (void)close(TAKE_FD(r->terminal_fd));
+    cleanup_close(&r->hold_fd);
     loop_timer_stop(&r->patience);
     loop_timer_stop(&r->detach);
     r->link = link_free(r->link);
@@ -482,6 +484,7 @@ static void remote_on_attached(void *user, const struct err *err, const void *re
     const struct rt_attach_result *attached = err ? NULL : result;
     struct remote *r = user;
 
+    r->hold_fd = attached ? attached->hold_fd : -1;
     r->ends_with_input = attached && attached->ends_with_input;
     remote_on_started(r, err, attached ? &attached->streams : NULL);
 }
@@ -557,6 +560,7 @@ void remote_command_start(struct streams *s, const struct remote_command *c, con
         .version = connection->version,
         .fds = { -1, -1, -1 },
         .terminal_fd = -1,
+        .hold_fd = -1,
     };
     for (size_t i = 0; i < c->command.len; i++)
         strv_push(&r->command, c->command.items[i]);

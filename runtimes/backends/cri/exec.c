@@ -84,7 +84,7 @@ struct rt_op *cri_op_exec_sync(struct rt_containers *s, const char *id, const st
 static void on_streaming_url(struct cri_task *t, const void *response)
 {
     struct cri_stream_request *stream = &EXEC_TASK(t)->stream;
-    struct rt_attach_result result = { .ends_with_input = false };
+    struct rt_attach_result result = { .hold_fd = -1 };
 
     if (response) {
         stream->url = ((const struct cri_exec_response *)response)->url;

@@ -214,8 +214,7 @@ struct rt_sandbox_list {
  * between network namespaces. No system starts its packets near this value. */
 enum { RT_PROBE_TTL = 160 };
 struct rt_activity {
-    bool had_traffic;      /* since the previous call. It is true in this process's first call, and after a sleep. */
-    uint64_t cpu_usage_ns; /* of the pod's cgroup, in total */
+    bool had_traffic; /* since the previous call. It is true in this process's first call, and after a sleep. */
 };
 struct rt_sandboxes {
     const struct rt_sandboxes_ops *ops;
@@ -243,7 +242,7 @@ struct rt_sandboxes_ops {
     struct rt_op *(*activity)(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
     /* Ends once the containers are frozen; their memory is reclaimed afterwards. -EBUSY: the pod is not idle, because
      * traffic has come since the last activity(), an operation or a command is running, or a connection has sent data
-     * in the last idle_ms. Traffic, the exit of a container, and every operation that needs the pod wake it, and
+     * within twice idle_ms. Traffic, the exit of a container, and every operation that needs the pod wake it, and
      * RT_EVENT_SANDBOX_WOKE follows. */
     struct rt_op *(*sleep)(struct rt_sandboxes *s, const char *id, int64_t idle_ms, const struct rt_call *call);
     struct rt_op *(*wake)(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
@@ -375,6 +374,7 @@ struct rt_attach_result {
     /* The session ends with the client's input, and the container's stdin stays open. Otherwise it ends with the
      * container. */
     bool ends_with_input;
+    int hold_fd; /* It keeps the pod awake until the caller closes it. -1: there is none. */
 };
 
 struct rt_exec_request {

@@ -241,7 +241,7 @@ int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, unsi
     if (r < 0)
         return r;
     for (const struct cgroup_counter *k = c->version->counters, *last = NULL; k->file; last = k++) {
-        if (k->detail & ~details)
+        if ((k->detail & ~details) || ((details & RT_CGROUP_ONLY_CPU) && k->controller == CGROUP_MEMORY))
             continue;
         if (!last || !str_eq(last->file, k->file))
             r = read_counters(reader, k->controller, path, k->file);

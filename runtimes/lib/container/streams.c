@@ -79,6 +79,7 @@ static void attach_run(struct rt_operation *o, bool with_input)
             (void)close(streams->stdout_fd);
         } else {
             streams->terminal_fd = open(control, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+            result.hold_fd = TAKE_FD(o->task.hold_fd);
             result.ends_with_input = with_input && attach_ends_with_input(c);
         }
     }

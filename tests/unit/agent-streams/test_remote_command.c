@@ -69,7 +69,7 @@ static void give_socket(struct rt_task *t)
     s.stdout_fd = fcntl(pair[0], F_DUPFD_CLOEXEC, 3);
     runtime.fds[STDIN] = pair[1];
     runtime.starts++;
-    rt_task_end(t, NULL, &(struct rt_attach_result){ s, runtime.ends_with_input });
+    rt_task_end(t, NULL, &(struct rt_attach_result){ s, runtime.ends_with_input, -1 });
 }
 
 static struct rt_op *fake_attach(struct rt_containers *cs, const char *id, bool with_input, const struct rt_call *call)

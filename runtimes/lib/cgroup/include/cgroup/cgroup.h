@@ -129,6 +129,7 @@ enum rt_cgroup_detail {
     RT_CGROUP_DETAILS = 8,     /* user and system time, the memory's peak and OOM kills */
     RT_CGROUP_THROTTLING = 16, /* the counters of the CPU quota */
     RT_CGROUP_EVERYTHING = 31,
+    RT_CGROUP_ONLY_CPU = 32, /* leaves out the totals of memory */
 };
 /* A reader measures many cgroups in a row. It keeps their parent open, because the lookup of a path is costly. */
 struct rt_cgroup_reader;
