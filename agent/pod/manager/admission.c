@@ -330,7 +330,7 @@ static void check_support(struct pod_worker *w, struct arena *arena)
     }
     if (!w->record->live.replaced && network_pod_role(pod) == NETWORK_ROLE_PLUGIN)
         log_warn("pod",
-                 "a CNI plugin is not run: NetworkPolicy is not enforced here, and other nodes may lack a route to "
+                 "a CNI plugin is not run: its own policy types do not apply here, and its nodes may lack a route to "
                  "this node's pods",
                  "pod=%s/%s", w->record->namespace_, w->record->name);
     note_replaced(w->record, replaced);
