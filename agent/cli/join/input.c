@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 
+#include "base/duration.h"
 #include "base/file.h"
 #include "base/str.h"
 #include "join/join.h"
@@ -110,12 +111,15 @@ int join_read_input(struct join *j, struct err *err)
         j->address = str_or(join_variable(j, "K3S", "URL"), join_variable(j, "RKE2", "URL"));
     j->kind = join_recognize(j);
     if (j->kind != &join_kubeadm && has_kubeadm_option(j))
-        return err_set(err, -EINVAL,
-                       "the options --discovery-* and --tls-bootstrap-token are only for kubeadm's tokens");
+        return err_set(
+            err, -EINVAL,
+            "the options --discovery-file, --discovery-token* and --tls-bootstrap-token are only for kubeadm's tokens");
     if (j->kind != &join_k0s && j->profile)
         return err_set(err, -EINVAL, "--profile is only for the tokens of k0s");
     if (j->address && !(j->address = join_server_url(j->address, j->arena)))
         return err_set(err, -EINVAL, "the server's address is malformed: expected HOST:PORT or https://HOST:PORT");
+    if (duration_parse(str_or(j->timeout, j->kind == &join_kubeadm ? "0s" : "1m"), &j->timeout_ns) < 0)
+        return err_set(err, -EINVAL, "--discovery-timeout: expected a duration such as 5m");
     if (j->kind == &join_k3s)
         join_read_name_variables(j);
     return j->kind->parse(j, err);

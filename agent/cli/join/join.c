@@ -402,6 +402,8 @@ static const struct command_option join_options[] = {
     { '\0', "profile", "NAME", "worker profile of k0s (default: default)", offsetof(struct join, profile) },
     { '\0', "skip-if-joined", NULL, "succeed without a change if this machine has joined that server",
       offsetof(struct join, skip_if_joined) },
+    { '\0', "discovery-timeout", "DURATION",
+      "how long to wait for an unreachable server (default: 1m, and 0s for kubeadm)", offsetof(struct join, timeout) },
     { '\0', "discovery-file", "FILE",
       "kubeconfig with the server, its CA and optionally credentials; a path or an HTTPS URL",
       offsetof(struct join, discovery_file) },

@@ -30,7 +30,7 @@ struct join {
     const char *address, *token, *token_file;
     const char *discovery_file, *discovery_token, *bootstrap_token;
     char **hashes, **ignored_checks;
-    const char *profile;
+    const char *profile, *timeout;
     const char *kubeconfig, *config, *node_name;
     const char *cri_socket;
     bool any_authority, skip_if_joined;
@@ -55,6 +55,7 @@ struct join {
     struct network_evidence network;
     bool name_is_unchecked; /* The token may not read Nodes. */
     bool is_k0s;            /* It is also set if kubeadm's arguments have joined k0s. */
+    int64_t timeout_ns, waits_since_ns;
     struct ip_address server_ip;
     int64_t ahead_s; /* how far this machine's clock is ahead of the cluster's */
 };
@@ -76,7 +77,7 @@ const char *join_config_map_value(const struct k8s_object *o, const char *key); 
 
 typedef int (*join_send_fn)(struct http_call *call, struct http_pool *pool, const void *user, struct err *err);
 /* Returns the errors of k3s_check_status(), or -ECOMM without a response. It retries while the server is busy
- * or refuses connections. The body is in the arena. */
+ * or unreachable. The body is in the arena. */
 int join_http(struct join *j, join_send_fn start, const void *user, const char **ret_body, struct err *err);
 int join_http_get(struct join *j, const struct http_request *request, const char **ret_body, struct err *err);
 void join_pause(struct join *j, int64_t ms);

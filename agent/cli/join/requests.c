@@ -11,7 +11,7 @@
 #include "k8s/version.h"
 #include "pki/k3s.h"
 
-enum { REQUEST_MS = 30000, RETRY_MS = 2000, ATTEMPTS = 30 };
+enum { REQUEST_MS = 30000, RETRY_MS = 2000 };
 
 static void join_on_pause_end(struct loop_timer *timer)
 {
@@ -26,6 +26,27 @@ void join_pause(struct join *j, int64_t ms)
     loop_timer_init(&timer, j->loop, "pause", join_on_pause_end);
     loop_timer_start(&timer, ms);
     loop_run(j->loop);
+}
+
+static bool is_not_listening(int code)
+{
+    return code == -ECONNREFUSED || code == -EHOSTUNREACH || code == -ETIMEDOUT;
+}
+
+/* Pauses before a retry, or returns false once --discovery-timeout has passed since the first failure. */
+static bool join_wait_for_server(struct join *j, const struct err *cause)
+{
+    const int64_t now_ns = clock_boot_ns();
+
+    if (!j->waits_since_ns) {
+        j->waits_since_ns = now_ns;
+        if (j->timeout_ns > 0)
+            (void)printf("waiting for the server: %s\n", cause->msg);
+    }
+    if (now_ns - j->waits_since_ns >= j->timeout_ns)
+        return false;
+    join_pause(j, RETRY_MS);
+    return true;
 }
 
 /* ---- the API server ---- */
@@ -68,13 +89,17 @@ struct k8s_object *join_read(struct join *j, const struct join_target *target, c
     size_t peers_len = 0;
 
     k8s_call_init(&a.call, join_on_answer);
-    if (client &&
-        (request ? k8s_call_start(&a.call, client, request, err) : k8s_call_for_version(&a.call, client, err)) == 0) {
+    while (client && (request ? k8s_call_start(&a.call, client, request, err)
+                              : k8s_call_for_version(&a.call, client, err)) == 0) {
         loop_run(j->loop);
         j->ahead_s = (clock_wall_ns() - k8s_client_wall_ns(client)) / NS_PER_S;
         const struct ip_endpoint *peers = k8s_client_peers(client, &peers_len);
         if (peers_len > 0)
             j->server_ip = peers[peers_len - 1].address;
+        const bool is_starting = a.outcome == K8S_UNREACHABLE ? is_not_listening(err->code)
+                                                              : a.outcome == K8S_SERVER_ERROR;
+        if (!is_starting || !join_wait_for_server(j, err))
+            break;
     }
     if (ret_outcome)
         *ret_outcome = a.outcome;
@@ -104,7 +129,7 @@ static void join_on_response(struct http_call *call, const struct err *failure)
     r->body = arena_strdup(r->join->arena, buf_str(http_call_body(call)));
     err_clear(&r->err);
     if (failure->code) /* Its own code could be mistaken for a status. */
-        (void)err_set(&r->err, failure->code == -ECONNREFUSED ? -EAGAIN : -ECOMM, "%s", failure->msg);
+        (void)err_set(&r->err, is_not_listening(failure->code) ? -EAGAIN : -ECOMM, "%s", failure->msg);
     else
         (void)k3s_check_status(http_call_status(call), r->body, &r->err);
     loop_stop(r->join->loop);
@@ -116,16 +141,11 @@ int join_http(struct join *j, join_send_fn start, const void *user, const char *
     struct join_response r = { .join = j };
 
     http_call_init(&r.call, NULL, NULL, join_on_response);
-    for (int attempt = 1;; attempt++) {
+    do {
         if (start(&r.call, pool, user, err) < 0)
             return err->code;
         loop_run(j->loop);
-        if (r.err.code != -EAGAIN || attempt == ATTEMPTS)
-            break;
-        if (attempt == 1)
-            (void)printf("waiting for the server: %s\n", r.err.msg);
-        join_pause(j, RETRY_MS);
-    }
+    } while (r.err.code == -EAGAIN && join_wait_for_server(j, &r.err));
     *ret_body = r.body;
     err_copy(err, &r.err);
     return r.err.code;
