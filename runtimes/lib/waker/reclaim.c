@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
@@ -88,6 +89,20 @@ static void reclaim_v2(const struct waker_pod *pod)
     }
 }
 
+/* Pods that fall asleep together take turns, so that their compression leaves processors for those that wake. */
+static void reclaim_in_turn(const struct waker_pod *pod)
+{
+    AUTO(free) char *sandboxes = xasprintf("%s/..", pod->dir);
+    AUTO(close) int turn = open(sandboxes, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (turn >= 0)
+        (void)flock(turn, LOCK_EX);
+    if (pod->is_v1)
+        reclaim_v1(pod);
+    else
+        reclaim_v2(pod);
+}
+
 int reclaim_start(const struct waker_pod *pod)
 {
     const pid_t parent = getpid(), child = fork();
@@ -100,10 +115,7 @@ int reclaim_start(const struct waker_pod *pod)
     prefetch_record(pod);
     for (int pass = 0; pass < RECLAIM_PASSES; pass++) {
         (void)poll(NULL, 0, pass * RECLAIM_PAUSE_MS);
-        if (pod->is_v1)
-            reclaim_v1(pod);
-        else
-            reclaim_v2(pod);
+        reclaim_in_turn(pod);
     }
     _exit(0);
 }
