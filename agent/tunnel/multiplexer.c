@@ -30,6 +30,8 @@ enum {
     CHUNK_BYTES = 16 << 10,
     MESSAGE_BYTES = (64 << 10) - 8, /* With its frame header, it fills four TLS records. */
     OUTPUT_FULL_BYTES = 128 << 10,  /* No connection is read while this much waits for the server. */
+    BULK_BYTES = 4 << 10,           /* A read of this size suggests that more follows. */
+    GATHER_MS = 1,
     WINDOW_BYTES = 1 << 20,
     PAUSE_CHUNKS = 32,
     RESUME_CHUNKS = 8,
@@ -49,7 +51,8 @@ struct tunneled {
     int64_t id;
     int fd, events;
     struct loop_fd source;
-    struct list queue; /* struct queued_chunk, for the socket */
+    struct loop_timer gather; /* While it runs, bulk data collects in the socket. Full messages cost less CPU time. */
+    struct list queue;        /* struct queued_chunk, for the socket */
     size_t chunks;
     unsigned stalled_ticks;
     uint64_t credit; /* the bytes that may be sent before the next Resume */
@@ -94,6 +97,7 @@ static void tunneled_free(struct tunneled *c)
     list_each(chunk, &c->queue, struct queued_chunk, node)
         tunneled_drop_chunk(c, chunk);
     loop_fd_stop(&c->source);
+    loop_timer_stop(&c->gather);
     cleanup_close(&c->fd);
     list_remove(&c->node);
     free(c);
@@ -108,7 +112,7 @@ static void tunneled_close(struct tunneled *c, const char *reason)
 
 static bool tunneled_may_read(const struct tunneled *c)
 {
-    return c->draining || (c->credit && c->owner->opts.out->len < OUTPUT_FULL_BYTES);
+    return c->draining || (c->credit && !loop_timer_running(&c->gather) && c->owner->opts.out->len < OUTPUT_FULL_BYTES);
 }
 
 static void tunneled_send_pause(struct tunneled *c)
@@ -199,6 +203,8 @@ static const char *tunneled_read(struct tunneled *c)
     if (c->must_confirm_pause)
         tunneled_send_pause(c);
     c->credit -= (size_t)n;
+    if (n >= BULK_BYTES && (size_t)n < capacity)
+        loop_timer_start(&c->gather, GATHER_MS);
     websocket_write(c->owner->websocket, message, header_len + (size_t)n);
     list_remove(&c->node); /* Others go first when the output has capacity again. */
     list_push_back(&c->owner->connections, &c->node);
@@ -217,6 +223,11 @@ static void tunneled_on_ready(struct loop_fd *f, int events)
     }
     tunneled_flush(c);
     tunneled_update(c);
+}
+
+static void tunneled_on_gathered(struct loop_timer *timer)
+{
+    tunneled_on_ready(&container_of(timer, struct tunneled, gather)->source, LOOP_READ);
 }
 
 /* ---- messages from the server ---- */
@@ -250,6 +261,7 @@ static const char *multiplexer_dial(struct multiplexer *m)
     *c = (struct tunneled){ .owner = m, .id = m->message.connection, .fd = TAKE_FD(fd), .credit = UINT64_MAX };
     list_init(&c->queue);
     list_push_front(&m->connections, &c->node);
+    loop_timer_init(&c->gather, m->opts.loop, "tunneled connection", tunneled_on_gathered);
     loop_fd_init(&c->source, m->opts.loop, "tunneled connection", tunneled_on_ready);
     tunneled_update(c);
     return NULL;

@@ -116,8 +116,11 @@ static int tunnel_receive(struct tunnel *t, struct err *err)
 
 static int tunnel_send(struct tunnel *t, struct err *err)
 {
+    const bool corked = t->out.len > HTTP_STREAM_RECORD_BYTES; /* Each record would be a packet of its own. */
     size_t sent = 0;
 
+    if (corked)
+        (void)setsockopt(t->fd, IPPROTO_TCP, TCP_CORK, &(int){ 1 }, sizeof(int));
     while (sent < t->out.len) {
         const ssize_t n = http_stream_write(t->stream, t->out.data + sent, t->out.len - sent);
 
@@ -127,6 +130,8 @@ static int tunnel_send(struct tunnel *t, struct err *err)
             return err_set(err, (int)n, "the connection was lost");
         sent += (size_t)n;
     }
+    if (corked)
+        (void)setsockopt(t->fd, IPPROTO_TCP, TCP_CORK, &(int){ 0 }, sizeof(int));
     if (sent)
         buf_consume(&t->out, sent);
     if (sent && t->multiplexer)

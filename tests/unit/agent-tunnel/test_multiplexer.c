@@ -245,7 +245,7 @@ FACT(output_is_bounded_while_the_server_does_not_read)
     char ping[2 + 125] = "\x89\x7d";
 
     while (write(fd, block, sizeof(block)) > 0) {
-        loop_once(t.opts.loop, 0);
+        loop_once(t.opts.loop, 1);
         assert_in_range(t.out.len, 0, LIMIT_TUNNEL_OUTPUT_BYTES / 2);
     }
     while (multiplexer_receive(t.m, ping, sizeof(ping), NULL) != -ENOBUFS)
