@@ -218,7 +218,8 @@ FACT(a_server_that_we_have_paused_gets_limited_data)
         exchange();
         assert_in_range(t.data.len, 0, MIB);
     }
-    EXCHANGE_UNTIL(t.data.len == MIB);
+    EXCHANGE_UNTIL(t.data.len >= MIB);
+    assert_int_equal(t.data.len, MIB);
 }
 
 FACT(a_connection_that_fills_the_queues_is_closed_and_others_go_on)
