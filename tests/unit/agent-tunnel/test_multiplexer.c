@@ -113,12 +113,15 @@ static void expect_control(const char *messages)
     buf_clear(&t.control);
 }
 
-static size_t send_until_paused(int64_t id)
+/* The limit must exceed the socket's buffers. While they grow, Pause and Resume can alternate. */
+static size_t send_unread(int64_t id, size_t limit)
 {
     size_t sent = 0;
 
-    for (; !t.control.len && !t.in.len; sent += sizeof(block))
+    for (; !t.in.len && sent < limit; sent += sizeof(block))
         server_sends(id, REMOTEDIALER_DATA, block, sizeof(block));
+    while (str_has_prefix(buf_str(&t.control), "2:6: 2:7: "))
+        buf_consume(&t.control, strlen("2:6: 2:7: "));
     return sent;
 }
 
@@ -177,7 +180,7 @@ FACT(a_paused_connection_waits_with_its_data_and_its_end_while_others_go_on)
 FACT(queued_data_is_delivered_after_the_server_has_closed)
 {
     AUTO(close) int fd = open_tunneled(2);
-    size_t sent = send_until_paused(2), received = 0;
+    size_t sent = send_unread(2, 15 * MIB), received = 0;
 
     server_sends(2, REMOTEDIALER_ERROR, "EOF", 3);
     EXCHANGE_UNTIL(reads_eof(fd, &received));
@@ -187,7 +190,7 @@ FACT(queued_data_is_delivered_after_the_server_has_closed)
 FACT(flow_control_survives_the_servers_shared_pause_flag)
 {
     AUTO(close) int fd = open_tunneled(2);
-    size_t sent = send_until_paused(2), received = 0;
+    size_t sent = send_unread(2, 15 * MIB), received = 0;
 
     expect_control("2:6: ");
     server_sends(2, REMOTEDIALER_RESUME, "", 0);
@@ -211,9 +214,7 @@ FACT(a_server_that_we_have_paused_gets_limited_data)
 {
     AUTO(close) int fd = open_tunneled(2);
 
-    do /* The socket's buffers may still grow. */
-        server_sends(2, REMOTEDIALER_DATA, block, sizeof(block));
-    while (!t.in.len);
+    send_unread(2, 15 * MIB);
     while (write(fd, block, sizeof(block)) > 0) {
         exchange();
         assert_in_range(t.data.len, 0, MIB);
@@ -227,10 +228,10 @@ FACT(a_connection_that_fills_the_queues_is_closed_and_others_go_on)
     AUTO(close) int stuck = open_tunneled(2);
     AUTO(close) int other = open_tunneled(3);
 
-    send_until_paused(2);
+    send_unread(2, 15 * MIB);
     expect_control("2:6: ");
     for (int ticks = 0; !t.control.len; ticks++) {
-        assert_in_range(send_until_paused(2), 0, 2 * LIMIT_TUNNEL_QUEUED_BYTES);
+        assert_in_range(send_unread(2, 64 * MIB), 0, LIMIT_TUNNEL_QUEUED_BYTES);
         assert_in_range(ticks, 0, 20);
         multiplexer_tick(t.m);
         exchange();
