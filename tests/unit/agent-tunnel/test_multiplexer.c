@@ -225,7 +225,7 @@ FACT(a_server_that_we_have_paused_gets_limited_data)
 
 FACT(a_connection_that_fills_the_queues_is_closed_and_others_go_on)
 {
-    AUTO(close) int stuck = open_tunneled(2);
+    int stuck = open_tunneled(2);
     AUTO(close) int other = open_tunneled(3);
 
     send_unread(2, 15 * MIB);
@@ -239,6 +239,7 @@ FACT(a_connection_that_fills_the_queues_is_closed_and_others_go_on)
     expect_control("2:3:its unread input has filled the node's buffers ");
     server_sends(3, REMOTEDIALER_DATA, "x", 1);
     EXCHANGE_UNTIL(read(other, block, 1) == 1);
+    cleanup_close(&stuck);
 }
 
 FACT(output_is_bounded_while_the_server_does_not_read)
