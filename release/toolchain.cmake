@@ -24,4 +24,4 @@ set(CMAKE_SKIP_RPATH ON)
 # Without -B and -L, the compiler would prefer its own copy of libc, which gets no security fixes.
 set(CMAKE_EXE_LINKER_FLAGS_INIT "-static-pie -B${libraries} -L${libraries}")
 # Unlike shared libraries, the archives of libcurl, libmicrohttpd and GnuTLS do not name their dependencies.
-set(CMAKE_C_STANDARD_LIBRARIES_INIT "-lnghttp2 -lgnutls -lhogweed -lnettle -lgmp -ltasn1 -lm")
+set(CMAKE_C_STANDARD_LIBRARIES_INIT "-lnghttp2 -lgnutls -lhogweed -lnettle -lgmp -ltasn1 -lz -lm")

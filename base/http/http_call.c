@@ -448,7 +448,7 @@ static void set_transport(struct transfer *t, const struct http_request *r)
     set_proxy(t, t->url);
     if (r->socket)
         (void)curl_easy_setopt(e, CURLOPT_UNIX_SOCKET_PATH, r->socket);
-    if (r->gzip)
+    if (r->gzip && (curl_version_info(CURLVERSION_NOW)->features & CURL_VERSION_LIBZ))
         (void)curl_easy_setopt(e, CURLOPT_ACCEPT_ENCODING, "gzip");
     if (r->receive_bytes)
         (void)curl_easy_setopt(e, CURLOPT_BUFFERSIZE, (long)r->receive_bytes);
