@@ -279,6 +279,8 @@ static void proxy_on_ranges_trouble(struct k8s_watch *w, enum k8s_outcome outcom
     (void)retry_ms;
     if (outcome != K8S_FORBIDDEN && outcome != K8S_NOT_FOUND)
         return;
+    if (outcome == K8S_FORBIDDEN && k8s_watch_listed(w))
+        return; /* A server that has just started may not have loaded its roles yet. */
     k8s_watch_discard(w);
     update_service_ranges(w);
 }
