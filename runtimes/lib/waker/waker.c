@@ -5,6 +5,7 @@
 #include <malloc.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -60,6 +61,7 @@ static void waker_wake(struct waker *w, enum waker_cause cause)
             prefetch_start(&w->pod);
         (void)traffic_set_asleep(&w->traffic, false, NULL);
         w->traffic.was_seen = true;
+        (void)flock(w->lock, LOCK_UN); /* A child may still have a copy of the descriptor. */
     }
     cleanup_close(&w->reclaimer);
     cleanup_close(&w->lock);
