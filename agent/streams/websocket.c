@@ -19,6 +19,7 @@ struct websocket {
     size_t left;
     bool control; /* the frame being read is none of a message */
     bool first, last;
+    bool client;
 };
 
 static ssize_t on_recv(wslay_event_context_ptr ctx, uint8_t *data, size_t len, int flags, void *user)
@@ -104,6 +105,7 @@ struct websocket *websocket_new(const struct websocket_events *events, struct bu
 
     w->events = *events;
     w->out = out;
+    w->client = client;
     if ((client ? wslay_event_context_client_init : wslay_event_context_server_init)(&w->ctx, &callbacks, w) != 0)
         abort(); /* memory for a small struct */
     wslay_event_config_set_no_buffering(w->ctx, 1);
@@ -145,9 +147,34 @@ static void websocket_queue(struct websocket *w, uint8_t opcode, const void *dat
     websocket_flush(w);
 }
 
+/* wslay masks one byte at a time, which takes as long as encrypting it twice. This writes a client's frame with a
+ * 16-bit length. */
+static void websocket_write_masked(struct buf *out, const void *data, uint16_t len)
+{
+    const uint8_t header[] = { 0x80 | WSLAY_BINARY_FRAME, 0x80 | 126, (uint8_t)(len >> 8), (uint8_t)len };
+    uint32_t key = 0;
+    size_t i = 0;
+
+    (void)gnutls_rnd(GNUTLS_RND_NONCE, &key, sizeof(key));
+    buf_add(out, header, sizeof(header));
+    buf_add(out, &key, sizeof(key));
+    buf_add(out, data, len);
+    uint8_t *payload = (uint8_t *)out->data + out->len - len;
+    for (uint64_t word, mask = (uint64_t)key << 32 | key; i + sizeof(word) <= len; i += sizeof(word)) {
+        memcpy(&word, payload + i, sizeof(word));
+        word ^= mask;
+        memcpy(payload + i, &word, sizeof(word));
+    }
+    for (; i < len; i++)
+        payload[i] ^= ((const uint8_t *)&key)[i % sizeof(key)];
+}
+
 void websocket_write(struct websocket *w, const void *data, size_t len)
 {
-    websocket_queue(w, WSLAY_BINARY_FRAME, data, len);
+    if (w->client && len >= 126 && len <= UINT16_MAX && !wslay_event_get_close_sent(w->ctx))
+        websocket_write_masked(w->out, data, (uint16_t)len);
+    else
+        websocket_queue(w, WSLAY_BINARY_FRAME, data, len);
 }
 
 void websocket_write_text(struct websocket *w, const char *text, size_t len)
