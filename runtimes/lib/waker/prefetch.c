@@ -71,7 +71,8 @@ static void page_scan_add(struct page_scan *s, uint64_t address, bool is_file)
             (struct page_range){ address, s->pid, 1, (uint8_t)list->containers_len, is_file };
 }
 
-static void page_scan_mapping(struct page_scan *s, int pagemap, uint64_t address, uint64_t end)
+/* Modified pages of a private file mapping are left out, because MADV_WILLNEED would read the file's original. */
+static void page_scan_mapping(struct page_scan *s, int pagemap, uint64_t address, uint64_t end, bool is_file)
 {
     uint64_t entries[PAGEMAP_BATCH];
 
@@ -84,8 +85,8 @@ static void page_scan_mapping(struct page_scan *s, int pagemap, uint64_t address
         if (bytes <= 0)
             return;
         for (size_t i = 0; i < (size_t)bytes / sizeof(*entries); i++, address += s->page_bytes)
-            if (entries[i] >> PAGEMAP_PRESENT & 1)
-                page_scan_add(s, address, entries[i] >> PAGEMAP_FILE & 1);
+            if (entries[i] >> PAGEMAP_PRESENT & 1 && (entries[i] >> PAGEMAP_FILE & 1) == is_file)
+                page_scan_add(s, address, is_file);
     }
 }
 
@@ -94,7 +95,7 @@ static void page_scan_process(struct page_scan *s, const char *pid)
     AUTO(free) char *dir = xasprintf("/proc/%s", pid), *path = xasprintf("%s/pagemap", dir);
     AUTO(close) int pagemap = open(path, O_RDONLY | O_CLOEXEC);
     AUTO(buf_done) struct buf maps = BUF_INIT(LIMIT_MAPS_BYTES);
-    uint64_t start, end;
+    uint64_t start, end, inode;
     int64_t number;
     char access;
 
@@ -103,9 +104,9 @@ static void page_scan_process(struct page_scan *s, const char *pid)
     s->pid = (int32_t)number;
     AUTO(strv_free) char **lines = strv_split(buf_str(&maps), '\n');
     for (char **line = lines; *line; line++) /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers */
-        if (sscanf(*line, "%" SCNx64 "-%" SCNx64 " %c", &start, &end, &access) == 3 && access == 'r' &&
-            end - start <= LIMIT_MAPPING_BYTES)
-            page_scan_mapping(s, pagemap, start, end);
+        if (sscanf(*line, "%" SCNx64 "-%" SCNx64 " %c%*s %*s %*s %" SCNu64, &start, &end, &access, &inode) == 4 &&
+            access == 'r' && end - start <= LIMIT_MAPPING_BYTES)
+            page_scan_mapping(s, pagemap, start, end, inode != 0);
 }
 
 static int page_scan_container(int dirfd, const char *name, void *user)
