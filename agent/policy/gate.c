@@ -84,6 +84,14 @@ static struct policy_condition unavailable(const char *reason, char *message)
     return (struct policy_condition){ true, reason, message };
 }
 
+static const char *forbidden_consequence(const struct policy_state *s)
+{
+    if (!s->has_policies && !s->had_policies)
+        return "NetworkPolicies are not enforced";
+    return policy_may_commit(s) ? "NetworkPolicy rules are not kept up to date"
+                                : "NetworkPolicy rules are not kept up to date, and pods that they select do not start";
+}
+
 struct policy_condition policy_condition_of(const struct policy_state *s)
 {
     static const char *const kinds[] = {
@@ -96,9 +104,7 @@ struct policy_condition policy_condition_of(const struct policy_state *s)
                 "Forbidden",
                 xasprintf(
                     "%s, because the node lacks permission to watch %s. Apply manifests/cluster/network-policies.yaml.",
-                    s->has_policies || s->had_policies ? "NetworkPolicy rules are not kept up to date"
-                                                       : "NetworkPolicies are not enforced",
-                    kinds[i]));
+                    forbidden_consequence(s), kinds[i]));
     if (s->has_policies && s->missing_module)
         return unavailable("KernelModuleMissing",
                            xasprintf("NetworkPolicies need the kernel module %s. Pods that they select do not start.",

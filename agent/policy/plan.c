@@ -113,6 +113,18 @@ static void update_isolation(struct policy_plan *plan, const struct policy_names
     }
 }
 
+/* The namespace's new rules may wait for a list of peers. A running pod that a new label selects is isolated at once. */
+static void inherit_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
+                              struct policy_pod *old)
+{
+    bool wanted[RT_DIRECTION_NR];
+
+    (void)match_policies(plan, ns, old); /* The policies may have changed too. */
+    for (enum rt_policy_direction d = 0; d < RT_DIRECTION_NR; d++)
+        wanted[d] = old->is_isolated[d] || (ns->has_rules && pod->is_selected[d] && !old->is_selected[d]);
+    update_isolation(plan, ns, pod, wanted);
+}
+
 void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const char *key, struct policy_pod *pod)
 {
     struct policy_namespace *ns = namespace_get(plan, namespace_);
@@ -126,7 +138,7 @@ void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const
         if (!list_linked(&ns->dirty))
             update_isolation(plan, ns, pod, pod->is_selected);
         else if (old)
-            update_isolation(plan, ns, pod, old->is_isolated);
+            inherit_isolation(plan, ns, pod, old);
     }
     if (old) {
         ns->local_pods -= old->is_local;

@@ -91,13 +91,14 @@ static void write_forward_hook(enum rt_policy_direction direction, const char *b
     buf_puts(out, "}\n");
 }
 
-/* The node's own packets are checked only to swap the roles. They have no input interface, and always pass. */
+/* The node's own packets are checked only to swap the roles. They have no input interface, and always pass.
+ * A server's reply to an ephemeral port swaps nothing, or it would keep a forbidden client's session open. */
 static void write_role_swap(const char *bridge, struct buf *out)
 {
     buf_printf(out,
                "chain swap-roles {\n"
                "ct mark " SWAPPED " ct mark set 0 return\n"
-               "ct mark 0 ct mark set " SWAPPED "\n"
+               "ct mark 0 udp dport < 32768 ct mark set " SWAPPED "\n"
                "}\nchain denied-reply {\n" IS_PLAIN_UDP " jump swap-roles\n"
                "meta iif 0 accept\n"
                "drop\n"

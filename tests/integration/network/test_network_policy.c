@@ -327,12 +327,13 @@ static void expect_datagram(int from, int to, bool is_expected)
     (void)recv(to, &byte, 1, 0);
 }
 
-static int open_with_fixed_ports(char name, char peer, int v6)
+static int open_with_fixed_ports(char name, char peer, int v6, uint16_t port)
 {
-    const int fd = open_at(name, 'u', v6 ? "::" : "0.0.0.0", 7946);
+    const int fd = open_at(name, 'u', v6 ? "::" : "0.0.0.0", port);
+    AUTO(free) char *service = xasprintf("%u", port);
     struct addrinfo *a;
 
-    assert_int_equal(getaddrinfo(host(peer)->addresses[v6], "7946", NULL, &a), 0);
+    assert_int_equal(getaddrinfo(host(peer)->addresses[v6], service, NULL, &a), 0);
     assert_int_equal(connect(fd, a->ai_addr, a->ai_addrlen), 0);
     freeaddrinfo(a);
     return fd;
@@ -343,7 +344,8 @@ FACT(a_udp_flow_with_fixed_ports_passes_to_the_end_that_may_open_it)
     for (int i = 0; i < 4; i++) {
         const bool is_node = i >= 2;
         const char name = is_node ? 'n' : 'b';
-        AUTO(close) int a = open_with_fixed_ports('a', name, i % 2), peer = open_with_fixed_ports(name, 'a', i % 2);
+        AUTO(close) int a = open_with_fixed_ports('a', name, i % 2, 7946);
+        AUTO(close) int peer = open_with_fixed_ports(name, 'a', i % 2, 7946);
 
         set_policy("x", "p", INGRESS(""));
         (void)commit();
@@ -366,6 +368,20 @@ FACT(a_udp_flow_with_fixed_ports_passes_to_the_end_that_may_open_it)
         expect_datagram(a, peer, true);
         expect_datagram(peer, a, true);
     }
+}
+
+FACT(replies_to_an_ephemeral_port_do_not_reopen_a_forbidden_udp_flow)
+{
+    AUTO(close) int client = open_with_fixed_ports('b', 'a', 0, 40000);
+    AUTO(close) int server = open_with_fixed_ports('a', 'b', 0, 40000);
+
+    set_policy("x", "p", EGRESS(""));
+    (void)commit();
+    expect_datagram(client, server, true);
+    set_policy("x", "p", INGRESS(""));
+    (void)commit();
+    expect_datagram(server, client, false);
+    expect_datagram(client, server, false);
 }
 
 FACT(an_isolated_pod_neither_sends_nor_receives_broadcast_and_multicast)

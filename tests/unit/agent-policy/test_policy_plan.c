@@ -42,12 +42,17 @@ static void set_peer(const char *ns, const char *name, const char *app, const ch
     policy_plan_set_pod(plan, ns, name, policy_pod_new_remote(o));
 }
 
-static void set_local(const char *ns)
+static void set_local_as(const char *ns, const char *json)
 {
     static const char *const address = "fd00::2";
-    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&k8s_pod_type, "{}");
+    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&k8s_pod_type, json);
 
     policy_plan_set_pod(plan, ns, "local", policy_pod_new_local(o, (struct rt_strings){ &address, 1 }, "oar1"));
+}
+
+static void set_local(const char *ns)
+{
+    set_local_as(ns, "{}");
 }
 
 static void set_namespace(const char *name, const char *team)
@@ -134,6 +139,16 @@ FACT(missing_peers_delay_only_the_namespaces_that_need_them)
     policy_plan_set_pod(plan, "x", "local", NULL);
     assert_false(policy_plan_needs(plan, PEERS_PODS));
     assert_true(policy_plan_uses(plan, PEERS_PODS));
+}
+
+FACT(a_new_label_isolates_a_running_pod_before_the_peers_are_listed)
+{
+    policy_plan_set_missing_peers(plan, PEERS_PODS);
+    set_policy("x", "'podSelector':{'matchLabels':{'closed':'yes'}}," FROM_WEB);
+    set_local("x");
+    assert_null(strstr(commit(), "fd00::2 : goto ingress/x"));
+    set_local_as("x", "{'metadata':{'labels':{'closed':'yes'}}}");
+    assert_non_null(strstr(commit(), "fd00::2 : goto ingress/x"));
 }
 
 FACT(a_pods_start_adds_only_elements)
