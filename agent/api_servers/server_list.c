@@ -28,7 +28,7 @@ void server_list_add(struct server_list *l, const struct host_port *at, enum ser
 {
     const size_t i = server_list_index(l, at);
 
-    if (i == l->len) {
+    if (i >= l->len) {
         l->items = xgrow(l->items, &l->cap, ++l->len, sizeof(*l->items));
         l->items[i] = (struct known_server){ .at = *at };
     }

@@ -113,7 +113,7 @@ static void update_isolation(struct policy_plan *plan, const struct policy_names
     }
 }
 
-/* The namespace's new rules may wait for a list of peers. A running pod that a new label selects is isolated at once. */
+/* New rules may have to wait for a list of peers. A running pod that a new label selects is isolated at once. */
 static void inherit_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
                               struct policy_pod *old)
 {

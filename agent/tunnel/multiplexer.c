@@ -152,7 +152,7 @@ static void tunneled_enqueue(struct tunneled *c, const uint8_t *data, size_t len
     while (len) {
         struct queued_chunk *last = c->chunks ? list_entry(c->queue.prev, struct queued_chunk, node) : NULL;
 
-        if (!last || last->end == CHUNK_BYTES) {
+        if (!c->chunks || last->end == CHUNK_BYTES) {
             last = NEW(struct queued_chunk);
             list_push_back(&c->queue, &last->node);
             c->chunks++;

@@ -5,3 +5,7 @@ oarsman_component(fact SOURCES fact.c PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
 oarsman_component(operations SOURCES operations.c PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR} LINK base)
 target_link_options(operations INTERFACE LINKER:--wrap=strcmp,--wrap=map_next,--wrap=map_next_value
                     LINKER:--wrap=map_get,--wrap=map_put,--wrap=map_remove)
+
+# The script "images" builds this program. The target gives it the warnings and the linters of all other code.
+add_library(counter_source OBJECT counter.c)
+target_link_libraries(counter_source PRIVATE oarsman_flags)

@@ -45,9 +45,10 @@ static int k3s_tls(const struct join *j, struct http_tls **ret, struct err *err)
 static int k3s_get(struct join *j, const char *base, const char *name, const char **ret_body, struct err *err)
 {
     AUTO(http_tls_unref) struct http_tls *tls = NULL;
+    const int r = k3s_tls(j, &tls, err);
 
-    if (k3s_tls(j, &tls, err) < 0)
-        return err->code;
+    if (r < 0)
+        return r;
     const struct http_request request = { .url = arena_printf(j->arena, "%s/%s", base, name),
                                           .tls = tls,
                                           .authorization = j->target.authority ? j->k3s.token.authorization : NULL };
@@ -72,9 +73,10 @@ static int k3s_issue(struct join *j, enum pki_use use, const char *password, str
     AUTO(http_tls_unref) struct http_tls *tls = NULL;
     AUTO(certificate_done) struct certificate pending = { 0 };
     const char *body = NULL;
+    int r = k3s_tls(j, &tls, err);
 
-    if (k3s_tls(j, &tls, err) < 0 || certificate_key_new(&pending.key, err) < 0)
-        return err->code;
+    if (r < 0 || (r = certificate_key_new(&pending.key, err)) < 0)
+        return r;
     const struct k3s_signing signing = {
         .server = { .url = j->k3s.url,
                     .tls = tls,
@@ -83,10 +85,10 @@ static int k3s_issue(struct join *j, enum pki_use use, const char *password, str
         .subject = { .use = use, .node_name = j->facts.name, .addresses = (const char *const *)j->facts.ips },
         .key = pending.key,
     };
-    if (join_http(j, k3s_send_signing, &signing, &body, err) < 0 ||
-        k3s_parse_certificate(body, pending.key, ret, err) < 0)
-        return err_wrap(err, "request a certificate");
-    return 0;
+    r = join_http(j, k3s_send_signing, &signing, &body, err);
+    if (r < 0 || (r = k3s_parse_certificate(body, pending.key, ret, err)) < 0)
+        (void)err_wrap(err, "request a certificate");
+    return r;
 }
 
 /* ---- discovery ---- */

@@ -14,9 +14,8 @@ FACT(the_hash_of_a_root_vouches_only_for_its_descendants)
     struct pki_pair ca = pki_make(&(struct pki_wish){ .name = "rke2-server-ca@1", .is_ca = true, .issuer = &middle });
     struct pki_pair foreign = pki_make(&(struct pki_wish){ .name = "root", .is_ca = true });
     AUTO(free) char *chain = xasprintf("%s%s%s", ca.cert, middle.cert, root.cert), *pinned = NULL;
-    AUTO(free)
-    char *appended = xasprintf("%s%s", chain, foreign.cert),
-         *prepended = xasprintf("%s%s", foreign.cert, chain);
+    AUTO(free) char *appended = xasprintf("%s%s", chain, foreign.cert);
+    AUTO(free) char *prepended = xasprintf("%s%s", foreign.cert, chain);
     const gnutls_datum_t pem = pem_datum(root.cert);
     gnutls_datum_t der;
     unsigned char digest[32];
