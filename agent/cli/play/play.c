@@ -356,10 +356,8 @@ static void play_finish(struct play *p)
 {
     bool clean = p->runner && pods_len(p->runner->pods) == 0;
 
-    for (size_t i = 0; i < ARRAY_LEN(p->signals); i++) {
-        loop_signal_stop(&p->signals[i].signal);
-        (void)signal(play_signals[i], SIG_IGN); /* A late Ctrl-C must not leave mounts and cgroups behind. */
-    }
+    for (size_t i = 0; i < ARRAY_LEN(play_signals); i++)
+        (void)signal(play_signals[i], SIG_IGN);
     loop_timer_stop(&p->check);
     loop_timer_stop(&p->job_wait);
     loop_timer_stop(&p->patience);
@@ -377,6 +375,11 @@ static void play_finish(struct play *p)
         runtime_stack_close(p->stack);
     runner_free(p->runner); /* its pods release their references */
     refs_static_free(p->refs);
+    /* Stopping a handler restores the default action, and a late Ctrl-C must not leave mounts and cgroups behind. */
+    for (size_t i = 0; i < ARRAY_LEN(p->signals); i++) {
+        loop_signal_stop(&p->signals[i].signal);
+        (void)signal(play_signals[i], SIG_IGN);
+    }
     loop_free(p->loop);
     machine_done(&p->machine);
     reporter_done(&p->reporter);
