@@ -10,8 +10,6 @@ from tree import Tree, nearest
 
 ENGINE = "runtimes/lib/wasm/engine"
 WRAPPER = "tests/lint/clippy-wrapper"
-PROFILES = {"compiler": "release", "host": "small"}
-QUICK_PROFILES = {"compiler": "partly-optimized", "host": "unoptimized"}
 
 
 @functools.cache
@@ -39,13 +37,13 @@ def clippy(name: str) -> None:
 
     "cargo clippy" would check all dependencies again, which takes minutes. This way reuses their compiled libraries.
     """
-    target = CACHE / "wasm-engine" / "target"
-    profile = (QUICK_PROFILES if os.environ.get("OARSMAN_ENGINE_UNOPTIMIZED") else PROFILES)[name]
+    target, profile = CACHE / "wasm-engine" / "target", "release"
     environment = {"CARGO_TARGET_DIR": str(target), "OARSMAN_HEADERS": str(target / f"headers-{name}"),
                    "RUSTC_WORKSPACE_WRAPPER": os.path.abspath(WRAPPER)}
     if name == "host":
         environment["RUSTFLAGS"] = f'{os.environ.get("RUSTFLAGS", "")} --cfg getrandom_backend="linux_raw"'.lstrip()
         environment["LIBSQLITE3_FLAGS"] = "-DSQLITE_OMIT_LOAD_EXTENSION"
+        profile = "unoptimized" if os.environ.get("OARSMAN_ENGINE_UNOPTIMIZED") else "small"
     with locked(CACHE / "wasm-engine" / "lock"):
         run_command(["cargo", "build", "--quiet", "--manifest-path", f"{ENGINE}/Cargo.toml", "--locked",
                      "--profile", profile, "-p", f"oarsman-wasm-engine-{name}"],
