@@ -489,7 +489,8 @@ const char *volumes_unsupported(const struct k8s_pod *pod)
  * A row is a program with its arguments, where "$source" stands for the task's own. Its result decides which program
  * comes next. A disk is formatted only if blkid finds nothing on it, and it is not in use, which the mkfs programs
  * check. After any read error, blkid silently reports an empty disk. So the regions that hold signatures, the first
- * 5 MiB and the last 2 MiB, are then read, and the probe is repeated in case the error was transient.
+ * 5 MiB and the last 2 MiB, are then read, and the probe is repeated. It now also asks for the sector size, which blkid
+ * prints only if all of its reads have succeeded.
  */
 
 enum { PROGRAM_NONE = PROGRAM_NR }; /* the task is done */
@@ -512,6 +513,11 @@ static int program_that_formats(const struct volume_task *t, struct err *err)
     if (str_eq(t->type, "ext4") || str_eq(t->type, "ext3"))
         return PROGRAM_FORMAT_EXT;
     return str_eq(t->type, "xfs") ? PROGRAM_FORMAT_XFS : PROGRAM_FORMAT;
+}
+
+static bool probe_found_empty_disk(const char *output)
+{
+    return strstr(output, "\nLOGICAL_SECTOR_SIZE=") && !strstr(output, "\nTYPE=") && !strstr(output, "\nPTTYPE=");
 }
 
 static int mount_failed(const struct volume_task *t, const struct volume_answer *a, struct err *err)
@@ -539,10 +545,15 @@ static int program_after(const struct volume_task *t, const struct volume_answer
                        : t->program + 1;
     case PROGRAM_LOOK:
     case PROGRAM_PROBE_AGAIN:
-        if (a->code == 2 && str_empty(a->output)) /* blkid has found nothing. */
-            return t->program == PROGRAM_LOOK ? PROGRAM_GET_SIZE : program_that_formats(t, err);
+        if (a->code == 2 && str_empty(a->output)) /* blkid has found nothing, or a read has failed. */
+            return t->program == PROGRAM_LOOK
+                       ? PROGRAM_GET_SIZE
+                       : err_set(err, -EIO, "failed to get disk format of disk %s: it cannot be read by blkid",
+                                 t->source);
         if (a->code)
             return err_set(err, -EIO, "failed to get disk format of disk %s: %s: %s", t->source, a->why, a->output);
+        if (probe_found_empty_disk(a->output))
+            return program_that_formats(t, err);
         return is_read_only(t) ? PROGRAM_MOUNT : PROGRAM_CHECK;
     case PROGRAM_FORMAT_EXT:
     case PROGRAM_FORMAT_XFS:
@@ -583,7 +594,7 @@ static const struct {
     [PROGRAM_GET_SIZE] = { "blockdev --getsize64 $source", false },
     [PROGRAM_READ_END] = { "dd if=$source of=/dev/null bs=1M skip=$end status=none", false },
     [PROGRAM_READ_START] = { "dd if=$source of=/dev/null bs=1M count=5 status=none", false },
-    [PROGRAM_PROBE_AGAIN] = { "blkid -p -s TYPE -s PTTYPE -o export $source", false },
+    [PROGRAM_PROBE_AGAIN] = { "blkid -p -i -s TYPE -s PTTYPE -s LOGICAL_SECTOR_SIZE -o export $source", false },
     [PROGRAM_FORMAT_EXT] = { "mkfs.$type -F -m0 $source", true },
     [PROGRAM_FORMAT_XFS] = { "mkfs.$type -f $source", true },
     [PROGRAM_FORMAT] = { "mkfs.$type $source", true },

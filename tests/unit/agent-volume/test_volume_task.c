@@ -32,9 +32,10 @@ static char *after(const char *type, const char *options, const char *const *ans
     return xstrdup(r > 0 ? buf_str(&text) : r == 0 ? "done" : err.msg);
 }
 
-#define SIZED "0", "0", "2", "0 10995116277760\n"
-#define EMPTY SIZED, "0", "0", "2"
-#define EXT4  "0", "0", "0 TYPE=ext4\n"
+#define SIZED         "0", "0", "2", "0 10995116277760\n"
+#define PROBED(lines) SIZED, "0", "0", "0 DEVNAME=/dev/x\n" lines "LOGICAL_SECTOR_SIZE=512\n"
+#define EMPTY         PROBED("")
+#define EXT4          "0", "0", "0 TYPE=ext4\n"
 
 FACT(a_disk_is_formatted_only_if_nothing_whatever_was_found_on_it)
 {
@@ -68,7 +69,12 @@ FACT(a_disk_is_formatted_only_if_nothing_whatever_was_found_on_it)
           "defaults",
           { SIZED, "0", "1 bad start" },
           "failed: failed to get disk format of disk /dev/x: it cannot be read: exit status 1: bad start" },
-        { "ext4", "defaults", { SIZED, "0", "0", "0 TYPE=ext4\n" }, "fsck -a /dev/x" },
+        { "ext4", "defaults", { PROBED("TYPE=ext4\n") }, "fsck -a /dev/x" },
+        { "ext4", "defaults", { PROBED("PTTYPE=gpt\n") }, "fsck -a /dev/x" },
+        { "ext4",
+          "defaults",
+          { SIZED, "0", "0", "2" },
+          "failed: failed to get disk format of disk /dev/x: it cannot be read by blkid" },
         { "ext4",
           "defaults",
           { SIZED, "0", "0", "137" },
