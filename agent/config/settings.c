@@ -339,6 +339,11 @@ const struct setting settings[] = {
     { OARSMAN("runtime.handlers"), MAP(runtime_handlers), .flag = "runtime-handlers",
       .help =
           "OCI runtimes and CRI endpoints by RuntimeClass handler, such as runc=/usr/sbin/runc or kata=unix:///run/containerd/containerd.sock" },
+    { OARSMAN("runtime.sandboxedHandlers"), STRINGS(sandboxed_handlers), .flag = "sandboxed-handlers",
+      .help = "handlers of runtime.handlers whose pods get a sandbox container; gVisor's runsc gets one anyway" },
+    { OARSMAN("runtime.writableCgroupHandlers"), STRINGS(writable_cgroup_handlers), .flag = "writable-cgroup-handlers",
+      .help = "handlers whose containers can write to their own cgroup v2; one that is not in runtime.handlers "
+              "uses the default runtime" },
     { OARSMAN("runtime.rlimits"), MAP(rlimits), .flag = "rlimits",
       .help = "default rlimits of containers, as SOFT:HARD or one value for both: nofile=65536:524288,core=0" },
     { OARSMAN("runtime.maxRlimits"), MAP(max_rlimits), .flag = "max-rlimits",

@@ -294,6 +294,29 @@ static void check_cri_endpoint(const struct check *k)
         REFUSE(k, cri_endpoint, "cannot be combined with runtime.defaultHandler");
 }
 
+static const char *handler_program(const struct config *c, const char *handler)
+{
+    for (size_t i = 0; i < c->runtime_handlers.len; i++)
+        if (str_eq(c->runtime_handlers.items[i].key, handler))
+            return c->runtime_handlers.items[i].value;
+    return "";
+}
+
+static void check_handler_options(const struct check *k)
+{
+    for (char **h = k->c->sandboxed_handlers; h && *h; h++)
+        if (str_empty(handler_program(k->c, *h)) || str_has_prefix(handler_program(k->c, *h), CONFIG_CRI_SCHEME))
+            REFUSE(k, sandboxed_handlers, "\"%s\" has no OCI runtime in runtime.handlers", *h);
+    for (char **h = k->c->writable_cgroup_handlers; h && *h; h++)
+        if (!is_handler(*h))
+            REFUSE(k, writable_cgroup_handlers, "expected up to %d lower-case letters, digits and '-', got \"%s\"",
+                   HANDLER_NAME_MAX, *h);
+        else if (str_has_prefix(handler_program(k->c, *h), CONFIG_CRI_SCHEME))
+            REFUSE(k, writable_cgroup_handlers, "\"%s\" is a CRI endpoint; set the option in that runtime", *h);
+        else if (strv_has(k->c->wasm_handlers, *h))
+            REFUSE(k, writable_cgroup_handlers, "\"%s\" is a WebAssembly handler", *h);
+}
+
 static void check_class_handlers(const struct check *k)
 {
     char **handlers = k->c->wasm_handlers;
@@ -321,6 +344,7 @@ static void check_class_handlers(const struct check *k)
         else if (before != h)
             REFUSE(k, wasm_handlers, "\"%s\" is listed twice", *h);
     }
+    check_handler_options(k);
 }
 
 /* ---- amounts ---- */

@@ -45,8 +45,8 @@ static char **configured_endpoints(const struct config *config, struct arena *ar
 static struct rt_strings handlers_of_endpoint(const struct config *config, const char *endpoint, struct arena *arena)
 {
     const struct config_map *configured = &config->runtime_handlers;
-    const size_t wasm_len = strv_len(config->wasm_handlers);
-    const char **items = arena_alloc(arena, (configured->len + wasm_len + 1) * sizeof(*items));
+    const size_t wasm_len = strv_len(config->wasm_handlers), writable_len = strv_len(config->writable_cgroup_handlers);
+    const char **items = arena_alloc(arena, (configured->len + wasm_len + writable_len + 1) * sizeof(*items));
     size_t len = 0;
 
     for (size_t i = 0; i < configured->len; i++)
@@ -54,6 +54,8 @@ static struct rt_strings handlers_of_endpoint(const struct config *config, const
             items[len++] = configured->items[i].key;
     for (size_t i = 0; !endpoint && i < wasm_len; i++)
         items[len++] = config->wasm_handlers[i];
+    for (size_t i = 0; !endpoint && i < writable_len; i++)
+        items[len++] = config->writable_cgroup_handlers[i];
     if (!endpoint)
         items[len++] = RT_OCI_OWN_HANDLER;
     return (struct rt_strings){ items, len };

@@ -187,6 +187,8 @@ static int open_runtime(struct runtime_stack *s, struct loop *loop, const struct
         .cdi_dirs = (const char *const *)config->cdi_dirs,
         .handlers = handlers,
         .handlers_len = handlers_len,
+        .sandboxed_handlers = config->sandboxed_handlers,
+        .writable_cgroup_handlers = config->writable_cgroup_handlers,
         .other = s->wasm ? &wasm : NULL,
         .other_handlers = (const char *const *)config->wasm_handlers,
         .run_dir = config->run_dir,

@@ -70,12 +70,14 @@ struct oci_runtime {
     char *path;    /* the file that is executed; NULL: the runtime has not been probed yet */
     struct discovered found;
     int mount_ns_fd; /* as in struct rt_bundle */
+    bool sandboxed;  /* The configuration requests a sandbox container. */
 };
 
 /* What a RuntimeClass handler selects. */
 struct oci_target {
     enum rt_handler_kind kind;
     struct oci_runtime *runtime; /* It is used if the chosen method needs an OCI runtime. */
+    bool writable_cgroup;
 };
 
 struct oci_hybrid { /* See handlers.c. Both descriptors are -1 until crun needs them. */

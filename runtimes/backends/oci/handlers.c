@@ -168,6 +168,8 @@ static int add_runtimes(struct oci *oci, const struct rt_oci_config *config, str
     for (size_t i = 0; i < config->handlers_len; i++)
         if (probe_at_start(oci, add_runtime(oci, config->handlers[i].name, config->handlers[i].program), err) < 0)
             return err->code;
+    for (size_t i = 0; i < config->handlers_len; i++)
+        oci->runtimes[i].sandboxed = strv_has(config->sandboxed_handlers, config->handlers[i].name);
     oci->node_runtime = add_runtime(oci, NULL, config->runtime);
     if (config->runtime || !oci->oarsman_run_is_default || presence == PATH_PRESENT)
         return probe_at_start(oci, oci->node_runtime, err);
@@ -236,14 +238,18 @@ static void add_handler(struct oci *oci, const char *name, struct rt_handler fea
 }
 
 /* The first handler after "" is the one that the Node reports as its engine. */
-static void add_handlers(struct oci *oci, const char *node_name, const char *const *wasm_handlers, bool user_namespaces)
+static void add_handlers(struct oci *oci, const char *node_name, const struct rt_oci_config *config,
+                         bool user_namespaces)
 {
+    const char *const *wasm_handlers = config->other ? config->other_handlers : NULL;
+    char *const *writable = config->writable_cgroup_handlers;
     const struct rt_handler all = { .recursive_readonly_mounts = true, .user_namespaces = user_namespaces };
     const struct rt_handler wasm = { .recursive_readonly_mounts = true, .wasm = true }, none = { .wasm = false };
-    const struct oci_target by_default = { RT_HANDLER_DEFAULT, oci->node_runtime };
-    const struct oci_target oarsman_run = { RT_HANDLER_OARSMAN_RUN, oci->node_runtime };
-    struct oci_target named_like_node = { RT_HANDLER_OCI, oci->node_runtime };
-    const size_t capacity = 3 + oci->runtimes_len + strv_len((char *const *)(uintptr_t)wasm_handlers);
+    const struct oci_target by_default = { .kind = RT_HANDLER_DEFAULT, .runtime = oci->node_runtime };
+    const struct oci_target oarsman_run = { .kind = RT_HANDLER_OARSMAN_RUN, .runtime = oci->node_runtime };
+    struct oci_target named_like_node = { .kind = RT_HANDLER_OCI, .runtime = oci->node_runtime };
+    const size_t capacity =
+        3 + oci->runtimes_len + strv_len(writable) + strv_len((char *const *)(uintptr_t)wasm_handlers);
 
     oci->handlers = xcalloc(capacity, sizeof(*oci->handlers));
     oci->targets = xcalloc(capacity, sizeof(*oci->targets));
@@ -260,12 +266,17 @@ static void add_handlers(struct oci *oci, const char *node_name, const char *con
         const char *name = runtime_name(runtime, runtime->program);
         const bool known = str_eq(name, "crun") || str_eq(name, "runc");
 
-        add_handler(oci, runtime->handler, known ? all : none, (struct oci_target){ RT_HANDLER_OCI, runtime });
+        add_handler(oci, runtime->handler, known ? all : none,
+                    (struct oci_target){ .kind = RT_HANDLER_OCI, .runtime = runtime });
     }
     for (size_t i = 0; wasm_handlers && wasm_handlers[i]; i++)
         add_handler(oci, wasm_handlers[i], wasm, by_default);
     /* With containerd, "runc" is the handler of the default runtime, whatever program that is. */
     add_handler(oci, "runc", all, by_default);
+    for (size_t i = 0; i < strv_len(writable); i++)
+        add_handler(oci, writable[i], all, by_default);
+    for (size_t i = 0; i < oci->handlers_len; i++)
+        oci->targets[i].writable_cgroup = strv_has(writable, oci->handlers[i].name);
 }
 
 const struct oci_target *handlers_find(const struct oci *oci, const char *handler)
@@ -290,7 +301,7 @@ int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct er
     if (errno_is_shortage(r)) /* The result is only a name, so a broken directory must not prevent every start. */
         return err_errno(err, -r, "look up the OCI runtime");
     const char *node_name = runtime_name(oci->node_runtime, str_or(config->runtime, str_or(installed, "crun")));
-    add_handlers(oci, node_name, config->other ? config->other_handlers : NULL, idmapped == 0);
+    add_handlers(oci, node_name, config, idmapped == 0);
     return 0;
 }
 

@@ -149,6 +149,7 @@ struct config {
     bool keep_secrets;
     char *cri_endpoint;
     struct config_map runtime_handlers;
+    char **sandboxed_handlers, **writable_cgroup_handlers;
     struct config_map rlimits, max_rlimits; /* see config_rlimits() */
     char **cdi_dirs;
     char **wasm_handlers;

@@ -43,6 +43,8 @@ struct rt_oci_config {
     const char *const *cdi_dirs;           /* folders that describe devices; copied */
     const struct rt_oci_handler *handlers; /* copied */
     size_t handlers_len;
+    /* The names of the handlers that have these options. Both are NULL-terminated, and may be NULL. */
+    char *const *sandboxed_handlers, *const *writable_cgroup_handlers;
     /* oarsman-run, which takes the place of both; NULL: nothing does. It runs pods of the RuntimeClass handler
      * RT_OCI_OWN_HANDLER, and those without one if oarsman_run_is_default. Where it cannot run, they do, and a warning
      * says so. */
