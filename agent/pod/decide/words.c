@@ -161,6 +161,8 @@ static const struct word_text texts[WORD_NR] = {
     WARNING(WORD_SE_LINUX, "SELinux",
             "seLinuxOptions have no effect: oarsman's SELinux policy module is not active on this node"),
     WARNING(WORD_VOLUME_ACCESS, "VolumeAccess", "%s"),
+    NORMAL(WORD_COMPILING, "Compiling", "%s"),
+    WARNING(WORD_IGNORED, "SettingIgnored", "%s"),
     WARNING(WORD_UNKNOWN_FIELDS, "UnknownField",
             "This version of oarsman does not know these fields, and ignores them: %s"),
     WARNING(WORD_FEATURE, "PodFeatureUnsupported", "Pod requires node features that are not available: %s"),

@@ -274,6 +274,8 @@ static void pods_on_event(void *user, const struct rt_event *event)
         pods_adopt_running(p);
     else if (w && event->kind == RT_EVENT_LOG_ERROR)
         report_log_error(w, event);
+    else if (w && (event->kind == RT_EVENT_COMPILING || event->kind == RT_EVENT_SETTING_IGNORED))
+        worker_event(w, event->kind == RT_EVENT_COMPILING ? WORD_COMPILING : WORD_IGNORED, event->message);
     else if (w)
         worker_dirty(w);
 }

@@ -451,6 +451,9 @@ enum rt_event_kind {
     RT_EVENT_IMAGES_CHANGED,
     RT_EVENT_HEALTH_CHANGED,
     RT_EVENT_SANDBOX_WOKE, /* The message is "traffic", "operation" or "fault". */
+    /* These concern a container that is being created, and their messages are for its user. */
+    RT_EVENT_COMPILING,
+    RT_EVENT_SETTING_IGNORED,
 };
 struct rt_event {
     enum rt_event_kind kind;

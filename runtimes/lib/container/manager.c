@@ -336,6 +336,11 @@ static void exits_report(const struct container *c, enum rt_event_kind kind, con
         c->s->event_fn(c->s->event_user, &event);
 }
 
+void rt_bundle_report(struct rt_bundle *b, enum rt_event_kind kind, const char *message)
+{
+    exits_report(container_of(b, struct container_operation, bundle)->op.object, kind, message);
+}
+
 void exits_report_log_error(struct container *c)
 {
     AUTO(free) char *path = xasprintf("%s/%s" RT_LOG_ERROR_SUFFIX, c->s->exits_dir, c->record.id);

@@ -137,6 +137,8 @@ enum word {
     WORD_APP_ARMOR,
     WORD_SE_LINUX,
     WORD_VOLUME_ACCESS,  /* the runtime's warning */
+    WORD_COMPILING,      /* the runtime's message */
+    WORD_IGNORED,        /* the runtime's message */
     WORD_UNKNOWN_FIELDS, /* their names */
     WORD_FEATURE,        /* missing features */
     WORD_SYSCTL,         /* sysctl */

@@ -55,6 +55,8 @@ struct rt_bundle {
 };
 enum { RT_BUNDLE_NOT_MINE = 1, RT_BUNDLE_NEEDS_LAYERS };
 typedef void (*rt_bundle_ready_fn)(struct rt_bundle *b, const struct err *err);
+/* Loop: reports an event about the bundle's container. */
+void rt_bundle_report(struct rt_bundle *b, enum rt_event_kind kind, const char *message);
 
 /* A backend writes the bundles of one kind of container. The first backend that accepts a container gets it. */
 struct rt_bundler {
