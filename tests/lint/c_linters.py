@@ -17,6 +17,8 @@ FORMAT_BATCH = 64
 # tests/wasm/build-guests compiles the guests, so compile_commands.json does not list them.
 GUESTS = "tests/wasm/guests/"
 GUEST_FLAGS = ("--target=wasm32-wasi", f"-I{GUESTS}component/lib")
+# By default the analyzer gives up on a function after 225,000 steps. The few that get there take most of its time.
+QUICK_ANALYSIS = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=25000")
 
 
 def format_jobs(tree: Tree, runner: Runner) -> list[Job]:
@@ -115,6 +117,8 @@ def tidy_jobs(tree: Tree, build: pathlib.Path) -> list[Job]:
             inputs = inputs_of(path, flags)
         except LintError as error:
             return Job(f"clang-tidy {path}", None, functools.partial(fail, error))
+        if os.environ.get("OARSMAN_LINT_QUICK"):
+            flags += QUICK_ANALYSIS
         # Definitions such as the path of a test's data name the checkout.
         portable = [flag.replace(str(build), "BUILD").replace(os.getcwd(), ".") for flag in flags]
         key = key_of([version, path, *portable, *map(file_hash, inputs)], configuration)
