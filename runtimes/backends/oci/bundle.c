@@ -88,6 +88,9 @@ static int choose_all(struct oci *oci, struct request *q, struct rt_bundle *b, s
                      err);
     if (r < 0)
         return r;
+    if (q->spec.writable_cgroup && q->spec.cgroup_version != 2)
+        return err_set(err, -ENOTSUP, "handler \"%s\" has writable cgroups, which need cgroup v2, but this node has v1",
+                       b->place->runtime_handler);
     choose_power(oci, q);
     b->program = arena_strdup(b->arena, q->args[0]);
     if (app_armor_choose(security, oci->app_armor || oci->app_armor_failure, &q->spec.app_armor, err) < 0)
@@ -138,6 +141,7 @@ int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
     q->spec.cgroup_version = oci->cgroups ? rt_cgroups_version(oci->cgroups) : 1;
     q->spec.selinux = b->selinux;
     q->spec.oom_group = oci->oom_group;
+    q->spec.writable_cgroup = target->writable_cgroup && !q->config->security.privileged;
     q->spec.masked_paths = (const char *const *)oci->masked_paths;
     const int r = choose_all(oci, q, b, err);
     if (r < 0)
@@ -150,9 +154,9 @@ int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
 /* Returns the feature for which an OCI runtime replaces oarsman-run, or NULL. */
 static const char *fallback_reason(const struct request *q)
 {
-    if (!rt_method_prefers_oarsman_run(&q->choice) || q->choice.needs == 0)
+    if (!rt_method_prefers_oarsman_run(&q->choice) || !(q->choice.needs & RT_FEATURE_SECCOMP_NOTIFY))
         return NULL;
-    return q->choice.needs & RT_FEATURE_HOOKS ? "CDI hooks" : "SCMP_ACT_NOTIFY in their seccomp profile";
+    return "SCMP_ACT_NOTIFY in their seccomp profile";
 }
 
 void bundle_free(void *user, struct rt_bundle *b)
@@ -356,7 +360,7 @@ static int find_needs(struct request *q, struct arena *arena, struct err *err)
         return err->code;
     if (q->spec.hooks_len > 0)
         q->choice.needs |= RT_FEATURE_HOOKS;
-    else if (has_localhost_seccomp(q->config) && rt_method_prefers_oarsman_run(&q->choice))
+    if (has_localhost_seccomp(q->config) && rt_method_prefers_oarsman_run(&q->choice))
         return compile_profile(q, err);
     return 0;
 }
@@ -556,11 +560,15 @@ static int create_cgroup(struct rt_bundle *b, struct request *q, struct err *err
                                          .path = path,
                                          .limits = &q->config->resources,
                                          .weights = b->weights,
-                                         .rules = rules,
+                                         .rules = q->spec.oarsman_run ? rules : NULL,
                                          .rules_len = spec_device_rules(&q->spec, rules),
-                                         .oom_group = q->spec.oom_group };
+                                         .oom_group = q->spec.oom_group,
+                                         .delegated = q->spec.writable_cgroup,
+                                         .uid = q->place.users.first + (uid_t)q->user.uid,
+                                         .gid = q->place.users.first + (gid_t)q->user.gid };
+    const char *unused;
 
-    return bundle_cgroup_create(&group, b->arena, &q->spec.cgroup_procs, err);
+    return bundle_cgroup_create(&group, b->arena, q->spec.oarsman_run ? &q->spec.cgroup_procs : &unused, err);
 }
 
 static int prepare_runtime_cgroup(const struct rt_bundle *b, const struct request *q, struct err *err)
@@ -610,7 +618,8 @@ static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q,
     if (r < 0)
         return r;
     effect("config.json");
-    return file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, err);
+    /* A createContainer hook reads it as the pod's root user. The bundle's mode keeps all other users out. */
+    return file_write_atomic(AT_FDCWD, path, text.data, text.len, q->spec.hooks_len ? 0644 : 0600, 0, err);
 }
 
 static int complete_bundle(struct rt_bundle *b, struct request *q, int root_fd, struct err *err)
@@ -624,7 +633,8 @@ static int complete_bundle(struct rt_bundle *b, struct request *q, int root_fd, 
     }
     q->spec.config = &q->with_volumes;
     if (r == 0)
-        r = b->method->cgroup == RT_CGROUP_BY_AGENT ? create_cgroup(b, q, err) : prepare_runtime_cgroup(b, q, err);
+        r = b->method->cgroup == RT_CGROUP_BY_AGENT || q->spec.writable_cgroup ? create_cgroup(b, q, err)
+                                                                               : prepare_runtime_cgroup(b, q, err);
     if (r == 0)
         r = oci_bundle_write_config(b, q, err);
     b->user = r == 0 ? &q->rt_user : NULL;

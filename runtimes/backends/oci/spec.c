@@ -90,7 +90,7 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
         { "/dev/mqueue", "mqueue", "mqueue", KERNEL_FS_FLAGS },
         { "/sys", "sysfs", "sysfs", privileged ? KERNEL_FS_FLAGS ",rw" : KERNEL_FS_FLAGS ",ro" },
         { "/sys/fs/cgroup", "cgroup", bind_cgroups ? NULL : "cgroup",
-          privileged ? KERNEL_FS_FLAGS ",relatime,rw" : KERNEL_FS_FLAGS ",relatime,ro" },
+          privileged || in->writable_cgroup ? KERNEL_FS_FLAGS ",relatime,rw" : KERNEL_FS_FLAGS ",relatime,ro" },
         { "/sys/fs/cgroup", "bind", bind_cgroups ? "/sys/fs/cgroup" : NULL, "rbind,rprivate," KERNEL_FS_FLAGS ",rw" },
         { "/dev/shm", "bind", p->shm_dir, shm },
         { "/etc/resolv.conf", "bind", p->resolv_conf, file },
@@ -315,7 +315,8 @@ static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
     }
     if (in->selinux.file)
         json_write_key_string(w, "mountLabel", in->selinux.file);
-    json_write_key_string(w, "cgroupsPath", in->cgroup_path);
+    AUTO(free) char *delegated = in->writable_cgroup ? xasprintf("%s" RT_CGROUP_DELEGATED, in->cgroup_path) : NULL;
+    json_write_key_string(w, "cgroupsPath", delegated ? delegated : in->cgroup_path);
     write_resources(in, w);
     if (in->devices_len > 0)
         spec_write_devices(in, w);

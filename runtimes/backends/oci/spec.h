@@ -79,6 +79,7 @@ struct spec_input {
     bool guards_null;                    /* /dev/null, which the runtime would give to the container's user */
     bool swap_limit;                     /* the kernel counts swap, so it can be limited */
     bool oom_group;                      /* version 2: out of memory ends the container, not one process of it */
+    bool writable_cgroup;                /* The container runs in the cgroup RT_CGROUP_DELEGATED below cgroup_path. */
     bool id_mappings;                    /* the runtime does not see by itself which users a namespace has */
     const char *cgroup_procs, *mount_ns; /* for oarsman-run: see bundle/precreate.h; NULL: not for it */
 };

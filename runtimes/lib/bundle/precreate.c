@@ -39,11 +39,13 @@ int bundle_cgroup_create(const struct bundle_cgroup *g, struct arena *arena, con
     r = rt_cgroup_make_container(g->cgroups, g->path, g->limits, g->weights, err);
     if (r == 0 && g->rules)
         r = rt_cgroup_make_rest(g->cgroups, g->path, g->rules, g->rules_len, g->oom_group, err);
+    if (r == 0 && g->delegated)
+        r = rt_cgroup_delegate(g->cgroups, g->path, g->uid, g->gid, err);
     if (r < 0)
         return r;
     if (g->limits->cpuset_cpus || g->limits->cpuset_mems)
         which |= RT_CGROUP_JOIN_CPUSET;
-    procs = rt_cgroup_join_files(g->cgroups, g->path, which);
+    procs = rt_cgroup_join_files(g->cgroups, g->path, which | (g->delegated ? RT_CGROUP_JOIN_DELEGATED : 0));
     for (char **file = procs; *file; file++)
         buf_printf(&joined, "%s%s", file == procs ? "" : ":", *file);
     *ret_files = arena_strdup(arena, buf_str(&joined));

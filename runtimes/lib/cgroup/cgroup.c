@@ -337,14 +337,15 @@ char **rt_cgroup_join_files(const struct rt_cgroups *c, const char *path, unsign
         unsigned cpuset = h->controllers & CGROUP_CPUSET ? RT_CGROUP_JOIN_CPUSET : 0;
         if (!(which & (rest ? RT_CGROUP_JOIN_REST | cpuset : v2 ? RT_CGROUP_JOIN_V2 : RT_CGROUP_JOIN_V1)))
             continue;
-        AUTO(free) char *file = cgroup_path_in(c, h, path, v2 ? "cgroup.procs" : "tasks");
-        strv_push(&files, file);
+        AUTO(free) char *dir = cgroup_path_in(c, h, path, NULL);
+        strv_pushf(&files, "%s%s/%s", dir, v2 && (which & RT_CGROUP_JOIN_DELEGATED) ? RT_CGROUP_DELEGATED : "",
+                   v2 ? "cgroup.procs" : "tasks");
     }
     return files;
 }
 
 /* What a level of version 2 may pass on of what its parent gives it. */
-static void pass_controllers_on(const struct cgroup_hierarchy *h, const char *group)
+void cgroup_pass_controllers_on(const struct cgroup_hierarchy *h, const char *group)
 {
     static const char *const wanted[] = { "memory", "cpu", "pids", "cpuset", "io", "hugetlb" };
     AUTO(strv_free) char **offered = NULL;
@@ -384,7 +385,7 @@ static int make_everywhere(const struct rt_cgroups *c, const char *path, bool is
                 return err_errno(err, -r, "create cgroup %s", dir);
         }
         if (!is_leaf && c->version->number == 2)
-            pass_controllers_on(h, group);
+            cgroup_pass_controllers_on(h, group);
     }
     return 0;
 }
@@ -399,7 +400,7 @@ static int make_prefix(const struct rt_cgroups *c, struct err *err)
     /* A controller reaches the prefix only if the root and each level below it pass it on. */
     for (const char *end = prefix; r == 0 && end; end = *end ? strchrnul(end + 1, '/') : NULL) {
         AUTO(free) char *level = xstrndup(prefix, (size_t)(end - prefix));
-        pass_controllers_on(h, level);
+        cgroup_pass_controllers_on(h, level);
     }
     return r;
 }

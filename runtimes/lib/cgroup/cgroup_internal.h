@@ -73,6 +73,13 @@ const struct cgroup_hierarchy *cgroup_hierarchy_of(const struct rt_cgroups *c, u
 /* Returns as path_presence(). Without a record directory, every cgroup counts as recorded. */
 int cgroup_record_presence(const struct rt_cgroups *c, const char *path, struct err *err);
 int cgroup_record_drop(const struct rt_cgroups *c, const char *path, struct err *err);
+void cgroup_pass_controllers_on(const struct cgroup_hierarchy *h, const char *group);
+
+/* ---- cgroup_delegate.c ---- */
+int cgroup_delegate_copy_limits(const struct rt_cgroups *c, const char *path,
+                                struct err *err); /* if it has the child */
+/* Removes the empty cgroups below a directory. Those of a container may have paths that are longer than PATH_MAX. */
+void cgroup_remove_children(int parent_fd, const char *name, int depth);
 
 /* ---- cgroup_alarm.c ---- */
 int cgroup_alarm_v1(const char *group, int64_t bytes, struct err *err);

@@ -321,5 +321,7 @@ int rt_cgroup_update_container(const struct rt_cgroups *c, const char *path, con
         return r;
     r = cgroup_limits_write(c, path, limits, weights_of(c, path, before->cpu_shares, weights), err);
     const int64_t swap_bytes = limits->swap_bytes ? limits->swap_bytes : before->swap_bytes;
-    return r < 0 ? r : limit_swap(c, path, limits->memory_bytes, swap_bytes, err);
+    if (r == 0)
+        r = limit_swap(c, path, limits->memory_bytes, swap_bytes, err);
+    return r < 0 ? r : cgroup_delegate_copy_limits(c, path, err);
 }

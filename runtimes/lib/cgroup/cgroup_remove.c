@@ -171,8 +171,13 @@ static int remove_everywhere(const struct rt_cgroups *c, const char *path, bool 
     for (size_t i = 0; i < c->len; i++) {
         bool has_more = false; /* members, or groups below it: mostly neither, and to list it costs more */
         int r = remove_group(&c->items[i], group, &has_more);
-        if (r < 0 || has_more)
+        if (has_more && c->version->number == 2) {
+            AUTO(free) char *dir = cgroup_path_in(c, &c->items[i], path, NULL);
+            cgroup_remove_children(AT_FDCWD, dir, DEPTH_MAX);
+            r = remove_group(&c->items[i], group, ret_busy);
+        } else if (r < 0 || has_more) {
             r = cgroup_walk(&c->items[i], group, remove_group, ret_busy);
+        }
         if (r < 0 && first == 0)
             first = r;
     }

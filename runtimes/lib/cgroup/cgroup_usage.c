@@ -225,6 +225,21 @@ static void read_pressures(struct rt_cgroup_reader *reader, const char *path, st
             *all[i].ret = cgroup_pressures(buf_str(&reader->text));
 }
 
+/* A delegated cgroup has the same quota as its parent. Only the one that reaches it first counts the period. */
+static void read_delegated_throttling(struct rt_cgroup_reader *reader, const char *path, struct rt_cgroup_usage *u)
+{
+    uint64_t periods = 0, time_us = 0;
+
+    if (read_counters(reader, CGROUP_CPU, path, "." RT_CGROUP_DELEGATED "/cpu.stat") < 0)
+        return;
+    (void)cgroup_usage_number(buf_str(&reader->text), "nr_throttled", &periods);
+    (void)cgroup_usage_number(buf_str(&reader->text), "throttled_usec", &time_us);
+    if (periods > u->cpu_throttled_periods)
+        u->cpu_throttled_periods = periods;
+    if (time_us * 1000 > u->cpu_throttled_ns)
+        u->cpu_throttled_ns = time_us * 1000;
+}
+
 int rt_cgroup_usage(const struct rt_cgroups *c, const char *path, struct rt_cgroup_usage *ret, struct err *err)
 {
     AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(c);
@@ -256,6 +271,8 @@ int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, unsi
     struct rt_cgroup_usage *u = &raw.usage;
     if (c->version->number == 2 && (details & RT_CGROUP_PRESSURES))
         read_pressures(reader, path, u);
+    if (c->version->number == 2 && (details & RT_CGROUP_THROTTLING) && u->cpu_periods > 0)
+        read_delegated_throttling(reader, path, u);
     u->memory_working_set_bytes =
         u->memory_usage_bytes > raw.inactive_file_bytes ? u->memory_usage_bytes - raw.inactive_file_bytes : 0;
     if (u->memory_limit_bytes >= (uint64_t)INT64_MAX - 4096) /* version 1 has a huge number for "none" */

@@ -4,11 +4,13 @@
 #include "base/mem.h"
 #include "base/str.h"
 
-enum { METHOD_OARSMAN_RUN, METHOD_OCI, METHOD_WASM, METHOD_WASM_CONMON };
+enum { METHOD_OARSMAN_RUN, METHOD_OARSMAN_RUN_HOOKS, METHOD_OCI, METHOD_WASM, METHOD_WASM_CONMON };
 
 static const struct rt_method methods[] = {
     [METHOD_OARSMAN_RUN] = { "launcher", RT_SUPERVISOR_OARSMAN_RUN, RT_RUNTIME_OARSMAN_RUN, RT_CGROUP_BY_AGENT,
                              RT_START_FIFO, RT_FEATURE_EXEC },
+    [METHOD_OARSMAN_RUN_HOOKS] = { "launcher-hooks", RT_SUPERVISOR_OARSMAN_RUN, RT_RUNTIME_OARSMAN_RUN,
+                                   RT_CGROUP_BY_AGENT, RT_START_COMMAND, RT_FEATURE_EXEC | RT_FEATURE_HOOKS },
     [METHOD_OCI] = { "oci", RT_SUPERVISOR_CONMON, RT_RUNTIME_OCI, RT_CGROUP_BY_RUNTIME, RT_START_COMMAND,
                      RT_FEATURE_EXEC | RT_FEATURE_HOOKS | RT_FEATURE_SECCOMP_NOTIFY },
     [METHOD_WASM] = { "wasm", RT_SUPERVISOR_OARSMAN_RUN, RT_RUNTIME_WASM, RT_CGROUP_BY_AGENT, RT_START_FIFO, 0 },
@@ -25,9 +27,16 @@ const struct rt_method *rt_method_choose(const struct rt_method_input *in)
 {
     if (in->wasm)
         return &methods[in->oarsman_run_is_default ? METHOD_WASM : METHOD_WASM_CONMON];
-    if (rt_method_prefers_oarsman_run(in) && (in->needs & ~methods[METHOD_OARSMAN_RUN].features) == 0)
-        return &methods[METHOD_OARSMAN_RUN];
+    const struct rt_method *own =
+        &methods[in->needs & RT_FEATURE_HOOKS ? METHOD_OARSMAN_RUN_HOOKS : METHOD_OARSMAN_RUN];
+    if (rt_method_prefers_oarsman_run(in) && (in->needs & ~own->features) == 0)
+        return own;
     return &methods[METHOD_OCI];
+}
+
+const struct rt_method *rt_method_with_hooks(const struct rt_method *method)
+{
+    return method == &methods[METHOD_OARSMAN_RUN] ? &methods[METHOD_OARSMAN_RUN_HOOKS] : method;
 }
 
 /* An older record does not name the supervisor. That matters only while a container is created. */

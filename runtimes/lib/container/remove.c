@@ -119,7 +119,10 @@ static void remove_state(struct container_operation *o)
     char path[LIMIT_PATH_BYTES];
 
     (void)snprintf(path, sizeof(path), "%s/%s", c->s->state_dir, c->record.id);
-    if (container_method(c)->cgroup == RT_CGROUP_BY_AGENT || path_presence(path, &o->command_err) != PATH_PRESENT)
+    /* delete runs the poststop hooks that a killed supervisor has left. */
+    const struct rt_method *method = container_method(c);
+    if ((method->cgroup == RT_CGROUP_BY_AGENT && !(method->features & RT_FEATURE_HOOKS)) ||
+        path_presence(path, &o->command_err) != PATH_PRESENT)
         return;
     if (runtime_command_start(&o->command, c->s, c->record.runtime, "delete", args, remove_on_deleted,
                               &o->command_err) == 0)

@@ -199,6 +199,11 @@ bool init_cgroup_has_controllers_enabled(const struct init_cgroup *g)
     return fd >= 0 && read(fd, &first, 1) == 1 && first != '\n';
 }
 
+bool init_cgroup_is_delegated(const struct init_cgroup *g)
+{
+    return g->clone_into && str_has_suffix(g->clone_into, RT_CGROUP_DELEGATED "/cgroup.procs");
+}
+
 /* file is "MOUNT/a/b/cgroup.procs", and path is "/a/b/c". Returns "/c", or NULL if path is not below that cgroup. */
 static const char *path_below_cgroup(const char *file, const char *path)
 {

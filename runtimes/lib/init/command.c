@@ -37,7 +37,9 @@ static int command_start(const struct init_options *o, struct err *err)
     struct init_state s;
     int r = read_state(o, &arena, &s, err);
 
-    return r < 0 ? r : init_state_start(o->root, &s, err);
+    if (r < 0)
+        return r;
+    return o->program->start ? o->program->start(o, &s, err) : init_state_start(o->root, &s, err);
 }
 
 static int command_state(const struct init_options *o, struct err *err)
@@ -117,6 +119,8 @@ static int command_delete(const struct init_options *o, struct err *err)
     if (r == 0 && !init_state_wait(&s, DELETE_WAIT_MS))
         return err_set(err, -ETIMEDOUT, "container %s did not exit after SIGKILL", o->id);
     init_cgroup_remove(s.cgroup);
+    if (o->program->before_delete)
+        o->program->before_delete(o);
     return init_state_remove(o->root, o->id, err);
 }
 
@@ -289,6 +293,7 @@ int init_run_command_line(const struct init_program *p, int argc, char **argv)
         }
     if (optind >= argc)
         return usage(p, stderr);
+    o.program = p;
     o.root = to_absolute_path(o.root);
     o.cache = o.cache ? to_absolute_path(o.cache) : NULL;
     return run_command(p, &o, argv[optind], argv + optind + 1, argc - optind - 1);

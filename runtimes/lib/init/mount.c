@@ -132,8 +132,9 @@ int init_enter_mount_ns(int namespace_fd, int user_fd, int root_fd, const char *
         return err->code;
     if (unshare(CLONE_NEWNS) < 0)
         return err_errno(err, errno, "create a mount namespace");
-    if (namespace_fd < 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
-        return err_errno(err, errno, "make mounts private");
+    /* A private copy would keep the volumes of other pods mounted while hooks run. */
+    if (namespace_fd < 0 && mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
+        return err_errno(err, errno, "stop the propagation of mounts to the node");
     if (move_mount(root_fd, "", AT_FDCWD, stage, MOVE_MOUNT_F_EMPTY_PATH) < 0)
         return err_errno(err, errno, "mount the root on %s", stage);
     return 0;

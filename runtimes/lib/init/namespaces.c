@@ -35,6 +35,15 @@ int init_namespaces_join_pid(const struct init_namespaces *n, struct err *err)
     return n->pid_fd >= 0 && setns(n->pid_fd, CLONE_NEWPID) < 0 ? err_errno(err, errno, "join the pid namespace") : 0;
 }
 
+int init_namespaces_leave_pid(const struct init_namespaces *n, struct err *err)
+{
+    if (n->pid_fd < 0)
+        return 0;
+    AUTO(close) int fd = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
+
+    return fd < 0 || setns(fd, CLONE_NEWPID) < 0 ? err_errno(err, errno, "return to the node's pid namespace") : 0;
+}
+
 static int start_loopback(const struct oci_config *c, struct err *err)
 {
     AUTO(close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);

@@ -75,6 +75,20 @@ bool oci_has_hooks(const struct oci_config *c)
            h->poststart.len + h->poststop.len;
 }
 
+struct oci_stage_hooks oci_hooks_of_stage(const struct oci_hooks *h, enum oci_stage stage)
+{
+    const struct oci_stage_hooks stages[] = {
+        [OCI_PRESTART] = { "prestart", h->prestart.items, h->prestart.len },
+        [OCI_CREATE_RUNTIME] = { "createRuntime", h->create_runtime.items, h->create_runtime.len },
+        [OCI_CREATE_CONTAINER] = { "createContainer", h->create_container.items, h->create_container.len },
+        [OCI_START_CONTAINER] = { "startContainer", h->start_container.items, h->start_container.len },
+        [OCI_POSTSTART] = { "poststart", h->poststart.items, h->poststart.len },
+        [OCI_POSTSTOP] = { "poststop", h->poststop.items, h->poststop.len },
+    };
+
+    return stages[stage];
+}
+
 const struct oci_namespace *oci_find_namespace(const struct oci_config *c, const char *type)
 {
     for (size_t i = 0; i < c->linux_.namespaces.len; i++)

@@ -21,6 +21,7 @@ enum { EXIT_NOT_RUN = 126 };
 /* These are the messages of the init process. Any other message is a terminal or the text of an error. */
 #define READY "R"
 #define RETRY "A"
+#define PAUSE "P"
 struct handover {
     int32_t zero; /* No text message starts with a zero byte. */
     pid_t pid;
@@ -69,10 +70,11 @@ static int start_process(struct init_process *init, struct err *err)
         init->child_main(init);
         _exit(EXIT_NOT_RUN);
     }
-    if (init->pid < 0)
-        return err_errno(err, errno, "fork");
+    const int cause = errno;
     (void)close(fds[1]);
-    return record_process(init, err);
+    if (init->callbacks && init_namespaces_leave_pid(&init->namespaces, err) < 0)
+        return err->code;
+    return init->pid < 0 ? err_errno(err, cause, "fork") : record_process(init, err);
 }
 
 /* The process is exiting. Returns its wait status. */
@@ -120,6 +122,13 @@ static int restart_process(struct init_process *init, struct err *err)
     return start_process(init, err);
 }
 
+static int serve_pause(struct init_process *init, struct err *err)
+{
+    if (init->callbacks->on_pause(init, err) < 0)
+        return err->code;
+    return send(init->sync_fd, PAUSE, 1, MSG_NOSIGNAL) == 1 ? 0 : explain_early_exit(init, err);
+}
+
 static int await_process(struct init_process *init, struct err *err)
 {
     for (int r = 0; r == 0;) {
@@ -138,6 +147,8 @@ static int await_process(struct init_process *init, struct err *err)
             return 0;
         else if (str_eq(text, RETRY) && !init->retried)
             r = restart_process(init, err);
+        else if (str_eq(text, PAUSE) && init->callbacks)
+            r = serve_pause(init, err);
         else if (n == sizeof(struct handover) && text[0] == '\0')
             r = adopt_successor(init, text, err);
         else
@@ -163,13 +174,16 @@ int init_spawn(struct init_process *init, struct err *err)
 {
     int r = init_namespaces_open(init->config, &init->namespaces, err);
 
-    init->pidfd = init->terminal_fd = init->sync_fd = -1;
+    init->pidfd = init->terminal_fd = init->sync_fd = init->result_fd = -1;
     init->state = (struct init_state){ .version = STATE_VERSION, .id = init->options->id, .bundle = init->bundle };
     if (r == 0)
         r = init_state_create(init->options->root, init->options->id, &init->start_fd, err);
     if (r < 0)
         return r;
-    r = set_up_cgroup(init, err);
+    if (init->callbacks)
+        r = init->callbacks->prepare(init, err);
+    if (r == 0)
+        r = set_up_cgroup(init, err);
     if (r == 0)
         r = start_process(init, err);
     if (r == 0)
@@ -177,6 +191,7 @@ int init_spawn(struct init_process *init, struct err *err)
     if (r == 0)
         r = release_process(init, err);
     (void)close(init->start_fd);
+    cleanup_close(&init->result_fd);
     if (r < 0)
         init_destroy(init);
     return r;
@@ -189,6 +204,8 @@ void init_destroy(struct init_process *init)
         (void)waitpid(init->pid, NULL, 0);
     }
     init_cgroup_remove(init->state.cgroup);
+    if (init->callbacks)
+        init->callbacks->on_destroy(init);
     /* A directory that remains is never reused. */
     (void)init_state_remove(init->options->root, init->options->id, NULL);
 }
@@ -217,6 +234,14 @@ _Noreturn void init_child_fail(const struct init_process *init, const char *mess
 _Noreturn void init_child_retry(const struct init_process *init)
 {
     init_child_fail(init, RETRY);
+}
+
+void init_child_pause(const struct init_process *init)
+{
+    char byte;
+
+    if (write(init->sync_fd, PAUSE, 1) != 1 || read(init->sync_fd, &byte, 1) != 1)
+        _exit(EXIT_NOT_RUN);
 }
 
 int init_child_enter_new_pid_ns(const struct init_process *init, struct err *err)

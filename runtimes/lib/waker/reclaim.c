@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/str.h"
+#include "cgroup/cgroup.h"
 #include "waker_private.h"
 
 #undef fork /* The child continues in this program, which has one thread. */
@@ -55,6 +56,9 @@ static int reclaim_plan_container(int dirfd, const char *name, void *user)
     int r = waker_read_value(cgroup, "memory.max", &limit, p->err);
     if (r == 0)
         r = reclaim_plan_value(p, cgroup, "memory.swap.max", buf_str(&limit));
+    AUTO(free) char *delegated = xasprintf("%s" RT_CGROUP_DELEGATED, cgroup);
+    if (r == 0)
+        r = reclaim_plan_value(p, delegated, "memory.swap.max", buf_str(&limit));
     return r < 0 ? r : reclaim_plan_value(p, cgroup, "memory.min", "0");
 }
 

@@ -109,6 +109,25 @@ static int check_sysctls(const struct oci_config *c, struct err *err)
     return 0;
 }
 
+static int check_oci_hooks(const struct oci_config *c, struct err *err)
+{
+    for (enum oci_stage stage = OCI_PRESTART; stage <= OCI_POSTSTOP; stage++) {
+        const struct oci_stage_hooks hooks = oci_hooks_of_stage(&c->hooks, stage);
+
+        for (size_t i = 0; i < hooks.len; i++) {
+            const struct oci_hook *h = &hooks.items[i];
+
+            if (!str_has_prefix(h->path, "/"))
+                return err_set(err, -EINVAL, "hooks.%s[%zu].path: \"%s\" is not absolute", hooks.name, i,
+                               str_or(h->path, ""));
+            if (h->timeout.has && (h->timeout.value < 1 || h->timeout.value > INT32_MAX))
+                return err_set(err, -EINVAL, "hooks.%s[%zu].timeout: %lld is not between 1 and %d", hooks.name, i,
+                               (long long)h->timeout.value, INT32_MAX);
+        }
+    }
+    return 0;
+}
+
 static int check_bundle_config(struct run_bundle *b, struct err *err)
 {
     struct oci_config *c = &b->config;
@@ -116,10 +135,8 @@ static int check_bundle_config(struct run_bundle *b, struct err *err)
     struct run_filter seccomp;
 
     if (oci_process_check(&c->process, err) < 0 || oci_mounts_check(c, err) < 0 || check_namespace_types(c, err) < 0 ||
-        check_sysctls(c, err) < 0 || read_seccomp(c, b->arena, &seccomp, err) < 0)
+        check_sysctls(c, err) < 0 || check_oci_hooks(c, err) < 0 || read_seccomp(c, b->arena, &seccomp, err) < 0)
         return err->code;
-    if (oci_has_hooks(c))
-        return err_set(err, -EOPNOTSUPP, "hooks are not supported");
     /* If the caller has created the cgroup, it has also applied the resources. */
     if (!json_map_get(&c->annotations, RUN_BUNDLE_CGROUP_PROCS) &&
         (r->unified.len > 0 || !str_empty(r->cpu.cpus) || !str_empty(r->cpu.mems)))
@@ -163,6 +180,11 @@ int run_bundle_read(const char *dir, struct arena *arena, struct run_bundle *ret
     return file_read(AT_FDCWD, path, &text, err) < 0
                ? err->code
                : run_bundle_decode(buf_str(&text), text.len, real, arena, ret, err);
+}
+
+bool run_has_create_hooks(const struct oci_config *c)
+{
+    return c->hooks.prestart.len + c->hooks.create_runtime.len + c->hooks.create_container.len > 0;
 }
 
 bool run_creates_namespace(const struct oci_config *c, const char *type)

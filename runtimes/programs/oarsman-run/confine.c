@@ -37,14 +37,19 @@ static int set_app_armor_profile(const char *profile, struct err *err)
     return file < 0 || write(file, text, strlen(text)) < 0 ? err_errno(err, errno, "AppArmor profile %s", profile) : 0;
 }
 
-int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const struct run_privileges *r,
-                        const int streams[3], struct err *err)
+int run_set_labels(const struct oci_process *p, const struct run_privileges *r, struct err *err)
+{
+    if ((r->app_armor && set_app_armor_profile(r->app_armor, err) < 0) ||
+        init_selinux_set("exec", p->selinux_label, err) < 0)
+        return err->code;
+    return init_selinux_set("keycreate", p->selinux_label, err);
+}
+
+int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const int streams[3], struct err *err)
 {
     struct stat st;
 
-    if (init_raise_rlimits(p, err) < 0 || (r->app_armor && set_app_armor_profile(r->app_armor, err) < 0))
-        return err->code;
-    if (init_selinux_set("exec", p->selinux_label, err) < 0 || init_selinux_set("keycreate", p->selinux_label, err) < 0)
+    if (init_raise_rlimits(p, err) < 0)
         return err->code;
     for (int i = 0; i < 3; i++)
         if (streams[i] >= 0 && fstat(streams[i], &st) == 0 && S_ISFIFO(st.st_mode) &&

@@ -69,7 +69,8 @@ static int read_command(const struct init_options *o, struct arena *arena, struc
     files = json_map_get(&c->bundle.config.annotations, RUN_BUNDLE_CGROUP_PROCS);
     if (init_cgroup_open(&c->bundle.config, files, NULL, &c->cgroup, err) < 0)
         return err->code;
-    if (init_cgroup_has_controllers_enabled(&c->cgroup) && init_cgroup_follow(&c->cgroup, (pid_t)state.pid, err) < 0)
+    if ((init_cgroup_is_delegated(&c->cgroup) || init_cgroup_has_controllers_enabled(&c->cgroup)) &&
+        init_cgroup_follow(&c->cgroup, (pid_t)state.pid, err) < 0)
         return err->code;
     c->console_fd = -1;
     return o->console_socket ? init_connect_console(o->console_socket, &c->console_fd, err) : 0;
@@ -159,7 +160,8 @@ int run_exec_command(const struct init_options *o, struct err *err)
     int fds[2], unused;
 
     if (read_command(o, arena, &c, err) < 0 || init_set_oom_score_adj(&c.process, err) < 0 ||
-        run_prepare_on_node(&c.bundle.config, &c.process, &c.privileges, streams, err) < 0 ||
+        run_prepare_on_node(&c.bundle.config, &c.process, streams, err) < 0 ||
+        run_set_labels(&c.process, &c.privileges, err) < 0 ||
         path_each("/proc/self/fd", close_if_inherited, NULL, err) < 0)
         return err->code;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)

@@ -188,7 +188,9 @@ int main(int argc, char **argv)
                                                  .version = NAME " version " OARSMAN_VERSION "\nspec: 1.0.2",
                                                  .defaults = { .root = DEFAULT_ROOT },
                                                  .create = run_create_command,
-                                                 .exec = run_exec_command };
+                                                 .exec = run_exec_command,
+                                                 .start = run_start_command,
+                                                 .before_delete = run_before_delete };
 
     /* Processes in the container's pid namespace must not be able to trace this one or open its files. */
     if (prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0) {

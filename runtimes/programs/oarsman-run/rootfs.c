@@ -33,15 +33,20 @@ static int open_no_symlinks(int dir_fd, const char *path, int flags, uint64_t re
 
 /* ---- detached mounts ---- */
 
-static int clone_tree(int dir_fd, const char *path, bool recursive, uint64_t attributes)
+static int clone_tree_with(int dir_fd, const char *path, bool recursive, struct mount_attr attr)
 {
     const unsigned flags = AT_EMPTY_PATH | (recursive ? AT_RECURSIVE : 0);
     AUTO(close) int fd = open_tree(dir_fd, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | flags);
-    struct mount_attr attr = { .attr_set = attributes, .propagation = MS_PRIVATE };
 
     if (fd < 0 || mount_setattr(fd, "", flags, &attr, sizeof(attr)) < 0)
         return -1;
     return TAKE_FD(fd);
+}
+
+static int clone_tree(int dir_fd, const char *path, bool recursive, uint64_t attributes)
+{
+    return clone_tree_with(dir_fd, path, recursive,
+                           (struct mount_attr){ .attr_set = attributes, .propagation = MS_PRIVATE });
 }
 
 static int attach_tree(int tree_fd, int at_fd)
@@ -268,8 +273,11 @@ int run_rootfs_open(const struct run_bundle *b, const struct init_process *init,
                                 .dev_fd = -1,
                                 .pts_fd = -1,
                                 .null_fd = -1 };
-    init_open_empty_mount_ns(json_map_get(&c->annotations, RUN_BUNDLE_MOUNT_NS), &ret->namespace_fd);
-    ret->root_fd = clone_tree(AT_FDCWD, c->root.path, true, 0);
+    const bool has_hooks = run_has_create_hooks(c);
+    init_open_empty_mount_ns(has_hooks ? NULL : json_map_get(&c->annotations, RUN_BUNDLE_MOUNT_NS), &ret->namespace_fd);
+    /* What a hook mounts into the root on the node must reach the container. */
+    ret->root_fd = clone_tree_with(AT_FDCWD, c->root.path, true,
+                                   (struct mount_attr){ .propagation = has_hooks ? MS_SLAVE : MS_PRIVATE });
     if (ret->root_fd < 0 || init_stat_mount(ret->root_fd, &ret->root) < 0)
         return err_errno(err, errno, "root %s", c->root.path);
     for (size_t i = 0; i < ret->len; i++) {
@@ -303,7 +311,7 @@ static int reopen_procfs(const struct run_bundle *b, const struct init_process *
 
 int run_rootfs_unshare(const struct run_bundle *b, struct init_process *init, struct run_rootfs *f, struct err *err)
 {
-    const char *stage = f->namespace_fd >= 0 ? INIT_STAGING_DIR : b->dir;
+    const char *stage = f->namespace_fd >= 0 ? INIT_STAGING_DIR : b->config.root.path;
     const int user_fd = init->namespaces.user_fd;
     int first_fd = f->root_fd;
 
@@ -523,16 +531,20 @@ static int set_root_options(const struct oci_config *c, struct err *err)
                : 0;
 }
 
+int run_rootfs_attach(const struct run_bundle *b, struct run_rootfs *f, struct err *err)
+{
+    for (size_t i = 0; i < f->len; i++)
+        if (attach_mount(f, &f->mounts[i], err) < 0)
+            return err_wrap(err, "mount %s", f->mounts[i].spec->destination);
+    return run_create_other_devices(&b->config, f->root_fd, err);
+}
+
 int run_rootfs_enter(const struct run_bundle *b, struct run_rootfs *f, int socket_fd, int *ret_terminal,
                      struct err *err)
 {
     const struct oci_config *c = &b->config;
 
-    for (size_t i = 0; i < f->len; i++)
-        if (attach_mount(f, &f->mounts[i], err) < 0)
-            return err_wrap(err, "mount %s", f->mounts[i].spec->destination);
-    if (run_create_other_devices(c, f->root_fd, err) < 0 || protect_paths(c, f, err) < 0 ||
-        create_cwd(f, c->process.cwd, err) < 0)
+    if (protect_paths(c, f, err) < 0 || create_cwd(f, c->process.cwd, err) < 0)
         return err->code;
     if ((c->process.terminal ? create_terminal(f, socket_fd, ret_terminal, err) : need_null_device(f, err)) < 0)
         return err->code;

@@ -41,6 +41,8 @@ int run_bundle_decode(const char *text, size_t len, const char *dir, struct aren
 int run_privileges_read(const struct oci_process *p, const struct run_filter *seccomp, struct run_privileges *ret,
                         struct err *err);
 bool run_creates_namespace(const struct oci_config *c, const char *type); /* Pure */
+/* Such hooks need the node's files, and the container's root at root.path, in the container's mount namespace. Pure. */
+bool run_has_create_hooks(const struct oci_config *c);
 
 /*
  * ---- rootfs.c: the mounts of a container, in the order of the calls ----
@@ -70,7 +72,7 @@ struct run_rootfs {
     } cgroups[RUN_HIERARCHIES_MAX];
     size_t cgroups_len;
     const struct run_mount *cgroups_mount;
-    bool has_pinned_namespace; /* run_rootfs_enter() failed because a volume contains a mount namespace file */
+    bool has_pinned_namespace; /* run_rootfs_attach() failed because a volume contains a mount namespace file */
 };
 /* Creates the detached mounts. The caller is in the node's mount and user namespaces, and in the container's others. */
 int run_rootfs_open(const struct run_bundle *b, const struct init_process *init, struct run_rootfs *ret,
@@ -78,7 +80,8 @@ int run_rootfs_open(const struct run_bundle *b, const struct init_process *init,
 /* Joins the user namespace and creates the mount namespace. If the container has a user namespace and a new pid
  * namespace, this returns in another process: see init_child_enter_new_pid_ns(). */
 int run_rootfs_unshare(const struct run_bundle *b, struct init_process *init, struct run_rootfs *f, struct err *err);
-/* Attaches the mounts and changes the root. If the container has a terminal, its master is sent to socket_fd and
+int run_rootfs_attach(const struct run_bundle *b, struct run_rootfs *f, struct err *err); /* mounts and devices */
+/* Masks paths and changes the root. If the container has a terminal, its master is sent to socket_fd and
  * *ret_terminal is its slave; else f->null_fd is open. */
 int run_rootfs_enter(const struct run_bundle *b, struct run_rootfs *f, int socket_fd, int *ret_terminal,
                      struct err *err);
@@ -98,10 +101,10 @@ int run_create_other_devices(const struct oci_config *c, int root_fd, struct err
 
 /* ---- confine.c: the steps from oarsman-run's privileges to those of the container, in this order ---- */
 
-/* Does what needs the node's root and the node's /proc: selects the AppArmor profile for the next execve, raises the
- * hard rlimits, and gives the pipes among the streams (-1: none) to the user, so that it can open /dev/stdout. */
-int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const struct run_privileges *r,
-                        const int streams[3], struct err *err);
+/* Does what needs the node's root: raises the hard rlimits, and gives the pipes among the streams (-1: none) to the user, so that it can open /dev/stdout. */
+int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const int streams[3], struct err *err);
+/* Selects the AppArmor profile and the SELinux label for the next execve. It needs the node's /proc. */
+int run_set_labels(const struct oci_process *p, const struct run_privileges *r, struct err *err);
 /* Replaces the inherited session keyring with that of container id, or with an anonymous one if id is NULL. The caller
  * is the root of the container's user namespace. create: the caller is the init process. */
 int run_join_keyring(const char *id, bool create, struct err *err);
@@ -117,10 +120,45 @@ int run_confine(const struct oci_process *p, const struct run_privileges *r, enu
                 struct run_program *ret, struct err *err);
 int run_execute(const struct run_program *program, struct err *err); /* returns only on failure */
 
+/* ---- hook.c ---- */
+
+/* The agent waits 60 s for a command. A shorter timeout lets the error name the hook. */
+enum { LIMIT_HOOK_DEFAULT_S = 50 };
+
+#define RUN_HOOKS_FIELDS(F)                                  \
+    F(value, const char *, id, "id", JSON_REQUIRED)          \
+    F(value, const char *, bundle, "bundle", JSON_REQUIRED)  \
+    F(value, const char *, root, "root", JSON_REQUIRED)      \
+    F(value, struct json_map, annotations, "annotations", 0) \
+    F(value, bool, supervised, "supervised", 0)              \
+    F(embed, oci_hooks, hooks, "hooks", 0)
+JSON_STRUCT(run_hooks, RUN_HOOKS_FIELDS);
+
+struct run_hook_call {
+    const struct run_hooks *container;
+    enum oci_stage stage;
+    pid_t pid; /* the init process as the hook sees it; 0: it has exited */
+    const char *cwd;
+    const char *const *env; /* for a hook that has none; NULL: only PATH */
+    bool bounded;           /* A timeout above the default does not apply. */
+};
+int run_hook(const struct run_hook_call *call, size_t index, struct err *err);
+int run_hook_stage(const struct run_hook_call *call, struct err *err); /* It stops at the first failure. */
+
+/* ---- lifecycle.c ---- */
+struct run_log;
+extern const struct init_callbacks run_hook_callbacks; /* for a process of run_init_process() */
+int run_start_command(const struct init_options *o, const struct init_state *state, struct err *err);
+/* Runs the poststop hooks that have not run yet. Failures are warnings in log, or on standard error if it is NULL. */
+void run_poststop(const struct init_options *o, struct run_log *log);
+void run_before_delete(const struct init_options *o);
+
 /* ---- init.c: the container's init process ---- */
 struct run_init_args {
     const struct run_bundle *bundle;
-    int streams[3]; /* the standard streams; -1: /dev/null. They are unused with a terminal. */
+    int streams[3];         /* the standard streams; -1: /dev/null. They are unused with a terminal. */
+    struct run_log *log;    /* NULL: there is no supervisor */
+    struct run_hooks hooks; /* run_init_process() sets it */
 };
 struct init_process run_init_process(struct run_init_args *plan, const struct init_options *o); /* for init_spawn() */
 

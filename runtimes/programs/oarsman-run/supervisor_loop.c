@@ -414,8 +414,10 @@ static void report_exit(struct supervisor *v)
     signal_target = 0;
     while (waitid(P_PIDFD, (id_t)v->init->pidfd, &end, WEXITED) < 0 && errno == EINTR)
         ;
-    run_exit_file_write(v->exit_fd, path, end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status,
-                        was_oom_killed(v));
+    const bool oom_killed = was_oom_killed(v);
+    if (v->init->callbacks) /* The hooks of a restarted container must come after these. */
+        run_poststop(&v->s->options, &v->log);
+    run_exit_file_write(v->exit_fd, path, end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status, oom_killed);
 }
 
 /* ---- startup ---- */
@@ -474,7 +476,7 @@ static int create_container_process(struct supervisor *v, struct err *err)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(4 * LIMIT_CONTAINER_SPEC_BYTES);
     struct run_bundle bundle;
-    struct run_init_args plan = { .bundle = &bundle };
+    struct run_init_args plan = { .bundle = &bundle, .log = &v->log };
     struct init_process *init = v->init;
 
     v->tty = v->s->terminal;

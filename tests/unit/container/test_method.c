@@ -12,7 +12,7 @@ FACT(the_node_the_handler_and_the_container_choose_the_method)
         { { .oarsman_run_is_default = true, .handler = RT_HANDLER_OARSMAN_RUN }, "launcher" },
         { { .oarsman_run_is_default = true, .handler = RT_HANDLER_OCI }, "oci" },
         { { .oarsman_run_is_default = true, .needs = RT_FEATURE_EXEC }, "launcher" },
-        { { .oarsman_run_is_default = true, .needs = RT_FEATURE_HOOKS }, "oci" },
+        { { .oarsman_run_is_default = true, .needs = RT_FEATURE_HOOKS }, "launcher-hooks" },
         { { .oarsman_run_is_default = true, .needs = RT_FEATURE_SECCOMP_NOTIFY }, "oci" },
         { { .handler = RT_HANDLER_DEFAULT }, "oci" },
         { { .handler = RT_HANDLER_OCI }, "oci" },

@@ -19,6 +19,9 @@ struct bundle_cgroup {
     const struct rt_device_rule *rules; /* NULL: there are no device rules, and fewer hierarchies are used */
     size_t rules_len;
     bool oom_group; /* On cgroup v2, an OOM kill takes all processes. */
+    bool delegated; /* The processes run in a child cgroup that this user of the node owns. */
+    uid_t uid;
+    gid_t gid;
 };
 /* Worker: records the cgroup's path in the bundle, and creates the cgroup. *ret_files lists the files through which
  * a process joins it, separated by ':'. */

@@ -16,6 +16,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "base/cleanup.h"
 #include "base/err.h"
@@ -92,6 +93,10 @@ struct rt_device_rule { /* the last that fits counts */
  * rules for devices. oom_group: with version 2, out of memory ends all of it and not one process. */
 int rt_cgroup_make_rest(const struct rt_cgroups *c, const char *path, const struct rt_device_rule *rules, size_t len,
                         bool oom_group, struct err *err);
+/* Version 2: creates the child RT_CGROUP_DELEGATED in a container's new cgroup, for this user to write to. crun gives
+ * its child cgroups the same name, so monitoring tools know it. */
+#define RT_CGROUP_DELEGATED "/container"
+int rt_cgroup_delegate(const struct rt_cgroups *c, const char *path, uid_t uid, gid_t gid, struct err *err);
 /* Whether the kernel counts what a group has swapped out, so that it can be limited. The group exists. If that is
  * unknown, the result is true, so that no limit is dropped. */
 bool rt_cgroup_counts_swap(const struct rt_cgroups *c, const char *path);
@@ -177,8 +182,9 @@ enum {
     RT_CGROUP_JOIN_V1 = 1,
     RT_CGROUP_JOIN_V2 = 2,
     RT_CGROUP_JOIN_ALL = 3,
-    RT_CGROUP_JOIN_REST = 4,   /* and those of rt_cgroup_make_rest() */
-    RT_CGROUP_JOIN_CPUSET = 8, /* only the cpuset among those */
+    RT_CGROUP_JOIN_REST = 4,       /* and those of rt_cgroup_make_rest() */
+    RT_CGROUP_JOIN_CPUSET = 8,     /* only the cpuset among those */
+    RT_CGROUP_JOIN_DELEGATED = 16, /* the child of rt_cgroup_delegate() instead of the v2 cgroup */
 };
 char **rt_cgroup_join_files(const struct rt_cgroups *c, const char *path, unsigned which);
 

@@ -20,7 +20,7 @@ enum rt_runtime_kind {
     RT_RUNTIME_WASM,        /* oarsman-wasm */
 };
 enum rt_cgroup_owner {
-    RT_CGROUP_BY_AGENT,   /* The agent creates and removes the cgroup, so the runtime's "delete" is not needed. */
+    RT_CGROUP_BY_AGENT,   /* The agent creates and removes the cgroup, so only hooks need the runtime's "delete". */
     RT_CGROUP_BY_RUNTIME, /* The runtime's "create" and "delete" do that. */
 };
 enum rt_start {
@@ -53,6 +53,8 @@ struct rt_method_input {
 };
 
 const struct rt_method *rt_method_choose(const struct rt_method_input *in);
+/* Returns the method for a bundle that has gained hooks. Its supervisor, runtime and cgroup are the same. */
+const struct rt_method *rt_method_with_hooks(const struct rt_method *method);
 /* Returns false if the node or the handler rules oarsman-run out. The choice does not depend on in->needs then. */
 bool rt_method_prefers_oarsman_run(const struct rt_method_input *in);
 /* Returns the method of a recorded container. Records of older releases have no name, only the runtime's path. */

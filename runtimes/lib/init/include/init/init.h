@@ -76,6 +76,7 @@ void init_reset_priority(pid_t pid);
 /* cgroup v2 takes no process into a cgroup that enables controllers for its children, as systemd and dockerd do in a
  * container. init_cgroup_follow() then selects the cgroup of process pid, if that is below the container's. */
 bool init_cgroup_has_controllers_enabled(const struct init_cgroup *g);
+bool init_cgroup_is_delegated(const struct init_cgroup *g); /* The container may be about to enable them. Pure. */
 int init_cgroup_follow(struct init_cgroup *g, pid_t pid, struct err *err);
 void init_cgroup_remove(const char *path); /* path may be NULL. */
 
@@ -93,6 +94,7 @@ struct init_namespaces {
 int init_namespaces_open(const struct oci_config *c, struct init_namespaces *ret, struct err *err);
 /* The parent calls this, so that its children are created in the pid namespace. */
 int init_namespaces_join_pid(const struct init_namespaces *n, struct err *err);
+int init_namespaces_leave_pid(const struct init_namespaces *n, struct err *err); /* Reverts that. */
 /* The child calls this. It joins or creates the namespaces, configures new ones, and closes the descriptors. */
 int init_namespaces_enter(const struct init_namespaces *n, const struct oci_config *c, struct err *err);
 
@@ -124,6 +126,12 @@ int init_become_userns_root(struct err *err);
  *    start: writing to the FIFO ──────────────────▶ init_child_await_start() returns
  */
 struct init_options;
+struct init_process;
+struct init_callbacks { /* They run in the parent, and their children are in the parent's pid namespace. */
+    int (*prepare)(struct init_process *init, struct err *err);  /* The state directory exists, and nothing else. */
+    int (*on_pause)(struct init_process *init, struct err *err); /* The child waits in init_child_pause(). */
+    void (*on_destroy)(struct init_process *init);               /* Only the state directory is left. */
+};
 struct init_process {
     const struct init_options *options;
     const struct oci_config *config;
@@ -132,14 +140,16 @@ struct init_process {
     uint64_t clone_flags;     /* the namespaces that clone3() creates */
     struct arena *arena;      /* holds all allocations */
     void (*child_main)(struct init_process *init); /* runs in the child and does not return */
+    const struct init_callbacks *callbacks;        /* may be NULL */
     void *user;
 
     /* The child uses these fields. */
     struct init_namespaces namespaces;
     struct init_cgroup cgroup;
-    int sync_fd;  /* this side's end of the socket between parent and child */
-    int start_fd; /* the FIFO from which the child reads one byte to start */
-    bool retried; /* an earlier process has called init_child_retry() */
+    int sync_fd;   /* this side's end of the socket between parent and child */
+    int start_fd;  /* the FIFO from which the child reads one byte to start */
+    int result_fd; /* prepare() may open it, and only the child keeps it; -1: none */
+    bool retried;  /* an earlier process has called init_child_retry() */
     /* The parent uses these fields. */
     struct init_state state;
     pid_t pid;
@@ -155,6 +165,8 @@ void init_child_begin(void);
 _Noreturn void init_child_fail(const struct init_process *init, const char *message);
 /* Exits, and has the parent create the process once more. This works once, and only before a terminal is sent. */
 _Noreturn void init_child_retry(const struct init_process *init);
+/* Returns when the parent's on_pause() has succeeded. */
+void init_child_pause(const struct init_process *init);
 /* Returns in a new process, which is pid 1 of a new pid namespace and takes the caller's role; the caller exits. The
  * namespace belongs to the caller's user namespace, which the parent is not in. */
 int init_child_enter_new_pid_ns(const struct init_process *init, struct err *err);
@@ -178,15 +190,16 @@ int init_set_controlling_terminal(int fd, struct err *err);
  * ---- command.c: the OCI runtime's command line ----
  */
 struct init_options {
-    const char *root;           /* --root: the state directory */
-    const char *log;            /* --log: a file that also receives errors; may be NULL */
-    bool log_json;              /* --log-format=json */
-    const char *cache;          /* --cache */
-    const char *bundle;         /* --bundle; NULL: the working directory */
-    const char *pid_file;       /* --pid-file; NULL: none */
-    const char *console_socket; /* --console-socket; NULL: none */
-    const char *process;        /* --process; NULL: none */
-    bool force;                 /* --force */
+    const struct init_program *program; /* init_run_command_line() sets it */
+    const char *root;                   /* --root: the state directory */
+    const char *log;                    /* --log: a file that also receives errors; may be NULL */
+    bool log_json;                      /* --log-format=json */
+    const char *cache;                  /* --cache */
+    const char *bundle;                 /* --bundle; NULL: the working directory */
+    const char *pid_file;               /* --pid-file; NULL: none */
+    const char *console_socket;         /* --console-socket; NULL: none */
+    const char *process;                /* --process; NULL: none */
+    bool force;                         /* --force */
     const char *id;
     const char *argument; /* the signal that follows the id; may be NULL */
 };
@@ -197,6 +210,9 @@ struct init_program {
     int (*create)(const struct init_options *o, struct err *err);
     /* Returns the command's exit code, or an error if it was not run. It is NULL in a program without exec. */
     int (*exec)(const struct init_options *o, struct err *err);
+    /* These may be NULL. start() replaces init_state_start(). before_delete() runs when only the state is left. */
+    int (*start)(const struct init_options *o, const struct init_state *state, struct err *err);
+    void (*before_delete)(const struct init_options *o);
 };
 /* Opens /dev/null for missing standard streams, closes all other descriptors except keep_fd (-1: none), and sets the
  * umask to 022. */

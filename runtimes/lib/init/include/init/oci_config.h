@@ -122,7 +122,11 @@ JSON_STRUCT(oci_id_mapping, OCI_ID_MAPPING_FIELDS);
     F(value, struct json_raw, seccomp, "seccomp", 0)
 JSON_STRUCT(oci_linux, OCI_LINUX_FIELDS);
 
-#define OCI_HOOK_FIELDS(F) F(value, const char *, path, "path", 0)
+#define OCI_HOOK_FIELDS(F)                              \
+    F(value, const char *, path, "path", JSON_REQUIRED) \
+    F(values, const char *, args, "args", 0)            \
+    F(values, const char *, env, "env", 0)              \
+    F(value, struct opt_i64, timeout, "timeout", 0) /* seconds */
 JSON_STRUCT(oci_hook, OCI_HOOK_FIELDS);
 #define OCI_HOOKS_FIELDS(F)                                      \
     F(objects, oci_hook, prestart, "prestart", 0)                \
@@ -149,6 +153,20 @@ int oci_process_check(struct oci_process *p, struct err *err);
 /* Checks that every destination is absolute and is not the root. */
 int oci_mounts_check(const struct oci_config *c, struct err *err);
 bool oci_has_hooks(const struct oci_config *c);
+enum oci_stage {
+    OCI_PRESTART,
+    OCI_CREATE_RUNTIME,
+    OCI_CREATE_CONTAINER,
+    OCI_START_CONTAINER,
+    OCI_POSTSTART,
+    OCI_POSTSTOP
+};
+struct oci_stage_hooks {
+    const char *name; /* "createRuntime" */
+    const struct oci_hook *items;
+    size_t len;
+};
+struct oci_stage_hooks oci_hooks_of_stage(const struct oci_hooks *h, enum oci_stage stage);
 /* Returns the entry of this type ("network"), or NULL if the namespace is inherited. A new namespace has no path. */
 const struct oci_namespace *oci_find_namespace(const struct oci_config *c, const char *type);
 /* Map a uid or gid of the container to the host's. Without mappings the id is unchanged. An unmapped id becomes -1. */
