@@ -361,7 +361,7 @@ const struct setting settings[] = {
     { OARSMAN("wasm.compileMemory"), BYTES(wasm_compile_bytes, 16 << 20, INT64_MAX), .fallback = "1Gi",
       .help = "memory limit for compiling one module" },
     { OARSMAN("wasm.compileTimeout"), DURATION(wasm_compile_ms, 1000, 3600000), .fallback = "2m",
-      .help = "time limit for compiling one module" },
+      .help = "time limit for compiling each 8 MiB of a module, up to 80 MiB" },
     { OARSMAN("wasm.krustletCompatible"), BOOL(wasm_krustlet), .flag = "wasm-krustlet-compatible", .fallback = "false",
       .help = "run manifests written for Krustlet: use its labels and architecture, and its taints instead of "
               "oarsman.dev/node" },

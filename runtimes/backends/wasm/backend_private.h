@@ -4,13 +4,35 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/list.h"
+#include "bundle/capability.h"
 #include "bundle/process.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
 #include "selinux_labels/label.h"
 #include "wasm/artifact.h"
+#include "wasm/backend.h"
 #include "wasm/spin.h"
 #include "wasm/wasm.h"
+
+struct wasm_backend {
+    struct loop *loop;
+    char *program, *compile, *unpack, *state_dir;
+    char **handlers;
+    bool text_format;
+    struct rt_cgroups *cgroups;
+    struct wasm_cache *cache;
+    struct rt_images *images;
+    struct own_power own;
+    int mount_ns_fd;
+    char *mount_ns;          /* path by which others find it */
+    struct list renewals;    /* struct renewal */
+    struct rt_op *images_op; /* the list that wasm_backend_renew() asks for; NULL: none under way */
+};
+
+void wasm_renewals_cancel(struct wasm_backend *b);
+/* Returns the image's PATH, or the default one. */
+const char *wasm_search_path(const struct rt_image_run *image);
 
 /*
  * ---- the arguments of a guest ----
@@ -43,6 +65,7 @@ struct wasm_spec_input {
     const char *cgroup_path;
     char *const *args, *const *env;
     const char *cwd;
+    const char *paths; /* a value of WASM_POD_PATHS, or NULL */
     const struct user_ids *user;
     int oom_score_adj;
     uint64_t nofile;
@@ -64,6 +87,23 @@ struct wasm_spec_input {
 
 /* Returns -E2BIG beyond LIMIT_CONTAINER_SPEC_BYTES, and -EINVAL for an invalid pod annotation. */
 int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct err *err);
+
+/* ---- settings.c. Pure ---- */
+
+struct wasm_settings_input {
+    const struct rt_container_config *config;
+    struct rt_strings env, volumes; /* as in struct application_input */
+    const char *cwd;
+    enum wasm_kind kind;
+    bool spin; /* The container is a Spin application. */
+};
+struct wasm_settings {
+    struct spin_listen listen;
+    const char *paths; /* as in struct wasm_spec_input */
+};
+/* For each setting that has no effect, appends a space and a sentence to warning. */
+int wasm_settings_read(const struct wasm_settings_input *in, struct wasm_settings *ret, struct buf *warning,
+                       struct err *err);
 
 /* ---- application.c ---- */
 

@@ -24,10 +24,10 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/loop.h"
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "bundle/capability.h"
 #include "bundle/layers.h"
 #include "bundle/precreate.h"
@@ -38,23 +38,9 @@
 #include "wasm/backend.h"
 #include "wasm/wasm.h"
 
-#define IMAGES_TIMEOUT_MS 10000
+#define PROGRESS_FIRST_MS 2000
+#define PROGRESS_FACTOR   4
 #define TITLE             "org.opencontainers.image.title"
-
-struct wasm_backend {
-    struct loop *loop;
-    char *program, *compile, *unpack, *state_dir;
-    char **handlers;
-    bool text_format;
-    struct rt_cgroups *cgroups;
-    struct wasm_cache *cache;
-    struct rt_images *images;
-    struct own_power own;
-    int mount_ns_fd;
-    char *mount_ns;          /* path by which others find it */
-    struct list renewals;    /* struct renewal */
-    struct rt_op *images_op; /* the list that wasm_backend_renew() asks for; NULL: none under way */
-};
 
 struct wasm_wanted { /* a compiled module that a bundle waits for */
     struct wasm_request *request;
@@ -79,9 +65,11 @@ struct wasm_request { /* one bundle in the making */
     struct rt_strings env, volumes; /* as in struct application_input */
     struct application_job *loading;
     struct application app; /* of an image that is one */
-    struct spin_listen listen;
+    struct wasm_settings settings;
     struct wasm_wanted *wanted;
     size_t wanted_len, missing;
+    struct loop_timer progress; /* reports a long compilation */
+    int64_t progress_ms;
     rt_bundle_ready_fn ready;
 };
 
@@ -91,6 +79,7 @@ static struct wasm_request *wasm_request_free(struct wasm_request *q)
 {
     if (!q)
         return NULL;
+    loop_timer_stop(&q->progress);
     strv_free(q->args);
     user_ids_done(&q->user);
     free(q->wanted);
@@ -102,6 +91,11 @@ static struct wasm_request *wasm_request_free(struct wasm_request *q)
 }
 DEFINE_CLEANUP(struct wasm_request *, wasm_request_free)
 
+const char *wasm_search_path(const struct rt_image_run *image)
+{
+    return str_or(wasm_env_get(image->env.items, image->env.len, "PATH"), PROCESS_DEFAULT_PATH);
+}
+
 static int wasm_request_choose(struct wasm_request *q, struct err *err)
 {
     const struct rt_container_config *c = q->bundle->config;
@@ -109,11 +103,16 @@ static int wasm_request_choose(struct wasm_request *q, struct err *err)
     struct wasm_ask ask = {
         .variant = json_map_get(&c->annotations, WASM_POD_VARIANT),
         .handler = json_map_get(&c->annotations, WASM_POD_HANDLER),
+        .cwd = str_or(c->working_dir, image->working_dir),
+        .search_path = wasm_search_path(image),
         .text_format = q->backend->text_format,
         .mounts = c->mounts,
         .mounts_len = c->mounts_len,
     };
 
+    for (size_t i = 0; i < c->envs_len; i++)
+        if (str_eq(c->envs[i].key, "PATH"))
+            ask.search_path = c->envs[i].value;
     for (char **h = q->backend->handlers; *h; h++)
         ask.wanted |= str_eq(*h, q->bundle->place->runtime_handler);
     if (process_args(&c->command, &c->args, &image->entrypoint, &image->cmd, &q->args, NULL) == 0)
@@ -243,11 +242,64 @@ static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
 
 static void cancel_all(struct wasm_request *q)
 {
+    loop_timer_stop(&q->progress);
     if (q->loading)
         application_cancel(TAKE_PTR(q->loading));
     for (size_t i = 0; i < q->wanted_len; i++)
         if (q->wanted[i].wait)
             wasm_cache_wait_cancel(TAKE_PTR(q->wanted[i].wait));
+}
+
+/* The settings depend on the kind of the guest, which is known once all its modules have been compiled. */
+static void apply_guest_settings(struct wasm_request *q)
+{
+    const struct wasm_settings_input in = { .config = q->bundle->config,
+                                            .env = q->env,
+                                            .volumes = q->volumes,
+                                            .cwd = q->spec.cwd,
+                                            .kind = q->spec.kind,
+                                            .spin = q->spec.application != NULL };
+    AUTO(buf_done) struct buf warning = BUF_TEXT;
+    struct err err = ERR_INIT;
+    const int r = wasm_settings_read(&in, &q->settings, &warning, &err);
+
+    q->spec.paths = q->settings.paths;
+    q->spec.address = str_or(q->settings.listen.address, NULL);
+    q->spec.port = q->settings.listen.port ? q->settings.listen.port : q->spec.port;
+    if (r == 0 && warning.len > 0) {
+        AUTO(free) char *message = xasprintf("Container %s:%s", in.config->name, buf_str(&warning));
+
+        rt_bundle_report(q->bundle, RT_EVENT_SETTING_IGNORED, message);
+    }
+    q->ready(q->bundle, r < 0 ? &err : NULL);
+}
+
+/* The intervals grow, because a pod may send only a few events. */
+static void report_compilation(struct loop_timer *timer)
+{
+    struct wasm_request *q = container_of(timer, struct wasm_request, progress);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    int64_t deadline_ms = 0;
+    bool queued = false;
+
+    for (size_t i = 0; i < q->wanted_len && deadline_ms == 0; i++) {
+        if (!q->wanted[i].wait)
+            continue;
+        const struct wasm_cache_progress p = wasm_cache_wait_progress(q->wanted[i].wait);
+        deadline_ms = p.deadline_ms;
+        queued |= p.queued;
+    }
+    buf_printf(&text, "Container %s: ", q->bundle->config->name);
+    if (deadline_ms > 0)
+        buf_printf(&text, "Compiling WebAssembly module %zu of %zu, with a time limit of %lld s",
+                   q->wanted_len - q->missing + 1, q->wanted_len, (long long)(deadline_ms / 1000));
+    else
+        buf_puts(&text, "Waiting for the WebAssembly compiler, which is busy with other modules");
+    if (deadline_ms > 0 || queued) {
+        rt_bundle_report(q->bundle, RT_EVENT_COMPILING, buf_str(&text));
+        q->progress_ms *= PROGRESS_FACTOR;
+    }
+    loop_timer_start(timer, q->progress_ms);
 }
 
 static int take_module(const struct wasm_wanted *w, const struct wasm_module *module, struct err *err)
@@ -280,10 +332,13 @@ static void on_module(void *user, const struct err *err, const struct wasm_modul
         (void)take_module(w, module, &own);
     else if (w->part)
         (void)err_wrap(&own, "component %s", w->part->id);
+    if (own.code == 0 && --q->missing > 0)
+        return;
+    cancel_all(q);
     if (own.code)
-        cancel_all(q);
-    if (own.code || --q->missing == 0)
-        q->ready(q->bundle, own.code ? &own : NULL);
+        q->ready(q->bundle, &own);
+    else
+        apply_guest_settings(q);
 }
 
 static void compile_modules(struct wasm_request *q, const struct wasm_file *modules, size_t len)
@@ -292,6 +347,9 @@ static void compile_modules(struct wasm_request *q, const struct wasm_file *modu
 
     q->wanted = xcalloc(len, sizeof(*q->wanted));
     q->wanted_len = q->missing = len;
+    q->progress_ms = PROGRESS_FIRST_MS;
+    loop_timer_init(&q->progress, q->backend->loop, "wasm progress", report_compilation);
+    loop_timer_start(&q->progress, q->progress_ms);
     for (size_t i = 0; i < len; i++) {
         struct wasm_wanted *w = &q->wanted[i];
         const struct wasm_cache_request request = { .path = modules[i].path,
@@ -330,7 +388,7 @@ static void on_application(void *user, const struct err *err, const struct appli
     if (app->app.parts.len > 0)
         compile_modules(q, q->app.modules, app->app.parts.len);
     else
-        q->ready(q->bundle, NULL);
+        apply_guest_settings(q);
 }
 
 static void await(void *user, struct rt_bundle *b, rt_bundle_ready_fn ready)
@@ -513,16 +571,6 @@ static int relabel_guest_files(const struct wasm_spec_input *spec, struct err *e
     return spec->files ? selinux_relabel_tree(spec->files, spec->selinux.file, err) : 0;
 }
 
-/* SpinKube also runs single components, so its variable applies to every handler. */
-static int apply_listen_address(struct wasm_request *q, struct err *err)
-{
-    if (q->spec.kind == WASM_HTTP && spin_listen_read(&q->env, &q->listen, err) < 0)
-        return err->code;
-    q->spec.address = str_or(q->listen.address, NULL);
-    q->spec.port = q->listen.port ? q->listen.port : q->spec.port;
-    return 0;
-}
-
 static int wasm_bundle_write_config(struct wasm_request *q, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
@@ -552,10 +600,8 @@ static int wasm_bundle_write_config(struct wasm_request *q, struct err *err)
 static int wasm_bundle_make(struct rt_bundle *b, struct err *err)
 {
     struct wasm_request *q = b->data;
-    int r = apply_listen_address(q, err);
+    int r = wasm_bundle_make_group(q, err);
 
-    if (r == 0)
-        r = wasm_bundle_make_group(q, err);
     if (r == 0)
         r = make_root(q, err);
     if (r == 0 && q->spec.application)
@@ -585,94 +631,6 @@ static int wasm_bundle_unmake(void *user, const struct rt_bundle *bundle, struct
         return r;
     r = rootfs_unmount(rootfs, layer_dir, err);
     return r < 0 ? r : bundle_cgroup_forget(dir, err);
-}
-
-/* ---- after an upgrade of the engine ---- */
-
-static void renew_one(struct wasm_backend *b, const char *layer, const char *path, const char *identity)
-{
-    const struct wasm_cache_request request = { .path = path, .layer = layer, .identity = identity };
-
-    if (path && identity)
-        wasm_cache_renew(b->cache, &request);
-}
-
-/* This keeps the layers of all other images from being mounted and read. */
-static bool has_outdated_module(const struct wasm_backend *b, const struct rt_image_detail *detail)
-{
-    for (size_t i = 0; i < detail->layers_len; i++)
-        if (detail->layers[i].digest && wasm_cache_outdated(b->cache, detail->layers[i].digest))
-            return true;
-    return wasm_cache_outdated(b->cache, detail->image.id);
-}
-
-static void renew_image(struct wasm_backend *b, const struct rt_image_detail *detail)
-{
-    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    const struct rt_strings *args = detail->run.entrypoint.len > 0 ? &detail->run.entrypoint : &detail->run.cmd;
-    const struct wasm_ask ask = { .args = { args->items, args->len }, .text_format = b->text_format };
-    struct wasm_choice choice = { .wasm = false };
-    struct wasm_image image;
-
-    if (wasm_image_of(detail, arena, &image, NULL) < 0 || wasm_choose(&image, &ask, arena, &choice, NULL) < 0)
-        return;
-    if (choice.wasm && !choice.spin)
-        renew_one(b, choice.layer, choice.path, choice.identity);
-    for (size_t i = 0; choice.spin && i < image.layers_len; i++)
-        renew_one(b, NULL, image.layers[i].blob_path, image.layers[i].digest);
-}
-
-struct renewal {
-    struct work work;
-    struct list node;
-    struct wasm_backend *backend; /* It is NULL once the backend is freed. */
-    const struct rt_image_detail *detail;
-};
-
-static int renewal_mount(void *request, struct err *err)
-{
-    return layers_mount(&((struct renewal *)request)->detail->lower_dirs, err);
-}
-
-static void renewal_on_mounted(void *user, const struct err *err)
-{
-    struct renewal *r = user;
-
-    list_remove(&r->node);
-    if (r->backend && !err)
-        renew_image(r->backend, r->detail);
-    (void)rt_image_detail_unref(r->detail);
-}
-
-static void renewal_start(struct wasm_backend *b, const struct rt_image_detail *detail)
-{
-    struct renewal *r = work_new(sizeof(*r));
-
-    r->backend = b;
-    r->detail = rt_image_detail_ref(detail);
-    list_push_back(&b->renewals, &r->node);
-    work_start(&r->work, b->loop, WORKER_DISK, renewal_mount, renewal_on_mounted, r);
-}
-
-static void wasm_on_images(void *user, const struct err *err, const void *result)
-{
-    struct wasm_backend *b = user;
-    const struct rt_image_list *list = result;
-
-    b->images_op = NULL;
-    for (size_t i = 0; !err && i < list->len; i++) {
-        const struct rt_image_detail *detail = rt_images_get(b->images, list->items[i].id);
-
-        if (detail && has_outdated_module(b, detail))
-            renewal_start(b, detail);
-    }
-}
-
-void wasm_backend_renew(struct wasm_backend *b)
-{
-    const struct rt_call call = { .deadline_ms = IMAGES_TIMEOUT_MS, .done = wasm_on_images, .user = b };
-
-    b->images_op = b->images->ops->list(b->images, &call);
 }
 
 /* ---- the backend ---- */
@@ -723,12 +681,7 @@ struct wasm_backend *wasm_backend_free(struct wasm_backend *b)
 {
     if (!b)
         return NULL;
-    for (struct renewal *r; (r = list_first(&b->renewals, struct renewal, node));) {
-        list_remove(&r->node);
-        r->backend = NULL;
-    }
-    if (b->images_op)
-        rt_op_cancel(b->images_op);
+    wasm_renewals_cancel(b);
     if (b->mount_ns_fd >= 0)
         (void)close(b->mount_ns_fd);
     free(b->program);

@@ -5,7 +5,7 @@ include(${PROJECT_SOURCE_DIR}/runtimes/lib/wasm/engine/engine.cmake)
 
 # Parts that need no engine, for tests and fuzzers, too.
 oarsman_component(wasm_host_parts
-  SOURCES bundle.c listen.c outbound.c permissions.c view.c
+  SOURCES bundle.c devices.c listen.c outbound.c permissions.c view.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK base base_io base_json rt_contract rt_init rt_wasm_application rt_wasm_scan)
 target_include_directories(wasm_host_parts PUBLIC ${PROJECT_SOURCE_DIR}/runtimes/lib/wasm/engine/include)

@@ -106,6 +106,9 @@ static int read_annotations(struct bundle *b, struct err *err)
         annotation_number(b, WASM_BUNDLE_MAX_REQUESTS, WASM_MAX_REQUESTS_MAX, &requests, err) < 0 ||
         annotation_number(b, WASM_BUNDLE_SLEEP_AFTER, UINT32_MAX, &sleep_after, err) < 0)
         return err->code;
+    b->paths = json_map_get(a, WASM_BUNDLE_PATHS);
+    if (b->paths && !str_eq(b->paths, WASM_PATHS_ROOT) && !str_eq(b->paths, WASM_PATHS_CWD))
+        return err_set(err, -EINVAL, "annotation " WASM_BUNDLE_PATHS ": unknown value \"%s\"", b->paths);
     b->port = (uint16_t)port;
     b->max_outbound = (uint32_t)outbound;
     b->max_requests = (uint32_t)requests;

@@ -24,6 +24,7 @@ struct bundle {
     const char *artifact; /* compiled code; NULL: the module is yet to be found and compiled */
     enum wasm_kind kind;
     const char *function;    /* NULL: the usual export */
+    const char *paths;       /* the value of WASM_BUNDLE_PATHS, or NULL */
     uint16_t port;           /* 0: the default one */
     uint32_t max_outbound;   /* 0: no bound */
     uint32_t max_requests;   /* 0: the default */

@@ -64,6 +64,7 @@ int command_create(const struct init_options *o, struct err *err)
     config = xasprintf("%s/config.json", dir);
     if (file_read(AT_FDCWD, config, &text, err) < 0 ||
         bundle_decode(buf_str(&text), text.len, dir, arena, &bundle, err) < 0 || databases_enable(&bundle, err) < 0 ||
+        default_devices_allow(&bundle, err) < 0 ||
         module_find(&bundle, o->cache, &plan.artifact, &plan.kind, err) < 0 ||
         console_open(&bundle, o->console_socket, &plan.tty_fd, err) < 0 ||
         confine_null_streams(&plan.null_mount_fd, err) < 0)

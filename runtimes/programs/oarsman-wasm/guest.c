@@ -105,7 +105,8 @@ static uint64_t memory_of(const struct guest_plan *p)
 
     if (limit > 0)
         limit = p->kind == WASM_HTTP ? limit / 4 * 3 : limit + MEMORY_MARGIN_BYTES;
-    if (p->bundle->application && asked && str_to_u64(asked, limit ? limit : UINT64_MAX, &less) == 0 && less > 0)
+    if ((p->bundle->application || p->kind == WASM_HTTP) && asked &&
+        str_to_u64(asked, limit ? limit : UINT64_MAX, &less) == 0 && less > 0)
         return less;
     return limit;
 }
@@ -267,6 +268,8 @@ static int guest_enter(struct guest *g, struct err *err)
     struct arena *arena = g->plan->bundle->arena;
     const struct view_dirs_input dirs = { .root = "",
                                           .cwd = c->process.cwd,
+                                          .paths = g->plan->bundle->paths,
+                                          .has_devices = g->view.has_devices,
                                           .readonly = c->root.readonly,
                                           .mounts = g->view.mounts,
                                           .mounts_len = g->view.mounts_len };

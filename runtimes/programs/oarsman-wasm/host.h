@@ -32,6 +32,11 @@ char *program_beside_us(const char *name);
 /* Opens an HTTP handler's listening socket. NULL and the wildcard addresses mean all IPv4 and IPv6 addresses. */
 int listen_on(const char *address, uint16_t port, int *ret_fd, struct err *err);
 
+/* ---- devices.c ---- */
+/* Adds the default devices to the bundle's cgroup rules, if it has any. */
+int default_devices_allow(struct bundle *b, struct err *err);
+int default_devices_create(int dir_fd, struct err *err);
+
 /*
  * ---- view.c: the guest's mount namespace ----
  *
@@ -45,6 +50,7 @@ struct view {
     int namespace_fd; /* the empty mount namespace; -1: the node's is copied */
     int root_fd;      /* detached mount */
     bool readonly;
+    bool has_devices;
     bool private_stores; /* "/.spin" is a tmpfs that only this container has. */
     const char *stage;   /* the directory to which the root is attached until it becomes "/" */
     struct view_mount {
@@ -70,9 +76,9 @@ int view_open_mounted(const struct view *v, const char *destination, const struc
 /*
  * view_dirs() - chooses the guest's preopened directories.
  *
- * A guest resolves a path through the preopened directory with the longest matching name. If the working directory is
- * "/", the guest gets "/" and each volume under its own name. Otherwise "." is the working directory, and each
- * top-level directory is added, because wasi-libc treats "/" and "." as the same name.
+ * A guest resolves a path through the preopened directory with the longest matching name. It gets "/", each volume
+ * under its own name, and any other working directory as ".". wasi-libc treats "/" and "." as the same name; see
+ * WASM_POD_PATHS. If that name is the working directory, each top-level directory is added.
  *
  * The kernel enforces read-only mounts, but the engine has no error for a read-only file system and reports an I/O
  * error. The engine is therefore configured to refuse writes to directories in which nothing can be written ("operation
@@ -84,6 +90,8 @@ int view_open_mounted(const struct view *v, const char *destination, const struc
 struct view_dirs_input {
     const char *root; /* this process's path to the guest's "/", without a trailing slash, so it can be "" */
     const char *cwd;
+    const char *paths; /* the value of WASM_BUNDLE_PATHS, or NULL */
+    bool has_devices;
     bool readonly; /* The root is read-only. */
     const struct view_mount *mounts;
     size_t mounts_len;

@@ -16,7 +16,7 @@
 #include "base/str.h"
 #include "host.h"
 
-#define COMPILE_DEADLINE_MS (LIMIT_WASM_COMPILE_MS + 10000) /* it keeps its own before */
+#define COMPILE_DEADLINE_MS (LIMIT_WASM_COMPILE_MS * WASM_COMPILE_FACTOR_MAX + 10000) /* it keeps its own before */
 
 #define COMPILED_FIELDS(F)                              \
     F(value, const char *, path, "path", JSON_REQUIRED) \
@@ -27,17 +27,19 @@ JSON_TYPE(compiled, COMPILED_FIELDS);
 /* The file as seen below the root, links and all. A pipe or device is opened without waiting, and refused. */
 static int open_module(const struct bundle *b, const char *name, int *ret_fd, struct err *err)
 {
+    const struct oci_process *p = &b->config.process;
+    AUTO(strv_free) char **paths = wasm_entry_paths(name, p->cwd, wasm_env_get(p->env.items, p->env.len, "PATH"));
     AUTO(close) int root_fd = open(str_or(b->config.root.path, ""), O_PATH | O_DIRECTORY | O_CLOEXEC);
-    AUTO(free) char *path = name[0] == '/' ? xstrdup(name) : xasprintf("%s/%s", b->config.process.cwd, name);
     struct stat st;
-    int r;
+    int r = -ENOENT;
 
     if (root_fd < 0)
         return err_errno(err, errno, "root.path: %s", str_or(b->config.root.path, "absent"));
-    r = path_open_beneath(root_fd, path, O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0, ret_fd, err);
-    if (r == -ENOENT && name[0] != '/') {
+    if (!paths[0])
+        return err_errno(err, ENAMETOOLONG, "process.args[0]");
+    for (char **path = paths; *path && (r == -ENOENT || r == -ENOTDIR); path++) {
         err_clear(err);
-        r = path_open_beneath(root_fd, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0, ret_fd, err);
+        r = path_open_beneath(root_fd, *path, O_RDONLY | O_NONBLOCK | O_CLOEXEC, 0, ret_fd, err);
     }
     if (r == 0 && fstat(*ret_fd, &st) < 0)
         r = err_errno(err, errno, "%s", name);

@@ -2,9 +2,8 @@
 /*
  * view.c - the guest's mounts and preopened directories.
  *
- * If the working directory is "/", the guest gets "/" and each volume. Otherwise it also gets the working directory as
- * ".", and each top-level directory. The files and grants of a Spin component are separate bind mounts, so they do not
- * include the volumes that the container has mounted inside them.
+ * The files and grants of a Spin component are separate bind mounts, so they do not include the volumes that the
+ * container has mounted inside them.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +27,7 @@
 #define TMPFS_SIZE   "64m" /* of a root that no image brings; charged to the container */
 #define TMPFS_MODE   "0755"
 #define TMPFS_INODES "65536"
+#define DEV_MODE     0555 /* Even user 0 cannot create files there, because a guest has no capabilities. */
 
 /* ---- detached mounts ---- */
 
@@ -60,7 +60,7 @@ static int open_bind(const char *source, const struct mount_options *o, int *ret
     return 0;
 }
 
-static int new_tmpfs(const struct mount_options *o, const char *label, int *ret_fd, struct err *err)
+static int new_tmpfs(const struct mount_options *o, const char *label, bool for_devices, int *ret_fd, struct err *err)
 {
     AUTO(close) int fs = fsopen("tmpfs", FSOPEN_CLOEXEC);
     const char *size = str_or(o->size, TMPFS_SIZE), *mode = str_or(o->mode, TMPFS_MODE);
@@ -80,7 +80,8 @@ static int new_tmpfs(const struct mount_options *o, const char *label, int *ret_
         return err->code;
     if (fsconfig(fs, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
         return err_errno(err, errno, "create a tmpfs");
-    *ret_fd = fsmount(fs, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC);
+    *ret_fd =
+        fsmount(fs, FSMOUNT_CLOEXEC, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC | (for_devices ? 0 : MOUNT_ATTR_NODEV));
     return *ret_fd < 0 ? err_errno(err, errno, "mount a tmpfs") : 0;
 }
 
@@ -100,7 +101,7 @@ static int prepare_mount(const struct oci_mount *m, const char *label, struct vi
     if (o.kind == MOUNT_BIND && open_bind(m->source, &o, &to->tree_fd, err) < 0)
         return err->code;
     if (o.kind == MOUNT_TMPFS) {
-        if (new_tmpfs(&o, label, &to->tree_fd, err) < 0)
+        if (new_tmpfs(&o, label, false, &to->tree_fd, err) < 0)
             return err_wrap(err, "mount %s", m->destination);
         r = set_attributes(to->tree_fd, &o);
     }
@@ -148,7 +149,8 @@ static int prepare_stores(const struct oci_config *c, struct view *v, struct err
     if (bundle_has_stores(c, v->root_fd))
         return 0;
     if (!c->root.path || c->root.readonly || mkdirat(fd, name, 0700) < 0) {
-        if (new_tmpfs(&(struct mount_options){ .size = size, .mode = "0700" }, c->linux_.mount_label, &fd, err) < 0)
+        if (new_tmpfs(&(struct mount_options){ .size = size, .mode = "0700" }, c->linux_.mount_label, false, &fd, err) <
+            0)
             return err_wrap(err, "mount " WASM_STORES);
         v->mounts[v->mounts_len++] = (struct view_mount){ .destination = WASM_STORES, .tree_fd = fd, .system = true };
         v->private_stores = true;
@@ -159,12 +161,45 @@ static int prepare_stores(const struct oci_config *c, struct view *v, struct err
     return fchownat(fd, name, uid, gid, AT_SYMLINK_NOFOLLOW) < 0 ? err_errno(err, errno, "chown " WASM_STORES) : 0;
 }
 
-static int new_empty_root(const char *label, int *ret_fd, struct err *err)
+static int new_empty_root(const char *label, bool has_devices, int *ret_fd, struct err *err)
 {
-    if (new_tmpfs(&(struct mount_options){ .size = TMPFS_SIZE }, label, ret_fd, err) < 0)
+    if (new_tmpfs(&(struct mount_options){ .size = TMPFS_SIZE }, label, has_devices, ret_fd, err) < 0)
         return err->code;
     if (mkdirat(*ret_fd, "tmp", 0700) < 0 || fchmodat(*ret_fd, "tmp", 01777, 0) < 0)
         return err_errno(err, errno, "create /tmp");
+    return 0;
+}
+
+/* A Spin component sees only its own files, and a volume at /dev replaces the devices. */
+static bool bundle_needs_devices(const struct bundle *b)
+{
+    for (size_t i = 0; i < b->config.mounts.len; i++) {
+        const struct oci_mount *m = &b->config.mounts.items[i];
+
+        if (str_eq(m->destination, "/dev") && mount_kind_of(m) != MOUNT_KERNEL_FS)
+            return false;
+    }
+    return !b->application;
+}
+
+/* An empty root holds the devices itself, which saves a mount. An image's root must stay "nodev". */
+static int prepare_default_devices(const struct oci_config *c, struct view *v, struct err *err)
+{
+    AUTO(close) int fd = -1;
+
+    if (c->root.path) {
+        if (new_tmpfs(&(struct mount_options){ .size = "64k" }, c->linux_.mount_label, true, &fd, err) < 0)
+            return err_wrap(err, "mount /dev");
+    } else if (mkdirat(v->root_fd, "dev", 0700) < 0 || (fd = openat(v->root_fd, "dev", O_PATH | O_CLOEXEC)) < 0) {
+        return err_errno(err, errno, "create /dev");
+    }
+    if (default_devices_create(fd, err) < 0)
+        return err->code;
+    if (fchmodat(fd, ".", DEV_MODE, 0) < 0)
+        return err_errno(err, errno, "chmod /dev");
+    if (c->root.path)
+        v->mounts[v->mounts_len++] =
+            (struct view_mount){ .destination = "/dev", .tree_fd = TAKE_FD(fd), .readonly = true, .system = true };
     return 0;
 }
 
@@ -197,10 +232,13 @@ int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, stru
     const char *small = json_map_get(&b->config.annotations, WASM_BUNDLE_MOUNT_NS);
     int r;
 
-    *ret = (struct view){ .root_fd = -1, .readonly = root->readonly };
+    *ret = (struct view){ .root_fd = -1, .readonly = root->readonly, .has_devices = bundle_needs_devices(b) };
     init_open_empty_mount_ns(small, &ret->namespace_fd);
     ret->stage = ret->namespace_fd >= 0 ? INIT_STAGING_DIR : b->dir;
-    r = root->path ? open_bind(root->path, &whole, &ret->root_fd, err) : new_empty_root(label, &ret->root_fd, err);
+    r = root->path ? open_bind(root->path, &whole, &ret->root_fd, err)
+                   : new_empty_root(label, ret->has_devices, &ret->root_fd, err);
+    if (r == 0 && ret->has_devices)
+        r = prepare_default_devices(&b->config, ret, err);
     if (r == 0 && has_stores)
         r = prepare_stores(&b->config, ret, err);
     for (size_t i = 0; r == 0 && i < b->config.mounts.len; i++)
@@ -314,6 +352,8 @@ static bool is_writable(const struct view_dirs_input *in, const char *path)
 {
     const struct view_mount *on = NULL;
 
+    if (in->has_devices && str_eq(path, "/dev"))
+        return true;
     for (size_t i = 0; i < in->mounts_len; i++) {
         const struct view_mount *m = &in->mounts[i];
 
@@ -353,6 +393,16 @@ static int add_entry(int dirfd, const char *name, void *user)
     return path ? dirs_add(c, path, path) : -E2BIG;
 }
 
+static bool paths_start_at_cwd(const struct view_dirs_input *in)
+{
+    if (in->paths)
+        return str_eq(in->paths, WASM_PATHS_CWD);
+    for (size_t i = 0; i < in->mounts_len; i++)
+        if (is_volume(&in->mounts[i]) && path_is_within(in->cwd, in->mounts[i].destination))
+            return true;
+    return false;
+}
+
 static int add_roots(struct choice *c, struct err *err)
 {
     AUTO(free) char *root = xasprintf("%s/", c->in->root);
@@ -367,7 +417,11 @@ static int add_roots(struct choice *c, struct err *err)
         return err_errno(err, ENOTDIR, "working directory %s", c->in->cwd);
     /* Zig takes the first directory as its working directory, and Go needs "/". For wasi-libc all three names are the
      * same, and the last one wins. */
-    if (dirs_add(c, c->in->cwd, ".") < 0 || dirs_add(c, "/", "/") < 0 || dirs_add(c, c->in->cwd, "./") < 0)
+    if (dirs_add(c, c->in->cwd, ".") < 0 || dirs_add(c, "/", "/") < 0)
+        return -E2BIG;
+    if (!paths_start_at_cwd(c->in))
+        return 0;
+    if (dirs_add(c, c->in->cwd, "./") < 0)
         return -E2BIG;
     c->err = err;
     return path_each(root, add_entry, c, err);
@@ -380,6 +434,8 @@ int view_dirs(const struct view_dirs_input *in, struct arena *arena, const struc
     struct err own = ERR_INIT;
     int r = c.items ? add_roots(&c, &own) : -E2BIG;
 
+    if (r == 0 && in->has_devices && !is_writable(in, "/"))
+        r = dirs_add(&c, "/dev", "/dev");
     for (size_t i = 0; r == 0 && i < in->mounts_len; i++)
         if (is_volume(&in->mounts[i]))
             r = dirs_add(&c, in->mounts[i].destination, in->mounts[i].destination);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What of the files a guest sees, under which names, and what it cannot reach."""
 
+import itertools
 import os
 import stat
 import subprocess
@@ -11,6 +12,7 @@ from host import A, Case, bind, read, write
 GUESTS = ("core", "component")
 # The engine has no word for a read-only file system: it says EPERM of a folder, EIO of what lies in a writable one.
 READONLY = "Operation not permitted"
+FROM_CWD = {"paths_from": "working-directory"}
 
 
 class Places(Case):
@@ -129,7 +131,35 @@ class Links(Case):
         self.etc = sorted(os.listdir("/etc"))
 
 
+class Devices(Case):
+    def test_the_default_devices_work_in_every_kind_of_root(self):
+        orders = [f"assert_exists(file:/dev/{name})" for name in ("zero", "full", "random", "urandom", "tty")]
+        orders += ["write(lit:lost)to(file:/dev/null)", "append(lit:lost)to(file:/dev/null)", "write(file:/dev/null)to(stm:stdout)"]
+        for guest, rootfs, readonly in itertools.product(("obey", "obey-component"), (None, self.folder("rootfs")), (False, True)):
+            bundle = self.bundle(guest, *orders, rootfs=rootfs, user=(1000, 1000))
+            bundle.config["root"]["readonly"] = readonly
+            end = self.run_bundle(bundle)
+            self.assertEqual((end.code, "lost" in end.out.split()), (0, False), end)
+
+    def test_no_file_can_be_created_beside_them(self):
+        for rootfs, name in itertools.product((None, self.folder("rootfs")), ("stdout", "stderr", "full")):
+            end = self.run_guest("obey", f"write(lit:x)to(file:/dev/{name})", rootfs=rootfs)
+            self.assertEqual(end.code, 1, end)
+
+    def test_a_rule_that_denies_all_devices_leaves_them(self):
+        bundle = self.bundle("obey", "write(lit:x)to(file:/dev/null)", group="devices")
+        bundle.config["linux"]["resources"] = {"devices": [{"allow": False, "access": "rwm"}]}
+        self.assertEqual(self.run_bundle(bundle).code, 0)
+
+
 class WorkingDirectory(Case):
+    def test_it_does_not_replace_the_root(self):
+        for guest in ("obey", "obey-component"):
+            rootfs = self.folder(f"rootfs-{guest}")
+            write(f"{rootfs}/config", "outer")
+            end = self.run_guest(guest, "write(file:/config)to(file:/out)", rootfs=rootfs, cwd="/app")
+            self.assertEqual((end.code, read(f"{rootfs}/out"), os.listdir(f"{rootfs}/app")), (0, "outer", []))
+
     def test_relative_and_absolute_names_from_it(self):
         for guest in ("obey", "obey-component"):
             rootfs, data = self.folder(f"rootfs-{guest}"), self.folder(f"data-{guest}")
@@ -141,7 +171,7 @@ class WorkingDirectory(Case):
             orders = ["assert_value(file:here)is(lit:here)", "assert_value(file:sub/there)is(lit:there)",
                       "assert_value(file:/work/here)is(lit:here)", "assert_value(file:/etc/motd)is(lit:hi)",
                       "write(lit:n)to(file:new)", "write(lit:d)to(file:/data/new)"]
-            end = self.run_guest(guest, *orders, rootfs=rootfs, cwd="/work", mounts=[bind(data, "/data")])
+            end = self.run_guest(guest, *orders, rootfs=rootfs, cwd="/work", mounts=[bind(data, "/data")], **FROM_CWD)
             self.assertEqual(end.code, 0, end)
             self.assertEqual((read(f"{rootfs}/work/new"), read(f"{data}/new")), ("n", "d"))
 
@@ -157,7 +187,8 @@ class WorkingDirectory(Case):
 
     def test_it_is_made_if_missing(self):
         for more in ({}, {"rootfs": self.folder("rootfs")}):
-            end = self.run_guest("obey", "write(lit:x)to(file:x)", "assert_value(file:/work/deep/x)is(lit:x)", cwd="/work/deep", **more)
+            end = self.run_guest("obey", "write(lit:x)to(file:x)", "assert_value(file:/work/deep/x)is(lit:x)", cwd="/work/deep",
+                                 **more, **FROM_CWD)
             self.assertEqual(end.code, 0, end)
         self.assertEqual(read(f"{self.dir}/rootfs/work/deep/x"), "x")
 
@@ -173,7 +204,8 @@ class WorkingDirectory(Case):
         for folder, mode in (("work", 0o777), ("root", 0o700), ("secret", 0o000)):
             os.mkdir(f"{rootfs}/{folder}")
             os.chmod(f"{rootfs}/{folder}", mode)
-        end = self.run_guest("obey", "write(lit:x)to(file:x)", "assert_not_exists(file:/root/x)", rootfs=rootfs, cwd="/work", user=(1000, 1000))
+        end = self.run_guest("obey", "write(lit:x)to(file:x)", "assert_not_exists(file:/root/x)", rootfs=rootfs, cwd="/work",
+                             user=(1000, 1000), **FROM_CWD)
         self.assertEqual(end.code, 0, end)
         bundle = self.bundle("obey", rootfs=rootfs, cwd="/secret", user=(1000, 1000))
         self.assertIn("working directory /secret", self.refused_bundle(bundle))
@@ -237,12 +269,12 @@ class Out(Case):
                 self.assertIn("0 escapes", end.out)
             self.assertEqual(os.listdir(secrets), ["secret"])
 
-    def test_neither_proc_nor_devices(self):
+    def test_neither_proc_nor_other_devices(self):
         kernel = [{"destination": place, "type": kind, "source": kind}
                   for place, kind in (("/proc", "proc"), ("/sys", "sysfs"), ("/dev", "tmpfs"), ("/dev/pts", "devpts"), ("/dev/shm", "tmpfs"),
                                       ("/dev/mqueue", "mqueue"), ("/sys/fs/cgroup", "cgroup"))]
         end = self.run_guest("obey", *(f"assert_not_exists(file:{path})" for path in (
-            "/proc/self/status", "/proc/1/root", "/sys/kernel", "/dev/null", "/dev/shm", "/etc/passwd")), mounts=kernel)
+            "/proc/self/status", "/proc/1/root", "/sys/kernel", "/dev/mem", "/dev/shm", "/etc/passwd")), mounts=kernel)
         self.assertEqual(end.code, 0, end)
 
     def test_a_device_in_a_volume_is_no_device(self):
@@ -256,9 +288,9 @@ class Out(Case):
         c = self.started("sleep", mounts=[bind(data, "/data"), bind("/etc/hostname", "/etc/hostname", "ro")],
                          rootfs=self.folder("rootfs")).says("sleeping")
         lines = [line.split() for line in c.proc("mountinfo").splitlines()]
-        self.assertEqual(sorted(line[4] for line in lines), ["/", "/data", "/etc/hostname"])
+        self.assertEqual(sorted(line[4] for line in lines), ["/", "/data", "/dev", "/etc/hostname"])
         for line in lines:
-            for option in ("nosuid", "nodev", "noexec"):
+            for option in ("nosuid", "noexec") if line[4] == "/dev" else ("nosuid", "nodev", "noexec"):
                 self.assertIn(option, line[5].split(","))
         self.assertEqual([line[5].split(",")[0] for line in lines if line[4] == "/etc/hostname"], ["ro"])
         self.assertNotIn("shared:", c.proc("mountinfo"))

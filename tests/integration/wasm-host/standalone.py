@@ -49,6 +49,7 @@ class ByHand(Standalone):
         for name, cwd in (("bin/exit.wasm", "/app"), ("exit.wasm", "/app/bin"), ("app/bin/exit.wasm", "/app"), ("/link.wasm", "/"),
                           ("link.wasm", "/app"), ("./exit.wasm", "/app/bin"), ("../bin/exit.wasm", "/app/bin")):
             self.assertEqual(self.run_bundle(self.foreign(name, "5", cwd=cwd)).code, 5, (name, cwd))
+        self.assertEqual(self.run_bundle(self.foreign("exit.wasm", "5", env=["PATH=/bin:/app/bin"])).code, 5)
 
     def test_a_function(self):
         self.put("named")

@@ -66,7 +66,7 @@ struct one {
     const char *why;
     const char *artifact_type, *platform, *annotation, *of_image; /* "wasi/wasm"; a key; its value in the manifest */
     const char *of_pod;                                           /* its value in the pod */
-    const char *function;
+    const char *function, *cwd, *path;
     const char *volume; /* what the folder ends with that it is taken from; NULL: none */
     size_t dirs, first; /* how many of l0 …, and from which on */
     bool wanted, text, rootfs;
@@ -267,6 +267,8 @@ static void make_image(const struct one *c, bool tars, struct made *m)
         .variant = str_eq(c->annotation, VARIANT) ? c->of_pod : NULL,
         .handler = str_eq(c->annotation, HANDLER) ? c->of_pod : NULL,
         .args = { &c->arg, c->arg ? 1 : 0 },
+        .cwd = c->cwd,
+        .search_path = c->path,
         .text_format = c->text,
         .mounts = m->mounts,
         .mounts_len = ARRAY_LEN(m->mounts),
@@ -378,6 +380,30 @@ FACT(identities_are_permanent)
         make_image(cases[i].one, i > 0, &m);
         assert_int_equal(wasm_choose(&m.image, &m.ask, arena, &got, NULL), 0);
         assert_string_equal(got.identity, cases[i].identity);
+    }
+}
+
+FACT(a_relative_entry_point_is_found_as_in_runwasi)
+{
+    static const struct one cases[] = {
+        { "in the working directory", .arg = "./hello", .cwd = "/bin", .wasm = "/bin/hello" },
+        { "above it", .arg = "../bin/hello", .cwd = "/bin/", .wasm = "/bin/hello" },
+        { "a bare name there", .arg = "hello", .cwd = "/bin", .wanted = true, .wasm = "/bin/hello" },
+        { "in PATH", .arg = "hello#f", .path = "/junk::/bin", .wanted = true, .wasm = "/bin/hello", .function = "f" },
+        { "PATH comes first", .arg = "app.wasm", .path = "deep", .cwd = "/v", .wanted = true, .wasm = "/app.wasm",
+          .volume = "/w" },
+        { "a volume as the directory", .arg = "./app.wasm", .cwd = "/v", .wanted = true, .wasm = "/app.wasm",
+          .volume = "/v" },
+        { "the root comes last", .arg = "app.wasm", .cwd = "/bin", .wasm = "/l1/app.wasm" },
+        { "a native sidecar", .arg = "sh", .path = "/bin", .wanted = true },
+        { "no search for a native container", .arg = "hello", .path = "/bin" },
+        { "no search with a slash", .arg = "./hello", .path = "/bin", .cwd = "/a", .platform = "wasi/wasm",
+          .why = "./hello does not exist in /a" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct one one = cases[i];
+        one.layers[0] = TAR;
+        choose(&one, true);
     }
 }
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 set(private ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/backends/wasm)
-foreach(stem argv spec spin_placement)
+foreach(stem argv guest_settings spec spin_placement)
   oarsman_unit_test(test_${stem} LINK rt_wasm rt_bundle base_json wasm_host_parts INCLUDE ${private})
 endforeach()
 oarsman_unit_test(test_spin_search SOURCES ../wasm-artifact/tree.c LINK rt_wasm rt_bundle

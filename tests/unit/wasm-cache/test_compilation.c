@@ -57,3 +57,10 @@ FACT(a_failure_is_remembered_for_ten_times_as_long_as_it_took)
     assert_int_equal(compilation_retry_ms(3600000), 3600000);
     assert_int_equal(compilation_retry_ms(INT64_MAX), 3600000);
 }
+
+FACT(the_time_limit_grows_with_the_module_up_to_a_bound)
+{
+    assert_int_equal(compilation_deadline_ms(120000, 8 * MIB - 1), 120000);
+    assert_int_equal(compilation_deadline_ms(120000, 25 * MIB), 480000);
+    assert_int_equal(compilation_deadline_ms(120000, LIMIT_WASM_MODULE_BYTES), 1200000);
+}

@@ -66,12 +66,14 @@ FACT(with_the_root_as_cwd_the_guest_has_the_root_and_every_volume)
     check(&in, "/=/ /config=/config! /data=/data");
 }
 
-FACT(with_another_cwd_the_guest_has_it_and_every_directory_of_the_root)
+FACT(only_if_paths_start_at_the_cwd_the_guest_has_every_directory_of_the_root)
 {
     const struct view_mount mounts[] = { { .destination = "/data" }, { .destination = "/srv/deep/volume" } };
-    const struct view_dirs_input in = {
+    struct view_dirs_input in = {
         .root = fact_folder(), .cwd = "/work/sub", .mounts = mounts, .mounts_len = ARRAY_LEN(mounts)
     };
+    check(&in, ".=/work/sub /=/ /data=/data /srv/deep/volume=/srv/deep/volume");
+    in.paths = WASM_PATHS_CWD;
     check(
         &in,
         ".=/work/sub ./=/work/sub /=/ /data=/data /etc=/etc /link=/link /srv/deep/volume=/srv/deep/volume /tmp=/tmp /work=/work");
@@ -172,7 +174,7 @@ int failing_fstatat(int dirfd, const char *name, struct stat *st, int flags)
 FACT(a_transient_error_does_not_drop_a_directory)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(1 * MIB);
-    const struct view_dirs_input in = { .root = fact_folder(), .cwd = "/work" };
+    const struct view_dirs_input in = { .root = fact_folder(), .cwd = "/work", .paths = WASM_PATHS_CWD };
     const struct component_dir *dirs;
     struct err err = ERR_INIT;
     size_t len;

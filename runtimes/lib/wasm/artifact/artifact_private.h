@@ -40,7 +40,8 @@ int content_read(int fd, enum content *ret, struct err *err); /* Reads at the cu
 enum entry_name { ENTRY_PLAIN, ENTRY_WASM, ENTRY_WAT, ENTRY_NAME_NR }; /* The file extension decides. */
 
 struct entry {
-    const char *path;     /* the absolute path in the image, or "" */
+    const char *given;    /* the text before the first '#' */
+    const char *path;     /* its absolute path, or "". It is relative to the root until the file has been found. */
     const char *function; /* the text after the first '#', or NULL */
     enum entry_name name;
     bool bare; /* The name has no slash and no known extension, so a native program would be searched in PATH. */
@@ -74,3 +75,6 @@ enum { MERGED_ABSENT = 1 }; /* The path does not exist or is not a regular file.
  */
 int merged_open(const struct rt_strings *lower_dirs, const char *path, struct arena *arena, struct merged_file *ret,
                 struct err *err);
+/* The same for one of several paths that share the limit. *lookups counts their steps. */
+int merged_open_counted(const struct rt_strings *lower_dirs, const char *path, unsigned *lookups, struct arena *arena,
+                        struct merged_file *ret, struct err *err);

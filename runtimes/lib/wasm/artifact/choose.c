@@ -27,6 +27,7 @@ struct choosing {
     const struct wasm_ask *ask;
     struct arena *arena;
     struct entry entry;
+    unsigned lookups; /* see merged_open_counted() */
 };
 
 static int refuse_compiled(const char *what, struct err *err)
@@ -215,6 +216,10 @@ static int refuse_image(const struct choosing *c, enum verdict verdict, struct e
         return err_set(err, -EOPNOTSUPP, "the image is marked as WebAssembly, but its entry point %s is not a module",
                        path);
     default:
+        if (path[0] && c->entry.given[0] != '/')
+            return err_set(err, -EOPNOTSUPP,
+                           "the image is marked as WebAssembly, but its entry point %s does not exist in %s%s",
+                           c->entry.given, strchr(c->entry.given, '/') ? "" : "PATH or ", str_or(c->ask->cwd, "/"));
         return err_set(err, -EOPNOTSUPP, "the image is marked as WebAssembly, but its entry point%s%s does not exist",
                        path[0] ? " " : "", path);
     }
@@ -245,12 +250,12 @@ static const struct rt_mount *mount_over(const struct wasm_ask *ask, const char 
 }
 
 /* False: no room. ret stays where it is: dirs may point into it. */
-static bool place_of_entry(const struct choosing *c, struct place *ret)
+static bool place_of_entry(const struct choosing *c, const char *entry, struct place *ret)
 {
-    AUTO(free) char *path = path_clean(c->entry.path);
+    AUTO(free) char *path = path_clean(entry);
     size_t len;
     const struct rt_mount *mount = mount_over(c->ask, path, &len);
-    *ret = (struct place){ .dirs = c->image->lower_dirs, .path = c->entry.path };
+    *ret = (struct place){ .dirs = c->image->lower_dirs, .path = entry };
     if (!mount)
         return true;
     const char *source = mount->host_path, *name = strrchr(source, '/');
@@ -261,16 +266,43 @@ static bool place_of_entry(const struct choosing *c, struct place *ret)
     return ret->volume && ret->path;
 }
 
-static int read_file_of(const struct place *place, struct arena *arena, struct merged_file *ret,
+static int read_file_of(struct choosing *c, const struct place *place, struct merged_file *ret,
                         enum content *ret_content, struct err *err)
 {
-    int rc = merged_open(&place->dirs, place->path, arena, ret, err);
+    int rc = merged_open_counted(&place->dirs, place->path, &c->lookups, c->arena, ret, err);
     *ret_content = CONTENT_ABSENT;
     if (rc != 0)
         return rc < 0 ? rc : 0;
     rc = content_read(ret->fd, ret_content, err);
     (void)close(ret->fd);
     return rc < 0 ? err_wrap(err, "%s", ret->path) : 0;
+}
+
+/* A container that is not declared as WebAssembly costs no search of PATH for its program, and no access to a volume.
+ * *ret_content is not changed if no file is found. */
+static int find_entry_point(struct choosing *c, bool declared, struct place *ret_place, struct merged_file *ret_file,
+                            enum content *ret_content, struct err *err)
+{
+    if (!c->entry.path[0] || (c->entry.bare && !declared))
+        return 0;
+    AUTO(strv_free) char **paths = wasm_entry_paths(c->entry.given, str_or(c->ask->cwd, "/"), c->ask->search_path);
+    for (char **each = paths; *each; each++) {
+        const char *path = arena_strdup(c->arena, *each);
+        enum content content;
+        if (!path || !place_of_entry(c, path, ret_place))
+            return no_room(err);
+        if (ret_place->volume && !declared)
+            continue;
+        int rc = read_file_of(c, ret_place, ret_file, &content, err);
+        if (rc < 0)
+            return rc;
+        if (content != CONTENT_ABSENT) {
+            c->entry.path = path;
+            *ret_content = content;
+            break;
+        }
+    }
+    return 0;
 }
 
 static const char *file_identity(const struct wasm_image *image, const struct merged_file *file, struct arena *arena)
@@ -309,12 +341,12 @@ static int take_file(const struct choosing *c, const struct place *place, const 
 }
 
 /* Positive: there is none. */
-static int choose_plugin(const struct choosing *c, struct wasm_choice *ret, struct err *err)
+static int choose_plugin(struct choosing *c, struct wasm_choice *ret, struct err *err)
 {
     const struct place last = { { c->image->lower_dirs.items, c->image->lower_dirs.len ? 1 : 0 }, PLUGIN, NULL };
     struct merged_file file;
     enum content content;
-    int rc = read_file_of(&last, c->arena, &file, &content, err);
+    int rc = read_file_of(c, &last, &file, &content, err);
     if (rc < 0)
         return rc;
     if (content == CONTENT_ABSENT)
@@ -341,24 +373,19 @@ static int choose_spin_manifest(const struct choosing *c, struct wasm_choice *re
     return 0;
 }
 
-static int choose_file(const struct choosing *c, struct wasm_choice *ret, struct err *err)
+static int choose_file(struct choosing *c, struct wasm_choice *ret, struct err *err)
 {
     bool plugin;
     enum declared declared = declared_by(c, &plugin);
     enum content content = CONTENT_ABSENT;
     struct merged_file file = { .fd = -1 };
-    struct place place;
-    int rc = 0;
-    if (!place_of_entry(c, &place))
-        return no_room(err);
+    struct place place = { .volume = NULL };
     if (declared != DECLARED_NOT && c->image->lower_dirs.len == 0 && c->image->layers_len > 0)
         return err_set(err, -EOPNOTSUPP,
                        "the image is an artifact without a root file system, and its layer of type %s is "
                        "not a known WebAssembly layer",
                        str_or(c->image->layers[0].media_type, "(none)"));
-    if (c->entry.path[0] && (!c->entry.bare || declared == DECLARED_BY_IMAGE) &&
-        (!place.volume || declared != DECLARED_NOT))
-        rc = read_file_of(&place, c->arena, &file, &content, err);
+    int rc = find_entry_point(c, declared != DECLARED_NOT, &place, &file, &content, err);
     if (rc < 0 && declared != DECLARED_NOT)
         return rc; /* otherwise the native backend meets the same error, and reports it */
     err_clear(err);
@@ -383,7 +410,7 @@ static int choose_file(const struct choosing *c, struct wasm_choice *ret, struct
 int wasm_choose(const struct wasm_image *image, const struct wasm_ask *ask, struct arena *arena,
                 struct wasm_choice *ret, struct err *err)
 {
-    struct choosing c = { image, ask, arena, { .path = "" } };
+    struct choosing c = { image, ask, arena, { .path = "" }, 0 };
     if (!entry_of(&ask->args, arena, &c.entry))
         return no_room(err);
     int rc = choose_layer(&c, ret, err);
@@ -500,7 +527,7 @@ bool entry_of(const struct rt_strings *args, struct arena *arena, struct entry *
 {
     const char *arg = args->len ? str_or(args->items[0], "") : "";
     size_t len = strcspn(arg, "#");
-    const char *slash = arg[0] == '/' || len == 0 ? "" : "/"; /* taken from the root: the only directory known here */
+    const char *slash = arg[0] == '/' || len == 0 ? "" : "/";
     const char *function = arg[len] && arg[len + 1] ? arena_strdup(arena, arg + len + 1) : NULL;
     const char *path = arena_printf(arena, "%s%.*s", slash, (int)len, arg);
     if (!path || (arg[len] && arg[len + 1] && !function))
@@ -509,6 +536,7 @@ bool entry_of(const struct rt_strings *args, struct arena *arena, struct entry *
                            : str_has_suffix(path, ".wat") ? ENTRY_WAT
                                                           : ENTRY_PLAIN;
     *ret = (struct entry){
+        .given = path + strlen(slash),
         .path = path,
         .function = function,
         .name = name,

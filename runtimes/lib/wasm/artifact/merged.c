@@ -223,12 +223,12 @@ static int merged_step(struct walk *w, struct arena *arena, struct merged_file *
     return rc == 0 ? STEP_ON : rc;
 }
 
-int merged_open(const struct rt_strings *lower_dirs, const char *path, struct arena *arena, struct merged_file *ret,
-                struct err *err)
+int merged_open_counted(const struct rt_strings *lower_dirs, const char *path, unsigned *lookups, struct arena *arena,
+                        struct merged_file *ret, struct err *err)
 {
     AUTO(walk_free) struct walk *w = NEW(struct walk);
     size_t len = strlen(path);
-    *w = (struct walk){ .lower_dirs = lower_dirs, .count = lower_dirs->len };
+    *w = (struct walk){ .lower_dirs = lower_dirs, .count = lower_dirs->len, .lookups = *lookups };
     if (len >= sizeof(w->rest))
         return MERGED_ABSENT;
     memcpy(w->rest, path, len + 1);
@@ -242,5 +242,13 @@ int merged_open(const struct rt_strings *lower_dirs, const char *path, struct ar
     int rc = STEP_ON;
     while (rc == STEP_ON)
         rc = merged_step(w, arena, ret, err);
+    *lookups = w->lookups;
     return rc;
+}
+
+int merged_open(const struct rt_strings *lower_dirs, const char *path, struct arena *arena, struct merged_file *ret,
+                struct err *err)
+{
+    unsigned lookups = 0;
+    return merged_open_counted(lower_dirs, path, &lookups, arena, ret, err);
 }

@@ -180,6 +180,7 @@ struct compilation {
     char *group;                                             /* control group; NULL: the caller's */
     uint64_t oom_kills;                                      /* in that group, before */
     enum wasm_role role;
+    int64_t deadline_ms; /* for this module's size */
     int module_fd, out_fd, description_fd;
     struct entry_temp code;
 };
@@ -208,6 +209,8 @@ struct compiler_end {
 /* The meaning of the compiler's end, in words for the user who supplied the module. Pure. 0: compiled; -ETIMEDOUT,
  * -ENOMEM; -EINVAL: the module's fault; -ENOSPC; -EIO: the compiler's. */
 int compilation_result(const struct compiler_end *end, struct err *err);
+/* Returns the time limit for a module of that size. Pure. */
+int64_t compilation_deadline_ms(int64_t base_ms, uint64_t module_bytes);
 /* How long a failed compilation is remembered: ten times as long as it took, within bounds. Pure. */
 int64_t compilation_retry_ms(int64_t took_ms);
 

@@ -17,8 +17,9 @@
 #include "bundle/layers.h"
 #include "cache_private.h"
 
-#define RETRY_MIN_MS ((int64_t)10 * 1000)
-#define RETRY_MAX_MS ((int64_t)3600 * 1000)
+#define RETRY_MIN_MS        ((int64_t)10 * 1000)
+#define RETRY_MAX_MS        ((int64_t)3600 * 1000)
+#define DEADLINE_STEP_BYTES (8 * MIB)
 enum { DESCRIPTION_FD = 3, PIDS_MAX = 64, RETRY_FACTOR = 10, LINE_MAX_BYTES = 900 };
 
 void compilation_init(struct compilation *c, const struct cache_settings *s, const char *group)
@@ -73,6 +74,7 @@ int compilation_prepare(struct compilation *c, struct err *err)
     if ((uint64_t)st.st_size > LIMIT_WASM_MODULE_BYTES)
         return err_set(err, -E2BIG, "module is larger than %llu MiB", LIMIT_WASM_MODULE_BYTES / MIB);
     c->module_fd = TAKE_FD(fd);
+    c->deadline_ms = compilation_deadline_ms(s->deadline_ms, (uint64_t)st.st_size);
 
     rc = c->group ? rt_cgroup_make(s->cgroups, c->group, &limits, err) : 0;
     if (rc < 0)
@@ -135,7 +137,7 @@ static void compilation_launch_done(struct launch *l)
 
 int compilation_start(struct compilation *c, struct proc *p, struct err *err)
 {
-    struct proc_opts opts = { .deadline_ms = c->settings->deadline_ms, .capture_error = true };
+    struct proc_opts opts = { .deadline_ms = c->deadline_ms, .capture_error = true };
     struct launch l;
     launch_init(&l, c);
     effect("wasm.compile");
@@ -151,7 +153,7 @@ int compilation_run(struct compilation *c, struct entry *ret, struct err *err)
     struct launch l;
     launch_init(&l, c);
     effect("wasm.compile");
-    int rc = proc_run(&l.spec, c->settings->deadline_ms, NULL, &output, &exit, err);
+    int rc = proc_run(&l.spec, c->deadline_ms, NULL, &output, &exit, err);
     compilation_launch_done(&l);
     return rc == 0 ? compilation_finish(c, &exit, buf_str(&output), ret, err) : rc;
 }
@@ -168,7 +170,7 @@ int compilation_finish(struct compilation *c, const struct proc_exit *exit, cons
         .error_output = error_output,
         .out_of_memory = exit->signal && oom_kills(c) > c->oom_kills,
         .memory_max_bytes = c->settings->memory_max_bytes,
-        .deadline_ms = c->settings->deadline_ms,
+        .deadline_ms = c->deadline_ms,
     };
     struct wasm_description d;
     enum wasm_kind kind;
@@ -214,6 +216,12 @@ int compilation_result(const struct compiler_end *end, struct err *err)
     if (len == 0)
         return err_set(err, -EIO, "the compiler failed with exit code %d", end->exit.code);
     return err_set(err, strstr(output, "No space left") ? -ENOSPC : -EINVAL, "%.*s", shown, output);
+}
+
+int64_t compilation_deadline_ms(int64_t base_ms, uint64_t module_bytes)
+{
+    const uint64_t factor = 1 + module_bytes / DEADLINE_STEP_BYTES;
+    return base_ms * (factor < WASM_COMPILE_FACTOR_MAX ? (int64_t)factor : WASM_COMPILE_FACTOR_MAX);
 }
 
 int64_t compilation_retry_ms(int64_t took_ms)

@@ -287,6 +287,14 @@ void task_remove_entry(struct wasm_cache *c, const char *key)
     task_submit(new_task(c, key), TASK_REMOVE, WORKER_DISK, task_run_remove, remove_done);
 }
 
+struct wasm_cache_progress wasm_cache_wait_progress(const struct wasm_cache_wait *w)
+{
+    const struct task *t = w->task;
+    return (struct wasm_cache_progress){ .queued = t && t->state == TASK_QUEUE,
+                                         .deadline_ms = t && t->state == TASK_COMPILE ? t->compilation.deadline_ms
+                                                                                      : 0 };
+}
+
 void task_left(struct task *t)
 {
     if (t->state == TASK_QUEUE && list_empty(&t->waits))

@@ -22,17 +22,26 @@ static bool parse_listen_host(const char *text, size_t len, struct spin_listen *
     return ip_len > 0;
 }
 
-int spin_listen_read(const struct rt_strings *env, struct spin_listen *ret, struct err *err)
+bool spin_listen_parse(const char *text, struct spin_listen *ret)
 {
-    const char *text = str_or(wasm_env_get(env->items, env->len, LISTEN_VARIABLE), ""), *colon = strrchr(text, ':');
+    const char *colon = strrchr(text, ':');
     struct spin_listen parsed = { .port = 0 };
     int64_t port = 0;
 
     if (*text && (!colon || str_to_i64(colon + 1, 1, UINT16_MAX, &port) < 0 ||
                   !parse_listen_host(text, (size_t)(colon - text), &parsed)))
-        return err_set(err, -EINVAL, LISTEN_VARIABLE ": \"%s\" is not an IP address and a port, such as 0.0.0.0:80",
-                       text);
+        return false;
     parsed.port = (uint16_t)port;
     *ret = parsed;
+    return true;
+}
+
+int spin_listen_read(const struct rt_strings *env, struct spin_listen *ret, struct err *err)
+{
+    const char *text = str_or(wasm_env_get(env->items, env->len, LISTEN_VARIABLE), "");
+
+    if (!spin_listen_parse(text, ret))
+        return err_set(err, -EINVAL, LISTEN_VARIABLE ": \"%s\" is not an IP address and a port, such as 0.0.0.0:80",
+                       text);
     return 0;
 }

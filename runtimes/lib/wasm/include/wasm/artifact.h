@@ -38,6 +38,7 @@ struct wasm_ask {
     const char *variant;           /* annotation module.wasm.image/variant of the pod; NULL: none */
     const char *handler;           /* annotation run.oci.handler of the pod; NULL: none */
     struct rt_strings args;        /* what would be run: command and arguments with the image's own; may be empty */
+    const char *cwd, *search_path; /* for a relative first argument; NULL: "/", and no PATH */
     bool text_format;              /* .wat is accepted */
     const struct rt_mount *mounts; /* the container's: they hide the image's files at their paths */
     size_t mounts_len;

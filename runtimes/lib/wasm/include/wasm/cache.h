@@ -32,7 +32,7 @@ struct wasm_cache_config {
     struct rt_cgroups *cgroups; /* borrowed until free; NULL: the helper stays in the caller's group */
     const char *cgroup;         /* above the groups of the helpers, one each; NULL: "/oarsman-compile" */
     uint64_t memory_max_bytes;  /* of one compilation; 0: LIMIT_WASM_COMPILE_BYTES */
-    int64_t deadline_ms;        /* of one; 0: LIMIT_WASM_COMPILE_MS */
+    int64_t deadline_ms;        /* of one, for each 8 MiB of its module; 0: LIMIT_WASM_COMPILE_MS */
     bool text_format;
 };
 /* Sweeps unfinished files of earlier processes, and entries of other engine versions. Blocking: at start. config is
@@ -73,6 +73,11 @@ struct wasm_cache_wait;
 struct wasm_cache_wait *wasm_cache_get(struct wasm_cache *c, const struct wasm_cache_request *req, wasm_cache_fn done,
                                        void *user);
 void wasm_cache_wait_cancel(struct wasm_cache_wait *w); /* done() does not come; the compilation goes on for others */
+struct wasm_cache_progress {
+    bool queued;         /* The module waits until others have been compiled. */
+    int64_t deadline_ms; /* the time limit of its compilation, if that is running; otherwise 0 */
+};
+struct wasm_cache_progress wasm_cache_wait_progress(const struct wasm_cache_wait *w);
 
 /* Removes entries for whose identity used() is false: with unlink, so that running guests go on. */
 void wasm_cache_collect(struct wasm_cache *c, bool (*used)(void *user, const char *identity), void *user);

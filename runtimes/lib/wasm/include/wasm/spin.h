@@ -79,6 +79,8 @@ struct spin_listen {
     char address[INET6_ADDRSTRLEN]; /* It is empty for all addresses. */
     uint16_t port;                  /* It is 0 if the variable is not set. */
 };
+/* Parses "ADDRESS:PORT" or "". */
+bool spin_listen_parse(const char *text, struct spin_listen *ret);
 /* Parses SPIN_HTTP_LISTEN_ADDR. */
 int spin_listen_read(const struct rt_strings *env, struct spin_listen *ret, struct err *err);
 

@@ -13,9 +13,17 @@ enum wasm_kind {
 const char *wasm_kind_name(enum wasm_kind kind);            /* "core", "command", "http". Pure */
 int wasm_kind_parse(const char *name, enum wasm_kind *ret); /* 0, -EINVAL. Pure */
 
+/* Returns the absolute paths that an entry point can mean, in the order in which to try them. As in runwasi, a name
+ * without a slash is searched in search_path, which may be NULL, and then in cwd. The root is the last resort for every
+ * relative name. The caller calls strv_free(). Pure */
+char **wasm_entry_paths(const char *name, const char *cwd, const char *search_path);
+
 #define WASM_STORES "/.spin" /* in the guest's files: those of its key-value and SQLite stores */
 
 #define WASM_MAX_REQUESTS_MAX 2048
+
+/* The time limit of a compilation grows with the module, up to this factor: padding must not buy hours. */
+#define WASM_COMPILE_FACTOR_MAX 10
 
 /* ---- annotations of a pod that this backend reads (from struct rt_container_config.annotations) ---- */
 #define WASM_POD_VARIANT "module.wasm.image/variant" /* compat, compat-smart */
@@ -27,6 +35,11 @@ int wasm_kind_parse(const char *name, enum wasm_kind *ret); /* 0, -EINVAL. Pure 
 #define WASM_POD_VOLUMES      "wasm.oarsman.dev/component-volumes" /* of a Spin application: "api=data, api=/etc/db" */
 #define WASM_POD_SLEEP_AFTER  "wasm.oarsman.dev/sleep-after"       /* a duration: "60s"; of a RuntimeClass, too */
 #define WASM_POD_SCALEDOWN    "zeropod.ctrox.dev/scaledown-duration" /* zeropod's, with the same meaning; ours wins */
+/* wasi-libc sends the same request for "x" and "/x". This annotation selects the directory that both refer to. The
+ * default is the root, as in runwasi, unless the working directory is in a volume, where the guest keeps its data. */
+#define WASM_POD_PATHS  "wasm.oarsman.dev/paths-from"
+#define WASM_PATHS_ROOT "root"
+#define WASM_PATHS_CWD  "working-directory"
 /* Krustlet's, with the same meaning; ours win. */
 #define WASM_POD_KRUSTLET_ALLOWED_DOMAINS "alpha.wasi.krustlet.dev/allowed-domains"
 #define WASM_POD_KRUSTLET_MAX_REQUESTS    "alpha.wasi.krustlet.dev/max-concurrent-requests"
@@ -40,8 +53,9 @@ int wasm_kind_parse(const char *name, enum wasm_kind *ret); /* 0, -EINVAL. Pure 
 #define WASM_BUNDLE_ALLOWED_HOSTS   "dev.oarsman.wasm.allowed-hosts" /* as above; absent: all */
 #define WASM_BUNDLE_MAX_OUTBOUND    "dev.oarsman.wasm.max-outbound-requests"
 #define WASM_BUNDLE_MAX_REQUESTS    "dev.oarsman.wasm.max-concurrent-requests"
-#define WASM_BUNDLE_ADDRESS         "dev.oarsman.wasm.address"   /* the IP address to listen on; absent: all */
-#define WASM_BUNDLE_DATABASES       "dev.oarsman.wasm.databases" /* "1": a module imports Redis, PostgreSQL or MySQL */
+#define WASM_BUNDLE_PATHS           "dev.oarsman.wasm.paths-from" /* as above */
+#define WASM_BUNDLE_ADDRESS         "dev.oarsman.wasm.address"    /* the IP address to listen on; absent: all */
+#define WASM_BUNDLE_DATABASES       "dev.oarsman.wasm.databases"  /* "1": a module imports Redis, PostgreSQL or MySQL */
 #define WASM_BUNDLE_SLEEP_AFTER     "dev.oarsman.wasm.sleep-after" /* milliseconds, of an http handler; absent: never */
 #define WASM_BUNDLE_TERMINATION_LOG "dev.oarsman.wasm.termination-log" /* path in the container */
 #define WASM_BUNDLE_MOUNT_NS \
