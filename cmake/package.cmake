@@ -67,7 +67,8 @@ endforeach()
 install(FILES LICENSE DESTINATION share/doc/oarsman-kubelet COMPONENT kubelet EXCLUDE_FROM_ALL RENAME copyright)
 install(FILES LICENSE DESTINATION share/doc/oarsman RENAME copyright)
 install(FILES manifests/node/config.yaml manifests/node/kube-bench.yaml DESTINATION share/doc/oarsman/examples)
-install(DIRECTORY manifests/cluster manifests/kind DESTINATION share/doc/oarsman/examples PATTERN "*.deb" EXCLUDE)
+install(DIRECTORY manifests/cluster manifests/kind manifests/shims DESTINATION share/doc/oarsman/examples
+  PATTERN "*.deb" EXCLUDE)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_VERSION from-build)

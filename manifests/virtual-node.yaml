@@ -91,7 +91,7 @@ spec:
 apiVersion: node.k8s.io/v1
 kind: RuntimeClass
 metadata:
-  name: wasm
+  name: oarsman-wasm
 handler: wasm
 scheduling:
   nodeSelector:

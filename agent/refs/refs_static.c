@@ -53,19 +53,26 @@ static struct k8s_object *refs_static_find(const struct refs_static *r, const ch
     return NULL;
 }
 
+/* An undefined class has the handler of its own name, except for those of manifests/cluster/runtimeclass.yaml. */
+static const char *implied_handler(const char *class_name)
+{
+    return str_eq(class_name, "oarsman-wasm") ? "wasm" : str_eq(class_name, "oarsman-spin") ? "spin" : class_name;
+}
+
 const char *refs_static_handler(const struct refs_static *r, const char *class_name)
 {
     const struct k8s_runtime_class *class =
         K8S_OBJECT_AS(refs_static_find(r, NULL, REFERENCE_RUNTIME_CLASS, class_name), k8s_runtime_class);
 
-    return class ? class->handler : class_name;
+    return class ? class->handler : implied_handler(class_name);
 }
 
 static struct k8s_object *class_like_its_handler(const char *name)
 {
-    const struct k8s_runtime_class class = {
-        .kind = "RuntimeClass", .api_version = "node.k8s.io/v1", .metadata = { .name = name }, .handler = name
-    };
+    const struct k8s_runtime_class class = { .kind = "RuntimeClass",
+                                             .api_version = "node.k8s.io/v1",
+                                             .metadata = { .name = name },
+                                             .handler = implied_handler(name) };
     struct k8s_object *ret = NULL;
 
     (void)k8s_object_new(&k8s_runtime_class_type, &class, NULL, &ret, NULL); /* too large: there is none */

@@ -28,5 +28,8 @@ placement:
 # Further flags of the agent.
 extraArgs: []
 
-# Whether to install the RuntimeClasses wasm, wasmtime and wasmtime-spin-v2. Set it to false if the cluster has them.
+# Whether to install the RuntimeClasses oarsman-wasm and oarsman-spin. Set it to false if the cluster has them.
 runtimeClasses: true
+# Whether to install them also as wasm, wasmtime and wasmtime-spin-v2, the names that runwasi and SpinKube use. By default,
+# the release keeps those that it already has and adds none.
+shimClasses: null

@@ -2,7 +2,7 @@
 # Two admission policies with which the API server (1.36 or newer) changes pods when they are created. docs/joining.md and
 # docs/scheduling.md explain when to use them.
 #
-# A pod with the label oarsman.dev/wasm=true gets the RuntimeClass "wasm", and by it the selector and the tolerations that
+# A pod with the label oarsman.dev/wasm=true gets the RuntimeClass "oarsman-wasm", and by it the selector and the tolerations that
 # bring it to a node which runs WebAssembly.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
@@ -20,7 +20,7 @@ spec:
   mutations:
     - patchType: ApplyConfiguration
       applyConfiguration:
-        expression: 'Object{spec: Object.spec{runtimeClassName: "wasm"}}'
+        expression: 'Object{spec: Object.spec{runtimeClassName: "oarsman-wasm"}}'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicyBinding

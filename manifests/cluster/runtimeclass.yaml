@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# Runtime classes: a pod that says "runtimeClassName: wasm" is run as WebAssembly, and comes to a node that can do that.
+# A pod with one of these classes runs as WebAssembly on an oarsman node. The names differ from those of runwasi and
+# SpinKube, so the classes can be added to any cluster.
 #
-# "handler" is what a node calls it (wasm.handlers of its configuration). "scheduling" is added to every pod of the class
-# when it is created: the selector finds the nodes by the label that each gives itself for each of its handlers, and the
-# tolerations let the pods pass the taints with which oarsman nodes register. So the pods themselves need none of it.
+# "handler" is an entry of the node's setting wasm.handlers. The API server adds "scheduling" to each pod of the class: the
+# selector matches the label that a node has for each handler, and the tolerations match the taints of oarsman nodes.
 apiVersion: node.k8s.io/v1
 kind: RuntimeClass
 metadata:
-  name: wasm
+  name: oarsman-wasm
 handler: wasm
 scheduling:
   nodeSelector:
@@ -16,24 +16,10 @@ scheduling:
     - { key: oarsman.dev/node, operator: Exists }
     - { key: kubernetes.io/arch, operator: Equal, value: wasm32-wasi } # nodes that are there for Krustlet's manifests
 ---
-# The name that manifests written for containerd's Wasm shims ask for.
 apiVersion: node.k8s.io/v1
 kind: RuntimeClass
 metadata:
-  name: wasmtime
-handler: wasm
-scheduling:
-  nodeSelector:
-    node.oarsman.dev/runtime-wasm: "true"
-  tolerations:
-    - { key: oarsman.dev/node, operator: Exists }
-    - { key: kubernetes.io/arch, operator: Equal, value: wasm32-wasi }
----
-# The class that SpinKube gives to a SpinApp.
-apiVersion: node.k8s.io/v1
-kind: RuntimeClass
-metadata:
-  name: wasmtime-spin-v2
+  name: oarsman-spin
 handler: spin
 scheduling:
   nodeSelector:

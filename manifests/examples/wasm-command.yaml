@@ -8,7 +8,7 @@ kind: Pod
 metadata:
   name: wasm-command
 spec:
-  runtimeClassName: wasm # brings the pod to a node that runs WebAssembly; "play" takes it for the handler's name
+  runtimeClassName: oarsman-wasm # brings the pod to a node that runs WebAssembly
   restartPolicy: Never
   containers:
     - name: hello

@@ -17,7 +17,7 @@ spec:
         # Where the handler may send requests of its own; without this line: anywhere.
         wasm.oarsman.dev/allowed-hosts: '["api.example.com", "*.internal.example.com:8443"]'
     spec:
-      runtimeClassName: wasm
+      runtimeClassName: oarsman-wasm
       containers:
         - name: handler
           image: 127.0.0.1:5000/http-wasm:1

@@ -12,7 +12,7 @@ foreach(behaviour workloads logs metrics autoscaling streaming restart probes ho
     image-access image-sources network-policies pod-certificates rotation skew volume-changes
     extensions pinning wasm-pinning health hung-mounts stale-mounts storage-limits
     admission cgroups resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
-    wasm-formats wasm-mixed wasm-http wasm-sdks wasm-attack wasm-workloads address autonomy offline-network)
+    wasm-formats wasm-mixed wasm-http wasm-sdks wasm-spinkube wasm-attack wasm-workloads address autonomy offline-network)
   add_test(NAME cluster_${behaviour} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
   set_tests_properties(cluster_${behaviour} PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
     ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)

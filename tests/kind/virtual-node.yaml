@@ -43,7 +43,7 @@ spec:
   template:
     metadata: {labels: {app: wasm, inner: "true"}}
     spec:
-      runtimeClassName: wasm
+      runtimeClassName: oarsman-wasm
       containers:
       - name: handler
         image: hello:1

@@ -10,7 +10,7 @@ begin_wasm() { # as begin; the guests are there, and the runtime classes are the
 	# A component with an interpreter can take longer than the default limit to compile while other tests run.
 	[[ ${OARSMAN_OWN-} == *wasm:* ]] || export OARSMAN_OWN=$'wasm: {compileTimeout: 10m}\n'${OARSMAN_OWN-}
 	begin "$@"
-	k apply -f "$tests/../manifests/cluster/runtimeclass.yaml" >/dev/null
+	k apply -f "$tests/../manifests/cluster/runtimeclass.yaml" -f "$tests/../manifests/shims/runtimeclass.yaml" >/dev/null
 }
 
 # push FORM GUEST [NAME [OPTION...]] : the guest as an image of that form (tests/support/wasm-image), NAME-wasm:1
