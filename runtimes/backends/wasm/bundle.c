@@ -383,8 +383,8 @@ static void on_application(void *user, const struct err *err, const struct appli
     q->spec.application = &app->app;
     q->spec.kind = app->kind;
     q->spec.port = q->spec.port ? q->spec.port : SPIN_PORT_DEFAULT;
-    if (app->kind == WASM_COMMAND)
-        set_arguments(q, app->parts[0].id);
+    if (app->app.command)
+        set_arguments(q, app->app.command);
     if (app->app.parts.len > 0)
         compile_modules(q, q->app.modules, app->app.parts.len);
     else

@@ -162,7 +162,7 @@ static int input_to_component(struct buf *module, enum wasm_role role, struct er
     int rc = 0;
     if (role == WASM_ROLE_PLAIN || wasm_format(module->data, module->len) != WASM_FORMAT_MODULE)
         return 0;
-    if (!convert_to_component(&input, role != WASM_ROLE_SPIN_HTTP, &output))
+    if (!convert_to_component(&input, wasm_role_is_command(role), &output))
         rc = conversion_error(&output, "module cannot be converted to a component: ", err);
     buf_clear(module);
     if (rc == 0 && buf_receive(module, output.data, output.size) < 0)
@@ -201,11 +201,12 @@ static bool is_all_types(const wasmtime_component_instance_type_t *instance, con
     return all;
 }
 
-static bool is_needed(const wasmtime_component_type_t *type, const wasm_engine_t *engine, const char *import)
+static bool is_needed(const wasmtime_component_type_t *type, const wasm_engine_t *engine,
+                      const struct wasm_name *import)
 {
     wasmtime_component_item_t item;
-    if (!wasmtime_component_type_import_get(type, engine, import, strlen(import), &item))
-        return true;
+    if (!wasmtime_component_type_import_get(type, engine, import->name, strlen(import->name), &item))
+        return import->sort != WASM_SORT_TYPE; /* The engine lists an imported type only if it is a resource. */
     bool needed = item.kind != WASMTIME_COMPONENT_ITEM_COMPONENT_INSTANCE ||
                   !is_all_types(item.of.component_instance, engine);
     wasmtime_component_item_delete(&item);
@@ -219,7 +220,7 @@ static int check_doubtful(const wasmtime_component_t *component, const wasm_engi
     struct wasm_names missing = { items, 0 };
     wasmtime_component_type_t *type = wasmtime_component_type(component);
     for (size_t i = 0; i < doubtful->len; i++)
-        if (is_needed(type, engine, doubtful->items[i].name))
+        if (is_needed(type, engine, &doubtful->items[i]))
             items[missing.len++] = doubtful->items[i];
     wasmtime_component_type_delete(type);
     return missing.len ? wasm_imports_refuse(&missing, err) : 0;
@@ -301,7 +302,8 @@ static int check_imports(const struct wasm_scan *scan, struct arena *arena, stru
     certain.items = items;
     doubtful.items = items + missing.len;
     for (size_t i = 0; i < missing.len; i++)
-        if (missing.items[i].sort == WASM_SORT_INSTANCE && !str_has_prefix(missing.items[i].name, "wasi:"))
+        if (missing.items[i].sort == WASM_SORT_TYPE ||
+            (missing.items[i].sort == WASM_SORT_INSTANCE && !str_has_prefix(missing.items[i].name, "wasi:")))
             items[missing.len + doubtful.len++] = missing.items[i];
         else
             items[certain.len++] = missing.items[i];

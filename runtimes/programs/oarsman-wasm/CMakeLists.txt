@@ -35,7 +35,7 @@ add_library(wasm_host_static STATIC ${objects}) # the linker takes only what is 
 
 function(wasm_host_program name with_databases)
   oarsman_program(${name}
-    SOURCES confine.c create.c databases.c doorkeeper.c engine.c guest.c main.c module.c
+    SOURCES confine.c create.c databases.c doorkeeper.c engine.c guest.c main.c module.c triggers.c
     LINK wasm_engine_config)
   foreach(part ${parts})
     target_include_directories(${name} PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)

@@ -48,6 +48,8 @@ static bool needs_databases(const struct bundle *b)
 {
     if (!b->application && !b->artifact)
         return true; /* The module is not compiled yet, so its imports are unknown. */
+    if (triggers_needed(b))
+        return true;
     if (b->application && may_configure_redis(&b->config))
         return true;
     return json_map_get(&b->config.annotations, WASM_BUNDLE_DATABASES) && permits_databases(b);

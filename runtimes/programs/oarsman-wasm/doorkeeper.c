@@ -18,7 +18,6 @@
 enum {
     WAITING_MAX = 16, /* The handler wakes when this many connections are open without having sent data. */
     HEAD_BYTES = 4096,
-    TERMINATED = 128 + SIGTERM,
 };
 
 struct idle_listener {
@@ -110,7 +109,7 @@ static void sleep_until_request(struct idle_listener *listener)
         if ((ready > 0 && idle_listener_dispatch(listener)) || (ready == 0 && listener->len > 1))
             return;
         if (ready == 0)
-            _exit(TERMINATED);
+            _exit(0);
     }
 }
 
@@ -127,7 +126,7 @@ static void await_child(pid_t child, const sigset_t *signals)
     }
     if (WIFSIGNALED(status))
         _exit(128 + WTERMSIG(status));
-    if (WEXITSTATUS(status) != 0)
+    if (WEXITSTATUS(status) != COMPONENT_IDLE)
         _exit(WEXITSTATUS(status));
 }
 
@@ -156,7 +155,7 @@ void doorkeeper(struct component_socket *socket)
     }
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != self)
-        _exit(TERMINATED);
+        _exit(0);
     (void)signal(SIGTERM, SIG_DFL);
     (void)sigaddset(&old_mask, SIGTERM); /* The signal would end the child before it has served its connections. */
     (void)sigprocmask(SIG_SETMASK, &old_mask, NULL);

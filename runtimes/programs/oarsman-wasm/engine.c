@@ -231,7 +231,7 @@ static struct component_serve_limits serve_limits_of(const struct engine_guest *
     const uint32_t requests = g->max_requests ? g->max_requests : LIMIT_WASM_HTTP_REQUESTS;
 
     return (struct component_serve_limits){
-        .requests = requests,
+        .requests = requests + (g->triggers && g->triggers->command >= 0), /* A command keeps its instance. */
         .connections = 2 * requests > LIMIT_WASM_HTTP_CONNECTIONS ? 2 * requests : LIMIT_WASM_HTTP_CONNECTIONS,
         .cpu_ms = LIMIT_WASM_HTTP_CPU_MS,
         .answer_ms = LIMIT_WASM_HTTP_ANSWER_MS,
@@ -265,7 +265,7 @@ static int run_component(void *loaded, const struct engine_guest *g, struct comp
     /* A thread for each core but one, a few at most. The one is left to the network and to others: on two cores a
      * second thread costs small handlers a quarter of their requests. A group's quota limits them together. */
     limits.threads = cores <= 2 ? 1 : cores > LIMIT_WASM_HTTP_THREADS ? LIMIT_WASM_HTTP_THREADS : (uint32_t)cores - 1;
-    r = g->kind == WASM_HTTP ? component_serve(loaded, &g->socket, g->configs, g->route, &limits, end)
+    r = g->kind == WASM_HTTP ? component_serve(loaded, &g->socket, g->triggers, g->configs, g->route, &limits, end)
                              : component_run(loaded, g->function, g->configs, end);
     return r < 0 ? err_set(err, r, "%s", end->message) : 0;
 }

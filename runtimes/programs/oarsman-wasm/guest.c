@@ -41,9 +41,15 @@ struct guest {
 
 static void wait_for_start(struct guest *g)
 {
+    sigset_t term;
+
     if (g->started)
         return;
     init_child_await_start(g->init);
+    (void)sigemptyset(&term);
+    (void)sigaddset(&term, SIGTERM);
+    if (g->plan->kind == WASM_HTTP) /* The server unblocks the signal when it can handle it. */
+        (void)sigprocmask(SIG_BLOCK, &term, NULL);
     g->started = true;
 }
 
@@ -171,7 +177,7 @@ static struct component_config config_of(const struct guest *g, struct guest_par
         c.env = part->part->env.items;
         c.env_len = part->part->env.len;
         c.cwd = NULL;
-        if (g->plan->kind == WASM_HTTP)
+        if (g->plan->kind == WASM_HTTP && !str_eq(part->part->id, b->application->command))
             c.args_len = 0;
         part->manifest = manifest_of(part->part, b->arena);
         c.manifest = &part->manifest;
@@ -191,6 +197,7 @@ static int guest_describe(struct guest *g, struct err *err)
     size_t len = components ? app->parts.len : 1;
     const char **artifacts = arena_alloc(b->arena, len * sizeof(*artifacts));
     struct guest_part *parts = arena_alloc(b->arena, len * sizeof(*parts));
+    const struct component_triggers *triggers = triggers_needed(b) ? triggers_describe(b) : NULL;
 
     g->configs = arena_alloc(b->arena, len * sizeof(*g->configs));
     for (size_t i = 0; artifacts && parts && g->configs && i < len; i++) {
@@ -200,6 +207,8 @@ static int guest_describe(struct guest *g, struct err *err)
     }
     if (arena_failed(b->arena))
         return err_set(err, -EINVAL, "an application of %zu components cannot be served", len);
+    if (triggers && b->sleep_after_ms > 0)
+        (void)fputs("oarsman-wasm: the handler does not sleep, because it has triggers other than HTTP\n", stderr);
     g->engine = (struct engine_guest){ .kind = g->plan->kind,
                                        .function = b->function,
                                        .artifacts = artifacts,
@@ -207,7 +216,8 @@ static int guest_describe(struct guest *g, struct err *err)
                                        .len = app ? app->parts.len : 1,
                                        .route = app ? guest_route : NULL,
                                        .socket = { .listen_fd = -1 },
-                                       .idle_ms = b->sleep_after_ms,
+                                       .triggers = triggers,
+                                       .idle_ms = triggers ? 0 : b->sleep_after_ms,
                                        .max_requests = b->max_requests,
                                        .chaining = permits_nested_requests(b) };
     return 0;
@@ -240,13 +250,14 @@ static int guest_load(struct guest *g, struct err *err)
     const int keep[] = { g->init->sync_fd, g->init->start_fd, p->tty_fd, p->null_mount_fd };
     const char *artifact = str_or(g->engine.artifacts[0], "the application");
     const char *address = json_map_get(&p->bundle->config.annotations, WASM_BUNDLE_ADDRESS);
+    const bool listens = p->kind == WASM_HTTP && !(p->bundle->application && p->bundle->application->no_http);
 
     if (init_cgroup_join(&g->init->cgroup, err) < 0 ||
         init_namespaces_enter(&g->init->namespaces, &p->bundle->config, err) < 0 ||
         confine_descriptors(keep, ARRAY_LEN(keep), err) < 0 || confine_keyring(err) < 0 ||
         guest_protect_artifacts(g, err) < 0 ||
         init_selinux_set("sockcreate", p->bundle->config.process.selinux_label, err) < 0 ||
-        (p->kind == WASM_HTTP && listen_on(address, port, &g->engine.socket.listen_fd, err) < 0))
+        (listens && listen_on(address, port, &g->engine.socket.listen_fd, err) < 0))
         return err->code;
     if (engine_for(p->kind)->load(&g->engine, &g->loaded, err) < 0)
         return err_wrap(err, "load %s", artifact);

@@ -139,10 +139,11 @@ struct engine_guest {
     size_t len;
     component_route_fn route;       /* NULL: all requests go to the first component */
     struct component_socket socket; /* the socket of an HTTP handler */
-    uint32_t idle_ms;               /* see struct component_serve_limits */
-    uint32_t max_requests;          /* likewise; 0: the default */
-    bool chaining;                  /* likewise */
-    bool has_stores;                /* load() sets this if the guest needs files below "/.spin". */
+    const struct component_triggers *triggers;
+    uint32_t idle_ms;      /* see struct component_serve_limits */
+    uint32_t max_requests; /* likewise; 0: the default */
+    bool chaining;         /* likewise */
+    bool has_stores;       /* load() sets this if the guest needs files below "/.spin". */
 };
 
 struct engine {
@@ -152,6 +153,12 @@ struct engine {
     int (*run)(void *loaded, const struct engine_guest *g, struct component_end *end, struct err *err);
 };
 const struct engine *engine_for(enum wasm_kind kind);
+
+/* ---- triggers.c: the triggers that a Spin application's server runs beside HTTP ---- */
+
+bool triggers_needed(const struct bundle *b);
+/* Returns NULL if the bundle's arena is full. */
+const struct component_triggers *triggers_describe(const struct bundle *b);
 
 /*
  * ---- databases.c: the clients for Redis, PostgreSQL and MySQL ----

@@ -64,7 +64,8 @@ bool permits_nested_requests(const struct bundle *b)
 
 bool permits_databases(const struct bundle *b)
 {
-    static const char *const schemes[] = { "mysql", "postgres", "postgresql", "redis", "rediss", "valkey", "valkeys" };
+    static const char *const schemes[] = { "mqtt",   "mqtts", "mysql", "postgres", "postgresql", "redis",
+                                           "rediss", "ssl",   "tcp",   "valkey",   "valkeys" };
     const struct wasm_application *app = b->application;
 
     for (size_t i = 0; app && i < app->parts.len; i++)

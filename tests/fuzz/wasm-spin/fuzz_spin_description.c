@@ -56,6 +56,8 @@ static void check_application(const struct spin_application *a, const char *path
     assert(a->kind == WASM_HTTP || (a->app.parts.len == 1 && a->app.routes.len == 0));
     for (size_t i = 0; i < a->app.parts.len; i++)
         check_assets(&a->parts[i], &a->assets[i], path);
+    for (size_t i = 0; i < a->app.subscriptions.len; i++)
+        assert(a->kind == WASM_HTTP && a->app.subscriptions.items[i].part < a->app.parts.len);
     for (size_t i = 0; i < a->app.routes.len; i++) {
         const struct wasm_route *route = &a->app.routes.items[i];
 

@@ -47,5 +47,5 @@ int main(int argc, char **argv)
         return fail(end.message);
     if (listen_on(NULL, (uint16_t)number(argv[2]), &socket.listen_fd, &err) < 0)
         return fail(err.msg);
-    return component_serve(c, &socket, &config, NULL, &limits, &end) < 0 ? fail(end.message) : 0;
+    return component_serve(c, &socket, NULL, &config, NULL, &limits, &end) < 0 ? fail(end.message) : 0;
 }

@@ -230,7 +230,7 @@ class Ending(Serving):
         with connect():
             get("/")
             c.kill()
-            self.assertEqual(c.wait().code, host.TERMINATED)
+            self.assertEqual(c.wait().code, 0)
 
     def test_a_request_under_way_is_finished(self):
         c = self.serving()
@@ -244,7 +244,7 @@ class Ending(Serving):
         while b"drip\r\n0\r\n\r\n" not in text.replace(b"\n\r\n", b"\r\n") and (part := drip.recv(1000)):
             text += part
         self.assertEqual(text.count(b"drip\n"), 8)
-        self.assertEqual(c.wait(3).code, host.TERMINATED)
+        self.assertEqual(c.wait(3).code, 0)
 
     def test_killed(self):
         c = self.serving()
@@ -256,7 +256,7 @@ class Ending(Serving):
         c = self.created("http")
         with connect():  # the socket listens already: nobody is turned away
             c.kill()
-            self.assertEqual(c.wait().code, host.TERMINATED)
+            self.assertEqual(c.wait().code, 0)
 
 
 class Limits(Serving):

@@ -6,7 +6,7 @@ import signal
 import time
 
 import serving
-from host import KILLED, TERMINATED, read, wait_for
+from host import KILLED, read, wait_for
 from serving import Serving, connect, get
 
 GUESTS = ("core", "component")
@@ -90,14 +90,14 @@ class Sleeping(Serving):
         c = self.sleeper()
         self.asleep(c)
         c.kill()
-        self.assertEqual(c.wait().code, TERMINATED)
+        self.assertEqual(c.wait().code, 0)
         c = self.serving(sleep_after=60000)
         client = serving.begin("/sleep?500")
         wait_for(lambda: self.child(c), "a child")
         time.sleep(0.1)
         c.kill()
         self.assertTrue(client.recv(100).startswith(b"HTTP/1.1 200"))
-        self.assertEqual(c.wait().code, TERMINATED)
+        self.assertEqual(c.wait().code, 0)
 
     def test_the_container_exits_when_the_serving_child_is_killed(self):
         c = self.sleeper()

@@ -14,7 +14,6 @@ from harness import TestCase, spin_image
 GUESTS = ["spin/steps", "spin/steps-p3"]
 PROBE = {"User-Agent": "kube-probe/1.37"}
 SLEEP = {"wasm.oarsman.dev/sleep-after": "200ms"}
-TERMINATED = 128 + signal.SIGTERM
 
 
 def at_most(requests):
@@ -115,7 +114,7 @@ class WorkAfterTheResponse(Delivery):
             self.sigterm()
             pod.wait_for(self.refuses_connections, "the port to close")
             self.gate.set()
-            self.assertEqual(pod.wait_exit(), TERMINATED)
+            self.assertEqual(pod.wait_exit(), 0)
             self.assertEqual(self.server.paths().count("/done"), count)
 
     def test_it_delays_sleep(self):
@@ -210,7 +209,7 @@ class Termination(Delivery):
         self.sigterm()
         self.gate.set()
         self.assertEqual(connection.getresponse().status, 200)
-        self.assertEqual(pod.wait_exit(), TERMINATED)
+        self.assertEqual(pod.wait_exit(), 0)
 
     def test_a_sleeping_handler_serves_the_request_that_arrives_with_sigterm(self):
         pod = self.application(annotations=SLEEP)
@@ -221,7 +220,7 @@ class Termination(Delivery):
         self.sigterm()
         os.kill(pod.pids()[0], signal.SIGCONT)
         self.assertEqual(client.getresponse().read(), b"served")
-        self.assertEqual(pod.wait_exit(), TERMINATED)
+        self.assertEqual(pod.wait_exit(), 0)
 
     def test_responses_close_their_connections(self):
         pod = self.application()

@@ -19,7 +19,8 @@ static inline void outline_list(struct buf *out, const char *label, const char *
 static inline void outline_part(struct buf *out, const struct wasm_part *part, const struct spin_assets *assets)
 {
     static const char *const roles[] = {
-        [WASM_ROLE_SPIN_HTTP] = "http", [WASM_ROLE_SPIN_WAGI] = "wagi", [WASM_ROLE_SPIN_COMMAND] = "command"
+        [WASM_ROLE_SPIN_HTTP] = "http",   [WASM_ROLE_SPIN_WAGI] = "wagi", [WASM_ROLE_SPIN_COMMAND] = "command",
+        [WASM_ROLE_SPIN_REDIS] = "redis", [WASM_ROLE_SPIN_MQTT] = "mqtt", [WASM_ROLE_SPIN_TASK] = "task",
     };
 
     buf_printf(out, "%s(%s %s", part->id, roles[assets->role], str_or(assets->module.digest, assets->module.path));
@@ -54,6 +55,14 @@ static inline void outline(struct buf *out, const struct spin_application *a)
             buf_printf(out, " %s>%u", r->pattern, r->status);
         else
             buf_printf(out, " %s>%s%s", r->pattern, a->parts[r->part].id, str_or(r->wagi_argv, ""));
+    }
+    for (size_t i = 0; i < a->app.subscriptions.len; i++) {
+        const struct wasm_subscription *s = &a->app.subscriptions.items[i];
+
+        buf_printf(out, " %s@%s>%s", s->topic, s->address, a->parts[s->part].id);
+        if (s->mqtt)
+            buf_printf(out, " %s:%s qos%u %us", str_or(s->username, ""), str_or(s->password, ""), s->qos,
+                       s->keep_alive_s);
     }
 }
 

@@ -143,9 +143,39 @@ FACT(the_trigger_sets_the_role)
           .expected = "error: trigger t: its Wagi entrypoint is \"f\"" },
         { TRIGGERS(EXECUTOR("{'type':'cgi'}")), .expected = "error: trigger t: its executor \"cgi\"" },
         { TRIGGERS(COMMAND("b") "," COMMAND("a")), .expected = "b(command d)" },
-        { TRIGGERS(COMMAND("b") "," HTTP("/", "a")), .expected = "error: one container cannot run both" },
-        { TRIGGERS(TRIGGER("redis", "'component':'b'")), .expected = "error: trigger t: its type is \"redis\"" },
+        { TRIGGERS(COMMAND("b") "," HTTP("/", "a")), .expected = "a(http d)b(task d) >a" },
+        { TRIGGERS(TRIGGER("sqs", "'component':'b'")), .expected = "error: trigger t: its type is \"sqs\"" },
         { TRIGGERS(""), .expected = "error: the application has no trigger" },
+    };
+
+    check_outlines(spin_read, cases, ARRAY_LEN(cases));
+}
+
+#define REDIS(config) TRIGGER("redis", "'component':'a'," config)
+#define MQTT(settings, config) \
+    APP("'metadata':{'triggers':{'mqtt':{'address':'m'" settings "}}},", TRIGGER("mqtt", "'component':'b'," config), "")
+
+FACT(message_triggers_become_subscriptions)
+{
+    static const struct outline_case cases[] = {
+        { APP("'metadata':{'triggers':{'redis':{'address':'r'}}},",
+              REDIS("'channel':'c'") "," REDIS("'channel':'d','address':'s'"), ""),
+          .expected = "a(redis d) c@r>a d@s>a" },
+        { APP("'metadata':{'trigger':{'type':'redis','address':'r'}},", REDIS("'channel':'c'"), ""),
+          .expected = "a(redis d) c@r>a" },
+        { TRIGGERS(REDIS("'channel':'c','address':'r'") "," HTTP("/", "a") "," COMMAND("a")),
+          .expected = "a(redis d) >a c@r>a" },
+        { TRIGGERS(REDIS("'channel':'c'")), .expected = "error: trigger t: it has no address" },
+        { TRIGGERS(REDIS("'address':'r'")), .expected = "error: trigger t: channel" },
+        { TRIGGERS(REDIS("'channel':'c','adress':'r'")), .expected = "error: trigger t: adress: unknown field" },
+        { MQTT(",'username':'u','password':'p','keep_alive_interval':'30'", "'topic':'t/#','qos':'2'"),
+          .expected = "b(mqtt d) t/#@m>b u:p qos2 30s" },
+        { MQTT("", "'topic':'t','qos':1"), .expected = "b(mqtt d) t@m>b : qos1 0s" },
+        { MQTT("", "'topic':'t','qos':'3'"), .expected = "error: trigger t: qos: \"3\" is not a number from 0 to 2" },
+        { MQTT(",'keep_alive_interval':'65536'", "'topic':'t'"),
+          .expected = "error: trigger t: application.trigger.mqtt: keep_alive_interval" },
+        { MQTT(",'password':'{{ x }}'", "'topic':'t'"),
+          .expected = "error: trigger t: password: the application declares no variable" },
     };
 
     check_outlines(spin_read, cases, ARRAY_LEN(cases));

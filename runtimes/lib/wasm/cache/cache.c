@@ -42,7 +42,7 @@ static void wait_deliver(struct loop_defer *d)
     struct wasm_module module;
     if (known) {
         module = known->entry.module;
-        (void)wasm_entry(wasm_role_entry_kind(w->role, module.kind), &module.exports, w->function, &module.entry, &err);
+        (void)wasm_role_entry(w->role, module.kind, &module.exports, w->function, &module.entry, &err);
     }
     wait_free(w);
     if (err.code)
@@ -282,7 +282,7 @@ int wasm_cache_get_once(const struct wasm_cache_config *config, const struct was
     entry_done(&entry);
     if (arena_failed(arena))
         return err_set(err, -E2BIG, "the module's import and export names exceed the memory limit");
-    rc = wasm_entry(wasm_role_entry_kind(req->role, module.kind), &module.exports, req->function, &module.entry, err);
+    rc = wasm_role_entry(req->role, module.kind, &module.exports, req->function, &module.entry, err);
     if (rc == 0)
         *ret = module;
     return rc;

@@ -167,12 +167,20 @@ static const struct {
     const char *name;
     enum wasm_kind kind, entry_kind;
     const char *mismatch;
+    const char *handlers[2]; /* A message trigger calls one of these exports, instead of that of entry_kind. */
 } roles[WASM_ROLE_NR] = {
     [WASM_ROLE_PLAIN] = { .name = "plain" },
     [WASM_ROLE_SPIN_HTTP] = { "spin-http", WASM_HTTP, WASM_HTTP,
-                              "the http trigger needs an HTTP handler, or the wagi executor" },
-    [WASM_ROLE_SPIN_WAGI] = { "spin-wagi", WASM_HTTP, WASM_COMMAND, "the wagi executor needs a command" },
-    [WASM_ROLE_SPIN_COMMAND] = { "spin-command", WASM_COMMAND, WASM_COMMAND, "the command trigger needs a command" },
+                              .mismatch = "the http trigger needs an HTTP handler, or the wagi executor" },
+    [WASM_ROLE_SPIN_WAGI] = { "spin-wagi", WASM_HTTP, WASM_COMMAND, .mismatch = "the wagi executor needs a command" },
+    [WASM_ROLE_SPIN_COMMAND] = { "spin-command", WASM_COMMAND, WASM_COMMAND,
+                                 .mismatch = "the command trigger needs a command" },
+    [WASM_ROLE_SPIN_TASK] = { "spin-task", WASM_HTTP, WASM_COMMAND, .mismatch = "the command trigger needs a command" },
+    [WASM_ROLE_SPIN_REDIS] = { "spin-redis", WASM_HTTP, WASM_HTTP,
+                               .mismatch = "the redis trigger needs a Redis handler",
+                               .handlers = { "spin:redis/inbound-redis@3.0.0", "fermyon:spin/inbound-redis" } },
+    [WASM_ROLE_SPIN_MQTT] = { "spin-mqtt", WASM_HTTP, WASM_HTTP, .mismatch = "the mqtt trigger needs an MQTT handler",
+                              .handlers = { "handle-message" } },
 };
 
 const char *wasm_role_name(enum wasm_role role)
@@ -190,19 +198,43 @@ int wasm_role_parse(const char *name, enum wasm_role *ret)
     return -EINVAL;
 }
 
+static bool is_message_handler(enum wasm_role role, const char *export)
+{
+    return strings_have(roles[role].handlers, ARRAY_LEN(roles[role].handlers), export);
+}
+
+static bool fits_role(const struct wasm_scan *scan, enum wasm_role role)
+{
+    for (size_t i = 0; scan->component && i < scan->exports.len; i++)
+        if (is_message_handler(role, scan->exports.items[i].name))
+            return true;
+    return !roles[role].handlers[0] && exports_entry(&scan->exports, roles[role].entry_kind);
+}
+
 int wasm_role_kind(enum wasm_role role, const struct wasm_scan *scan, enum wasm_kind *ret, struct err *err)
 {
     if (role == WASM_ROLE_PLAIN)
         return wasm_scan_kind(scan, ret, err);
-    if (!exports_entry(&scan->exports, roles[role].entry_kind))
+    if (!fits_role(scan, role))
         return refuse_exports(&scan->exports, roles[role].mismatch, err);
     *ret = roles[role].kind;
     return 0;
 }
 
-enum wasm_kind wasm_role_entry_kind(enum wasm_role role, enum wasm_kind kind)
+bool wasm_role_is_command(enum wasm_role role)
 {
-    return role == WASM_ROLE_PLAIN ? kind : roles[role].entry_kind;
+    return roles[role].entry_kind == WASM_COMMAND;
+}
+
+int wasm_role_entry(enum wasm_role role, enum wasm_kind kind, const struct rt_strings *exports, const char *function,
+                    const char **ret, struct err *err)
+{
+    for (size_t i = 0; i < exports->len; i++)
+        if (is_message_handler(role, exports->items[i])) {
+            *ret = exports->items[i];
+            return 0;
+        }
+    return wasm_entry(role == WASM_ROLE_PLAIN ? kind : roles[role].entry_kind, exports, function, ret, err);
 }
 
 /* ---- the export to call ---- */

@@ -12,7 +12,10 @@ JSON_DICT_TYPE(spin_variable);
 #define SPIN_HTTP_SETTINGS_FIELDS(F) F(value, const char *, base, "base", 0)
 JSON_DEFINE(spin_http_settings, SPIN_HTTP_SETTINGS_FIELDS);
 
-#define SPIN_TRIGGER_SETTINGS_FIELDS(F) F(value, struct json_raw, http, "http", 0)
+#define SPIN_TRIGGER_SETTINGS_FIELDS(F)          \
+    F(value, struct json_raw, http, "http", 0)   \
+    F(value, struct json_raw, redis, "redis", 0) \
+    F(value, struct json_raw, mqtt, "mqtt", 0)
 JSON_DEFINE(spin_trigger_settings, SPIN_TRIGGER_SETTINGS_FIELDS);
 
 int spin_too_large(struct err *err)
@@ -89,8 +92,8 @@ bool spin_json_has_members(struct json_raw raw)
     return raw.text && !str_eq(raw.text, "{}");
 }
 
-int spin_read_base(struct json_raw by_type, struct json_raw single, struct arena *arena, const char **ret,
-                   struct err *err)
+int spin_read_settings(struct spin_description *d, struct json_raw by_type, struct json_raw single, struct arena *arena,
+                       struct err *err)
 {
     struct spin_trigger_settings all;
     struct spin_http_settings http;
@@ -98,6 +101,8 @@ int spin_read_base(struct json_raw by_type, struct json_raw single, struct arena
     if (spin_decode(&spin_trigger_settings_type, by_type, arena, &all, err) < 0 ||
         spin_decode(&spin_http_settings_type, all.http.text ? all.http : single, arena, &http, err) < 0)
         return err_wrap(err, "the application's trigger settings");
-    *ret = str_empty(http.base) ? "/" : arena_printf(arena, "%s%s", http.base[0] == '/' ? "" : "/", http.base);
-    return *ret ? 0 : spin_too_large(err);
+    d->redis = all.redis.text ? all.redis : single;
+    d->mqtt = all.mqtt.text ? all.mqtt : single;
+    d->base = str_empty(http.base) ? "/" : arena_printf(arena, "%s%s", http.base[0] == '/' ? "" : "/", http.base);
+    return d->base ? 0 : spin_too_large(err);
 }

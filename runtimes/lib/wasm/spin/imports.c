@@ -7,7 +7,8 @@
 bool spin_is_database_import(const char *name)
 {
     static const char *const interfaces[] = { "fermyon:spin/redis", "fermyon:spin/postgres",  "fermyon:spin/mysql",
-                                              "spin:redis/redis",   "spin:postgres/postgres", "spin:mysql/mysql" };
+                                              "spin:redis/redis",   "spin:postgres/postgres", "spin:mysql/mysql",
+                                              "fermyon:spin/mqtt",  "spin:mqtt/mqtt" };
     AUTO(free) char *unversioned = xstrndup(name, strcspn(name, "@"));
 
     return strings_have(interfaces, ARRAY_LEN(interfaces), unversioned);

@@ -176,7 +176,7 @@ static int toml1_read(struct json_raw raw, struct arena *arena, struct spin_desc
     for (size_t i = 0; i < app.components.len; i++)
         if (toml1_add_component(d, &app.components.items[i], trigger.type, arena, err) < 0)
             return err_wrap(err, "component %s", app.components.items[i].id);
-    return spin_read_base((struct json_raw){ .text = NULL }, app.details.trigger, arena, &d->base, err);
+    return spin_read_settings(d, (struct json_raw){ .text = NULL }, app.details.trigger, arena, err);
 }
 
 /* ---- version 2 ---- */
@@ -307,7 +307,7 @@ static int toml2_read(struct json_raw raw, struct arena *arena, struct spin_desc
             if (toml2_add_trigger(d, list->key, list->value.items[k], arena, err) < 0)
                 return err_wrap(err, "trigger.%s[%zu]", list->key, k);
     }
-    return spin_read_base(app.details.trigger, (struct json_raw){ .text = NULL }, arena, &d->base, err);
+    return spin_read_settings(d, app.details.trigger, (struct json_raw){ .text = NULL }, arena, err);
 }
 
 /* ---- both versions ---- */

@@ -16,12 +16,15 @@ struct resolver {
     struct json_map variables;
     bool retains;                                /* The environment selects components. */
     const char *retained[LIMIT_SPIN_COMPONENTS]; /* The entry of an unselected component is NULL. */
-    const char *trigger_type;
+    bool has_http;
+    const struct spin_trigger *command;
     struct wasm_part *parts;
     struct spin_assets *assets;
     const char *wagi_argv[LIMIT_SPIN_COMPONENTS]; /* for each part */
     struct wasm_route *routes;
-    size_t parts_len, routes_len;
+    bool serves_http[LIMIT_SPIN_COMPONENTS]; /* for each part */
+    struct wasm_subscription *subscriptions;
+    size_t parts_len, routes_len, subscriptions_len;
 };
 
 /* ---- retained components ---- */
@@ -103,6 +106,15 @@ static int resolver_add_part(struct resolver *r, const struct spin_component *c,
     return 0;
 }
 
+/* A component is compiled once for all its triggers. Cached code for the HTTP role may lack an old Redis export, and the
+ * command roles convert no handlers. */
+static int role_precedence(enum wasm_role role)
+{
+    if (role == WASM_ROLE_SPIN_REDIS || role == WASM_ROLE_SPIN_MQTT)
+        return 2;
+    return role == WASM_ROLE_SPIN_HTTP || role == WASM_ROLE_SPIN_WAGI;
+}
+
 /* Finds the part of a trigger's component, and adds it at its first use. */
 static int use_component(struct resolver *r, const struct spin_trigger *t, enum wasm_role role, uint32_t *ret_part,
                          struct err *err)
@@ -116,7 +128,8 @@ static int use_component(struct resolver *r, const struct spin_trigger *t, enum 
         part++;
     if (part == r->parts_len && resolver_add_part(r, c, err) < 0)
         return err_wrap(err, "component %s", c->id);
-    r->assets[part].role = role;
+    if (role_precedence(role) >= role_precedence(r->assets[part].role))
+        r->assets[part].role = role;
     *ret_part = part;
     return 0;
 }
@@ -144,40 +157,72 @@ static int add_http_trigger(struct resolver *r, const struct spin_trigger *t, st
         if (use_component(r, t, route.wagi_argv ? WASM_ROLE_SPIN_WAGI : WASM_ROLE_SPIN_HTTP, &route.part, err) < 0)
             return err->code;
         r->wagi_argv[route.part] = route.wagi_argv;
+        r->serves_http[route.part] = true;
     }
+    r->has_http = true;
     if (route.pattern)
         add_route(r, &route);
     return 0;
 }
 
+static int add_message_trigger(struct resolver *r, const struct spin_trigger *t, struct err *err)
+{
+    struct wasm_subscription *s = &r->subscriptions[r->subscriptions_len++];
+
+    if (spin_subscription_read(r->from, t, r->arena, s, err) < 0 ||
+        spin_subscription_expand(s, &r->variables, r->arena, err) < 0)
+        return err_wrap(err, "trigger %s", t->id);
+    return use_component(r, t, s->mqtt ? WASM_ROLE_SPIN_MQTT : WASM_ROLE_SPIN_REDIS, &s->part, err);
+}
+
 static int add_trigger(struct resolver *r, const struct spin_trigger *t, struct err *err)
+{
+    if (str_eq(t->type, "http"))
+        return add_http_trigger(r, t, err);
+    if (str_eq(t->type, "redis") || str_eq(t->type, "mqtt"))
+        return add_message_trigger(r, t, err);
+    if (!str_eq(t->type, "command"))
+        return err_set(
+            err, -EOPNOTSUPP,
+            "trigger %s: its type is \"%s\", but this node supports only http, redis, mqtt and command; " SPIN_RETAIN
+            " can leave its component out",
+            t->id, t->type);
+    if (!r->command) /* Spin runs only the first command trigger. */
+        r->command = t;
+    return 0;
+}
+
+static bool needs_server(const struct resolver *r)
+{
+    return r->has_http || r->subscriptions_len > 0;
+}
+
+static int add_triggers(struct resolver *r, struct err *err)
 {
     uint32_t part;
 
-    if (!str_eq(t->type, "http") && !str_eq(t->type, "command"))
-        return err_set(err, -EOPNOTSUPP,
-                       "trigger %s: its type is \"%s\", but this node supports only http and command; " SPIN_RETAIN
-                       " can leave its component out",
-                       t->id, t->type);
-    if (r->trigger_type && !str_eq(r->trigger_type, t->type))
-        return err_set(err, -EOPNOTSUPP,
-                       "one container cannot run both http and command triggers: select components with " SPIN_RETAIN);
-    r->trigger_type = t->type;
-    if (str_eq(t->type, "http"))
-        return add_http_trigger(r, t, err);
-    /* Spin runs only the first command trigger. */
-    return r->parts_len > 0 ? 0 : use_component(r, t, WASM_ROLE_SPIN_COMMAND, &part, err);
+    for (size_t i = 0; i < r->from->triggers_len; i++)
+        if (is_trigger_retained(r, &r->from->triggers[i]) && add_trigger(r, &r->from->triggers[i], err) < 0)
+            return err->code;
+    if (r->command)
+        return use_component(r, r->command, needs_server(r) ? WASM_ROLE_SPIN_TASK : WASM_ROLE_SPIN_COMMAND, &part, err);
+    if (!needs_server(r))
+        return err_set(err, -EINVAL, "%s",
+                       r->retains ? SPIN_RETAIN " lists no component that has a trigger"
+                                  : "the application has no trigger");
+    return 0;
 }
 
-/* Each part gets a route for service chaining. As in Spin, its last trigger sets the executor of all its routes. */
+/* Each HTTP part gets a route for service chaining. As in Spin, its last trigger sets the executor of all its routes. */
 static void finish_routes(struct resolver *r)
 {
     for (uint32_t i = 0; i < r->parts_len; i++)
-        r->routes[r->routes_len++] = (struct wasm_route){
-            .pattern = "/...",
-            .host = arena_printf(r->arena, "%s" SPIN_CHAINING_SUFFIX, r->parts[i].id),
-            .part = i,
-        };
+        if (r->serves_http[i])
+            r->routes[r->routes_len++] = (struct wasm_route){
+                .pattern = "/...",
+                .host = arena_printf(r->arena, "%s" SPIN_CHAINING_SUFFIX, r->parts[i].id),
+                .part = i,
+            };
     for (size_t i = 0; i < r->routes_len; i++)
         if (!r->routes[i].status)
             r->routes[i].wagi_argv = r->wagi_argv[r->routes[i].part];
@@ -189,32 +234,28 @@ int spin_resolve(const struct spin_description *d, const struct rt_strings *env,
     const char *retained = wasm_env_get(env->items, env->len, SPIN_RETAIN);
     const struct wasm_route *info = spin_info_route(d, arena);
     struct resolver r = { .from = d, .arena = arena };
-    enum wasm_kind kind;
 
     r.parts = arena_alloc(arena, (d->components_len + 1) * sizeof(*r.parts));
     r.assets = arena_alloc(arena, (d->components_len + 1) * sizeof(*r.assets));
     r.routes = arena_alloc(arena, (d->triggers_len + d->components_len + 1) * sizeof(*r.routes));
+    r.subscriptions = arena_alloc(arena, (d->triggers_len + 1) * sizeof(*r.subscriptions));
     if (arena_failed(arena))
         return spin_too_large(err);
     if ((retained && read_retained(&r, retained, err) < 0) ||
         spin_variables_resolve(d, env, arena, &r.variables, err) < 0)
         return err->code;
-    for (size_t i = 0; i < d->triggers_len; i++)
-        if (is_trigger_retained(&r, &d->triggers[i]) && add_trigger(&r, &d->triggers[i], err) < 0)
-            return err->code;
-    if (!r.trigger_type)
-        return err_set(err, -EINVAL, "%s",
-                       retained ? SPIN_RETAIN " lists no component that has a trigger"
-                                : "the application has no trigger");
-    kind = str_eq(r.trigger_type, "http") ? WASM_HTTP : WASM_COMMAND;
-    if (kind == WASM_HTTP)
-        finish_routes(&r);
+    if (add_triggers(&r, err) < 0)
+        return err->code;
+    finish_routes(&r);
     if (arena_failed(arena))
         return spin_too_large(err);
     *ret = (struct spin_application){
-        .kind = kind,
+        .kind = needs_server(&r) ? WASM_HTTP : WASM_COMMAND,
         .app = { .parts = { r.parts, r.parts_len },
                  .routes = { r.routes, r.routes_len },
+                 .subscriptions = { r.subscriptions, r.subscriptions_len },
+                 .command = r.command ? r.command->component : NULL,
+                 .no_http = !r.has_http,
                  .base = d->base,
                  .info = info },
         .parts = r.parts,

@@ -12,6 +12,7 @@
 
 JSON_TYPE(wasm_part, WASM_PART_FIELDS);
 JSON_TYPE(wasm_route, WASM_ROUTE_FIELDS);
+JSON_TYPE(wasm_subscription, WASM_SUBSCRIPTION_FIELDS);
 JSON_TYPE(wasm_application, WASM_APPLICATION_FIELDS);
 
 const char *wasm_env_get(const char *const *env, size_t len, const char *name)

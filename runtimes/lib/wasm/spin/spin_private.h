@@ -34,6 +34,7 @@ struct spin_trigger {
 
 struct spin_description {
     const char *name, *version, *base;
+    struct json_raw redis, mqtt; /* the settings for all triggers of that type */
     const struct spin_variable_entry *variables;
     size_t variables_len;
     struct spin_component components[LIMIT_SPIN_COMPONENTS];
@@ -56,9 +57,9 @@ int spin_decode_strict(const struct json_type *type, struct json_raw raw, struct
                        struct err *err);
 bool spin_json_is_string(struct json_raw raw);
 bool spin_json_has_members(struct json_raw raw);
-/* Finds the base path in the settings for all triggers, which are keyed by type, or in Spin 1's single trigger. */
-int spin_read_base(struct json_raw by_type, struct json_raw single, struct arena *arena, const char **ret,
-                   struct err *err);
+/* Reads the settings for all triggers, which are keyed by type, or those of Spin 1's single type of trigger. */
+int spin_read_settings(struct spin_description *d, struct json_raw by_type, struct json_raw single, struct arena *arena,
+                       struct err *err);
 
 /* ---- resolve.c ---- */
 
@@ -72,6 +73,14 @@ int spin_http_route(const struct spin_trigger *t, const char *base, struct arena
                     struct err *err);
 /* Returns the response for /.well-known/spin/info, or NULL if the arena is full. */
 const struct wasm_route *spin_info_route(const struct spin_description *d, struct arena *arena);
+
+/* ---- message_trigger.c ---- */
+
+/* Reads a Redis or MQTT trigger. The caller sets the subscription's part. */
+int spin_subscription_read(const struct spin_description *d, const struct spin_trigger *t, struct arena *arena,
+                           struct wasm_subscription *ret, struct err *err);
+int spin_subscription_expand(struct wasm_subscription *s, const struct json_map *variables, struct arena *arena,
+                             struct err *err);
 
 /* ---- hosts.c ---- */
 

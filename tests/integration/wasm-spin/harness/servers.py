@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The distribution's Redis, PostgreSQL and MariaDB servers. Each listens on PEER, requires PASSWORD and offers TLS."""
+"""The distribution's databases and brokers. Each listens on PEER, requires PASSWORD and offers TLS."""
 
 import shutil
 import signal
@@ -31,6 +31,12 @@ class Server:
         path.chmod(0o600)
         shutil.chown(path, NOBODY)
         return path
+
+    def unpacked(self, package: str) -> Path:
+        """Copies a server of get-server, because other users cannot enter root's cache."""
+        cached = subprocess.check_output([TESTS / "wasm/get-server", package, "--check"], text=True).strip()
+        return shutil.copytree(cached, self.directory / "root", symlinks=True,
+                               ignore=shutil.ignore_patterns("bitcode", "locale"))
 
     def spawn(self, command: list[str]) -> subprocess.Popen[bytes]:
         with open(self.log, "wb") as log:
@@ -69,6 +75,25 @@ class Redis(Server):
         return subprocess.check_output(command, text=True).strip()
 
 
+class Mosquitto(Server):
+    ready = " running"
+    url, tls_url = "mqtt://peer", "mqtts://peer:8883"
+    client = ("-h", PEER, "-u", "app", "-P", PASSWORD)
+
+    def __init__(self) -> None:
+        super().__init__()
+        root = self.unpacked("mosquitto")
+        self.initialize([f"{root}/usr/bin/mosquitto_passwd", "-b", "-c", "passwords", "app", PASSWORD])
+        config = self.file("config", f"password_file passwords\nlog_type all\nlistener 1883 {PEER}\n"
+                                     f"listener 8883 {PEER}\ncertfile peer.crt\nkeyfile peer.key\n")
+        self.command = [f"{root}/usr/sbin/mosquitto", "-c", str(config)]
+        self.start()
+
+    def publish(self, topic: str, message: str, *options: str) -> None:
+        subprocess.run(["mosquitto_pub", *self.client, "-t", topic, "-q", "2", "-s", *options], input=message.encode(),
+                       check=True)
+
+
 class Postgres(Server):
     ready = "ready to accept connections"
     stop_signal = signal.SIGINT
@@ -77,11 +102,7 @@ class Postgres(Server):
 
     def __init__(self) -> None:
         super().__init__()
-        # Other users cannot enter root's cache.
-        cached = subprocess.check_output([TESTS / "wasm/get-postgresql", "--check"], text=True).strip()
-        root = shutil.copytree(cached, self.directory / "root", symlinks=True,
-                               ignore=shutil.ignore_patterns("bitcode", "locale"))
-        [programs] = root.glob("usr/lib/postgresql/*/bin")
+        [programs] = self.unpacked("postgresql").glob("usr/lib/postgresql/*/bin")
         self.initialize([f"{programs}/initdb", "--no-sync", "--encoding=UTF8", "--username=app", "--auth=scram-sha-256",
                          f"--pwfile={self.file('password', PASSWORD)}", "data"])
         self.file("data/pg_hba.conf", "host all all all scram-sha-256\n")

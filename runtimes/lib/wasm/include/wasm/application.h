@@ -40,10 +40,25 @@ JSON_STRUCT(wasm_part, WASM_PART_FIELDS);
     F(value, struct json_map, headers, "headers", 0)
 JSON_STRUCT(wasm_route, WASM_ROUTE_FIELDS);
 
-#define WASM_APPLICATION_FIELDS(F)                                                      \
-    F(objects, wasm_part, parts, "parts", 0)                                            \
-    F(objects, wasm_route, routes, "routes", 0)                                         \
-    F(value, const char *, base, "base", 0) /* the prefix of all patterns; NULL: "/" */ \
+#define WASM_SUBSCRIPTION_FIELDS(F)                                               \
+    F(value, const char *, id, "id", 0) /* of the trigger */                      \
+    F(value, uint32_t, part, "part", 0)                                           \
+    F(value, bool, mqtt, "mqtt", 0) /* Otherwise the topic is a Redis channel. */ \
+    F(value, const char *, address, "address", 0)                                 \
+    F(value, const char *, topic, "topic", 0)                                     \
+    F(value, const char *, username, "username", 0)                               \
+    F(value, const char *, password, "password", 0)                               \
+    F(value, uint32_t, qos, "qos", 0)                                             \
+    F(value, uint32_t, keep_alive_s, "keepAlive", 0)
+JSON_STRUCT(wasm_subscription, WASM_SUBSCRIPTION_FIELDS);
+
+#define WASM_APPLICATION_FIELDS(F)                                                           \
+    F(objects, wasm_part, parts, "parts", 0)                                                 \
+    F(objects, wasm_route, routes, "routes", 0)                                              \
+    F(objects, wasm_subscription, subscriptions, "subscriptions", 0)                         \
+    F(value, const char *, command, "command", 0) /* the id of the command trigger's part */ \
+    F(value, bool, no_http, "noHttp", 0)                                                     \
+    F(value, const char *, base, "base", 0) /* the prefix of all patterns; NULL: "/" */      \
     F(object, wasm_route, info, "info", 0)  /* the static response for WASM_WELL_KNOWN "info" */
 JSON_STRUCT(wasm_application, WASM_APPLICATION_FIELDS);
 

@@ -81,14 +81,20 @@ enum wasm_role {
     WASM_ROLE_SPIN_HTTP,
     WASM_ROLE_SPIN_WAGI, /* The component exports wasi:cli/run, but has the kind WASM_HTTP. */
     WASM_ROLE_SPIN_COMMAND,
+    /* The HTTP server also runs these, so they have the kind WASM_HTTP. */
+    WASM_ROLE_SPIN_REDIS,
+    WASM_ROLE_SPIN_MQTT,
+    WASM_ROLE_SPIN_TASK, /* a command beside other triggers */
     WASM_ROLE_NR,
 };
 const char *wasm_role_name(enum wasm_role role);
 int wasm_role_parse(const char *name, enum wasm_role *ret); /* Returns 0 or -EINVAL. */
 /* Chooses the kind for a role. Returns -EOPNOTSUPP if the module lacks the export that the role calls. */
 int wasm_role_kind(enum wasm_role role, const struct wasm_scan *scan, enum wasm_kind *ret, struct err *err);
-/* Returns the kind to pass to wasm_entry() for a module that was compiled in this role. */
-enum wasm_kind wasm_role_entry_kind(enum wasm_role role, enum wasm_kind kind);
+bool wasm_role_is_command(enum wasm_role role);
+/* Works like wasm_entry(), for a module that was compiled in this role. */
+int wasm_role_entry(enum wasm_role role, enum wasm_kind kind, const struct rt_strings *exports, const char *function,
+                    const char **ret, struct err *err);
 
 /* The imports that this node does not offer, without repetitions, in the module's order; strings are scan's. -E2BIG:
  * the arena is full. */

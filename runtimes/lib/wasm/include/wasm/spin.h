@@ -55,7 +55,7 @@ struct spin_assets {
     struct rt_strings excludes;
 };
 struct spin_application {
-    enum wasm_kind kind; /* WASM_HTTP, or WASM_COMMAND with one part and no route */
+    enum wasm_kind kind; /* WASM_COMMAND if a command is the only trigger, and otherwise WASM_HTTP */
     struct wasm_application app;
     struct wasm_part *parts;          /* The caller adds the compiled code to app's parts through this pointer. */
     const struct spin_assets *assets; /* for each part */
@@ -90,5 +90,5 @@ int spin_glob_check(const char *glob, struct err *err);
 /* Wildcards also match slashes and leading dots. */
 bool spin_glob_matches(const char *glob, const char *path);
 
-/* Returns true if the import is one of Spin's interfaces for Redis, PostgreSQL or MySQL. */
+/* Returns true if the import is one of Spin's interfaces for Redis, PostgreSQL, MySQL or MQTT. */
 bool spin_is_database_import(const char *name);

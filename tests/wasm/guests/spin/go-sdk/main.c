@@ -5,7 +5,7 @@
  *
  * SDK: github.com/fermyon/spin/sdk/go/v2
  * Bindings: http/spin-http http/wasi-outbound-http variables/spin-config kv/key-value sqlite/sqlite
- * Bindings: redis/outbound-redis pg/outbound-pg mysql/outbound-mysql llm/llm
+ * Bindings: redis/spin-redis redis/outbound-redis pg/outbound-pg mysql/outbound-mysql llm/llm
  * Flags: -Wl,--no-gc-sections
  */
 #include <stdio.h>
@@ -15,6 +15,7 @@
 #include <key-value.h>
 #include <spin-config.h>
 #include <spin-http.h>
+#include <spin-redis.h>
 #include <sqlite.h>
 #include <wasi-outbound-http.h>
 
@@ -112,4 +113,10 @@ int main(void)
     spin_http_body_t value = variable();
     printf("main has %.*s\n", (int)value.len, (char *)value.ptr);
     return 0;
+}
+
+spin_redis_error_t spin_redis_handle_redis_message(spin_redis_payload_t *message)
+{
+    fprintf(stderr, "received %.*s\n", (int)message->len, message->ptr);
+    return message->len > 0 ? SPIN_REDIS_ERROR_SUCCESS : SPIN_REDIS_ERROR_ERROR;
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Calls the asynchronous interfaces of Spin. Requests are scripts, as for the guest "services".
 use spin_sdk::http::{IntoResponse, Request, body::IncomingBodyExt};
+use spin_sdk::mqtt::{self, Qos};
 use spin_sdk::{key_value::wit::key_value, mysql::wit::mysql, redis::wit::redis, sqlite::wit::sqlite, wit_bindgen};
 
+mod triggers;
 include!(concat!(env!("OUT_DIR"), "/postgres.rs"));
 use spin::postgres::postgres;
 
@@ -75,6 +77,11 @@ async fn run(first: &[&str], calls: &[Vec<&str>]) -> Result<String, String> {
             ["counters"] => show((c.last_insert_rowid_async().await, c.changes_async().await)),
             [sql] => rows!(c.execute_async(sql.into(), vec![])),
         },
+        "mqtt-async" => script! { calls, c = mqtt::Connection::open(name, "app", "s3cret", 30),
+            [topic, text, "0"] => show(c.publish(topic, text.as_bytes().to_vec(), Qos::AtMostOnce).await),
+            [topic, text, "1"] => show(c.publish(topic, text.as_bytes().to_vec(), Qos::AtLeastOnce).await),
+            [topic, text, "2"] => show(c.publish(topic, text.as_bytes().to_vec(), Qos::ExactlyOnce).await),
+        },
         "kv-async" => script! { calls, c = key_value::Store::open(name),
             ["set", key, text] => show(c.set(key.into(), text.into()).await),
             ["keys"] => show(c.get_keys().await.0.collect().await),
@@ -93,10 +100,14 @@ async fn run(first: &[&str], calls: &[Vec<&str>]) -> Result<String, String> {
     }
 }
 
+async fn run_script(script: &str) -> Result<String, String> {
+    let lines: Vec<Vec<&str>> = script.lines().map(|line| line.split('\t').collect()).collect();
+    run(&lines[0], &lines[1..]).await
+}
+
 #[spin_sdk::http_service]
 async fn handle(request: Request) -> impl IntoResponse {
     let script = request.into_body().bytes().await.unwrap();
-    let lines: Vec<Vec<&str>> = str::from_utf8(&script).unwrap().lines().map(|l| l.split('\t').collect()).collect();
-    let (Ok(text) | Err(text)) = run(&lines[0], &lines[1..]).await;
+    let (Ok(text) | Err(text)) = run_script(str::from_utf8(&script).unwrap()).await;
     text
 }

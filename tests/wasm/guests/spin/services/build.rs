@@ -2,17 +2,18 @@
 //! Generates bindings from the WIT files in published crates, so that the guest does not depend on the host's own files.
 use std::{env, fs, process::Command};
 
-/// Each entry has a module, a crate, the crate's WIT directories, and the interfaces to import.
-const SOURCES: [[&str; 4]; 3] = [
+/// Each entry has a module, a crate, the crate's WIT directories, and the interfaces.
+const SOURCES: [[&str; 4]; 4] = [
     [
         "sdk",
         "spin-sdk-5.2.0",
         "wit",
         "fermyon:spin/config fermyon:spin/key-value fermyon:spin/sqlite fermyon:spin/redis fermyon:spin/mysql \
          fermyon:spin/postgres fermyon:spin/redis@2.0.0 fermyon:spin/mysql@2.0.0 fermyon:spin/postgres@2.0.0 \
-         spin:postgres/postgres@3.0.0 spin:postgres/postgres@4.0.0 \
+         spin:postgres/postgres@3.0.0 spin:postgres/postgres@4.0.0 fermyon:spin/mqtt@2.0.0 \
          wasi:keyvalue/atomics@0.2.0-draft2 wasi:keyvalue/batch@0.2.0-draft2",
     ],
+    ["inbound", "spin-sdk-5.2.0", "wit", "fermyon:spin/inbound-redis"],
     ["otel", "spin-sdk-7.0.0", "wit", "wasi:otel/tracing@0.2.0-rc.2 wasi:otel/metrics@0.2.0-rc.2"],
     [
         "cloud",
@@ -31,6 +32,7 @@ fn main() {
         let root = roots.find(|root| root.ends_with(name)).unwrap();
         let paths: Vec<_> = directories.split(' ').map(|directory| format!("{root}/{directory}")).collect();
         let world = format!("package test:{module}; world all {{ import {}; }}", interfaces.replace(' ', "; import "));
+        let world = world.replace("import fermyon:spin/inbound-", "export fermyon:spin/inbound-");
         let options = format!("path: {paths:?}, inline: {world:?}, world: \"test:{module}/all\", generate_all");
         format!("mod {module} {{ wit_bindgen::generate!({{ {options} }}); }}\n")
     });

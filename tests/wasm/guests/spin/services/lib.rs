@@ -7,6 +7,7 @@ use wasip2::http::types::{Fields, IncomingRequest, OutgoingBody, OutgoingRespons
 include!(concat!(env!("OUT_DIR"), "/bindings.rs"));
 mod databases;
 mod stores;
+mod triggers;
 
 type Calls<'a> = &'a [Vec<&'a str>];
 type Outcome = Result<String, String>;
@@ -31,17 +32,30 @@ fn telemetry() -> String {
     show((context.span_id, metrics::export(&metrics::ResourceMetrics { resource, scope_metrics: vec![] })))
 }
 
+fn publish(address: &str, calls: Calls) -> Outcome {
+    use sdk::fermyon::spin2_0_0::mqtt::{Connection, Qos};
+    let connection = Connection::open(address, "app", "s3cret", 30).map_err(show)?;
+    let qos = |level: &str| [Qos::AtMostOnce, Qos::AtLeastOnce, Qos::ExactlyOnce][level.parse::<usize>().unwrap()];
+    each(calls, |words| show(connection.publish(words[0], &words[1].as_bytes().to_vec(), qos(words[2]))))
+}
+
 fn run(interface: &str, name: &str, calls: Calls) -> Outcome {
     match interface {
         "config1" => Ok(show(sdk::fermyon::spin::config::get_config(name))),
         "config" => Ok(show(cloud::wasi::config::runtime::get_all())),
         "otel" => Ok(telemetry()),
+        "mqtt" => publish(name, calls),
         "kv1" => stores::key_value(name, calls),
         "keyvalue" => stores::bucket(name, calls),
         "sqlite1" => stores::sqlite(name, calls),
         "blobstore" => each(calls, |words| stores::blob(name, words).unwrap_or_else(|e| format!("Err({e})"))),
         _ => databases::run(interface, name, calls),
     }
+}
+
+fn run_script(script: &str) -> Outcome {
+    let lines: Vec<Vec<&str>> = script.lines().map(|line| line.split('\t').collect()).collect();
+    run(lines[0][0], lines[0][1], &lines[1..])
 }
 
 struct Services;
@@ -51,8 +65,7 @@ impl wasip2::exports::http::incoming_handler::Guest for Services {
     fn handle(request: IncomingRequest, out: ResponseOutparam) {
         let mut script = String::new();
         request.consume().unwrap().stream().unwrap().read_to_string(&mut script).unwrap();
-        let lines: Vec<Vec<&str>> = script.lines().map(|line| line.split('\t').collect()).collect();
-        let (Ok(text) | Err(text)) = run(lines[0][0], lines[0][1], &lines[1..]);
+        let (Ok(text) | Err(text)) = run_script(&script);
         let response = OutgoingResponse::new(Fields::new());
         let body = response.body().unwrap();
         ResponseOutparam::set(out, Ok(response));

@@ -14,8 +14,8 @@ pub fn convert(bytes: &[u8], command: bool) -> Result<Vec<u8>> {
     let module = CoreModule::parse(bytes)?;
     let exports_run = module.exports.iter().any(|export| export.name.contains("wasi:cli/run"));
     let calls_start = command && !exports_run && module.exported_function("_start").is_some();
-    let legacy_handler = !command && module.exported_function(legacy::HANDLER).is_some();
-    if !(calls_start || legacy_handler || module.has_world) {
+    let legacy_handler = legacy::find_handler(&module).filter(|_| !command);
+    if !(calls_start || legacy_handler.is_some() || module.has_world) {
         return Ok(bytes.to_vec());
     }
     let rewritten = if calls_start && relocate::applies_to(&module) {

@@ -13,8 +13,17 @@ use wasmparser::{Operator, Parser, Payload};
 use wit_component::StringEncoding;
 use wit_parser::Resolve;
 
-pub const HANDLER: &str = "handle-http-request";
+/// Each entry has an old export, and the interface and the function that replace it.
+const HANDLERS: [(&str, &str, &str); 2] = [
+    ("handle-http-request", "inbound-http", "handle-request"),
+    ("handle-redis-message", "inbound-redis", "handle-message"),
+];
 const ALLOCATOR: &str = "canonical_abi_realloc";
+
+/// Returns the name of an old handler that the module exports.
+pub fn find_handler(module: &CoreModule) -> Option<&'static str> {
+    HANDLERS.into_iter().map(|(name, ..)| name).find(|name| module.exported_function(name).is_some())
+}
 
 /// Returns the interface and the function that replace an old import.
 fn replacement<'a>(module: &'a str, function: &'a str) -> Option<(&'a str, &'a str)> {
@@ -78,8 +87,8 @@ fn embed_world(module: &mut Vec<u8>, items: BTreeSet<String>) -> Result<()> {
     Ok(wit_component::embed_component_metadata(module, &resolve, world, StringEncoding::UTF8)?)
 }
 
-/// Renames the old imports and, with `handler`, the old export. A module without them stays as it is.
-pub fn rewrite(module: &CoreModule, handler: bool) -> Result<Vec<u8>> {
+/// Renames the old imports and, with `handler`, the old exports. A module without them stays as it is.
+pub fn rewrite(module: &CoreModule, handler: Option<&str>) -> Result<Vec<u8>> {
     let (mut imports, mut exports, mut world) = (ImportSection::new(), ExportSection::new(), BTreeSet::new());
     for import in &module.imports {
         let ty = RoundtripReencoder.entity_type(import.ty)?;
@@ -91,17 +100,17 @@ pub fn rewrite(module: &CoreModule, handler: bool) -> Result<Vec<u8>> {
         }
     }
     for export in &module.exports {
-        let mut name = export.name;
-        if handler && name == HANDLER {
-            world.insert("export inbound-http;".to_owned());
-            name = "fermyon:spin/inbound-http#handle-request";
+        let mut name = export.name.to_owned();
+        if let Some((_, interface, function)) = handler.and(HANDLERS.iter().find(|(old, ..)| *old == name)) {
+            world.insert(format!("export {interface};"));
+            name = format!("fermyon:spin/{interface}#{function}");
         }
-        exports.export(name, RoundtripReencoder.export_kind(export.kind)?, export.index);
+        exports.export(&name, RoundtripReencoder.export_kind(export.kind)?, export.index);
     }
     if world.is_empty() {
         return Ok(module.bytes.to_vec());
     }
-    let bytes = remove_constructors_from_allocator(module, if handler { HANDLER } else { "_start" })?;
+    let bytes = remove_constructors_from_allocator(module, handler.unwrap_or("_start"))?;
     let mut renamed = Module::new();
     for payload in Parser::new(0).parse_all(&bytes) {
         let payload = payload?;

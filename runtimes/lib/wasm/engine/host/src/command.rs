@@ -48,11 +48,15 @@ pub fn run(c: &Loaded, function: Option<&str>, config: &'static Config) -> Resul
     config.before()?;
     let result = runtime.block_on(call(c, function, &mut store));
     runtime.shutdown_background(); /* a read of standard input may never end */
-    Ok(match result {
+    Ok(exit_status(result))
+}
+
+pub fn exit_status(result: Result<Result<(), ()>>) -> (i32, String) {
+    match result {
         Ok(result) => (result.is_err().into(), String::new()),
         Err(e) => match e.downcast_ref::<I32Exit>() {
             Some(exit) => (exit.0, String::new()),
             None => (TRAPPED, format!("{e:?}")),
         },
-    })
+    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //! include/engine/component.h, as Rust sees it.
+use crate::databases::transport::Endpoint;
 use crate::guest::Loaded;
 use crate::{command, databases, runtime_config, serve};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
@@ -7,6 +8,7 @@ use std::ffi::{CStr, CString, c_char, c_int, c_void};
 
 const EINVAL: c_int = 22;
 pub const TRAPPED: c_int = 134;
+pub const IDLE: c_int = 75;
 
 #[repr(C)]
 pub struct Dir {
@@ -118,6 +120,44 @@ pub struct Socket {
 impl Socket {
     pub fn connections(&self) -> &[c_int] {
         items(self.connections, self.connections_len)
+    }
+}
+
+#[repr(C)]
+pub struct Subscription<Text = String> {
+    pub id: Text,
+    pub address: Text,
+    pub username: Text,
+    pub password: Text,
+    pub topic: Text,
+    pub component: usize,
+    pub keep_alive_s: u16,
+    pub qos: u8,
+    pub mqtt: bool,
+}
+
+#[repr(C)]
+pub struct Triggers {
+    subscriptions: *const Subscription<*const c_char>,
+    subscriptions_len: usize,
+    pub command: c_int,
+    user: *const c_void,
+    may_connect: unsafe extern "C" fn(*const c_void, *const c_char, *const c_char, u16) -> bool,
+}
+
+impl Triggers {
+    pub fn subscriptions(&self) -> impl Iterator<Item = Subscription> {
+        items(self.subscriptions, self.subscriptions_len).iter().map(|s| {
+            let [id, address, username, password, topic] = [s.id, s.address, s.username, s.password, s.topic].map(text);
+            let Subscription { component, keep_alive_s, qos, mqtt, .. } = *s;
+            Subscription { id, address, username, password, topic, component, keep_alive_s, qos, mqtt }
+        })
+    }
+    pub fn may_connect(&self, to: &Endpoint) -> bool {
+        // To the caller, "tcp" means a guest's own socket.
+        let scheme = if to.scheme == "tcp" { "mqtt" } else { &to.scheme };
+        let (Ok(scheme), Ok(host)) = (CString::new(scheme), CString::new(&*to.host)) else { return false };
+        unsafe { (self.may_connect)(self.user, scheme.as_ptr(), host.as_ptr(), to.port) }
     }
 }
 
@@ -242,6 +282,14 @@ fn done(result: wasmtime::Result<()>, message: &mut [c_char]) -> c_int {
     -EINVAL
 }
 
+fn ended(status: wasmtime::Result<(c_int, String)>, end: &mut End) -> c_int {
+    let ran = status.map(|(code, message)| {
+        end.code = code;
+        put(&message, &mut end.message);
+    });
+    done(ran, &mut end.message)
+}
+
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn component_load(
     paths: *const *const c_char, paths_len: usize, limits: Option<&Limits>, memory_bytes: u64, ret: &mut *mut Loaded,
@@ -256,6 +304,7 @@ pub unsafe extern "C" fn component_load(
 #[unsafe(no_mangle)]
 pub extern "C" fn component_enable_databases() {
     databases::enable_drivers();
+    serve::enable_triggers();
 }
 
 #[unsafe(no_mangle)]
@@ -268,20 +317,16 @@ pub unsafe extern "C" fn component_run(
     c: &Loaded, function: *const c_char, config: &'static Config, end: &mut End,
 ) -> c_int {
     let function = (!function.is_null()).then(|| text(function));
-    let ran = command::run(c, function.as_deref(), config).map(|(code, message)| {
-        end.code = code;
-        put(&message, &mut end.message);
-    });
-    done(ran, &mut end.message)
+    ended(command::run(c, function.as_deref(), config), end)
 }
 
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn component_serve(
-    c: &Loaded, socket: &Socket, configs: *const Config, route: RouteFn, limits: &Limits, end: &mut End,
+    c: &Loaded, socket: &Socket, triggers: Option<&Triggers>, configs: *const Config, route: RouteFn, limits: &Limits,
+    end: &mut End,
 ) -> c_int {
-    put("", &mut end.message);
     let configs: &'static [Config] = items(configs, c.pre.len().max(1));
-    done(serve::serve(c, socket, configs, route, *limits).map(|code| end.code = code), &mut end.message)
+    ended(serve::serve(c, socket, triggers, configs, route, *limits), end)
 }
 
 #[unsafe(no_mangle)]

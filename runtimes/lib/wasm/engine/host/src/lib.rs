@@ -3,6 +3,7 @@
 pub use wasmtime_c_api::*;
 
 mod blobstore;
+mod brokers;
 mod command;
 mod databases;
 mod exports;

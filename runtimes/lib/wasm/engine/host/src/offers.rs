@@ -22,6 +22,7 @@ macro_rules! destructor {
 
 mod blobstore;
 mod key_value;
+mod mqtt;
 mod mysql;
 mod otel;
 mod postgres;
@@ -159,12 +160,14 @@ pub fn add_to_linker<T: Send + 'static>(l: &mut Linker<T>, name: &str, get: fn(&
         "fermyon:spin/redis" => link!(db::redis1),
         "fermyon:spin/sqlite" => link!(fermyon::spin::sqlite),
         "fermyon:spin/key-value@2.0.0" => link!(fermyon::spin2_0_0::key_value),
+        "fermyon:spin/mqtt@2.0.0" => link!(db::mqtt2),
         "fermyon:spin/mysql@2.0.0" => link!(db::mysql2),
         "fermyon:spin/postgres@2.0.0" => link!(db::postgres2),
         "fermyon:spin/redis@2.0.0" => link!(db::redis2),
         "fermyon:spin/sqlite@2.0.0" => link!(fermyon::spin2_0_0::sqlite),
         "fermyon:spin/variables@2.0.0" => link!(fermyon::spin2_0_0::variables),
         "spin:key-value/key-value@3.0.0" => link!(spin::key_value::key_value),
+        "spin:mqtt/mqtt@3.0.0" => link!(db::mqtt3),
         "spin:mysql/mysql@3.0.0" => link!(db::mysql3),
         "spin:postgres/postgres@3.0.0" => link!(db::postgres3),
         "spin:postgres/postgres@4.0.0" | "spin:postgres/postgres@4.1.0" | "spin:postgres/postgres@4.2.0" => {

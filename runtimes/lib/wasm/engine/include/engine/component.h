@@ -56,10 +56,27 @@ struct component_config {    /* all borrowed for good: a thread may read it unti
     int (*before)(void *user);
 };
 
-struct component_socket { /* all taken */
-    int listen_fd;
+struct component_socket {   /* all taken */
+    int listen_fd;          /* -1: the application has no HTTP trigger */
     const int *connections; /* accepted before */
     size_t connections_len;
+};
+
+struct component_subscription {
+    const char *id, *address, *username, *password, *topic; /* None of them is NULL. */
+    size_t component;
+    uint16_t keep_alive_s;
+    uint8_t qos;
+    bool mqtt; /* Otherwise the topic is a Redis channel. */
+};
+
+/* A server runs these beside HTTP. They need component_enable_databases(). */
+struct component_triggers {
+    const struct component_subscription *subscriptions;
+    size_t subscriptions_len;
+    int command; /* This component runs once, and the server then stops with its exit code. -1: none */
+    const void *user;
+    bool (*may_connect)(const void *user, const char *scheme, const char *host, uint16_t port);
 };
 
 struct component_serve_limits {
@@ -89,8 +106,10 @@ struct component_route {
     const char *body;
 };
 
+#define COMPONENT_IDLE 75 /* A server ends with this code after idle_ms. */
+
 struct component_end {
-    int code;           /* exit code of the guest; 134: it trapped; of a server 143 after SIGTERM, 0 after idle_ms */
+    int code;           /* exit code of the guest; 134: it trapped; of a server 0 after SIGTERM */
     char message[4096]; /* of a trap, with the backtrace; "" else */
 };
 
@@ -111,13 +130,15 @@ int component_run(struct component *c, const char *function, const struct compon
  *
  * The caller may block SIGTERM; the function unblocks it when it can handle it. Exit the process afterwards.
  *
+ * triggers: NULL if there is only HTTP
  * configs: one for each path that was loaded, and at least one
  * route:   of several components the one for a request, with the user of the first one's configuration; NULL: the first
  *
  * Returns 0 and end; below 0: message in end.
  */
 typedef void (*component_route_fn)(void *user, const struct component_request *request, struct component_route *ret);
-int component_serve(struct component *c, const struct component_socket *socket, const struct component_config *configs,
+int component_serve(struct component *c, const struct component_socket *socket,
+                    const struct component_triggers *triggers, const struct component_config *configs,
                     component_route_fn route, const struct component_serve_limits *limits, struct component_end *end);
 /* Does it ask for stores, which are files below "/.spin"? */
 bool component_has_stores(const struct component *c);

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-//! Connections to Redis, PostgreSQL and MySQL.
+//! Connections to Redis, PostgreSQL, MySQL and MQTT brokers.
 //!
 //! Only `enable_drivers` refers to the client crates. The linker removes them from a program that does not call it.
 #![allow(clippy::result_large_err)] // The PostgreSQL interface defines the error type.
 mod mysql;
-mod pool;
+pub mod pool;
 mod postgres;
 mod postgres_decode;
 mod postgres_encode;
-mod redis;
+pub mod redis;
 mod redis_store;
+pub mod transport;
 #[allow(missing_docs)]
 pub mod wit;
 
@@ -20,17 +21,19 @@ use std::sync::{Arc, OnceLock};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use wasmtime_wasi::async_trait;
-use wit::{postgres4 as pg, rdbms, redis2};
+use wit::{mqtt2, postgres4 as pg, rdbms, redis2};
 
 pub type Redis = Arc<dyn RedisClient>;
 pub type Postgres = Arc<dyn PostgresClient>;
 pub type Mysql = Arc<dyn MysqlClient>;
+pub type Mqtt = Arc<dyn MqttClient>;
 
 #[derive(Clone, Copy)]
 pub enum Kind {
     Redis,
     Postgres,
     Mysql,
+    Mqtt,
 }
 
 /// The messages never contain a whole address, which may include a password.
@@ -72,6 +75,13 @@ impl From<String> for PostgresTarget {
     }
 }
 
+pub struct MqttTarget {
+    pub address: String,
+    pub username: String,
+    pub password: String,
+    pub keep_alive_s: u64,
+}
+
 pub struct RowStream {
     pub columns: Vec<pg::Column>,
     pub rows: mpsc::Receiver<Vec<pg::DbValue>>,
@@ -99,10 +109,16 @@ pub trait MysqlClient: Send + Sync {
 }
 
 #[async_trait]
+pub trait MqttClient: Send + Sync {
+    async fn publish(&self, topic: String, payload: Vec<u8>, qos: mqtt2::Qos) -> Result<(), mqtt2::Error>;
+}
+
+#[async_trait]
 pub trait Drivers: Sync {
     async fn redis(&self, config: &Config, address: &str) -> Result<Redis, ConnectError>;
     async fn postgres(&self, config: &Config, target: PostgresTarget) -> Result<Postgres, ConnectError>;
     async fn mysql(&self, config: &Config, address: &str) -> Result<Mysql, ConnectError>;
+    async fn mqtt(&self, config: &Config, target: MqttTarget) -> Result<Mqtt, mqtt2::Error>;
     /// Returns a key-value store that connects on its first use. The allowed hosts do not apply to it.
     fn redis_store(&self, url: &str) -> Result<Bucket, ConnectError>;
 }
@@ -120,6 +136,9 @@ impl Drivers for Linked {
     async fn mysql(&self, config: &Config, address: &str) -> Result<Mysql, ConnectError> {
         mysql::open(config, address).await
     }
+    async fn mqtt(&self, config: &Config, target: MqttTarget) -> Result<Mqtt, mqtt2::Error> {
+        crate::brokers::mqtt_publisher::open(config, target).await
+    }
     fn redis_store(&self, url: &str) -> Result<Bucket, ConnectError> {
         redis_store::open(url)
     }
@@ -133,13 +152,14 @@ pub fn enable_drivers() {
 
 /// A container runs without the drivers only if its allowed hosts cannot match a database.
 pub fn drivers() -> Result<&'static dyn Drivers, ConnectError> {
-    let denied =
-        || ConnectError::Address("the address is not permitted: no database is among the allowed hosts".into());
+    let denied = || {
+        ConnectError::Address("the address is not permitted: no database or broker is among the allowed hosts".into())
+    };
     DRIVERS.get().copied().ok_or_else(denied)
 }
 
 /// Each driver checks the host that its own parser found, so the check and the connection cannot disagree.
-fn check_allowed(config: &Config, scheme: &str, host: &str, port: u16) -> Result<(), ConnectError> {
+pub fn check_allowed(config: &Config, scheme: &str, host: &str, port: u16) -> Result<(), ConnectError> {
     if config.may_send(scheme, host.trim_matches(['[', ']']), port) {
         return Ok(());
     }

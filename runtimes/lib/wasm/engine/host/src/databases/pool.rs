@@ -25,7 +25,7 @@ async fn acquire(permits: &Arc<Semaphore>) -> Result<Permit, ConnectError> {
 }
 
 pub async fn permit(kind: Kind) -> Result<Permit, ConnectError> {
-    static PERMITS: [OnceLock<Arc<Semaphore>>; 3] = [const { OnceLock::new() }; 3];
+    static PERMITS: [OnceLock<Arc<Semaphore>>; 4] = [const { OnceLock::new() }; 4];
     let create = || Arc::new(Semaphore::new(runtime_config::max_connections(kind).unwrap_or(CONNECTIONS)));
     acquire(PERMITS[kind as usize].get_or_init(create)).await
 }

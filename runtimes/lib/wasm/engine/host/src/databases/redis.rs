@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The Redis driver. It opens the socket itself, to use the container's TLS settings and to limit the size of responses.
 use super::pool::{self, IoTask, Permit, Reusable};
+use super::transport::{Endpoint, Transport};
 use super::wit::redis2::{Error, RedisResult};
 use super::{ConnectError, Kind, Redis, RedisClient, check_allowed};
 use crate::ffi::Config;
@@ -12,16 +13,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 use wasmtime_wasi::async_trait;
-
-trait Transport: AsyncRead + AsyncWrite + Send {}
-impl<T: AsyncRead + AsyncWrite + Send> Transport for T {}
 
 /// A transport that fails if too much data follows the last command.
 struct Limited {
-    transport: Pin<Box<dyn Transport>>,
+    transport: Transport,
     received: ResultSize,
 }
 
@@ -48,18 +44,15 @@ impl AsyncWrite for Limited {
 }
 
 pub struct Address {
-    scheme: String,
-    host: String,
-    port: u16,
-    tls: bool,
-    settings: RedisConnectionInfo,
+    pub endpoint: Endpoint,
+    pub settings: RedisConnectionInfo,
 }
 
 impl Address {
     pub fn parse(text: &str) -> Result<Address, ConnectError> {
         let mut url = url::Url::parse(text).map_err(ConnectError::invalid)?;
-        let scheme = url.scheme().to_owned();
         let tls = matches!(url.scheme(), "rediss" | "valkeys");
+        let endpoint = Endpoint::new(&url, 6379, tls);
         // The crate is built without TLS, so it parses only the plain scheme.
         if !(tls || matches!(url.scheme(), "redis" | "valkey")) || url.set_scheme("redis").is_err() {
             return Err(ConnectError::invalid("it must start with redis:// or rediss://"));
@@ -67,21 +60,12 @@ impl Address {
         if tls && url.fragment().is_some() {
             return Err(ConnectError::invalid("#insecure is not supported; mount the server's CA certificate instead"));
         }
-        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']).to_owned();
         let settings = url.as_str().into_connection_info().map_err(ConnectError::invalid)?.redis_settings().clone();
-        Ok(Address { scheme, host, port: url.port().unwrap_or(6379), tls, settings })
+        Ok(Address { endpoint, settings })
     }
 
     async fn handshake(&self) -> wasmtime::Result<Connection> {
-        let socket = TcpStream::connect((self.host.as_str(), self.port)).await?;
-        socket.set_nodelay(true)?;
-        let transport: Pin<Box<dyn Transport>> = if self.tls {
-            let connector = TlsConnector::from(crate::tls::client_config());
-            Box::pin(connector.connect(self.host.clone().try_into()?, socket).await?)
-        } else {
-            Box::pin(socket)
-        };
-        let transport = Limited { transport, received: ResultSize::default() };
+        let transport = Limited { transport: self.endpoint.connect().await?, received: ResultSize::default() };
         // Commands such as BLPOP wait for as long as the guest chooses.
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
         let (client, io) = MultiplexedConnection::new_with_config(&self.settings, transport, config).await?;
@@ -89,7 +73,8 @@ impl Address {
     }
 
     pub async fn connect(&self) -> Result<Connection, ConnectError> {
-        self.handshake().await.map_err(|e| ConnectError::Failed(format!("Redis at {}:{}: {e}", self.host, self.port)))
+        let Endpoint { host, port, .. } = &self.endpoint;
+        self.handshake().await.map_err(|e| ConnectError::Failed(format!("Redis at {host}:{port}: {e}")))
     }
 }
 
@@ -115,7 +100,7 @@ struct Session {
 
 pub async fn open(config: &Config, address: &str) -> Result<Redis, ConnectError> {
     let address = Address::parse(address)?;
-    check_allowed(config, &address.scheme, &address.host, address.port)?;
+    check_allowed(config, &address.endpoint.scheme, &address.endpoint.host, address.endpoint.port)?;
     let _permit = pool::permit(Kind::Redis).await?;
     Ok(Arc::new(Session { connection: pool::connect_in_time(address.connect()).await?, _permit }))
 }

@@ -37,6 +37,10 @@ pub fn max_connections(kind: Kind) -> Option<usize> {
     LOADED.get()?.settings.max_connections[kind as usize]
 }
 
+pub fn mqtt_payload_bytes() -> Option<usize> {
+    LOADED.get()?.settings.mqtt_payload_bytes
+}
+
 fn read() -> Result<String> {
     let metadata = std::fs::metadata(PATH)?;
     // A subPath that its volume lacks is mounted as an empty directory.

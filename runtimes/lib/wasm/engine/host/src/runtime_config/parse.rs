@@ -20,7 +20,8 @@ pub enum Store {
 pub struct Settings {
     pub stores: BTreeMap<String, Store>,
     pub databases: BTreeMap<String, sql::Options>,
-    pub max_connections: [Option<usize>; 3],
+    pub max_connections: [Option<usize>; 4],
+    pub mqtt_payload_bytes: Option<usize>,
 }
 
 fn line_at(text: &str, offset: usize) -> usize {
@@ -143,6 +144,16 @@ fn max_connections(node: &Node) -> Result<Option<usize>> {
     max.map(|max| max.count()).transpose()
 }
 
+fn outbound_mqtt(node: &Node, settings: &mut Settings) -> Result<()> {
+    let [connections, payload] = node.fields(["max_connections", "max_payload_size_bytes"])?;
+    settings.max_connections[Kind::Mqtt as usize] = connections.map(|max| max.count()).transpose()?;
+    if let Some(max) = payload {
+        let bytes = max.value.get_ref().as_integer().and_then(|n| usize::from_str_radix(n.as_str(), n.radix()).ok());
+        settings.mqtt_payload_bytes = Some(bytes.ok_or_else(|| max.error("must be a number of bytes"))?);
+    }
+    Ok(())
+}
+
 fn labelled<T>(node: &Node, parse: impl Fn(&Node) -> Result<T>) -> Result<BTreeMap<String, T>> {
     node.entries()?.iter().map(|(label, node)| Ok((label.to_string(), parse(node)?))).collect()
 }
@@ -161,6 +172,7 @@ pub fn parse(text: &str, cwd: &Path) -> Result<Settings> {
             "config_provider" | "variables_provider" => node.items()?.iter().try_for_each(check_provider)?,
             "state_dir" => state_dir = Some(node.string()?).filter(|dir| !dir.is_empty()).map(|dir| cwd.join(dir)),
             "outbound_redis" => settings.max_connections[Kind::Redis as usize] = max_connections(&node)?,
+            "outbound_mqtt" => outbound_mqtt(&node, &mut settings)?,
             "outbound_pg" => settings.max_connections[Kind::Postgres as usize] = max_connections(&node)?,
             "outbound_mysql" => settings.max_connections[Kind::Mysql as usize] = max_connections(&node)?,
             "client_tls"
@@ -168,7 +180,6 @@ pub fn parse(text: &str, cwd: &Path) -> Result<Settings> {
             | "log_dir"
             | "max_instance_memory"
             | "outbound_http"
-            | "outbound_mqtt"
             | "outbound_networking" => node.unsupported()?,
             _ => return Err(node.error("unknown key")),
         }

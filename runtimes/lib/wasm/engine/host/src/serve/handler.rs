@@ -12,6 +12,7 @@ use http::{Request, Response, StatusCode, request};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use tokio::sync::oneshot;
 use wasmtime::component::{Accessor, ComponentExportIndex, InstancePre, Resource};
 use wasmtime::{Result, bail, ensure, format_err};
@@ -41,17 +42,29 @@ const ENTRY_POINTS: [(Interface, &str, &str); 4] = [
 ];
 
 pub struct Handler {
-    pre: InstancePre<Guest>,
+    pub pre: InstancePre<Guest>,
     entry_points: Vec<(Interface, ComponentExportIndex)>,
-    outbound: Outbound,
+    pub outbound: Outbound,
+    /// runwasi numbers the requests of a WASI 0.2 handler in the variable REQUEST_ID.
+    request_ids: Option<AtomicU64>,
 }
 
 impl Handler {
     pub fn new(pre: &InstancePre<Guest>, config: &'static Config) -> Result<Handler> {
         let find = |(interface, name, function)| Some((interface, exports::find(pre.component(), name, function)?));
         let entry_points: Vec<_> = ENTRY_POINTS.into_iter().filter_map(find).collect();
-        ensure!(!entry_points.is_empty(), "the component exports no HTTP handler");
-        Ok(Handler { pre: pre.clone(), entry_points, outbound: Outbound::new(config) })
+        ensure!(config.is_application() || !entry_points.is_empty(), "the component exports no HTTP handler");
+        let is_numbered = !config.is_application() && config.env().iter().all(|(name, _)| name != "REQUEST_ID");
+        let request_ids = is_numbered.then(AtomicU64::default);
+        Ok(Handler { pre: pre.clone(), entry_points, outbound: Outbound::new(config), request_ids })
+    }
+
+    fn wasi2_context(&self) -> WasiCtxBuilder {
+        let mut context = guest::process_context(self.outbound.config);
+        if let Some(next) = &self.request_ids {
+            context.env("REQUEST_ID", next.fetch_add(1, Relaxed).to_string());
+        }
+        context
     }
 }
 
@@ -76,7 +89,7 @@ impl Invocation {
         self.budget.clone().enforce(store);
     }
 
-    async fn instantiate(&self, context: WasiCtxBuilder) -> Result<Instance> {
+    pub async fn instantiate(&self, context: WasiCtxBuilder) -> Result<Instance> {
         let Handler { pre, outbound, .. } = self.handler();
         let capacity =
             self.caller.server.pool.reserve().ok_or_else(|| format_err!("the instance pool is exhausted"))?;
@@ -89,7 +102,7 @@ impl Invocation {
     async fn call_wasi2(
         &self, entry: ComponentExportIndex, request: Request<WasiBody>, responder: Responder,
     ) -> Result<()> {
-        let Instance { store, exports, .. } = &mut self.instantiate(guest::process_context(self.config())).await?;
+        let Instance { store, exports, .. } = &mut self.instantiate(self.handler().wasi2_context()).await?;
         let mut http = store.data_mut().http();
         let arguments = (http.new_incoming_request(Scheme::Http, request)?, http.new_response_outparam(responder)?);
         exports.get_typed_func::<_, ()>(&mut *store, &entry)?.call_async(&mut *store, arguments).await?;

@@ -2,8 +2,9 @@
 //! Accepts connections, speaks HTTP/1 or cleartext HTTP/2 on them, and shuts them down.
 use super::activity::{Connected, LINGER, Step};
 use super::cpu::TICK;
-use super::{Server, millis};
+use super::{Server, millis, triggers};
 use crate::ffi::Socket;
+use futures::FutureExt;
 use futures::future::BoxFuture;
 use http::{HeaderValue, Request, Version, header};
 use http_body_util::BodyExt;
@@ -22,7 +23,6 @@ use tokio::time::{sleep, timeout};
 use wasmtime::Result;
 use wasmtime_wasi_http::io::TokioIo;
 
-const TERMINATED: i32 = 128 + libc::SIGTERM;
 /// This many connections are accepted beyond the limit, and wait. In the kernel's backlog they would block the probes.
 const WAITING_MAX: usize = 8192;
 const PEEK_BYTES: usize = 1024;
@@ -47,7 +47,8 @@ fn classify(first_bytes: &[u8]) -> Opening {
 
 struct Listener {
     server: &'static Server,
-    socket: std::net::TcpListener,
+    /// An application without an HTTP trigger has no socket.
+    socket: Option<std::net::TcpListener>,
     accepted: Semaphore,
     served: Semaphore,
     /// Each message closes the connections after their current request. It is true once the server has stopped
@@ -178,21 +179,22 @@ impl Listener {
 
     /// Takes the connections that the kernel has already established, and refuses later ones.
     fn stop_listening(&'static self) {
-        for stream in self.socket.incoming().map_while(|stream| stream.ok()).take(WAITING_MAX) {
+        let Some(socket) = &self.socket else { return };
+        for stream in socket.incoming().map_while(|stream| stream.ok()).take(WAITING_MAX) {
             let _ = self.adopt(stream);
         }
         // Closing is not enough, because the parent of a handler that can sleep has the socket open, too.
-        unsafe { libc::shutdown(self.socket.as_raw_fd(), libc::SHUT_RD) };
+        unsafe { libc::shutdown(socket.as_raw_fd(), libc::SHUT_RD) };
         self.closing.send_replace(true);
     }
 
-    /// Returns the exit code.
-    async fn supervise(&'static self) -> Result<i32> {
+    async fn supervise(&'static self) -> Result<()> {
         let activity = &self.server.activity;
         let mut sigterm = handle_sigterm()?;
+        let mut stopping = self.server.stopping.subscribe();
         loop {
             let delay = match activity.next_step(millis(self.server.limits.idle_ms)) {
-                Step::Exit => return Ok(if activity.is_terminating() { TERMINATED } else { 0 }),
+                Step::Exit => return Ok(()),
                 Step::Wait(delay) => delay,
                 Step::CloseConnections(delay) => {
                     self.closing.send_replace(false);
@@ -203,8 +205,9 @@ impl Listener {
                     continue;
                 }
             };
-            if timeout(delay, sigterm.recv()).await.is_ok() {
-                activity.record_sigterm();
+            tokio::select! {
+                _ = sigterm.recv() => self.server.stop((0, String::new())),
+                _ = timeout(delay, stopping.changed()) => (),
             }
         }
     }
@@ -212,9 +215,11 @@ impl Listener {
     /// Creates one thread's runtime. All threads accept from the same socket.
     fn new_runtime(&'static self) -> Result<tokio::runtime::Runtime> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let context = runtime.enter();
-        runtime.spawn(self.accept_forever(TcpListener::from_std(self.socket.try_clone()?)?));
-        drop(context);
+        if let Some(socket) = &self.socket {
+            let _context = runtime.enter();
+            socket.set_nonblocking(true)?;
+            runtime.spawn(self.accept_forever(TcpListener::from_std(socket.try_clone()?)?));
+        }
         Ok(runtime)
     }
 }
@@ -230,9 +235,11 @@ fn handle_sigterm() -> Result<Signal> {
     Ok(sigterm)
 }
 
-/// Serves until the server terminates or sleeps, and returns the exit code. The other threads are idle by then.
-pub fn run(server: &'static Server, socket: std::net::TcpListener, inherited: &Socket) -> Result<i32> {
-    socket.set_nonblocking(true)?;
+/// Serves until the server terminates or sleeps. The other threads are idle by then.
+pub fn run(
+    server: &'static Server, socket: Option<std::net::TcpListener>, inherited: &Socket, triggers: triggers::Running,
+) -> Result<()> {
+    let threads = if socket.is_some() { server.limits.threads } else { 1 };
     let connections = server.limits.connections as usize;
     let listener: &Listener = Box::leak(Box::new(Listener {
         server,
@@ -241,7 +248,7 @@ pub fn run(server: &'static Server, socket: std::net::TcpListener, inherited: &S
         served: Semaphore::new(connections),
         closing: watch::Sender::new(false),
     }));
-    for _ in 1..server.limits.threads {
+    for _ in 1..threads {
         let runtime = listener.new_runtime()?;
         std::thread::Builder::new().spawn(move || runtime.block_on(std::future::pending::<()>()))?;
     }
@@ -250,7 +257,7 @@ pub fn run(server: &'static Server, socket: std::net::TcpListener, inherited: &S
         for fd in inherited.connections() {
             listener.adopt(unsafe { std::net::TcpStream::from_raw_fd(*fd) })?;
         }
-        listener.supervise().await
+        tokio::try_join!(listener.supervise(), triggers.map(Ok)).map(drop)
     });
     runtime.shutdown_background();
     result

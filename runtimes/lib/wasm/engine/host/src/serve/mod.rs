@@ -5,15 +5,18 @@ pub mod body;
 mod cpu;
 mod handler;
 mod listener;
+mod message;
 mod pool;
 mod slots;
 mod task;
+mod triggers;
 mod upload;
 mod wagi;
 
 pub use pool::engine_config;
+pub use triggers::enable as enable_triggers;
 
-use crate::ffi::{Config, Limits, RouteFn, Socket};
+use crate::ffi::{Config, IDLE, Limits, RouteFn, Socket, Triggers};
 use crate::guest::Loaded;
 use activity::Activity;
 use body::plain;
@@ -23,7 +26,9 @@ use http::{Request, Response, StatusCode, Uri, header};
 use slots::{Position, Slots};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::FromRawFd;
+use std::sync::OnceLock;
 use std::time::Duration;
+use tokio::sync::watch;
 use wasmtime::Result;
 use wasmtime_wasi_http::{Error, WasiBody};
 
@@ -78,6 +83,8 @@ struct Server {
     clock: cpu::Clock,
     pool: pool::Pool,
     slots: Slots,
+    stopping: watch::Sender<bool>,
+    exit_status: OnceLock<(i32, String)>,
 }
 
 /// A component calls its own application through the request that it is handling.
@@ -116,6 +123,13 @@ impl Caller {
 }
 
 impl Server {
+    /// Starts the graceful shutdown. The first caller sets the exit code and the termination message.
+    fn stop(&self, exit_status: (i32, String)) {
+        self.exit_status.get_or_init(|| exit_status);
+        self.activity.record_sigterm();
+        self.stopping.send_replace(true);
+    }
+
     async fn handle_client(&'static self, mut request: Request<WasiBody>, client: SocketAddr) -> Response<WasiBody> {
         if authority_of(&request).and_then(|authority| set_authority(&mut request, authority)).is_none() {
             return plain(StatusCode::BAD_REQUEST, b"the Host header is invalid\n");
@@ -136,11 +150,13 @@ impl Server {
     }
 }
 
-/// Returns the exit code.
+/// Returns the exit code and the termination message.
 pub fn serve(
-    loaded: &Loaded, socket: &Socket, configs: &'static [Config], route: RouteFn, limits: Limits,
-) -> Result<i32> {
-    let listener = unsafe { std::net::TcpListener::from_raw_fd(socket.listen_fd) };
+    loaded: &Loaded, socket: &Socket, triggers: Option<&Triggers>, configs: &'static [Config], route: RouteFn,
+    limits: Limits,
+) -> Result<(i32, String)> {
+    let listener = (socket.listen_fd >= 0).then(|| unsafe { std::net::TcpListener::from_raw_fd(socket.listen_fd) });
+    let port = listener.as_ref().map_or(Ok(0), |listener| listener.local_addr().map(|address| address.port()))?;
     let shares = pool::shares(loaded, &limits);
     let server: &Server = Box::leak(Box::new(Server {
         handlers: loaded
@@ -152,13 +168,17 @@ pub fn serve(
         config: &configs[0],
         route,
         limits,
-        own_authority: format!("127.0.0.1:{}", listener.local_addr()?.port()).parse()?,
+        own_authority: format!("127.0.0.1:{port}").parse()?,
         activity: Activity::new(),
         clock: cpu::Clock::default(),
         pool: pool::Pool::new(shares),
         slots: Slots::new(shares),
+        stopping: watch::Sender::new(false),
+        exit_status: OnceLock::new(),
     }));
+    let triggers = triggers::prepare(server, triggers)?;
     server.config.before()?;
     server.clock.start(&loaded.engine)?;
-    listener::run(server, listener, socket)
+    listener::run(server, listener, socket, triggers)?;
+    Ok(server.exit_status.get().cloned().unwrap_or((IDLE, String::new())))
 }
