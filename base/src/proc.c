@@ -523,6 +523,7 @@ enum { AT_EXIT, AT_OUT, AT_ERROR, AT_NR };
 struct deadline {
     int64_t end_ms; /* since boot; 0: none */
     bool passed;    /* the child has been sent SIGKILL */
+    pid_t group;    /* the process group that the child leads, which is killed with it; 0: none */
 };
 
 /* Closes a pipe that is at its end, so that poll() skips it. */
@@ -544,6 +545,8 @@ static int time_left_ms(struct deadline *deadline, int pidfd)
     if (left_ms > 0)
         return left_ms < 60000 ? (int)left_ms : 60000;
     (void)syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
+    if (deadline->group > 1) /* The child has not been reaped, so the id is still its own. */
+        (void)kill(-deadline->group, SIGKILL);
     deadline->passed = true;
     return -1;
 }
@@ -584,6 +587,7 @@ int proc_run(const struct proc_spec *spec, int64_t deadline_ms, struct buf *out,
     at[AT_ERROR] = (struct pollfd){ .fd = child.error_out, .events = POLLIN };
     if (deadline_ms > 0)
         deadline.end_ms = clock_boot_ms() + deadline_ms;
+    deadline.group = spec->new_session ? child.pid : 0;
     r = wait_for(at, &deadline, bufs, &end);
     end.timed_out = deadline.passed && end.signal == SIGKILL;
     for (int i = AT_OUT; i < AT_NR; i++) {

@@ -21,9 +21,10 @@ static long long rounded_mebibytes(int64_t bytes)
 static const char *limit_owner(const struct oom_kill *kill, const char *pod_uid, const char *container_id)
 {
     AUTO(free) char *pod = xasprintf("pod%.*s", (int)strcspn(pod_uid, "-"), pod_uid);
+    const char *own = strstr(kill->limit_cgroup, container_id), *below = own ? strchr(own, '/') : NULL;
 
-    if (strstr(kill->limit_cgroup, container_id))
-        return "the container";
+    if (own) /* The child "container" has the container's limits. */
+        return !below || str_eq(below, "/container") ? "the container" : "a cgroup inside the container";
     return strstr(kill->limit_cgroup, pod) ? "the pod" : "all pods";
 }
 

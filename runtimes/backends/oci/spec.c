@@ -363,6 +363,24 @@ static void spec_write_hooks(const struct spec_input *in, struct json_writer *w)
     json_write_end(w);
 }
 
+/* Hooks identify the pod by containerd's annotations. Other runtimes would take them as a request for a sandbox. */
+static void spec_write_hook_annotations(const struct spec_input *in, struct json_writer *w)
+{
+    const struct json_pair all[] = {
+        { "io.kubernetes.cri.container-type", "container" },
+        { "io.kubernetes.cri.container-name", in->config->name },
+        { "io.kubernetes.cri.image-name", in->config->image },
+        { "io.kubernetes.cri.sandbox-id", in->place->id },
+        { "io.kubernetes.cri.sandbox-namespace", in->place->namespace_ },
+        { "io.kubernetes.cri.sandbox-name", json_map_get(&in->config->labels, "io.kubernetes.pod.name") },
+        { "io.kubernetes.cri.sandbox-uid", json_map_get(&in->config->labels, RT_LABEL_POD_UID) },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (all[i].value)
+            json_write_key_string(w, all[i].key, all[i].value);
+}
+
 static void spec_write_annotations(const struct spec_input *in, struct json_writer *w)
 {
     char number[16];
@@ -382,6 +400,8 @@ static void spec_write_annotations(const struct spec_input *in, struct json_writ
         json_write_key_string(w, "dev.oarsman.run.cgroup-procs", in->cgroup_procs);
     if (in->mount_ns)
         json_write_key_string(w, "dev.oarsman.run.mount-namespace", in->mount_ns);
+    if (in->oarsman_run && in->hooks_len)
+        spec_write_hook_annotations(in, w);
     json_write_end(w);
 }
 

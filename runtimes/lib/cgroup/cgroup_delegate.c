@@ -41,8 +41,9 @@ static int delegate_copy_file(const char *dir, const char *name, struct err *err
 
 int cgroup_delegate_copy_limits(const struct rt_cgroups *c, const char *path, struct err *err)
 {
-    static const char *const files[] = { "memory.max", "memory.high", "memory.min",  "memory.low",  "memory.swap.max",
-                                         "cpu.max",    "cpu.weight",  "cpuset.cpus", "cpuset.mems", "pids.max" };
+    static const char *const files[] = { "memory.max",      "memory.high", "memory.min",      "memory.low",
+                                         "memory.swap.max", "cpu.max",     "cpu.weight",      "cpuset.cpus",
+                                         "cpuset.mems",     "pids.max",    "hugetlb.2MB.max", "hugetlb.1GB.max" };
     AUTO(free) char *dir = rt_cgroup_memory_dir(c, path), *child = xasprintf("%s" RT_CGROUP_DELEGATED, dir);
     int r = c->version->number == 2 ? path_presence(child, err) : PATH_ABSENT;
 

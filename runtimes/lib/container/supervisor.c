@@ -33,7 +33,7 @@
 
 #define SYNC_CHILD_FD      3
 #define SYNC_MAX_BYTES     (64 * KIB)
-#define LAUNCH_DEADLINE_MS (60 * 1000)
+#define LAUNCH_DEADLINE_MS (RT_OPERATION_BOUND_MS - 10 * 1000) /* Hooks may use nearly all of the time. */
 
 #define SUPERVISOR_LINE_FIELDS(F)                  \
     F(value, int64_t, data, "data", JSON_REQUIRED) \
@@ -282,6 +282,11 @@ int supervisor_reopen_log(const char *dir, struct err *err)
 
 #define COMMAND_DEADLINE_MS (60 * 1000)
 
+static int runtime_command_deadline_ms(const char *verb)
+{
+    return str_eq(verb, "start") ? LAUNCH_DEADLINE_MS : COMMAND_DEADLINE_MS;
+}
+
 const char *runtime_command_message(char *text)
 {
     size_t len = strlen(text);
@@ -318,7 +323,8 @@ const char *runtime_command_refusal(struct arena *a, const char *program, const 
 static int runtime_command_error(const char *verb, const struct proc_exit *exit, struct buf *text, struct err *err)
 {
     if (exit->timed_out)
-        return err_set(err, -ETIMEDOUT, "the runtime's %s took longer than %d s", verb, COMMAND_DEADLINE_MS / 1000);
+        return err_set(err, -ETIMEDOUT, "the runtime's %s took longer than %d s", verb,
+                       runtime_command_deadline_ms(verb) / 1000);
     if (exit->code == 0)
         return 0;
     if (text->len == 0)
@@ -359,7 +365,7 @@ int runtime_command_start(struct runtime_command *c, const struct rt_container_m
     const struct proc_spec spec = { .path = runtime,
                                     .argv = (const char *const *)argv,
                                     .death_signal = str_eq(verb, "start") ? 0 : SIGKILL };
-    struct proc_opts opts = { .deadline_ms = COMMAND_DEADLINE_MS, .capture_error = true };
+    struct proc_opts opts = { .deadline_ms = runtime_command_deadline_ms(verb), .capture_error = true };
     int r;
 
     c->fn = fn;

@@ -59,3 +59,9 @@ void run_exit_file_write(int fd, const char *path, int exit_code, bool oom_kille
         (void)poll(NULL, 0, RETRY_MS);
     }
 }
+
+void run_exit_file_move(const char *from, const char *to, int exit_code)
+{
+    if (rename(from, to) < 0 && errno != ENOENT)
+        run_exit_file_write(-1, to, exit_code, false);
+}

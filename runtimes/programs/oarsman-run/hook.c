@@ -14,7 +14,7 @@
 #include "base/str.h"
 #include "run.h"
 
-enum { LIMIT_HOOK_MESSAGE_BYTES = 600 };
+enum { LIMIT_HOOK_OUTPUT_BYTES = 1 * MIB, LIMIT_HOOK_MESSAGE_BYTES = 600 };
 
 /* The state is in a file, because a hook need not read it. "root" is an extension of crun that hooks use. */
 static int hook_open_state(const struct run_hook_call *call, int *ret_fd, struct err *err)
@@ -79,24 +79,23 @@ static int hook_execute(const struct run_hook_call *call, const struct oci_hook 
     const int64_t timeout_s = has_timeout ? hook->timeout.value : LIMIT_HOOK_DEFAULT_S;
     AUTO(free) const char **args = hook_vector(hook->args.items, hook->args.len);
     AUTO(free) const char **env = hook_vector(hook->env.items, hook->env.len);
-    AUTO(buf_done) struct buf output = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
-    AUTO(buf_done) struct buf errors = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
+    AUTO(buf_done) struct buf output = BUF_INIT(LIMIT_HOOK_OUTPUT_BYTES);
     AUTO(close) int state_fd = -1;
     struct proc_exit exit;
 
     if (hook_open_state(call, &state_fd, err) < 0)
         return err->code;
     const struct proc_spec spec = { .path = hook->path,
-                                    .argv = *args ? args : (const char *const[]){ hook->path, NULL },
+                                    .argv = *args ? args : NULL,
                                     .env = *env ? env : call->env,
                                     .cwd = access(call->cwd, X_OK) == 0 ? call->cwd : NULL,
                                     .fds = &(const struct proc_fd){ .fd = state_fd, .child_fd = STDIN_FILENO },
                                     .fds_len = 1,
                                     .new_session = true,
                                     .death_signal = SIGKILL };
-    if (proc_run(&spec, timeout_s * 1000, &output, &errors, &exit, err) < 0)
+    if (proc_run(&spec, timeout_s * 1000, &output, &output, &exit, err) < 0)
         return err->code;
-    const char *message = hook_message(errors.len > 0 ? &errors : &output), *separator = *message ? ": " : "";
+    const char *message = hook_message(&output), *separator = *message ? ": " : "";
     if (exit.timed_out)
         return err_set(err, -ETIMEDOUT, "timed out after %lld s%s%s", (long long)timeout_s, separator, message);
     if (exit.signal)

@@ -22,11 +22,14 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "cgroup/cgroup.h"
 #include "run.h"
 
 #define HOOKS_FILE       "%s/%s/hooks.json"
 #define RESULT_FIFO      "%s/%s/result"
 #define HOOKS_FILE_BYTES (2 * LIMIT_CONTAINER_SPEC_BYTES)
+
+enum { KILL_WAIT_MS = 5000 };
 
 JSON_TYPE(run_hooks, RUN_HOOKS_FIELDS);
 
@@ -58,6 +61,15 @@ static struct run_hook_call hooks_on_node(const struct run_hooks *h, enum oci_st
 
 /* ---- poststop ---- */
 
+/* Processes in a shared pid namespace survive the init process, and may still use what a hook releases. */
+static void hooks_kill_survivors(const char *cgroup)
+{
+    AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
+
+    if (rt_cgroups_open(&(const struct rt_cgroups_config){ .prefix = NULL }, &all, NULL) == 0)
+        (void)rt_cgroup_kill(all, cgroup, KILL_WAIT_MS, NULL); /* The agent repeats this. */
+}
+
 void run_poststop(const struct init_options *o, struct run_log *log)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(2 * HOOKS_FILE_BYTES);
@@ -71,6 +83,8 @@ void run_poststop(const struct init_options *o, struct run_log *log)
     call.bounded = o->force; /* Each of the agent's attempts to delete must get past one hook. */
     if (r < 0)
         buf_printf(&warnings, "oarsman-run: warning: poststop hooks: %s\n", err.msg);
+    if (r == PATH_PRESENT && h.cgroup && h.hooks.poststop.len > 0)
+        hooks_kill_survivors(h.cgroup);
     for (size_t i = 0; r == PATH_PRESENT && i < h.hooks.poststop.len; i++) {
         AUTO(free) char *done = xasprintf("%s/%s/poststop.%zu", o->root, o->id, i);
 
@@ -99,6 +113,10 @@ static int hooks_record(struct init_process *init, struct err *err)
     AUTO(free) char *path = xasprintf(HOOKS_FILE, o->root, o->id), *fifo = xasprintf(RESULT_FIFO, o->root, o->id);
     AUTO(buf_done) struct buf text = BUF_INIT(HOOKS_FILE_BYTES);
 
+    /* A cgroup that the caller has created for this container alone is named after it. */
+    const char *cgroup = init->config->linux_.cgroups_path;
+    if (init->cgroup_files && cgroup && strstr(cgroup, o->id) && !run_creates_namespace(init->config, "pid"))
+        plan->hooks.cgroup = cgroup;
     if (json_encode(&run_hooks_type, &plan->hooks, &text) < 0)
         return err_set(err, -E2BIG, "%s: too long", path);
     if (mkfifo(fifo, 0600) < 0 || (init->result_fd = open(fifo, O_RDWR | O_CLOEXEC)) < 0)
@@ -159,5 +177,9 @@ int run_start_command(const struct init_options *o, const struct init_state *sta
     if (h.supervised)
         (void)file_write_atomic(AT_FDCWD, refused, err->msg, strlen(err->msg), 0600, 0, NULL);
     (void)init_state_signal(state, SIGKILL, NULL); /* It may have exited. */
+    /* The agent may restart the container as soon as this returns. */
+    cleanup_close(&lock);
+    if (init_state_wait(state, KILL_WAIT_MS))
+        run_poststop(o, NULL);
     return err->code;
 }

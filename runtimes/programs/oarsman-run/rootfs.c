@@ -513,7 +513,7 @@ static int create_cwd(const struct run_rootfs *f, const char *cwd, struct err *e
 
 static int set_root_options(const struct oci_config *c, struct err *err)
 {
-    /* The root is a private mount already, which stays private when it is made a slave. */
+    /* The root is private already, and would stay so as a slave. With hooks it is a slave of root.path. */
     static const char *const unchanged[] = { "private", "rprivate", "slave", "rslave" };
     const char *name = str_or(c->linux_.rootfs_propagation, "private");
     struct mount_attr readonly = { .attr_set = MOUNT_ATTR_RDONLY }, shared = { .propagation = MS_SHARED };

@@ -101,7 +101,8 @@ int run_create_other_devices(const struct oci_config *c, int root_fd, struct err
 
 /* ---- confine.c: the steps from oarsman-run's privileges to those of the container, in this order ---- */
 
-/* Does what needs the node's root: raises the hard rlimits, and gives the pipes among the streams (-1: none) to the user, so that it can open /dev/stdout. */
+/* Does what needs the node's root: raises the hard rlimits, and gives the pipes among the streams (-1: none) to the
+ * user, so that it can open /dev/stdout. */
 int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p, const int streams[3], struct err *err);
 /* Selects the AppArmor profile and the SELinux label for the next execve. It needs the node's /proc. */
 int run_set_labels(const struct oci_process *p, const struct run_privileges *r, struct err *err);
@@ -122,15 +123,16 @@ int run_execute(const struct run_program *program, struct err *err); /* returns 
 
 /* ---- hook.c ---- */
 
-/* The agent waits 60 s for a command. A shorter timeout lets the error name the hook. */
+/* The agent waits only 60 s for delete. */
 enum { LIMIT_HOOK_DEFAULT_S = 50 };
 
-#define RUN_HOOKS_FIELDS(F)                                  \
-    F(value, const char *, id, "id", JSON_REQUIRED)          \
-    F(value, const char *, bundle, "bundle", JSON_REQUIRED)  \
-    F(value, const char *, root, "root", JSON_REQUIRED)      \
-    F(value, struct json_map, annotations, "annotations", 0) \
-    F(value, bool, supervised, "supervised", 0)              \
+#define RUN_HOOKS_FIELDS(F)                                                                       \
+    F(value, const char *, id, "id", JSON_REQUIRED)                                               \
+    F(value, const char *, bundle, "bundle", JSON_REQUIRED)                                       \
+    F(value, const char *, root, "root", JSON_REQUIRED)                                           \
+    F(value, struct json_map, annotations, "annotations", 0)                                      \
+    F(value, const char *, cgroup, "cgroup", 0) /* It is emptied before poststop; may be NULL. */ \
+    F(value, bool, supervised, "supervised", 0)                                                   \
     F(embed, oci_hooks, hooks, "hooks", 0)
 JSON_STRUCT(run_hooks, RUN_HOOKS_FIELDS);
 
@@ -172,6 +174,7 @@ int run_exec_command(const struct init_options *o, struct err *err);
 int run_exit_file_reserve(int *ret_fd, struct err *err);
 /* Publishes the exit code at path. It blocks until that has succeeded or cannot succeed. fd is the reserved file. */
 void run_exit_file_write(int fd, const char *path, int exit_code, bool oom_killed);
+void run_exit_file_move(const char *from, const char *to, int exit_code); /* It keeps the time of the exit. */
 
 /* ---- log.c: the container's log, in the format of the CRI ---- */
 enum run_log_stream { RUN_LOG_STDOUT, RUN_LOG_STDERR, RUN_LOG_STREAMS };

@@ -414,10 +414,13 @@ static void report_exit(struct supervisor *v)
     signal_target = 0;
     while (waitid(P_PIDFD, (id_t)v->init->pidfd, &end, WEXITED) < 0 && errno == EINTR)
         ;
-    const bool oom_killed = was_oom_killed(v);
-    if (v->init->callbacks) /* The hooks of a restarted container must come after these. */
+    const int exit_code = end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status;
+    /* The hooks of a restarted container must come after poststop. The agent reads "exit" if this process dies. */
+    run_exit_file_write(v->exit_fd, v->init->callbacks ? "exit" : path, exit_code, was_oom_killed(v));
+    if (v->init->callbacks) {
         run_poststop(&v->s->options, &v->log);
-    run_exit_file_write(v->exit_fd, path, end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status, oom_killed);
+        run_exit_file_move("exit", path, exit_code);
+    }
 }
 
 /* ---- startup ---- */

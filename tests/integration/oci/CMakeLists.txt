@@ -22,9 +22,15 @@ endforeach()
 # These look at a container from the inside, under oarsman-run and under conmon and crun.
 add_library(oci_steps STATIC steps.c)
 target_link_libraries(oci_steps PUBLIC oci_world rt_init fact PRIVATE oarsman_flags)
-foreach(part isolation container_mounts process_setup oci_hooks)
+foreach(part isolation container_mounts process_setup)
   oarsman_unit_test(test_${part} LINK oci_steps)
   add_test(NAME test_${part}_crun COMMAND test_${part} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests)
   set_tests_properties(test_${part} test_${part}_crun PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
   set_tests_properties(test_${part}_crun PROPERTIES ENVIRONMENT OARSMAN_TEST_RUNTIME=crun)
 endforeach()
+
+# The reference is runc, which containerd uses.
+oarsman_unit_test(test_oci_hooks LINK oci_steps)
+add_test(NAME test_oci_hooks_runc COMMAND test_oci_hooks WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests)
+set_tests_properties(test_oci_hooks test_oci_hooks_runc PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+set_tests_properties(test_oci_hooks_runc PROPERTIES ENVIRONMENT OARSMAN_TEST_RUNTIME=runc)

@@ -275,24 +275,17 @@ FACT(a_localhost_seccomp_profile_is_applied)
 
 FACT(an_unsupported_feature_falls_back_to_another_runtime_with_one_warning)
 {
-    AUTO(free) char *dir = xasprintf("%s/cdi", w.state_dir), *path = xasprintf("%s/vendor.json", dir);
-    AUTO(free) char *hooked = xasprintf("%s/hooked", w.state_dir);
-    AUTO(free)
-    char *file =
-        xasprintf("{\"cdiVersion\": \"0.6.0\", \"kind\": \"example.com/thing\", \"devices\": [{\"name\": \"one\","
-                  "\"containerEdits\": {\"hooks\": [{\"hookName\": \"createContainer\","
-                  "\"path\": \"/bin/busybox\", \"args\": [\"sh\", \"-c\", \"cat >%s\"]}]}}]}",
-                  hooked);
-    static const char *const devices[] = { "example.com/thing=one" };
+    AUTO(free) char *path = xasprintf("%s/notify.json", w.state_dir);
+    static const char profile[] = "{\"defaultAction\": \"SCMP_ACT_ALLOW\", \"syscalls\": [{\"names\": [\"swapon\"],"
+                                  "\"action\": \"SCMP_ACT_NOTIFY\"}]}";
 
-    assert_int_equal(path_mkdirs(dir, 0755, NULL), 0);
-    assert_int_equal(file_write_atomic(AT_FDCWD, path, file, strlen(file), 0644, 0, NULL), 0);
+    assert_int_equal(file_write_atomic(AT_FDCWD, path, profile, strlen(profile), 0644, 0, NULL), 0);
     for (int i = 0; i < 2; i++) {
         struct rt_container_config c = world_shell(&w, i ? "two" : "one", "echo it runs");
-        c.cdi_devices = (struct rt_strings){ devices, 1 };
+        c.security.seccomp = RT_SECCOMP_LOCALHOST;
+        c.security.seccomp_localhost_path = path;
         AUTO(free) char *text = world_output(&w, &c);
         assert_string_equal(text, "it runs\n");
-        assert_int_equal(unlink(hooked), 0);
     }
     const char *warning = strstr(w.warnings, "not by oarsman-run");
     assert_non_null(warning);

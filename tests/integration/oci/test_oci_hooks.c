@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests OCI hooks from CDI files. The facts that do not depend on the supervisor also run with crun and runc. */
+/* Tests OCI hooks from CDI files. The facts that do not depend on the supervisor also run with runc. */
 #include <fcntl.h>
 #include <signal.h>
 
@@ -81,7 +81,7 @@ FACT(each_stage_runs_in_its_namespaces)
             add_mount(&c, (struct rt_mount){ .host_path = list, .container_path = list });
             const struct answer a = started(&c);
             while (!str_eq(stages[i], "poststop") && !uses_oarsman_run() && str_empty(exec_result(a.id, "pidof sleep")))
-                ; /* Their start returns before startContainer has run. */
+                ; /* runc's start returns before startContainer has run. */
             assert_int_equal(world_remove(&w, a.id).code, 0);
             assert_trace(strstr(stages[i], "Container") ? "0\n" : "3\n");
         }
@@ -119,7 +119,7 @@ FACT(hooks_find_the_root_and_change_it_before_it_is_read_only)
 
         c.security.readonly_rootfs = true;
         if (p == 0 ||
-            uses_oarsman_run()) /* Their /dev belongs to the user namespace, where the node's root has no id. */
+            uses_oarsman_run()) /* runc's /dev belongs to the user namespace, where the node's root has no id. */
             assert_string_equal(result_of(&c), "/dev/one\nin\n1\n");
     }
 }
@@ -141,7 +141,7 @@ FACT(a_failure_or_timeout_names_the_hook_and_is_followed_only_by_poststop)
     static const struct {
         const char *script, *message;
         int timeout_s;
-    } cases[] = { { "echo no; echo driver; exit 3", "exit code 3: no driver", 0 },
+    } cases[] = { { "echo no; echo driver >&2; exit 3", "exit code 3: no driver", 0 },
                   { "exec sleep 1000", "timed out after 1 s", 1 } };
 
     require_oarsman_run();
@@ -159,6 +159,7 @@ FACT(a_failure_or_timeout_names_the_hook_and_is_followed_only_by_poststop)
             const struct answer end = world_wait_exit(&w, a.id);
             assert_string_equal(end.end_reason, "StartError");
             assert_string_equal(end.end_message, message);
+            assert_trace("poststop\n");
             assert_int_equal(world_remove(&w, a.id).code, 0);
             assert_trace("poststop\n");
         }
@@ -173,6 +174,49 @@ FACT(a_failed_poststop_is_only_a_warning)
 
     assert_string_equal(result_of(&c), "oarsman-run: warning: poststop hook #0 (/bin/busybox): exit code 4\n");
     assert_trace("next\n");
+}
+
+FACT(the_exit_code_survives_a_supervisor_that_dies_in_poststop)
+{
+    require_oarsman_run();
+    add_hook("poststop", "echo first >>$TRACE", 0);
+    add_hook("poststop", "echo second >>$TRACE; [ $(wc -l <$TRACE) != 2 ] || kill -9 $PPID", 0);
+    const struct rt_container_config c = hooked(w.pod_id, "exit 7");
+    const struct answer a = world_run(&w, &c);
+
+    assert_int_equal(a.exit_code, 7);
+    assert_int_equal(world_remove(&w, a.id).code, 0);
+    assert_trace("first\nsecond\nsecond\n");
+}
+
+/* The first hook's child would hold the lock, and the container's would be listed. */
+FACT(poststop_outlives_the_processes_of_the_container_and_of_a_timed_out_hook)
+{
+    struct rt_sandbox_config shared = world_pod(&w, "survivors");
+
+    require_oarsman_run();
+    shared.network = shared.pid = RT_NS_POD;
+    const struct answer pod = world_make_pod(&w, &shared);
+    add_hook("poststop", "exec 9<$TRACE; flock 9; sleep 60 & wait", 1);
+    add_hook(
+        "poststop",
+        "flock $TRACE cat /sys/fs/cgroup/$(jq -r .linux.cgroupsPath config.json | sed \"s|.*|&/cgroup.procs /sys/fs/cgroup/memory&/tasks|\") >>$TRACE; echo end >>$TRACE",
+        30);
+    const struct rt_container_config c = hooked(pod.id, "sleep 1000 & exit");
+
+    assert_int_equal(world_run(&w, &c).exit_code, 0);
+    assert_trace("end\n");
+}
+
+FACT(the_state_names_the_pod)
+{
+    require_oarsman_run();
+    add_hook("createRuntime", "jq -r \".annotations[\\\"io.kubernetes.cri.sandbox-id\\\"]\" >>$TRACE", 0);
+    const struct rt_container_config c = hooked(w.pod_id, "true");
+
+    assert_string_equal(result_of(&c), "");
+    AUTO(free) char *expected = xasprintf("%s\n", w.pod_id);
+    assert_trace(expected);
 }
 
 FACT(an_invalid_hook_is_named)

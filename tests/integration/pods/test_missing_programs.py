@@ -3,6 +3,7 @@
 """Pods run on a node without conmon, crun and runc. The error of a pod that needs them names them."""
 
 import os
+import pathlib
 import shutil
 import subprocess
 import unittest
@@ -41,6 +42,13 @@ class MissingPrograms(PlayCase):
         play = self.play(runtime_class("crun"), pod("p", container("true"), runtimeClassName="crun"))
         self.assertEqual(play.wait_exit(), 125)
         self.assertIn("install the package crun (or runc); conmon is not installed", self.output())
+
+    def test_writable_cgroups_need_none_but_need_cgroup_v2(self):
+        nested = pod("p", container("mkdir /sys/fs/cgroup/child"), runtimeClassName="nested")
+        play = self.play(runtime_class("nested"), nested, flags=("--writable-cgroup-handlers=nested",))
+        is_v2 = pathlib.Path("/sys/fs/cgroup/cgroup.controllers").exists()
+        self.assertEqual(play.wait_exit(), 0 if is_v2 else 125)
+        self.assertEqual('handler "nested" has writable cgroups, which need cgroup v2' in self.output(), not is_v2)
 
 
 if __name__ == "__main__":
