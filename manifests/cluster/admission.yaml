@@ -2,8 +2,8 @@
 # Two admission policies with which the API server (1.36 or newer) changes pods when they are created. docs/joining.md and
 # docs/scheduling.md explain when to use them.
 #
-# A pod with the label oarsman.dev/wasm=true gets the RuntimeClass "oarsman-wasm", and by it the selector and the tolerations that
-# bring it to a node which runs WebAssembly.
+# A pod with the label oarsman.dev/wasm=true gets the RuntimeClass "oarsman-wasm", and by it the selector and the
+# tolerations that bring it to a node which runs WebAssembly.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
 metadata: { name: wasm.oarsman.dev }

@@ -65,7 +65,6 @@ struct wasm_spec_input {
     const char *cgroup_path;
     char *const *args, *const *env;
     const char *cwd;
-    const char *paths; /* a value of WASM_POD_PATHS, or NULL */
     const struct user_ids *user;
     int oom_score_adj;
     uint64_t nofile;
@@ -92,17 +91,15 @@ int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct er
 
 struct wasm_settings_input {
     const struct rt_container_config *config;
-    struct rt_strings env, volumes; /* as in struct application_input */
+    struct rt_strings env; /* as in struct application_input */
     const char *cwd;
     enum wasm_kind kind;
     bool spin; /* The container is a Spin application. */
 };
-struct wasm_settings {
-    struct spin_listen listen;
-    const char *paths; /* as in struct wasm_spec_input */
-};
+/* Rejects what is invalid for every kind of guest. */
+int wasm_settings_check(const struct rt_container_config *config, struct err *err);
 /* For each setting that has no effect, appends a space and a sentence to warning. */
-int wasm_settings_read(const struct wasm_settings_input *in, struct wasm_settings *ret, struct buf *warning,
+int wasm_settings_read(const struct wasm_settings_input *in, struct spin_listen *ret_listen, struct buf *warning,
                        struct err *err);
 
 /* ---- application.c ---- */

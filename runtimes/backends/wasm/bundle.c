@@ -65,7 +65,7 @@ struct wasm_request { /* one bundle in the making */
     struct rt_strings env, volumes; /* as in struct application_input */
     struct application_job *loading;
     struct application app; /* of an image that is one */
-    struct wasm_settings settings;
+    struct spin_listen listen;
     struct wasm_wanted *wanted;
     size_t wanted_len, missing;
     struct loop_timer progress; /* reports a long compilation */
@@ -200,7 +200,7 @@ static int wasm_request_fill(struct wasm_request *q, struct err *err)
     if (q->bundle->pid == RT_NS_TARGET && q->bundle->target_pid <= 0)
         return err_set(err, -EINVAL, "the target container %s is not running",
                        str_or(c->security.target_container_id, "?"));
-    return 0;
+    return wasm_settings_check(c, err);
 }
 
 static const char *image_name(const struct rt_bundle *b)
@@ -255,17 +255,15 @@ static void apply_guest_settings(struct wasm_request *q)
 {
     const struct wasm_settings_input in = { .config = q->bundle->config,
                                             .env = q->env,
-                                            .volumes = q->volumes,
                                             .cwd = q->spec.cwd,
                                             .kind = q->spec.kind,
                                             .spin = q->spec.application != NULL };
     AUTO(buf_done) struct buf warning = BUF_TEXT;
     struct err err = ERR_INIT;
-    const int r = wasm_settings_read(&in, &q->settings, &warning, &err);
+    const int r = wasm_settings_read(&in, &q->listen, &warning, &err);
 
-    q->spec.paths = q->settings.paths;
-    q->spec.address = str_or(q->settings.listen.address, NULL);
-    q->spec.port = q->settings.listen.port ? q->settings.listen.port : q->spec.port;
+    q->spec.address = str_or(q->listen.address, NULL);
+    q->spec.port = q->listen.port ? q->listen.port : q->spec.port;
     if (r == 0 && warning.len > 0) {
         AUTO(free) char *message = xasprintf("Container %s:%s", in.config->name, buf_str(&warning));
 

@@ -26,6 +26,7 @@ static const struct {
     { "SPIN_WASMTIME_", false, "the engine's allocator cannot be tuned" },
     { "SPIN_OUTBOUND_H2C_PRIOR_KNOWLEDGE", false, "outbound requests use HTTP/1.1" },
     { "SPIN_DISABLE_LOG_TO_TRACING", false, "a component's output is never added to traces" },
+    { "SPIN_OTEL_", false, "spans have no levels" },
     { "WASMTIME_BACKTRACE_DETAILS", false, "backtraces have no source lines" },
     { "WASMTIME_HTTP_BACKLOG", false, "the backlog is 1024" },
     { "WASMTIME_HTTP_PROXY_BACKLOG", false, "the backlog is 1024" },
@@ -122,35 +123,35 @@ static int choose_listen_address(const struct wasm_settings_input *in, struct sp
     return 0;
 }
 
-/* See WASM_POD_PATHS. Each choice is wrong for some programs, so the default is reported. */
-static int choose_path_base(const struct wasm_settings_input *in, const char **ret, struct buf *warning,
-                            struct err *err)
+/* Each value of WASM_POD_PATHS is wrong for some programs, so a pod that has not chosen one is warned. */
+static void warn_of_paths(const struct wasm_settings_input *in, struct buf *warning)
 {
     AUTO(free) char *cwd = path_clean(in->cwd);
 
-    *ret = json_map_get(&in->config->annotations, WASM_POD_PATHS);
-    if (*ret && !str_eq(*ret, WASM_PATHS_ROOT) && !str_eq(*ret, WASM_PATHS_CWD))
+    if (!in->spin && !str_eq(cwd, "/") && !json_map_get(&in->config->annotations, WASM_POD_PATHS))
+        buf_puts(warning, " Many WASI programs ignore the working directory, and treat NAME and /NAME as the same file."
+                          " Set the annotation " WASM_POD_PATHS " to " WASM_PATHS_ROOT " or " WASM_PATHS_CWD
+                          " to choose its directory.");
+}
+
+int wasm_settings_check(const struct rt_container_config *config, struct err *err)
+{
+    const char *paths = json_map_get(&config->annotations, WASM_POD_PATHS);
+
+    if (paths && !str_eq(paths, WASM_PATHS_ROOT) && !str_eq(paths, WASM_PATHS_CWD))
         return err_set(err, -EINVAL,
                        "annotation " WASM_POD_PATHS ": \"%s\" is neither " WASM_PATHS_ROOT " nor " WASM_PATHS_CWD,
-                       *ret);
-    if (*ret || in->spin || str_eq(cwd, "/"))
-        return 0;
-    const bool in_volume = volume_containing(&in->volumes, cwd);
-    *ret = in_volume ? WASM_PATHS_CWD : WASM_PATHS_ROOT;
-    buf_printf(warning,
-               " A program that uses wasi-libc opens both NAME and /NAME in %s. Set the annotation " WASM_POD_PATHS
-               " to " WASM_PATHS_ROOT " or " WASM_PATHS_CWD " to choose.",
-               in_volume ? "the working directory, not in /" : "/, not in the working directory");
+                       paths);
     return 0;
 }
 
-int wasm_settings_read(const struct wasm_settings_input *in, struct wasm_settings *ret, struct buf *warning,
+int wasm_settings_read(const struct wasm_settings_input *in, struct spin_listen *ret_listen, struct buf *warning,
                        struct err *err)
 {
-    *ret = (struct wasm_settings){ .paths = NULL };
-    if (choose_path_base(in, &ret->paths, warning, err) < 0 ||
-        (in->kind == WASM_HTTP && choose_listen_address(in, &ret->listen, warning, err) < 0))
+    *ret_listen = (struct spin_listen){ .port = 0 };
+    if (in->kind == WASM_HTTP && choose_listen_address(in, ret_listen, warning, err) < 0)
         return err->code;
+    warn_of_paths(in, warning);
     warn_of_security(in, warning);
     warn_of_variables(in, warning);
     return 0;

@@ -147,7 +147,7 @@ static void write_annotations(const struct wasm_spec_input *in, struct json_writ
                      w);
     write_annotation(WASM_BUNDLE_MAX_OUTBOUND, of_pod(in, WASM_POD_MAX_OUTBOUND, WASM_POD_KRUSTLET_MAX_REQUESTS), w);
     write_annotation(WASM_BUNDLE_MAX_REQUESTS, json_map_get(&in->config->annotations, WASM_POD_MAX_REQUESTS), w);
-    write_annotation(WASM_BUNDLE_PATHS, in->paths, w);
+    write_annotation(WASM_BUNDLE_PATHS, json_map_get(&in->config->annotations, WASM_POD_PATHS), w);
     write_annotation(WASM_BUNDLE_ADDRESS, in->address, w);
     write_annotation(WASM_BUNDLE_DATABASES, in->databases ? "1" : NULL, w);
     write_annotation(WASM_BUNDLE_SLEEP_AFTER, in->kind == WASM_HTTP && in->config->idle_ms ? idle : NULL, w);

@@ -5,6 +5,7 @@
  * There is no /dev/stdout, because the engine writes to files with pwrite(), which a pipe refuses.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -43,11 +44,14 @@ int default_devices_create(int dir_fd, struct err *err)
     const mode_t mask = umask(0);
     int r = 0;
 
-    /* A node that is itself in a container may be forbidden to create devices, and most guests need none. */
     for (size_t i = 0; r == 0 && i < ARRAY_LEN(devices); i++)
-        if (mknodat(dir_fd, devices[i].name, S_IFCHR | 0666, makedev(devices[i].major, devices[i].minor)) < 0 &&
-            errno != EPERM)
+        if (mknodat(dir_fd, devices[i].name, S_IFCHR | 0666, makedev(devices[i].major, devices[i].minor)) < 0)
             r = err_errno(err, errno, "create /dev/%s", devices[i].name);
     (void)umask(mask);
-    return r;
+    if (r != -EPERM)
+        return r;
+    /* A node that is itself in a container may be forbidden to create devices, and most guests need none. */
+    (void)fprintf(stderr, "oarsman-wasm: %s; continuing without the default devices\n", err->msg);
+    err_clear(err);
+    return 0;
 }

@@ -292,7 +292,7 @@ static int guest_enter(struct guest *g, struct err *err)
     if (r == 0)
         r = init_selinux_open("current", c->process.selinux_label, &label_fd, err);
     if (r == 0)
-        r = view_enter(&g->view, c->process.cwd, err);
+        r = view_enter(&g->view, &dirs, err);
     if (r == 0 && g->plan->tty_fd >= 0)
         r = init_set_controlling_terminal(g->plan->tty_fd, err);
     if (r == 0)

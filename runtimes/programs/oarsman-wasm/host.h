@@ -50,6 +50,7 @@ struct view {
     int namespace_fd; /* the empty mount namespace; -1: the node's is copied */
     int root_fd;      /* detached mount */
     bool readonly;
+    bool shows_root; /* The guest is not a Spin application. */
     bool has_devices;
     bool private_stores; /* "/.spin" is a tmpfs that only this container has. */
     const char *stage;   /* the directory to which the root is attached until it becomes "/" */
@@ -66,9 +67,10 @@ struct view {
 /* Opens the bundle's mounts; view_enter(), or the end of the process, closes them. -EINVAL, -ENOENT:
  * err names the mount. With has_stores, "/.spin" is writable unless the bundle provides it. */
 int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, struct err *err);
+struct view_dirs_input;
 /* Makes the view the root directory of a single-threaded process, which then cannot reach the node's files. cwd is
  * created if it is missing. */
-int view_enter(struct view *v, const char *cwd, struct err *err);
+int view_enter(struct view *v, const struct view_dirs_input *in, struct err *err);
 /* Opens the file that is mounted at destination for appending, with the permissions of user u. Returns -1 if no file is
  * mounted there, so no other file of that name is ever written to. */
 int view_open_mounted(const struct view *v, const char *destination, const struct oci_user *u);

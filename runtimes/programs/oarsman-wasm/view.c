@@ -232,7 +232,9 @@ int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, stru
     const char *small = json_map_get(&b->config.annotations, WASM_BUNDLE_MOUNT_NS);
     int r;
 
-    *ret = (struct view){ .root_fd = -1, .readonly = root->readonly, .has_devices = bundle_needs_devices(b) };
+    *ret = (struct view){
+        .root_fd = -1, .readonly = root->readonly, .shows_root = !b->application, .has_devices = bundle_needs_devices(b)
+    };
     init_open_empty_mount_ns(small, &ret->namespace_fd);
     ret->stage = ret->namespace_fd >= 0 ? INIT_STAGING_DIR : b->dir;
     r = root->path ? open_bind(root->path, &whole, &ret->root_fd, err)
@@ -301,7 +303,51 @@ static int put_mounts(const struct view *v, const struct statx *root, struct err
     return 0;
 }
 
-static int enter_files(const struct view *v, const char *cwd, struct err *err)
+/* A guest finds a volume by its own name, so a volume does not count for the directories above it. */
+static bool is_volume(const struct view_mount *m)
+{
+    return !m->file && !m->system;
+}
+
+/* The default is the root, as in runwasi. But a guest whose working directory is in a volume keeps its data there,
+ * unless a configuration file directly in "/" shows that it expects the root. */
+static bool paths_start_at_cwd(const struct view_dirs_input *in)
+{
+    bool in_volume = false;
+
+    if (in->paths)
+        return str_eq(in->paths, WASM_PATHS_CWD);
+    for (size_t i = 0; i < in->mounts_len; i++) {
+        const struct view_mount *m = &in->mounts[i];
+
+        if (m->file && m->readonly && !strchr(m->destination + 1, '/'))
+            return false;
+        in_volume |= is_volume(m) && path_is_within(in->cwd, m->destination);
+    }
+    return in_volume;
+}
+
+/* Without these links in the root, a guest that creates "data/db" would miss the volume at CWD/data, and lose its data
+ * at the next restart. A name that exists in the root keeps its meaning. */
+static int link_mounts_below_cwd(const struct view *v, const struct view_dirs_input *in, struct err *err)
+{
+    AUTO(free) char *cwd = path_clean(in->cwd);
+
+    if (!v->shows_root || in->paths || str_eq(cwd, "/") || paths_start_at_cwd(in))
+        return 0;
+    for (size_t i = 0; i < v->mounts_len; i++) {
+        if (!path_is_below(v->mounts[i].destination, cwd))
+            continue;
+        const char *relative = v->mounts[i].destination + strlen(cwd) + 1;
+        AUTO(free) char *name = xstrndup(relative, strcspn(relative, "/"));
+        AUTO(free) char *target = xasprintf("%s/%s", cwd + 1, name);
+        if (*name && symlinkat(target, v->root_fd, name) < 0 && errno != EEXIST && errno != EROFS)
+            return err_errno(err, errno, "create the link /%s", name);
+    }
+    return 0;
+}
+
+static int enter_files(const struct view *v, const struct view_dirs_input *in, struct err *err)
 {
     struct mount_attr readonly = { .attr_set = MOUNT_ATTR_RDONLY };
     AUTO(close) int cwd_fd = -1;
@@ -313,8 +359,10 @@ static int enter_files(const struct view *v, const char *cwd, struct err *err)
         return err->code;
     if (put_mounts(v, &root, err) < 0)
         return err->code;
-    if (init_open_or_create(v->root_fd, cwd, false, &cwd_fd, err) < 0)
-        return err_wrap(err, "working directory %s", cwd);
+    if (init_open_or_create(v->root_fd, in->cwd, false, &cwd_fd, err) < 0)
+        return err_wrap(err, "working directory %s", in->cwd);
+    if (link_mounts_below_cwd(v, in, err) < 0)
+        return err->code;
     if ((v->namespace_fd >= 0 ? init_stack_root(v->root_fd, err) : init_pivot_root(v->root_fd, err)) < 0)
         return err->code;
     if (v->readonly && mount_setattr(AT_FDCWD, "/", 0, &readonly, sizeof(readonly)) < 0)
@@ -322,9 +370,9 @@ static int enter_files(const struct view *v, const char *cwd, struct err *err)
     return 0;
 }
 
-int view_enter(struct view *v, const char *cwd, struct err *err)
+int view_enter(struct view *v, const struct view_dirs_input *in, struct err *err)
 {
-    int r = enter_files(v, cwd, err);
+    int r = enter_files(v, in, err);
 
     (void)close(v->root_fd);
     if (v->namespace_fd >= 0)
@@ -341,12 +389,6 @@ struct choice {
     size_t len;
     struct err *err;
 };
-
-/* A guest finds a volume by its own name, so a volume does not count for the directories above it. */
-static bool is_volume(const struct view_mount *m)
-{
-    return !m->file && !m->system;
-}
 
 static bool is_writable(const struct view_dirs_input *in, const char *path)
 {
@@ -391,16 +433,6 @@ static int add_entry(int dirfd, const char *name, void *user)
     if (!S_ISDIR(st.st_mode))
         return 0;
     return path ? dirs_add(c, path, path) : -E2BIG;
-}
-
-static bool paths_start_at_cwd(const struct view_dirs_input *in)
-{
-    if (in->paths)
-        return str_eq(in->paths, WASM_PATHS_CWD);
-    for (size_t i = 0; i < in->mounts_len; i++)
-        if (is_volume(&in->mounts[i]) && path_is_within(in->cwd, in->mounts[i].destination))
-            return true;
-    return false;
 }
 
 static int add_roots(struct choice *c, struct err *err)

@@ -121,7 +121,7 @@ FACT(declared_memory_costs_nothing)
 FACT(a_slow_compilation_is_ended_and_not_repeated_at_once)
 {
     AUTO(free) char *path = world_slow_module(&w, "slow");
-    w.config.deadline_ms = 150;
+    w.config.deadline_ms = 30; /* The size of the module multiplies it by 5. */
     world_open(&w);
     struct answer a = world_get(&w, path, "sha256:slow");
     assert_string_equal(a.err.msg, "compiling took longer than 150 ms");
@@ -133,6 +133,27 @@ FACT(a_slow_compilation_is_ended_and_not_repeated_at_once)
     assert_int_equal(counters.failures, 1);
     assert_true(counters.last_compile_ms >= 150);
     assert_int_equal(world_files(&w, ""), 0);
+}
+
+FACT(an_unwanted_compilation_gives_its_additional_time_to_a_queued_one)
+{
+    AUTO(free) char *path = world_slow_module(&w, "slow");
+    struct wasm_cache_wait *waits[LIMIT_WASM_COMPILE_LARGE + 1];
+    struct answer a = { .calls = 0 };
+    w.config.deadline_ms = 500;
+    world_open(&w);
+    for (size_t i = 0; i < ARRAY_LEN(waits); i++) {
+        AUTO(free) char *identity = xasprintf("sha256:slow%zu", i);
+        const struct wasm_cache_request request = { .path = path, .identity = identity };
+        waits[i] = wasm_cache_get(w.cache, &request, answer_take, &a);
+        if (i == LIMIT_WASM_COMPILE_LARGE)
+            wasm_cache_wait_cancel(waits[0]);
+        while (a.calls == 0 && wasm_cache_wait_progress(waits[i]).deadline_ms == 0)
+            (void)loop_once(w.loop, 100);
+        assert_int_equal(a.calls, 0);
+    }
+    assert_int_equal(wasm_cache_counters(w.cache).failures, 0);
+    assert_int_equal(world_files(&w, ".json"), 0);
 }
 
 FACT(a_compilation_with_too_much_memory_is_ended)

@@ -141,6 +141,10 @@ class Devices(Case):
             end = self.run_bundle(bundle)
             self.assertEqual((end.code, "lost" in end.out.split()), (0, False), end)
 
+    def test_they_can_be_read(self):
+        self.assertEqual(self.run_guest("cwd", "/dev/zero").out, "\0" * 4096)
+        self.assertGreater(len(set(self.run_guest("cwd", "/dev/urandom").out)), 100)
+
     def test_no_file_can_be_created_beside_them(self):
         for rootfs, name in itertools.product((None, self.folder("rootfs")), ("stdout", "stderr", "full")):
             end = self.run_guest("obey", f"write(lit:x)to(file:/dev/{name})", rootfs=rootfs)
@@ -159,6 +163,16 @@ class WorkingDirectory(Case):
             write(f"{rootfs}/config", "outer")
             end = self.run_guest(guest, "write(file:/config)to(file:/out)", rootfs=rootfs, cwd="/app")
             self.assertEqual((end.code, read(f"{rootfs}/out"), os.listdir(f"{rootfs}/app")), (0, "outer", []))
+
+    def test_a_volume_below_it_keeps_its_relative_name_unless_the_root_has_that(self):
+        data, other = self.folder("data"), self.folder("other")
+        end = self.run_guest("obey", "write(lit:x)to(file:data/one)", "write(lit:x)to(file:./data/two)", "write(lit:x)to(file:/tmp/x)",
+                             cwd="/app/", mounts=[bind(data, "/app/data"), bind(other, "/app/tmp")])
+        self.assertEqual((end.code, sorted(os.listdir(data)), os.listdir(other)), (0, ["one", "two"], []), end)
+
+    def test_a_file_that_is_mounted_in_the_root_is_reachable_from_a_volume(self):
+        mounts = [bind(self.folder("data"), "/data"), bind(write(f"{self.dir}/key", "value"), "/config.toml", "ro")]
+        self.assertEqual(self.run_guest("cwd", "/config.toml", cwd="/data", mounts=mounts).out, "value")
 
     def test_relative_and_absolute_names_from_it(self):
         for guest in ("obey", "obey-component"):

@@ -34,6 +34,10 @@ class Runwasi(TestCase):
                          env={"WASMTIME_HTTP_PROXY_SOCKET_ADDR": "0.0.0.0:3000"})
         self.assertEqual(pod.text("/"), "hello\n")
 
+    def test_each_request_has_its_own_id(self):
+        pod = self.serve(artifact(guest("http")))
+        self.assertEqual([pod.text("/env?REQUEST_ID").strip() for _ in range(2)], ["0", "1"])
+
     def test_a_long_compilation_is_reported_and_a_large_module_gets_more_time(self):
         custom_section = b"\0\x80\x80\x80\x04" + bytes(8 << 20)
         pod = self.start(artifact(guest("attack-slow") + custom_section), node={"wasm": {"compileTimeout": "4s"}})

@@ -298,6 +298,7 @@ struct task {
     struct worker_job job;
     struct proc proc;
     bool proc_started;
+    struct loop_timer overtime; /* fires after each base time limit of a compilation */
     struct proc_exit exit;
     struct compilation compilation;
     struct entry found;

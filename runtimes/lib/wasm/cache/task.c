@@ -16,6 +16,7 @@ static void task_free(struct task *t)
     struct wasm_cache *c = t->cache;
     (void)map_remove(&c->tasks, t->key);
     queue_remove(&c->queue, &t->queued);
+    loop_timer_stop(&t->overtime);
     if (t->proc_started)
         proc_done(&t->proc); /* before its files go */
     compilation_done(&t->compilation);
@@ -88,7 +89,21 @@ static void compiler_ended(struct proc *p, const struct proc_exit *exit)
 {
     struct task *t = container_of(p, struct task, proc);
     t->exit = *exit;
+    loop_timer_stop(&t->overtime);
     task_submit(t, TASK_FINISH, WORKER_DISK, task_run_finish, finish_done);
+}
+
+/* A large module loses its additional time if no request waits for it and other modules are queued. */
+static void task_on_overtime(struct loop_timer *timer)
+{
+    struct task *t = container_of(timer, struct task, overtime);
+    struct wasm_cache *c = t->cache;
+    if (!list_empty(&t->waits) || list_empty(&c->queue.waiting)) {
+        loop_timer_start(timer, c->settings.deadline_ms);
+        return;
+    }
+    task_free(t);
+    start_compilations(c);
 }
 
 static void task_run_prepare(struct worker_job *job)
@@ -112,6 +127,9 @@ static void prepare_done(struct worker_job *job)
         t->rc = compilation_start(&t->compilation, &t->proc, &t->err);
         t->proc_started = t->rc == 0;
         c->counters.compilations += t->proc_started;
+        loop_timer_init(&t->overtime, c->loop, "wasm overtime", task_on_overtime);
+        if (t->compilation.deadline_ms > c->settings.deadline_ms)
+            loop_timer_start(&t->overtime, c->settings.deadline_ms);
     }
     if (t->rc < 0)
         task_answer(t);

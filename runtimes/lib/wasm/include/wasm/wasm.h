@@ -35,8 +35,7 @@ char **wasm_entry_paths(const char *name, const char *cwd, const char *search_pa
 #define WASM_POD_VOLUMES      "wasm.oarsman.dev/component-volumes" /* of a Spin application: "api=data, api=/etc/db" */
 #define WASM_POD_SLEEP_AFTER  "wasm.oarsman.dev/sleep-after"       /* a duration: "60s"; of a RuntimeClass, too */
 #define WASM_POD_SCALEDOWN    "zeropod.ctrox.dev/scaledown-duration" /* zeropod's, with the same meaning; ours wins */
-/* wasi-libc sends the same request for "x" and "/x". This annotation selects the directory that both refer to. The
- * default is the root, as in runwasi, unless the working directory is in a volume, where the guest keeps its data. */
+/* wasi-libc sends the same request for "x" and "/x". This annotation selects the directory that both refer to. */
 #define WASM_POD_PATHS  "wasm.oarsman.dev/paths-from"
 #define WASM_PATHS_ROOT "root"
 #define WASM_PATHS_CWD  "working-directory"
