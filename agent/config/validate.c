@@ -635,6 +635,22 @@ void kernel_check(const struct config *c, const char *proc_sys, struct findings 
     }
 }
 
+static void check_nri(const struct check *k)
+{
+    static const char *const kinds[] = {
+        "hooks", "namespaces", "sysctls", "runtimeDefaultSeccomp", "unconfinedSeccomp", "customSeccomp"
+    };
+    const struct config *c = k->c;
+    char *const *const paths[] = { &c->nri_socket, &c->nri_plugin_dir };
+
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++)
+        if (str_or(*paths[i], "/")[0] != '/' && !str_eq(*paths[i], "none"))
+            findings_refuse_value(k->findings, c, paths[i], "expected an absolute path or none, got \"%s\"", *paths[i]);
+    for (char *const *kind = c->nri_rejected_adjustments; kind && *kind; kind++)
+        if (!strings_have(kinds, ARRAY_LEN(kinds), *kind))
+            REFUSE(k, nri_rejected_adjustments, "unknown kind of adjustment \"%s\"", *kind);
+}
+
 void config_check(const struct config *c, struct findings *findings)
 {
     const struct check k = { c, findings };
@@ -664,6 +680,7 @@ void config_check(const struct config *c, struct findings *findings)
     check_class_handlers(&k);
     check_cri_endpoint(&k);
     check_rlimits(&k);
+    check_nri(&k);
     check_allowed_sysctls(&k);
     check_reserved(&k, &c->kube_reserved);
     check_reserved(&k, &c->system_reserved);

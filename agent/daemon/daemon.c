@@ -550,6 +550,7 @@ static int daemon_start(struct daemon *d, struct err *err)
         runtime_stack_open(d->loop, d->config, &warn, &d->stack, err) < 0 || daemon_open_pinning(d, err) < 0 ||
         daemon_open_policy(d, err) < 0 || open_runner(d, err) < 0 || daemon_protect_machine(d, err) < 0)
         return err->code;
+    runtime_stack_start_nri(d->stack, d->config);
     runtime_stack_preload_images(d->stack, d->config);
     const struct config_machine machine = { .cgroup_v2 = node_cgroups_are_v2(runtime_stack_cgroups(d->stack)),
                                             .has_swap = d->facts.swap_bytes > 0,

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_component(agent_runtime
-  SOURCES backends.c end_sandbox.c images.c programs.c stack.c
+  SOURCES backends.c end_sandbox.c images.c nri_settings.c programs.c stack.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io agent_config rt_contract
   LINK_PRIVATE agent_cgroups agent_instance base_state_file rt_cri rt_image rt_network rt_oci rt_router rt_sandbox

@@ -13,10 +13,12 @@
 #include "base/state_file.h"
 #include "base/str.h"
 #include "cgroups/cgroups.h"
+#include "container/plugins.h"
 #include "image/image.h"
 #include "instance/instance.h"
 #include "instance/layout.h"
 #include "network/network.h"
+#include "nri_settings.h"
 #include "oci/oci.h"
 #include "runtime/images.h"
 #include "runtime/programs.h"
@@ -268,6 +270,8 @@ static void runtime_stack_close_layers(struct runtime_stack *s)
 {
     node_cgroups_cancel_alarms(s->cgroups);
     write_retry_stop(&s->run_files);
+    if (s->backends.builtin)
+        rt_containers_stop_nri(s->backends.builtin->containers);
     runtime_backends_close(&s->backends);
     rt_network_drain(s->network);
     rt_images_close(s->images); /* This runs the loop, so every layer that may get a callback must still exist. */
@@ -359,6 +363,14 @@ void runtime_stack_preload_images(struct runtime_stack *s, const struct config *
     AUTO(free) char *fallback = xasprintf("%s/preload", config->state_dir);
 
     rt_images_preload(s->images, str_or(config->image_preload_dir, fallback));
+}
+
+void runtime_stack_start_nri(struct runtime_stack *s, const struct config *config)
+{
+    const struct nri_config nri = nri_settings(config, s->backends.router != NULL);
+
+    if (nri.socket || nri.plugin_dir || nri.policy.required_plugins.len)
+        rt_containers_start_nri(s->backends.builtin->containers, nri);
 }
 
 int runtime_stack_set_bridge_cidr(struct runtime_stack *s, const char *cidr, struct err *err)

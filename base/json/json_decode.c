@@ -207,7 +207,7 @@ int decoder_scalar(struct json_decoder *d, const struct json_token *token)
         return d->status;
     if (t.storage == JSON_IGNORED)
         return 0;
-    if (t.storage == JSON_POINTER && t.type->shape == JSON_SCALAR) {
+    if (t.storage == JSON_POINTER && (t.type->shape == JSON_SCALAR || t.type->shape == JSON_I64)) {
         void *value = arena_alloc(d->arena, t.type->size);
 
         if (!value)

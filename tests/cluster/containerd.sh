@@ -8,6 +8,7 @@
 #   CONTAINERD_CONFIG       more lines for the table of the CRI runtime plugin
 #   CONTAINERD_TABLES       more tables for the configuration
 #   CONTAINERD_DRIVER       its cgroup driver, if that is not the node's
+#   CONTAINERD_NRI          its socket for NRI plugins; NRI is disabled without one
 #   CONTAINERD_SNAPSHOTTER  the snapshotter
 #   CONTAINERD_HOSTS_DIR    the directory of hosts.toml files
 
@@ -24,11 +25,16 @@ write_containerd_config() { # write_containerd_config REGISTRY
 		root = "$dir/containerd"
 		state = "/run/containerd/state"
 		oom_score = 0
-		disabled_plugins = ["$plugin.nri.v1.nri", "$plugin.internal.v1.tracing", "$plugin.internal.v1.opt"]
+		disabled_plugins = ["$plugin.internal.v1.tracing", "$plugin.internal.v1.opt"]
 		[grpc]
 		address = "$dir/containerd.sock"
 		[ttrpc]
 		address = "$dir/containerd.sock.ttrpc"
+		[plugins."$plugin.nri.v1.nri"]
+		disable = $([[ -z ${CONTAINERD_NRI-} ]] && echo true || echo false)
+		socket_path = "${CONTAINERD_NRI-}"
+		plugin_path = "$dir/nri-plugins"
+		plugin_request_timeout = "20s"
 		[plugins."$plugin.cri.v1.images"]
 		snapshotter = "${CONTAINERD_SNAPSHOTTER:-overlayfs}"
 		[plugins."$plugin.cri.v1.images".registry]

@@ -310,6 +310,7 @@ static int play_start(struct play *p, struct err *err)
     if (claims_create(&p->pods.claims, err) < 0 || loop_new(&p->loop, err) < 0 ||
         runtime_stack_open(p->loop, &p->config, &warn, &p->stack, err) < 0)
         return err->code;
+    runtime_stack_start_nri(p->stack, &p->config);
     runtime_stack_on_pull(p->stack, terminal_on_pull, NULL);
     p->host_ips[0] = machine_default_address();
     rt_network_set_host(runtime_stack_network(p->stack), p->host_ips[0]);

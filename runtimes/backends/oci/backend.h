@@ -10,8 +10,10 @@
 #include "base/cleanup.h"
 #include "base/err.h"
 #include "bundle/capability.h"
+#include "bundle/mounts.h"
 #include "cgroup/cgroup.h"
 #include "container/manager.h"
+#include "nri/messages.h"
 #include "oci/oci.h"
 #include "spec.h"
 
@@ -136,8 +138,22 @@ int bundle_inspect(struct rt_bundle *b, struct err *err);
 int bundle_make(struct rt_bundle *b, struct err *err);
 int bundle_attach(struct rt_bundle *b, struct err *err);
 int bundle_finish(struct rt_bundle *b, const char *attached, struct err *err);
+int bundle_adjust(struct rt_bundle *b, struct nri_container *spec, struct nri_adjustment *by, struct arena *arena,
+                  struct err *err);
 void bundle_free(void *user, struct rt_bundle *b);
 int bundle_unmake(void *user, const struct rt_bundle *b, struct err *err);
+
+/* ---- adjust.c ---- */
+
+/* Adds the edits of the adjustment's CDI devices, and the rules for all of its devices. */
+int adjust_devices(const struct oci *oci, struct nri_container *spec, struct nri_adjustment *by, struct arena *a,
+                   struct err *err);
+const struct rt_device_rule *adjust_device_rules(const struct nri_resources *r, struct arena *a); /* Pure */
+/* Checks the adjustment's mounts, and applies them again at the paths that the bundle uses. */
+int adjust_mounts(const struct rt_bundle *b, const struct mount_context *context, struct nri_container *spec,
+                  const struct nri_adjustment *by, struct arena *a, struct err *err);
+int adjust_describe_seccomp(struct rt_bundle *b, const struct spec_input *in, struct err *err);
+int adjust_seccomp(struct nri_container *spec, bool oarsman_run, struct arena *a, struct err *err);
 
 /* ---- cdi.c ---- */
 

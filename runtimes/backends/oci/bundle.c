@@ -550,10 +550,10 @@ static int prepare_mounts(const struct rt_bundle *b, struct request *q, int root
     return mount_prepare(&context, &all, b->arena, &q->with_volumes, err);
 }
 
-static int create_cgroup(struct rt_bundle *b, struct request *q, struct err *err)
+static int create_cgroup_with_rules(struct rt_bundle *b, const struct rt_device_rule *rules, size_t len,
+                                    struct err *err)
 {
-    AUTO(free)
-    struct rt_device_rule *rules = xcalloc(SPEC_DEVICE_RULES + q->spec.devices_len, sizeof(*rules));
+    struct request *q = b->data;
     AUTO(free) char *path = xasprintf("%s/%s", str_or(q->place.cgroup_parent, ""), b->id);
     const struct bundle_cgroup group = { .cgroups = q->oci->cgroups,
                                          .dir = b->dir,
@@ -561,7 +561,7 @@ static int create_cgroup(struct rt_bundle *b, struct request *q, struct err *err
                                          .limits = &q->config->resources,
                                          .weights = b->weights,
                                          .rules = q->spec.oarsman_run ? rules : NULL,
-                                         .rules_len = spec_device_rules(&q->spec, rules),
+                                         .rules_len = len,
                                          .oom_group = q->spec.oom_group,
                                          .delegated = q->spec.writable_cgroup,
                                          .uid = q->place.users.first + (uid_t)q->user.uid,
@@ -569,6 +569,13 @@ static int create_cgroup(struct rt_bundle *b, struct request *q, struct err *err
     const char *unused;
 
     return bundle_cgroup_create(&group, b->arena, q->spec.oarsman_run ? &q->spec.cgroup_procs : &unused, err);
+}
+
+static int create_cgroup(struct rt_bundle *b, const struct request *q, struct err *err)
+{
+    AUTO(free) struct rt_device_rule *rules = xcalloc(SPEC_DEVICE_RULES + q->spec.devices_len, sizeof(*rules));
+
+    return create_cgroup_with_rules(b, rules, spec_device_rules(&q->spec, rules), err);
 }
 
 static int prepare_runtime_cgroup(const struct rt_bundle *b, const struct request *q, struct err *err)
@@ -657,7 +664,7 @@ int bundle_make(struct rt_bundle *b, struct err *err)
         (q->cdi.mounts_len && cdi_add_mounts(&q->cdi, b->dir, users->len, b->arena, &q->with_devices, err) < 0))
         return err->code;
     AUTO(close) int root_fd = -1;
-    if (make_seccomp(q, err) < 0 ||
+    if (make_seccomp(q, err) < 0 || adjust_describe_seccomp(b, &q->spec, err) < 0 ||
         rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, b->selinux.file, err) < 0 ||
         open_rootfs(q, &root_fd, err) < 0 || look_inside(b, q, root_fd, err) < 0 || relabel_own_mounts(b, q, err) < 0)
         return err->code;
@@ -687,6 +694,28 @@ int bundle_finish(struct rt_bundle *b, const char *attached, struct err *err)
     if (open_rootfs(q, &root_fd, err) < 0 || mounts_receive(attached, b->arena, &q->with_volumes, err) < 0)
         return err->code;
     return complete_bundle(b, q, root_fd, err);
+}
+
+/* New device rules need a new cgroup, because a second program on cgroup v2 could only forbid more. */
+int bundle_adjust(struct rt_bundle *b, struct nri_container *spec, struct nri_adjustment *by, struct arena *arena,
+                  struct err *err)
+{
+    const struct request *q = b->data;
+    const struct nri_resources *resources = &spec->linux_.resources;
+    AUTO(close) int root_fd = -1;
+    bool had_cgroup;
+
+    if (open_rootfs(q, &root_fd, err) < 0)
+        return err->code;
+    const struct mount_context context = { root_fd, b->dir, &q->place.users, q->place.shm_dir, q->spec.oarsman_run };
+    if (adjust_devices(q->oci, spec, by, arena, err) < 0 || adjust_mounts(b, &context, spec, by, arena, err) < 0 ||
+        (by->linux_.seccomp_policy && adjust_seccomp(spec, q->spec.oarsman_run, arena, err) < 0))
+        return err->code;
+    if (!q->spec.oarsman_run || by->linux_.resources.devices.len == 0)
+        return 0;
+    if (bundle_cgroup_remove(q->oci->cgroups, b->dir, &had_cgroup, err) < 0)
+        return err->code;
+    return create_cgroup_with_rules(b, adjust_device_rules(resources, arena), resources->devices.len, err);
 }
 
 /* The bundle names its cgroup if the agent created that, which older releases also did for crun. */

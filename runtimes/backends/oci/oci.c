@@ -89,6 +89,7 @@ static int start_container_manager(struct oci *oci, const struct rt_oci_config *
                                            .make = bundle_make,
                                            .attach = bundle_attach,
                                            .finish = bundle_finish,
+                                           .adjust = bundle_adjust,
                                            .free = bundle_free,
                                            .unmake = bundle_unmake };
     const struct rt_container_manager_config manager = {

@@ -33,6 +33,7 @@
 #include "bundle/precreate.h"
 #include "bundle/process.h"
 #include "bundle/rootfs.h"
+#include "nri/messages.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
 #include "wasm/backend.h"
@@ -432,12 +433,12 @@ static int wasm_bundle_mount_layers(struct rt_bundle *b, struct err *err)
     return layers_mount(&q->detail->lower_dirs, err);
 }
 
-static int wasm_bundle_make_group(struct wasm_request *q, struct err *err)
+static int wasm_bundle_make_group(struct wasm_request *q, const struct rt_resources *limits, struct err *err)
 {
     const struct bundle_cgroup group = { .cgroups = q->backend->cgroups,
                                          .dir = q->bundle->dir,
                                          .path = q->group,
-                                         .limits = &q->bundle->config->resources,
+                                         .limits = limits,
                                          .weights = q->bundle->weights };
 
     return bundle_cgroup_create(&group, q->bundle->arena, &q->spec.cgroup_procs, err);
@@ -598,7 +599,7 @@ static int wasm_bundle_write_config(struct wasm_request *q, struct err *err)
 static int wasm_bundle_make(struct rt_bundle *b, struct err *err)
 {
     struct wasm_request *q = b->data;
-    int r = wasm_bundle_make_group(q, err);
+    int r = wasm_bundle_make_group(q, &b->config->resources, err);
 
     if (r == 0)
         r = make_root(q, err);
@@ -633,6 +634,20 @@ static int wasm_bundle_unmake(void *user, const struct rt_bundle *bundle, struct
 
 /* ---- the backend ---- */
 
+/* On cgroup v1, a guest joins the cpuset hierarchy only if it has a cpuset. */
+static int wasm_bundle_adjust(struct rt_bundle *b, struct nri_container *spec, struct nri_adjustment *by,
+                              struct arena *arena, struct err *err)
+{
+    const struct nri_cpu *cpu = &by->linux_.resources.cpu;
+    const struct rt_resources cpuset = { .cpuset_cpus = cpu->cpus, .cpuset_mems = cpu->mems };
+    struct wasm_request *q = b->data;
+
+    if ((cpu->cpus || cpu->mems) && wasm_bundle_make_group(q, &cpuset, err) < 0)
+        return err->code;
+    json_map_set(&spec->annotations, WASM_BUNDLE_CGROUP_PROCS, q->spec.cgroup_procs, arena);
+    return 0;
+}
+
 struct rt_bundler wasm_backend_bundler(struct wasm_backend *b)
 {
     return (struct rt_bundler){ .user = b,
@@ -641,6 +656,7 @@ struct rt_bundler wasm_backend_bundler(struct wasm_backend *b)
                                 .await = await,
                                 .unawait = unawait,
                                 .make = wasm_bundle_make,
+                                .adjust = wasm_bundle_adjust,
                                 .free = wasm_bundle_free,
                                 .unmake = wasm_bundle_unmake };
 }

@@ -67,7 +67,7 @@ static size_t mount_depth(const char *path)
     return n;
 }
 
-static bool comes_after(const char *a, const char *b)
+bool mount_comes_after(const char *a, const char *b)
 {
     size_t rank_a = mount_rank(a), rank_b = mount_rank(b);
 
@@ -78,7 +78,7 @@ static void put_in_order(struct mount_plan *p, const struct mount_line *line)
 {
     size_t at = p->len++;
 
-    for (; at > 0 && comes_after(p->lines[at - 1].destination, line->destination); at--)
+    for (; at > 0 && mount_comes_after(p->lines[at - 1].destination, line->destination); at--)
         p->lines[at] = p->lines[at - 1];
     p->lines[at] = *line;
 }
@@ -620,6 +620,20 @@ int mount_prepare(const struct mount_context *context, const struct rt_container
     if (needs_guard && !context->users->len && add_shm_if_outer(context->shm_dir, arena, ret, err) < 0)
         return err->code;
     return needs_guard || context->users->len ? assemble_mounts(context, arena, ret, err) : 0;
+}
+
+int mount_check_added(const struct mount_context *context, bool privileged, struct rt_mount *m, struct arena *arena,
+                      struct err *err)
+{
+    struct rt_container_config config = { .mounts = m, .mounts_len = 1, .security.privileged = privileged };
+    AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };
+
+    if (mount_plan(NULL, 0, &config, &plan, err) < 0 ||
+        (m->propagation == RT_PROPAGATION_BIDIRECTIONAL && check_shared(m, err) < 0) ||
+        resolve_mount_paths(context, &plan, arena, &config, err) < 0)
+        return err->code;
+    m->container_path = config.mounts[0].container_path;
+    return context->oarsman_run || privileged ? 0 : check_for_other_runtime(m, err);
 }
 
 int mount_create_tmpfs(const char *dir, size_t number, const char *options, struct arena *arena, const char **ret_path,

@@ -346,6 +346,7 @@ static void container_init(void *object)
 
     c->s = container_of(c->object.all, struct rt_container_manager, objects);
     c->watch_fd = c->init_fd = -1;
+    c->nri_phase = c->record.made ? NRI_ANNOUNCED : NRI_UNANNOUNCED;
     list_init(&c->for_exit);
     list_init(&c->jobs);
     loop_timer_init(&c->retry_timer, c->s->loop, "container retry", container_on_retry_timer);
@@ -461,8 +462,9 @@ static void start_end(struct rt_operation *o)
 
 static void start_refuse(struct rt_operation *o)
 {
-    const struct container *c = o->object;
+    struct container *c = o->object;
 
+    container_notify_plugins(c, NRI_STOP_CONTAINER);
     err_clear(&o->err);
     (void)err_set(&o->err, -EIO, "%s", c->record.refused);
     start_end(o);
@@ -477,6 +479,7 @@ static void start_succeeded(struct rt_operation *o)
         c->record.started_wall_ns = c->record.starting_wall_ns;
     err_clear(&o->err);
     container_save(c);
+    container_notify_plugins(c, NRI_POST_START_CONTAINER);
     start_end(o);
 }
 
@@ -567,6 +570,21 @@ static int start_begin(struct container_operation *o)
     return 0;
 }
 
+static void start_after_plugins(struct rt_operation *o)
+{
+    struct container *c = o->object;
+
+    if (o->err.code < 0) {
+        c->record.starting_wall_ns = clock_wall_ns();
+        start_failed(o);
+    } else if (c->exited || o->task.reported) {
+        (void)err_set(&o->err, -ESRCH, "the container exited before it was started");
+        start_end(o);
+    } else if (start_begin(container_of(o, struct container_operation, op)) < 0) {
+        start_end(o);
+    }
+}
+
 static void start_run(struct rt_operation *o)
 {
     struct container *c = o->object;
@@ -583,11 +601,8 @@ static void start_run(struct rt_operation *o)
         start_refuse(o);
     } else if (c->record.started_wall_ns) {
         rt_operation_end(o);
-    } else if (c->exited) {
-        (void)err_set(&o->err, -ESRCH, "the container exited before it was started");
-        start_end(o);
-    } else if (start_begin(container_of(o, struct container_operation, op)) < 0) {
-        start_end(o);
+    } else {
+        container_await_plugins(o, NRI_START_CONTAINER, start_after_plugins);
     }
 }
 

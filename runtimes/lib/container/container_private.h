@@ -22,6 +22,7 @@
 #include "base/loop.h"
 #include "base/proc.h"
 #include "container/manager.h"
+#include "nri/nri.h"
 #include "operation/object.h"
 
 /* The record is rewritten before each step that creates something (the bundle, the start), and after each step whose
@@ -39,6 +40,10 @@
     F(value, uint64_t, pid_start_ticks, "pidStartTicks", 0)                                             \
     F(value, int64_t, conmon_pid, "conmonPID", 0)                                                       \
     F(value, uint64_t, conmon_start_ticks, "conmonStartTicks", 0)                                       \
+    F(value, struct json_bytes, overrides, "nriResources", 0) /* update.c: an nri_resources */          \
+    F(embed, rt_strings, cdi_devices, "cdiDevices", 0)        /* Only plugins read these three. */      \
+    F(value, bool, seccomp_default, "seccompDefault", 0)                                                \
+    F(value, const char *, seccomp_path, "seccompPath", 0)                                              \
     F(value, bool, stop_signal_sent, "stopSignalSent", 0)                                               \
     F(value, int64_t, lost_wall_ns, "lostWallNs", 0) /* It exited while its supervisor was dead. */
 JSON_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
@@ -58,6 +63,7 @@ struct rt_container_manager {
     char **supervisor_v2_files; /* A supervisor starts in these v2 cgroups, or is moved once its container exists. */
     struct rt_cgroups *cgroups;
     struct rt_sandboxes *sandboxes;
+    struct nri *nri; /* may be NULL */
     struct rt_bundler *bundlers;
     size_t bundlers_len;
     const struct rt_container **listed; /* the last result of list() */
@@ -82,6 +88,7 @@ struct container {
     struct rt_container_manager *s;
     const struct rt_container *seen; /* the last view that list() returned; reference-counted */
     struct arena *resources_arena;   /* It holds the strings of record.resources after an update. */
+    enum nri_phase nri_phase;
     bool exited;
     int exit_code;
     int64_t finished_wall_ns;
@@ -196,7 +203,36 @@ struct container_operation {
     /* update, stats */
     struct rt_resources resources;
     struct rt_container_stats stats;
+    struct {
+        rt_operation_fn next;
+        const struct nri_merge *result;     /* create */
+        const struct nri_resources *update; /* a plugin's; NULL: the update is the agent's */
+        struct nri_resources overrides;     /* after the update */
+    } nri;
 };
+
+/* ---- plugins.c, adjust.c: NRI. All arenas are unbounded ---- */
+/* ret_text may be NULL. */
+int container_read_spec(const struct container *c, struct arena *a, struct json_raw *ret_text,
+                        struct nri_container *ret, struct err *err);
+/* Describes the container and its pod. After an error, only the contents of config.json are missing. */
+int container_fill_event(const struct container *c, struct nri_event *e, struct err *err);
+void container_notify_plugins(struct container *c, enum nri_event_type type); /* A stop is sent once. */
+/* These call next() with the result in the operation's err, and do so at once if there are no plugins. */
+void container_await_plugins(struct rt_operation *o, enum nri_event_type type, rt_operation_fn next);
+void container_announce_removal(struct container_operation *o, rt_operation_fn next);
+void container_adjust(struct container_operation *o, rt_operation_fn next);
+
+/* ---- update.c ---- */
+struct rt_op *container_update_call(struct rt_containers *cs, const char *id, const struct rt_resources *r,
+                                    const struct rt_call *call);
+void container_override_call(void *manager, const char *id, const struct nri_resources *r, const struct rt_call *call);
+struct nri_resources container_overrides(const struct container *c, struct arena *arena);
+/* Copies the overrides and the strings of record.resources into the record. */
+void container_record_resources(struct container *c, const struct nri_resources *overrides);
+/* Worker: applies the overrides to a new container's cgroup, or completes spec for the runtime that creates it. */
+int container_prepare_overrides(const struct container *c, const struct nri_resources *overrides,
+                                struct nri_resources *spec, struct arena *arena, struct err *err);
 
 /* ---- external.c ---- */
 /* Runs the bundler's attach() and finish() if the container has external mounts, and then calls next(). */
@@ -248,6 +284,7 @@ int container_clean(struct rt_objects *all, const char *id, struct err *err);
 
 /* ---- manager.c ---- */
 struct rt_container_manager *manager_of(struct rt_containers *cs);
+bool container_refuse_unless_alive(struct rt_operation *o); /* Returns true if it has ended the operation. */
 
 /* ---- the entries of struct rt_containers_ops, which rt/runtime.h documents ---- */
 struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call);

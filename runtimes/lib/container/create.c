@@ -100,6 +100,9 @@ void container_describe(struct rt_objects *all, const void *config, struct arena
     r->labels = rt_labels_copy(a, &c->labels);
     r->annotations = rt_labels_copy(a, &c->annotations);
     r->resources = rt_resources_copy(a, &c->resources);
+    r->cdi_devices = rt_strings_copy(a, &c->cdi_devices);
+    r->seccomp_default = c->security.seccomp == RT_SECCOMP_RUNTIME_DEFAULT;
+    r->seccomp_path = arena_strdup(a, c->security.seccomp_localhost_path);
     r->created_wall_ns = clock_wall_ns();
 }
 
@@ -158,7 +161,7 @@ static void create_on_supervisor(struct supervisor_launch *l, const struct super
         if (!result->in_cgroup)
             container_move_supervisor(c);
     }
-    container_kind.view(&o->op);
+    container_await_plugins(&o->op, NRI_POST_CREATE_CONTAINER, container_kind.view);
 }
 
 static void create_launch(struct container_operation *o)
@@ -209,9 +212,14 @@ static void write_bundle_done(struct rt_operation *op)
     }
 }
 
+static void write_bundle_adjust(struct rt_operation *op)
+{
+    container_adjust(container_of(op, struct container_operation, op), write_bundle_done);
+}
+
 static void write_bundle_attach(struct rt_operation *op)
 {
-    container_attach_external(container_of(op, struct container_operation, op), write_bundle_done);
+    container_attach_external(container_of(op, struct container_operation, op), write_bundle_adjust);
 }
 
 static void create_abandon(struct container_operation *o)
@@ -263,6 +271,7 @@ static void write_bundle(struct rt_operation *op)
         create_abandon(o);
         return;
     }
+    o->bundle.has_plugins = nri_wants(c->s->nri, NRI_CREATE_CONTAINER) || nri_wants(c->s->nri, NRI_VALIDATE);
     rt_sandboxes_copy_limits(c->s->sandboxes, c->record.sandbox_id, op->arena, &o->pod_limits);
     rt_operation_worker(op, WORKER_RUNTIME, write_bundle_run, write_bundle_attach);
     if (o->bundle.method->supervisor ==

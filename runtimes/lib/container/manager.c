@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* manager.c - sets up and frees the manager, lists, resizes and measures containers, and detects their exits. */
+/* manager.c - sets up and frees the manager, lists and measures containers, and detects their exits. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -65,56 +65,13 @@ static const char *containers_next_pod(struct rt_containers *cs, size_t *i)
 
 /* ---- calls that are serialized, so that the container is not removed while a worker uses it ---- */
 
-static bool refuse_unless_alive(struct rt_operation *o)
+bool container_refuse_unless_alive(struct rt_operation *o)
 {
     if (o->object && container_is_alive(o->object))
         return false;
     (void)err_set(&o->err, -ENOENT, "no such container, or it has exited");
     rt_operation_end(o);
     return true;
-}
-
-static void container_update_run(struct rt_operation *op)
-{
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    const struct container *c = o->op.object;
-
-    effect("update resources");
-    (void)rt_cgroup_update_container(c->s->cgroups, c->record.cgroup_path, &c->record.resources, &o->resources,
-                                     c->s->weights, &o->op.err);
-}
-
-static void container_update_done(struct rt_operation *op)
-{
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    struct container *c = o->op.object;
-
-    if (o->op.err.code == 0) {
-        rt_resources_change(&c->record.resources, &o->resources);
-        c->record.resources =
-            *(struct rt_resources *)json_replace(&c->resources_arena, &rt_resources_type, &c->record.resources);
-        (void)rt_object_save(c, &o->op.err);
-    }
-    rt_operation_end(&o->op);
-}
-
-static void container_update(struct rt_operation *o)
-{
-    if (!refuse_unless_alive(o))
-        rt_operation_worker(o, WORKER_RUNTIME, container_update_run, container_update_done);
-}
-
-static struct rt_op *container_update_call(struct rt_containers *cs, const char *id, const struct rt_resources *r,
-                                           const struct rt_call *call)
-{
-    struct container_operation *o =
-        rt_operation_new(&manager_of(cs)->objects, id, call, RT_OPERATION_BOUND_MS, container_update);
-
-    o->op.arena = arena_new(SIZE_MAX);
-    o->resources = rt_resources_copy(o->op.arena, r);
-    /* A change of the shared CPUs reaches every pod at once, and works on frozen processes. */
-    const struct rt_resources cpuset = { .cpuset_cpus = r->cpuset_cpus, .cpuset_mems = r->cpuset_mems };
-    return json_equal(&rt_resources_type, r, &cpuset) ? &o->op.task.op : container_once_awake(&o->op.task.op);
 }
 
 static void container_stats_run(struct rt_operation *op)
@@ -146,7 +103,7 @@ static void container_stats_done(struct rt_operation *op)
 
 static void container_stats(struct rt_operation *o)
 {
-    if (!refuse_unless_alive(o))
+    if (!container_refuse_unless_alive(o))
         rt_operation_worker(o, WORKER_RUNTIME, container_stats_run, container_stats_done);
 }
 
@@ -157,7 +114,7 @@ static struct rt_op *container_stats_call(struct rt_containers *cs, const char *
 
 static void container_reopen_log(struct rt_operation *o)
 {
-    if (refuse_unless_alive(o))
+    if (container_refuse_unless_alive(o))
         return;
     effect("reopen log");
     (void)supervisor_reopen_log(((const struct container *)o->object)->object.dir, &o->err);
@@ -380,6 +337,7 @@ static void exits_ended(struct container *c, bool quiet)
     if (c->record.shares_pids)
         container_kill_cgroup(c);
     container_update_sandbox(c);
+    container_notify_plugins(c, NRI_STOP_CONTAINER);
     if (!quiet) {
         rt_sandboxes_wake(c->s->sandboxes, c->record.sandbox_id);
         if (c->oom_killed)

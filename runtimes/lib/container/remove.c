@@ -160,9 +160,14 @@ static void remove_in_parallel(struct rt_operation *op)
     rt_operation_worker(op, WORKER_DISK, destroy_bundle_run, destroy_bundle_done);
 }
 
-static void remove_parts(struct rt_operation *op)
+static void remove_external_mounts(struct rt_operation *op)
 {
     container_release_external(container_of(op, struct container_operation, op), remove_in_parallel);
+}
+
+static void remove_parts(struct rt_operation *op)
+{
+    container_announce_removal(container_of(op, struct container_operation, op), remove_external_mounts);
 }
 
 /* ---- first step: the processes ---- */

@@ -96,8 +96,17 @@ static void update_pod_done(struct rt_operation *op)
     if (op->err.code == 0) {
         rt_resources_change(&b->record.resources, &o->resources);
         (void)rt_object_save(b, &op->err);
+        sandbox_notify_plugins(op, NRI_POST_UPDATE_POD, NULL);
     }
     rt_operation_end(op);
+}
+
+static void update_pod_if_approved(struct rt_operation *op)
+{
+    if (op->err.code < 0)
+        rt_operation_end(op);
+    else
+        rt_operation_worker(op, WORKER_RUNTIME, update_pod_run, update_pod_done);
 }
 
 static void update_pod(struct rt_operation *op)
@@ -109,7 +118,7 @@ static void update_pod(struct rt_operation *op)
     }
     op->arena = arena_new(SIZE_MAX);
     sandbox_copy_limits(op->object, op->arena, &container_of(op, struct sandbox_operation, op)->limits);
-    rt_operation_worker(op, WORKER_RUNTIME, update_pod_run, update_pod_done);
+    sandbox_notify_plugins(op, NRI_UPDATE_POD, update_pod_if_approved);
 }
 
 struct rt_op *sandbox_update_call(struct rt_sandboxes *h, const char *id, const struct rt_resources *r,

@@ -21,6 +21,12 @@
 
 /* ---- one sandbox ---- */
 
+#define SANDBOX_SIZE_FIELDS(F)                          \
+    F(value, uint64_t, cpu_shares, "cpuShares", 0)      \
+    F(value, uint64_t, cpu_period_us, "cpuPeriodUs", 0) \
+    F(value, int64_t, cpu_quota_us, "cpuQuotaUs", 0)    \
+    F(value, int64_t, memory_bytes, "memoryBytes", 0)
+JSON_TYPE(rt_sandbox_size, SANDBOX_SIZE_FIELDS);
 JSON_TYPE(sandbox_record, SANDBOX_RECORD_FIELDS);
 
 static char *sandbox_identity(const void *record)
@@ -92,6 +98,7 @@ static void sandbox_init(void *object)
     b->resolv_path = arena_printf(a, "%s/resolv.conf", b->files_path);
     b->hostname_path = arena_printf(a, "%s/hostname", b->files_path);
     b->pause_fd = -1;
+    b->nri_phase = !b->record.made ? NRI_UNANNOUNCED : b->record.stopped ? NRI_STOPPED : NRI_ANNOUNCED;
     standby_init(b);
     sleeper_init(b);
     sandbox_fill_place(b);

@@ -11,9 +11,12 @@
 
 #include "base/buf.h"
 #include "base/loop.h"
+#include "nri/nri.h"
 #include "operation/object.h"
 #include "sandbox/sandbox.h"
 #include "waker/waker.h"
+
+extern const struct json_type rt_sandbox_size_type;
 
 /* It is written before anything is made, with the network that is planned, and again when all is there. */
 #define SANDBOX_RECORD_FIELDS(F)                                 \
@@ -40,6 +43,8 @@
     F(values, const char *, ips, "ips", 0)                       \
     F(value, struct json_raw, network, "network", 0)             \
     F(embed, rt_resources, resources, "resources", 0)            \
+    F(embed, rt_sandbox_size, size, "size", 0)                   \
+    F(embed, rt_sandbox_size, overhead, "overhead", 0)           \
     F(value, int64_t, pause_pid, "pausePID", 0)                  \
     F(value, uint64_t, pause_start_ticks, "pauseStartTicks", 0)
 JSON_STRUCT(sandbox_record, SANDBOX_RECORD_FIELDS);
@@ -58,6 +63,7 @@ struct sandboxes {
     struct map parent_limits;  /* path → struct rt_resources: what update_parent() has written */
     struct rt_sandbox *listed; /* the last result of list() */
     size_t listed_len, listed_cap;
+    struct nri *nri; /* may be NULL */
     rt_event_fn event_fn;
     void *event_user;
 };
@@ -102,6 +108,7 @@ struct sandbox {
     struct loop_timer pause_retry; /* It runs after an error that leaves unknown whether the process exists. */
     struct standby standby;
     struct sleeper sleeper;
+    enum nri_phase nri_phase;
 };
 
 struct sandbox_operation {
@@ -120,6 +127,7 @@ struct sandbox_operation {
     const char *parent;              /* the group that it is for, in the arena; NULL: the sandbox's */
     struct rt_activity activity;
     int64_t idle_ms;
+    rt_operation_fn after_plugins;
 };
 
 /* ---- sandbox.c ---- */
@@ -160,6 +168,10 @@ struct rt_op *sandbox_update_call(struct rt_sandboxes *h, const char *id, const 
                                   const struct rt_call *call);
 struct rt_op *sandbox_update_parent_call(struct rt_sandboxes *h, const char *cgroup, const struct rt_resources *r,
                                          const struct rt_call *call);
+
+/* ---- plugins.c ---- */
+/* Sends the event if it is due, and then calls next(), unless that is NULL. A refusal sets o->err. */
+void sandbox_notify_plugins(struct rt_operation *o, enum nri_event_type type, rt_operation_fn next);
 
 /* ---- sleep.c ---- */
 void sleeper_init(struct sandbox *b);

@@ -92,6 +92,8 @@ void sandbox_describe(struct rt_objects *all, const void *config, struct arena *
     r->annotations = rt_labels_copy(a, &c->annotations);
     r->created_wall_ns = clock_wall_ns();
     r->resources = c->resources;
+    r->size = c->size;
+    r->overhead = c->overhead;
 }
 
 /* ---- create ---- */
@@ -114,7 +116,7 @@ static struct namespaces_request namespaces_request_of(const struct rt_operation
     };
 }
 
-static void sandbox_created(struct rt_operation *o)
+static void sandbox_complete(struct rt_operation *o)
 {
     struct sandbox *b = o->object;
 
@@ -131,6 +133,14 @@ static void sandbox_created(struct rt_operation *o)
     sandbox_watch_pause(b, false);
     standby_enable(b);
     sandbox_kind.view(o);
+}
+
+static void sandbox_created(struct rt_operation *o)
+{
+    if (o->err.code < 0)
+        rt_create_fail(o);
+    else
+        sandbox_notify_plugins(o, NRI_RUN_POD, sandbox_complete);
 }
 
 static void sandbox_set_network_sysctls(struct rt_operation *o)
@@ -313,16 +323,21 @@ void sandbox_detach_and_release(struct rt_operation *o)
         sandbox_on_detached(o, NULL, NULL);
 }
 
-static void sandbox_tear_down(struct rt_operation *o, rt_operation_fn next)
+static void sandbox_stop_standby(struct rt_operation *o)
 {
     struct sandbox *b = o->object;
 
-    o->next = next;
     standby_disable(b);
     if (b->standby.is_busy)
         b->standby.teardown = o;
     else
         sandbox_detach_and_release(o);
+}
+
+static void sandbox_tear_down(struct rt_operation *o, rt_operation_fn next)
+{
+    o->next = next;
+    sandbox_notify_plugins(o, NRI_STOP_POD, sandbox_stop_standby);
 }
 
 static void sandbox_stop(struct rt_operation *o)
@@ -345,10 +360,12 @@ struct rt_op *sandbox_stop_call(struct rt_sandboxes *h, const char *id, const st
 
 static void sandbox_erase_rest(struct rt_operation *o)
 {
-    if (o->err.code < 0)
+    if (o->err.code < 0) {
         o->destroyed(o);
-    else
-        rt_operation_worker(o, WORKER_RUNTIME, sandbox_erase, o->destroyed);
+        return;
+    }
+    sandbox_notify_plugins(o, NRI_REMOVE_POD, NULL);
+    rt_operation_worker(o, WORKER_RUNTIME, sandbox_erase, o->destroyed);
 }
 
 void sandbox_end(struct rt_operation *o)

@@ -28,10 +28,10 @@ static int create_device(const struct oci_config *c, int root_fd, const char *pa
                          bool in_dev, struct err *err)
 {
     const mode_t mode = (mode_t)(d->file_mode.has ? d->file_mode.value & 07777 : 0666);
-    const mode_t type = str_eq(d->type, "b")   ? S_IFBLK
-                        : str_eq(d->type, "c") ? S_IFCHR
-                        : str_eq(d->type, "p") ? S_IFIFO
-                                               : 0;
+    const mode_t type = str_eq(d->type, "b")                           ? S_IFBLK
+                        : str_eq(d->type, "c") || str_eq(d->type, "u") ? S_IFCHR
+                        : str_eq(d->type, "p")                         ? S_IFIFO
+                                                                       : 0;
     const char *name = strrchr(path, '/') + 1;
     AUTO(free) char *dir = xstrndup(path, (size_t)(name - 1 - path));
     AUTO(close) int dir_fd = -1; /* -1: the node is in root_fd itself */
@@ -91,8 +91,10 @@ int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err)
         { "/proc/self/fd/2", "stderr" }, { "pts/ptmx", "ptmx" },         { "/proc/kcore", "core" },
     };
 
-    if (create_devices(c, defaults, ARRAY_LEN(defaults), dev_fd, true, err) < 0 ||
-        create_devices(c, c->linux_.devices.items, c->linux_.devices.len, dev_fd, true, err) < 0)
+    /* The first node at a path stays. /dev/null cannot be replaced, because oarsman-run uses it. */
+    if (create_devices(c, defaults, 1, dev_fd, true, err) < 0 ||
+        create_devices(c, c->linux_.devices.items, c->linux_.devices.len, dev_fd, true, err) < 0 ||
+        create_devices(c, defaults + 1, ARRAY_LEN(defaults) - 1, dev_fd, true, err) < 0)
         return err->code;
     for (size_t i = 0; i < ARRAY_LEN(links); i++) {
         if (str_eq(links[i][1], "core") && access(links[i][0], F_OK) < 0) /* not every kernel has that file */

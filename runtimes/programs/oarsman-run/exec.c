@@ -94,7 +94,7 @@ static int enter_and_execute(struct command *c, struct err *err)
     const struct oci_process *p = &c->process;
     struct run_program program;
 
-    if (init_cgroup_join(&c->cgroup, err) < 0)
+    if (init_cgroup_join(&c->cgroup, err) < 0 || init_set_scheduling(&c->bundle.config, err) < 0)
         return err->code;
     /* The cgroup is joined first, because that is not possible from inside the cgroup namespace. */
     if (run_creates_namespace(&c->bundle.config, "cgroup") && setns(c->pidfd, CLONE_NEWCGROUP) < 0)

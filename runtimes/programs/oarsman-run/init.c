@@ -133,7 +133,7 @@ static int prepare_init_process(struct init_process *init, struct run_program *r
 
     if (init_set_oom_score_adj(&c->process, err) < 0 || init_cgroup_join(&init->cgroup, err) < 0 ||
         init_namespaces_enter(&init->namespaces, c, err) < 0 || unshare_cgroup_namespace(c, err) < 0 ||
-        run_prepare_on_node(c, &c->process, plan->streams, err) < 0 ||
+        run_prepare_on_node(c, &c->process, plan->streams, err) < 0 || init_set_scheduling(c, err) < 0 ||
         (!run_has_create_hooks(c) && run_set_labels(&c->process, &b->privileges, err) < 0))
         return err->code;
     if ((c->mounts.len > MANY_MOUNTS ? enter_container_with_many_mounts(init, err) : enter_container(init, err)) < 0 ||

@@ -43,6 +43,8 @@ void runtime_stack_on_backend_change(struct runtime_stack *s, void (*fn)(void *u
 bool runtime_stack_has_image(struct runtime_stack *s, const char *image);
 /* Starts watching the preload directory. Only the agent does that. */
 void runtime_stack_preload_images(struct runtime_stack *s, const struct config *config);
+/* Serves NRI plugins. Call it before the loop runs any pod. config is borrowed until the stack is closed. */
+void runtime_stack_start_nri(struct runtime_stack *s, const struct config *config);
 /* fn is called when an image has been pulled. It may be NULL. */
 void runtime_stack_on_image(struct runtime_stack *s, void (*fn)(void *user), void *user);
 /* See rt_images_on_progress(). */

@@ -40,6 +40,8 @@ DEFINE_CLEANUP_DONE(struct mount_plan, mount_plan_done)
 int mount_plan(const struct mount_line *common, size_t common_len, const struct rt_container_config *config,
                struct mount_plan *ret, struct err *err);
 
+bool mount_comes_after(const char *a, const char *b); /* the plan's order of two clean paths */
+
 struct mount_context {
     int root_fd;                /* the container's root file system, mounted and not in use yet */
     const char *dir;            /* the bundle; mount_release() unmounts what is mounted in it */
@@ -56,6 +58,9 @@ struct mount_context {
  */
 int mount_prepare(const struct mount_context *context, const struct rt_container_config *config, struct arena *arena,
                   struct rt_container_config *ret, struct err *err);
+/* Resolves and checks the path of one more mount as mount_prepare() does, but only in the image. Blocking. */
+int mount_check_added(const struct mount_context *context, bool privileged, struct rt_mount *m, struct arena *arena,
+                      struct err *err);
 /* Mounts a new tmpfs in the bundle dir, as the source of a bind mount. mount_release() unmounts it. Blocking. */
 int mount_create_tmpfs(const char *dir, size_t number, const char *options, struct arena *arena, const char **ret_path,
                        struct err *err);

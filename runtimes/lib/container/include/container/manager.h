@@ -27,6 +27,8 @@
 #include "selinux_labels/label.h"
 
 struct loop;
+struct nri_adjustment;
+struct nri_container;
 
 /* This is the state of a bundle while it is being created. */
 struct rt_bundle {
@@ -51,6 +53,9 @@ struct rt_bundle {
     int mount_ns_fd;                /* the mount namespace that the runtime's create needs; borrowed. 0: the agent's */
     /* make() sets this to the configuration with all mounts, if it leaves the rest to attach() and finish(). */
     const struct rt_container_config *external;
+    /* If NRI plugins will see the container, make() sets the JSON of a seccomp policy that it has compiled. */
+    bool has_plugins;
+    const char *seccomp_policy;
     void *data; /* the backend's private data */
 };
 enum { RT_BUNDLE_NOT_MINE = 1, RT_BUNDLE_NEEDS_LAYERS };
@@ -82,6 +87,9 @@ struct rt_bundler {
      * in a child process (base/isolate.h) after make(). finish() runs on a worker, and gets its output in the arena. */
     int (*attach)(struct rt_bundle *b, struct err *err);
     int (*finish)(struct rt_bundle *b, const char *attached, struct err *err);
+    /* Worker, optional: completes an NRI adjustment, which has been applied to spec. It adds its edits to both. */
+    int (*adjust)(struct rt_bundle *b, struct nri_container *spec, struct nri_adjustment *by, struct arena *arena,
+                  struct err *err);
     /* Loop, after make() or when that never ran: releases data. */
     void (*free)(void *user, struct rt_bundle *b);
     /* Worker: removes what make() created, except plain files in dir. It succeeds if there is nothing. Only id, dir and

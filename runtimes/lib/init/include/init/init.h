@@ -73,6 +73,8 @@ int init_cgroup_join(const struct init_cgroup *g, struct err *err);
 void init_reset_cpu_affinity(pid_t pid);
 /* Likewise for Nice=, CPUSchedulingPolicy= and IOSchedulingClass=: process pid gets the kernel's defaults. */
 void init_reset_priority(pid_t pid);
+/* Applies process.scheduler, process.ioPriority and linux.memoryPolicy, once the process is in its cgroup. */
+int init_set_scheduling(const struct oci_config *c, struct err *err);
 /* cgroup v2 takes no process into a cgroup that enables controllers for its children, as systemd and dockerd do in a
  * container. init_cgroup_follow() then selects the cgroup of process pid, if that is below the container's. */
 bool init_cgroup_has_controllers_enabled(const struct init_cgroup *g);

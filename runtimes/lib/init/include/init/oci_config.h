@@ -32,6 +32,25 @@ JSON_STRUCT(oci_rlimit, OCI_RLIMIT_FIELDS);
     F(values, const char *, ambient, "ambient", 0)
 JSON_STRUCT(oci_capabilities, OCI_CAPABILITIES_FIELDS);
 
+#define OCI_SCHEDULER_FIELDS(F)                             \
+    F(value, const char *, policy, "policy", JSON_REQUIRED) \
+    F(value, int32_t, nice, "nice", 0)                      \
+    F(value, int32_t, priority, "priority", 0)              \
+    F(values, const char *, flags, "flags", 0)              \
+    F(value, uint64_t, runtime, "runtime", 0)               \
+    F(value, uint64_t, deadline, "deadline", 0)             \
+    F(value, uint64_t, period, "period", 0)
+JSON_STRUCT(oci_scheduler, OCI_SCHEDULER_FIELDS);
+#define OCI_IO_PRIORITY_FIELDS(F)                          \
+    F(value, const char *, class_, "class", JSON_REQUIRED) \
+    F(value, int32_t, priority, "priority", 0)
+JSON_STRUCT(oci_io_priority, OCI_IO_PRIORITY_FIELDS);
+#define OCI_MEMORY_POLICY_FIELDS(F)                     \
+    F(value, const char *, mode, "mode", JSON_REQUIRED) \
+    F(value, const char *, nodes, "nodes", 0)           \
+    F(values, const char *, flags, "flags", 0)
+JSON_STRUCT(oci_memory_policy, OCI_MEMORY_POLICY_FIELDS);
+
 #define OCI_PROCESS_FIELDS(F)                                       \
     F(value, bool, terminal, "terminal", 0)                         \
     F(embed, oci_user, user, "user", 0)                             \
@@ -42,6 +61,8 @@ JSON_STRUCT(oci_capabilities, OCI_CAPABILITIES_FIELDS);
     F(objects, oci_rlimit, rlimits, "rlimits", 0)                   \
     F(value, bool, no_new_privileges, "noNewPrivileges", 0)         \
     F(value, struct opt_i64, oom_score_adj, "oomScoreAdj", 0)       \
+    F(object, oci_scheduler, scheduler, "scheduler", 0)             \
+    F(object, oci_io_priority, io_priority, "ioPriority", 0)        \
     F(value, const char *, app_armor_profile, "apparmorProfile", 0) \
     F(value, const char *, selinux_label, "selinuxLabel", 0)
 JSON_STRUCT(oci_process, OCI_PROCESS_FIELDS);
@@ -118,6 +139,7 @@ JSON_STRUCT(oci_id_mapping, OCI_ID_MAPPING_FIELDS);
     F(values, const char *, masked_paths, "maskedPaths", 0)            \
     F(values, const char *, readonly_paths, "readonlyPaths", 0)        \
     F(value, const char *, rootfs_propagation, "rootfsPropagation", 0) \
+    F(object, oci_memory_policy, memory_policy, "memoryPolicy", 0)     \
     F(value, const char *, mount_label, "mountLabel", 0)               \
     F(value, struct json_raw, seccomp, "seccomp", 0)
 JSON_STRUCT(oci_linux, OCI_LINUX_FIELDS);

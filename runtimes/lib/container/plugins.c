@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* plugins.c - describes containers to NRI plugins, and sends their events. */
+#include "container/plugins.h"
+
+#include <fcntl.h>
+
+#include "base/file.h"
+#include "base/limits.h"
+#include "base/str.h"
+#include "container_private.h"
+#include "nri/adjustment.h"
+#include "sandbox/plugins.h"
+
+#define SPIN_ANNOTATION "dev.oarsman.wasm.application" /* The backend has resolved its variables and files. */
+
+int container_read_spec(const struct container *c, struct arena *a, struct json_raw *ret_text,
+                        struct nri_container *ret, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/config.json", c->object.dir);
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
+
+    if (file_read(AT_FDCWD, path, &text, err) < 0)
+        return err->code;
+    if (ret_text)
+        *ret_text = (struct json_raw){ arena_strndup(a, buf_str(&text), text.len), text.len };
+    return nri_spec_read((struct json_raw){ buf_str(&text), text.len }, a, ret, err);
+}
+
+static void describe_annotations(const struct rt_container *v, struct nri_event *e)
+{
+    const struct json_map spec = e->container->annotations;
+    struct json_pair *items =
+        array_join(e->arena, v->annotations.items, v->annotations.len, NULL, spec.len, sizeof(*items));
+    struct json_map all = { items, v->annotations.len };
+
+    for (size_t i = 0; i < spec.len; i++)
+        if (!nri_annotation_is_reserved(spec.items[i].key) && !json_map_get(&v->annotations, spec.items[i].key))
+            items[all.len++] = spec.items[i];
+    json_map_set(&all, NRI_CRI_ANNOTATION "container-name", v->name, e->arena);
+    json_map_set(&all, NRI_CRI_ANNOTATION "image-name", v->image, e->arena);
+    nri_annotate_like_containerd(&all, e->pod, "container", e->arena);
+    e->container->annotations = all;
+}
+
+static void describe_status(const struct container *c, struct nri_event *e)
+{
+    static const int32_t states[RT_CONTAINER_STATE_NR] = { NRI_STATE_UNKNOWN, NRI_STATE_CREATED, NRI_STATE_RUNNING,
+                                                           NRI_STATE_STOPPED };
+    const struct rt_container shown = container_show(c), *v = json_dup(&rt_container_type, &shown, e->arena);
+    struct nri_container *to = e->container;
+
+    to->id = v->id;
+    to->pod_id = v->sandbox_id;
+    to->name = v->name;
+    to->state = states[v->state];
+    to->labels = v->labels;
+    to->pid = (uint32_t)(e->type == NRI_STOP_CONTAINER ? c->record.pid : v->pid);
+    to->created_wall_ns = c->record.made ? v->created_wall_ns : 0;
+    to->started_wall_ns = v->started_wall_ns;
+    to->finished_wall_ns = v->finished_wall_ns;
+    to->exit_code = v->exit_code;
+    to->reason = v->reason;
+    to->image = (struct nri_image){ v->image, v->image_id };
+    describe_annotations(v, e);
+}
+
+static void describe_request(const struct container *c, struct arena *a, struct nri_container *to)
+{
+    const struct container_record *r = &c->record;
+    const struct nri_resources own = nri_resources_from(&r->resources, a), overrides = container_overrides(c, a);
+    const struct nri_security_profile profile = {
+        r->seccomp_path      ? NRI_PROFILE_LOCALHOST
+        : r->seccomp_default ? NRI_PROFILE_RUNTIME_DEFAULT
+                             : NRI_PROFILE_UNCONFINED,
+        arena_strdup(a, r->seccomp_path),
+    };
+
+    nri_resources_overlay(&to->linux_.resources, &own, a);
+    nri_resources_overlay(&to->linux_.resources, &overrides, a);
+    to->linux_.seccomp_profile = arena_copy(a, &profile, sizeof(profile));
+    for (size_t i = 0; i < r->cdi_devices.len; i++)
+        NRI_APPEND(a, to->cdi_devices, &(struct nri_string){ arena_strdup(a, r->cdi_devices.items[i]) }, 1);
+}
+
+int container_fill_event(const struct container *c, struct nri_event *e, struct err *err)
+{
+    const enum rt_runtime_kind runtime = container_method(c)->runtime;
+    struct nri_pod *pod = rt_sandboxes_nri_pod(c->s->sandboxes, c->record.sandbox_id, e->arena);
+
+    if (!pod) {
+        pod = ARENA_NEW(e->arena, struct nri_pod);
+        pod->id = arena_strdup(e->arena, c->record.sandbox_id);
+    }
+    e->pod = pod;
+    e->container = ARENA_NEW(e->arena, struct nri_container);
+    const int r = container_read_spec(c, e->arena, NULL, e->container, err);
+    if (runtime == RT_RUNTIME_WASM)
+        e->target = json_map_get(&e->container->annotations, SPIN_ANNOTATION) ? NRI_TARGET_SPIN : NRI_TARGET_WASM;
+    else
+        e->target = runtime == RT_RUNTIME_OARSMAN_RUN ? NRI_TARGET_OARSMAN_RUN : NRI_TARGET_OCI;
+    describe_status(c, e);
+    describe_request(c, e->arena, e->container);
+    return r;
+}
+
+/* ---- events ---- */
+
+static void container_send_event(const struct container *c, enum nri_event_type type, nri_done_fn done, void *user)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct nri_event event = { type, arena, .done = done, .user = user };
+
+    (void)container_fill_event(c, &event, &(struct err)ERR_INIT); /* An incomplete event is better than none. */
+    nri_send(c->s->nri, &event);
+}
+
+void container_notify_plugins(struct container *c, enum nri_event_type type)
+{
+    const struct container_record *r = &c->record;
+    const bool is_starting = r->starting_wall_ns && !r->started_wall_ns && !r->refused;
+
+    if (c->nri_phase != NRI_ANNOUNCED)
+        return;
+    if (type == NRI_STOP_CONTAINER) {
+        c->nri_phase = NRI_STOPPED;
+        if (is_starting && nri_wants(c->s->nri, NRI_POST_START_CONTAINER)) /* The exit has overtaken the result. */
+            container_send_event(c, NRI_POST_START_CONTAINER, NULL, NULL);
+    }
+    if (nri_wants(c->s->nri, type))
+        container_send_event(c, type, NULL, NULL);
+}
+
+static void container_on_plugins_done(void *user, const struct err *err, const struct nri_merge *result)
+{
+    struct container_operation *o = user;
+
+    (void)result;
+    err_copy(&o->op.err, err);
+    o->nri.next(&o->op);
+}
+
+void container_await_plugins(struct rt_operation *op, enum nri_event_type type, rt_operation_fn next)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    const struct container *c = op->object;
+
+    o->nri.next = next;
+    if (c->nri_phase == NRI_ANNOUNCED && nri_wants(c->s->nri, type))
+        container_send_event(c, type, container_on_plugins_done, o);
+    else
+        next(op);
+}
+
+/* The event waits behind that of the stop, so a plugin can still read the cgroup in either. */
+void container_announce_removal(struct container_operation *o, rt_operation_fn next)
+{
+    struct container *c = o->op.object;
+    const bool is_wanted = nri_wants(c->s->nri, NRI_STOP_CONTAINER) || nri_wants(c->s->nri, NRI_REMOVE_CONTAINER);
+
+    container_notify_plugins(c, NRI_STOP_CONTAINER);
+    o->nri.next = next;
+    if (o->op.err.code == 0 && TAKE(c->nri_phase, NRI_UNANNOUNCED) == NRI_STOPPED && is_wanted)
+        container_send_event(c, NRI_REMOVE_CONTAINER, container_on_plugins_done, o);
+    else
+        next(&o->op);
+}
+
+/* ---- struct nri_host ---- */
+
+static void nri_host_list(void *user, char ***pod_ids, char ***container_ids)
+{
+    const struct rt_container_manager *s = user;
+    const struct container *c;
+
+    rt_sandboxes_list_announced(s->sandboxes, pod_ids);
+    map_each(c, &s->objects.by_id)
+        if (c->nri_phase == NRI_ANNOUNCED && container_state(c) != RT_CONTAINER_EXITED)
+            strv_push(container_ids, c->record.id);
+}
+
+static struct nri_pod *nri_host_pod(void *user, const char *id, struct arena *arena)
+{
+    return rt_sandboxes_nri_pod(((const struct rt_container_manager *)user)->sandboxes, id, arena);
+}
+
+static struct nri_container *nri_host_container(void *user, const char *id, struct arena *arena)
+{
+    const struct container *c = map_get(&((const struct rt_container_manager *)user)->objects.by_id, id);
+    struct nri_event event = { .arena = arena };
+
+    if (!c)
+        return NULL;
+    (void)container_fill_event(c, &event, &(struct err)ERR_INIT);
+    if (!c->record.made) /* It is past the event of its creation. */
+        event.container->state = NRI_STATE_CREATED;
+    return event.container;
+}
+
+static bool nri_host_is_running(void *user, const char *id)
+{
+    const struct container *c = map_get(&((const struct rt_container_manager *)user)->objects.by_id, id);
+
+    return c && container_state(c) == RT_CONTAINER_RUNNING;
+}
+
+static void nri_host_evict(void *user, const char *id, const struct rt_call *call)
+{
+    (void)container_stop_call(&((struct rt_container_manager *)user)->containers, id, 0, call);
+}
+
+void rt_containers_start_nri(struct rt_containers *containers, struct nri_config config)
+{
+    struct rt_container_manager *s = manager_of(containers);
+
+    config.host = (struct nri_host){
+        s, nri_host_list, nri_host_pod, nri_host_container, nri_host_is_running, container_override_call, nri_host_evict
+    };
+    s->nri = nri_new(s->loop, &config);
+    rt_sandboxes_set_nri(s->sandboxes, s->nri);
+}
+
+void rt_containers_stop_nri(struct rt_containers *containers)
+{
+    struct rt_container_manager *s = manager_of(containers);
+
+    s->nri = nri_free(s->nri);
+    rt_sandboxes_set_nri(s->sandboxes, NULL);
+}

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* listener.c - the socket for plugins. Its usual path is shared with other runtimes, so a live socket is left alone. */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/log.h"
+#include "base/presence.h"
+#include "base/transient.h"
+#include "nri_private.h"
+
+enum { LISTEN_RETRY_MS = 1000 };
+
+static void nri_listener_on_connect(struct loop_fd *watch, int events)
+{
+    struct nri *nri = container_of(watch, struct nri, listener.watch);
+    AUTO(close) int fd = accept4(nri->listener.fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    struct ucred peer;
+    socklen_t len = sizeof(peer);
+    const char *refusal = NULL;
+
+    (void)events;
+    if (fd < 0) { /* The error might repeat in a busy loop. */
+        loop_fd_stop(watch);
+        loop_timer_start(&nri->listener.retry, LISTEN_RETRY_MS);
+    } else if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) < 0 || peer.uid != geteuid()) {
+        refusal = "it does not run as root";
+    } else if (list_len(&nri->plugins) >= LIMIT_NRI_PLUGINS) {
+        refusal = "too many plugins are connected";
+    } else {
+        (void)nri_plugin_new(nri, TAKE_FD(fd));
+    }
+    if (refusal && log_is_news(clock_boot_ms(), "nri %s", refusal))
+        log_warn(LOG_MODULE, "plugin refused", "reason=" LOG_Q, LOG_QUOTE(refusal));
+}
+
+static int remove_socket_if_stale(const struct sockaddr_un *address, struct err *err)
+{
+    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const char *path = address->sun_path;
+    struct stat st;
+
+    if (fd < 0 || lstat(path, &st) < 0)
+        return errno == ENOENT ? 0 : err_errno(err, errno, "%s", path);
+    if (S_ISDIR(st.st_mode) && rmdir(path) == 0) /* A hostPath volume has created it. */
+        return 0;
+    if (!S_ISSOCK(st.st_mode))
+        return err_set(err, -ENOTSOCK, "%s exists and is not a socket", path);
+    if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 || errno == EAGAIN)
+        return err_set(err, -EADDRINUSE, "another runtime serves %s; disable its NRI, or set nri.socket", path);
+    return errno == ECONNREFUSED ? path_unlink(path, err) : err_errno(err, errno, "connect to %s", path);
+}
+
+static int nri_listener_bind(struct nri_listener *l, const char *path, struct err *err)
+{
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    AUTO(free) char *copy = xstrdup(path);
+
+    if (strlen(path) >= sizeof(address.sun_path))
+        return err_set(err, -ENAMETOOLONG, "%s is too long for a socket", path);
+    memcpy(address.sun_path, path, strlen(path));
+    if (path_mkdirs_parent(path, 0700, err) < 0)
+        return err->code;
+    /* Between bind() and listen(), another agent would take the socket for a stale one. */
+    AUTO(close) int lock = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0)
+        return err_errno(err, errno, "lock the directory of %s", path);
+    if (remove_socket_if_stale(&address, err) < 0)
+        return err->code;
+    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0 || fchmod(fd, 0600) < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+        listen(fd, LIMIT_NRI_PLUGINS) < 0 || lstat(path, &l->file) < 0)
+        return err_errno(err, errno, "listen on %s", path);
+    l->fd = TAKE_FD(fd);
+    return 0;
+}
+
+/* Another runtime's socket is not tried again, because it would be taken while that runtime restarts. */
+static void nri_listener_try(struct loop_timer *timer)
+{
+    struct nri *nri = container_of(timer, struct nri, listener.retry);
+    struct nri_listener *l = &nri->listener;
+    struct err err = ERR_INIT;
+
+    if (l->fd >= 0 || nri_listener_bind(l, nri->config.socket, &err) == 0) {
+        if (loop_fd_start(&l->watch, l->fd, LOOP_READ) < 0)
+            loop_timer_start(timer, LISTEN_RETRY_MS);
+        return;
+    }
+    if (log_is_news(clock_boot_ms(), "nri %s", err.msg))
+        log_warn(LOG_MODULE, "plugins cannot connect", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (err.code == -EAGAIN || errno_is_transient(err.code))
+        loop_timer_start(timer, LISTEN_RETRY_MS);
+}
+
+void nri_listener_start(struct nri *nri)
+{
+    struct nri_listener *l = &nri->listener;
+
+    l->fd = -1;
+    loop_fd_init(&l->watch, nri->loop, "NRI accept", nri_listener_on_connect);
+    loop_timer_init(&l->retry, nri->loop, "NRI listen", nri_listener_try);
+    if (nri->config.socket)
+        nri_listener_try(&l->retry);
+}
+
+/* The directory stays, because the pods of plugins have mounted it. */
+void nri_listener_stop(struct nri *nri)
+{
+    struct nri_listener *l = &nri->listener;
+    struct stat st;
+
+    loop_timer_stop(&l->retry);
+    loop_fd_stop(&l->watch);
+    if (l->fd >= 0 && lstat(nri->config.socket, &st) == 0 && file_is_same(&st, &l->file))
+        (void)unlink(nri->config.socket);
+    cleanup_close(&l->fd);
+}
