@@ -265,6 +265,8 @@ static void apply_guest_settings(struct wasm_request *q)
 
     q->spec.address = str_or(q->listen.address, NULL);
     q->spec.port = q->listen.port ? q->listen.port : q->spec.port;
+    if (q->app.spin.has_more_commands)
+        buf_puts(&warning, " Only the first command trigger runs.");
     if (r == 0 && warning.len > 0) {
         AUTO(free) char *message = xasprintf("Container %s:%s", in.config->name, buf_str(&warning));
 

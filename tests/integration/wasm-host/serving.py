@@ -256,7 +256,7 @@ class Ending(Serving):
         c = self.created("http")
         with connect():  # the socket listens already: nobody is turned away
             c.kill()
-            self.assertEqual(c.wait().code, 0)
+            self.assertEqual(c.wait().code, host.TERMINATED)
 
 
 class Limits(Serving):

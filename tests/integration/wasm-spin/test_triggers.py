@@ -4,14 +4,16 @@
 A message is a script for the guest. Most scripts append to a list in a Redis server, which the test then reads.
 """
 
+import contextlib
 import itertools
 import os
 import re
 import signal
+import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import file_image, guest, spin_image, wait_for
+from harness import PEER, file_image, guest, spin_image, wait_for
 from harness.servers import PASSWORD, Mosquitto, Redis
 from harness.services import CONFIG, OK, ServiceTest, application, ca_bundle
 
@@ -125,13 +127,42 @@ class Messages(BrokerTest):
     def test_a_message_reaches_each_matching_trigger_once(self):
         channels = "".join(f'[[trigger.redis]]\ncomponent = "app"\nchannel = "{name}"\n' for name in "aab")
         topics = "".join(f'[[trigger.mqtt]]\ncomponent = "app"\ntopic = "+"\nqos = "{qos}"\n' for qos in "012")
-        self.start(spin_image(manifest(channels + topics)))
+        self.start(spin_image(manifest(channels + topics)), env={"MQTT": f"{Mosquitto.url}?client_id=outbound"})
         self.wait_lines("subscribed to", 5)
         for name in "abc":
             self.redis.cli("PUBLISH", name, record(name))
         self.assertEqual(self.seen(3), ["a", "a", "b"])
         self.mqtt.publish("t", record("$topic"), "--repeat", "25")  # The broker sends 20 without acknowledgement.
         self.assertEqual(self.seen(75), ["t"] * 75)
+        self.assertNotIn("retrying", self.active.output())
+
+    def test_anonymous_replicas_share_a_topic(self):
+        image = spin_image(manifest(MQTT).replace('username = "app"', 'username = ""'))
+        self.start(image, replicas=2, env={"TOPIC": "$share/workers/jobs", "PASSWORD": ""})
+        self.wait_lines("subscribed to", 2)
+        for text in "1234":
+            self.publish(MQTT, record(text))
+        self.assertCountEqual(self.seen(4), "1234")
+
+    def test_a_full_redis_at_the_triggers_own_address_is_retried(self):
+        trigger = REDIS.replace("channel", f'address = "{Redis.url}", channel')
+        with socket.create_connection((PEER, 6379)) as admin, admin.makefile() as responses:
+            admin.sendall(f"AUTH {PASSWORD}\r\nCONFIG SET maxclients 1\r\n".encode())
+            self.assertEqual(responses.read(8), "+OK\n" * 2)
+            pod = self.start(spin_image(manifest(trigger)), env={"REDIS": "unused"})
+            pod.wait_log("max number of clients reached; retrying")
+        pod.wait_log("subscribed to")
+
+    def test_the_last_request_can_publish_to_its_own_application(self):
+        pod = self.subscribe(HTTP + REDIS).wait_listening()
+        with contextlib.closing(pod.connection()) as client:
+            client.request("POST", "/services", record("http", gated=True) + "\npublish\tjobs\ttrap")
+            self.wait_at_gate()
+            self.sigterm()
+            self.open_gate()
+            self.assertEqual(client.getresponse().status, 200)
+        self.assertEqual(pod.wait_exit(), 0)
+        pod.wait_log("trigger app-redis-trigger: the handler failed")
 
     def test_a_broker_can_start_late_and_restart(self):
         for trigger, broker in (REDIS, self.redis), (MQTT, self.mqtt):
@@ -215,6 +246,15 @@ class Command(BrokerTest):
         self.assertEqual(self.seen(2), ["http", "redis"])
         self.open_gate()
         self.assertEqual((pod.wait_exit(), self.seen(1)), (0, ["app"]))
+
+    def test_a_hung_handler_does_not_outlive_the_first_command(self):
+        pod = self.subscribe(REDIS + '[[trigger.command]]\ncomponent = "app"\n' * 2, args=[record("done", gated=True)])
+        self.publish(REDIS, record("started") + "\nBLPOP\tnever\t0")
+        self.assertEqual(self.seen(1), ["started"])
+        self.open_gate()
+        self.assertEqual((pod.wait_exit(), self.seen(1)), (0, ["done"]))
+        pod.wait_log("handlers cancelled")
+        self.assertIn("Only the first command trigger runs", pod.events())
 
     def test_the_command_sets_the_exit_code_unless_sigterm_cancels_it(self):
         image = spin_image(manifest(COMMAND + 'trigger.http = [{ route = "/", static_response.body = "up" }]'))

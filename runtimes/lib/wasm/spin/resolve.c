@@ -16,7 +16,7 @@ struct resolver {
     struct json_map variables;
     bool retains;                                /* The environment selects components. */
     const char *retained[LIMIT_SPIN_COMPONENTS]; /* The entry of an unselected component is NULL. */
-    bool has_http;
+    bool has_http, has_more_commands;
     const struct spin_trigger *command;
     struct wasm_part *parts;
     struct spin_assets *assets;
@@ -106,8 +106,8 @@ static int resolver_add_part(struct resolver *r, const struct spin_component *c,
     return 0;
 }
 
-/* A component is compiled once for all its triggers. Cached code for the HTTP role may lack an old Redis export, and the
- * command roles convert no handlers. */
+/* A component is compiled once for all its triggers. Cached code for the HTTP role may lack an old Redis export, and
+ * the command roles convert no handlers. */
 static int role_precedence(enum wasm_role role)
 {
     if (role == WASM_ROLE_SPIN_REDIS || role == WASM_ROLE_SPIN_MQTT)
@@ -189,6 +189,8 @@ static int add_trigger(struct resolver *r, const struct spin_trigger *t, struct 
             t->id, t->type);
     if (!r->command) /* Spin runs only the first command trigger. */
         r->command = t;
+    else
+        r->has_more_commands = true;
     return 0;
 }
 
@@ -213,7 +215,7 @@ static int add_triggers(struct resolver *r, struct err *err)
     return 0;
 }
 
-/* Each HTTP part gets a route for service chaining. As in Spin, its last trigger sets the executor of all its routes. */
+/* Each HTTP part gets a route for service chaining. As in Spin, its last trigger sets the executor of its routes. */
 static void finish_routes(struct resolver *r)
 {
     for (uint32_t i = 0; i < r->parts_len; i++)
@@ -260,6 +262,7 @@ int spin_resolve(const struct spin_description *d, const struct rt_strings *env,
                  .info = info },
         .parts = r.parts,
         .assets = r.assets,
+        .has_more_commands = r.has_more_commands,
     };
     return 0;
 }

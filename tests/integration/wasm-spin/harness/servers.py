@@ -84,7 +84,8 @@ class Mosquitto(Server):
         super().__init__()
         root = self.unpacked("mosquitto")
         self.initialize([f"{root}/usr/bin/mosquitto_passwd", "-b", "-c", "passwords", "app", PASSWORD])
-        config = self.file("config", f"password_file passwords\nlog_type all\nlistener 1883 {PEER}\n"
+        config = self.file("config", "password_file passwords\nallow_anonymous true\nlog_type all\n"
+                                     f"listener 1883 {PEER}\n"
                                      f"listener 8883 {PEER}\ncertfile peer.crt\nkeyfile peer.key\n")
         self.command = [f"{root}/usr/sbin/mosquitto", "-c", str(config)]
         self.start()

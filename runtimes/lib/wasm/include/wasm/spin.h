@@ -59,6 +59,7 @@ struct spin_application {
     struct wasm_application app;
     struct wasm_part *parts;          /* The caller adds the compiled code to app's parts through this pointer. */
     const struct spin_assets *assets; /* for each part */
+    bool has_more_commands;           /* Only the first one runs. */
 };
 
 /*

@@ -19,6 +19,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::{sleep, timeout};
 use wasmtime::{Result, bail, format_err};
 
+/// All queues together hold this much, or less in a small container.
 const QUEUE_BYTES: usize = 16 << 20;
 /// A queued message costs about this much beyond its topic and payload.
 const OVERHEAD_BYTES: usize = 192;
@@ -58,6 +59,8 @@ pub struct Message {
 pub struct Inbox {
     name: String,
     message_bytes: usize,
+    queue_bytes: usize,
+    has_been_full: Cell<bool>,
     queue: mpsc::UnboundedSender<Message>,
     space: Arc<Semaphore>,
     stopping: watch::Receiver<bool>,
@@ -66,15 +69,20 @@ pub struct Inbox {
 
 impl Inbox {
     pub fn new(
-        name: String, message_bytes: usize, stopping: watch::Receiver<bool>,
+        name: String, message_bytes: usize, queues: usize, stopping: watch::Receiver<bool>,
     ) -> (Inbox, mpsc::UnboundedReceiver<Message>) {
         let (queue, messages) = mpsc::unbounded_channel();
-        let space = Arc::new(Semaphore::new(QUEUE_BYTES.min(message_bytes)));
-        (Inbox { name, message_bytes, queue, space, stopping, subscribed_at: Cell::new(None) }, messages)
+        let queue_bytes = QUEUE_BYTES.min(message_bytes).div_ceil(queues);
+        let space = Arc::new(Semaphore::new(queue_bytes));
+        let (has_been_full, subscribed_at) = Default::default();
+        (Inbox { name, message_bytes, queue_bytes, has_been_full, queue, space, stopping, subscribed_at }, messages)
     }
 
     async fn push(&self, topic: String, payload: Bytes) -> Result<()> {
-        let bytes = (OVERHEAD_BYTES + 2 * topic.len() + payload.len()).min(QUEUE_BYTES.min(self.message_bytes));
+        let bytes = (OVERHEAD_BYTES + 2 * topic.len() + payload.len()).min(self.queue_bytes);
+        if self.space.available_permits() < bytes && !self.has_been_full.replace(true) {
+            eprintln!("{}: the handlers are falling behind, so the broker may drop messages", self.name);
+        }
         let _space = self.space.clone().acquire_many_owned(bytes as u32).await?;
         Ok(self.queue.send(Message { topic, payload, _space })?)
     }

@@ -44,7 +44,11 @@ impl Subscriber {
             writer.send(Packet::PingReq).await;
         }
         writer.send(Packet::Unsubscribe(Unsubscribe { pkid: UNSUBSCRIBE_ID, ..Unsubscribe::new(&self.filter) })).await;
-        std::future::pending().await
+        // The reader may still have to wait for space in the queue.
+        loop {
+            tokio::time::sleep(interval).await;
+            writer.send(Packet::PingReq).await;
+        }
     }
 
     async fn receive(&self, mut reader: ReadHalf<Connection>, writer: &Writer, inbox: &Inbox) -> Result<()> {

@@ -5,7 +5,7 @@ use crate::databases::redis::Address;
 use redis::{Cmd, Value, cmd, parse_redis_value_async};
 use std::collections::BTreeSet;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use wasmtime::{Result, ensure};
+use wasmtime::{Error, Result, ensure};
 
 pub struct Subscriber {
     pub address: Address,
@@ -17,7 +17,17 @@ async fn send(writer: &mut (impl AsyncWrite + Unpin), command: &Cmd) -> Result<(
     Ok(writer.flush().await?)
 }
 
-async fn receive(reader: impl AsyncRead + Unpin, inbox: &Inbox) -> Result<()> {
+fn handshake_error(code: &str, details: &str, password: Option<&str>) -> Error {
+    // A server that lacks a command repeats its arguments, perhaps in part.
+    let mut reason = format!("{code} {}", details.split(", with args").next().unwrap_or_default());
+    if let Some(password) = password.filter(|password| !password.is_empty()) {
+        reason = reason.replace(password, "<redacted>");
+    }
+    let is_permanent = matches!(code, "WRONGPASS" | "NOAUTH" | "NOPERM" | "DENIED" | "ERR");
+    if is_permanent && !details.starts_with("max number") { Refused(reason).into() } else { Error::msg(reason) }
+}
+
+async fn receive(reader: impl AsyncRead + Unpin, password: Option<&str>, inbox: &Inbox) -> Result<()> {
     let (mut reader, mut decoder) = (reader.take(0), Default::default());
     loop {
         reader.set_limit(inbox.message_bytes as u64);
@@ -27,9 +37,7 @@ async fn receive(reader: impl AsyncRead + Unpin, inbox: &Inbox) -> Result<()> {
             Value::Array(items) => items,
             // Later errors only say that the user may not send PING.
             Value::ServerError(e) if inbox.subscribed_at.get().is_none() => {
-                let reason = format!("{} {}", e.code(), e.details().unwrap_or_default());
-                // A server that lacks a command repeats its arguments, which can be the password.
-                return Err(Refused(reason.split(", with args").next().unwrap_or_default().into()).into());
+                return Err(handshake_error(e.code(), e.details().unwrap_or_default(), password));
             }
             _ => continue,
         };
@@ -66,7 +74,7 @@ impl Subscriber {
             std::future::pending().await
         };
         tokio::select! {
-            result = receive(reader, inbox) => result,
+            result = receive(reader, self.address.settings.password(), inbox) => result,
             never = commands => never,
         }
     }

@@ -97,6 +97,14 @@ impl Activity {
         self.0.lock().unwrap().sigterm.is_some()
     }
 
+    /// Completes when a terminating server has finished its last request, or has had enough time for it.
+    pub async fn requests_drained(&self) {
+        let deadline = Instant::now() + 2 * LINGER_MAX;
+        while Instant::now() < deadline && self.0.lock().is_ok_and(|state| state.accepting || state.requests > 0) {
+            tokio::time::sleep(RECHECK).await;
+        }
+    }
+
     /// Calls `accept` under the lock, so that no thread takes a connection after the decision to exit.
     pub fn poll_accept<T>(&'static self, accept: impl FnOnce() -> Poll<T>) -> Poll<(T, Connected)> {
         let mut state = self.0.lock().unwrap();

@@ -15,6 +15,7 @@ use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, Instant};
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -26,6 +27,8 @@ use wasmtime_wasi_http::io::TokioIo;
 /// This many connections are accepted beyond the limit, and wait. In the kernel's backlog they would block the probes.
 const WAITING_MAX: usize = 8192;
 const PEEK_BYTES: usize = 1024;
+/// No SIGKILL follows a shutdown that a trigger has started, so it needs its own limit.
+const DRAIN_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, PartialEq)]
 enum Opening {
@@ -192,7 +195,8 @@ impl Listener {
         let activity = &self.server.activity;
         let mut sigterm = handle_sigterm()?;
         let mut stopping = self.server.stopping.subscribe();
-        loop {
+        let mut deadline = None;
+        while deadline.is_none_or(|deadline| Instant::now() < deadline) {
             let delay = match activity.next_step(millis(self.server.limits.idle_ms)) {
                 Step::Exit => return Ok(()),
                 Step::Wait(delay) => delay,
@@ -206,10 +210,16 @@ impl Listener {
                 }
             };
             tokio::select! {
-                _ = sigterm.recv() => self.server.stop((0, String::new())),
-                _ = timeout(delay, stopping.changed()) => (),
+                _ = sigterm.recv() => {
+                    self.server.stop((0, String::new()));
+                    stopping.mark_unchanged();
+                }
+                _ = stopping.changed() => deadline = Some(Instant::now() + DRAIN_MAX),
+                () = sleep(delay) => (),
             }
         }
+        eprintln!("handlers cancelled: they were still running {} s after the shutdown began", DRAIN_MAX.as_secs());
+        Ok(())
     }
 
     /// Creates one thread's runtime. All threads accept from the same socket.
@@ -257,7 +267,11 @@ pub fn run(
         for fd in inherited.connections() {
             listener.adopt(unsafe { std::net::TcpStream::from_raw_fd(*fd) })?;
         }
-        tokio::try_join!(listener.supervise(), triggers.map(Ok)).map(drop)
+        tokio::select! {
+            biased;
+            result = listener.supervise() => result,
+            never = triggers.then(|()| std::future::pending()) => never,
+        }
     });
     runtime.shutdown_background();
     result

@@ -4,6 +4,7 @@ use super::pool::Instance;
 use crate::brokers::Message;
 use crate::databases::wit::{redis1, redis2};
 use crate::exports;
+use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, ComponentExportIndex, ComponentNamedList, ComponentType, Lift, Lower};
 use wasmtime::{Result, format_err};
 
@@ -43,7 +44,9 @@ async fn call_with<E: Lift + std::fmt::Debug + 'static>(
 impl EntryPoint {
     pub fn find(component: &Component, mqtt: bool) -> Option<EntryPoint> {
         if mqtt {
-            return component.get_export_index(None, FUNCTION).map(EntryPoint::Mqtt);
+            // The first versions of the SDK had no metadata, and Spin no longer runs them either.
+            let (ComponentItem::ComponentFunc(ty), entry) = component.get_export(None, FUNCTION)? else { return None };
+            return (ty.params().len() == 2).then_some(EntryPoint::Mqtt(entry));
         }
         let newest = exports::find(component, "spin:redis/inbound-redis", FUNCTION).map(EntryPoint::Redis3);
         newest.or_else(|| exports::find(component, "fermyon:spin/inbound-redis", FUNCTION).map(EntryPoint::Redis1))

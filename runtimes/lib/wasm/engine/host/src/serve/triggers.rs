@@ -19,6 +19,7 @@ use std::net::Ipv4Addr;
 use std::pin::pin;
 use std::sync::OnceLock;
 use std::time::Duration;
+use tokio::sync::watch;
 use wasmtime::component::ComponentExportIndex;
 use wasmtime::{Error, Result, ensure, format_err};
 use wasmtime_wasi::WasiCtxBuilder;
@@ -67,7 +68,11 @@ async fn run_command(server: &'static Server, component: usize, entry: Component
     let run = async |instance: &mut Instance| command::call_run(&mut instance.store, instance.exports, entry).await;
     let mut stopping = server.stopping.subscribe();
     tokio::select! {
-        result = invoke(server, component, context, run) => server.stop(command::exit_status(result)),
+        result = invoke(server, component, context, run) => {
+            let (code, message) = command::exit_status(result);
+            eprintln!("shutting down: the command has exited with {code}");
+            server.stop((code, message));
+        }
         () = stopping.wait_for(|stopping| *stopping).map(drop) => (),
     }
 }
@@ -104,25 +109,45 @@ struct Source {
 }
 
 impl Source {
-    async fn run(self, server: &'static Server) {
-        let name = self.subscriber.endpoint().to_string();
-        let (inbox, mut messages) = Inbox::new(name, buffer_limit(server.config), server.stopping.subscribe());
-        let receive =
-            self.subscriber.run(inbox).map(|end| end.unwrap_or_else(|e| server.stop((FAILED, format!("{e:#}")))));
+    async fn run(self, server: &'static Server, sources: usize) {
+        let (name, leaving) = (self.subscriber.endpoint(), watch::Sender::new(false));
+        let (inbox, mut messages) =
+            Inbox::new(name.to_string(), buffer_limit(server.config), sources, leaving.subscribe());
+        // The last requests may still publish to the application's own topics.
+        let leave = async {
+            let _ = server.stopping.subscribe().wait_for(|stopping| *stopping).await;
+            server.activity.requests_drained().await;
+            leaving.send_replace(true);
+        };
+        let receive = async {
+            if let Err(e) = self.subscriber.run(inbox).await {
+                eprintln!("shutting down: {name} has refused a trigger");
+                server.stop((FAILED, format!("{e:#}")));
+            }
+        };
         let handle = async {
+            let mut has_reported = false;
             while let Some(message) = messages.recv().await {
+                if *leaving.borrow() && !std::mem::replace(&mut has_reported, true) {
+                    eprintln!("{name}: messages to handle before the shutdown: {}", messages.len() + 1);
+                }
                 let matches = |target: &&Target| target.subscription.mqtt || target.subscription.topic == message.topic;
                 join_all(self.targets.iter().filter(matches).map(|target| target.handle(server, &message))).await;
                 tokio::task::yield_now().await;
             }
         };
-        tokio::join!(receive, handle);
+        tokio::join!(leave, receive, handle);
     }
 }
 
 fn subscriber_for(s: &Subscription) -> Result<Subscriber> {
     if s.mqtt {
-        let options = mqtt::Options::parse(&s.address, &s.username, &s.password, s.keep_alive_s);
+        // One variable often serves outbound MQTT too. With its client_id, the connections would evict each other.
+        let (address, parameters) = s.address.split_once('?').unwrap_or((&s.address, ""));
+        if !parameters.is_empty() {
+            eprintln!("trigger {}: the parameters of its address have no effect", s.id);
+        }
+        let options = mqtt::Options::parse(address, &s.username, &s.password, s.keep_alive_s);
         let options = options.map_err(|e| e.context("invalid address"))?;
         return Ok(Subscriber::Mqtt(mqtt_subscriber::Subscriber::new(options, &s.topic, s.qos)?));
     }
@@ -151,7 +176,8 @@ fn prepare_enabled(server: &'static Server, triggers: &Triggers) -> Result<Runni
         let name = format!("trigger {}", subscription.id);
         subscribe(&mut sources, server, triggers, subscription).map_err(|e| e.context(name))?;
     }
-    let mut tasks: Vec<Running> = sources.into_iter().map(|source| source.run(server).boxed_local()).collect();
+    let count = sources.len();
+    let mut tasks: Vec<Running> = sources.into_iter().map(|source| source.run(server, count).boxed_local()).collect();
     if let Ok(component) = usize::try_from(triggers.command) {
         let entry = exports::find(handler(server, component)?.pre.component(), "wasi:cli/run", "run");
         let entry = entry.ok_or_else(|| format_err!("the command trigger's component does not export wasi:cli/run"))?;
