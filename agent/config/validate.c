@@ -313,6 +313,8 @@ static void check_handler_options(const struct check *k)
                    HANDLER_NAME_MAX, *h);
         else if (str_has_prefix(handler_program(k->c, *h), CONFIG_CRI_SCHEME))
             REFUSE(k, writable_cgroup_handlers, "\"%s\" is a CRI endpoint; set the option in that runtime", *h);
+        else if (strv_has(k->c->sandboxed_handlers, *h))
+            REFUSE(k, writable_cgroup_handlers, "\"%s\" is a sandboxed handler", *h);
         else if (strv_has(k->c->wasm_handlers, *h))
             REFUSE(k, writable_cgroup_handlers, "\"%s\" is a WebAssembly handler", *h);
 }

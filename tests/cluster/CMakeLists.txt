@@ -10,7 +10,7 @@ foreach(behaviour workloads logs metrics autoscaling streaming restart probes ho
     add-ons dual-stack ipv6-only joining-k0s joining-k3s joining-network overlay csi-corners csi-recovery csi-takeover
     api-servers k3s backend-faults default-handler missing-programs damage full-start recovery quarantine
     image-access image-sources network-policies pod-certificates rotation skew volume-changes
-    extensions nri nri-containerd wasm-nri pinning wasm-pinning health hung-mounts stale-mounts storage-limits
+    extensions gvisor nri nri-containerd wasm-nri pinning wasm-pinning health hung-mounts stale-mounts storage-limits
     admission cgroups resize scale weights shutdown runtimeclass scheduler wasm wasm-exit
     wasm-formats wasm-mixed wasm-http wasm-sdks wasm-spinkube wasm-attack wasm-workloads address autonomy offline-network)
   add_test(NAME cluster_${behaviour} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/${behaviour})
@@ -78,6 +78,7 @@ crash_test(crash-oci 40 --oci)
 crash_test(crash-containerd 20 --containerd)
 crash_test(crash-drivers 30 --drivers)
 crash_test(crash-users 40 --users)
+crash_test(crash-gvisor 40 --gvisor)
 crash_test(crash-shared 40 --shared)
 crash_test(crash-layers-loop 40 --layers erofs-loop)
 crash_test(crash-layers-directory 40 --layers directory)

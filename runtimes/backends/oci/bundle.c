@@ -136,10 +136,12 @@ int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
     q->runtime = target->runtime;
     q->choice =
         (struct rt_method_input){ .oarsman_run_is_default = b->oarsman_run_is_default, .handler = target->kind };
+    q->choice.gvisor = b->place->gvisor_pid > 0;
     q->config = b->config;
     buf_init(&q->seccomp, LIMIT_SECCOMP_PROFILE_BYTES);
     q->spec.cgroup_version = oci->cgroups ? rt_cgroups_version(oci->cgroups) : 1;
-    q->spec.selinux = b->selinux;
+    if (!b->gvisor_pid) /* runsc rejects a label. */
+        q->spec.selinux = b->selinux;
     q->spec.oom_group = oci->oom_group;
     q->spec.writable_cgroup = target->writable_cgroup && !q->config->security.privileged;
     q->spec.masked_paths = (const char *const *)oci->masked_paths;
@@ -379,7 +381,7 @@ int bundle_inspect(struct rt_bundle *b, struct err *err)
     if (handlers_require_runtime(q->oci, q->runtime, err) < 0)
         return fallback_reason(q) ? err_wrap(err, "containers with %s need an OCI runtime", fallback_reason(q))
                                   : err->code;
-    b->runtime = q->runtime->path;
+    b->runtime = str_or(q->place.runtime, q->runtime->path);
     b->mount_ns_fd = q->runtime->mount_ns_fd;
     return 0;
 }
@@ -580,7 +582,7 @@ static int create_cgroup(struct rt_bundle *b, const struct request *q, struct er
 
 static int prepare_runtime_cgroup(const struct rt_bundle *b, const struct request *q, struct err *err)
 {
-    if (!q->oci->cgroups || str_empty(q->place.cgroup_parent))
+    if (!q->oci->cgroups || str_empty(q->place.cgroup_parent) || q->place.gvisor_pid)
         return 0;
     AUTO(free) char *path = xasprintf("%s/%s", q->place.cgroup_parent, b->id);
 
@@ -614,6 +616,7 @@ static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q,
 
     q->spec.place = &q->place;
     q->spec.rootfs = q->rootfs;
+    q->spec.id = b->id;
     q->spec.cgroup_path = b->cgroup_path;
     q->spec.args = q->args;
     q->spec.env = env;

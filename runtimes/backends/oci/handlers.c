@@ -264,7 +264,7 @@ static void add_handlers(struct oci *oci, const char *node_name, const struct rt
         add_handler(oci, RT_OCI_OWN_HANDLER, all, oarsman_run);
     for (struct oci_runtime *runtime = oci->runtimes; runtime != oci->node_runtime; runtime++) {
         const char *name = runtime_name(runtime, runtime->program);
-        const bool known = str_eq(name, "crun") || str_eq(name, "runc");
+        const bool known = !runtime->sandboxed && (str_eq(name, "crun") || str_eq(name, "runc"));
 
         add_handler(oci, runtime->handler, known ? all : none,
                     (struct oci_target){ .kind = RT_HANDLER_OCI, .runtime = runtime });
@@ -287,6 +287,34 @@ const struct oci_target *handlers_find(const struct oci *oci, const char *handle
     return NULL;
 }
 
+/* A missing program normally fails only the containers. If it looks like gVisor, the pod has to wait for it here. */
+static int find_sandbox_runtime(void *user, const char *handler, struct rt_sandbox_runtime *ret, struct err *err)
+{
+    struct oci *oci = user;
+    const struct oci_target *target = handlers_find(oci, handler);
+
+    if (!target || !target->runtime->program || oci->handlers[target - oci->targets].wasm ||
+        rt_method_prefers_oarsman_run(&(struct rt_method_input){ .oarsman_run_is_default = oci->oarsman_run_is_default,
+                                                                 .handler = target->kind }))
+        return 0;
+    struct oci_runtime *runtime = target->runtime;
+    if (handlers_require_runtime(oci, runtime, err) < 0) {
+        if (err->code != -ENOENT || runtime->sandboxed || strstr(runtime->program, "runsc") ||
+            str_has_prefix(handler, "runsc") || str_has_prefix(handler, "gvisor"))
+            return err->code;
+        err_clear(err);
+        return 0;
+    }
+    const bool is_gvisor = str_eq(runtime->found.name, "runsc");
+    if (is_gvisor && target->writable_cgroup)
+        return err_set(err, -ENOTSUP, "handler \"%s\" is gVisor, which cannot have writable cgroups", handler);
+    if (is_gvisor && !oci->oarsman_run)
+        return runtime->sandboxed ? err_set(err, -ENOTSUP, "a gVisor sandbox needs oarsman-run and Linux 5.12") : 0;
+    if (is_gvisor || runtime->sandboxed)
+        *ret = (struct rt_sandbox_runtime){ runtime->path, is_gvisor, runtime->mount_ns_fd };
+    return 0;
+}
+
 int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct err *err)
 {
     oci->empty_ns_fd = oci->hybrid.mount_ns_fd = oci->hybrid.tmpfs_fd = -1;
@@ -302,6 +330,7 @@ int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct er
         return err_errno(err, -r, "look up the OCI runtime");
     const char *node_name = runtime_name(oci->node_runtime, str_or(config->runtime, str_or(installed, "crun")));
     add_handlers(oci, node_name, config, idmapped == 0);
+    rt_sandboxes_set_runtime_lookup(oci->sandboxes, find_sandbox_runtime, oci);
     return 0;
 }
 

@@ -79,7 +79,7 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
                                                             : "rbind,rprivate,rw";
     /* A new cgroup2 mount in the node's cgroup namespace would reset the options of the node's own mount. oarsman-run
      * avoids that by itself. */
-    const bool bind_cgroups = privileged && in->cgroup_version == 2 && !in->oarsman_run;
+    const bool bind_cgroups = privileged && in->cgroup_version == 2 && !in->oarsman_run && !p->gvisor_pid;
     /* Programs map shared memory as executable, which containerd allows. Another runtime cannot clear the flag from
      * inside a user namespace. */
     const char *shm = p->user_ns && !in->oarsman_run ? "rbind," KERNEL_FS_FLAGS ",rw" : "rbind,nosuid,exec,nodev,rw";
@@ -92,7 +92,7 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
         { "/sys/fs/cgroup", "cgroup", bind_cgroups ? NULL : "cgroup",
           privileged || in->writable_cgroup ? KERNEL_FS_FLAGS ",relatime,rw" : KERNEL_FS_FLAGS ",relatime,ro" },
         { "/sys/fs/cgroup", "bind", bind_cgroups ? "/sys/fs/cgroup" : NULL, "rbind,rprivate," KERNEL_FS_FLAGS ",rw" },
-        { "/dev/shm", "bind", p->shm_dir, shm },
+        { "/dev/shm", p->gvisor_pid ? "tmpfs" : "bind", p->shm_dir, p->gvisor_pid ? "nosuid,nodev,rw" : shm },
         { "/etc/resolv.conf", "bind", p->resolv_conf, file },
         { "/etc/hostname", "bind", p->hostname_file, file },
         { "/dev/null", "bind", guards_null(in) ? "/dev/null" : NULL, "bind,rprivate,ro,nosuid,noexec" },
@@ -115,7 +115,10 @@ static void spec_write_namespaces(const struct spec_input *in, struct json_write
 
     json_write_key_array(w, "namespaces");
     bundle_write_namespace(w, "mount", NULL);
-    if (in->pid != RT_NS_NODE)
+    /* For gVisor, a path only names a namespace inside the sandbox. Without one, it uses the sandbox container's. */
+    if (p->gvisor_pid && p->pid == RT_NS_CONTAINER)
+        bundle_write_namespace(w, "pid", in->pid == RT_NS_TARGET ? in->config->security.target_container_id : in->id);
+    else if (!p->gvisor_pid && in->pid != RT_NS_NODE)
         bundle_write_namespace(w, "pid", in->pid == RT_NS_POD ? p->pid_ns : in->pid == RT_NS_TARGET ? target : NULL);
     bundle_write_pod_namespaces(w, p->net_ns, p->ipc_ns, p->uts_ns);
     if (p->user_ns)
@@ -316,7 +319,8 @@ static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
     if (in->selinux.file)
         json_write_key_string(w, "mountLabel", in->selinux.file);
     AUTO(free) char *delegated = in->writable_cgroup ? xasprintf("%s" RT_CGROUP_DELEGATED, in->cgroup_path) : NULL;
-    json_write_key_string(w, "cgroupsPath", delegated ? delegated : in->cgroup_path);
+    if (!in->place->gvisor_pid) /* runsc would create a cgroup that stays empty. */
+        json_write_key_string(w, "cgroupsPath", delegated ? delegated : in->cgroup_path);
     write_resources(in, w);
     if (in->devices_len > 0)
         spec_write_devices(in, w);
@@ -385,7 +389,7 @@ static void spec_write_annotations(const struct spec_input *in, struct json_writ
 {
     char number[16];
 
-    if (in->seccomp.kind != SPEC_SECCOMP_PROGRAM && !in->cgroup_procs && !in->mount_ns)
+    if (in->seccomp.kind != SPEC_SECCOMP_PROGRAM && !in->cgroup_procs && !in->mount_ns && !in->place->runtime)
         return;
     json_write_key_object(w, "annotations");
     if (in->seccomp.kind == SPEC_SECCOMP_PROGRAM) {
@@ -395,6 +399,11 @@ static void spec_write_annotations(const struct spec_input *in, struct json_writ
     if (in->seccomp.flags) {
         (void)snprintf(number, sizeof(number), "%u", in->seccomp.flags);
         json_write_key_string(w, "dev.oarsman.run.seccomp-flags", number);
+    }
+    if (in->place->runtime) {
+        json_write_key_string(w, "io.kubernetes.cri.container-type", "container");
+        json_write_key_string(w, "io.kubernetes.cri.container-name", in->config->name);
+        json_write_key_string(w, "io.kubernetes.cri.sandbox-id", in->place->id);
     }
     if (in->cgroup_procs)
         json_write_key_string(w, "dev.oarsman.run.cgroup-procs", in->cgroup_procs);

@@ -56,7 +56,7 @@ JSON_STRUCT(spec_hook, SPEC_HOOK_FIELDS); /* a program that the runtime runs: "c
 struct spec_input {
     const struct rt_container_config *config;
     const struct rt_sandbox_place *place;
-    const char *rootfs;
+    const char *id, *rootfs;
     const char *cgroup_path;
     char *const *args, *const *env;
     const char *cwd;

@@ -195,6 +195,12 @@ void container_kill_cgroup(struct container *c)
 {
     struct background *b;
 
+    if (container_is_in_gvisor(c)) {
+        c->retries.kill_cgroup = errno_is_transient(gvisor_kill(c, 0));
+        if (c->retries.kill_cgroup)
+            container_retry_later(c);
+        return;
+    }
     if (!c->s->cgroups || str_empty(c->record.cgroup_path))
         return;
     b = background_new(c, &c->retries.kill_cgroup);
@@ -393,7 +399,8 @@ static int container_adopt(void *object, struct err *err)
     /* An observer leaves a recent start to the agent, which is about to record its result. */
     const bool is_starting = c->s->objects.observed && clock_wall_ns() - r->starting_wall_ns < RECENT_START_NS;
     if (r->starting_wall_ns && !r->started_wall_ns && !is_starting &&
-        runtime_command_has_started(c->s, r->runtime, r->id) > 0) {
+        (container_is_in_gvisor(c) ? gvisor_has_started(c, NULL)
+                                   : runtime_command_has_started(c->s, r->runtime, r->id)) > 0) {
         r->started_wall_ns = r->starting_wall_ns;
         container_save(c);
     }
@@ -535,6 +542,24 @@ static void start_on_command(struct runtime_command *command, const struct err *
     start_done(container_of(command, struct container_operation, command), err);
 }
 
+static void start_on_socket(struct rt_operation *o)
+{
+    const int r = gvisor_has_started(o->object, &o->err);
+
+    if (r > 0)
+        start_succeeded(o);
+    else if (r == 0)
+        start_failed(o);
+    else
+        start_end(o);
+}
+
+static void start_through_socket(struct rt_operation *o)
+{
+    if (o->err.code < 0 || gvisor_start(container_of(o, struct container_operation, op), start_on_socket) < 0)
+        start_end(o);
+}
+
 /* Returns -EALREADY if the container was started before. */
 static int start_through_fifo(const struct container *c, struct err *err)
 {
@@ -561,6 +586,10 @@ static int start_begin(struct container_operation *o)
     }
     if (container_method(c)->start == RT_START_COMMAND)
         return runtime_command_start(&o->command, c->s, c->record.runtime, "start", args, start_on_command, &o->op.err);
+    if (container_method(c)->start == RT_START_SOCKET) {
+        gvisor_pin(&o->op, start_through_socket);
+        return 0;
+    }
     int r = start_through_fifo(c, &err);
     if (errno_is_transient(r)) {
         err_copy(&o->op.err, &err);

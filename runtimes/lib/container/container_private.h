@@ -73,6 +73,7 @@ struct rt_container_manager {
     rt_event_fn event_fn;
     void *event_user;
     struct list execs; /* exec.c: the running streaming execs */
+    struct list kills; /* gvisor.c: the running "runsc kill" commands */
     int null_fd;       /* exec.c: /dev/null on a read-only mount; -1 until it is needed */
 };
 
@@ -198,11 +199,16 @@ struct container_operation {
     /* start */
     bool begun_before; /* An earlier agent has called start, which may still be running. */
     int has_started;   /* the result of runtime_command_has_started() */
+    struct {           /* RT_START_SOCKET */
+        int fd;
+        struct loop_fd watch;
+    } start_socket;
     /* stop */
     int64_t grace_ms;
     /* update, stats */
     struct rt_resources resources;
     struct rt_container_stats stats;
+    const char *gvisor_cgroup;
     struct {
         rt_operation_fn next;
         const struct nri_merge *result;     /* create */
@@ -298,6 +304,34 @@ bool container_is_running(struct rt_containers *cs, const char *id);
 struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id, uint16_t port,
                                 const struct rt_call *call);
 void exec_end_all(struct rt_container_manager *s); /* Kills all streaming execs, and reports their end. */
+
+/* ---- gvisor.c ---- */
+bool container_is_in_gvisor(const struct container *c); /* c may be NULL. Pure. */
+/* Requests the start, and calls next() once it has a result, unless this returns an error. */
+int gvisor_start(struct container_operation *o, rt_operation_fn next);
+/* Returns 1 after a successful start. Otherwise it sets err, and returns 0, or an error if the result is unknown. */
+int gvisor_has_started(const struct container *c, struct err *err);
+/* Kills a process, by its pid in the sandbox, or all processes of the container (0), in the background. */
+int gvisor_kill(const struct container *c, int64_t pid);
+void gvisor_abandon_kills(struct rt_container_manager *s);
+int gvisor_remove_state(const struct container *c, struct err *err); /* for any container. Blocking. */
+/* Confines the sandbox to the union of its containers' cpusets, and calls next(). An error is left in o. */
+void gvisor_pin(struct rt_operation *o, rt_operation_fn next);
+void gvisor_report_ignored(struct container_operation *o); /* during a creation, once pod_limits is set */
+struct rt_container_usage gvisor_usage(struct rt_containers *cs, const char *id);
+
+struct gvisor_forward;
+/* The callback owns fd, a non-blocking socket. It is -1 if err is set. */
+typedef void (*gvisor_forward_fn)(struct gvisor_forward *f, int fd, const struct err *err);
+struct gvisor_forward {
+    struct runtime_command command;
+    int dir_fd, listen_fd;
+    char name[48];
+    gvisor_forward_fn fn;
+};
+/* Connects to a port on the sandbox's own localhost. fn is called once, possibly from within. */
+void gvisor_forward(struct gvisor_forward *f, const struct rt_container_manager *s,
+                    const struct rt_sandbox_place *sandbox, uint16_t port, gvisor_forward_fn fn);
 
 /* ---- relabel.c ---- */
 

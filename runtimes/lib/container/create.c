@@ -257,6 +257,8 @@ static int record_method(struct container_operation *o, struct container *c)
         return err_set(&o->op.err, -ECANCELED, "cancelled");
     if (!o->bundle.method || !o->supervisor || !(c->record.runtime = arena_strdup(c->object.arena, o->bundle.runtime)))
         return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
+    if (o->bundle.gvisor_pid && o->bundle.method->runtime != RT_RUNTIME_GVISOR)
+        return err_set(&o->op.err, -ENOTSUP, "WebAssembly cannot run in a gVisor pod: use a WebAssembly RuntimeClass");
     c->record.method = o->bundle.method->name;
     return rt_object_begin(&o->op);
 }
@@ -273,6 +275,8 @@ static void write_bundle(struct rt_operation *op)
     }
     o->bundle.has_plugins = nri_wants(c->s->nri, NRI_CREATE_CONTAINER) || nri_wants(c->s->nri, NRI_VALIDATE);
     rt_sandboxes_copy_limits(c->s->sandboxes, c->record.sandbox_id, op->arena, &o->pod_limits);
+    if (o->bundle.gvisor_pid)
+        gvisor_report_ignored(o);
     rt_operation_worker(op, WORKER_RUNTIME, write_bundle_run, write_bundle_attach);
     if (o->bundle.method->supervisor ==
         RT_SUPERVISOR_OARSMAN_RUN) /* create_launch() retries a failed spawn and reports it. */
@@ -325,10 +329,11 @@ static int create_prepare(struct container_operation *o)
         .layers_mounted = o->bundle.layers_mounted,
         .config = config,
         .place = place,
+        .gvisor_pid = place->gvisor_pid,
         .pid = config->security.pid == RT_NS_TARGET ? RT_NS_TARGET : place->pid,
         .target_pid = target && !target->exited ? target->record.pid : 0,
     };
-    r->shares_pids = o->bundle.pid != RT_NS_CONTAINER;
+    r->shares_pids = o->bundle.pid != RT_NS_CONTAINER && !place->gvisor_pid;
     if (arena_failed(a))
         return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
     if (choose_selinux_labels(&o->bundle, &o->op.err) < 0)

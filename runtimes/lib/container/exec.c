@@ -122,6 +122,7 @@ static void console_finish(struct console *c)
 
 #define MESSAGE_BYTES 4096
 #define KILL_RETRY_MS 1000
+#define KILL_ATTEMPTS 10
 
 #define RUNTIME_LOG_LINE_FIELDS(F)            \
     F(value, const char *, message, "msg", 0) \
@@ -150,6 +151,9 @@ struct exec_command {
     char *id;
     char **command;
     int log_fd, process_fd;
+    int gvisor_pid_fd; /* It receives the command's pid in the sandbox. -1: the container is not in gVisor. */
+    char gvisor_pid[16];
+    unsigned kill_attempts;
     int hold_fd; /* It keeps the pod awake while the command runs. */
     /* The console receives the terminal, and is borrowed until the start. If it is NULL, fds holds all streams. */
     const struct console *console;
@@ -162,9 +166,13 @@ static void exec_command_on_kill_retry(struct loop_timer *t);
 static void exec_command_init(struct exec_command *x, struct rt_container_manager *s, const char *id,
                               const struct rt_strings *command, proc_exit_fn fn)
 {
-    *x = (struct exec_command){
-        .s = s, .id = xstrdup(id), .command = strv_new(), .log_fd = -1, .process_fd = -1, .hold_fd = -1
-    };
+    *x = (struct exec_command){ .s = s,
+                                .id = xstrdup(id),
+                                .command = strv_new(),
+                                .log_fd = -1,
+                                .process_fd = -1,
+                                .gvisor_pid_fd = -1,
+                                .hold_fd = -1 };
     for (size_t i = 0; i < command->len; i++)
         strv_push(&x->command, command->items[i]);
     proc_init(&x->proc, s->loop, "exec", fn);
@@ -178,6 +186,7 @@ static void exec_command_done(struct exec_command *x)
     cleanup_close(&x->hold_fd);
     cleanup_close(&x->log_fd);
     cleanup_close(&x->process_fd);
+    cleanup_close(&x->gvisor_pid_fd);
     strv_free(x->command);
     free(x->id);
 }
@@ -281,11 +290,18 @@ static char **through_oarsman_run(const struct rt_container_manager *s, char **a
 static int exec_launch(struct exec_command *x, const struct container *c, const struct proc_fd *fds, size_t fds_len,
                        bool terminal, const struct proc_opts *opts, struct err *err)
 {
+    int pid_pipe[2] = { -1, -1 }; /* runsc would try to replace a regular file. */
+
+    if (container_is_in_gvisor(c) && pipe2(pid_pipe, O_CLOEXEC | O_NONBLOCK) < 0)
+        return err_errno(err, errno, "pipe");
+    AUTO(close) int pid_write_fd = pid_pipe[1];
+    x->gvisor_pid_fd = pid_pipe[0];
     /* The runtime passes only descriptors 0 to 2 to the command. */
     struct proc_fd all[8] = { { x->log_fd, 3 }, { x->process_fd, 4 } };
     AUTO(free) char *socket = x->console ? xasprintf("--console-socket=/proc/self/fd/5/%s", x->console->name) : NULL;
-    const char *const args[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(socket, x->id),
-                                 socket ? x->id : NULL, NULL };
+    const char *option = x->gvisor_pid_fd >= 0 ? "--internal-pid-file=/proc/self/fd/5" : socket;
+    const char *const args[] = { "--log-format=json",   "exec", "--process=/proc/self/fd/4", str_or(option, x->id),
+                                 option ? x->id : NULL, NULL };
     AUTO(strv_free)
     char **argv =
         through_oarsman_run(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", args));
@@ -304,6 +320,8 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
         all[2] = (struct proc_fd){ x->console->dir_fd, 5 };
     for (size_t i = 0; i < fds_len; i++)
         all[2 + i] = fds[i];
+    if (x->gvisor_pid_fd >= 0)
+        all[spec.fds_len++] = (struct proc_fd){ pid_write_fd, 5 };
     spec.fds_len = add_null(x->s, opts, all, spec.fds_len);
     effect("exec");
     int r = proc_start(&x->proc, &spec, opts, err);
@@ -360,6 +378,16 @@ static int kill_children_of_thread(int tasks_fd, const char *thread, void *user)
     return 0;
 }
 
+/* Returns false if it must be retried, for example because runsc has not started the command yet. */
+static bool exec_kill_in_gvisor(struct exec_command *x)
+{
+    const struct container *c = map_get(&x->s->objects.by_id, x->id);
+    int64_t pid;
+
+    (void)!read(x->gvisor_pid_fd, x->gvisor_pid, sizeof(x->gvisor_pid) - 1);
+    return !c || (str_to_i64(x->gvisor_pid, 1, INT32_MAX, &pid) == 0 && gvisor_kill(c, pid) == 0);
+}
+
 /* The runtime cannot pass SIGKILL on to the command, which is the child of one of its threads. A stopped runtime reaps
  * no child, so their pids cannot be reused. */
 static void exec_command_kill(struct exec_command *x)
@@ -369,6 +397,10 @@ static void exec_command_kill(struct exec_command *x)
     if (!x->proc.impl)
         return;
     effect("kill exec");
+    if (x->gvisor_pid_fd >= 0 && !exec_kill_in_gvisor(x) && ++x->kill_attempts < KILL_ATTEMPTS) {
+        loop_timer_start(&x->kill_retry, KILL_RETRY_MS);
+        return;
+    }
     proc_kill(&x->proc, SIGSTOP);
     if (errno_is_transient(path_each(tasks, kill_children_of_thread, NULL, NULL)))
         loop_timer_start(&x->kill_retry, KILL_RETRY_MS);
@@ -574,14 +606,14 @@ static int open_pipe(bool input, int *ret_ours, int *ret_theirs, struct err *err
     return 0;
 }
 
-static int open_terminal(int *ret_ours, int *ret_theirs, struct err *err)
+static int open_terminal(bool raw, int *ret_ours, int *ret_theirs, struct err *err)
 {
     AUTO(close) int ours = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
 
     if (ours < 0 || unlockpt(ours) < 0)
         return err_errno(err, errno, "open a terminal");
     AUTO(close) int theirs = ioctl(ours, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
-    if (theirs < 0 || make_raw(theirs) < 0)
+    if (theirs < 0 || (raw && make_raw(theirs) < 0))
         return err_errno(err, errno, "open a terminal");
     *ret_ours = TAKE_FD(ours);
     *ret_theirs = TAKE_FD(theirs);
@@ -594,7 +626,10 @@ static int open_streams(const struct exec *e, struct rt_streams *s, int theirs[3
     int r = 0;
 
     if (e->tty) {
-        r = open_terminal(&s->terminal_fd, &theirs[0], err);
+        /* runsc gives this very terminal to the command. */
+        const bool raw = !container_is_in_gvisor(map_get(&e->x.s->objects.by_id, e->x.id));
+
+        r = open_terminal(raw, &s->terminal_fd, &theirs[0], err);
         for (int i = 0; r == 0 && i < 2; i++)
             *ours[i] = fcntl(s->terminal_fd, F_DUPFD_CLOEXEC, 3);
         for (int i = 1; r == 0 && i < 3; i++)

@@ -103,8 +103,17 @@ static void container_stats_done(struct rt_operation *op)
 
 static void container_stats(struct rt_operation *o)
 {
-    if (!container_refuse_unless_alive(o))
-        rt_operation_worker(o, WORKER_RUNTIME, container_stats_run, container_stats_done);
+    const struct container *c = o->object;
+
+    if (container_refuse_unless_alive(o))
+        return;
+    if (container_is_in_gvisor(c)) {
+        const struct rt_container_usage usage = gvisor_usage(&c->s->containers, c->record.id);
+
+        rt_task_end(&o->task, NULL, &usage.reported);
+        return;
+    }
+    rt_operation_worker(o, WORKER_RUNTIME, container_stats_run, container_stats_done);
 }
 
 static struct rt_op *container_stats_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
@@ -154,6 +163,7 @@ static const struct rt_containers_ops ops = {
     .attach = attach_call,
     .is_running = container_is_running,
     .port_forward = port_forward_call,
+    .usage = gvisor_usage,
 };
 
 static int create_supervisor_cgroup(struct rt_container_manager *s, const char *path, struct err *err)
@@ -195,6 +205,7 @@ static struct rt_container_manager *copy_config(struct loop *loop, const struct 
     s->exits_fd = -1;
     s->null_fd = -1;
     list_init(&s->execs);
+    list_init(&s->kills);
     return s;
 }
 
@@ -242,6 +253,7 @@ struct rt_container_manager *rt_container_manager_free(struct rt_container_manag
     if (!s)
         return NULL;
     exec_end_all(s);
+    gvisor_abandon_kills(s);
     exits_unwatch(s);
     rt_objects_done(&s->objects);
     free(s->listed);
@@ -333,8 +345,9 @@ static void exits_ended(struct container *c, bool quiet)
     exits_unwatch_container(c);
     if (c->init_fd >= 0)
         (void)close(TAKE_FD(c->init_fd));
-    /* In a private PID namespace, all processes die with the init process. In a shared one, they can survive it. */
-    if (c->record.shares_pids)
+    /* In a private PID namespace, all processes die with the init process. In a shared one, they can survive it.
+     * So can those in gVisor, if the supervisor has died. */
+    if (c->record.shares_pids || (c->exit_unknown && container_is_in_gvisor(c) && !c->s->objects.observed))
         container_kill_cgroup(c);
     container_update_sandbox(c);
     container_notify_plugins(c, NRI_STOP_CONTAINER);

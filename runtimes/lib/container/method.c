@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 
-enum { METHOD_OARSMAN_RUN, METHOD_OARSMAN_RUN_HOOKS, METHOD_OCI, METHOD_WASM, METHOD_WASM_CONMON };
+enum { METHOD_OARSMAN_RUN, METHOD_OARSMAN_RUN_HOOKS, METHOD_OCI, METHOD_WASM, METHOD_WASM_CONMON, METHOD_GVISOR };
 
 static const struct rt_method methods[] = {
     [METHOD_OARSMAN_RUN] = { "launcher", RT_SUPERVISOR_OARSMAN_RUN, RT_RUNTIME_OARSMAN_RUN, RT_CGROUP_BY_AGENT,
@@ -16,6 +16,8 @@ static const struct rt_method methods[] = {
     [METHOD_WASM] = { "wasm", RT_SUPERVISOR_OARSMAN_RUN, RT_RUNTIME_WASM, RT_CGROUP_BY_AGENT, RT_START_FIFO, 0 },
     [METHOD_WASM_CONMON] = { "wasm-conmon", RT_SUPERVISOR_CONMON, RT_RUNTIME_WASM, RT_CGROUP_BY_AGENT, RT_START_FIFO,
                              0 },
+    [METHOD_GVISOR] = { "gvisor", RT_SUPERVISOR_OARSMAN_RUN, RT_RUNTIME_GVISOR, RT_CGROUP_BY_RUNTIME, RT_START_SOCKET,
+                        RT_FEATURE_EXEC | RT_FEATURE_HOOKS },
 };
 
 bool rt_method_prefers_oarsman_run(const struct rt_method_input *in)
@@ -29,6 +31,8 @@ const struct rt_method *rt_method_choose(const struct rt_method_input *in)
         return &methods[in->oarsman_run_is_default ? METHOD_WASM : METHOD_WASM_CONMON];
     const struct rt_method *own =
         &methods[in->needs & RT_FEATURE_HOOKS ? METHOD_OARSMAN_RUN_HOOKS : METHOD_OARSMAN_RUN];
+    if (in->gvisor)
+        return &methods[METHOD_GVISOR];
     if (rt_method_prefers_oarsman_run(in) && (in->needs & ~own->features) == 0)
         return own;
     return &methods[METHOD_OCI];

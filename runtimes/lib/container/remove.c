@@ -82,7 +82,7 @@ static void remove_files_run(struct rt_operation *o)
 {
     const struct container *c = o->object;
 
-    if (remove_files(c->s, c->record.id, c->object.dir, &o->err) < 0)
+    if (gvisor_remove_state(c, &o->err) < 0 || remove_files(c->s, c->record.id, c->object.dir, &o->err) < 0)
         (void)err_wrap(&o->err, "remove container %s", c->record.id);
 }
 

@@ -128,6 +128,7 @@ struct dial {
     int family, fd; /* the address family and the socket of the current attempt */
     struct loop_fd source;
     int refused_v4; /* the errno of the IPv4 attempt; 0: that attempt is in progress */
+    struct gvisor_forward gvisor;
 };
 
 static void dial_free(struct rt_task *t)
@@ -219,6 +220,24 @@ static void dial_begin(struct dial *d)
         dial_refused(d, -r);
 }
 
+static void dial_on_gvisor(struct gvisor_forward *f, int fd, const struct err *failure)
+{
+    struct dial *d = container_of(f, struct dial, gvisor);
+    struct err err = ERR_INIT;
+
+    d->fd = fd;
+    if (!failure) {
+        dial_end(d);
+    } else if (failure->code == -EIO && d->netns_fd >= 0 &&
+               (strstr(failure->msg, "hostinet") || strstr(failure->msg, "runsc flags"))) {
+        dial_begin(d); /* With --network=host, this also reaches IPv6, and serves a runsc that lacks the command. */
+    } else {
+        (void)err_set(&err, failure->code, "failed to connect to localhost:%u inside sandbox \"%s\": %s", d->port,
+                      d->sandbox_id, failure->msg);
+        rt_task_end(&d->task, &err, NULL);
+    }
+}
+
 static void dial_run(struct rt_task *t)
 {
     struct dial *d = container_of(t, struct dial, task);
@@ -231,6 +250,8 @@ static void dial_run(struct rt_task *t)
         (void)err_errno(&err, errno, "%s", sandbox->net_ns);
     if (err.code)
         rt_task_end(t, &err, NULL);
+    else if (sandbox && sandbox->gvisor_pid)
+        gvisor_forward(&d->gvisor, d->s, sandbox, d->port, dial_on_gvisor);
     else
         dial_begin(d);
 }

@@ -42,9 +42,9 @@
     F(value, bool, retry, "retry", 0)
 JSON_DEFINE(supervisor_line, SUPERVISOR_LINE_FIELDS);
 
-static char **supervisor_command_line(const char *program, const struct container *c,
-                                      const struct rt_container_config *config)
+static char **supervisor_command_line(const char *program, const struct container *c, const struct rt_bundle *b)
 {
+    const struct rt_container_config *config = b->config;
     const struct rt_container_manager *s = c->s;
     char **argv = strv_new();
     const char *const pairs[][2] = {
@@ -72,6 +72,8 @@ static char **supervisor_command_line(const char *program, const struct containe
     strv_push(&argv, "--no-sync-log");
     strv_push(&argv, "--runtime-arg");
     strv_pushf(&argv, "--root=%s", s->state_dir);
+    if (b->gvisor_pid)
+        strv_pushf(&argv, "--gvisor-pid=%lld", (long long)b->gvisor_pid);
     if (config->stdin_open)
         strv_push(&argv, "-i");
     if (config->stdin_open && !config->stdin_once)
@@ -191,7 +193,7 @@ static int supervisor_start_process(struct supervisor_launch *l, const struct co
                                     const char *program, int sync_write_fd, struct err *err)
 {
     const struct rt_container_manager *s = c->s;
-    AUTO(strv_free) char **argv = supervisor_command_line(program, c, b->config);
+    AUTO(strv_free) char **argv = supervisor_command_line(program, c, b);
     AUTO(free)
     char *cgroup = strv_len(s->supervisor_v2_files) == 1
                        ? xasprintf(INIT_SUPERVISOR_CGROUP_VARIABLE "=%s", s->supervisor_v2_files[0])

@@ -67,6 +67,13 @@ static int write_limit_change(const struct container *c, const struct limit_chan
     return rt_cgroup_write_files(c->s->cgroups, r->cgroup_path, &change->files, err);
 }
 
+static int check_own_cgroup(const struct container *c, struct err *err)
+{
+    return container_is_in_gvisor(c)
+               ? err_set(err, -ENOTSUP, "resources are not supported in a gVisor pod, which has only one cgroup")
+               : 0;
+}
+
 int container_prepare_overrides(const struct container *c, const struct nri_resources *overrides,
                                 struct nri_resources *spec, struct arena *arena, struct err *err)
 {
@@ -75,7 +82,7 @@ int container_prepare_overrides(const struct container *c, const struct nri_reso
 
     if (!nri_resources_are_set(overrides))
         return 0;
-    if (plan_limit_change(c, overrides, arena, &change, err) < 0)
+    if (check_own_cgroup(c, err) < 0 || plan_limit_change(c, overrides, arena, &change, err) < 0)
         return err->code;
     const bool is_v2 = rt_cgroups_version(cgroups) == 2;
     for (size_t i = 0; is_v2 && i < change.files.len; i++) /* A runtime writes these files last. */
@@ -94,6 +101,8 @@ static void container_update_run(struct rt_operation *op)
     const struct container_operation *o = container_of(op, struct container_operation, op);
     struct limit_change change = { .limits = o->resources };
 
+    if (container_is_in_gvisor(op->object)) /* Only the pod's cgroup has limits. */
+        return;
     if (plan_limit_change(op->object, &o->nri.overrides, op->arena, &change, &op->err) == 0)
         (void)write_limit_change(op->object, &change, &op->err);
 }
@@ -113,7 +122,10 @@ static void container_update_done(struct rt_operation *op)
         if (!o->nri.update)
             container_notify_plugins(c, NRI_POST_UPDATE_CONTAINER);
     }
-    rt_operation_end(op);
+    if (container_is_in_gvisor(c))
+        gvisor_pin(op, rt_operation_end);
+    else
+        rt_operation_end(op);
 }
 
 /* The container's own update is also queued like any other, which puts it behind older ones that are waiting. */
@@ -175,7 +187,7 @@ static void container_override(struct rt_operation *op)
     struct container_operation *o = container_of(op, struct container_operation, op);
     const struct container *c = op->object;
 
-    if (!c || !container_is_alive(c)) {
+    if (!c || !container_is_alive(c) || check_own_cgroup(c, &op->err) < 0) {
         rt_operation_end(op);
         return;
     }

@@ -70,6 +70,8 @@ void sandbox_fill_place(struct sandbox *b)
         .resolv_conf = b->resolv_path,
         .hostname_file = b->hostname_path,
         .selinux_level = r->selinux_level,
+        .runtime = r->runtime,
+        .gvisor_pid = r->is_gvisor ? r->pause_pid : 0,
     };
 }
 
@@ -195,7 +197,7 @@ static void sandbox_on_pause_end(struct loop_fd *f, int events)
 
 void sandbox_watch_pause(struct sandbox *b, bool quiet)
 {
-    if (!b->record.shared_pid || !b->record.made || b->record.stopped)
+    if (!(b->record.shared_pid || b->record.runtime) || !b->record.made || b->record.stopped)
         return;
     int r = proc_open((pid_t)b->record.pause_pid, b->record.pause_start_ticks, &b->pause_fd);
     loop_fd_init(&b->pause_watch, b->object.all->loop, "oarsman-pause", sandbox_on_pause_end);
@@ -295,7 +297,7 @@ static int sandbox_clean(struct rt_objects *all, const char *id, struct err *err
     bool had_mounts = false;
 
     effect("remove sandbox remains");
-    if (waker_undo(dir, err) < 0)
+    if (waker_undo(dir, err) < 0 || sandbox_container_remove_files(s, id, err) < 0)
         return err->code;
     for (size_t i = 0; i < ARRAY_LEN(mounts); i++) {
         AUTO(free) char *path = xasprintf("%s/%s", dir, mounts[i]);
@@ -356,6 +358,7 @@ void rt_sandbox_place_copy(struct arena *a, const struct rt_sandbox_place *from,
         &ret->id,          &ret->hostname,      &ret->log_directory, &ret->cgroup_parent, &ret->runtime_handler,
         &ret->net_ns,      &ret->ipc_ns,        &ret->uts_ns,        &ret->pid_ns,        &ret->shm_dir,
         &ret->resolv_conf, &ret->hostname_file, &ret->namespace_,    &ret->user_ns,       &ret->selinux_level,
+        &ret->runtime,
     };
 
     *ret = *from;

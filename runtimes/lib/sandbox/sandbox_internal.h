@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/loop.h"
+#include "base/proc.h"
 #include "nri/nri.h"
 #include "operation/object.h"
 #include "sandbox/sandbox.h"
@@ -45,6 +46,8 @@ extern const struct json_type rt_sandbox_size_type;
     F(embed, rt_resources, resources, "resources", 0)            \
     F(embed, rt_sandbox_size, size, "size", 0)                   \
     F(embed, rt_sandbox_size, overhead, "overhead", 0)           \
+    F(value, const char *, runtime, "runtime", 0)                \
+    F(value, bool, is_gvisor, "gvisor", 0)                       \
     F(value, int64_t, pause_pid, "pausePID", 0)                  \
     F(value, uint64_t, pause_start_ticks, "pauseStartTicks", 0)
 JSON_STRUCT(sandbox_record, SANDBOX_RECORD_FIELDS);
@@ -66,6 +69,8 @@ struct sandboxes {
     struct nri *nri; /* may be NULL */
     rt_event_fn event_fn;
     void *event_user;
+    rt_sandbox_runtime_fn find_runtime; /* may be NULL */
+    void *find_runtime_user;
 };
 
 enum standby_state { STANDBY_ABSENT, STANDBY_RUNNING, STANDBY_UNKNOWN };
@@ -122,6 +127,8 @@ struct sandbox_operation {
         struct err err;
     } files;
     unsigned pending_jobs;
+    struct rt_sandbox_runtime runtime;
+    struct proc runtime_proc;
     struct rt_sandbox_limits limits; /* those in force before the operation */
     struct rt_resources resources;   /* of an update */
     const char *parent;              /* the group that it is for, in the arena; NULL: the sandbox's */
@@ -146,6 +153,8 @@ void sandbox_detach_and_release(struct rt_operation *o); /* The teardown continu
 
 /* ---- sandbox_life.c: what workers do ---- */
 char *pause_cgroup(const struct sandbox *b); /* The caller frees it. Pure. */
+int pause_create_cgroup(const struct sandbox *b, char ***ret_procs, struct err *err);
+int pin_pid_namespace(const struct sandbox *b, int64_t pid, struct err *err);
 int pause_spawn(const struct sandbox *b, const char *selinux_label, int64_t *ret_pid, struct err *err);
 
 /* sandbox_release() and sandbox_erase() remove everything that these three functions leave after a failure. */
@@ -158,6 +167,13 @@ void sandbox_erase(struct rt_operation *o);   /* the rest, the record last */
 /* "search …", "nameserver …", "options …", as resolv.conf(5) has it. Pure. */
 void sandbox_resolv_conf(const struct rt_strings *servers, const struct rt_strings *searches,
                          const struct rt_strings *options, struct buf *out);
+
+/* ---- sandbox_container.c ---- */
+/* Starts the container that sandbox_operation.runtime names, and calls next() with the result in o->err. */
+void sandbox_container_start(struct rt_operation *o, rt_operation_fn next);
+int sandbox_container_remove(const struct sandbox *b, struct err *err); /* Blocking. */
+/* The part of that which needs no record. */
+int sandbox_container_remove_files(const struct sandboxes *s, const char *id, struct err *err);
 
 /* ---- cgroups.c ---- */
 bool sandbox_has_cgroup(const struct sandbox *b); /* b may be NULL. */

@@ -4,7 +4,7 @@
  *
  * Creation plans the network and writes the record. One worker then creates the namespaces, while another creates the
  * files and the cgroup. The last steps start oarsman-pause if it is needed, attach the network, set the network
- * sysctls, and write the record again.
+ * sysctls, start the sandbox container if there is one, and write the record again.
  *
  * Teardown has two steps that can be requested separately. Stop detaches the network and releases the namespaces.
  * Remove does the same if necessary, and then deletes the rest. Both work from any state.
@@ -143,6 +143,15 @@ static void sandbox_created(struct rt_operation *o)
         sandbox_notify_plugins(o, NRI_RUN_POD, sandbox_complete);
 }
 
+/* A sandboxed runtime copies the addresses and routes when it starts, so it comes last. */
+static void sandbox_on_network_ready(struct rt_operation *o)
+{
+    if (o->err.code == 0 && container_of(o, struct sandbox_operation, op)->runtime.path)
+        sandbox_container_start(o, sandbox_created);
+    else
+        sandbox_created(o);
+}
+
 static void sandbox_set_network_sysctls(struct rt_operation *o)
 {
     const struct namespaces_request req = namespaces_request_of(o);
@@ -155,9 +164,9 @@ static void sandbox_configure_network(struct rt_operation *o)
     const struct rt_sandbox_config *config = o->config;
 
     if (namespaces_have_network_sysctls(config->sysctls, config->sysctls_len))
-        rt_operation_worker(o, WORKER_RUNTIME, sandbox_set_network_sysctls, sandbox_created);
+        rt_operation_worker(o, WORKER_RUNTIME, sandbox_set_network_sysctls, sandbox_on_network_ready);
     else
-        sandbox_created(o);
+        sandbox_on_network_ready(o);
 }
 
 static void sandbox_on_attached(void *user, const struct err *err, const void *result)
@@ -241,7 +250,7 @@ static void sandbox_on_job_done(struct rt_operation *op)
         return;
     if (op->err.code == 0 && o->files.err.code < 0)
         err_copy(&op->err, &o->files.err);
-    if (op->err.code == 0 && b->record.shared_pid)
+    if (op->err.code == 0 && b->record.shared_pid && !o->runtime.path)
         rt_operation_worker(op, WORKER_RUNTIME, sandbox_start_pause, sandbox_on_resources_created);
     else
         sandbox_on_resources_created(op);
@@ -487,7 +496,7 @@ static int sandbox_write_files(const struct sandbox *b, const struct rt_sandbox_
  * exits. The sandbox's directory is one of its arguments, so that an unrecorded process can be found.
  */
 
-static int pin_pid_namespace(const struct sandbox *b, int64_t pid, struct err *err)
+int pin_pid_namespace(const struct sandbox *b, int64_t pid, struct err *err)
 {
     char source[64];
 
@@ -504,7 +513,7 @@ char *pause_cgroup(const struct sandbox *b)
     return xasprintf("%s/pause", b->record.cgroup_parent);
 }
 
-static int pause_create_cgroup(const struct sandbox *b, char ***ret_procs, struct err *err)
+int pause_create_cgroup(const struct sandbox *b, char ***ret_procs, struct err *err)
 {
     AUTO(free) char *path = NULL;
     int r;
@@ -582,6 +591,9 @@ void sandbox_create_files_and_cgroup(struct worker_job *job)
     struct err *err = &o->files.err;
     int r = 0;
 
+    if (b->s->find_runtime &&
+        b->s->find_runtime(b->s->find_runtime_user, b->place.runtime_handler, &o->runtime, err) < 0)
+        return;
     /* Files that containers can write are on separate file systems. A container that fills them takes no space that
      * the agent or other pods need. */
     if (b->record.own_ipc)
@@ -633,6 +645,8 @@ void sandbox_release(struct rt_operation *o)
 
     if (r == 0)
         r = kill_pause_process(o);
+    if (r == 0 && b->record.runtime)
+        r = sandbox_container_remove(b, &o->err);
     effect("release namespaces");
     for (size_t i = 0; i < ARRAY_LEN(pinned) && r == 0; i++)
         r = namespaces_drop(pinned[i], &o->err);

@@ -164,6 +164,8 @@ static int sandbox_check_can_sleep(const struct sandbox *b, struct err *err)
         return err_set(err, -ENOENT, "no such sandbox, or it is not running");
     if (!b->record.own_network)
         return err_set(err, -ENOTSUP, "the pod uses the node's network");
+    if (b->record.runtime)
+        return err_set(err, -ENOTSUP, "the pod has a sandboxed runtime");
     if (!b->s->waker || !sandbox_has_cgroup(b))
         return err_set(err, -ENOTSUP, "this node cannot freeze pods; a virtual node needs cgroup v2 for that");
     return 0;

@@ -29,7 +29,7 @@ struct standby_job {
 
 static bool can_have_standby(const struct sandbox *b)
 {
-    return sandbox_has_cgroup(b) && b->s->pause && !b->record.shared_pid && !b->record.stopped;
+    return sandbox_has_cgroup(b) && b->s->pause && !b->record.shared_pid && !b->record.runtime && !b->record.stopped;
 }
 
 int standby_kill(const struct sandbox *b, struct err *err)

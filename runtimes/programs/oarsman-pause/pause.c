@@ -10,6 +10,8 @@
  * keeps an empty read-only root, no descriptor, no capability and a user that owns nothing. It is not dumpable, has an
  * empty session keyring, and maps no file but its own program, which the agent executes from a read-only mount. It
  * reaps orphans and ends on SIGTERM.
+ *
+ * "oarsman-pause stay" only does the latter, as the program of a sandbox container that an OCI runtime has confined.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -121,6 +123,8 @@ int main(int argc, char **argv)
     int ready[2];
     char byte;
 
+    if (argc == 2 && strcmp(argv[1], "stay") == 0)
+        stay();
     if (argc != 6 && argc != 7) {
         (void)fprintf(
             stderr,

@@ -11,7 +11,7 @@ add_library(run_static STATIC ${objects}) # the linker takes only what is used
 
 oarsman_program(oarsman-run
   SOURCES config.c confine.c create.c delegate.c devices.c exec.c exit_file.c hook.c init.c lifecycle.c log.c main.c
-          rootfs.c supervisor_loop.c)
+          gvisor_proxy.c rootfs.c supervisor_loop.c)
 foreach(part ${parts})
   target_include_directories(oarsman-run PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
 endforeach()

@@ -23,6 +23,8 @@
 #define CONSOLE     "console"
 #define RUNTIME_LOG "runtime.log"
 
+enum { GVISOR_CREATE_MS = 50 * 1000 };
+
 static int listen_for_terminal(int *ret_fd, struct err *err)
 {
     const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = CONSOLE };
@@ -46,7 +48,8 @@ static int accept_terminal(int listen_fd, int *ret_fd, struct err *err)
 
 static int call_create(const struct run_supervisor *s, const int streams[3], struct err *err)
 {
-    const char *const args[] = { "create", "--bundle", ".", "--pid-file", s->options.pid_file };
+    const char *const args[] = { "create", "--bundle", s->gvisor_pid ? s->options.bundle : ".", "--pid-file",
+                                 s->options.pid_file };
     AUTO(strv_free) char **argv = strv_new();
     AUTO(buf_done) struct buf log = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
     struct proc_fd fds[3];
@@ -66,7 +69,7 @@ static int call_create(const struct run_supervisor *s, const int streams[3], str
     for (int i = 0; i < 3; i++)
         if (streams[i] >= 0)
             fds[spec.fds_len++] = (struct proc_fd){ .fd = streams[i], .child_fd = i };
-    if (proc_run(&spec, 0, NULL, NULL, &exit, err) < 0)
+    if (proc_run(&spec, s->gvisor_pid ? GVISOR_CREATE_MS : 0, NULL, NULL, &exit, err) < 0)
         return err->code;
     if (exit.code == 0)
         return 0;
@@ -95,6 +98,27 @@ static char **memory_cgroup_files(pid_t pid)
     return files;
 }
 
+/* runsc takes the streams at the start, so only a terminal needs a separate create. */
+static int create_in_gvisor(const struct run_supervisor *s, const int streams[3], struct init_process *init,
+                            struct err *err)
+{
+    AUTO(close) int console_fd = -1;
+
+    *init = (struct init_process){ .sync_fd = -1, .terminal_fd = -1 };
+    if (s->terminal && (listen_for_terminal(&console_fd, err) < 0 || call_create(s, streams, err) < 0 ||
+                        accept_terminal(console_fd, &init->terminal_fd, err) < 0))
+        return err->code;
+    if (run_gvisor_spawn(s, streams, init, err) < 0)
+        return err->code;
+    init->cgroup.files = memory_cgroup_files((pid_t)s->gvisor_pid);
+    init->pidfd = (int)syscall(SYS_pidfd_open, init->pid, 0);
+    if (init->pidfd >= 0)
+        return 0;
+    (void)err_errno(err, errno, "open the container's process");
+    (void)kill(init->pid, SIGKILL);
+    return err->code;
+}
+
 int run_call_runtime(const struct run_supervisor *s, const int streams[3], struct init_process *ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(32);
@@ -104,6 +128,8 @@ int run_call_runtime(const struct run_supervisor *s, const int streams[3], struc
 
     if (!s->options.pid_file)
         return err_set(err, -EINVAL, "--container-pidfile is required with the runtime %s", s->runtime);
+    if (s->gvisor_pid)
+        return create_in_gvisor(s, streams, ret, err);
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0)
         return err_errno(err, errno, "become a child subreaper");
     if ((s->terminal && listen_for_terminal(&console_fd, err) < 0) || call_create(s, streams, err) < 0 ||

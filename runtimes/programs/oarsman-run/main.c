@@ -47,6 +47,7 @@ static const struct option conmon_options[] = {
     { "stdin", no_argument, NULL, 'i' },
     { "leave-stdin-open", no_argument, NULL, 'o' },
     { "terminal", no_argument, NULL, 't' },
+    { "gvisor-pid", required_argument, NULL, 'g' }, /* conmon has no such option. */
     { NULL, 0, NULL, 0 },
 };
 
@@ -91,6 +92,10 @@ static int parse_conmon_options(int argc, char **argv, struct run_supervisor *s)
             break;
         case 'o':
             s->leave_stdin_open = true;
+            break;
+        case 'g':
+            if (str_to_i64(optarg, 2, INT32_MAX, &s->gvisor_pid) < 0)
+                return -1;
             break;
         case '?':
             return -1;

@@ -203,6 +203,7 @@ struct run_supervisor {
     const char *exit_dir, *supervisor_pid_file, *log_path;
     const char *runtime; /* the program that creates the container; NULL: this one */
     char **runtime_args; /* the arguments of that program */
+    int64_t gvisor_pid;  /* the kernel of the gVisor sandbox that the container joins; 0: none */
     bool stdin_open, leave_stdin_open, terminal;
     bool in_cgroup; /* The supervisor was created in the cgroup of INIT_SUPERVISOR_CGROUP_VARIABLE. */
     int sync_fd;    /* receives one line of JSON with the pid or an error; -1: none */
@@ -214,3 +215,10 @@ int run_supervisor(struct run_supervisor *s); /* returns the exit code */
 /* streams are as in struct run_init_args. It sets the process, its terminal and the files of its memory cgroup in
  * *ret. */
 int run_call_runtime(const struct run_supervisor *s, const int streams[3], struct init_process *ret, struct err *err);
+
+/* ---- gvisor_proxy.c ---- */
+
+/* Creates the process that represents a gVisor container, and sets its pid in *init. */
+int run_gvisor_spawn(const struct run_supervisor *s, const int streams[3], struct init_process *init, struct err *err);
+/* Call this when that process has exited. Afterwards the container has no processes. */
+void run_gvisor_delete(const struct run_supervisor *s, struct run_log *log);

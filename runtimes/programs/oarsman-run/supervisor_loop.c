@@ -58,9 +58,10 @@ struct supervisor {
     struct run_log log;
     int ends[STREAMS]; /* our ends of the container's pipes, or the terminal for stdin and stdout; -1: closed */
     bool tty;
-    bool tty_hung_up; /* No process has the terminal open. It is polled again after HANGUP_MS. */
-    int oom_fd;       /* the cgroup file that counts OOM kills; -1: none */
-    int exit_fd;      /* the reserved exit file */
+    bool tty_hung_up;      /* No process has the terminal open. It is polled again after HANGUP_MS. */
+    int oom_fd;            /* the cgroup file that counts OOM kills; -1: none */
+    int earlier_oom_kills; /* A gVisor container shares that counter with its pod. */
+    int exit_fd;           /* the reserved exit file */
     bool log_error_reported;
     int control_fd, attach_fd;
     struct client clients[CLIENTS_MAX];
@@ -375,7 +376,7 @@ static int open_oom_counter(struct supervisor *v)
     return 0;
 }
 
-/* Returns 1 if the counter is not zero, 0 if it is zero or does not exist, or an error. */
+/* Returns the counter, 0 if it does not exist, or an error. */
 static int read_oom_counter(struct supervisor *v)
 {
     char text[1024];
@@ -387,8 +388,12 @@ static int read_oom_counter(struct supervisor *v)
     if (n < 0)
         return -errno;
     text[n] = '\0';
-    const char *at = strstr(text, "oom_kill ");
-    return at && at[strlen("oom_kill ")] != '0';
+    char *at = strstr(text, "oom_kill ");
+    int64_t count;
+    if (!at)
+        return 0;
+    at[strcspn(at, "\n")] = '\0';
+    return str_to_i64(at + strlen("oom_kill "), 0, INT32_MAX, &count) == 0 ? (int)count : 0;
 }
 
 /* The retries are bounded, because the exit code waits for them. */
@@ -401,7 +406,7 @@ static bool was_oom_killed(struct supervisor *v)
         (void)poll(NULL, 0, RETRY_MS);
         r = read_oom_counter(v);
     }
-    return r > 0;
+    return r > 0 && r > v->earlier_oom_kills;
 }
 
 static volatile sig_atomic_t signal_target; /* our child until it is reaped, so that the pid is not reused; then 0 */
@@ -556,8 +561,12 @@ int run_supervisor(struct run_supervisor *s)
     report_to_caller(s, init.pid, NULL);
     v.oom_fd = -1;
     (void)open_oom_counter(&v);
+    if (s->gvisor_pid)
+        v.earlier_oom_kills = read_oom_counter(&v);
     release_startup_memory(&init);
     supervisor_until_exit(&v);
+    if (s->gvisor_pid)
+        run_gvisor_delete(s, &v.log);
     drain_output(&v);
     report_exit(&v);
     return 0;

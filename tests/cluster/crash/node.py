@@ -58,6 +58,10 @@ class CrashNode(Node):
         if options.oci:  # This runtime is crun, but it records each start, and delays it while the file "slow" exists.
             text = WRAPPER.format(log=shlex.quote(str(self.runtime_log)), slow=shlex.quote(str(self.slow)))
             flags += ["--runtime", write_program(cluster.directory / "runtime", text)]
+        if options.runsc:
+            flags += [f"--runtime-handlers=runsc={options.runsc}"]
+            cluster.api.call("POST", "/apis/node.k8s.io/v1/runtimeclasses",
+                             {"metadata": {"name": "runsc"}, "handler": "runsc"})
         if options.drivers:  # Device plugins know only the default root directory.
             flags += ["--root-dir", ROOT]
         self.create(*flags, NODE_PRIVATE=f"{ROOT} {CDI}" if options.drivers else "")

@@ -45,6 +45,7 @@ struct rt_bundle {
     const struct rt_user *user;    /* make() sets it: the user of the process; valid until free() */
     const char *warning;           /* make() may set it: see struct rt_container; valid until free() */
     int64_t target_pid;            /* first process of config->security.target_container_id; 0: none */
+    int64_t gvisor_pid;            /* as in place */
     struct selinux_labels selinux; /* in arena */
     bool oarsman_run_is_default;   /* for rt_method_choose() */
     bool layers_mounted;           /* mount_layers() has run, so prepare() must not request it again. */

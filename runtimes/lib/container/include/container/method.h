@@ -18,6 +18,7 @@ enum rt_runtime_kind {
     RT_RUNTIME_OARSMAN_RUN, /* oarsman-run, in the supervisor's own process */
     RT_RUNTIME_OCI,         /* crun, runc or the program of a RuntimeClass handler */
     RT_RUNTIME_WASM,        /* oarsman-wasm */
+    RT_RUNTIME_GVISOR,      /* runsc, in the pod's sandbox */
 };
 enum rt_cgroup_owner {
     RT_CGROUP_BY_AGENT,   /* The agent creates and removes the cgroup, so only hooks need the runtime's "delete". */
@@ -26,6 +27,7 @@ enum rt_cgroup_owner {
 enum rt_start {
     RT_START_FIFO,    /* The agent writes to the container's FIFO. */
     RT_START_COMMAND, /* The agent runs the runtime's "start". */
+    RT_START_SOCKET,  /* The agent connects to the socket of rt/gvisor.h. */
 };
 enum rt_feature {
     RT_FEATURE_EXEC = 1 << 0,
@@ -48,6 +50,7 @@ enum rt_handler_kind { RT_HANDLER_DEFAULT, RT_HANDLER_OARSMAN_RUN, RT_HANDLER_OC
 struct rt_method_input {
     bool oarsman_run_is_default; /* The node can run oarsman-run, and its configuration selects nothing else. */
     bool wasm;
+    bool gvisor; /* The pod has a gVisor sandbox. */
     enum rt_handler_kind handler;
     unsigned needs; /* enum rt_feature */
 };

@@ -4,7 +4,7 @@
  *
  * A sandbox has no process of its own: its net, ipc and uts namespaces are held by bind mounts. Only a pod whose
  * containers share a pid namespace has one, oarsman-pause, because such a namespace needs a first process. Any other
- * pod has one only while it has no container (standby.c).
+ * pod has one only while it has no container (standby.c). A sandboxed runtime adds a container (sandbox_container.c).
  *
  * Below run_dir, a tmpfs:
  *   sandboxes/ID/  record.json, ns/{net,ipc,uts,user,pid}, and a tmpfs each: shm/, files/{resolv.conf,hostname}
@@ -45,6 +45,16 @@ void rt_sandboxes_set_events(struct rt_sandboxes *s, rt_event_fn fn, void *user)
  * the agent replaces them. */
 int rt_sandboxes_set_cidr(struct rt_sandboxes *s, const char *cidr, struct err *err);
 
+/* The OCI runtime that runs a pod's sandbox container. */
+struct rt_sandbox_runtime {
+    const char *path; /* NULL: the pod needs no such container */
+    bool is_gvisor;
+    int mount_ns_fd; /* as in struct proc_spec */
+};
+/* It is called on a worker for each new sandbox, with a zeroed *ret. The result is borrowed. */
+typedef int (*rt_sandbox_runtime_fn)(void *user, const char *handler, struct rt_sandbox_runtime *ret, struct err *err);
+void rt_sandboxes_set_runtime_lookup(struct rt_sandboxes *s, rt_sandbox_runtime_fn fn, void *user);
+
 /* Tells a sandbox whether it has a live container. An unknown ID is ignored. */
 void rt_sandboxes_set_occupied(struct rt_sandboxes *s, const char *id, bool is_occupied);
 
@@ -81,7 +91,14 @@ struct rt_sandbox_place {
     const char *shm_dir;
     const char *resolv_conf, *hostname_file;
     const char *selinux_level; /* NULL: the sandbox was created without SELinux, so its containers get no labels. */
+    const char *runtime;       /* the OCI runtime of the sandbox container; NULL: there is none */
+    int64_t gvisor_pid;        /* the process of gVisor's kernel; 0: the pod does not run in one */
 };
 void rt_sandbox_place_copy(struct arena *a, const struct rt_sandbox_place *from,
                            struct rt_sandbox_place *ret);                                  /* see arena_failed() */
 const struct rt_sandbox_place *rt_sandboxes_place(struct rt_sandboxes *s, const char *id); /* NULL: no such */
+
+/* Returns the cgroup of gVisor's kernel. The caller frees it. Pure. */
+char *rt_sandbox_gvisor_cgroup(const struct rt_cgroups *cgroups, const struct rt_sandbox_place *place);
+/* Removes an OCI runtime's files about a sandbox or container that has no processes. Blocking. */
+int rt_sandbox_remove_runtime_state(const char *run_dir, const char *id, struct err *err);

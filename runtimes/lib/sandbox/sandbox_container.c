@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sandbox_container.c - the first container of a pod with a sandboxed runtime, which the others join.
+ *
+ * It runs oarsman-pause, has the sandbox's ID, and uses the sandbox's directory as its bundle. Nobody needs its output
+ * or its exit code, so it has no supervisor. Its process is recorded and watched like any oarsman-pause; with gVisor,
+ * that process is the kernel. The runtime is spawned in the pod's cgroup, where a teardown finds all that it has left.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/mount.h>
+
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/presence.h"
+#include "base/str.h"
+#include "base/transient.h"
+#include "bundle/config_json.h"
+#include "bundle/mounts.h"
+#include "init/runtime_log.h"
+#include "sandbox_internal.h"
+
+#define SHM_HINT "dev.gvisor.spec.mount.shm."
+
+enum { RUN_DEADLINE_MS = 100 * 1000, REMOVE_DEADLINE_MS = 10 * 1000, PAUSE_USER = 65535 };
+
+void rt_sandboxes_set_runtime_lookup(struct rt_sandboxes *h, rt_sandbox_runtime_fn fn, void *user)
+{
+    struct sandboxes *s = container_of(h, struct sandboxes, handle);
+
+    s->find_runtime = fn;
+    s->find_runtime_user = user;
+}
+
+/* On cgroup v1, runsc takes the size of the sandbox only from its own cgroup. v2 allows processes only in leaves. */
+char *rt_sandbox_gvisor_cgroup(const struct rt_cgroups *cgroups, const struct rt_sandbox_place *place)
+{
+    return rt_cgroups_version(cgroups) == 1 ? xstrdup(place->cgroup_parent)
+                                            : xasprintf("%s/%s", place->cgroup_parent, place->id);
+}
+
+/* ---- the bundle ---- */
+
+static void sandbox_spec_number(struct json_writer *w, const char *key, int64_t value)
+{
+    AUTO(free) char *text = xasprintf("%lld", (long long)value);
+
+    json_write_key_string(w, key, text);
+}
+
+static void sandbox_spec_annotations(const struct sandbox *b, const struct rt_sandbox_size *size, struct json_writer *w)
+{
+    json_write_key_object(w, "annotations");
+    json_write_key_string(w, "io.kubernetes.cri.container-type", "sandbox");
+    json_write_key_string(w, "io.kubernetes.cri.sandbox-id", b->record.id);
+    json_write_key_string(w, "io.kubernetes.cri.sandbox-uid", b->record.uid);
+    json_write_key_string(w, "io.kubernetes.cri.sandbox-name", str_or(b->record.name, ""));
+    json_write_key_string(w, "io.kubernetes.cri.sandbox-namespace", b->place.namespace_);
+    sandbox_spec_number(w, "io.kubernetes.cri.sandbox-cpu-period", (int64_t)size->cpu_period_us);
+    sandbox_spec_number(w, "io.kubernetes.cri.sandbox-cpu-quota", size->cpu_quota_us);
+    sandbox_spec_number(w, "io.kubernetes.cri.sandbox-cpu-shares", (int64_t)size->cpu_shares);
+    sandbox_spec_number(w, "io.kubernetes.cri.sandbox-memory", size->memory_bytes);
+    if (b->record.is_gvisor) {
+        AUTO(free) char *cgroup = rt_cgroup_name(b->s->cgroups, b->record.cgroup_parent);
+
+        json_write_key_string(w, "dev.gvisor.spec.cgroup-parent", cgroup); /* It sizes the kernel's memory. */
+        /* All mounts of this source become one tmpfs inside the sandbox. */
+        json_write_key_string(w, SHM_HINT "source", b->place.shm_dir);
+        json_write_key_string(w, SHM_HINT "type", "tmpfs");
+        json_write_key_string(w, SHM_HINT "share", "pod");
+        json_write_key_string(w, SHM_HINT "options", "rw");
+    }
+    json_write_end(w);
+}
+
+static void sandbox_spec_write(const struct sandbox *b, const struct rt_sandbox_config *config, struct json_writer *w)
+{
+    struct mount_line mounts[] = {
+        { "/pause", "bind", b->s->pause, "bind,ro,nosuid,nodev" },
+        { "/proc", "proc", "proc", "ro,nosuid,noexec,nodev" },
+        { "/dev", "tmpfs", "tmpfs", "nosuid,mode=755,size=64k" },
+    };
+    AUTO(free)
+    char *path = b->record.is_gvisor ? rt_sandbox_gvisor_cgroup(b->s->cgroups, &b->place)
+                                     : xasprintf("%s/%s", b->record.cgroup_parent, b->record.id);
+    AUTO(free) char *cgroup = rt_cgroup_name(b->s->cgroups, path);
+
+    json_write_object(w);
+    json_write_key_string(w, "ociVersion", "1.0.2");
+    json_write_key_object(w, "process");
+    bundle_write_strings(w, "args", (const char *const[]){ "/pause", "stay" }, 2);
+    json_write_key_string(w, "cwd", "/");
+    json_write_key_object(w, "user");
+    json_write_key_int(w, "uid", PAUSE_USER);
+    json_write_key_int(w, "gid", PAUSE_USER);
+    json_write_end(w);
+    json_write_key_bool(w, "noNewPrivileges", true);
+    json_write_end(w);
+    bundle_write_root(w, "rootfs", true);
+    if (b->place.uts_ns || b->record.is_gvisor)
+        json_write_key_string(w, "hostname", b->place.hostname);
+    json_write_key(w, "mounts");
+    mount_plan_write(&(struct mount_plan){ .lines = mounts, .len = ARRAY_LEN(mounts) }, w);
+    json_write_key_object(w, "linux");
+    json_write_key_string(w, "cgroupsPath", cgroup);
+    json_write_key_object(w, "sysctl");
+    for (size_t i = 0; i < config->sysctls_len; i++)
+        json_write_key_string(w, config->sysctls[i].name, config->sysctls[i].value);
+    json_write_end(w);
+    json_write_key_array(w, "namespaces");
+    bundle_write_namespace(w, "mount", NULL);
+    bundle_write_namespace(w, "pid", NULL);
+    bundle_write_pod_namespaces(w, b->place.net_ns, b->place.ipc_ns, b->place.uts_ns);
+    json_write_end(w);
+    json_write_end(w);
+    sandbox_spec_annotations(b, &config->size, w);
+    json_write_end(w);
+}
+
+/* The root is a mount of its own, because runsc cannot remount one with the run directory's flags. */
+static void sandbox_container_write_bundle(struct rt_operation *o)
+{
+    const struct sandbox *b = o->object;
+    AUTO(free) char *root = xasprintf("%s/rootfs", b->object.dir), *path = xasprintf("%s/config.json", b->object.dir);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    AUTO(strv_free) char **procs = NULL;
+    struct json_writer w = JSON_WRITER(&text);
+
+    sandbox_spec_write(b, o->config, &w);
+    effect("sandbox bundle");
+    if (file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, &o->err) == 0 &&
+        pause_create_cgroup(b, &procs, &o->err) == 0 && path_mkdirs(root, 0755, &o->err) == 0 &&
+        mount("oarsman", root, "tmpfs", 0, "mode=755,size=64k") < 0)
+        (void)err_errno(&o->err, errno, "mount %s", root);
+}
+
+/* ---- start ---- */
+
+/* Swap is otherwise limited in the cgroups of containers. */
+static int forbid_gvisor_swap(const struct sandbox *b, struct err *err)
+{
+    AUTO(free) char *cgroup = rt_sandbox_gvisor_cgroup(b->s->cgroups, &b->place);
+    const bool is_pod_cgroup = str_eq(cgroup, b->record.cgroup_parent);
+    const struct rt_resources limits = { .memory_bytes = is_pod_cgroup ? b->record.resources.memory_bytes : 0 };
+
+    if (rt_cgroup_check(b->s->cgroups, cgroup, NULL) == -ENOENT) /* runsc has the flag --ignore-cgroups. */
+        return 0;
+    return rt_cgroup_update_container(b->s->cgroups, cgroup, &limits, &limits, RT_CGROUP_WEIGHTS_LINEAR, err);
+}
+
+static void report_ignored_by_gvisor(const struct sandbox *b, const struct rt_sandbox_config *config)
+{
+    const char *const messages[] = {
+        config->network == RT_NS_NODE ? "hostNetwork: the pod has no network unless runsc has --network=host" : NULL,
+        config->pid == RT_NS_NODE ? "hostPID: a gVisor pod sees only its own processes" : NULL,
+        config->ipc == RT_NS_NODE ? "hostIPC: a gVisor pod has its own IPC objects" : NULL,
+        config->sysctls_len ? "securityContext.sysctls: gVisor's kernel ignores most sysctls" : NULL,
+    };
+    struct rt_event event = { .kind = RT_EVENT_SETTING_IGNORED, .pod_uid = b->record.uid, .sandbox_id = b->record.id };
+
+    for (size_t i = 0; b->s->event_fn && i < ARRAY_LEN(messages); i++) {
+        event.message = messages[i];
+        if (event.message)
+            b->s->event_fn(b->s->event_user, &event);
+    }
+}
+
+static void sandbox_container_complete(struct rt_operation *op)
+{
+    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
+    const struct sandbox *b = op->object;
+    AUTO(free) char *path = xasprintf("%s/pidfile", b->object.dir);
+    AUTO(buf_done) struct buf text = BUF_INIT(32);
+
+    if (file_read(AT_FDCWD, path, &text, &op->err) < 0 || (b->record.is_gvisor && forbid_gvisor_swap(b, &op->err) < 0))
+        return;
+    int r = str_to_i64(buf_str(&text), 2, INT32_MAX, &o->pause.pid);
+    if (r == 0)
+        r = proc_start_time((pid_t)o->pause.pid, &o->pause.start_ticks);
+    if (r < 0)
+        (void)err_errno(&op->err, -r, "find its process");
+    else if (b->record.shared_pid)
+        (void)pin_pid_namespace(b, o->pause.pid, &op->err);
+}
+
+static void sandbox_container_finish(struct rt_operation *op)
+{
+    const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
+    struct sandbox *b = op->object;
+
+    b->record.pause_pid = o->pause.pid;
+    b->record.pause_start_ticks = o->pause.start_ticks;
+    sandbox_fill_place(b);
+    if (op->err.code < 0)
+        (void)err_wrap(&op->err, "start the sandbox container with %s", o->runtime.path);
+    else if (b->record.is_gvisor)
+        report_ignored_by_gvisor(b, op->config);
+    op->next(op);
+}
+
+static void sandbox_container_on_run(struct proc *p, const struct proc_exit *exit)
+{
+    struct rt_operation *o = &container_of(p, struct sandbox_operation, runtime_proc)->op;
+    AUTO(free) char *log = xasprintf("%s/runtime.log", ((const struct sandbox *)o->object)->object.dir);
+    const int r = init_runtime_result("run", exit, log, &o->err);
+
+    o->task.early = NULL;
+    proc_done(p);
+    if (r < 0)
+        sandbox_container_finish(o);
+    else
+        rt_operation_worker(o, WORKER_RUNTIME, sandbox_container_complete, sandbox_container_finish);
+}
+
+static void sandbox_container_abandon(struct rt_task *t)
+{
+    proc_kill(&container_of(t, struct sandbox_operation, op.task)->runtime_proc, SIGKILL);
+}
+
+static void sandbox_container_run(struct rt_operation *op)
+{
+    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
+    const struct sandbox *b = op->object;
+    AUTO(free) char *root = xasprintf("--root=%s/state", b->s->run_dir), *cgroup = pause_cgroup(b);
+    AUTO(free) char *log = xasprintf("--log=%s/runtime.log", b->object.dir);
+    AUTO(free) char *pid_file = xasprintf("--pid-file=%s/pidfile", b->object.dir);
+    AUTO(strv_free) char **procs = rt_cgroup_join_files(b->s->cgroups, cgroup, RT_CGROUP_JOIN_ALL);
+    const char *const argv[] = { b->record.runtime, root,       log,           "--log-format=json", "run", "--detach",
+                                 pid_file,          "--bundle", b->object.dir, b->record.id,        NULL };
+    const struct proc_spec spec = { .path = argv[0],
+                                    .argv = argv,
+                                    .death_signal = SIGKILL,
+                                    .mount_ns_fd = o->runtime.mount_ns_fd,
+                                    .cgroup_procs = (const char *const *)procs };
+    const struct proc_opts opts = { .deadline_ms = RUN_DEADLINE_MS };
+
+    proc_init(&o->runtime_proc, op->all->loop, "sandbox container", sandbox_container_on_run);
+    effect("sandbox container");
+    if (op->err.code == 0 && proc_start(&o->runtime_proc, &spec, &opts, &op->err) == 0) {
+        op->task.early = sandbox_container_abandon;
+        return;
+    }
+    proc_done(&o->runtime_proc);
+    sandbox_container_finish(op);
+}
+
+static int sandbox_container_record(struct sandbox *b, const struct rt_sandbox_runtime *runtime, struct err *err)
+{
+    if (!b->s->pause || !sandbox_has_cgroup(b))
+        return err_set(err, -ENOTSUP, "it needs oarsman-pause and a cgroup");
+    if (b->place.user_ns)
+        return err_set(err, -ENOTSUP, "a sandboxed runtime does not support hostUsers: false");
+    b->record.runtime = arena_strdup(b->object.arena, runtime->path);
+    b->record.is_gvisor = runtime->is_gvisor;
+    return b->record.runtime ? rt_object_save(b, err) : err_set(err, -E2BIG, "the pod's configuration is too large");
+}
+
+void sandbox_container_start(struct rt_operation *o, rt_operation_fn next)
+{
+    o->next = next;
+    if (sandbox_container_record(o->object, &container_of(o, struct sandbox_operation, op)->runtime, &o->err) < 0)
+        sandbox_container_finish(o);
+    else
+        rt_operation_worker(o, WORKER_RUNTIME, sandbox_container_write_bundle, sandbox_container_run);
+}
+
+/* ---- removal ---- */
+
+struct state_search {
+    const char *dir, *id;
+    struct err *err;
+};
+
+static int remove_state_of_sandbox(int dirfd, const char *name, void *user)
+{
+    const struct state_search *search = user;
+    AUTO(free) char *path = strstr(name, search->id) ? xasprintf("%s/%s", search->dir, name) : NULL;
+
+    (void)dirfd;
+    return path ? path_remove_tree(path, search->err) : 0;
+}
+
+int rt_sandbox_remove_runtime_state(const char *run_dir, const char *id, struct err *err)
+{
+    static const char *const socket_dirs[] = { "/var/run", "/run", "/tmp" }; /* if the state's path is too long */
+    AUTO(free) char *state = xasprintf("%s/state", run_dir);
+
+    for (size_t i = 0; i < ARRAY_LEN(socket_dirs); i++) {
+        AUTO(free) char *path = xasprintf("%s/runsc-%s.sock", socket_dirs[i], id);
+        const int r = path_unlink(path, NULL);
+
+        if (errno_is_transient(r))
+            return err_errno(err, -r, "remove %s", path);
+    }
+    return path_each(state, remove_state_of_sandbox, &(struct state_search){ state, id, err }, err);
+}
+
+int sandbox_container_remove_files(const struct sandboxes *s, const char *id, struct err *err)
+{
+    AUTO(free) char *root = xasprintf("%s/%s/rootfs", s->objects.dir, id);
+    const int r = path_presence(root, err);
+
+    if (r != PATH_PRESENT)
+        return r < 0 ? r : 0;
+    if (umount2(root, MNT_DETACH | UMOUNT_NOFOLLOW) < 0 && errno != EINVAL)
+        return err_errno(err, errno, "unmount %s", root);
+    return rt_sandbox_remove_runtime_state(s->run_dir, id, err);
+}
+
+/* runsc's delete is not used. It kills pids that may have been reused, and misses the files of an interrupted run. */
+int sandbox_container_remove(const struct sandbox *b, struct err *err)
+{
+    AUTO(free) char *root = xasprintf("--root=%s/state", b->s->run_dir);
+    const char *const argv[] = { b->record.runtime, root, "delete", "--force", b->record.id, NULL };
+    const struct proc_spec spec = { .path = argv[0], .argv = argv, .death_signal = SIGKILL };
+    struct proc_exit exit;
+
+    effect("remove sandbox container");
+    const int r = b->record.is_gvisor ? 0 : proc_run(&spec, REMOVE_DEADLINE_MS, NULL, NULL, &exit, NULL);
+    if (errno_is_transient(r)) /* A runtime that is broken or missing must not keep the pod. */
+        return err_errno(err, -r, "run %s", argv[0]);
+    if (sandbox_has_cgroup(b) && rt_cgroup_kill(b->s->cgroups, b->record.cgroup_parent, REMOVE_DEADLINE_MS, err) < 0)
+        return err->code;
+    return sandbox_container_remove_files(b->s, b->record.id, err);
+}
