@@ -2,6 +2,7 @@
 /* databases.c - the only file that differs between oarsman-wasm and oarsman-wasm-db. */
 #include <errno.h>
 #include <fcntl.h>
+#include <nss.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -30,9 +31,10 @@ static int find_runtime_config(const struct oci_config *c)
 }
 
 /* spin-operator gives every application such a file, so its content decides. The file is parsed only later, without
- * privileges, and that step reports all errors. A backslash may start an escape that hides the word. */
-static bool may_configure_redis(const struct oci_config *c)
+ * privileges, and that step reports all errors. A backslash may start an escape that hides a word. */
+static bool may_configure_server(const struct oci_config *c)
 {
+    static const char *const words[] = { "libsql", "redis", "remote_http", "vault", "\\" };
     AUTO(close) int fd = find_runtime_config(c);
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
     struct stat st;
@@ -40,8 +42,18 @@ static bool may_configure_redis(const struct oci_config *c)
     if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
         return false;
     AUTO(free) char *path = xasprintf("/proc/self/fd/%d", fd);
-    return file_read(AT_FDCWD, path, &text, NULL) < 0 || strstr(buf_str(&text), "redis") ||
-           strchr(buf_str(&text), '\\');
+    if (file_read(AT_FDCWD, path, &text, NULL) < 0)
+        return true;
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        if (strstr(buf_str(&text), words[i]))
+            return true;
+    return false;
+}
+
+static bool has_trace_endpoint(const struct oci_process *p)
+{
+    return !str_empty(wasm_env_get(p->env.items, p->env.len, "OTEL_EXPORTER_OTLP_ENDPOINT")) ||
+           !str_empty(wasm_env_get(p->env.items, p->env.len, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"));
 }
 
 static bool needs_databases(const struct bundle *b)
@@ -50,13 +62,16 @@ static bool needs_databases(const struct bundle *b)
         return true; /* The module is not compiled yet, so its imports are unknown. */
     if (triggers_needed(b))
         return true;
-    if (b->application && may_configure_redis(&b->config))
+    if (b->application && (may_configure_server(&b->config) || has_trace_endpoint(&b->config.process)))
         return true;
     return json_map_get(&b->config.annotations, WASM_BUNDLE_DATABASES) && permits_databases(b);
 }
 
 int databases_enable(const struct bundle *b, struct err *err)
 {
+    /* Vault may be looked up before the seccomp filter is loaded. An image must not choose NSS modules for that. */
+    if (WITH_DATABASES && __nss_configure_lookup("hosts", "files dns") < 0)
+        return err_errno(err, errno, "configure name lookups");
     if (WITH_DATABASES)
         component_enable_databases();
     if (WITH_DATABASES || !needs_databases(b))

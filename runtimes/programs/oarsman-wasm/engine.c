@@ -15,7 +15,8 @@
 #include "engine_config.h"
 #include "host.h"
 
-#define TRAPPED 134
+#define TRAPPED             134
+#define LIMIT_MODEL_CALL_MS 300000 /* as in the engine's remote/llm.rs */
 
 struct core {
     wasm_engine_t *engine;
@@ -226,6 +227,15 @@ static int core_run(void *loaded, const struct engine_guest *g, struct component
 
 /* ---- components: commands and HTTP handlers ---- */
 
+/* A model's text does not stream, so the response begins only after the whole call. */
+static uint32_t response_limit_ms(const struct engine_guest *g)
+{
+    for (size_t i = 0; i < g->len; i++)
+        if (g->configs[i].manifest && g->configs[i].manifest->models.len > 0)
+            return LIMIT_WASM_HTTP_ANSWER_MS + LIMIT_MODEL_CALL_MS;
+    return LIMIT_WASM_HTTP_ANSWER_MS;
+}
+
 static struct component_serve_limits serve_limits_of(const struct engine_guest *g)
 {
     const uint32_t requests = g->max_requests ? g->max_requests : LIMIT_WASM_HTTP_REQUESTS;
@@ -234,7 +244,7 @@ static struct component_serve_limits serve_limits_of(const struct engine_guest *
         .requests = requests + (g->triggers && g->triggers->command >= 0), /* A command keeps its instance. */
         .connections = 2 * requests > LIMIT_WASM_HTTP_CONNECTIONS ? 2 * requests : LIMIT_WASM_HTTP_CONNECTIONS,
         .cpu_ms = LIMIT_WASM_HTTP_CPU_MS,
-        .answer_ms = LIMIT_WASM_HTTP_ANSWER_MS,
+        .answer_ms = response_limit_ms(g),
         .header_ms = LIMIT_WASM_HTTP_HEADER_MS,
         .idle_ms = g->idle_ms,
         .chaining = g->chaining,

@@ -23,6 +23,7 @@
 struct guest_part { /* who asks, when the engine calls back */
     const struct guest *guest;
     const struct wasm_part *part; /* of an application; NULL: there is but one module */
+    struct wasm_part expanded;    /* part points here once its hosts are expanded */
     struct component_manifest manifest;
 };
 
@@ -136,20 +137,11 @@ static struct component_manifest manifest_of(const struct wasm_part *part, struc
 
     for (size_t i = 0; variables && i < part->variables.len; i++)
         variables[i] = part->variables.items[i].key;
-    return (struct component_manifest){ .stores = { part->stores.items, part->stores.len },
+    return (struct component_manifest){ .id = part->id,
+                                        .models = { part->models.items, part->models.len },
+                                        .stores = { part->stores.items, part->stores.len },
                                         .databases = { part->databases.items, part->databases.len },
                                         .variables = { variables, part->variables.len } };
-}
-
-/* The message omits the pattern, because a variable may have put a password into it. */
-static void report_invalid_hosts(const struct wasm_part *part)
-{
-    for (size_t i = 0; i < part->hosts.len; i++)
-        if (!outbound_is_well_formed(part->hosts.items[i]))
-            (void)fprintf(
-                stderr,
-                "oarsman-wasm: component %s: allowed_outbound_hosts[%zu] allows nothing, because it is not of the form SCHEME://HOST:PORT\n",
-                part->id, i);
 }
 
 static struct component_config config_of(const struct guest *g, struct guest_part *part)
@@ -181,7 +173,6 @@ static struct component_config config_of(const struct guest *g, struct guest_par
             c.args_len = 0;
         part->manifest = manifest_of(part->part, b->arena);
         c.manifest = &part->manifest;
-        report_invalid_hosts(part->part);
     }
     if (c.cwd && !wasm_env_get(c.env, c.env_len, "PWD"))
         add_pwd(&c, b->arena);
@@ -310,12 +301,60 @@ static int guest_enter(struct guest *g, struct err *err)
     return r;
 }
 
+/* An empty variable turns an optional host off. The warning omits the pattern, which may now contain a password. */
+static int guest_expand_hosts(const struct bundle *b, struct component_config *c, struct err *err)
+{
+    static const char *const blank[] = { "", "http://", "https://" };
+    struct guest_part *p = c->user;
+    const char **hosts = arena_alloc(b->arena, (p->part->hosts.len + 1) * sizeof(*hosts));
+    struct component_end end;
+
+    if (!hosts)
+        return err_set(err, -E2BIG, "it has too many allowed hosts");
+    p->expanded = *p->part;
+    p->expanded.hosts.items = hosts;
+    p->expanded.hosts.len = 0;
+    for (size_t i = 0; i < p->part->hosts.len; i++) {
+        const char *host = p->part->hosts.items[i];
+        const bool is_template = strstr(host, "{{");
+
+        if (is_template && component_expand(host, &host, &end) < 0)
+            return err_set(err, -EINVAL, "allowed_outbound_hosts: %s", end.message);
+        if (is_template && strings_have(blank, ARRAY_LEN(blank), host))
+            continue;
+        if (!outbound_is_well_formed(host))
+            (void)fprintf(stderr,
+                          "oarsman-wasm: component %s: allowed_outbound_hosts[%zu] allows nothing, because it is not "
+                          "of the form SCHEME://HOST:PORT\n",
+                          p->part->id, i);
+        hosts[p->expanded.hosts.len++] = host;
+    }
+    p->part = &p->expanded;
+    c->may_resolve = permits_name_lookups(b, p->part);
+    c->may_call_self = permits_self_requests(p->part);
+    return 0;
+}
+
 static int guest_configure(const struct guest *g, struct err *err)
 {
+    const struct bundle *b = g->plan->bundle;
+    const struct wasm_application *app = b->application;
     struct component_end end;
-    const int r = g->plan->bundle->application ? component_configure(g->configs, g->engine.len, &end) : 0;
 
-    return r < 0 ? err_set(err, r, "%s", end.message) : 0;
+    if (!app)
+        return 0;
+    const struct component_application settings = { .cwd = b->config.process.cwd,
+                                                    .env = { b->config.process.env.items, b->config.process.env.len },
+                                                    .variables = { app->variables.items, app->variables.len },
+                                                    .assigned = { app->assigned.items, app->assigned.len },
+                                                    .user = b,
+                                                    .may_connect = permits_service };
+    if (component_configure(&settings, g->configs, g->engine.len, &end) < 0)
+        return err_set(err, -EINVAL, "%s", end.message);
+    for (size_t i = 0; i < app->parts.len; i++)
+        if (guest_expand_hosts(b, &g->configs[i], err) < 0)
+            return err_wrap(err, "component %s", app->parts.items[i].id);
+    return 0;
 }
 
 static void guest_report_end(const struct guest *g, const char *message)

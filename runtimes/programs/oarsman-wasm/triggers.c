@@ -4,13 +4,6 @@
 #include "host.h"
 #include "permissions.h"
 
-/* As in Spin, a component's allowed hosts do not apply to its trigger. The pod's list does, because the image chooses
- * the address. */
-static bool trigger_may_connect(const void *user, const char *scheme, const char *host, uint16_t port)
-{
-    return permits_connection(user, NULL, scheme, host, port);
-}
-
 bool triggers_needed(const struct bundle *b)
 {
     return b->application && b->kind == WASM_HTTP && (b->application->subscriptions.len > 0 || b->application->command);
@@ -41,7 +34,7 @@ const struct component_triggers *triggers_describe(const struct bundle *b)
                                              .subscriptions_len = app->subscriptions.len,
                                              .command = -1,
                                              .user = b,
-                                             .may_connect = trigger_may_connect };
+                                             .may_connect = permits_service };
     for (size_t i = 0; i < app->parts.len; i++)
         if (str_eq(app->parts.items[i].id, app->command))
             triggers->command = (int)i;

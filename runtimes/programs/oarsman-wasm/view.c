@@ -134,10 +134,30 @@ static bool bundle_has_stores(const struct oci_config *c, int root_fd)
     return false;
 }
 
+/* Many images contain Spin's store files by accident. Where they could not be written, they are hidden. */
+static bool uses_spin_files_of_image(const struct oci_config *c, int root_fd)
+{
+    static const char *const paths[] = { WASM_STORES "/sqlite_db.db", WASM_STORES "/sqlite_key_value.db" };
+
+    for (size_t i = 0; c->root.path && i < ARRAY_LEN(paths); i++) {
+        AUTO(close) int fd = -1;
+        struct stat st;
+
+        if (path_open_beneath(root_fd, paths[i], O_PATH | O_CLOEXEC, 0, &fd, NULL) < 0 || fstat(fd, &st) < 0)
+            continue;
+        if (!c->root.readonly && st.st_uid == c->process.user.uid)
+            return true;
+        (void)fprintf(stderr, "warning: the image's %s is not used, because it is read-only or has another owner\n",
+                      paths[i]);
+    }
+    return false;
+}
+
 /* The stores go into the image's writable layer if possible. Otherwise they get a file system in memory, which is the
  * first mount, because others may be below it. */
-static int prepare_stores(const struct oci_config *c, struct view *v, struct err *err)
+static int prepare_stores(const struct bundle *b, struct view *v, struct err *err)
 {
+    const struct oci_config *c = &b->config;
     const uid_t uid = (uid_t)c->process.user.uid;
     const gid_t gid = (gid_t)c->process.user.gid;
     const int64_t limit = c->linux_.resources.memory.limit;
@@ -146,7 +166,7 @@ static int prepare_stores(const struct oci_config *c, struct view *v, struct err
     const char *name = &WASM_STORES[1];
     int fd = v->root_fd;
 
-    if (bundle_has_stores(c, v->root_fd))
+    if (bundle_has_stores(c, v->root_fd) || (b->application && uses_spin_files_of_image(c, v->root_fd)))
         return 0;
     if (!c->root.path || c->root.readonly || mkdirat(fd, name, 0700) < 0) {
         if (new_tmpfs(&(struct mount_options){ .size = size, .mode = "0700" }, c->linux_.mount_label, false, &fd, err) <
@@ -242,7 +262,7 @@ int view_prepare(const struct bundle *b, bool has_stores, struct view *ret, stru
     if (r == 0 && ret->has_devices)
         r = prepare_default_devices(&b->config, ret, err);
     if (r == 0 && has_stores)
-        r = prepare_stores(&b->config, ret, err);
+        r = prepare_stores(b, ret, err);
     for (size_t i = 0; r == 0 && i < b->config.mounts.len; i++)
         r = prepare_mount(&b->config.mounts.items[i], label, ret, err);
     return r < 0 ? r : move_granted_files(ret, b->arena, err);

@@ -72,9 +72,9 @@ class Stores(Case):
                          ["hello", "x", "(none)"])
 
     def test_an_unsupported_import_traps_when_it_is_called(self):
-        end = self.run_guest("keep", "set", "a", "1", "llm")
+        end = self.run_guest("keep", "set", "a", "1", "gpu")
         self.assertEqual((end.code, end.out), (134, "done\n"))
-        self.assertIn("fermyon:spin/llm@2.0.0#generate-embeddings is not supported on this node", end.err)
+        self.assertIn("fermyon:spin/gpu@2.0.0#generate-embeddings is not supported on this node", end.err)
 
 
 class Applications(Case):

@@ -1,10 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The hosts, certificate authorities and directories that a Spin component can use."""
 
+import http.client
 import json
+import ssl
 import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import PEER, TestCase, certificates, scratch, spin_image
+from harness.services import CONFIG
 
 GUESTS = ["spin/steps", "spin/steps-p3"]
 BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
@@ -36,6 +42,50 @@ class Access(TestCase):
             self.assertEqual(pod.text("/?authority", headers={"Host": "example.com"}), "example.com")
             for invalid in "a b", "web.spin.internal:80@x", "a:xx":
                 self.assertEqual(pod.request("/", headers={"Host": invalid}).status, 400, invalid)
+
+    def test_a_blocked_network_is_unreachable_under_any_name(self):
+        peer, image = self.peer(), application("*://*:*")
+        for network, is_blocked in (f"{PEER}/24", True), ("private", True), ("10.0.0.0/8", False):
+            pod = self.serve(image, secrets={CONFIG: f"outbound_networking.block_networks = ['{network}']"})
+            for host in "peer", PEER, f"[::ffff:{PEER}]":
+                self.assertEqual(pod.text(f"/?get=http://{host}:{peer.port}"),
+                                 "ErrorCode::DestinationIpProhibited" if is_blocked else "peer")
+            self.assertEqual(pod.text(f"/?connect={PEER}:{peer.port}"), "access-denied" if is_blocked else "ok")
+
+    def test_client_tls_applies_to_its_components_and_hosts(self):
+        peer, image = self.peer(tls=True), application("https://*:*")
+        peer.socket.context.verify_mode = ssl.CERT_REQUIRED
+        peer.socket.context.load_verify_locations(certificates() / "ca.crt")
+        files = {f"/tls/{path.name}": path.read_text() for path in certificates().iterdir()}
+        for component, results in ("web", [True, False]), ("other", [False, False]):
+            pod = self.serve(image, secrets={**files, CONFIG: f"""[[client_tls]]
+                component_ids = ["{component}"]
+                hosts = ["peer"]
+                ca_roots_file = "tls/ca.crt"
+                client_cert_file = "tls/peer.crt"
+                client_private_key_file = "/tls/peer.key"
+                """})
+            self.assertEqual([pod.text(f"/?get=https://{host}:{peer.port}") == "peer" for host in ("peer", PEER)],
+                             results)
+
+    def test_the_runtime_configuration_limits_memory_and_connections(self):
+        lock = threading.Lock()
+
+        def alone(_):
+            if not lock.acquire(blocking=False):
+                return 200, b"concurrent"
+            time.sleep(0.1)
+            lock.release()
+            return 200, b"alone"
+        peer = self.peer(alone)
+        content = "max_instance_memory = 4_000_000\noutbound_http = { max_connections = 1, connection_pooling = true }"
+        pod = self.serve(application(peer.url), secrets={CONFIG: content})
+        pod.wait_log("connection_pooling: this setting is ignored")
+        with ThreadPoolExecutor(4) as pool:
+            self.assertEqual(set(pool.map(pod.text, [f"/?get={peer.url}"] * 4)), {"alone"})
+        self.assertEqual(len(pod.text("/?respond=200&write=100000&finish")), 100000)
+        with self.assertRaises(http.client.HTTPException):
+            pod.text("/?respond=200&write=5000000&finish")
 
     def test_a_url_needs_no_path(self):
         peer = self.peer()

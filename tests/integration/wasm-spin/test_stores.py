@@ -5,7 +5,7 @@ import contextlib
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import scratch
+from harness import file_image, guest, scratch
 from harness.servers import PASSWORD, Redis
 from harness.services import CONFIG, OK, ServiceTest, application, ca_bundle
 
@@ -23,11 +23,13 @@ REFUSED = [
     (f"{STORE}type = 'redis'\nurl = '{Redis.url}", "line 3: invalid TOML"),
     (f"{STORE}type = 'spin'\npath = '{CONFIG}/kv.db'", "key_value_store.default: cannot open"),
     (f"[sqlite_database.default]\ntype = 'spin'\npath = '{CONFIG}'", "not a database"),
-    (f"[sqlite_database.default]\ntype = 'libsql'\ntoken = '{PASSWORD}'", 'unsupported type "libsql"'),
-    (f"[[variables_provider]]\ntype = 'vault'\ntoken = '{PASSWORD}'", 'unsupported type "vault"'),
-    ("[[config_provider]]\ntype = 'env'\nprefix = 'APP'", "config_provider.prefix: only the default"),
-    ("[[client_tls]]\nhosts = ['peer']", "client_tls: this setting is not supported"),
-    ("[outbound_networking]\nblock_networks = ['private']", "block_networks: this setting is not supported"),
+    (f"[sqlite_database.default]\ntype = 'libsql'\nurl = 'libsql://peer?{PASSWORD}'", "url: must be a valid URL"),
+    (f"[[variables_provider]]\ntype = 'vault'\nurl = 'http://peer'\ntoken = '{PASSWORD}'", "mount is missing"),
+    ("[[config_provider]]\ntype = 'azure_key_vault'", 'unsupported type "azure_key_vault"'),
+    (f"[llm_compute]\ntype = 'remote_http'\nurl = 'http://a:{PASSWORD}@peer'", "url: must not contain a user"),
+    ("[[client_tls]]\nhosts = ['peer']\ncomponent_ids = ['a']\nca_roots_file = 'ca'", 'client_tls: cannot read "/ca"'),
+    ("[outbound_networking]\nblock_networks = ['peer']", "block_networks: must list networks"),
+    ("log_dir = '/logs'", "log_dir: this setting is not supported"),
     ("[key_value_stores.default]\ntype = 'spin'", "key_value_stores: unknown key"),
     (STORE.encode("utf-16"), "not UTF-8"),
 ]
@@ -44,9 +46,7 @@ def query(path, sql):
 
 class KeyValue(ServiceTest):
     def redis(self):
-        server = Redis()
-        self.addCleanup(server.stop)
-        return server
+        return self.keep(Redis())
 
     def exercise(self, replicas, **options):
         """Leaves the keys "greeting", "counter" and "log"."""
@@ -130,6 +130,14 @@ class RuntimeConfig(ServiceTest):
         self.check("kv1", "cache", ("set | a | b", OK))
         self.check("sqlite1", "orders", ("CREATE TABLE t (n)", "Ok([])"))
 
+    def test_blocked_networks_apply_to_a_guest_but_not_to_its_store(self):
+        self.keep(Redis())
+        content = "outbound_networking.block_networks = ['private']\n" + in_redis(Redis.url)
+        pod = self.serve(application(["redis://peer"]), secrets={CONFIG: content})
+        self.check("kv1", "default", ("set | a | b", OK))
+        self.check("redis-async", Redis.url, ("get | a", "Other(...rohibited..."))
+        pod.wait_log("is in block_networks")
+
     def test_paths_and_the_state_directory_are_honoured(self):
         volume = scratch()
         content = ("state_dir = '/data'\n[sqlite_database.orders]\ntype = 'spin'\npath = '/data/o.db'\n"
@@ -141,6 +149,80 @@ class RuntimeConfig(ServiceTest):
                    ("CREATE TABLE copy AS SELECT * FROM d.t", "Ok([])"))
         self.assertEqual(query(volume / "o.db", "SELECT * FROM copy"), [(7,)])
         self.assertEqual(query(volume / "sqlite_key_value.db", "SELECT value FROM spin_key_value"), [(b"b",)])
+
+
+def execute(path, script):
+    path.parent.mkdir(exist_ok=True)
+    with contextlib.closing(sqlite3.connect(path)) as connection:
+        connection.executescript(script)
+
+
+def with_stores_of_the_shim(volume):
+    execute(volume / "sqlite_db.db", "CREATE TABLE t AS SELECT 'shim'")
+    execute(volume / "sqlite_key_value.db", """
+        CREATE TABLE spin_key_value (store TEXT NOT NULL, key TEXT NOT NULL, value BLOB NOT NULL,
+                                     PRIMARY KEY (store, key));
+        INSERT INTO spin_key_value VALUES ('default', 'k', CAST('shim' AS BLOB))""")
+    return volume
+
+
+def with_stores_of_release_0_2(volume):
+    (volume / "key-value/default").mkdir(parents=True)
+    (volume / "key-value/default/k=").write_text("own")
+    execute(volume / "sqlite/default", "CREATE TABLE t AS SELECT 'own'")
+    return volume
+
+
+class Migration(ServiceTest):
+    def expect(self, origin, image=None, **options):
+        pod = self.serve(image or application(), **options)
+        self.check("kv1", "default", ("get | k", f'Ok("{origin}")'))
+        self.check("sqlite1", "default", ("SELECT * FROM t", f'Ok([[Text("{origin}")]])'))
+        return pod
+
+    def test_the_files_of_the_shim_are_used_in_place(self):
+        volume = with_stores_of_the_shim(scratch())
+        self.expect("shim", mounts={"/.spin": volume})
+        self.check("kv1", "default", ("set | new | 1", OK))
+        self.assertIn(("new",), query(volume / "sqlite_key_value.db", "SELECT key FROM spin_key_value"))
+        (volume / "key-value/default").mkdir(parents=True)  # Release 0.2.0 leaves these if a guest only reads.
+        execute(volume / "sqlite/default", "")
+        self.expect("shim", mounts={"/.spin": volume}, secrets={CONFIG: OPERATOR})
+
+    def test_an_image_can_bring_the_files_of_the_shim(self):
+        files = {f".spin/{path.name}": path.read_bytes() for path in with_stores_of_the_shim(scratch()).iterdir()}
+        image = file_image({**files, "a.wasm": guest("services"), "spin.toml": """
+            spin_manifest_version = 2
+            application.name = "seeded"
+            trigger.http = [{ route = "/...", component = "a" }]
+            component.a = { source = "a.wasm", key_value_stores = ["default"], sqlite_databases = ["default"] }"""})
+        self.expect("shim", image)
+        self.check("kv1", "default", ("set | a | b", OK))
+        for context in {"runAsUser": 1000}, {"readOnlyRootFilesystem": True}:
+            self.serve(image, securityContext=context).wait_log("sqlite_db.db is not used")
+            self.check("kv1", "default", ("set | a | b", OK))
+
+    def test_own_stores_stay_in_use_beside_those_of_the_shim(self):
+        mounts = {"/.spin": with_stores_of_release_0_2(scratch())}
+        self.expect("own", mounts=mounts)
+        with_stores_of_the_shim(mounts["/.spin"])
+        pod = self.expect("own", mounts=mounts)
+        for name in "sqlite_key_value.db", "sqlite_db.db":
+            pod.wait_log(f'{name}" is not used')
+        self.check("kv1", "default", ("delete | k", OK))
+        self.serve(application(), mounts=mounts)
+        self.check("kv1", "default", ("keys", "Ok([])"))
+        self.expect("shim", mounts=mounts, secrets={CONFIG: "state_dir = '/.spin'"})
+
+    def test_a_relative_path_follows_the_data(self):
+        volume = with_stores_of_the_shim(scratch())
+        for mounts in {"/data": volume, "/app/data": scratch()}, {"/data": scratch(), "/app/data": volume}:
+            self.expect("shim", mounts=mounts, workingDir="/app", secrets={CONFIG: "state_dir = 'data'"})
+
+    def test_a_damaged_file_stops_the_container(self):
+        volume = scratch()
+        (volume / "sqlite_db.db").write_text("damaged" * 100)
+        self.assertIn("not a database", self.start(application(), mounts={"/.spin": volume}).wait_failure())
 
 
 class Interfaces(ServiceTest):

@@ -65,12 +65,17 @@ FACT(the_allowed_hosts_decide_which_facilities_a_component_has)
         { "https://self.alt", true, true, false, false },
         { "https://*:*", true, true, false, false },
         { "*://*:*", true, true, true, true },
-        { "tcp://*:5432", false, false, true, false },
+        { "tcp://*:5432", false, false, true, true },
         { "*://10.0.0.1:5432", false, false, false, true },
         { "postgres://*", false, false, false, true },
         { "http://*.spin.internal", false, true, false, false },
         { "http://web.spin.internal", false, true, false, false },
         { "https://a.test", false, false, false, false },
+        { "{{ url }}", false, true, false, true },
+        { "http://{{ host }}", false, true, false, false },
+        { "https://{{ x }}.a.test", false, false, false, false },
+        { "http://{{ x }}.spin.internal", false, true, false, false },
+        { "redis://{{ host }}", false, false, false, true },
     };
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct fixture f;

@@ -28,6 +28,7 @@ static inline void outline_part(struct buf *out, const struct wasm_part *part, c
     outline_list(out, "", part->hosts.items, part->hosts.len);
     outline_list(out, "store:", part->stores.items, part->stores.len);
     outline_list(out, "sqlite:", part->databases.items, part->databases.len);
+    outline_list(out, "model:", part->models.items, part->models.len);
     for (size_t i = 0; i < part->variables.len; i++)
         buf_printf(out, " %s=%s", part->variables.items[i].key, part->variables.items[i].value);
     for (size_t i = 0; i < assets->files_len; i++) {
@@ -48,6 +49,7 @@ static inline void outline(struct buf *out, const struct spin_application *a)
 {
     for (size_t i = 0; i < a->app.parts.len; i++)
         outline_part(out, &a->parts[i], &a->assets[i]);
+    outline_list(out, "set:", a->app.assigned.items, a->app.assigned.len);
     for (size_t i = 0; i < a->app.routes.len && !a->app.routes.items[i].host; i++) {
         const struct wasm_route *r = &a->app.routes.items[i];
 

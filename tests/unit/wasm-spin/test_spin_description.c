@@ -62,29 +62,24 @@ FACT(a_component_keeps_its_settings_and_files)
 FACT(variables_come_from_the_environment)
 {
     static const struct outline_case cases[] = {
-        { GREETING, .expected = "a(http d v=hi youyou!) /a>a", .env = { "who=x" } },
-        { GREETING, .expected = "a(http d v=hi xx!) /a>a", .env = { "WHO=x" } },
-        { GREETING, .expected = "a(http d v=hi !) /a>a", .env = { "SPIN_VARIABLE_WHO=", "WHO=x" } },
-        { GREETING, .expected = "a(http d v=hi {{{{!) /a>a", .env = { "WHO={{" } },
-        { TOP("'variables':{'api_key':{},'b':{},'c':{'secret':true},'d':{'default':''}}"),
-          .expected = "error: required variables have no value: set SPIN_VARIABLE_API_KEY, SPIN_VARIABLE_C",
-          .env = { "B=" } },
+        { GREETING, .expected = "a(http d v=hi {{ who }}{{\twho}}!) /a>a", .env = { "who=x" } },
+        { GREETING, .expected = "a(http d v=hi {{ who }}{{\twho}}!) set:who=x /a>a", .env = { "WHO=x" } },
+        { GREETING, .expected = "a(http d v=hi {{ who }}{{\twho}}!) set:who= /a>a",
+          .env = { "SPIN_VARIABLE_WHO=", "WHO=x" } },
         { WITH("'config':{'v':'{{ no }}'}"),
           .expected = "error: component a: variable v: the application declares no variable \"no\"",
           .env = { "NO=1" } },
-        { WITH("'config':{'v':'{{ who'}"),
-          .expected = "error: component a: variable v: \"{{ who\" has \"{{\" without" },
+        { WITH("'config':{'v':'{{ who'}"), .expected = "error: component a: variable v: it has \"{{\" without" },
     };
 
     check_outlines(spin_read, cases, ARRAY_LEN(cases));
 }
 
-FACT(hosts_are_expanded_and_converted)
+FACT(hosts_are_checked_and_converted)
 {
     static const struct outline_case cases[] = {
-        { OUTBOUND("'https://{{ who }}.test'"), .expected = "a(http d https://you.test) /a>a" },
-        { OUTBOUND("'{{who}}','https://{{who}}','http://x'"), .expected = "a(http d http://x) /a>a",
-          .env = { "WHO=" } },
+        { OUTBOUND("'https://{{ who }}.test'"), .expected = "a(http d https://{{ who }}.test) /a>a" },
+        { OUTBOUND("'{{no}}'"), .expected = "error: component a: allowed_outbound_hosts: the application declares no" },
         { HTTP_HOSTS("'x:81','https://y:443/','self'"),
           .expected = "a(http d http://x:81 https://x:81 http://y https://y http://self) /a>a" },
         { HTTP_HOSTS("'x','insecure:allow-all'"), .expected = "a(http d http://*:* https://*:* http://self) /a>a" },

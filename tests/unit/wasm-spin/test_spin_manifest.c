@@ -46,8 +46,6 @@ FACT(errors_name_the_field)
         { "{'spin_manifest_version':'2'}", .expected = "error: spin_manifest_version is \"2\"" },
         { V1(",'variables':{'a':'b'}"), .expected = "error: component[0].variables: unknown field" },
         { V2("'variables':{'v':{}}"), .expected = "error: variable v: it needs either a default or required = true" },
-        { V2("'variables':{'v':{'required':true}}"),
-          .expected = "error: required variables have no value: set SPIN_VARIABLE_V" },
         { V2("'component':{'a':{}}"), .expected = "error: component a: it has no source" },
         { V2(TRIGGER(",'rout':1")), .expected = "error: trigger a-http-trigger: rout: unknown field" },
         { V2(TRIGGER(",'dependencies':{'middleware':[{'path':'p'}]}")),

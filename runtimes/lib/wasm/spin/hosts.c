@@ -39,21 +39,7 @@ static int add_http_host(struct host_list *list, const char *entry, struct arena
     return arena_failed(arena) ? spin_too_large(err) : 0;
 }
 
-/* An empty variable turns an optional host off. */
-static int add_outbound_host(struct host_list *list, const char *entry, const struct json_map *variables,
-                             struct arena *arena, struct err *err)
-{
-    static const char *const blank[] = { "", "http://", "https://" };
-    const char *host;
-
-    if (spin_expand(entry, variables, arena, &host, err) < 0)
-        return err_wrap(err, "allowed_outbound_hosts");
-    if (str_eq(host, entry) || !strings_have(blank, ARRAY_LEN(blank), host))
-        list->items[list->len++] = host;
-    return 0;
-}
-
-int spin_allowed_hosts(const struct spin_component *c, const struct json_map *variables, struct arena *arena,
+int spin_allowed_hosts(const struct spin_component *c, const struct spin_description *d, struct arena *arena,
                        struct rt_strings *ret, struct err *err)
 {
     size_t capacity =
@@ -64,8 +50,9 @@ int spin_allowed_hosts(const struct spin_component *c, const struct json_map *va
     if (!list.items)
         return spin_too_large(err);
     for (size_t i = 0; i < c->outbound_hosts.len; i++)
-        if (add_outbound_host(&list, c->outbound_hosts.items[i], variables, arena, err) < 0)
-            return err->code;
+        if (spin_check_template(c->outbound_hosts.items[i], d, err) < 0)
+            return err_wrap(err, "allowed_outbound_hosts");
+    hosts_append(&list, c->outbound_hosts.items, c->outbound_hosts.len);
     if (c->may_use_any_database)
         hosts_append(&list, any_database, ARRAY_LEN(any_database));
     if (any_http)

@@ -19,6 +19,7 @@ JSON_DEFINE(locked_file, LOCKED_FILE_FIELDS);
     F(values, const char *, outbound_hosts, "allowed_outbound_hosts", 0) \
     F(values, const char *, http_hosts, "allowed_http_hosts", 0)         \
     F(values, const char *, stores, "key_value_stores", 0)               \
+    F(values, const char *, models, "ai_models", 0)                      \
     F(values, const char *, databases, "databases", 0)
 JSON_DEFINE(locked_access, LOCKED_ACCESS_FIELDS);
 
@@ -121,6 +122,7 @@ static int locked_add_component(struct spin_description *d, const struct locked_
         .outbound_hosts = SPIN_STRINGS(from->access.outbound_hosts),
         .http_hosts = SPIN_STRINGS(from->access.http_hosts),
         .stores = SPIN_STRINGS(from->access.stores),
+        .models = SPIN_STRINGS(from->access.models),
         .databases = SPIN_STRINGS(from->access.databases),
     };
 

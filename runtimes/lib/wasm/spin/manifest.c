@@ -2,8 +2,7 @@
 /*
  * manifest.c - parses spin.toml, versions 1 and 2, after its conversion to JSON.
  *
- * Unknown fields are errors, as in Spin. The ignored fields are for people and build tools, except for ai_models, which
- * grants access to an interface that the node does not implement.
+ * Unknown fields are errors, as in Spin. The ignored fields are for people and build tools.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -43,7 +42,7 @@ JSON_DEFINE(toml_placement, TOML_PLACEMENT_FIELDS);
     F(values, const char *, http_hosts, "allowed_http_hosts", 0)           \
     F(values, const char *, stores, "key_value_stores", 0)                 \
     F(values, const char *, databases, "sqlite_databases", 0)              \
-    F(ignored, json_any, ai_models, "ai_models", 0)                        \
+    F(values, const char *, models, "ai_models", 0)                        \
     F(ignored, json_any, description, "description", 0)                    \
     F(ignored, json_any, build, "build", 0)
 JSON_DEFINE(toml_component, TOML_COMPONENT_FIELDS);
@@ -96,6 +95,7 @@ static int toml_add_component(struct spin_description *d, const struct toml_comp
     c->env = from->env;
     c->http_hosts = SPIN_STRINGS(from->http_hosts);
     c->stores = SPIN_STRINGS(from->stores);
+    c->models = SPIN_STRINGS(from->models);
     c->databases = SPIN_STRINGS(from->databases);
     if (!from->source.text)
         return err_set(err, -EINVAL, "it has no source");

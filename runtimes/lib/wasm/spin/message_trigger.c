@@ -99,18 +99,17 @@ int spin_subscription_read(const struct spin_description *d, const struct spin_t
     return 0;
 }
 
-int spin_subscription_expand(struct wasm_subscription *s, const struct json_map *variables, struct arena *arena,
-                             struct err *err)
+int spin_subscription_check(const struct wasm_subscription *s, const struct spin_description *d, struct err *err)
 {
     const struct {
-        const char *name, **text;
-    } fields[] = { { "address", &s->address },
-                   { "username", &s->username },
-                   { "password", &s->password },
-                   { s->mqtt ? "topic" : "channel", &s->topic } };
+        const char *name, *text;
+    } fields[] = { { "address", s->address },
+                   { "username", s->username },
+                   { "password", s->password },
+                   { s->mqtt ? "topic" : "channel", s->topic } };
 
     for (size_t i = 0; i < ARRAY_LEN(fields); i++)
-        if (*fields[i].text && spin_expand(*fields[i].text, variables, arena, fields[i].text, err) < 0)
+        if (fields[i].text && spin_check_template(fields[i].text, d, err) < 0)
             return err_wrap(err, "%s", fields[i].name);
     return 0;
 }

@@ -13,7 +13,6 @@
 struct resolver {
     const struct spin_description *from;
     struct arena *arena;
-    struct json_map variables;
     bool retains;                                /* The environment selects components. */
     const char *retained[LIMIT_SPIN_COMPONENTS]; /* The entry of an unselected component is NULL. */
     bool has_http, has_more_commands;
@@ -75,32 +74,30 @@ static int check_chaining(const struct resolver *r, const struct rt_strings *hos
 
 static int resolver_add_part(struct resolver *r, const struct spin_component *c, struct err *err)
 {
-    struct json_pair *variables = arena_alloc(r->arena, (c->variables.len + 1) * sizeof(*variables));
     const char **env = arena_alloc(r->arena, (c->env.len + 1) * sizeof(*env));
     struct rt_strings hosts;
 
     if (c->unsupported)
         return err_set(err, -EOPNOTSUPP, "%s", c->unsupported);
-    if (!variables || !env)
+    if (!env)
         return spin_too_large(err);
     if (check_chaining(r, &c->outbound_hosts, err) < 0 || check_chaining(r, &c->http_hosts, err) < 0 ||
-        spin_allowed_hosts(c, &r->variables, r->arena, &hosts, err) < 0)
+        spin_allowed_hosts(c, r->from, r->arena, &hosts, err) < 0)
         return err->code;
-    for (size_t i = 0; i < c->variables.len; i++) {
-        variables[i].key = c->variables.items[i].key;
-        if (spin_expand(c->variables.items[i].value, &r->variables, r->arena, &variables[i].value, err) < 0)
-            return err_wrap(err, "variable %s", variables[i].key);
-    }
+    for (size_t i = 0; i < c->variables.len; i++)
+        if (spin_check_template(c->variables.items[i].value, r->from, err) < 0)
+            return err_wrap(err, "variable %s", c->variables.items[i].key);
     for (size_t i = 0; i < c->env.len; i++)
         env[i] = arena_printf(r->arena, "%s=%s", c->env.items[i].key, c->env.items[i].value);
     r->assets[r->parts_len] = c->assets;
     r->parts[r->parts_len++] = (struct wasm_part){
         .id = c->id,
         .env = { env, c->env.len },
-        .variables = { variables, c->variables.len },
+        .variables = c->variables,
         .hosts = { hosts.items, hosts.len },
         .stores = { c->stores.items, c->stores.len },
         .databases = { c->databases.items, c->databases.len },
+        .models = { c->models.items, c->models.len },
         .has_files = c->assets.files_len > 0 || c->assets.mounts_len > 0,
     };
     return 0;
@@ -169,8 +166,7 @@ static int add_message_trigger(struct resolver *r, const struct spin_trigger *t,
 {
     struct wasm_subscription *s = &r->subscriptions[r->subscriptions_len++];
 
-    if (spin_subscription_read(r->from, t, r->arena, s, err) < 0 ||
-        spin_subscription_expand(s, &r->variables, r->arena, err) < 0)
+    if (spin_subscription_read(r->from, t, r->arena, s, err) < 0 || spin_subscription_check(s, r->from, err) < 0)
         return err_wrap(err, "trigger %s", t->id);
     return use_component(r, t, s->mqtt ? WASM_ROLE_SPIN_MQTT : WASM_ROLE_SPIN_REDIS, &s->part, err);
 }
@@ -243,8 +239,9 @@ int spin_resolve(const struct spin_description *d, const struct rt_strings *env,
     r.subscriptions = arena_alloc(arena, (d->triggers_len + 1) * sizeof(*r.subscriptions));
     if (arena_failed(arena))
         return spin_too_large(err);
-    if ((retained && read_retained(&r, retained, err) < 0) ||
-        spin_variables_resolve(d, env, arena, &r.variables, err) < 0)
+    if (d->variables_len > LIMIT_SPIN_VARIABLES)
+        return err_set(err, -E2BIG, "the application has more than %d variables", LIMIT_SPIN_VARIABLES);
+    if (retained && read_retained(&r, retained, err) < 0)
         return err->code;
     if (add_triggers(&r, err) < 0)
         return err->code;
@@ -264,5 +261,5 @@ int spin_resolve(const struct spin_description *d, const struct rt_strings *env,
         .assets = r.assets,
         .has_more_commands = r.has_more_commands,
     };
-    return 0;
+    return spin_list_variables(d, env, arena, &ret->app, err);
 }

@@ -22,7 +22,7 @@ struct spin_component {
     const char *unsupported; /* This is why it cannot run, or NULL. It is an error only if the component is needed. */
     struct spin_assets assets;
     struct json_map env, variables;
-    struct rt_strings outbound_hosts, http_hosts, stores, databases;
+    struct rt_strings outbound_hosts, http_hosts, stores, databases, models;
     bool may_use_any_database;
 };
 
@@ -79,22 +79,20 @@ const struct wasm_route *spin_info_route(const struct spin_description *d, struc
 /* Reads a Redis or MQTT trigger. The caller sets the subscription's part. */
 int spin_subscription_read(const struct spin_description *d, const struct spin_trigger *t, struct arena *arena,
                            struct wasm_subscription *ret, struct err *err);
-int spin_subscription_expand(struct wasm_subscription *s, const struct json_map *variables, struct arena *arena,
-                             struct err *err);
+int spin_subscription_check(const struct wasm_subscription *s, const struct spin_description *d, struct err *err);
 
 /* ---- hosts.c ---- */
 
 /* Returns all hosts that the component may connect to, in the syntax of allowed_outbound_hosts. */
-int spin_allowed_hosts(const struct spin_component *c, const struct json_map *variables, struct arena *arena,
+int spin_allowed_hosts(const struct spin_component *c, const struct spin_description *d, struct arena *arena,
                        struct rt_strings *ret, struct err *err);
 /* Returns NAME for "http://NAME.spin.internal", and NULL for other hosts and for templates. The caller frees it. */
 char *spin_chaining_target(const char *host);
 
 /* ---- template.c ---- */
 
-/* Gives each variable of the application its value. The error names all variables that have none. */
-int spin_variables_resolve(const struct spin_description *d, const struct rt_strings *env, struct arena *arena,
-                           struct json_map *ret, struct err *err);
-/* Replaces each "{{ name }}". */
-int spin_expand(const char *text, const struct json_map *variables, struct arena *arena, const char **ret,
-                struct err *err);
+/* Sets the application's members variables and assigned. */
+int spin_list_variables(const struct spin_description *d, const struct rt_strings *env, struct arena *arena,
+                        struct wasm_application *app, struct err *err);
+/* Checks that each "{{ name }}" names a declared variable. */
+int spin_check_template(const char *text, const struct spin_description *d, struct err *err);

@@ -60,6 +60,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.server.requests.append(request)
         status, body = self.server.responder(request)
         self.send_response(status)
+        if status == 307:
+            self.send_header("Location", body.decode())
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         if self.command != "HEAD":

@@ -18,6 +18,7 @@ class Server:
     ready: str
     executable: str | None = None
     stop_signal = signal.SIGKILL
+    user = NOBODY
 
     def __init__(self) -> None:
         self.directory = scratch()
@@ -40,8 +41,9 @@ class Server:
 
     def spawn(self, command: list[str]) -> subprocess.Popen[bytes]:
         with open(self.log, "wb") as log:
-            return subprocess.Popen(command, executable=self.executable, cwd=self.directory, user=NOBODY, group=NOBODY,
-                                    stdin=subprocess.PIPE, stdout=log, stderr=log, env={"PATH": "/usr/bin:/usr/sbin"})
+            return subprocess.Popen(command, executable=self.executable, cwd=self.directory, user=self.user,
+                                    group=NOBODY, stdin=subprocess.PIPE, stdout=log, stderr=log,
+                                    env={"PATH": "/usr/bin:/usr/sbin"})
 
     def initialize(self, command: list[str], script: str = "") -> None:
         process = self.spawn(command)

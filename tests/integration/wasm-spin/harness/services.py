@@ -4,18 +4,20 @@
 import json
 import re
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, TypeVar
 
 from .images import spin_image
 from .peer import certificates
 from .pods import TestCase
+from .servers import Server
 
 CONFIG = "/runtime-config.toml"
 OK = "Ok(())"
+S = TypeVar("S", bound=Server)
 
 
 def application(hosts: Sequence[str] = (), stores: Sequence[str] = ("default",),
-                databases: Sequence[str] = ("default",)) -> str:
+                databases: Sequence[str] = ("default",), models: Sequence[str] = ()) -> str:
     return spin_image('spin_manifest_version = 2\napplication.name = "services"\n' + "".join(f"""
         [[trigger.http]]
         route = "/{name}"
@@ -25,6 +27,7 @@ def application(hosts: Sequence[str] = (), stores: Sequence[str] = ("default",),
         variables = {{ colour = "blue" }}
         allowed_outbound_hosts = {json.dumps(hosts)}
         key_value_stores = {json.dumps(stores)}
+        ai_models = {json.dumps(models)}
         sqlite_databases = {json.dumps(databases)}
     """ for name in ("services", "services-async")))
 
@@ -34,6 +37,11 @@ def ca_bundle() -> dict[str, str]:
 
 
 class ServiceTest(TestCase):
+    def keep(self, server: S) -> S:
+        """Keeps a server running until the end of the test."""
+        self.addCleanup(server.stop)
+        return server
+
     def call(self, interface: str, name: str, *calls: str, replica: int = 0) -> list[str]:
         """Runs calls whose words are separated by " | ", and returns their results without the names of Rust types."""
         assert self.active

@@ -3,9 +3,9 @@
  * keep.c - a command that uses the store interfaces of Spin and wasmCloud.
  *
  *   keep [set KEY VALUE | get KEY | delete KEY | keys | add KEY N | open STORE | sql STATEMENT | variable NAME |
- *         llm]...
+ *         gpu]...
  *
- * Each command prints a line, except llm, which calls an unsupported interface.
+ * Each command prints a line, except gpu, which calls an unsupported interface.
  *
  * World: keeper
  * Adapter: command
@@ -79,7 +79,7 @@ IMPORT(SQLITE, "[method]connection.execute")
 void database_execute(int32_t self, const char *statement, uint32_t len, const struct value *parameters, uint32_t count,
                       struct rows *ret);
 IMPORT(VARIABLES, "get") void variable_get(const char *name, uint32_t len, struct call_result *ret);
-IMPORT("fermyon:spin/llm@2.0.0", "generate-embeddings")
+IMPORT("fermyon:spin/gpu@2.0.0", "generate-embeddings")
 void embed(const char *model, uint32_t len, const struct text *texts, uint32_t count, struct call_result *ret);
 
 static int32_t open_store_or_report(const char *name)
@@ -148,7 +148,7 @@ static char **run_store_command(char **arg, int32_t store)
         printf("\n");
         return arg;
     }
-    if (!strcmp(command, "llm")) {
+    if (!strcmp(command, "gpu")) {
         embed("m", 1, NULL, 0, &a);
         return arg;
     }

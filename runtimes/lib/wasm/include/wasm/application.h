@@ -18,6 +18,7 @@
 
 #define WASM_WELL_KNOWN "/.well-known/spin/" /* Client requests below this path never reach a component. */
 
+/* The values of variables, and the hosts, are templates. Only the guest's process can read the providers for them. */
 #define WASM_PART_FIELDS(F)                                                 \
     F(value, const char *, id, "id", JSON_REQUIRED)                         \
     F(value, const char *, artifact, "artifact", 0) /* compiled code */     \
@@ -26,6 +27,7 @@
     F(values, const char *, hosts, "hosts", 0) /* allowed outbound hosts */ \
     F(values, const char *, stores, "stores", 0)                            \
     F(values, const char *, databases, "databases", 0)                      \
+    F(values, const char *, models, "models", 0)                            \
     F(value, bool, has_files, "hasFiles", 0)
 JSON_STRUCT(wasm_part, WASM_PART_FIELDS);
 
@@ -40,6 +42,7 @@ JSON_STRUCT(wasm_part, WASM_PART_FIELDS);
     F(value, struct json_map, headers, "headers", 0)
 JSON_STRUCT(wasm_route, WASM_ROUTE_FIELDS);
 
+/* The address, the topic and the credentials are templates. */
 #define WASM_SUBSCRIPTION_FIELDS(F)                                               \
     F(value, const char *, id, "id", 0) /* of the trigger */                      \
     F(value, uint32_t, part, "part", 0)                                           \
@@ -52,14 +55,16 @@ JSON_STRUCT(wasm_route, WASM_ROUTE_FIELDS);
     F(value, uint32_t, keep_alive_s, "keepAlive", 0)
 JSON_STRUCT(wasm_subscription, WASM_SUBSCRIPTION_FIELDS);
 
-#define WASM_APPLICATION_FIELDS(F)                                                           \
-    F(objects, wasm_part, parts, "parts", 0)                                                 \
-    F(objects, wasm_route, routes, "routes", 0)                                              \
-    F(objects, wasm_subscription, subscriptions, "subscriptions", 0)                         \
-    F(value, const char *, command, "command", 0) /* the id of the command trigger's part */ \
-    F(value, bool, no_http, "noHttp", 0)                                                     \
-    F(value, const char *, base, "base", 0) /* the prefix of all patterns; NULL: "/" */      \
-    F(object, wasm_route, info, "info", 0)  /* the static response for WASM_WELL_KNOWN "info" */
+#define WASM_APPLICATION_FIELDS(F)                                                                 \
+    F(objects, wasm_part, parts, "parts", 0)                                                       \
+    F(objects, wasm_route, routes, "routes", 0)                                                    \
+    F(objects, wasm_subscription, subscriptions, "subscriptions", 0)                               \
+    F(value, const char *, command, "command", 0) /* the id of the command trigger's part */       \
+    F(value, bool, no_http, "noHttp", 0)                                                           \
+    F(values, const char *, variables, "variables", 0) /* "name", or "name=default" */             \
+    F(values, const char *, assigned, "assigned", 0)   /* "name=value", from the environment */    \
+    F(value, const char *, base, "base", 0)            /* the prefix of all patterns; NULL: "/" */ \
+    F(object, wasm_route, info, "info", 0)             /* the static response for WASM_WELL_KNOWN "info" */
 JSON_STRUCT(wasm_application, WASM_APPLICATION_FIELDS);
 
 struct wasm_request_line {

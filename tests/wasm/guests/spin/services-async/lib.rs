@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Calls the asynchronous interfaces of Spin. Requests are scripts, as for the guest "services".
 use spin_sdk::http::{IntoResponse, Request, body::IncomingBodyExt};
+use spin_sdk::llm::{self, EmbeddingModel, InferencingModel, InferencingParams};
 use spin_sdk::mqtt::{self, Qos};
 use spin_sdk::{key_value::wit::key_value, mysql::wit::mysql, redis::wit::redis, sqlite::wit::sqlite, wit_bindgen};
 
@@ -58,6 +59,25 @@ async fn count_rows(connection: &postgres::Connection, sql: &str) -> Result<u32,
     end.await.map(|()| count)
 }
 
+fn one_of_each_type() -> Vec<sqlite::Value> {
+    use sqlite::Value::*;
+    vec![Integer(i64::MIN), Real(0.5), Text("é\"".into()), Blob(vec![0, 255]), Null]
+}
+
+fn use_model(model: &str, words: &[&str]) -> String {
+    match *words {
+        ["infer", prompt] => show(llm::infer(InferencingModel::Other(model), prompt)),
+        ["infer", prompt, tokens] => {
+            let options = InferencingParams { max_tokens: tokens.parse().unwrap(), top_k: 1, ..Default::default() };
+            show(llm::infer_with_options(InferencingModel::Other(model), prompt, options))
+        }
+        _ => {
+            let texts: Vec<_> = words[1..].iter().map(|text| text.to_string()).collect();
+            show(llm::generate_embeddings(EmbeddingModel::Other(model), &texts))
+        }
+    }
+}
+
 async fn run(first: &[&str], calls: &[Vec<&str>]) -> Result<String, String> {
     let name = first[1].to_owned();
     let strings = |words: &[&str]| words.iter().map(|word| word.to_string()).collect();
@@ -75,6 +95,7 @@ async fn run(first: &[&str], calls: &[Vec<&str>]) -> Result<String, String> {
         },
         "sqlite-async" => script! { calls, c = sqlite::Connection::open_async(name),
             ["counters"] => show((c.last_insert_rowid_async().await, c.changes_async().await)),
+            ["types", sql] => rows!(c.execute_async(sql.into(), one_of_each_type())),
             [sql] => rows!(c.execute_async(sql.into(), vec![])),
         },
         "mqtt-async" => script! { calls, c = mqtt::Connection::open(name, "app", "s3cret", 30),
@@ -82,6 +103,8 @@ async fn run(first: &[&str], calls: &[Vec<&str>]) -> Result<String, String> {
             [topic, text, "1"] => show(c.publish(topic, text.as_bytes().to_vec(), Qos::AtLeastOnce).await),
             [topic, text, "2"] => show(c.publish(topic, text.as_bytes().to_vec(), Qos::ExactlyOnce).await),
         },
+        "variable-async" => Ok(show(spin_sdk::variables::get(name).await)),
+        "llm-async" => Ok(calls.iter().map(|words| use_model(&name, words) + "\n").collect()),
         "kv-async" => script! { calls, c = key_value::Store::open(name),
             ["set", key, text] => show(c.set(key.into(), text.into()).await),
             ["keys"] => show(c.get_keys().await.0.collect().await),

@@ -10,7 +10,7 @@ const SOURCES: [[&str; 4]; 4] = [
         "wit",
         "fermyon:spin/config fermyon:spin/key-value fermyon:spin/sqlite fermyon:spin/redis fermyon:spin/mysql \
          fermyon:spin/postgres fermyon:spin/redis@2.0.0 fermyon:spin/mysql@2.0.0 fermyon:spin/postgres@2.0.0 \
-         spin:postgres/postgres@3.0.0 spin:postgres/postgres@4.0.0 fermyon:spin/mqtt@2.0.0 \
+         spin:postgres/postgres@3.0.0 spin:postgres/postgres@4.0.0 fermyon:spin/mqtt@2.0.0 fermyon:spin/llm \
          wasi:keyvalue/atomics@0.2.0-draft2 wasi:keyvalue/batch@0.2.0-draft2",
     ],
     ["inbound", "spin-sdk-5.2.0", "wit", "fermyon:spin/inbound-redis"],

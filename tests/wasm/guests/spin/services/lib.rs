@@ -43,6 +43,7 @@ fn run(interface: &str, name: &str, calls: Calls) -> Outcome {
     match interface {
         "config1" => Ok(show(sdk::fermyon::spin::config::get_config(name))),
         "config" => Ok(show(cloud::wasi::config::runtime::get_all())),
+        "llm1" => each(calls, |words| show(sdk::fermyon::spin::llm::infer(name, words[1], None))),
         "otel" => Ok(telemetry()),
         "mqtt" => publish(name, calls),
         "kv1" => stores::key_value(name, calls),

@@ -4,6 +4,7 @@ use crate::exports;
 use crate::ffi::{Config, TRAPPED};
 use crate::guest::{self, Guest, Loaded};
 use crate::outbound::Outbound;
+use crate::trace::{self, Span};
 use wasmtime::component::{ComponentExportIndex, Instance, Val};
 use wasmtime::{Result, Store};
 use wasmtime_wasi::I32Exit;
@@ -46,9 +47,12 @@ pub fn run(c: &Loaded, function: Option<&str>, config: &'static Config) -> Resul
     context.inherit_stdin().allow_blocking_current_thread(true);
     let mut store = guest::store(&c.engine, Outbound::new(config), context)?;
     config.before()?;
-    let result = runtime.block_on(call(c, function, &mut store));
+    let mut span = Span::component(None, config);
+    let result = runtime.block_on(trace::scope(span.context(), call(c, function, &mut store)));
     runtime.shutdown_background(); /* a read of standard input may never end */
-    Ok(exit_status(result))
+    let (code, message) = exit_status(result);
+    span.set_error((code != 0).then_some("failed"));
+    Ok((code, message))
 }
 
 pub fn exit_status(result: Result<Result<(), ()>>) -> (i32, String) {

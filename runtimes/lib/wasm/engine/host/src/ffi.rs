@@ -2,8 +2,9 @@
 //! include/engine/component.h, as Rust sees it.
 use crate::databases::transport::Endpoint;
 use crate::guest::Loaded;
-use crate::{command, databases, runtime_config, serve};
+use crate::{command, databases, remote, runtime_config, serve, trace, variables};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 
 const EINVAL: c_int = 22;
@@ -27,12 +28,64 @@ impl Names {
     fn to_vec(&self) -> Vec<String> {
         items(self.items, self.len).iter().map(|p| text(*p)).collect()
     }
+    /// Returns the entries that have the form "name=value".
+    fn to_map(&self) -> BTreeMap<String, String> {
+        let pair = |entry: &String| entry.split_once('=').map(|(name, value)| (name.into(), value.into()));
+        self.to_vec().iter().filter_map(pair).collect()
+    }
+}
+
+#[repr(C)]
+pub struct Application {
+    cwd: *const c_char,
+    env: Names,
+    variables: Names,
+    assigned: Names,
+    pub pod: PodHosts,
+}
+
+/// The pod's own list of allowed hosts.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct PodHosts {
+    user: *const c_void,
+    may_connect: unsafe extern "C" fn(*const c_void, *const c_char, *const c_char, u16) -> bool,
+}
+// The list never changes, and any thread may call the function.
+unsafe impl Send for PodHosts {}
+unsafe impl Sync for PodHosts {}
+
+impl PodHosts {
+    pub fn allow(&self, scheme: &str, host: &str, port: u16) -> bool {
+        let (Ok(scheme), Ok(host)) = (CString::new(scheme), CString::new(host)) else { return false };
+        unsafe { (self.may_connect)(self.user, scheme.as_ptr(), host.as_ptr(), port) }
+    }
+}
+
+impl Application {
+    pub fn cwd(&self) -> std::path::PathBuf {
+        text(self.cwd).into()
+    }
+    pub fn env(&self) -> BTreeMap<String, String> {
+        self.env.to_map()
+    }
+    pub fn variables(&self) -> Vec<String> {
+        self.variables.to_vec().iter().filter_map(|entry| entry.split('=').next().map(String::from)).collect()
+    }
+    pub fn defaults(&self) -> BTreeMap<String, String> {
+        self.variables.to_map()
+    }
+    pub fn assigned(&self) -> BTreeMap<String, String> {
+        self.assigned.to_map()
+    }
 }
 
 #[repr(C)]
 struct Manifest {
+    id: *const c_char,
     stores: Names,
     databases: Names,
+    models: Names,
     variables: Names,
 }
 
@@ -141,8 +194,7 @@ pub struct Triggers {
     subscriptions: *const Subscription<*const c_char>,
     subscriptions_len: usize,
     pub command: c_int,
-    user: *const c_void,
-    may_connect: unsafe extern "C" fn(*const c_void, *const c_char, *const c_char, u16) -> bool,
+    pod: PodHosts,
 }
 
 impl Triggers {
@@ -156,8 +208,7 @@ impl Triggers {
     pub fn may_connect(&self, to: &Endpoint) -> bool {
         // To the caller, "tcp" means a guest's own socket.
         let scheme = if to.scheme == "tcp" { "mqtt" } else { &to.scheme };
-        let (Ok(scheme), Ok(host)) = (CString::new(scheme), CString::new(&*to.host)) else { return false };
-        unsafe { (self.may_connect)(self.user, scheme.as_ptr(), host.as_ptr(), to.port) }
+        self.pod.allow(scheme, &to.host, to.port)
     }
 }
 
@@ -218,6 +269,12 @@ impl Config {
     }
     pub fn databases(&self) -> Vec<String> {
         self.manifest.map(|manifest| manifest.databases.to_vec()).unwrap_or_default()
+    }
+    pub fn models(&self) -> Vec<String> {
+        self.manifest.map(|manifest| manifest.models.to_vec()).unwrap_or_default()
+    }
+    pub fn id(&self) -> String {
+        self.manifest.map(|manifest| text(manifest.id)).unwrap_or_default()
     }
     pub fn may_open(&self, store: &str) -> bool {
         !self.is_application() || self.stores().iter().any(|label| label == store)
@@ -283,6 +340,7 @@ fn done(result: wasmtime::Result<()>, message: &mut [c_char]) -> c_int {
 }
 
 fn ended(status: wasmtime::Result<(c_int, String)>, end: &mut End) -> c_int {
+    trace::flush();
     let ran = status.map(|(code, message)| {
         end.code = code;
         put(&message, &mut end.message);
@@ -305,11 +363,22 @@ pub unsafe extern "C" fn component_load(
 pub extern "C" fn component_enable_databases() {
     databases::enable_drivers();
     serve::enable_triggers();
+    remote::enable();
 }
 
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn component_configure(configs: *const Config, len: usize, end: &mut End) -> c_int {
-    done(runtime_config::load(items(configs, len)), &mut end.message)
+pub unsafe extern "C" fn component_configure(
+    application: &Application, configs: *mut Config, len: usize, end: &mut End,
+) -> c_int {
+    remote::restrict(application.pod);
+    let loaded = runtime_config::load(application, unsafe { std::slice::from_raw_parts_mut(configs, len) });
+    done(loaded.and_then(|()| trace::configure(&application.env())), &mut end.message)
+}
+
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn component_expand(template: *const c_char, ret: &mut *const c_char, end: &mut End) -> c_int {
+    let expanded = variables::expand_blocking(&text(template)).and_then(|text| Ok(CString::new(text)?));
+    done(expanded.map(|text| *ret = text.into_raw()), &mut end.message)
 }
 
 #[unsafe(no_mangle)]

@@ -3,7 +3,7 @@
 use crate::ffi::Config;
 use crate::imports;
 use crate::offers::{self, Offers};
-use crate::outbound::Outbound;
+use crate::outbound::{Outbound, policy};
 use std::net::SocketAddr;
 use wasmtime::component::{Component, InstancePre, Linker, ResourceTable};
 use wasmtime::{Engine, Result, Store, StoreLimits, StoreLimitsBuilder};
@@ -81,8 +81,8 @@ impl WasiHttpView for Guest {
 fn allows_socket(config: &Config, address: SocketAddr, purpose: SocketAddrUse) -> bool {
     let host = address.ip().to_canonical().to_string();
     match purpose {
-        SocketAddrUse::TcpConnect => config.may_send("tcp", &host, address.port()),
-        SocketAddrUse::UdpSend => config.may_send("udp", &host, address.port()),
+        SocketAddrUse::TcpConnect => config.may_send("tcp", &host, address.port()) && policy::permits(address.ip()),
+        SocketAddrUse::UdpSend => config.may_send("udp", &host, address.port()) && policy::permits(address.ip()),
         SocketAddrUse::UdpReceive => config.allows("udp", &host, address.port()),
         // An outbound socket is first bound to the wildcard address.
         SocketAddrUse::TcpBind | SocketAddrUse::UdpBind => {

@@ -11,7 +11,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-const STORES: &str = "/.spin/key-value";
+pub const STORES: &str = "/.spin/key-value";
 /// The holder of the lock writes this file and then renames it.
 const TEMP_FILE: &str = ".new";
 /// This limit leaves space for a suffix within the 255 bytes of a file name.

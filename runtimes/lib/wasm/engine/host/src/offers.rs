@@ -22,6 +22,7 @@ macro_rules! destructor {
 
 mod blobstore;
 mod key_value;
+pub mod llm;
 mod mqtt;
 mod mysql;
 mod otel;
@@ -155,6 +156,7 @@ pub fn add_to_linker<T: Send + 'static>(l: &mut Linker<T>, name: &str, get: fn(&
     match name {
         "fermyon:spin/config" => link!(fermyon::spin::config),
         "fermyon:spin/key-value" => link!(fermyon::spin::key_value),
+        "fermyon:spin/llm" | "fermyon:spin/llm@2.0.0" => link!(llm::wit),
         "fermyon:spin/mysql" => link!(db::mysql1),
         "fermyon:spin/postgres" => link!(db::postgres1),
         "fermyon:spin/redis" => link!(db::redis1),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! SQLite databases. Each is a file in the guest's root file system, next to the key-value stores.
 use crate::keyvalue::{Fault, StoreResult, store_path};
-use crate::offers::ResultSize;
+use crate::offers::{ResultSize, blocking};
 use rusqlite::fallible_iterator::FallibleIterator;
 use rusqlite::types::Value;
 use rusqlite::{Batch, Connection, ErrorCode, InterruptHandle, ffi, params_from_iter};
@@ -10,8 +10,9 @@ use std::ffi::{CStr, c_char, c_int, c_void};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
+use wasmtime_wasi::async_trait;
 
-const DATABASES: &str = "/.spin/sqlite";
+pub const DATABASES: &str = "/.spin/sqlite";
 /// A statement waits this long while another container that shares the volume is writing.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 /// These would affect all databases and key-value stores of the process.
@@ -22,9 +23,23 @@ thread_local! {
     static ONLY_PARSING: Cell<bool> = const { Cell::new(false) };
 }
 
-#[derive(Clone)]
-pub struct Database {
-    connection: Arc<Mutex<Connection>>,
+/// A guest's connection to a file or to a libSQL server.
+pub type Database = Arc<dyn Backend>;
+
+#[derive(Clone, Copy, Default)]
+pub struct Counters {
+    pub last_insert_rowid: i64,
+    pub changes: u64,
+}
+
+#[async_trait]
+pub trait Backend: Send + Sync {
+    async fn execute(self: Arc<Self>, statement: String, parameters: Vec<Value>) -> StoreResult<Rows>;
+    async fn counters(self: Arc<Self>) -> Counters;
+}
+
+pub struct DatabaseFile {
+    connection: Mutex<Connection>,
     interrupt: Arc<InterruptHandle>,
 }
 
@@ -97,13 +112,13 @@ pub fn connect(path: &Path) -> StoreResult<Connection> {
     Ok(connection)
 }
 
-impl Database {
+impl DatabaseFile {
     pub fn open(name: &str, options: Options) -> StoreResult<Database> {
         let connection = connect(&options.path.map_or_else(|| store_path(DATABASES, name), Ok)?)?;
         let may_attach = std::ptr::without_provenance_mut(options.allow_attach_file.into());
         unsafe { ffi::sqlite3_set_authorizer(connection.handle(), Some(authorize), may_attach) };
         let interrupt = Arc::new(connection.get_interrupt_handle());
-        Ok(Database { connection: Arc::new(Mutex::new(connection)), interrupt })
+        Ok(Arc::new(DatabaseFile { connection: Mutex::new(connection), interrupt }))
     }
 
     fn with<T>(&self, work: impl FnOnce(&Connection) -> T) -> T {
@@ -130,20 +145,20 @@ impl Database {
         }
         Ok(all)
     }
+}
 
-    pub async fn execute(&self, statement: String, parameters: Vec<Value>) -> StoreResult<Rows> {
-        let (database, handle) = (self.clone(), self.interrupt.clone());
-        let mut interrupt = Interrupt(Some(handle));
-        let result = crate::offers::blocking(move || database.with(|c| Self::run(c, &statement, parameters))).await;
+#[async_trait]
+impl Backend for DatabaseFile {
+    async fn execute(self: Arc<Self>, statement: String, parameters: Vec<Value>) -> StoreResult<Rows> {
+        let mut interrupt = Interrupt(Some(self.interrupt.clone()));
+        let result = blocking(move || self.with(|c| Self::run(c, &statement, parameters))).await;
         interrupt.0 = None;
         result
     }
 
-    pub fn last_insert_rowid(&self) -> i64 {
-        self.with(|c| c.last_insert_rowid())
-    }
-
-    pub fn changes(&self) -> u64 {
-        self.with(|c| c.changes())
+    /// A running statement may have locked the connection.
+    async fn counters(self: Arc<Self>) -> Counters {
+        let read = |c: &Connection| Counters { last_insert_rowid: c.last_insert_rowid(), changes: c.changes() };
+        blocking(move || Ok(self.with(read))).await.unwrap_or_default()
     }
 }

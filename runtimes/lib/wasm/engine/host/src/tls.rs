@@ -82,14 +82,23 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
+/// Begins a configuration that trusts the given authorities, and optionally the built-in ones and the container's.
+pub fn trusting(
+    more: &[CertificateDer<'static>], default_roots: bool,
+) -> Result<rustls::ConfigBuilder<ClientConfig, rustls::client::WantsClientCert>> {
+    let (mut roots, mut trusted) = (RootCertStore::empty(), more.to_vec());
+    if default_roots {
+        roots.roots = webpki_roots::TLS_SERVER_ROOTS.into();
+        trusted.extend(extra_roots());
+    }
+    roots.add_parsable_certificates(trusted.iter().cloned());
+    let standard = WebPkiServerVerifier::builder(roots.into()).build()?;
+    Ok(ClientConfig::builder().dangerous().with_custom_certificate_verifier(Arc::new(Verifier { standard, trusted })))
+}
+
 /// Builds a configuration that also trusts the given authorities.
 pub fn client_config_with(more: &[CertificateDer<'static>]) -> ClientConfig {
-    let mut roots = RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.into() };
-    let trusted = [&extra_roots(), more].concat();
-    roots.add_parsable_certificates(trusted.iter().cloned());
-    let standard = WebPkiServerVerifier::builder(roots.into()).build().expect("there are built-in roots");
-    let verifier = Arc::new(Verifier { standard, trusted });
-    ClientConfig::builder().dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth()
+    trusting(more, true).expect("there are built-in roots").with_no_client_auth()
 }
 
 /// The bundle is read when the first connection needs it.

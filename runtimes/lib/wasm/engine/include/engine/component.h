@@ -21,9 +21,19 @@ struct component_names {
     size_t len;
 };
 
-/* A component of a Spin application has only the stores and variables that its manifest names. */
+/* A component of a Spin application has only the stores, models and variables that its manifest names. */
 struct component_manifest {
-    struct component_names stores, databases, variables;
+    const char *id;
+    struct component_names stores, databases, models, variables;
+};
+
+struct component_application {
+    const char *cwd;
+    struct component_names env;                 /* the container's environment */
+    struct component_names variables, assigned; /* as in struct wasm_application */
+    const void *user;
+    /* Returns true if the host may reach a remote service. Any thread may call it, until the process ends. */
+    bool (*may_connect)(const void *user, const char *scheme, const char *host, uint16_t port);
 };
 
 struct component_dir {
@@ -50,7 +60,7 @@ struct component_config {    /* all borrowed for good: a thread may read it unti
     /* Returns true if the guest may reach a host. The scheme is "tcp" or "udp" for sockets. Any thread may call the
      * function. NULL allows all hosts. */
     bool (*may_send)(void *user, const char *scheme, const char *host, uint16_t port);
-    /* The value of a variable, borrowed for good. NULL: there is none of that name. */
+    /* A variable's value, or a Spin component's template, borrowed for good. NULL: there is none of that name. */
     const char *(*variable)(void *user, const char *name);
     /* Right before the first instruction of the guest; below 0: do not run it. Of several, only the first one's. */
     int (*before)(void *user);
@@ -117,11 +127,14 @@ struct component_end {
  * memory_bytes: the largest limit of linear memory to come; 0: none. -EINVAL: end says why it cannot be loaded. */
 int component_load(const char *const *paths, size_t paths_len, const struct component_serve_limits *limits,
                    uint64_t memory_bytes, struct component **ret, struct component_end *end);
-/* Enables the database clients. A program that never calls this function does not contain them. */
+/* Enables the clients for databases and remote services. Only a program that calls this contains them. */
 void component_enable_databases(void);
 /* Reads a Spin application's runtime configuration. Call it as the guest's user, in the guest's root. -EINVAL: end has
  * the message. */
-int component_configure(const struct component_config *configs, size_t configs_len, struct component_end *end);
+int component_configure(const struct component_application *application, struct component_config *configs,
+                        size_t configs_len, struct component_end *end);
+/* Replaces each "{{ name }}" after component_configure(), which may wait for Vault. *ret is never freed. */
+int component_expand(const char *text, const char **ret, struct component_end *end);
 /* Calls wasi:cli/run, or the export called function. 0 and end; below 0: it was not run, message in end. */
 int component_run(struct component *c, const char *function, const struct component_config *config,
                   struct component_end *end);

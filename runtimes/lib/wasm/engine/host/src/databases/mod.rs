@@ -16,6 +16,7 @@ pub mod wit;
 
 use crate::ffi::Config;
 use crate::keyvalue::backend::Bucket;
+use crate::trace::clients as traced;
 use rustls::pki_types::CertificateDer;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::mpsc;
@@ -45,7 +46,7 @@ pub enum ConnectError {
 }
 
 impl ConnectError {
-    fn failed(e: wasmtime::Error) -> ConnectError {
+    pub fn failed(e: wasmtime::Error) -> ConnectError {
         ConnectError::Failed(format!("{e:#}"))
     }
     fn invalid(reason: impl std::fmt::Display) -> ConnectError {
@@ -128,13 +129,13 @@ struct Linked;
 #[async_trait]
 impl Drivers for Linked {
     async fn redis(&self, config: &Config, address: &str) -> Result<Redis, ConnectError> {
-        redis::open(config, address).await
+        redis::open(config, address).await.map(traced::redis)
     }
     async fn postgres(&self, config: &Config, target: PostgresTarget) -> Result<Postgres, ConnectError> {
-        postgres::open(config, target).await
+        postgres::open(config, target).await.map(traced::postgres)
     }
     async fn mysql(&self, config: &Config, address: &str) -> Result<Mysql, ConnectError> {
-        mysql::open(config, address).await
+        mysql::open(config, address).await.map(traced::mysql)
     }
     async fn mqtt(&self, config: &Config, target: MqttTarget) -> Result<Mqtt, mqtt2::Error> {
         crate::brokers::mqtt_publisher::open(config, target).await

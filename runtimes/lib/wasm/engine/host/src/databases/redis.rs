@@ -99,7 +99,8 @@ struct Session {
 }
 
 pub async fn open(config: &Config, address: &str) -> Result<Redis, ConnectError> {
-    let address = Address::parse(address)?;
+    let mut address = Address::parse(address)?;
+    address.endpoint.chosen_by_guest = true;
     check_allowed(config, &address.endpoint.scheme, &address.endpoint.host, address.endpoint.port)?;
     let _permit = pool::permit(Kind::Redis).await?;
     Ok(Arc::new(Session { connection: pool::connect_in_time(address.connect()).await?, _permit }))

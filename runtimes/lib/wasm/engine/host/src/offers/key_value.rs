@@ -7,7 +7,7 @@ use super::{HasOffers, Offers, ResultSize, Streamed, blocking, streamed, with};
 use crate::ffi::Config;
 use crate::keyvalue::backend::{Bucket, Pairs};
 use crate::keyvalue::{Fault, Store, StoreResult, sqlite::SqliteStore};
-use crate::runtime_config;
+use crate::{runtime_config, trace};
 use draft2::atomics::CasError;
 use std::sync::Arc;
 use wasmtime::component::{Accessor, Resource};
@@ -23,11 +23,11 @@ pub struct Swap {
 
 async fn open(config: &Config, label: String) -> StoreResult<Bucket> {
     config.may_open(&label).then_some(()).ok_or(Fault::Denied)?;
-    match runtime_config::store(&label) {
-        Some(bucket) => Ok(bucket),
-        None if config.has_private_stores() => Ok(Arc::new(SqliteStore::private(label))),
-        None => Ok(Arc::new(blocking(move || Store::open(&label)).await?)),
-    }
+    Ok(trace::clients::bucket(match runtime_config::store(&label) {
+        Some(bucket) => bucket,
+        None if config.has_private_stores() => Arc::new(SqliteStore::private(label)),
+        None => Arc::new(blocking(move || Store::open(&label)).await?),
+    }))
 }
 
 async fn get_many(bucket: Bucket, keys: Vec<String>) -> StoreResult<Vec<(String, Option<Vec<u8>>)>> {

@@ -4,6 +4,7 @@ use super::{HasOffers, Offers, with};
 use crate::databases::wit::{mqtt2 as v2, mqtt3 as v3};
 use crate::databases::{ConnectError, Mqtt, MqttTarget, drivers};
 use crate::keyvalue::Fault;
+use crate::trace;
 use v2::{Error, Qos};
 use wasmtime::component::{Accessor, Resource};
 
@@ -31,7 +32,8 @@ impl v2::HostConnection for Offers<'_> {
         Ok(self.push(mqtt)?)
     }
     async fn publish(&mut self, c: Resource<Mqtt>, topic: String, payload: Vec<u8>, qos: Qos) -> Result<(), Error> {
-        self.cloned(&c)?.publish(topic, payload, qos).await
+        let mqtt = self.cloned(&c)?;
+        trace::call("spin_outbound_mqtt.publish", mqtt.publish(topic, payload, qos)).await
     }
     destructor!(Mqtt);
 }
@@ -51,6 +53,7 @@ impl<T: Send> v3::HostConnectionWithStore<T> for HasOffers {
     async fn publish(
         a: &Accessor<T, Self>, c: Resource<Mqtt>, topic: String, payload: Vec<u8>, qos: Qos,
     ) -> Result<(), Error> {
-        with(a, |o| o.cloned(&c))?.publish(topic, payload, qos).await
+        let mqtt = with(a, |o| o.cloned(&c))?;
+        trace::call("spin_outbound_mqtt.publish", mqtt.publish(topic, payload, qos)).await
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//! wasi:otel. The node has no exporter, so it discards telemetry, as Spin does without one.
+//! wasi:otel. A guest's own telemetry is discarded. Spin's shim does not offer this experimental interface.
 use std::sync::Once;
 use wasmtime::Result;
 use wasmtime::component::{Linker, Val};
@@ -30,7 +30,7 @@ pub fn add_to_linker<T: 'static>(linker: &mut Linker<T>, name: &str) -> Result<b
     let mut instance = linker.instance(name)?;
     for &function in functions {
         instance.func_new(function, move |_, _, _, results| {
-            WARNING.call_once(|| eprintln!("wasi:otel: this node has no exporter, so telemetry is discarded"));
+            WARNING.call_once(|| eprintln!("wasi:otel: a guest's own telemetry is discarded"));
             results.fill_with(|| result_of(function));
             Ok(())
         })?;

@@ -5,8 +5,8 @@ use super::spin::sqlite::sqlite as v3;
 use super::{HasOffers, Offers, blocking, streamed, with};
 use crate::ffi::Config;
 use crate::keyvalue::{Fault, StoreResult};
-use crate::runtime_config;
-use crate::sql::Database;
+use crate::sql::{Counters, Database, DatabaseFile};
+use crate::{runtime_config, trace};
 use rusqlite::types::Value as Stored;
 use v2::{Error, QueryResult, RowResult, Value};
 use wasmtime::component::{Accessor, FutureReader, Resource, StreamReader};
@@ -44,18 +44,23 @@ fn from_stored(value: Stored) -> Value {
 
 async fn open(config: &Config, label: String) -> StoreResult<Database> {
     config.may_query(&label).then_some(()).ok_or(Fault::Denied)?;
-    blocking(move || Database::open(&label, runtime_config::database(&label))).await
+    match runtime_config::remote_database(&label) {
+        Some(database) => Ok(database),
+        None => blocking(move || DatabaseFile::open(&label, runtime_config::database(&label))).await,
+    }
 }
 
 async fn execute(database: Database, statement: String, parameters: Vec<Value>) -> Result<QueryResult, Error> {
-    let all = database.execute(statement, parameters.into_iter().map(to_stored).collect()).await?;
+    let query = database.execute(statement, parameters.into_iter().map(to_stored).collect());
+    let all = trace::call("spin_sqlite.execute", query).await?;
     let rows = all.rows.into_iter().map(|row| RowResult { values: row.into_iter().map(from_stored).collect() });
     Ok(QueryResult { columns: all.columns, rows: rows.collect() })
 }
 
-/// Reads a counter of a connection, which a running statement may have locked. The interface cannot report an error.
-async fn counter<N: Default + Send + 'static>(database: StoreResult<Database>, read: fn(&Database) -> N) -> N {
-    blocking(move || Ok(read(&database?))).await.unwrap_or_default()
+/// The interface cannot report an error.
+async fn counters(database: StoreResult<Database>) -> Counters {
+    let Ok(database) = database else { return Counters::default() };
+    database.counters().await
 }
 
 impl v1::Host for Offers<'_> {
@@ -94,10 +99,10 @@ impl v3::HostConnection for Offers<'_> {
     connection!();
 
     async fn last_insert_rowid(&mut self, d: Resource<Database>) -> i64 {
-        counter(self.cloned(&d), Database::last_insert_rowid).await
+        counters(self.cloned(&d)).await.last_insert_rowid
     }
     async fn changes(&mut self, d: Resource<Database>) -> u64 {
-        counter(self.cloned(&d), Database::changes).await
+        counters(self.cloned(&d)).await.changes
     }
 }
 
@@ -115,9 +120,9 @@ impl<T: Send> v3::HostConnectionWithStore<T> for HasOffers {
         Ok((all.columns, rows, end))
     }
     async fn last_insert_rowid_async(a: &Accessor<T, Self>, d: Resource<Database>) -> i64 {
-        counter(with(a, |o| o.cloned(&d)), Database::last_insert_rowid).await
+        counters(with(a, |o| o.cloned(&d))).await.last_insert_rowid
     }
     async fn changes_async(a: &Accessor<T, Self>, d: Resource<Database>) -> u64 {
-        counter(with(a, |o| o.cloned(&d)), Database::changes).await
+        counters(with(a, |o| o.cloned(&d))).await.changes
     }
 }

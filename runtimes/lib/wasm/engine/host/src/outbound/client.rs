@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Sends one HTTP/1.1 request over a new connection. The engine's own client cannot trust additional authorities.
-use super::Transfer;
+use super::{Transfer, policy};
+use crate::ffi::Config;
 use crate::serve::has_valid_port;
-use crate::tls;
 use http::{Request, Response, Uri};
 use http_body_util::{BodyExt, StreamBody};
 use rustls::pki_types::ServerName;
+use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -16,8 +18,21 @@ use wasmtime_wasi_http::{Error, RequestOptions, WasiBody};
 /// This applies to each phase for which the guest sets no timeout, as in Spin.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(600);
 
-trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+
+/// Connects to the first permitted address of a host that accepts.
+async fn connect_tcp(host: &str, port: u16, permits: fn(IpAddr) -> bool) -> Result<TcpStream, Error> {
+    let addresses = tokio::net::lookup_host((host, port)).await;
+    let addresses = addresses.map_err(|e| Error::DnsError { rcode: Some(e.to_string()), info_code: None })?;
+    let addresses: Vec<_> = addresses.filter(|address| permits(address.ip())).collect();
+    if addresses.is_empty() {
+        return Err(Error::DestinationIpProhibited);
+    }
+    let stream = TcpStream::connect(addresses.as_slice()).await.map_err(Error::Connect)?;
+    let _ = stream.set_nodelay(true);
+    Ok(stream)
+}
 
 /// The permission check and the connection both use this, so they cannot disagree about a URI.
 pub struct Endpoint {
@@ -38,15 +53,22 @@ impl Endpoint {
         Ok(Endpoint { scheme, host, port: uri.port_u16().unwrap_or(default_port) })
     }
 
-    async fn connect(&self) -> Result<Box<dyn Stream>, Error> {
-        let addresses = tokio::net::lookup_host((self.host.as_str(), self.port)).await;
-        let addresses = addresses.map_err(|e| Error::DnsError { rcode: Some(e.to_string()), info_code: None })?;
-        let stream = TcpStream::connect(addresses.collect::<Vec<_>>().as_slice()).await.map_err(Error::Connect)?;
-        let _ = stream.set_nodelay(true);
+    pub fn of_url(url: &url::Url) -> Endpoint {
+        Endpoint {
+            scheme: if url.scheme() == "http" { "http" } else { "https" },
+            host: url.host_str().unwrap_or_default().trim_matches(['[', ']']).into(),
+            port: url.port_or_known_default().unwrap_or_default(),
+        }
+    }
+
+    pub async fn connect(
+        &self, permits: fn(IpAddr) -> bool, tls: impl FnOnce() -> Arc<rustls::ClientConfig>,
+    ) -> Result<Box<dyn Stream>, Error> {
+        let stream = connect_tcp(&self.host, self.port, permits).await?;
         if self.scheme == "http" {
             return Ok(Box::new(stream));
         }
-        let connector = tokio_rustls::TlsConnector::from(tls::client_config());
+        let connector = tokio_rustls::TlsConnector::from(tls());
         let handshake = connector.connect(ServerName::try_from(self.host.clone())?, stream).await;
         let report = |e: &std::io::Error| eprintln!("TLS handshake with {}:{} failed: {e}", self.host, self.port);
         Ok(Box::new(handshake.inspect_err(report).map_err(Error::Tls)?))
@@ -75,9 +97,10 @@ pub async fn receive(
 
 /// Returns the response, and the future that transfers the rest of both bodies.
 pub async fn send(
-    endpoint: &Endpoint, mut request: Request<WasiBody>, options: RequestOptions,
+    config: &Config, endpoint: &Endpoint, mut request: Request<WasiBody>, options: RequestOptions,
 ) -> Result<(Response<WasiBody>, Transfer), Error> {
-    let stream = timeout(options.connect_timeout.unwrap_or(DEFAULT_TIMEOUT), endpoint.connect()).await;
+    let connect = endpoint.connect(policy::permits, || policy::tls_config(config, &endpoint.host));
+    let stream = timeout(options.connect_timeout.unwrap_or(DEFAULT_TIMEOUT), connect).await;
     let stream = TokioIo::new(stream.map_err(|_| Error::ConnectionTimeout)??);
     let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
     // Dropping the task's handle closes the connection.

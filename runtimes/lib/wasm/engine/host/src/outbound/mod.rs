@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Outbound HTTP: checks a guest's request, and sends it to the network or to a component of the same application.
-mod client;
+pub mod client;
+pub mod policy;
 
 use crate::ffi::Config;
 use crate::guest::Guest;
 use crate::serve::{Caller, is_chaining_host};
 use crate::snapshots::catch;
+use crate::trace::Span;
 use client::Endpoint;
+use futures::TryFutureExt;
 use http::uri::{Authority, PathAndQuery};
 use http::{Request, Response};
 use std::sync::Arc;
@@ -42,7 +45,13 @@ impl Outbound {
         Ok((client::receive(response, options).await?, Box::new(async { Ok(()) })))
     }
 
-    pub async fn send(self, request: Request<WasiBody>, options: RequestOptions) -> Exchange {
+    /// The span starts at once, because the engine polls the future in a task that lacks the handler's trace context.
+    pub fn send(self, mut request: Request<WasiBody>, options: RequestOptions) -> impl Future<Output = Exchange> {
+        let span = Span::outbound(&mut request);
+        self.route(request, options).inspect_ok(|(response, _)| span.end_with(response.status()))
+    }
+
+    async fn route(self, request: Request<WasiBody>, options: RequestOptions) -> Exchange {
         let endpoint = Endpoint::of(request.uri())?;
         // For a relative URL, Spin's SDKs send an authority such as ":443".
         if endpoint.host.is_empty() || endpoint.host == SELF_HOST {
@@ -61,8 +70,8 @@ impl Outbound {
         if self.config.is_application() && is_chaining_host(&endpoint.host) {
             return self.send_inside(request, options, true).await;
         }
-        let permit = self.permits.acquire_owned().await;
-        let (response, transfer) = client::send(&endpoint, request, options).await?;
+        let permit = (self.permits.acquire_owned().await, policy::request_permit().await);
+        let (response, transfer) = client::send(self.config, &endpoint, request, options).await?;
         let transfer = async move {
             let _held = permit;
             Box::into_pin(transfer).await

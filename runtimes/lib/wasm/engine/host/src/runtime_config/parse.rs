@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Parses runtime-config.toml. This file is pure.
-//!
-//! Errors become events, which more people can read than the Secret. So they name keys and types, but quote no other value.
+use super::node::{Node, with_root};
+use super::{DEFAULT_LABEL, shim};
 use crate::databases::Kind;
+use crate::outbound::policy::{self, ClientTls};
+use crate::remote::llm::Protocol;
+use crate::remote::service::{Address, parse_url};
 use crate::sql;
+use crate::variables::{PREFIX, Source};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use toml::Spanned;
-use toml::de::{DeTable, DeValue};
-use wasmtime::{Error, Result, format_err};
+use wasmtime::{Error, Result};
 
 pub enum Store {
     Local,
@@ -16,97 +18,28 @@ pub enum Store {
     Redis(String),
 }
 
+pub enum Database {
+    File(sql::Options),
+    Remote(Address),
+}
+
+impl Database {
+    pub fn at(path: Option<PathBuf>) -> Database {
+        Database::File(sql::Options { path, allow_attach_file: false })
+    }
+}
+
 #[derive(Default)]
 pub struct Settings {
     pub stores: BTreeMap<String, Store>,
-    pub databases: BTreeMap<String, sql::Options>,
+    pub databases: BTreeMap<String, Database>,
+    pub providers: Vec<Source>,
+    pub llm: Option<(Address, Protocol)>,
+    pub outbound: policy::Settings,
+    pub max_instance_memory: Option<u64>,
+    pub warnings: Vec<Error>,
     pub max_connections: [Option<usize>; 4],
     pub mqtt_payload_bytes: Option<usize>,
-}
-
-fn line_at(text: &str, offset: usize) -> usize {
-    1 + text.bytes().take(offset).filter(|&byte| byte == b'\n').count()
-}
-
-/// A value, with its position for error messages.
-struct Node<'a> {
-    text: &'a str,
-    path: String,
-    value: &'a Spanned<DeValue<'a>>,
-}
-
-impl<'a> Node<'a> {
-    fn error(&self, reason: &str) -> Error {
-        format_err!("line {}: {}: {reason}", line_at(self.text, self.value.span().start), self.path)
-    }
-
-    fn entries(&self) -> Result<Vec<(&'a str, Node<'a>)>> {
-        let table = self.value.get_ref().as_table().ok_or_else(|| self.error("must be a table"))?;
-        let dot = if self.path.is_empty() { "" } else { "." };
-        let entry = |key: &'a str, value| {
-            (key, Node { path: format!("{}{dot}{}", self.path, key.escape_debug()), value, ..*self })
-        };
-        Ok(table.iter().map(|(key, value)| entry(key.get_ref(), value)).collect())
-    }
-
-    fn items(&self) -> Result<Vec<Node<'a>>> {
-        let array = self.value.get_ref().as_array().ok_or_else(|| self.error("must be an array of tables"))?;
-        Ok(array.iter().map(|value| Node { path: self.path.clone(), value, ..*self }).collect())
-    }
-
-    /// Returns the values of these keys, and rejects any other key.
-    fn fields<const N: usize>(&self, keys: [&str; N]) -> Result<[Option<Node<'a>>; N]> {
-        let mut fields = [const { None }; N];
-        for (key, node) in self.entries()? {
-            let index = keys.iter().position(|known| *known == key);
-            let index =
-                index.ok_or_else(|| node.error(&format!("unsupported key (supported: {})", keys.join(", "))))?;
-            fields[index] = Some(node);
-        }
-        Ok(fields)
-    }
-
-    /// Returns the type of a table, which must be a supported one.
-    fn type_among(&self, supported: &[&str]) -> Result<&'a str> {
-        let found = self.entries()?.into_iter().find(|(key, _)| *key == "type");
-        let (_, node) = found.ok_or_else(|| self.error("type is missing"))?;
-        let name = node.string()?;
-        if supported.contains(&name) {
-            return Ok(name);
-        }
-        let shown = if name.bytes().all(|b| b.is_ascii_alphabetic() || b == b'_') { name } else { "..." };
-        Err(node.error(&format!("unsupported type \"{shown}\" (supported: {})", supported.join(", "))))
-    }
-
-    fn string(&self) -> Result<&'a str> {
-        self.value.get_ref().as_str().ok_or_else(|| self.error("must be a string"))
-    }
-
-    fn boolean(&self) -> Result<bool> {
-        self.value.get_ref().as_bool().ok_or_else(|| self.error("must be true or false"))
-    }
-
-    fn count(&self) -> Result<usize> {
-        let number = self.value.get_ref().as_integer().and_then(|n| u16::from_str_radix(n.as_str(), n.radix()).ok());
-        number.filter(|&n| n > 0).map(usize::from).ok_or_else(|| self.error("must be a number from 1 to 65535"))
-    }
-
-    fn file(&self, base: &Path) -> Result<PathBuf> {
-        match self.string()? {
-            "" => Err(self.error("must not be empty")),
-            path => Ok(base.join(path)),
-        }
-    }
-
-    /// Rejects a setting of Spin that this node lacks, unless it is empty.
-    fn unsupported(&self) -> Result<()> {
-        match self.value.get_ref() {
-            DeValue::Array(items) if items.is_empty() => Ok(()),
-            DeValue::String(text) if text.is_empty() => Ok(()),
-            DeValue::Table(_) => self.entries()?.iter().try_for_each(|(_, node)| node.unsupported()),
-            _ => Err(self.error("this setting is not supported")),
-        }
-    }
 }
 
 fn store(node: &Node) -> Result<Store> {
@@ -114,28 +47,122 @@ fn store(node: &Node) -> Result<Store> {
         let [_, url] = node.fields(["type", "url"])?;
         return Ok(Store::Redis(url.ok_or_else(|| node.error("url is missing"))?.string()?.into()));
     }
-    // Spin resolves this path from the directory of the configuration, and all others from the working directory.
+    // Spin resolves this path from the directory of the configuration, while `shim::locate` resolves the others.
     let [_, path] = node.fields(["type", "path"])?;
     path.map_or(Ok(Store::Local), |path| path.file(Path::new("/")).map(Store::File))
 }
 
-fn database(node: &Node, cwd: &Path) -> Result<sql::Options> {
-    node.type_among(&["spin"])?;
+/// A server without authentication needs no token. A token from a Secret often ends with a newline.
+fn address(node: &Node, token: Option<Node>) -> Result<Address> {
+    let url = node.required("url")?;
+    let url = parse_url(url.string()?).map_err(|reason| url.error(reason))?;
+    let text = token.as_ref().map_or(Ok(""), Node::string)?.trim();
+    match token {
+        Some(token) if text.contains(char::is_control) => Err(token.error("must not contain control characters")),
+        _ => Ok(Address { url, token: text.into(), tls: None }),
+    }
+}
+
+fn database(node: &Node) -> Result<Database> {
+    if node.type_among(&["spin", "libsql"])? == "libsql" {
+        let [_, _, token] = node.fields(["type", "url", "token"])?;
+        return address(node, token).map(Database::Remote);
+    }
     let [_, path, attach] = node.fields(["type", "path", "allow_attach_file"])?;
-    Ok(sql::Options {
-        path: path.map(|path| path.file(cwd)).transpose()?,
+    Ok(Database::File(sql::Options {
+        path: path.map(|path| path.file(Path::new(""))).transpose()?,
         allow_attach_file: attach.map_or(Ok(false), |attach| attach.boolean())?,
+    }))
+}
+
+fn provider(node: &Node) -> Result<Source> {
+    Ok(match node.type_among(&["env", "static", "vault"])? {
+        "env" => {
+            let [_, prefix, dotenv] = node.fields(["type", "prefix", "dotenv_path"])?;
+            let dotenv = dotenv.as_ref().map(Node::string).transpose()?.map(PathBuf::from);
+            Source::Env { prefix: prefix.as_ref().map_or(Ok(PREFIX), Node::string)?.into(), dotenv }
+        }
+        "static" => {
+            node.fields(["type", "values"])?;
+            Source::Static(labelled(&node.required("values")?, |value| Ok(value.string()?.into()))?)
+        }
+        _ => {
+            let [_, _, token, _, prefix] = node.fields(["type", "url", "token", "mount", "prefix"])?;
+            let (address, prefix) = (address(node, token)?, prefix.as_ref().map_or(Ok(""), Node::string)?);
+            Source::Vault { address, directory: format!("{}/data/{prefix}", node.required("mount")?.string()?) }
+        }
     })
 }
 
-/// The agent has resolved the variables from the environment. spin-operator names that provider in every file.
-fn check_provider(node: &Node) -> Result<()> {
-    node.type_among(&["env"])?;
-    match node.fields(["type", "prefix"])? {
-        [_, Some(prefix)] if !matches!(prefix.string()?, "SPIN_VARIABLE" | "SPIN_VARIABLE_") => {
-            Err(prefix.error("only the default, SPIN_VARIABLE, is supported"))
+/// The shim also starts with the type "spin", and with unknown keys in this table.
+fn llm(node: &Node, warnings: &mut Vec<Error>) -> Result<Option<(Address, Protocol)>> {
+    if node.unsupported().is_ok() || node.type_among(&["remote_http", "spin"])? == "spin" {
+        return Ok(None);
+    }
+    let (mut token, mut protocol) = (None, Protocol::Spin);
+    for (key, value) in node.entries()? {
+        match key {
+            "type" | "url" => (),
+            "auth_token" => token = Some(value),
+            "api_type" if value.string()? == "default" => (),
+            "api_type" if value.string()? == "open_ai" => protocol = Protocol::OpenAi,
+            "api_type" => return Err(value.error("must be \"default\" or \"open_ai\"")),
+            _ => warnings.push(value.error("this unknown key is ignored")),
         }
-        _ => Ok(()),
+    }
+    let address = address(node, token)?;
+    if !matches!(address.url.path(), "/" | "/v1" | "/v1/") || address.url.query().is_some() {
+        warnings.push(node.required("url")?.error("its path and query are ignored, as in Spin"));
+    }
+    Ok(Some((address, protocol)))
+}
+
+fn client_tls(node: &Node) -> Result<ClientTls> {
+    let [_, _, webpki, platform, roots, chain, key] = node.fields([
+        "component_ids",
+        "hosts",
+        "ca_use_webpki_roots",
+        "ca_use_platform_roots",
+        "ca_roots_file",
+        "client_cert_file",
+        "client_private_key_file",
+    ])?;
+    let [webpki, platform] = [webpki, platform].map(|flag| flag.as_ref().map(Node::boolean).transpose());
+    let default_roots = webpki?.max(platform?).unwrap_or(roots.is_none());
+    let [roots, chain, key] = [roots, chain, key].map(|path| path.map(|path| path.file(Path::new("/"))).transpose());
+    let (chain, key, hosts) = (chain?, key?, node.required("hosts")?.strings()?);
+    if chain.is_some() != key.is_some() {
+        return Err(node.error("client_cert_file and client_private_key_file must be set together"));
+    }
+    if hosts.iter().any(|host| url::Host::parse(host).is_err()) {
+        return Err(node.required("hosts")?.error("must be host names, without a scheme or port"));
+    }
+    let hosts = hosts.iter().map(|host| host.trim_matches(['[', ']']).into()).collect();
+    let components = node.required("component_ids")?.strings()?;
+    Ok(ClientTls { components, hosts, default_roots, roots: roots?, identity: chain.zip(key) })
+}
+
+fn blocked_networks(node: &Node) -> Result<Vec<ipnet::IpNet>> {
+    let ([list], mut blocked) = (node.fields(["block_networks"])?, Vec::new());
+    for entry in list.map_or(Ok(vec![]), |list| list.items())? {
+        let invalid = || entry.error("must list networks in CIDR notation, or \"private\"");
+        blocked.extend(policy::parse_networks(entry.string()?).ok_or_else(invalid)?);
+    }
+    Ok(blocked)
+}
+
+fn max_requests(node: &Node, warnings: &mut Vec<Error>) -> Result<Option<usize>> {
+    let [pooling, max, old_max] = node.fields(["connection_pooling", "max_connections", "max_concurrent_requests"])?;
+    if let Some(pooling) = pooling
+        && pooling.boolean()?
+    {
+        warnings.push(pooling.error("this setting is ignored; each request has its own connection"));
+    }
+    match (max, old_max) {
+        (Some(_), Some(old_max)) => Err(old_max.error("must not be set together with max_connections")),
+        // Spin allows one request more than this setting says.
+        (None, Some(old_max)) => Ok(Some(old_max.number(0, u32::MAX.into())? as usize + 1)),
+        (max, None) => max.map(|max| max.count()).transpose(),
     }
 }
 
@@ -145,12 +172,9 @@ fn max_connections(node: &Node) -> Result<Option<usize>> {
 }
 
 fn outbound_mqtt(node: &Node, settings: &mut Settings) -> Result<()> {
-    let [connections, payload] = node.fields(["max_connections", "max_payload_size_bytes"])?;
-    settings.max_connections[Kind::Mqtt as usize] = connections.map(|max| max.count()).transpose()?;
-    if let Some(max) = payload {
-        let bytes = max.value.get_ref().as_integer().and_then(|n| usize::from_str_radix(n.as_str(), n.radix()).ok());
-        settings.mqtt_payload_bytes = Some(bytes.ok_or_else(|| max.error("must be a number of bytes"))?);
-    }
+    let [max, bytes] = node.fields(["max_connections", "max_payload_size_bytes"])?;
+    settings.max_connections[Kind::Mqtt as usize] = max.map(|max| max.count()).transpose()?;
+    settings.mqtt_payload_bytes = bytes.map(|bytes| bytes.number(0, i64::MAX as u64)).transpose()?.map(|n| n as usize);
     Ok(())
 }
 
@@ -158,35 +182,37 @@ fn labelled<T>(node: &Node, parse: impl Fn(&Node) -> Result<T>) -> Result<BTreeM
     node.entries()?.iter().map(|(label, node)| Ok((label.to_string(), parse(node)?))).collect()
 }
 
-pub fn parse(text: &str, cwd: &Path) -> Result<Settings> {
-    let text = text.trim_start_matches('\u{feff}');
-    let table = DeTable::parse(text).map_err(|e| {
-        format_err!("line {}: invalid TOML: {}", line_at(text, e.span().map_or(0, |span| span.start)), e.message())
-    })?;
-    let root = Spanned::new(table.span(), DeValue::Table(table.into_inner()));
+fn settings(root: Node) -> Result<Settings> {
     let (mut settings, mut state_dir) = (Settings::default(), None);
-    for (key, node) in (Node { text, path: String::new(), value: &root }).entries()? {
+    for (key, node) in root.entries()? {
         match key {
             "key_value_store" => settings.stores = labelled(&node, store)?,
-            "sqlite_database" => settings.databases = labelled(&node, |node| database(node, cwd))?,
-            "config_provider" | "variables_provider" => node.items()?.iter().try_for_each(check_provider)?,
-            "state_dir" => state_dir = Some(node.string()?).filter(|dir| !dir.is_empty()).map(|dir| cwd.join(dir)),
+            "sqlite_database" => settings.databases = labelled(&node, database)?,
+            "config_provider" | "variables_provider" => {
+                settings.providers.extend(node.items()?.iter().map(provider).collect::<Result<Vec<_>>>()?);
+            }
+            "llm_compute" => settings.llm = llm(&node, &mut settings.warnings)?,
+            "state_dir" => state_dir = Some(node.string()?),
+            "max_instance_memory" => settings.max_instance_memory = Some(node.number(1, i64::MAX as u64)?),
+            "client_tls" => settings.outbound.tls = node.items()?.iter().map(client_tls).collect::<Result<_>>()?,
+            "outbound_networking" => settings.outbound.blocked = blocked_networks(&node)?,
+            "outbound_http" => settings.outbound.max_requests = max_requests(&node, &mut settings.warnings)?,
             "outbound_redis" => settings.max_connections[Kind::Redis as usize] = max_connections(&node)?,
             "outbound_mqtt" => outbound_mqtt(&node, &mut settings)?,
             "outbound_pg" => settings.max_connections[Kind::Postgres as usize] = max_connections(&node)?,
             "outbound_mysql" => settings.max_connections[Kind::Mysql as usize] = max_connections(&node)?,
-            "client_tls"
-            | "llm_compute"
-            | "log_dir"
-            | "max_instance_memory"
-            | "outbound_http"
-            | "outbound_networking" => node.unsupported()?,
+            "log_dir" => node.unsupported()?,
             _ => return Err(node.error("unknown key")),
         }
     }
-    let file = |name| state_dir.as_ref().map(|dir| dir.join(name));
-    settings.stores.entry("default".into()).or_insert(file("sqlite_key_value.db").map_or(Store::Local, Store::File));
-    let database = sql::Options { path: file("sqlite_db.db"), allow_attach_file: false };
-    settings.databases.entry("default".into()).or_insert(database);
+    if let Some(directory) = state_dir {
+        let file = |name| (!directory.is_empty()).then(|| Path::new(directory).join(name));
+        settings.stores.entry(DEFAULT_LABEL.into()).or_insert(file(shim::STORE_FILE).map_or(Store::Local, Store::File));
+        settings.databases.entry(DEFAULT_LABEL.into()).or_insert(Database::at(file(shim::DATABASE_FILE)));
+    }
     Ok(settings)
+}
+
+pub fn parse(text: &str) -> Result<Settings> {
+    with_root(text, settings)
 }

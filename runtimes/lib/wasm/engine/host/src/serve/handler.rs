@@ -80,7 +80,7 @@ impl Invocation {
         &self.caller.server.handlers[self.route.component]
     }
 
-    fn config(&self) -> &'static Config {
+    pub fn config(&self) -> &'static Config {
         self.handler().outbound.config
     }
 

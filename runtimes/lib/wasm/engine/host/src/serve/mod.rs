@@ -18,6 +18,7 @@ pub use triggers::enable as enable_triggers;
 
 use crate::ffi::{Config, IDLE, Limits, RouteFn, Socket, Triggers};
 use crate::guest::Loaded;
+use crate::trace::Span;
 use activity::Activity;
 use body::plain;
 use handler::{Handler, Invocation};
@@ -99,11 +100,16 @@ impl Caller {
         let (server, is_probe) = (self.server, self.position.is_probe);
         let active = server.activity.add_request(is_probe);
         let route = server.config.route(server.route, request.uri(), client, chained);
+        let span = Span::inbound(&request, &route.headers, client);
         if let Some((status, text)) = route.static_response {
+            span.end_with(status);
             return crate::spin_http::buffered_response(status, route.headers, text.into());
         }
         let budget = cpu::Budget::new(millis(server.limits.cpu_ms), is_probe);
-        task::respond(Invocation { caller: self, route, client, budget }, request, active).await
+        let invocation = Invocation { caller: self, route, client, budget };
+        let response = task::respond(invocation, request, active, span.context()).await;
+        span.end_with(response.status());
+        response
     }
 
     /// Handles a nested request: for NAME.spin.internal if `chained` is set, and otherwise for the application's

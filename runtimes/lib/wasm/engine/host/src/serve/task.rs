@@ -9,6 +9,7 @@ use super::cpu::Budget;
 use super::handler::{Invocation, Outcome};
 use super::upload::Upload;
 use super::{Caller, millis};
+use crate::trace::{Parent, Span};
 use futures::FutureExt;
 use http::{Request, Response, StatusCode};
 use http_body_util::BodyExt;
@@ -90,7 +91,7 @@ impl Drop for Awaited {
 
 /// Waits for a slot, starts the handler, and returns its response or an error response.
 pub async fn respond(
-    invocation: Invocation, mut request: Request<WasiBody>, active: Arc<Active>,
+    invocation: Invocation, mut request: Request<WasiBody>, active: Arc<Active>, parent: Parent,
 ) -> Response<WasiBody> {
     let (caller, method) = (invocation.caller, request.method().clone());
     let Caller { server, position } = caller;
@@ -113,7 +114,9 @@ pub async fn respond(
     let held = (slot, active.clone(), server.clock.keep_ticking());
     let task = tokio::spawn(async move {
         let (_held, budget) = (held, invocation.budget.clone());
+        let span = Span::component(parent, invocation.config());
         let handler = pin!(invocation.run(request, responder));
+        let handler = pin!(span.run(handler));
         tokio::select! {
             biased;
             result = budget.charge(handler) => result.unwrap_or_else(|e| eprintln!("request failed: {e:?}")),

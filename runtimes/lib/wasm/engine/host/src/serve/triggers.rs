@@ -12,7 +12,8 @@ use super::{Caller, Server, millis};
 use crate::brokers::{Inbox, Message, Subscriber, mqtt, mqtt_subscriber, redis_subscriber};
 use crate::databases::redis::Address;
 use crate::ffi::{Routed, Subscription, Triggers};
-use crate::{command, exports, guest};
+use crate::trace::{self, Span};
+use crate::{command, exports, guest, variables};
 use futures::FutureExt;
 use futures::future::{LocalBoxFuture, join_all};
 use std::net::Ipv4Addr;
@@ -58,7 +59,8 @@ async fn invoke<T>(
         client: (Ipv4Addr::UNSPECIFIED, 0).into(),
         budget: Budget::new(Duration::from_micros(u64::MAX), false),
     };
-    invocation.budget.charge(pin!(async { call(&mut invocation.instantiate(context).await?).await })).await
+    let work = pin!(async { call(&mut invocation.instantiate(context).await?).await });
+    Span::component(trace::current(), invocation.config()).run(invocation.budget.charge(work)).await
 }
 
 /// As in Spin's shim, the application ends with its command, and SIGTERM cancels the command.
@@ -84,10 +86,10 @@ struct Target {
 
 impl Target {
     async fn handle(&self, server: &'static Server, message: &Message) {
-        let Subscription { id, component, .. } = &self.subscription;
+        let Subscription { id, component, topic, mqtt, .. } = &self.subscription;
         let context = guest::process_context(server.handlers[*component].outbound.config);
-        let mut call =
-            pin!(invoke(server, *component, context, async |instance| self.entry.call(instance, message).await));
+        let call = pin!(invoke(server, *component, context, async |instance| self.entry.call(instance, message).await));
+        let mut call = pin!(Span::message(if *mqtt { "mqtt" } else { "redis" }, topic).run(call));
         let patience = millis(server.limits.answer_ms);
         let result = match tokio::time::timeout(patience, &mut call).await {
             Ok(result) => result,
@@ -155,7 +157,11 @@ fn subscriber_for(s: &Subscription) -> Result<Subscriber> {
     Ok(Subscriber::Redis(redis_subscriber::Subscriber { address, channels: [s.topic.clone()].into() }))
 }
 
-fn subscribe(sources: &mut Vec<Source>, server: &Server, all: &Triggers, subscription: Subscription) -> Result<()> {
+fn subscribe(sources: &mut Vec<Source>, server: &Server, all: &Triggers, mut subscription: Subscription) -> Result<()> {
+    let Subscription { address, username, password, topic, .. } = &mut subscription;
+    for template in [address, username, password, topic] {
+        *template = variables::expand_blocking(template)?;
+    }
     let entry = EntryPoint::find(handler(server, subscription.component)?.pre.component(), subscription.mqtt);
     let entry = entry.ok_or_else(|| format_err!("its component exports no handler for this type of trigger"))?;
     let subscriber = subscriber_for(&subscription)?;
