@@ -15,9 +15,10 @@ struct nri_config nri_settings(const struct config *c, bool has_cri_backend)
     const bool owns_machine = !c->guest && !c->virtual_node && !has_cri_backend;
 
     return (struct nri_config){
-        .socket = nri_path(c->nri_socket, owns_machine ? "/var/run/nri/nri.sock" : NULL),
+        .socket = nri_path(c->nri_socket, owns_machine ? NRI_USUAL_DIR "/nri.sock" : NULL),
         .plugin_dir = nri_path(c->nri_plugin_dir, owns_machine ? "/opt/nri/plugins" : NULL),
         .config_dir = c->nri_config_dir,
+        .run_dir = c->run_dir,
         .registration_timeout_ms = c->nri_registration_ms,
         .request_timeout_ms = c->nri_request_ms,
         .policy = { strings_of(c->nri_required_plugins), c->nri_toleration, strings_of(c->nri_rejected_adjustments) },

@@ -42,7 +42,7 @@ struct runtime_stack {
     struct wasm_backend *wasm;     /* likewise */
     struct runtime_backends backends;
     struct rt_runtime *runtime; /* the router, or else the built-in backend */
-    char *layers_dir;
+    char *layers_dir, *run_dir;
 };
 
 static int open_network(struct runtime_stack *s, struct loop *loop, const struct config *config, struct err *err)
@@ -250,6 +250,7 @@ int runtime_stack_open(struct loop *loop, const struct config *config, const str
     AUTO(runtime_stack_close) struct runtime_stack *s = NEW(struct runtime_stack);
 
     s->warn = *warn;
+    s->run_dir = xstrdup(config->run_dir);
     if (selinux_policy_load(err) < 0)
         return err->code;
     if (selinux_policy_lacks_module())
@@ -287,6 +288,7 @@ static void runtime_stack_free(struct runtime_stack *s)
     node_cgroups_free(s->cgroups);
     instance_close(s->instance);
     free(s->layers_dir);
+    free(s->run_dir);
     free(s);
 }
 
@@ -310,6 +312,7 @@ struct runtime_stack *runtime_stack_remove(struct runtime_stack *s)
     if (s->network && rt_network_uninstall(s->network, &err) < 0)
         warn.fn(warn.user, err.msg);
     runtime_stack_close_layers(s); /* This waits for the workers, one of which may still be creating a QoS cgroup. */
+    nri_remove_socket(s->run_dir);
     if (node_cgroups_remove(s->cgroups, &err) < 0)
         warn.fn(warn.user, err.msg);
     runtime_stack_free(s);

@@ -11,8 +11,11 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/presence.h"
+#include "base/str.h"
 #include "base/transient.h"
 #include "nri_private.h"
+
+#define SOCKET_RECORD "%s/nri-socket"
 
 enum { LISTEN_RETRY_MS = 1000 };
 
@@ -56,8 +59,10 @@ static int remove_socket_if_stale(const struct sockaddr_un *address, struct err 
     return errno == ECONNREFUSED ? path_unlink(path, err) : err_errno(err, errno, "connect to %s", path);
 }
 
-static int nri_listener_bind(struct nri_listener *l, const char *path, struct err *err)
+static int nri_listener_bind(struct nri_listener *l, const struct nri_config *config, struct err *err)
 {
+    AUTO(free) char *record = xasprintf(SOCKET_RECORD, config->run_dir);
+    const char *path = config->socket;
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     AUTO(free) char *copy = xstrdup(path);
 
@@ -72,6 +77,8 @@ static int nri_listener_bind(struct nri_listener *l, const char *path, struct er
         return err_errno(err, errno, "lock the directory of %s", path);
     if (remove_socket_if_stale(&address, err) < 0)
         return err->code;
+    (void)unlink(record);
+    (void)!symlink(path, record); /* Without it, a reset only leaves a stale socket. */
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || fchmod(fd, 0600) < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
         listen(fd, LIMIT_NRI_PLUGINS) < 0 || lstat(path, &l->file) < 0)
@@ -87,7 +94,7 @@ static void nri_listener_try(struct loop_timer *timer)
     struct nri_listener *l = &nri->listener;
     struct err err = ERR_INIT;
 
-    if (l->fd >= 0 || nri_listener_bind(l, nri->config.socket, &err) == 0) {
+    if (l->fd >= 0 || nri_listener_bind(l, &nri->config, &err) == 0) {
         if (loop_fd_start(&l->watch, l->fd, LOOP_READ) < 0)
             loop_timer_start(timer, LISTEN_RETRY_MS);
         return;
@@ -120,4 +127,15 @@ void nri_listener_stop(struct nri *nri)
     if (l->fd >= 0 && lstat(nri->config.socket, &st) == 0 && file_is_same(&st, &l->file))
         (void)unlink(nri->config.socket);
     cleanup_close(&l->fd);
+}
+
+void nri_remove_socket(const char *run_dir)
+{
+    AUTO(free) char *record = xasprintf(SOCKET_RECORD, run_dir);
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+
+    if (readlink(record, address.sun_path, sizeof(address.sun_path) - 1) > 0 &&
+        remove_socket_if_stale(&address, NULL) == 0 && str_has_prefix(address.sun_path, NRI_USUAL_DIR "/"))
+        (void)rmdir(NRI_USUAL_DIR);
+    (void)unlink(record);
 }

@@ -4,6 +4,8 @@
 
 #include "nri/merge.h"
 
+#define NRI_USUAL_DIR "/var/run/nri"
+
 struct loop;
 struct nri;
 
@@ -23,6 +25,7 @@ struct nri_config {         /* The strings are borrowed until nri_free(). */
     const char *socket;     /* NULL: plugins cannot connect. */
     const char *plugin_dir; /* NULL: no plugins are launched. */
     const char *config_dir;
+    const char *run_dir; /* A symbolic link in it records the socket's path. */
     int64_t registration_timeout_ms, request_timeout_ms;
     struct nri_policy policy;
     struct nri_host host;
@@ -32,6 +35,8 @@ struct nri_config {         /* The strings are borrowed until nri_free(). */
 struct nri *nri_new(struct loop *loop, const struct nri_config *config);
 /* Runs the loop for pending events and updates, for one request timeout at most. Launched plugins are killed. */
 struct nri *nri_free(struct nri *nri);
+/* Removes the socket that an agent has left behind, unless another runtime serves it now. Blocking. */
+void nri_remove_socket(const char *run_dir);
 
 /* ---- events ---- */
 
