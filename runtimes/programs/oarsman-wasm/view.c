@@ -329,22 +329,25 @@ static bool is_volume(const struct view_mount *m)
     return !m->file && !m->system;
 }
 
-/* The default is the root, as in runwasi. But a guest whose working directory is in a volume keeps its data there,
- * unless a configuration file directly in "/" shows that it expects the root. */
+/* The default is the root, as in runwasi. But a guest whose working directory is in a volume has its data there.
+ * If that is read-only, a configuration file directly in "/" shows that it expects the root. */
 static bool paths_start_at_cwd(const struct view_dirs_input *in)
 {
-    bool in_volume = false;
+    bool in_volume = false, root_file = false;
 
     if (in->paths)
         return str_eq(in->paths, WASM_PATHS_CWD);
     for (size_t i = 0; i < in->mounts_len; i++) {
         const struct view_mount *m = &in->mounts[i];
 
-        if (m->file && m->readonly && !strchr(m->destination + 1, '/'))
-            return false;
-        in_volume |= is_volume(m) && path_is_within(in->cwd, m->destination);
+        root_file |= m->file && m->readonly && !strchr(m->destination + 1, '/');
+        if (!is_volume(m) || !path_is_within(in->cwd, m->destination))
+            continue;
+        if (!m->readonly)
+            return true;
+        in_volume = true;
     }
-    return in_volume;
+    return in_volume && !root_file;
 }
 
 /* Without these links in the root, a guest that creates "data/db" would miss the volume at CWD/data, and lose its data

@@ -79,8 +79,10 @@ class Access(TestCase):
             return 200, b"alone"
         peer = self.peer(alone)
         content = "max_instance_memory = 4_000_000\noutbound_http = { max_connections = 1, connection_pooling = true }"
+        content += "\nlog_dir = '/logs'\noutbound_networking.max_total_connections = 9"
         pod = self.serve(application(peer.url), secrets={CONFIG: content})
-        pod.wait_log("connection_pooling: this setting is ignored")
+        for key in "connection_pooling", "log_dir", "max_total_connections":
+            pod.wait_log(f"{key}: this setting is ignored")
         with ThreadPoolExecutor(4) as pool:
             self.assertEqual(set(pool.map(pod.text, [f"/?get={peer.url}"] * 4)), {"alone"})
         self.assertEqual(len(pod.text("/?respond=200&write=100000&finish")), 100000)

@@ -26,7 +26,7 @@ class Runwasi(TestCase):
     def test_a_working_directory_in_a_volume_receives_relative_paths(self):
         volume = scratch()
         pod = self.start(artifact(guest("obey")), workingDir="/data", args=["write(lit:x)to(file:out)"],
-                         mounts={"/data": volume})
+                         mounts={"/data": volume}, secrets={"/config": ""})
         self.assertEqual((pod.wait_exit(), (volume / "out").read_text()), (0, "x"))
 
     def test_a_handler_listens_at_the_address_in_the_variable(self):

@@ -29,7 +29,6 @@ REFUSED = [
     (f"[llm_compute]\ntype = 'remote_http'\nurl = 'http://a:{PASSWORD}@peer'", "url: must not contain a user"),
     ("[[client_tls]]\nhosts = ['peer']\ncomponent_ids = ['a']\nca_roots_file = 'ca'", 'client_tls: cannot read "/ca"'),
     ("[outbound_networking]\nblock_networks = ['peer']", "block_networks: must list networks"),
-    ("log_dir = '/logs'", "log_dir: this setting is not supported"),
     ("[key_value_stores.default]\ntype = 'spin'", "key_value_stores: unknown key"),
     (STORE.encode("utf-16"), "not UTF-8"),
 ]
@@ -218,6 +217,12 @@ class Migration(ServiceTest):
         volume = with_stores_of_the_shim(scratch())
         for mounts in {"/data": volume, "/app/data": scratch()}, {"/data": scratch(), "/app/data": volume}:
             self.expect("shim", mounts=mounts, workingDir="/app", secrets={CONFIG: "state_dir = 'data'"})
+
+    def test_a_new_store_with_a_relative_path_is_created_in_the_volume(self):
+        volume = scratch()
+        self.serve(application(), mounts={"/data": volume}, workingDir="/data", secrets={CONFIG: "state_dir = 'state'"})
+        self.check("kv1", "default", ("set | new | 1", OK))
+        self.assertEqual([("new",)], query(volume / "state/sqlite_key_value.db", "SELECT key FROM spin_key_value"))
 
     def test_a_damaged_file_stops_the_container(self):
         volume = scratch()

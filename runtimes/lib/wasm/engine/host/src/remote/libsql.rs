@@ -163,7 +163,8 @@ impl Stream {
             self.baton = None;
         }
         // ROLLBACK ends the transaction even if it fails, because nothing can commit a lost stream.
-        if is_rollback && std::mem::take(&mut self.in_transaction) && self.baton.is_none() {
+        let ends_transaction = is_rollback && std::mem::take(&mut self.in_transaction);
+        if ends_transaction && self.baton.is_none() {
             return Ok(Rows::default());
         }
         let mut statement = json!({ "sql": sql, "want_rows": true });
@@ -175,6 +176,9 @@ impl Stream {
         }
         (self.baton, self.last_use) = (baton, Instant::now());
         if let Some(Failure { message, code }) = executed.error {
+            if ends_transaction && !self.in_transaction {
+                return Ok(Rows::default()); // The stream had expired, and its transaction with it.
+            }
             if code.as_deref() == Some("TRANSACTION_TIMEOUT") && !is_rollback {
                 (self.baton, self.in_transaction) = (None, true); // The server has rolled it back.
             }

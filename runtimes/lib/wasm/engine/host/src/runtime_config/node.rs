@@ -95,13 +95,12 @@ impl<'a> Node<'a> {
         }
     }
 
-    /// Rejects a setting of Spin that this node lacks, unless it is empty.
-    pub fn unsupported(&self) -> Result<()> {
+    /// A table is blank if all of its values are.
+    pub fn is_blank(&self) -> bool {
         match self.value.get_ref() {
-            DeValue::Array(items) if items.is_empty() => Ok(()),
-            DeValue::String(text) if text.is_empty() => Ok(()),
-            DeValue::Table(_) => self.entries()?.iter().try_for_each(|(_, node)| node.unsupported()),
-            _ => Err(self.error("this setting is not supported")),
+            DeValue::Array(items) => items.is_empty(),
+            DeValue::String(text) => text.is_empty(),
+            _ => self.entries().is_ok_and(|entries| entries.iter().all(|(_, node)| node.is_blank())),
         }
     }
 }

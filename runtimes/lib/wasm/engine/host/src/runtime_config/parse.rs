@@ -96,7 +96,7 @@ fn provider(node: &Node) -> Result<Source> {
 
 /// The shim also starts with the type "spin", and with unknown keys in this table.
 fn llm(node: &Node, warnings: &mut Vec<Error>) -> Result<Option<(Address, Protocol)>> {
-    if node.unsupported().is_ok() || node.type_among(&["remote_http", "spin"])? == "spin" {
+    if node.is_blank() || node.type_among(&["remote_http", "spin"])? == "spin" {
         return Ok(None);
     }
     let (mut token, mut protocol) = (None, Protocol::Spin);
@@ -142,8 +142,10 @@ fn client_tls(node: &Node) -> Result<ClientTls> {
     Ok(ClientTls { components, hosts, default_roots, roots: roots?, identity: chain.zip(key) })
 }
 
-fn blocked_networks(node: &Node) -> Result<Vec<ipnet::IpNet>> {
-    let ([list], mut blocked) = (node.fields(["block_networks"])?, Vec::new());
+fn blocked_networks(node: &Node, warnings: &mut Vec<Error>) -> Result<Vec<ipnet::IpNet>> {
+    let [list, sockets, total] = node.fields(["block_networks", "max_socket_connections", "max_total_connections"])?;
+    warnings.extend([sockets, total].into_iter().flatten().map(|limit| limit.error("this setting is ignored")));
+    let mut blocked = Vec::new();
     for entry in list.map_or(Ok(vec![]), |list| list.items())? {
         let invalid = || entry.error("must list networks in CIDR notation, or \"private\"");
         blocked.extend(policy::parse_networks(entry.string()?).ok_or_else(invalid)?);
@@ -195,13 +197,14 @@ fn settings(root: Node) -> Result<Settings> {
             "state_dir" => state_dir = Some(node.string()?),
             "max_instance_memory" => settings.max_instance_memory = Some(node.number(1, i64::MAX as u64)?),
             "client_tls" => settings.outbound.tls = node.items()?.iter().map(client_tls).collect::<Result<_>>()?,
-            "outbound_networking" => settings.outbound.blocked = blocked_networks(&node)?,
+            "outbound_networking" => settings.outbound.blocked = blocked_networks(&node, &mut settings.warnings)?,
             "outbound_http" => settings.outbound.max_requests = max_requests(&node, &mut settings.warnings)?,
             "outbound_redis" => settings.max_connections[Kind::Redis as usize] = max_connections(&node)?,
             "outbound_mqtt" => outbound_mqtt(&node, &mut settings)?,
             "outbound_pg" => settings.max_connections[Kind::Postgres as usize] = max_connections(&node)?,
             "outbound_mysql" => settings.max_connections[Kind::Mysql as usize] = max_connections(&node)?,
-            "log_dir" => node.unsupported()?,
+            "log_dir" if node.is_blank() => {}
+            "log_dir" => settings.warnings.push(node.error("this setting is ignored; output goes to the pod's log")),
             _ => return Err(node.error("unknown key")),
         }
     }

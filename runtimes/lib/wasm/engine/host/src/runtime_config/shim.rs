@@ -4,6 +4,7 @@
 //! If a volume also has data in this node's own format, the application has been using that data, so it keeps doing so.
 //! Opening a store creates an empty one, which does not count.
 use crate::{keyvalue, sql};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 pub const STORE_FILE: &str = "sqlite_key_value.db";
@@ -46,10 +47,20 @@ pub fn database() -> Option<PathBuf> {
     find(DATABASE_FILE, sql::DATABASES, has_data)
 }
 
+fn is_in_volume(path: &Path) -> bool {
+    let device = |path: &Path| path.ancestors().find_map(|path| path.metadata().ok()).map(|metadata| metadata.dev());
+    // The state directory is a mount even without a volume.
+    !path.starts_with(STATE_DIR) && device(path) != device(Path::new("/"))
+}
+
+fn has_directory(path: &Path) -> bool {
+    path.parent().is_some_and(Path::is_dir)
+}
+
 /// The shim resolves a relative path from the working directory, and release 0.2.0 from the root. The choice follows
 /// the data, and for a new store the volume.
 pub fn locate(path: &Path, cwd: &Path) -> PathBuf {
     let candidates = [Path::new("/"), cwd].map(|base| base.join(path));
-    let with_directory = || candidates.iter().find(|path| path.parent().is_some_and(Path::is_dir));
-    candidates.iter().find(|path| has_data(path)).or_else(with_directory).unwrap_or(&candidates[0]).clone()
+    let criteria: [fn(&Path) -> bool; 3] = [has_data, is_in_volume, has_directory];
+    criteria.iter().find_map(|holds| candidates.iter().find(|path| holds(path))).unwrap_or(&candidates[0]).clone()
 }
