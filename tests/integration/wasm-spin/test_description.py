@@ -227,7 +227,7 @@ class Errors(TestCase):
     def test_an_event_says_why_an_application_cannot_start(self):
         remote = HEAD + 'trigger.command = [{ component.source = { url = "http://peer/a", digest = "sha256:0" } }]'
         cases = [("a = [", {}, "/spin.toml: line 1"),
-                 (VERSION_1, {}, "set SPIN_VARIABLE_API_KEY"),
+                 (job("code") + "\n[variables]\napi_key.required = true", {}, "set SPIN_VARIABLE_API_KEY"),
                  (remote, {}, "its source is a URL"),
                  (job("absent"), {}, 'component job: the image has no file "absent.wasm"'),
                  (job("code", MOUNTS), {}, 'component job: files "site": the image has no such file'),
