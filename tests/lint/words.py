@@ -42,6 +42,7 @@ def findings_in(path: str, line: str, exempt: Exemptions) -> list[str]:
         return []
     line = IDENTIFIER.sub(lambda name: " " if name[0] in exempt.identifiers else name[0], line)
     line = (GUEST_IN_TESTS if path.startswith("tests/") else GUEST_QUOTED).sub(" ", line)
+    line = line.replace("update-ldcache, --folder", " ")  # This option is NVIDIA's.
     prose = re.sub(r"_|(?<=[a-z])(?=[A-Z])", " ", line).lower()
     return [f'instead of "{found[0]}", write: {better}'
             for pattern, better in BANNED.items() if (found := re.search(rf"\b{pattern}\b", prose))]
