@@ -317,6 +317,7 @@ void gvisor_abandon_kills(struct rt_container_manager *s);
 int gvisor_remove_state(const struct container *c, struct err *err); /* for any container. Blocking. */
 /* Confines the sandbox to the union of its containers' cpusets, and calls next(). An error is left in o. */
 void gvisor_pin(struct rt_operation *o, rt_operation_fn next);
+void gvisor_release_cpus(struct container *c);             /* for any container that has exited */
 void gvisor_report_ignored(struct container_operation *o); /* during a creation, once pod_limits is set */
 struct rt_container_usage gvisor_usage(struct rt_containers *cs, const char *id);
 

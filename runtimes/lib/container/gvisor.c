@@ -20,6 +20,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
@@ -110,6 +111,29 @@ void gvisor_pin(struct rt_operation *o, rt_operation_fn next)
     container_of(o, struct container_operation, op)->resources = (struct rt_resources){ .cpuset_cpus = NULL };
     o->next = next;
     gvisor_pin_reconcile(o);
+}
+
+static void gvisor_repin_run(struct rt_operation *o)
+{
+    if (o->object)
+        gvisor_pin(o, rt_operation_end);
+    else
+        rt_operation_end(o);
+}
+
+static void gvisor_repin_done(void *user, const struct err *err, const void *result)
+{
+    (void)user;
+    (void)result;
+    if (err && err->code < 0 && err->code != -ENOENT) /* The sandbox may have ended too. */
+        log_warn("container", "cannot narrow the CPUs of a gVisor pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
+}
+
+void gvisor_release_cpus(struct container *c)
+{
+    if (c->record.resources.cpuset_cpus && container_is_in_gvisor(c) && !c->s->objects.observed)
+        (void)rt_operation_start(&c->s->objects, c->record.id, &(struct rt_call){ .done = gvisor_repin_done },
+                                 gvisor_repin_run);
 }
 
 /* ---- start ---- */

@@ -352,6 +352,7 @@ static void exits_ended(struct container *c, bool quiet)
     container_update_sandbox(c);
     container_notify_plugins(c, NRI_STOP_CONTAINER);
     if (!quiet) {
+        gvisor_release_cpus(c);
         rt_sandboxes_wake(c->s->sandboxes, c->record.sandbox_id);
         if (c->oom_killed)
             exits_report(c, RT_EVENT_CONTAINER_OOM, NULL);

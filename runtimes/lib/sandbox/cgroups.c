@@ -82,10 +82,13 @@ void sandbox_adopt_cgroup(const struct sandbox *b)
 static void update_pod_run(struct rt_operation *op)
 {
     const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
+    const struct sandbox *b = op->object;
 
     effect("update pod group");
     if (rt_sandbox_limits_restore(&o->limits, &op->err) == 0)
         (void)rt_cgroup_update(o->limits.cgroups, o->limits.pod.path, &o->resources, &op->err);
+    if (op->err.code == 0 && b->record.is_gvisor)
+        (void)sandbox_forbid_gvisor_swap(b, o->resources.memory_bytes, &op->err);
 }
 
 static void update_pod_done(struct rt_operation *op)

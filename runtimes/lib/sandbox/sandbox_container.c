@@ -139,12 +139,11 @@ static void sandbox_container_write_bundle(struct rt_operation *o)
 
 /* ---- start ---- */
 
-/* Swap is otherwise limited in the cgroups of containers. */
-static int forbid_gvisor_swap(const struct sandbox *b, struct err *err)
+int sandbox_forbid_gvisor_swap(const struct sandbox *b, int64_t pod_memory_bytes, struct err *err)
 {
     AUTO(free) char *cgroup = rt_sandbox_gvisor_cgroup(b->s->cgroups, &b->place);
     const bool is_pod_cgroup = str_eq(cgroup, b->record.cgroup_parent);
-    const struct rt_resources limits = { .memory_bytes = is_pod_cgroup ? b->record.resources.memory_bytes : 0 };
+    const struct rt_resources limits = { .memory_bytes = is_pod_cgroup ? pod_memory_bytes : 0 };
 
     if (rt_cgroup_check(b->s->cgroups, cgroup, NULL) == -ENOENT) /* runsc has the flag --ignore-cgroups. */
         return 0;
@@ -175,7 +174,8 @@ static void sandbox_container_complete(struct rt_operation *op)
     AUTO(free) char *path = xasprintf("%s/pidfile", b->object.dir);
     AUTO(buf_done) struct buf text = BUF_INIT(32);
 
-    if (file_read(AT_FDCWD, path, &text, &op->err) < 0 || (b->record.is_gvisor && forbid_gvisor_swap(b, &op->err) < 0))
+    if (file_read(AT_FDCWD, path, &text, &op->err) < 0 ||
+        (b->record.is_gvisor && sandbox_forbid_gvisor_swap(b, b->record.resources.memory_bytes, &op->err) < 0))
         return;
     int r = str_to_i64(buf_str(&text), 2, INT32_MAX, &o->pause.pid);
     if (r == 0)

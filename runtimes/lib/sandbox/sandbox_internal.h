@@ -174,6 +174,8 @@ void sandbox_container_start(struct rt_operation *o, rt_operation_fn next);
 int sandbox_container_remove(const struct sandbox *b, struct err *err); /* Blocking. */
 /* The part of that which needs no record. */
 int sandbox_container_remove_files(const struct sandboxes *s, const char *id, struct err *err);
+/* Swap is otherwise limited in the cgroups of containers. Blocking. */
+int sandbox_forbid_gvisor_swap(const struct sandbox *b, int64_t pod_memory_bytes, struct err *err);
 
 /* ---- cgroups.c ---- */
 bool sandbox_has_cgroup(const struct sandbox *b); /* b may be NULL. */
