@@ -17,6 +17,7 @@ struct nri_config nri_settings(const struct config *c, bool has_cri_backend)
     return (struct nri_config){
         .socket = nri_path(c->nri_socket, owns_machine ? NRI_USUAL_DIR "/nri.sock" : NULL),
         .plugin_dir = nri_path(c->nri_plugin_dir, owns_machine ? "/opt/nri/plugins" : NULL),
+        .plugin_dir_is_default = str_empty(c->nri_plugin_dir),
         .config_dir = c->nri_config_dir,
         .run_dir = c->run_dir,
         .registration_timeout_ms = c->nri_registration_ms,

@@ -294,7 +294,7 @@ static struct rt_op *cri_op_remove_sandbox(struct rt_sandboxes *sandboxes, const
 
 /* ---- Resources ---- */
 
-/* The request only informs the runtime and its NRI plugins. As with the kubelet, its failure is ignored. */
+/* The request only informs the runtime and its NRI plugins. The cgroup has changed, so its failure is ignored. */
 static void resize_sandbox_on_response(struct cri_task *t, const void *response)
 {
     (void)response;

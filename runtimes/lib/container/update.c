@@ -103,8 +103,12 @@ static void container_update_run(struct rt_operation *op)
 
     if (container_is_in_gvisor(op->object)) /* Only the pod's cgroup has limits. */
         return;
-    if (plan_limit_change(op->object, &o->nri.overrides, op->arena, &change, &op->err) == 0)
-        (void)write_limit_change(op->object, &change, &op->err);
+    if (plan_limit_change(op->object, &o->nri.overrides, op->arena, &change, &op->err) < 0)
+        return;
+    /* Rewriting the memory limit briefly forbids swap, which cgroup v1 refuses while the container uses some. */
+    if (o->nri.update && !o->nri.update->memory.limit)
+        change.limits.memory_bytes = 0;
+    (void)write_limit_change(op->object, &change, &op->err);
 }
 
 /* ---- on the loop ---- */

@@ -99,6 +99,7 @@ static void nri_listener_try(struct loop_timer *timer)
             loop_timer_start(timer, LISTEN_RETRY_MS);
         return;
     }
+    l->is_taken = err.code == -EADDRINUSE;
     if (log_is_news(clock_boot_ms(), "nri %s", err.msg))
         log_warn(LOG_MODULE, "plugins cannot connect", "error=" LOG_Q, LOG_QUOTE(err.msg));
     if (err.code == -EAGAIN || errno_is_transient(err.code))

@@ -13,8 +13,10 @@ struct nri *nri_new(struct loop *loop, const struct nri_config *config)
     list_init(&nri->plugins);
     list_init(&nri->programs);
     list_init(&nri->batches);
-    nri_programs_start(nri);
     nri_listener_start(nri);
+    if (nri->listener.is_taken && config->plugin_dir_is_default)
+        nri->config.plugin_dir = NULL;
+    nri_programs_start(nri);
     return nri;
 }
 

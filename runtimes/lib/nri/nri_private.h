@@ -18,6 +18,7 @@ enum {
 
 struct nri_listener {
     int fd;
+    bool is_taken;    /* Another runtime serves the socket. */
     struct stat file; /* It identifies the socket, which another runtime may replace. */
     struct loop_fd watch;
     struct loop_timer retry;

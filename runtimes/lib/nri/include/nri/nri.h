@@ -21,9 +21,10 @@ struct nri_host {
     void (*evict)(void *user, const char *id, const struct rt_call *call);
 };
 
-struct nri_config {         /* The strings are borrowed until nri_free(). */
-    const char *socket;     /* NULL: plugins cannot connect. */
-    const char *plugin_dir; /* NULL: no plugins are launched. */
+struct nri_config {             /* The strings are borrowed until nri_free(). */
+    const char *socket;         /* NULL: plugins cannot connect. */
+    const char *plugin_dir;     /* NULL: no plugins are launched. */
+    bool plugin_dir_is_default; /* Its plugins then belong to the runtime that serves the socket. */
     const char *config_dir;
     const char *run_dir; /* A symbolic link in it records the socket's path. */
     int64_t registration_timeout_ms, request_timeout_ms;
