@@ -631,7 +631,7 @@ static void start_run(struct rt_operation *o)
     } else if (c->record.started_wall_ns) {
         rt_operation_end(o);
     } else {
-        container_await_plugins(o, NRI_START_CONTAINER, start_after_plugins);
+        container_announce_start(o, start_after_plugins);
     }
 }
 

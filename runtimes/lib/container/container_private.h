@@ -225,7 +225,7 @@ int container_read_spec(const struct container *c, struct arena *a, struct json_
 int container_fill_event(const struct container *c, struct nri_event *e, struct err *err);
 void container_notify_plugins(struct container *c, enum nri_event_type type); /* A stop is sent once. */
 /* These call next() with the result in the operation's err, and do so at once if there are no plugins. */
-void container_await_plugins(struct rt_operation *o, enum nri_event_type type, rt_operation_fn next);
+void container_announce_start(struct rt_operation *o, rt_operation_fn next);
 void container_announce_removal(struct container_operation *o, rt_operation_fn next);
 void container_adjust(struct container_operation *o, rt_operation_fn next);
 

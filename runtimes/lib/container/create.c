@@ -161,7 +161,8 @@ static void create_on_supervisor(struct supervisor_launch *l, const struct super
         if (!result->in_cgroup)
             container_move_supervisor(c);
     }
-    container_await_plugins(&o->op, NRI_POST_CREATE_CONTAINER, container_kind.view);
+    container_notify_plugins(c, NRI_POST_CREATE_CONTAINER);
+    container_kind.view(&o->op);
 }
 
 static void create_launch(struct container_operation *o)

@@ -139,14 +139,16 @@ static void container_on_plugins_done(void *user, const struct err *err, const s
     o->nri.next(&o->op);
 }
 
-void container_await_plugins(struct rt_operation *op, enum nri_event_type type, rt_operation_fn next)
+/* The event waits behind PostCreateContainer, so the program runs only after the plugins have handled both. */
+void container_announce_start(struct rt_operation *op, rt_operation_fn next)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
     const struct container *c = op->object;
 
     o->nri.next = next;
-    if (c->nri_phase == NRI_ANNOUNCED && nri_wants(c->s->nri, type))
-        container_send_event(c, type, container_on_plugins_done, o);
+    if (c->nri_phase == NRI_ANNOUNCED &&
+        (nri_wants(c->s->nri, NRI_POST_CREATE_CONTAINER) || nri_wants(c->s->nri, NRI_START_CONTAINER)))
+        container_send_event(c, NRI_START_CONTAINER, container_on_plugins_done, o);
     else
         next(op);
 }
