@@ -33,6 +33,7 @@ var (
 	index    = flag.String("index", "", "the plugin's index, if it connects by itself")
 	socket   = flag.String("socket", "", "the runtime's socket")
 	logPath  = flag.String("log", "", "the log; SIGUSR1 sends the UpdateContainers request in the file LOG.update")
+	events   = flag.String("events", "", "subscribe only to these events")
 	validate = flag.Bool("validate", false, "subscribe to validation")
 	legacy   = flag.Bool("legacy", false, "accept notifications only through StateChange, as older plugins do")
 
@@ -72,6 +73,9 @@ func (plugin) CreateContainer(_ ctx, p pod, c container) (*api.ContainerAdjustme
 func (plugin) Configure(_ ctx, config, _, _ string) (api.EventMask, error) {
 	if config != "" {
 		*logPath = strings.TrimSpace(config)
+	}
+	if *events != "" {
+		return api.ParseEventMask(*events)
 	}
 	return 0, nil
 }
