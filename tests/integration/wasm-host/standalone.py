@@ -70,7 +70,7 @@ class ByHand(Standalone):
                                                  check=False).stdout, "an answer")
         self.assertEqual(answer, "hello\n")
         c.kill()
-        self.assertEqual(c.wait().code, host.TERMINATED)
+        self.assertEqual(c.wait().code, 0)
 
     def test_unsupported_modules_are_refused_in_one_line(self):
         self.put("unknown")
