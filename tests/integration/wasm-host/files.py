@@ -170,8 +170,8 @@ class WorkingDirectory(Case):
                              cwd="/app/", mounts=[bind(data, "/app/data"), bind(other, "/app/tmp")])
         self.assertEqual((end.code, sorted(os.listdir(data)), os.listdir(other)), (0, ["one", "two"], []), end)
 
-    def test_a_file_that_is_mounted_in_the_root_is_reachable_from_a_volume(self):
-        mounts = [bind(self.folder("data"), "/data"), bind(write(f"{self.dir}/key", "value"), "/config.toml", "ro")]
+    def test_a_file_that_is_mounted_in_the_root_is_reachable_from_a_read_only_volume(self):
+        mounts = [bind(self.folder("data"), "/data", "ro"), bind(write(f"{self.dir}/key", "value"), "/config.toml", "ro")]
         self.assertEqual(self.run_guest("cwd", "/config.toml", cwd="/data", mounts=mounts).out, "value")
 
     def test_relative_and_absolute_names_from_it(self):
