@@ -247,13 +247,20 @@ static bool comes_again_anyhow(const struct k8s_pod *pod, const struct container
            (!container_is_done(pod, c, rec) && !container_restarts(pod, c, rec->current->exit_code));
 }
 
+/* Returns true if a completed init container must run again, as in a new sandbox, and cannot be pulled or created. */
+static bool rerun_fails(const struct container_ref *c, const struct container_record *rec)
+{
+    return c->kind == CONTAINER_INIT && container_is_ready(c, rec) && !rec->live.end_is_final &&
+           (rec->live.pull.reason || rec->live.create.reason);
+}
+
 /* The state of one that does not run. Returns the run that is shown as its last. */
 static const struct rt_container *idle_state(const struct container_status_in *in, const struct container_ref *c,
                                              const struct container_record *rec, struct k8s_container_status *s)
 {
     const struct rt_container *i = rec->current, *last = rec->previous;
     struct waiting w = { NULL, NULL };
-    if (i->state == RT_CONTAINER_EXITED && !in->over && !container_is_done(in->pod, c, rec) &&
+    if (i->state == RT_CONTAINER_EXITED && !in->over && (!container_is_done(in->pod, c, rec) || rerun_fails(c, rec)) &&
         in->r->stop == STOP_NONE && find_wait(in, c, rec, &w)) {
         last = i;
         state_waiting(in, w, &s->state);

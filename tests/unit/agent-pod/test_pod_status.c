@@ -238,6 +238,24 @@ FACT(the_status_keeps_the_class_that_the_server_has_stored)
     scene_tells(0, "'qosClass':'Burstable'");
 }
 
+FACT(a_completed_init_container_shows_why_it_cannot_run_again)
+{
+    static const struct {
+        const char *pod, *status;
+    } reruns[] = {
+        { RERUN("Always"), "'waiting':{'reason':'ErrImagePull' & 'lastState':{'terminated':{'exitCode':0" },
+        { RERUN("OnFailure"), "'state':{'terminated':{'exitCode':0" }, /* The API server accepts no other state. */
+    };
+    struct now now = fixture_now(2000);
+
+    for (size_t i = 0; i < ARRAY_LEN(reruns); i++) {
+        scene_use("{%s}", reruns[i].pod);
+        scene_see("s0 i=exit", 2000);
+        backoff_fail(&scene.record->containers[0].live.pull, BACKOFF_PULL, &fixture_policy, &now, "ErrImagePull", "no");
+        scene_tells(2000, reruns[i].status);
+    }
+}
+
 FACT(a_container_waits_with_the_first_reason_that_holds)
 {
     struct now now = fixture_now(0);

@@ -58,7 +58,7 @@ enum nri_event_type { /* with NRI's numbers */
                       NRI_VALIDATE,
 };
 
-/* What plugins have been told about a sandbox or container, or would have been if there were any. */
+/* The events of a sandbox or container that were sent to plugins, or would have been if there were any. */
 enum nri_phase { NRI_UNANNOUNCED, NRI_ANNOUNCED, NRI_STOPPED };
 
 /* err is set if a plugin has refused a creation, a start or an update. Other errors are only logged. The
