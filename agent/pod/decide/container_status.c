@@ -250,8 +250,12 @@ static bool comes_again_anyhow(const struct k8s_pod *pod, const struct container
 /* Returns true if a completed init container must run again, as in a new sandbox, and cannot be pulled or created. */
 static bool rerun_fails(const struct container_ref *c, const struct container_record *rec)
 {
-    return c->kind == CONTAINER_INIT && container_is_ready(c, rec) && !rec->live.end_is_final &&
-           (rec->live.pull.reason || rec->live.create.reason);
+    const char *create = rec->live.create.reason;
+
+    if (c->kind != CONTAINER_INIT || !container_is_ready(c, rec) || rec->live.end_is_final)
+        return false;
+    /* An error of the start belongs to the completed run: a runtime can start a container after the call timed out. */
+    return rec->live.pull.reason || (create && !str_eq(create, word_reason(WORD_RUN_ERROR)));
 }
 
 /* The state of one that does not run. Returns the run that is shown as its last. */

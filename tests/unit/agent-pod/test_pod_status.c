@@ -256,6 +256,17 @@ FACT(a_completed_init_container_shows_why_it_cannot_run_again)
     }
 }
 
+FACT(an_init_container_completes_although_its_start_has_timed_out)
+{
+    struct now now = fixture_now(2000);
+
+    scene_use("{%s}", RERUN("Always"));
+    scene_see("s0 i=exit a=run", 2000);
+    backoff_fail(&scene.record->containers[0].live.create, BACKOFF_STEP, &fixture_policy, &now, "RunContainerError",
+                 "");
+    scene_tells(2000, "'state':{'terminated':{'exitCode':0");
+}
+
 FACT(a_container_waits_with_the_first_reason_that_holds)
 {
     struct now now = fixture_now(0);
