@@ -15,15 +15,15 @@
 #include "cri_api/lifecycle.h"
 #include "cri_private.h"
 
-enum { EXIT_CHECK_MS = 50 };
+enum { EXIT_CHECK_MS = 50, WAKE_RETRY_MS = 50 };
 
 struct cri_stop {
     struct cri *cri;
     struct grpc_call *call;
     char *id;
-    int pidfd;
+    int pidfd, hold_fd;
     struct loop_fd exit;
-    struct loop_timer kill, check;
+    struct loop_timer wake, kill, check;
 };
 
 /* The method is idempotent, so a container that has gone is no error. */
@@ -34,9 +34,11 @@ static void cri_stop_end(struct cri_stop *s, const struct err *err)
     else
         grpc_respond(s->call, &(struct protobuf_nothing){ .unused = false });
     loop_fd_stop(&s->exit);
+    loop_timer_stop(&s->wake);
     loop_timer_stop(&s->kill);
     loop_timer_stop(&s->check);
     cleanup_close(&s->pidfd);
+    cleanup_close(&s->hold_fd);
     free(s->id);
     free(s);
 }
@@ -70,6 +72,16 @@ static void cri_stop_signal(struct cri_stop *s, int signum)
         cri_stop_fail(s, errno);
 }
 
+/* A signal stays pending while the pod sleeps, so the pod is held awake until the call ends. */
+static void cri_stop_on_wake(struct loop_timer *t)
+{
+    struct cri_stop *s = container_of(t, struct cri_stop, wake);
+    const struct rt_container *x = cri_stop_find(s);
+
+    if (x && !rt_sandboxes_hold_awake(s->cri->sandboxes, x->sandbox_id, &s->hold_fd))
+        loop_timer_start(t, WAKE_RETRY_MS);
+}
+
 static void cri_stop_on_timeout(struct loop_timer *t)
 {
     cri_stop_signal(container_of(t, struct cri_stop, kill), SIGKILL);
@@ -98,8 +110,9 @@ void cri_stop_container(void *user, struct grpc_call *call, const void *request)
     const struct cri_stop_container_request *q = request;
     struct cri_stop *s = NEW(struct cri_stop);
 
-    *s = (struct cri_stop){ .cri = user, .call = call, .id = xstrdup(q->container_id), .pidfd = -1 };
+    *s = (struct cri_stop){ .cri = user, .call = call, .id = xstrdup(q->container_id), .pidfd = -1, .hold_fd = -1 };
     loop_fd_init(&s->exit, s->cri->loop, "cri stop", cri_stop_on_exit);
+    loop_timer_init(&s->wake, s->cri->loop, "cri stop", cri_stop_on_wake);
     loop_timer_init(&s->kill, s->cri->loop, "cri stop", cri_stop_on_timeout);
     loop_timer_init(&s->check, s->cri->loop, "cri stop", cri_stop_on_check);
     grpc_call_on_cancel(call, cri_stop_on_cancel, s);
@@ -121,6 +134,7 @@ void cri_stop_container(void *user, struct grpc_call *call, const void *request)
     x = cri_stop_find(s); /* A second check guards against the reuse of the pid. */
     if (!x)
         return;
+    loop_timer_start(&s->wake, 0);
     if (q->timeout > 0 && q->timeout < INT32_MAX)
         loop_timer_start(&s->kill, q->timeout * 1000);
     int signum = SIGTERM;
