@@ -235,7 +235,7 @@ int rt_objects_reload(struct rt_objects *all, struct err *err)
 
 struct strays {
     const char *dir;
-    const char *cgroup_name; /* "/ID"; NULL: only the arguments count */
+    const char *id; /* It is in the cgroup's name, which is ID or crio-ID.scope. NULL: only the arguments count. */
     struct err *err;
 };
 
@@ -247,8 +247,7 @@ static int check_stray(pid_t pid, const struct strays *strays)
     int r = 0;
 
     (void)snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)pid);
-    if (strays->cgroup_name && (r = file_read(AT_FDCWD, path, &text, NULL)) == 0 &&
-        strstr(buf_str(&text), strays->cgroup_name))
+    if (strays->id && (r = file_read(AT_FDCWD, path, &text, NULL)) == 0 && strstr(buf_str(&text), strays->id))
         return 0;
     buf_clear(&text);
     (void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
@@ -289,8 +288,7 @@ void rt_object_kill_strays(struct rt_operation *o)
  * would otherwise run beside their replacement. Files that cannot be removed stay until the next start. */
 static int object_clean(struct rt_objects *all, const char *id, const char *dir, struct err *err)
 {
-    AUTO(free) char *cgroup_name = xasprintf("/%s", id);
-    struct strays strays = { .dir = dir, .cgroup_name = cgroup_name, .err = err };
+    struct strays strays = { .dir = dir, .id = id, .err = err };
 
     /* A shorter name could match the cgroup of another program. */
     if (strlen(id) == 2 * ID_BYTES && path_each("/proc", kill_if_stray, &strays, err) < 0)
