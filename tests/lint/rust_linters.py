@@ -37,13 +37,13 @@ def clippy(name: str) -> None:
 
     "cargo clippy" would check all dependencies again, which takes minutes. This way reuses their compiled libraries.
     """
-    target, profile = CACHE / "wasm-engine" / "target", "release"
+    target, profile = CACHE / "wasm-engine" / "target", {"compiler": "release", "host": "small"}[name]
+    if os.environ.get("OARSMAN_ENGINE_UNOPTIMIZED"):
+        profile = "unoptimized"
     environment = {"CARGO_TARGET_DIR": str(target), "OARSMAN_HEADERS": str(target / f"headers-{name}"),
-                   "RUSTC_WORKSPACE_WRAPPER": os.path.abspath(WRAPPER)}
-    if name == "host":
-        environment["RUSTFLAGS"] = f'{os.environ.get("RUSTFLAGS", "")} --cfg getrandom_backend="linux_raw"'.lstrip()
-        environment["LIBSQLITE3_FLAGS"] = "-DSQLITE_OMIT_LOAD_EXTENSION"
-        profile = "unoptimized" if os.environ.get("OARSMAN_ENGINE_UNOPTIMIZED") else "small"
+                   "RUSTC_WORKSPACE_WRAPPER": os.path.abspath(WRAPPER),
+                   "RUSTFLAGS": f'{os.environ.get("RUSTFLAGS", "")} --cfg getrandom_backend="linux_raw"'.lstrip(),
+                   "LIBSQLITE3_FLAGS": "-DSQLITE_OMIT_LOAD_EXTENSION"}
     with locked(CACHE / "wasm-engine" / "lock"):
         run_command(["cargo", "build", "--quiet", "--manifest-path", f"{ENGINE}/Cargo.toml", "--locked",
                      "--profile", profile, "-p", f"oarsman-wasm-engine-{name}"],
