@@ -93,9 +93,10 @@ boot_machine() {
 
 # The machine sees the cluster's files and the programs at their usual paths. What needs a real file system is on its disk.
 print_fstab() {
-	local path
+	local path programs=()
+	[[ ! -e ${OARSMAN-} ]] || programs=("$OARSMAN/..") # A kubelet's node needs no build.
 	realpath -m -- "$systemd_tests/../.." "${OARSMAN_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/oarsman}" \
-		${OARSMAN:+"$OARSMAN/.."} | sort -u | sed 's/.*/none & hostfs ro,hostfs=&,X-mount.mkdir/'
+		"${programs[@]}" | sort -u | sed 's/.*/none & hostfs ro,hostfs=&,X-mount.mkdir/'
 	path=${OARSMAN_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/oarsman}
 	[[ ! -L $path ]] || echo "$(realpath -- "$path") $path none bind,X-mount.mkdir"
 	echo "none $cluster hostfs hostfs=$cluster,X-mount.mkdir"
