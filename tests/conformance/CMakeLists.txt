@@ -11,7 +11,7 @@ foreach(suite network-policies volumes node containerd systemd drivers virtual-n
   conformance_test(${suite} ${suite})
 endforeach()
 set_tests_properties(conformance_quick PROPERTIES TIMEOUT 900)
-set_tests_properties(conformance_all conformance_virtual-node PROPERTIES TIMEOUT 10800)
+set_tests_properties(conformance_all conformance_systemd conformance_virtual-node PROPERTIES TIMEOUT 10800)
 
 add_test(NAME test_conformance_results COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test-results)
 set_tests_properties(test_conformance_results PROPERTIES LABELS unit)
