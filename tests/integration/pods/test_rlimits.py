@@ -23,13 +23,13 @@ class Rlimits(PlayCase):
     def limits_of(self, name, names):
         return parse(pathlib.Path(f"/proc/{self.started(name)['pid']}/limits").read_text(), names)
 
-    def check_handler(self, *flags, **spec):
+    def check_handler(self, *flags, in_exec=ANNOTATED, **spec):
         containers = container("sleep 600"), container("sleep 600", "other")
         self.play(pod("p", *containers, annotations=ANNOTATION, **spec), flags=DEFAULTS + flags)
         self.assertEqual(self.limits_of("c", ANNOTATED), ANNOTATED)
         self.assertEqual(self.limits_of("other", ["open files"]), {"open files": ("2000", "5000")})
         command = self.cli("exec", "-c", "c", "p", "--", "cat", "/proc/self/limits")
-        self.assertEqual(parse(subprocess.check_output(command, text=True), ANNOTATED), ANNOTATED)
+        self.assertEqual(parse(subprocess.check_output(command, text=True), in_exec), in_exec)
 
     def test_launcher(self):
         self.check_handler()
@@ -38,7 +38,11 @@ class Rlimits(PlayCase):
         self.check_handler("--runtime=crun")
 
     def test_runc(self):
-        self.check_handler("--runtime=runc")
+        version = re.search(r"(\d+)\.(\d+)\.(\d+)", subprocess.check_output(["runc", "--version"], text=True))
+        limits = dict(ANNOTATED)
+        if tuple(map(int, version.groups())) < (1, 1, 13):
+            del limits["open files"]  # Its Go runtime raises this limit of an exec, in a race with runc's own call.
+        self.check_handler("--runtime=runc", in_exec=limits)
 
     @unittest.skipUnless(HAS_WASM, "this build has no oarsman-wasm")
     def test_wasm(self):
