@@ -62,23 +62,17 @@ set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-http cluster_wa
 set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-formats cluster_wasm-mixed cluster_wasm-http cluster_wasm-sdks
   cluster_wasm-attack cluster_wasm-pinning cluster_wasm-workloads PROPERTIES RESOURCE_LOCK compiler) # some count the machine's compilations
 
-# crash_test(NAME SAMPLE-STEP OPTION...): a sweep over all effects, and a sample of it.
-function(crash_test name step)
-  set(crash ${CMAKE_CURRENT_SOURCE_DIR}/crash/crash ${ARGN})
-  add_test(NAME cluster_${name} COMMAND ${crash})
-  add_test(NAME cluster_${name}_sample COMMAND ${crash} --step ${step} --doubles 2 --kills 2)
-  set_tests_properties(cluster_${name} cluster_${name}_sample PROPERTIES LABELS cluster TIMEOUT 3000 SKIP_RETURN_CODE 77
-    RUN_SERIAL ON # they look for what is left on the whole machine
+function(crash_test name) # crash_test(NAME OPTION...)
+  add_test(NAME cluster_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash/crash ${ARGN})
+  set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 3000 SKIP_RETURN_CODE 77
     ENVIRONMENT OARSMAN_CRASH=${CMAKE_BINARY_DIR}-crash/bin/oarsman)
-  set_tests_properties(cluster_${name}_sample PROPERTIES TIMEOUT 600)
 endfunction()
-crash_test(crash 20)
-crash_test(crash-wasm 40 --wasm)
-crash_test(crash-oci 40 --oci)
-crash_test(crash-containerd 20 --containerd)
-crash_test(crash-drivers 30 --drivers)
-crash_test(crash-users 40 --users)
-crash_test(crash-gvisor 40 --gvisor)
-crash_test(crash-shared 40 --shared)
-crash_test(crash-layers-loop 40 --layers erofs-loop)
-crash_test(crash-layers-directory 40 --layers directory)
+crash_test(crash)
+foreach(variant wasm oci containerd drivers users gvisor shared)
+  crash_test(crash-${variant} --${variant})
+endforeach()
+crash_test(crash-layers-loop --layers erofs-loop)
+crash_test(crash-layers-directory --layers directory)
+crash_test(crash_sample --step 20 --doubles 2 --kills 2)
+crash_test(crash-drivers_sample --drivers --step 30 --doubles 2 --kills 2)
+set_tests_properties(cluster_crash_sample cluster_crash-drivers_sample PROPERTIES TIMEOUT 900)

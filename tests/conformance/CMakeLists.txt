@@ -3,14 +3,12 @@
 function(conformance_test name)
   add_test(NAME conformance_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${ARGN})
   set_tests_properties(conformance_${name} PROPERTIES LABELS conformance TIMEOUT 4000 SKIP_RETURN_CODE 77
-    ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+    RESOURCE_LOCK conformance ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 endfunction()
-conformance_test(quick quick)
 conformance_test(all)
 foreach(suite network-policies volumes node containerd systemd drivers virtual-node e2e-node oci)
   conformance_test(${suite} ${suite})
 endforeach()
-set_tests_properties(conformance_quick PROPERTIES TIMEOUT 900)
 set_tests_properties(conformance_all conformance_systemd conformance_virtual-node PROPERTIES TIMEOUT 10800)
 
 add_test(NAME test_conformance_results COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test-results)

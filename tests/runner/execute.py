@@ -23,6 +23,8 @@ from results import Attempt
 CLEANUP_S = 60  # A test has this long between SIGTERM and SIGKILL to remove what it created.
 LINGER_S = 1  # The children of a test have this long after its exit to end by themselves.
 POLL_S, LINGER_POLL_S = 0.5, 0.05
+# When IDLE_CORES were unused for IDLE_S, one more test starts, up to OVERCOMMIT times the load that the plan allows.
+IDLE_S, IDLE_CORES, OVERCOMMIT = 10, 0.6, 2.5
 # Left in a developer's shell, these would make a test use another cluster, or check the kubelet instead of oarsman.
 OUTER_VARIABLES = ("CLUSTER", "CLUSTER_POOL", "OARSMAN_NODE")
 
@@ -39,6 +41,29 @@ def group_is_alive(group: int) -> bool:
             if int(member_of) == group and state != b"Z":
                 return True
     return False
+
+
+def idle_seconds() -> float:
+    """Returns the time that our CPUs have spent idle or on low-priority work."""
+    ours = {f"cpu{number}" for number in os.sched_getaffinity(0)}
+    rows = [line.split() for line in pathlib.Path("/proc/stat").read_text().splitlines()]
+    return sum(int(row[2]) + int(row[4]) for row in rows if row[0] in ours) / os.sysconf("SC_CLK_TCK")
+
+
+class IdleMeter:
+    def __init__(self) -> None:
+        self.restart()
+
+    def restart(self) -> None:
+        self.since, self.idle = time.monotonic(), idle_seconds()
+
+    def has_room(self) -> bool:
+        """Returns True at most once in each interval."""
+        seconds, before = time.monotonic() - self.since, self.idle
+        if seconds < IDLE_S:
+            return False
+        self.restart()
+        return self.idle - before >= IDLE_CORES * seconds
 
 
 class Process:
@@ -102,12 +127,14 @@ class Process:
             self.timed_out,
             sorted(self.crashes),
             self.watched,
+            time.time(),
         )
 
 
 class Executor:
-    def __init__(self, logs: pathlib.Path, monitor: crashes.Monitor | None, pool: pathlib.Path) -> None:
-        self.logs, self.monitor, self.pool = logs, monitor, pool
+    def __init__(self, logs: pathlib.Path, monitor: crashes.Monitor | None, pool: pathlib.Path, fill: bool) -> None:
+        """With `fill`, further tests start while the running ones only wait."""
+        self.logs, self.monitor, self.pool, self.fill = logs, monitor, pool, fill
         self.interrupted = False
         logs.mkdir(parents=True, exist_ok=True)
 
@@ -117,14 +144,17 @@ class Executor:
     def run(self, tests: Sequence[Test], record: Callable[[Test, Attempt], object]) -> None:
         """Records each test when it has ended. After an interrupt or an error the running tests only clean up."""
         waiting, running = list(tests), list[Process]()
-        cores = len(os.sched_getaffinity(0))
+        cores, meter = len(os.sched_getaffinity(0)), IdleMeter()
         self._attribute_crashes(running)
         try:
             while not self.interrupted and (running or waiting):
+                limit = cores * OVERCOMMIT if self.fill and meter.has_room() else cores
                 for test in list(waiting):
-                    if not self.interrupted and may_start(test, [each.test for each in running], cores):
+                    if not self.interrupted and may_start(test, [each.test for each in running], limit):
                         waiting.remove(test)
                         running.append(self._start(test))
+                        limit = cores
+                        meter.restart()
                 for process in self._remove_ended(running, False):
                     if not self.interrupted:
                         record(process.test, process.attempt())

@@ -3,60 +3,42 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
-import hashlib
 import json
 import os
 import pathlib
-import subprocess
+from collections.abc import Iterable
 
 from results import Result
 
 
-def source_id(root: pathlib.Path) -> str:
-    """Returns a hash of all source files as they are now. Results of other sources do not count."""
-    listing = subprocess.run(
-        ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-        cwd=root,
-        capture_output=True,
-        check=False,
-    )
-    if listing.returncode == 0:
-        paths = [root / os.fsdecode(name) for name in listing.stdout.split(b"\0") if name]
-    else:  # This is a source archive.
-        paths = [path for top in root.iterdir() if not top.name.startswith("build") for path in (top, *top.rglob("*"))]
-    digest = hashlib.sha256()
-    for path in sorted(paths):
-        if path.is_file() and "__pycache__" not in path.parts:
-            digest.update(os.fsencode(path.relative_to(root)) + b"\0" + hashlib.sha256(path.read_bytes()).digest())
-    return digest.hexdigest()
-
-
 class Journal:
-    def __init__(self, path: pathlib.Path, source: str) -> None:
-        self.path, self.source = path, source
+    """Each test has a file with its last result, and with the fingerprint of the sources that gave that result."""
+
+    def __init__(self, directory: pathlib.Path) -> None:
+        self.directory = directory
+        self.fingerprints: dict[str, str] = {}
+        directory.mkdir(exist_ok=True)
 
     def load(self) -> dict[str, Result]:
-        """A journal of other sources, or a damaged one, has no results."""
-        try:
-            stored = json.loads(self.path.read_text())
-            if stored["source"] == self.source:
-                return {name: Result(**fields) for name, fields in stored["results"].items()}
-        except (FileNotFoundError, ValueError, KeyError, TypeError):
-            pass
-        return {}
+        """Leaves out the results of other sources, and damaged ones."""
+        found = {}
+        for name, fingerprint in self.fingerprints.items():
+            with contextlib.suppress(FileNotFoundError, ValueError, KeyError, TypeError):
+                stored = json.loads((self.directory / name).read_text())
+                if stored["sources"] == fingerprint:
+                    found[name] = Result(**stored["result"])
+        return found
 
-    def save(self, results: dict[str, Result]) -> None:
-        temporary = self.path.with_suffix(".new")
+    def save(self, name: str, result: Result) -> None:
+        temporary = self.directory / f".{name}"
         with temporary.open("w") as output:
-            json.dump(
-                {
-                    "source": self.source,
-                    "results": {name: dataclasses.asdict(result) for name, result in results.items()},
-                },
-                output,
-                indent=1,
-            )
+            json.dump({"sources": self.fingerprints[name], "result": dataclasses.asdict(result)}, output)
             output.flush()
             os.fsync(output.fileno())
-        temporary.replace(self.path)
+        temporary.replace(self.directory / name)
+
+    def remove(self, names: Iterable[str]) -> None:
+        for name in names:
+            (self.directory / name).unlink(missing_ok=True)

@@ -20,8 +20,9 @@ from collections.abc import Iterator, Sequence
 
 import crashes
 import results
+import sources
 from execute import Executor
-from journal import Journal, source_id
+from journal import Journal
 from plan import Plan, PlanError, Step, Test, select
 from prerequisites import Builder, say
 from results import FAILED, NOT_RUN, PASSED, Result
@@ -30,6 +31,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 LOG_TAIL_LINES = 300
 EXCERPTS_MAX = 5
+RELEASE_TIME_SCALE = 2  # A release run keeps the machine busy, so its tests get more time.
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -41,6 +43,8 @@ def parse_arguments() -> argparse.Namespace:
         metavar="TIER|KIND|NAME",
         help="a tier (quick, the default; ci; release), a kind such as unit, or a pattern for names",
     )
+    parser.add_argument("--only", nargs="+", metavar="KIND|NAME", help="leave out all other selected tests")
+    parser.add_argument("--status", action="store_true", help="print the results of a release run so far")
     parser.add_argument("--list", action="store_true", help="print the selected tests instead of running them")
     parser.add_argument("--build-only", action="store_true", help="build what the selected tests need, and run none")
     parser.add_argument("--restart", action="store_true", help="forget the results of an earlier release run")
@@ -49,8 +53,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--root", type=pathlib.Path, default=ROOT, help=argparse.SUPPRESS)
     parser.add_argument("--plan", type=pathlib.Path, default=HERE / "plan.toml", help=argparse.SUPPRESS)
     arguments = parser.parse_intermixed_args()
-    if (arguments.restart or arguments.failed) and "release" not in arguments.words:
-        parser.error("--restart and --failed apply to the tier release, which is the only one that resumes")
+    if (arguments.restart or arguments.failed or arguments.status) and "release" not in arguments.words:
+        parser.error("--restart, --failed and --status apply to the tier release, which is the only one that resumes")
     return arguments
 
 
@@ -85,7 +89,7 @@ def crash_monitor(tests: Sequence[Test]) -> crashes.Monitor | None:
         return crashes.Monitor()
     except OSError as error:
         if any(test.kind.root for test in tests):
-            say(f"crashes of oarsman's programs cannot be monitored here ({error}), so no test is retried")
+            say(f"crashes of oarsman's programs cannot be monitored here: {error}")
         return None
 
 
@@ -96,19 +100,10 @@ class Run:
         self.executor, self.journal, self.results = executor, journal, earlier
         self.in_ci = os.environ.get("CI") == "true"
 
-    def run_kind(self, tests: Sequence[Test]) -> None:
-        say(f"tests: {tests[0].kind.name} ({len(tests)})")
-        retries = []
-
-        def record_first(test: Test, attempt: results.Attempt) -> None:
-            if self._record(test, attempt).status == FAILED and results.may_retry(test, attempt):
-                retries.append(test)
-
-        # A test with a long time limit is a long one, and the kind ends soonest when those start first.
-        self.executor.run(sorted(tests, key=lambda test: (test.serial, -test.timeout_s)), record_first)
-        for test in retries:
-            say(f"retrying {test.name} alone, because it is listed as flaky: {test.flaky}")
-            self.executor.run([test], self._record)
+    def run_group(self, tests: Sequence[Test]) -> None:
+        say(f"tests: {', '.join(dict.fromkeys(test.kind.name for test in tests))} ({len(tests)})")
+        # A test with a long time limit is a long one, and the group ends soonest when those start first.
+        self.executor.run(sorted(tests, key=lambda test: (test.serial, -test.timeout_s)), self._record)
         drain_pool(self.executor.pool)
 
     def repeat_failures(self, tests: Sequence[Test]) -> None:
@@ -119,7 +114,7 @@ class Run:
             lines = results.excerpt(self.executor.log_of(test).read_text(errors="replace"))
             print("".join(f"    {line}\n" for line in lines), end="", flush=True)
 
-    def _record(self, test: Test, attempt: results.Attempt) -> Result:
+    def _record(self, test: Test, attempt: results.Attempt) -> None:
         log = self.executor.log_of(test)
         output = log.read_text(errors="replace")
         result = results.evaluate(test, attempt, output, self.in_ci)
@@ -128,7 +123,7 @@ class Run:
             result = dataclasses.replace(result, remark="only after it had failed")
         self.results[test.name] = result
         if self.journal:
-            self.journal.save(self.results)
+            self.journal.save(test.name, result)
         print(
             f"{result.status:<8}{test.name:<44}{results.duration(result.seconds):>9}  {result.remark}".rstrip(),
             flush=True,
@@ -136,7 +131,6 @@ class Run:
         if result.status != PASSED:
             lines = output.splitlines()[-LOG_TAIL_LINES:]
             print("".join(f"    {line}\n" for line in lines) + f"    (the whole output is in {log})", flush=True)
-        return result
 
 
 def by_kind(tests: Sequence[Test]) -> list[list[Test]]:
@@ -163,45 +157,60 @@ def build_only(plan: Plan, tests: Sequence[Test], arguments: argparse.Namespace)
 
 def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
     root, executor = arguments.root, run.executor
+    files = sources.hash_files(root) if run.journal else {}  # A later change may not be in the build.
     steps = possible_steps(plan, pending, root)
     builder = Builder(root, arguments.build, lambda: executor.interrupted)
     builder.announce(steps)
-    # Building everything at once is fastest. A resumable run builds for one kind at a time, so that its first results
-    # do not wait for the longest builds.
-    for stage in by_kind(pending) if run.journal else [list(pending)]:
-        builder.run([step for step in plan.steps_for(stage) if step in steps])
-        if executor.interrupted:
-            return
-        names, runnable = {test.name for test in stage}, []
-        for test in registered_tests(plan, root / arguments.build):
-            if test.name not in names:
-                continue
-            if missing := sorted(builder.failed.intersection(test.needs)):
-                run.results.setdefault(test.name, Result(NOT_RUN, f"the build of {', '.join(missing)} failed"))
-            else:
-                runnable.append(test)
-        for tests in by_kind(runnable):
-            if not executor.interrupted:
-                run.run_kind(tests)
+    builder.run(steps)
+    if executor.interrupted:
+        return
+
+    registered = registered_tests(plan, root / arguments.build)
+    names, runnable = {test.name for test in pending}, []
+    for test in (test for test in registered if test.name in names):
+        if missing := sorted(builder.failed.intersection(test.needs)):
+            run.results.setdefault(test.name, Result(NOT_RUN, f"the build of {', '.join(missing)} failed"))
+        else:
+            runnable.append(test)
+    groups = by_kind(runnable)
+    if run.journal and runnable:  # In a release run, the tests of one kind use the time in which others wait.
+        run.journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, root)
+        os.environ.setdefault("OARSMAN_TIME_SCALE", str(RELEASE_TIME_SCALE))
+        groups = [[dataclasses.replace(test, timeout_s=test.timeout_s * RELEASE_TIME_SCALE) for test in runnable]]
+    for tests in groups:
+        if not executor.interrupted:
+            run.run_group(tests)
+
+
+def print_table(tests: Sequence[Test], outcome: dict[str, Result]) -> int:
+    say("results for " + subprocess.check_output([ROOT / "cmake/version"], text=True).strip())
+    print("\n".join(results.table(tests, outcome)))
+    return 0 if results.succeeded(tests, outcome) else 1
 
 
 def main() -> int:
     started, arguments = time.monotonic(), parse_arguments()
     build = arguments.root / arguments.build
     plan = Plan(tomllib.loads(arguments.plan.read_text()))
-    tests = select(registered_tests(plan, build), arguments.words)
+    registered = registered_tests(plan, build)
+    tests = select(select(registered, arguments.words), arguments.only or ["*"])
     if arguments.list:
-        print("".join(f"{test.tier:<9}{test.kind.name:<13}{test.name}\n" for test in tests), end="")
+        print("".join(f"{test.tier:<9}{test.kind.name:<17}{test.name}\n" for test in tests), end="")
         return 0
     if arguments.build_only:
         return build_only(plan, tests, arguments)
+
+    journal = Journal(build / "release-results") if "release" in arguments.words else None
+    if journal:
+        files = sources.hash_files(arguments.root)
+        journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, arguments.root)
+        if arguments.status:
+            return print_table(tests, journal.load())
     if os.geteuid() != 0 and any(test.kind.root for test in tests):
         raise PlanError('these tests need root for namespaces, mounts and cgroups; "./dev test unit sim fuzz" does not')
-
-    journal = (
-        Journal(build / "release-results.json", source_id(arguments.root)) if "release" in arguments.words else None
-    )
-    earlier = journal.load() if journal and not arguments.restart else {}
+    if journal and arguments.restart:
+        journal.remove(test.name for test in tests)
+    earlier = journal.load() if journal else {}
     finished = (PASSED,) if arguments.failed else (PASSED, FAILED)
     earlier = {name: result for name, result in earlier.items() if result.status in (PASSED, FAILED)}
     pending = [test for test in tests if test.name not in earlier or earlier[test.name].status not in finished]
@@ -209,7 +218,7 @@ def main() -> int:
         say(f"resuming: {len(tests) - len(pending)} of {len(tests)} tests have a result for these sources")
 
     with control_plane_pool() as pool:
-        executor = Executor(build / "test-logs", crash_monitor(pending), pool)
+        executor = Executor(build / "test-logs", crash_monitor(pending), pool, fill=journal is not None)
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             signal.signal(number, lambda *_: setattr(executor, "interrupted", True))
         run = Run(executor, journal, earlier)
@@ -221,8 +230,8 @@ def main() -> int:
         f"{'interrupted' if executor.interrupted else 'finished'} after {results.duration(time.monotonic() - started)}"
         f"{resume if executor.interrupted else ''}"
     )
-    print("\n".join(results.table(tests, run.results)))
-    return 130 if executor.interrupted else 0 if results.succeeded(tests, run.results) else 1
+    status = print_table(tests, run.results)
+    return 130 if executor.interrupted else status
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@ PROPERTIES = {
     "SKIP_RETURN_CODE",
     "RUN_SERIAL",
     "RESOURCE_LOCK",
+    "REQUIRED_FILES",
 }
 DEFAULT_TIMEOUT_S = 600
 
@@ -51,9 +52,8 @@ class Kind:
     slow_needs: list[str] = dataclasses.field(default_factory=list)
     build: str = ""
     suffix: str = ""
-    per_core: int = 0
+    cores: float = 1
     root: bool = True
-    retry: bool = True
 
 
 @dataclasses.dataclass(frozen=True)
@@ -63,8 +63,17 @@ class Rule:
     names: list[str]
     tier: str = ""
     needs: list[str] = dataclasses.field(default_factory=list)
-    flaky: str = ""
+    cores: float = 0
     crashes: list[str] = dataclasses.field(default_factory=list)
+
+
+@dataclasses.dataclass(frozen=True)
+class Scope:
+    """Source files that only some tests depend on."""
+
+    files: list[str]
+    tests: list[str]
+    scripts: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -73,7 +82,7 @@ class Test:
     kind: Kind
     tier: str
     needs: list[str]
-    flaky: str
+    cores: float
     crashes: list[str]
     command: list[str]
     directory: str
@@ -82,6 +91,11 @@ class Test:
     skip_code: int | None
     serial: bool
     locks: frozenset[str]
+    files: list[str]  # These are the words of the command and the required files.
+
+    def is_named(self, word: str) -> bool:
+        """A word is a tier, a kind, or a pattern for test names."""
+        return word in (self.tier, self.kind.name) or matches(self.name, [word])
 
 
 def matches(name: str, patterns: Iterable[str]) -> bool:
@@ -94,6 +108,7 @@ class Plan:
             self.steps = [Step(name, **fields) for name, fields in document["step"].items()]
             self.kinds = [Kind(name, **fields) for name, fields in document["kind"].items()]
             self.rules = [Rule(**fields) for fields in document.get("tests", [])]
+            self.scopes = [Scope(**fields) for fields in document.get("sources", {}).get("scopes", [])]
         except (KeyError, TypeError) as error:
             raise PlanError(f"the test plan is malformed: {error}") from error
         users: list[Kind | Rule] = [*self.kinds, *self.rules]
@@ -132,9 +147,6 @@ class Plan:
     def _test(self, entry: Mapping[str, Any], properties: Mapping[str, Any], kind: Kind) -> Test:
         name = entry["name"] + kind.suffix
         rules = [rule for rule in self.rules if matches(name, rule.names)]
-        flaky = next((rule.flaky for rule in rules if rule.flaky), "")
-        if flaky and not kind.retry:
-            raise PlanError(f"the test {name} is listed as flaky, but {kind.name} tests are never retried")
         tier = next((rule.tier for rule in rules if rule.tier), kind.tier)
         slow_needs = [] if tier == "quick" else kind.slow_needs
         return Test(
@@ -142,7 +154,7 @@ class Plan:
             kind=kind,
             tier=tier,
             needs=[*kind.needs, *slow_needs, *(need for rule in rules for need in rule.needs)],
-            flaky=flaky,
+            cores=next((rule.cores for rule in rules if rule.cores), kind.cores),
             crashes=[crash for rule in rules for crash in rule.crashes],
             command=entry.get("command", []),
             directory=properties["WORKING_DIRECTORY"],
@@ -151,6 +163,7 @@ class Plan:
             skip_code=properties.get("SKIP_RETURN_CODE"),
             serial=properties.get("RUN_SERIAL", False),
             locks=frozenset(properties.get("RESOURCE_LOCK", [])),
+            files=[*entry.get("command", []), *properties.get("REQUIRED_FILES", [])],
         )
 
     def unused_patterns(self, tests: Sequence[Test]) -> list[str]:
@@ -160,7 +173,7 @@ class Plan:
             for rule in self.rules
             for pattern in rule.names
             if not any(matches(test.name, [pattern]) for test in tests)
-        ]
+        ] + [word for scope in self.scopes for word in scope.tests if not any(test.is_named(word) for test in tests)]
 
     def steps_for(self, tests: Iterable[Test]) -> list[Step]:
         needed = {need for test in tests for need in test.needs}
@@ -168,22 +181,18 @@ class Plan:
 
 
 def select(tests: Sequence[Test], words: Sequence[str]) -> list[Test]:
-    """Returns the tests that any of the words names. A word is a tier, a kind, or a pattern for test names."""
-
-    def names(word: str, test: Test) -> bool:
-        return word in (test.tier, test.kind.name) or matches(test.name, [word])
-
+    """Returns the tests that any of the words names."""
     for word in words:
-        if not any(names(word, test) for test in tests):
+        if not any(test.is_named(word) for test in tests):
             kinds = ", ".join(dict.fromkeys(test.kind.name for test in tests))
             raise PlanError(f'"{word}" is no tier ({", ".join(TIERS)}), no kind ({kinds}), and matches no test name')
-    return [test for test in tests if any(names(word, test) for word in words)]
+    return [test for test in tests if any(test.is_named(word) for word in words)]
 
 
-def may_start(test: Test, running: Sequence[Test], cores: int) -> bool:
-    """Decides whether a test can run beside the running ones, which are of the same kind."""
+def may_start(test: Test, running: Sequence[Test], cores: float) -> bool:
+    """Decides whether a test can run beside the running ones."""
     if not running:
         return True
     if test.serial or any(other.serial or other.locks & test.locks for other in running):
         return False
-    return len(running) < test.kind.per_core * cores
+    return sum(other.cores for other in running) + test.cores <= cores

@@ -27,7 +27,6 @@ def cache_directory() -> pathlib.Path:
 class Builder:
     def __init__(self, root: pathlib.Path, build: str, interrupted: Callable[[], bool]) -> None:
         self.root, self.build, self.interrupted = root, build, interrupted
-        self.attempted: set[str] = set()
         self.failed: set[str] = set()
 
     def _expand(self, text: str) -> str:
@@ -46,12 +45,7 @@ class Builder:
             print("".join(f"  {step.minutes:>3} min  {step.title}\n" for step in new), end="", flush=True)
 
     def run(self, steps: Sequence[Step]) -> None:
-        """Runs the steps that no earlier call has attempted.
-
-        The steps of a lane run in order. Lanes run side by side, so that one compiles while another downloads.
-        """
-        steps = [step for step in steps if step.name not in self.attempted]
-        self.attempted.update(step.name for step in steps)
+        """The steps of a lane run in order. Lanes run side by side, so that one compiles while another downloads."""
         lanes = [[step for step in steps if step.lane == lane] for lane in dict.fromkeys(step.lane for step in steps)]
         with concurrent.futures.ThreadPoolExecutor() as threads:
             self.failed.update(name for failed in threads.map(self._run_lane, lanes) for name in failed)

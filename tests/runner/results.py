@@ -7,7 +7,7 @@ import collections
 import dataclasses
 import re
 import signal
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from plan import Test
 
@@ -30,6 +30,7 @@ class Attempt:
     timed_out: bool
     crashes: list[str]  # These programs died by a signal meanwhile, each as "PROGRAM SIGNAL".
     watched: bool  # The crash monitor has seen every process exit.
+    ended: float  # This is a Unix time.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,6 +38,7 @@ class Result:
     status: str
     remark: str = ""
     seconds: float = 0
+    ended: float = 0
 
 
 def evaluate(test: Test, attempt: Attempt, output: str, skips_fail: bool) -> Result:
@@ -61,13 +63,7 @@ def evaluate(test: Test, attempt: Attempt, output: str, skips_fail: bool) -> Res
         remark = "skipped itself, and CI must run every test"
     else:
         status = SKIPPED
-    return Result(status, remark, attempt.seconds)
-
-
-def may_retry(test: Test, attempt: Attempt) -> bool:
-    """A failed test gets a second attempt only if it is listed as flaky and it is certain that nothing crashed."""
-    died = attempt.code < 0 and not attempt.timed_out
-    return bool(test.flaky) and attempt.watched and not attempt.crashes and not died and attempt.code != test.skip_code
+    return Result(status, remark, attempt.seconds, attempt.ended)
 
 
 def excerpt(output: str) -> list[str]:
@@ -83,15 +79,25 @@ def duration(seconds: float) -> str:
     return f"{seconds:.1f} s" if seconds < 120 else f"{seconds / 60:.1f} min"
 
 
+def elapsed(results: Iterable[Result]) -> float:
+    """Returns the time in which any of these tests was running, without the pauses of a resumed run."""
+    total = covered = 0.0
+    for start, end in sorted((result.ended - result.seconds, result.ended) for result in results):
+        total += max(end - max(start, covered), 0)
+        covered = max(covered, end)
+    return total
+
+
 def table(tests: Sequence[Test], results: Mapping[str, Result]) -> list[str]:
     """Returns one row for each kind, then each test that did not simply pass, then the totals."""
     statuses = (PASSED, FAILED, SKIPPED, NOT_RUN)
     outcome = [(test, results.get(test.name, Result(NOT_RUN))) for test in tests]
-    lines = [f"{'kind':<14}" + "".join(f"{status:>13}" for status in (*statuses, "test time"))]
+    lines = [f"{'kind':<17}" + "".join(f"{status:>13}" for status in (*statuses, "test time"))]
     for kind in dict.fromkeys(test.kind.name for test in tests):
         own = [result for test, result in outcome if test.kind.name == kind]
         counts = "".join(f"{sum(result.status == status for result in own):>13}" for status in statuses)
-        lines.append(f"{kind:<14}{counts}{duration(sum(result.seconds for result in own)):>13}")
+        lines.append(f"{kind:<17}{counts}{duration(sum(result.seconds for result in own)):>13}")
+    lines.append(f"side by side, these tests took {duration(elapsed(result for _, result in outcome))}")
 
     groups = collections.defaultdict(list)
     for test, result in outcome:

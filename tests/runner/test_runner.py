@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the test runner on small projects of shell commands. Usage: test_runner.py BUILD. The crash tests need root."""
 
+import dataclasses
 import os
 import pathlib
 import shutil
@@ -11,9 +12,12 @@ import tempfile
 import time
 import tomllib
 import unittest
+from unittest import mock
 
+import execute
 import main
 import plan
+import results
 
 BUILD = pathlib.Path(sys.argv.pop(1))
 PLAN = """
@@ -34,18 +38,26 @@ minutes = 1
 labels = ["unit"]
 tier = "quick"
 needs = []
-retry = false
 root = false
+cores = 1000
 
 [kind.long]
 labels = ["long"]
 tier = "release"
 needs = ["tool"]
+cores = 1000
 root = false
 
+[sources]
+scopes = [
+  { files = ["read.md"], tests = ["a"] },
+  { files = ["*.md"], tests = [] },
+  { files = ["scripts/*"], tests = ["a", "b"], scripts = true },
+]
+
 [[tests]]
-names = ["flaky*"]
-flaky = "a race"
+names = ["light*"]
+cores = 0.5
 
 [[tests]]
 names = ["unbuilt"]
@@ -100,21 +112,9 @@ class Runner(unittest.TestCase):
         self.register("noisy", "long", "echo the seed is 7; seq 50; echo BROKEN: the cause; seq 400; exit 1")
         self.expect(1, "long", "from the output of noisy:", "    the seed is 7\n    BROKEN: the cause\n    1\n")
 
-    def test_a_listed_test_is_retried_and_named(self):
-        self.register("flaky", "long", FAILS_ONCE)
-        self.expect(0, "long", "listed as flaky: a race", "passed: flaky (only after it had failed)")
-
-    def test_a_unit_test_cannot_be_listed(self):
-        self.register("flaky", "unit", FAILS_ONCE)
-        self.expect(1, "", "unit tests are never retried")
-
-    def test_a_crash_is_never_retried(self):
-        self.register("flaky", "long", "test -e once || { touch once; " + CRASH + "exit 1; }")
-        self.expect(1, "long", "failed: flaky (crashed while it ran: oarsman-probe SIGSEGV)")
-
-    def test_a_test_that_dies_is_never_retried(self):
-        self.register("flaky", "long", "test -e once || { touch once; ulimit -c 0; kill -ABRT $$; }")
-        self.expect(1, "long", "failed: flaky (died by SIGABRT)")
+    def test_a_test_that_dies_has_failed(self):
+        self.register("dies", "long", "ulimit -c 0; kill -ABRT $$")
+        self.expect(1, "long", "failed: dies (died by SIGABRT)")
 
     def test_a_crash_fails_a_test_that_does_not_notice(self):
         self.register("blind", "long", CRASH + "true")
@@ -145,7 +145,7 @@ class Runner(unittest.TestCase):
 
     def test_running_tests_are_ended_when_the_runner_fails(self):
         with (self.root / "plan.toml").open("a") as file:
-            file.write('[kind.pair]\nlabels = ["pair"]\ntier = "quick"\nneeds = []\nroot = false\nper_core = 2\n')
+            file.write('[kind.pair]\nlabels = ["pair"]\ntier = "quick"\nneeds = []\nroot = false\ncores = 0.5\n')
         self.register("short", "pair", "until test -e ready && test -e closed; do sleep 0.1; done")
         self.register("slow", "pair", "trap 'touch cleaned; exit' TERM; touch ready; sleep 30 & wait")
         process = self.start("pair")
@@ -189,11 +189,41 @@ class Runner(unittest.TestCase):
         self.assertFalse((self.work / "ran").exists())
         self.expect(1, "--build-only unbuilt", "FAILED to build the broken tool")
 
-    def test_a_release_run_builds_for_one_kind_at_a_time(self):
-        (self.root / "tool-built").unlink()
-        self.register("small", "unit", "test ! -e ../tool-built")
-        self.register("large", "long", "test -e ../tool-built")
-        self.expect(0, "quick release", "7 min  the tool", "2 passed")
+    def test_a_release_run_mixes_the_kinds(self):
+        self.register("light-a", "unit", "touch a; until test -e b; do sleep 0.1; done", "TIMEOUT 15")
+        self.register("light-b", "long", "touch b; until test -e a; do sleep 0.1; done", "TIMEOUT 15")
+        self.expect(0, "quick release", "2 passed")
+
+    def test_another_test_starts_only_if_the_machine_is_idle(self):
+        self.register("waits", "long", "until test -e started; do sleep 0.1; done", "TIMEOUT 3")
+        self.register("starts", "long", "touch started")
+        tests = main.registered_tests(plan.Plan(tomllib.loads(PLAN)), self.work)
+        tests = [dataclasses.replace(test, cores=len(os.sched_getaffinity(0))) for test in tests]
+        timed_out = {}
+        for idle_seconds, is_busy in ((lambda: 0, True), (time.monotonic, False)):
+            with mock.patch.multiple(execute, IDLE_S=0.1, idle_seconds=idle_seconds):
+                execute.Executor(self.work, None, self.work, fill=True).run(
+                    tests, lambda test, attempt: timed_out.update({test.name: attempt.timed_out}))
+            self.assertEqual(timed_out, {"waits": is_busy, "starts": False})
+            (self.work / "started").unlink()
+            tests[0] = dataclasses.replace(tests[0], timeout_s=60)
+
+    def test_a_change_repeats_only_the_tests_that_depend_on_it(self):
+        (self.root / "scripts").mkdir()
+        for name in "abc":
+            self.register(name, "long", f"printf {name} >>runs", f"REQUIRED_FILES {self.root}/scripts/{name}")
+        self.expect(0, "release --only a", "1 passed")
+        self.expect(1, "release --status", "did not run: b, c")
+        for path, expected in (("other.md", "bc"), ("third.md", ""), ("read.md", "a"), ("scripts/b", "b"),
+                               ("scripts/lib.sh", "ab"), ("source.c", "abc")):
+            (self.work / "runs").write_text("")
+            (self.root / path).touch()
+            self.expect(0, "release", "3 passed")
+            self.assertEqual((self.work / "runs").read_text(), expected, path)
+
+    def test_the_elapsed_time_counts_no_overlap_and_no_pause(self):
+        spans = [results.Result(results.PASSED, "", *span) for span in ((10, 110), (2, 105), (10, 115), (5, 900))]
+        self.assertEqual(results.elapsed(spans), 20)
 
     def test_no_test_or_word_is_ignored(self):
         self.register("small", "unit", "true")
@@ -216,8 +246,7 @@ class Runner(unittest.TestCase):
         self.expect(1, "release", "resuming: 2 of 3", "failed: second", "2 passed, 1 failed")
         self.expect(0, "release --failed", "passed: second (only after it had failed)")
         self.assertEqual((self.work / "runs").read_text(), "\n")
-        (self.root / "source.c").touch()
-        self.expect(0, "release", "3 passed")
+        self.expect(0, "release --restart", "3 passed")
         self.assertEqual((self.work / "runs").read_text(), "\n\n")
 
     def test_every_pattern_of_the_real_plan_matches_a_test(self):

@@ -14,7 +14,8 @@ string(REGEX MATCHALL "\n[a-z0-9-]+: (passed|not yet run)" entries "${record}")
 foreach(entry ${entries})
   string(REGEX MATCH "[a-z0-9-]+" name "${entry}")
   add_test(NAME oracle_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${name})
-  set_tests_properties(oracle_${name} PROPERTIES LABELS oracle TIMEOUT 1200 SKIP_RETURN_CODE 77)
+  set_tests_properties(oracle_${name} PROPERTIES LABELS oracle TIMEOUT 1200 SKIP_RETURN_CODE 77
+    REQUIRED_FILES ${PROJECT_SOURCE_DIR}/tests/cluster/behaviour/${name})
 endforeach()
 
 add_test(NAME parity_status COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../parity/parity)
