@@ -5,7 +5,7 @@ function(distribution_test name)
   set_tests_properties(distribution_${name} PROPERTIES LABELS distribution TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endfunction()
 
-foreach(test versions tarball packages source nvidia)
+foreach(test versions tarball packages chart source nvidia)
   distribution_test(${test} ${CMAKE_CURRENT_SOURCE_DIR}/${test} ${CMAKE_BINARY_DIR}-release/dist)
 endforeach()
 distribution_test(arm64 ${CMAKE_CURRENT_SOURCE_DIR}/arm64 ${CMAKE_BINARY_DIR}-cross-release/dist)
