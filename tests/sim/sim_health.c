@@ -220,6 +220,17 @@ FACT(the_longest_sleep_that_the_api_accepts_does_not_overflow)
     assert_non_null(world_container(&world, uid, "c")->state.waiting);
 }
 
+FACT(postStart_runs_if_the_start_has_succeeded_despite_an_error)
+{
+    world.fails[RT_FAKE_START] = FAULT_LIE;
+    const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"
+                                           "'server:1','lifecycle':{'postStart':{'sleep':{'seconds':900}}}}]}}");
+    sim_run_for(world.loop, 600 * 1000);
+    assert_false(world_container(&world, uid, "c")->ready);
+    sim_run_for(world.loop, 600 * 1000);
+    assert_true(world_container(&world, uid, "c")->ready);
+}
+
 FACT(a_container_can_be_entered_during_its_postStart_hook)
 {
     const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"

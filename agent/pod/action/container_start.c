@@ -61,6 +61,7 @@ static void start_on_started(void *user, const struct err *err, const void *resu
     const struct err *failure = err && err->code != -EALREADY ? err : NULL;
     const struct k8s_lifecycle *lifecycle = action_lifecycle(a);
     const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
+    const bool has_started = !err || (failure && c && c->state == RT_CONTAINER_RUNNING);
 
     (void)result;
     a->op = NULL;
@@ -69,10 +70,10 @@ static void start_on_started(void *user, const struct err *err, const void *resu
         failure = NULL;
     if (c && !failure)
         container_log_link(a->task.worker, a->planned.id);
-    s->has_sent_event = !err;
-    if (!err && a->task.worker)
+    s->has_sent_event = has_started;
+    if (has_started && a->task.worker)
         worker_container_event(a->task.worker, a->planned.container, WORD_STARTED, NULL);
-    if (err || !lifecycle || !lifecycle->post_start) {
+    if (!has_started || !lifecycle || !lifecycle->post_start) {
         start_action_end(a, failure);
         return;
     }

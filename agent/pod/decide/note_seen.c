@@ -176,6 +176,8 @@ static void settle_container(const struct pod_record *r, const struct k8s_pod *p
         lose_run(r, pod, c, seen, now);
     if (c->current->state == RT_CONTAINER_CREATED && c->live.sync == RUN_SYNC_NONE && runs_at_most_once(pod, c))
         c->live.sync = RUN_SYNC_NEEDED;
+    if (c->current->state == RT_CONTAINER_RUNNING && str_eq(c->live.create.reason, word_reason(WORD_RUN_ERROR)))
+        retry_clear(&c->live.create); /* The runtime has started it after the call failed. */
     if (c->current->state != RT_CONTAINER_EXITED)
         return;
     run_stop_withdraw(c);

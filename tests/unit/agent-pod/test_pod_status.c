@@ -267,6 +267,16 @@ FACT(an_init_container_completes_although_its_start_has_timed_out)
     scene_tells(2000, "'state':{'terminated':{'exitCode':0");
 }
 
+FACT(the_error_of_a_start_ends_when_the_container_runs)
+{
+    struct now now = fixture_now(0);
+    struct retry *create = &scene.record->containers[0].live.create;
+
+    backoff_fail(create, BACKOFF_STEP, &fixture_policy, &now, "RunContainerError", "timeout");
+    scene_see("s0 a=run", 2000);
+    assert_null(create->reason);
+}
+
 FACT(a_container_waits_with_the_first_reason_that_holds)
 {
     struct now now = fixture_now(0);
