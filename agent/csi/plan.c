@@ -248,9 +248,9 @@ void csi_apply_attachment(struct csi_volume_state *v, uint64_t id)
 
 void csi_apply_goal(struct csi_volume_state *v, struct csi_path *target, enum csi_goal goal, int64_t now_ms)
 {
-    v->has_attachment &= goal != CSI_SET_UP || target->state == CSI_MOUNTED;
     if (target->goal == CSI_TEAR_DOWN && target->state == CSI_MOUNTED) /* NodeUnpublishVolume may be in flight. */
         target->state = CSI_UNCERTAIN;
+    v->has_attachment &= goal != CSI_SET_UP || target->state == CSI_MOUNTED;
     if (goal != CSI_SET_UP || target->state != CSI_MOUNTED)
         target->goal = goal;
     target->deadline_ms = now_ms + SET_UP_TIMEOUT_MS;

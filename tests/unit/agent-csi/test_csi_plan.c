@@ -47,6 +47,14 @@ static void expect_idle(void)
     expect(CSI_NONE, NULL, GRPC_OK);
 }
 
+FACT(a_set_up_that_overtakes_a_teardown_reads_the_attachment_again)
+{
+    begin(CSI_MOUNTED);
+    request(&first, CSI_TEAR_DOWN);
+    csi_apply_goal(&volume, &first, CSI_SET_UP, facts.now_ms);
+    assert_int_equal(csi_plan(&volume, &facts).op, CSI_GET_ATTACHMENT);
+}
+
 FACT(a_volume_is_staged_once_and_unstaged_after_its_last_target)
 {
     begin(CSI_ABSENT);
