@@ -71,7 +71,9 @@ static void write_file(const char *name, size_t bytes)
     struct err err = ERR_INIT;
     if (file_write_atomic(AT_FDCWD, fact_path("%s", name), data, bytes, 0600, 0, &err) < 0)
         fail_msg("%s", err.msg);
-    sync();
+    const int fd = open(fact_path("%s", name), O_RDONLY | O_CLOEXEC);
+    assert_int_equal(syncfs(fd), 0); /* sync() would also save what a test beside this one wants to lose. */
+    close(fd);
 }
 
 static void assert_disk_usage(const char *name, int64_t from_bytes, int64_t files)
