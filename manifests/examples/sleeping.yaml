@@ -11,7 +11,7 @@ spec:
     - { key: oarsman.dev/node, operator: Exists }
   containers:
     - name: web
-      image: 127.0.0.1:5000/busybox:1
+      image: busybox:1
       command: [sh, -c, "date > /tmp/index.html; exec httpd -f -p 8080 -h /tmp"]
       readinessProbe:
         httpGet: { port: 8080 }
