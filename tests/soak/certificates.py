@@ -43,7 +43,7 @@ def serving_expiry(node):
 def wait_for_margin(nodes):
     """Delays a fault that could keep a client certificate from being renewed in time."""
     testbed = nodes[0].testbed
-    margin_s = min(testbed.certificate_lifetime_s * 0.45, 90)
+    margin_s = min(testbed.certificate_lifetime_s * 0.45, 180)
     deadline = time.time() + testbed.certificate_lifetime_s
     while any(client_expiry(node) - time.time() < margin_s for node in nodes) and time.time() < deadline:
         testbed.journal.pause(1)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The faults. Those of the control plane affect all nodes; the others affect the node that is not long-lived."""
+"""The faults. Those of servers and plugins affect all nodes; the others affect the node that is not long-lived."""
 
 import errno
 import os
 import resource
+import signal
 import time
 
 import certificates
@@ -85,7 +86,7 @@ def no_descriptors(node, generator):
             resource.prlimit(pid, resource.RLIMIT_NOFILE, limits)
 
 
-def compaction(testbed):
+def compaction(*_):
     """Discards etcd's history, so that no watch can resume from an older revision."""
     try:
         etcd("kv/compaction", {"revision": etcd("maintenance/status", {})["header"]["revision"]})
@@ -94,19 +95,42 @@ def compaction(testbed):
             raise
 
 
-def apiserver_restart(testbed):
+def apiserver_restart(nodes, _):
+    testbed = nodes[0].testbed
     testbed.api.ready.clear()
     try:
         testbed.cluster.tool("kill", "apiserver")
-        compaction(testbed)
+        compaction()
         testbed.cluster.tool("start", "apiserver")
     finally:
         testbed.api.ready.set()
 
 
+def tunnel_restart(nodes, generator):
+    testbed = nodes[0].testbed
+    testbed.tunnel_server.kill()
+    for node in filter(resident.responds, nodes):
+        testbed.journal.problem(f"the API server reaches {node.name} without the tunnel")
+    testbed.journal.pause(generator.uniform(0, 5))
+    testbed.tunnel_server.start()
+
+
+def plugin_restart(nodes, generator):
+    """The NRI plugins hang first, so that they die with calls in flight."""
+    journal = nodes[0].testbed.journal
+    for node in nodes:
+        os.kill(node.plugin.pid(), signal.SIGSTOP)
+    journal.pause(generator.uniform(0, 5))
+    for node in nodes:
+        node.plugin.kill()
+    journal.pause(generator.uniform(0, 5))
+    for node in nodes:
+        node.plugin.start()
+
+
 # A restart of the API server costs as much CPU time as dozens of pods, so it is rare.
 NODE_FAULTS = {agent_kill: 5, agent_restart: 2, reboot: 3, full_disk: 2, full_run_directory: 2, no_descriptors: 2}
-CLUSTER_FAULTS = {apiserver_restart: 1, compaction: 1}
+CLUSTER_FAULTS = {apiserver_restart: 1, compaction: 1, tunnel_restart: 2, plugin_restart: 2}
 FUNCTIONS = {function.__name__: function for function in NODE_FAULTS | CLUSTER_FAULTS}
 WEIGHTS = {function.__name__: weight for function, weight in (NODE_FAULTS | CLUSTER_FAULTS).items()}
 
@@ -118,11 +142,11 @@ def inject(name, nodes, generator):
     affected = [node for node in nodes if function in CLUSTER_FAULTS or not node.long_lived]
     certificates.wait_for_margin(affected)
     outage = Outage(name, [node.name for node in affected])
-    if function is not compaction:  # No client may notice a compaction.
+    if function not in (compaction, plugin_restart):  # These excuse nothing.
         journal.outages.append(outage)
     journal.log(f"fault: {name}")
     if function in CLUSTER_FAULTS:
-        function(testbed)
+        function(nodes, generator)
     else:
         function(*affected, generator)
     for node in affected:

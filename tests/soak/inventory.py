@@ -2,9 +2,12 @@
 """Lists everything on a node that could leak, by names that stay the same from one pod or boot to the next."""
 
 import collections
+import glob
 import os
 import re
 
+import tunnel
+from testkit.cluster import KUBELET_PORT
 from testkit.inventory import descriptors
 from testkit.system import all_pids, entries, read, run, stat_fields
 
@@ -50,10 +53,23 @@ def veths(node):
 
 
 def nft_rules(node):
-    """Returns the rules and set elements in the tables that are named after the node's bridge."""
-    tables = re.split(r"^(?=table )", run("nft", "--stateless", "list", "ruleset"), flags=re.MULTILINE)
-    own = "".join(table for table in tables if table.split()[2:3] == [node.bridge])
-    return [item.strip() for item in re.split(r"[\n,{}]", own) if item.strip()]
+    """Yields the rules and set elements in the tables of the node's bridge, Services and NetworkPolicies."""
+    for table in re.split(r"^(?=table )", run("nft", "--stateless", "list", "ruleset"), flags=re.MULTILINE):
+        if match := re.match(rf"table (\w+ {node.bridge}(-\S+)?) ", table):
+            items = re.split(r"[\n,{}]", table)
+            yield from (f"{match[1]}: {item.strip()}" for item in items if item.strip())
+
+
+def sockets(node):
+    """Returns the connections of the tunnel and of NRI, for which no spare ones are allowed."""
+    uses = {"tunnel": rf":{tunnel.PORT}\s+users:", "tunnelled connection": rf":{KUBELET_PORT}\s+users:",
+            "NRI plugin": r"/nri\.sock"}
+    return [use for line in node.sockets("--tcp", "--unix") for use, sign in uses.items() if re.search(sign, line)]
+
+
+def loop_devices(node):
+    paths = (read(path).strip() for path in glob.glob("/sys/block/loop*/loop/backing_file"))
+    return [path for path in paths if path.startswith(f"{node.directory}/")]
 
 
 def objects(node):
@@ -63,11 +79,13 @@ def objects(node):
     found = {
         "descriptors": [target for target in targets if target not in CONNECTIONS],
         "connections": [target for target in targets if target in CONNECTIONS],
+        "sockets": sockets(node),
         "threads": ["thread" for _ in entries(f"/proc/{pid}/task")],
         "zombies": zombies(pid),
         "inotify_watches": inotify_watches(pid),
         "processes": map(command_name, node.pids()),
         "mounts": node.mount_points(),
+        "loop_devices": loop_devices(node),
         "cgroups": node.cgroups(),
         "veths": veths(node),
         "cni_addresses": [name for name in entries(node.path("/var/lib/cni/addresses/pods")) if name[0].isdigit()],

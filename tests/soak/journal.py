@@ -9,7 +9,8 @@ import os
 import threading
 import time
 
-PATIENCE_S = 120 * float(os.environ.get("OARSMAN_TIME_SCALE", "1"))
+TIME_SCALE = float(os.environ.get("OARSMAN_TIME_SCALE", "1"))
+PATIENCE_S = 120 * TIME_SCALE
 AFTERMATH_S = 5
 PROBLEMS_MAX = 20
 

@@ -49,7 +49,7 @@ class Monitor:
         if not node.long_lived and self.rests:  # A pod that was adopted or restarted has other files than a new one.
             self.resident.delete_pod()
             self.resident.deploy()
-        for reference in node.small_images():
+        for reference in node.passing_images():
             node.remove_image(reference)
         # The agent caches measurements of the pods in its last summary.
         self.journal.poll(f"the summary of {node.name}", lambda: node.kubelet_api.try_page("/stats/summary"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One node of the testbed: its agent, its CSI driver, and its simulated machine."""
+"""One node of the testbed: its agent, its CSI driver, its NRI plugin, and its simulated machine."""
 
 import contextlib
 import os
@@ -9,9 +9,11 @@ import subprocess
 import threading
 import uuid
 
+import tunnel
 from journal import PATIENCE_S
-from testbed import CSI_DRIVER, SMALL_IMAGES
+from testbed import CSI_DRIVER, NRI_PLUGIN, NRI_SOCKET, PASSING_IMAGES, SMALL_IMAGES
 from testkit.cluster import Node
+from testkit.network import Daemon
 from testkit.system import HarnessError, read, run
 
 SETTINGS = """
@@ -21,6 +23,12 @@ crashLoopBackOff: {maxContainerRestartPeriod: 1s}
 containerLogMaxSize: 256Ki
 imageMinimumGCAge: 30s
 imageMaximumGCAge: 2m
+failSwapOn: false
+"""
+OWN_SETTINGS = f"""
+podSleep: true
+apiServer: {{tunnelURL: "{tunnel.URL}"}}
+nri: {{pluginDir: none, registrationTimeout: 1m, requestTimeout: 1m}}
 """
 DISK_SIZE, RUN_SIZE = "96m", "32m"
 
@@ -37,11 +45,15 @@ class SoakNode(Node):
         for reference in SMALL_IMAGES:
             self.unused_images.put(reference)
         self.boots = 1
+        self.resident_address = self.resident_network = None
         self._should_run, self._driver = False, None
         self._lock = threading.Lock()  # It keeps check_processes() away from a process that is being stopped.
 
         self._create()
         self.cluster.cleanup.callback(self._stop_supervising)
+        self.plugin = Daemon(self.cluster, testbed.network, self.command(
+            testbed.nri_program, "-socket", NRI_SOCKET, "-index", "10", "-name", NRI_PLUGIN))
+        self.plugin.log = self.directory / "nri.log"
         (self.directory / "static").mkdir()
         (self.directory / "csi").mkdir()
         if not long_lived:
@@ -55,10 +67,11 @@ class SoakNode(Node):
         flags = ["--bootstrap-kubeconfig", self.cluster.directory / f"node-{self.name}.kubeconfig",
                  "--kubeconfig", self.directory / "kubelet.conf", "--pod-manifest-path", self.directory / "static",
                  "--eviction-hard", "memory.available=100Mi"]
+        settings = {"OARSMAN_KUBELET": SETTINGS, "OARSMAN_OWN": OWN_SETTINGS}
         if self.long_lived:
-            self.create(*flags, "--network-services", "builtin", OARSMAN_KUBELET=SETTINGS, OARSMAN_NETWORK="bridge")
+            self.create(*flags, "--network-services", "builtin", **settings, OARSMAN_NETWORK="bridge")
         else:
-            self.create(*flags, OARSMAN_KUBELET=SETTINGS, OARSMAN_NETWORK="cni", NODE_DISK=DISK_SIZE)
+            self.create(*flags, **settings, OARSMAN_NETWORK="cni", NODE_DISK=DISK_SIZE)
 
     def _stop_supervising(self):
         with self._lock:
@@ -69,17 +82,20 @@ class SoakNode(Node):
         try:
             self.enter(os.environ["OARSMAN"], "image", "rm", "--config", self.directory / "config.yaml", reference)
         except HarnessError:
-            if reference in self.small_images():  # Otherwise the agent's garbage collector was faster.
+            if reference in self.passing_images():  # Otherwise the agent's garbage collector was faster.
                 raise
 
-    def small_images(self):
+    def passing_images(self):
+        """Returns the stored images that the garbage collector may remove at any time."""
         index = read(self.path(self.directory / "state/images/index.json"))
-        return [reference for reference in SMALL_IMAGES if reference in index.replace("\\/", "/")]
+        return [reference for reference in PASSING_IMAGES if reference in index.replace("\\/", "/")]
 
     # ---- Processes ----
 
     def start_agent(self):
+        self.plugin.kill()  # NRI's library waits for ever if the agent has died between registration and configuration.
         self.tool("again")
+        self.plugin.start()
         self._should_run = True
 
     def stop_agent(self, how):
@@ -116,6 +132,12 @@ class SoakNode(Node):
 
     def pids(self):
         return [pid for pid, fields in self.processes().items() if fields[0] != "Z"]
+
+    def sockets(self, *selection):
+        """Returns the lines of ss for the agent's connected sockets."""
+        owner = f",pid={self.agent_pid()},"
+        return [line for line in run("ss", "--oneline", "--numeric", "--processes", *selection).splitlines()
+                if owner in line]
 
     # ---- The machine ----
 
@@ -155,6 +177,9 @@ class SoakNode(Node):
         for pid in pids:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
+        for path in self.cgroups():  # On cgroup v1, a frozen process dies only when it is thawed.
+            with contextlib.suppress(OSError), open(f"{path}/freezer.state", "r+") as state:
+                state.write("THAWED")
         return not pids
 
     def _remove_cgroups(self):

@@ -4,16 +4,16 @@
 import json
 
 import pods
-from story import ANY_FAULT, REBOOT, SHORTAGE, http_get, kind, numbered_lines
-from testbed import CSI_DRIVER
+from journal import PATIENCE_S
+from story import NODE_FAULT, REBOOT, SHORTAGE, kind, numbered_lines
+from testbed import CSI_DRIVER, NRI_PLUGIN
 from testkit.api import CORE, PODS
 from testkit.cluster import BUSYBOX, REGISTRY
 from traits import UNTIL_TERM, add_volume, varied, write_file
 
 COUNT_RUN = "echo run >>$LEDGER; runs=$(grep -c run $LEDGER)"
-SERVE_HOSTNAME = "httpd -p 8080 -h /etc; " + UNTIL_TERM
 # A fault or a busy machine must not make these probes fail.
-PATIENT_PROBE = {"periodSeconds": 1, "timeoutSeconds": 60, "failureThreshold": 1000}
+PATIENT_PROBE = {"periodSeconds": 1, "timeoutSeconds": int(PATIENCE_S / 2), "failureThreshold": 1000}
 
 
 def restart_count(pod):
@@ -88,14 +88,14 @@ def out_of_memory(story):
     story.expect("the reason", pods.termination(pod).get("reason"), "OOMKilled")
 
 
-@kind(weight=3, excused_by=ANY_FAULT - {"apiserver_restart"})
+@kind(weight=3, excused_by=NODE_FAULT)
 def hooks(story):
     def hook(name):
         return {"exec": {"command": ["sh", "-c", f"echo {name} >>$LEDGER"]}}
 
     script = "trap 'echo term >>$LEDGER; exit 0' TERM; echo main >>$LEDGER; sleep 86400 & wait"
     manifest = story.manifest(script, "Always")
-    manifest["spec"]["terminationGracePeriodSeconds"] = 60
+    manifest["spec"]["terminationGracePeriodSeconds"] = int(PATIENCE_S / 2)
     manifest["spec"]["containers"][0]["lifecycle"] = {"postStart": hook("postStart"), "preStop": hook("preStop")}
     story.start(manifest)
     story.wait_ready()
@@ -207,16 +207,21 @@ def csi_inline(story):
     write_to_csi_volume(story, csi={"driver": CSI_DRIVER})
 
 
-@kind(weight=1, needs="bridge")
-def service(story):
-    manifest = story.manifest(SERVE_HOSTNAME, "Always")
-    manifest["metadata"]["labels"] = {"story": story.name}
-    story.create(CORE + "/services",
-                 spec={"selector": {"story": story.name}, "ports": [{"port": 80, "targetPort": 8080}]})
+@kind(weight=6)
+def nri_adjustment(story):
+    """The pod requires the plugin, so its container must never start without the variable, the mount and the limit."""
+    limit = story.random.randint(32, 64) * 2**20
+    adjustment = {"env": [{"key": "ADJUSTED", "value": story.name}],
+                  "mounts": [{"destination": "/adjusted", "type": "bind", "source": str(story.testbed.ledgers),
+                              "options": ["rbind", "rw"]}],
+                  "linux": {"resources": {"memory": {"limit": {"value": limit}}}}}
+    manifest = story.manifest("cd /sys/fs/cgroup; echo $ADJUSTED $(cat memory.max || cat memory/memory.limit_in_bytes) "
+                              f">>/adjusted/{story.name}")
+    manifest["metadata"]["annotations"] = {f"{NRI_PLUGIN}.nri.test/CreateContainer": json.dumps({"adjust": adjustment}),
+                                           "required-plugins.noderesource.dev": f"[{NRI_PLUGIN}]"}
     story.start(manifest)
-    story.wait_ready()
-    address = story.api.call("GET", f"{CORE}/services/{story.name}")["spec"]["clusterIP"]
-    story.poll("a response through the Service", lambda: http_get(address, 80, "/hostname") == story.name + "\n")
+    story.expect_exit(story.wait_finished(), 0)
+    story.expect("the ledger", story.ledger(), [story.name, str(limit)])
 
 
 def wasm_manifest(story, guest, restart_policy, **container):

@@ -55,7 +55,11 @@ def is_finished(pod):
 
 
 def is_ready(pod):
-    return bool(pod) and any(condition["type"] == "Ready" and condition["status"] == "True"
+    return has_condition(pod, "Ready")
+
+
+def has_condition(pod, name):
+    return bool(pod) and any(condition["type"] == name and condition["status"] == "True"
                              for condition in pod["status"].get("conditions", []))
 
 

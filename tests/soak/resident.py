@@ -7,7 +7,8 @@ import time
 
 import pods
 import verdict
-from journal import Violation
+from journal import PATIENCE_S, Violation
+from network_stories import POLICIES, ask
 from pod_stories import PATIENT_PROBE
 from story import Story, http_get
 from testkit.api import NETWORK_ERRORS
@@ -56,8 +57,13 @@ class Resident(Story):
         spec["containers"].append({
             "name": "ticker", "image": BUSYBOX, "command": ["sh", "-c", TICKER],
             "livenessProbe": {"exec": {"command": ["true"]}, **probe, "periodSeconds": 7}})
+        if self.node.long_lived:  # This policy makes the agent follow every pod of both nodes for the whole run.
+            manifest["metadata"]["labels"] = {"isolated": self.name}
+            self.create(POLICIES, spec={"podSelector": {"matchLabels": {"isolated": self.name}},
+                                        "ingress": [{"from": [{"podSelector": {}}]}]})
         self.start(manifest)
-        self.wait_ready()
+        self.node.resident_address = self.wait_ready()["status"]["podIP"]
+        self.node.resident_network = self.network()
         self._boots_at_start = self.node.boots
 
     def check(self):
@@ -67,8 +73,13 @@ class Resident(Story):
         counts = verdict.restart_counts(pod)
         if any(count != reboots for count in counts.values()):
             raise Violation(f"{self.name} has the restart counts {counts} after {reboots} reboots")
-        token = http_get(pod["status"]["podIP"], 8080, "/account/token")
+        token = http_get(pod["status"]["podIP"], 8080, "/account/token", PATIENCE_S)
         if not token or token.count(".") != 2:
             raise Violation(f"{self.name} serves no token: {pods.summary(pod)}")
         if json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))["exp"] < time.time():
             raise Violation(f"the token of {self.name} has expired")
+        for isolated in self.testbed.pods.starting_with("resident-"):
+            if "isolated" in isolated["metadata"].get("labels", {}):
+                route = self.network(), isolated["status"]["podIP"]
+                self.poll(f"the isolated resident to admit {self.name}",
+                          lambda route=route: ask(*route, path="/page") == str(PAGE_LINES))

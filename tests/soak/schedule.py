@@ -36,4 +36,4 @@ def rounds(minutes, fault_weights, seed):
 
 def certificate_lifetime_s(minutes):
     """Returns a lifetime that ends within the run, and outlasts a restart of the API server."""
-    return int(min(max(minutes * 20, 100), 300))
+    return int(min(max(minutes * 20, 100), 900))

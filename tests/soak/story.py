@@ -9,15 +9,17 @@ import time
 from collections.abc import Callable
 
 import pods
-from journal import PATIENCE_S, Stuck, Violation
+from journal import PATIENCE_S, TIME_SCALE, Stuck, Violation
 from testkit.api import CORE, NETWORK_ERRORS, PODS
 from testkit.cluster import BUSYBOX
+from testkit.network import Namespace
 from testkit.system import HarnessError, read
 
 # These are the faults that can excuse a story, by their names in faults.py.
 REBOOT = frozenset({"reboot"})
 SHORTAGE = frozenset({"full_disk", "full_run_directory", "no_descriptors"})
-ANY_FAULT = REBOOT | SHORTAGE | {"agent_kill", "agent_restart", "apiserver_restart"}
+NODE_FAULT = REBOOT | SHORTAGE | {"agent_kill", "agent_restart"}
+ANY_FAULT = NODE_FAULT | {"apiserver_restart", "tunnel_restart"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,9 +45,9 @@ class Excused(Exception):
     """A fault has changed the outcome in a way that is correct."""
 
 
-def http_get(address, port, path):
+def http_get(address, port, path, timeout_s=3 * TIME_SCALE):
     """Returns the body, or None if nothing responds."""
-    connection = http.client.HTTPConnection(address, port, timeout=3)
+    connection = http.client.HTTPConnection(address, port, timeout=timeout_s)
     with contextlib.suppress(*NETWORK_ERRORS), contextlib.closing(connection):
         connection.request("GET", path)
         return connection.getresponse().read().decode()
@@ -60,7 +62,7 @@ class Story:
         self.random = random.Random(f"{seed} {self.name}")
         self.began = time.monotonic()
         self.afterwards = contextlib.ExitStack()  # Its callbacks run when the story's objects are gone.
-        self._objects = []
+        self._objects, self._companions = [], []
 
     def play(self):
         """Returns whether the story had its expected outcome."""
@@ -117,6 +119,19 @@ class Story:
         self._objects.append(f"{collection}/{self.name}")
         self.api.create(collection, {"metadata": {"name": self.name}, **fields})
 
+    def companion(self, role):
+        """Returns a story for a further pod, which is deleted with this story's."""
+        self._companions.append(Story(self.node, f"{self.kind_name}_{role}", self.number, seed=0))
+        return self._companions[-1]
+
+    def network(self):
+        """Returns the network namespace of the running pod, through its oldest process."""
+        own = [(int(fields[19]), pid) for pid, fields in self.node.processes().items()
+               if f"LEDGER=/ledgers/{self.name}\0" in read(f"/proc/{pid}/environ")]
+        if not own:
+            raise Violation(f"{self.name} has no process")
+        return Namespace(f"/proc/{min(own)[1]}/ns/net")
+
     def start(self, manifest):
         self.api.create(PODS, manifest)
         self.wait("the pod's creation", bool)
@@ -128,7 +143,8 @@ class Story:
                 self.wait("the pod's removal", lambda pod: not pod)
 
     def remove_objects(self, force=False):
-        self.delete_pod(force)
+        for story in (self, *self._companions):
+            story.delete_pod(force)
         while self._objects:
             self.api.delete(self._objects.pop() + "?propagationPolicy=Background")
 

@@ -8,9 +8,11 @@ import select
 import subprocess
 
 import resident
+import tunnel
 from journal import PATIENCE_S, Violation
-from story import ANY_FAULT, kind, numbered_lines
+from story import ANY_FAULT, NODE_FAULT, kind, numbered_lines
 from testkit.api import PODS
+from traits import UNTIL_TERM
 from websocket import HALF_CLOSE, STDIN, STDOUT, Session
 
 PORT_HEADER = (8080).to_bytes(2, "little")  # Each channel of a port-forward starts with its port.
@@ -116,6 +118,24 @@ def follow_abandoned(story):
         linger(story)
 
 
+@kind(weight=2, excused_by=ANY_FAULT)
+def through_tunnel(story):
+    """All streams of the API server take the tunnel. This story also finds their bytes in its counters."""
+    log, data = "".join(f"{number:1000}\n" for number in range(1, 101)).encode(), story.random.randbytes(60000)
+    story.start(story.manifest(f"printf '%1000d\\n' $(seq 100); {UNTIL_TERM}"))
+    story.wait_ready()
+    before = tunnel.bytes_carried(story.node)
+    with story.api.stream(f"{PODS}/{story.name}/log?follow=true") as response:
+        story.expect("the log", response.read(len(log)), log)
+    with exec_session(story, "exec cat") as session:
+        session.send(STDIN, data)
+        session.receive_until(lambda: len(session.received[STDOUT]) >= len(data))
+        story.expect("the output", session.received[STDOUT], data)
+    received, sent = (new - old for old, new in zip(before, tunnel.bytes_carried(story.node)))
+    if received < len(data) or sent < len(data) + len(log):
+        raise Violation(f"the tunnel has received only {received} bytes, and sent {sent}")
+
+
 @kind(weight=1, excused_by=ANY_FAULT)
 def kubectl_spdy(story):
     """kubectl speaks the older protocol, and is killed in half of the sessions."""
@@ -138,7 +158,7 @@ def kubectl_spdy(story):
             kubectl.kill()
 
 
-@kind(weight=3, excused_by=ANY_FAULT - {"apiserver_restart"})
+@kind(weight=3, excused_by=NODE_FAULT)
 def metrics(story):
     for path in story.random.sample(list(PAGES), 3):
         page = story.get_from_node(path)

@@ -144,7 +144,7 @@ class Schedule(unittest.TestCase):
         self.assertEqual(collections.Counter(cards[2:]), {"a": 2, "b": 8})
 
     def test_excuses_name_real_faults(self):
-        self.assertEqual(set(faults.WEIGHTS) - story.ANY_FAULT, {"compaction"})
+        self.assertEqual(set(faults.WEIGHTS) - story.ANY_FAULT, {"compaction", "plugin_restart"})
         self.assertEqual(story.ANY_FAULT - set(faults.WEIGHTS), set())
 
 

@@ -5,14 +5,18 @@ import pathlib
 import shutil
 
 import mkimage
+import tunnel
 from api import RetryingApi
 from pods import PodCache
 from testkit.api import CORE
 from testkit.cluster import REGISTRY, build, start_cluster
+from testkit.network import Namespace
 from testkit.system import TESTS, run
 
 SMALL_IMAGES = [f"{REGISTRY}/small-{letter}:1" for letter in "abcdefgh"]
 WASM_GUESTS = ("exit", "http")
+PASSING_IMAGES = [*SMALL_IMAGES, *(f"{REGISTRY}/{name}-wasm:1" for name in WASM_GUESTS)]
+NRI_PLUGIN, NRI_SOCKET = "soak", "/var/run/nri/nri.sock"
 CSI_DRIVER = "test.csi.oarsman.dev"
 
 
@@ -22,8 +26,12 @@ class Testbed:
     def __init__(self, cleanup, journal, node_names, certificate_lifetime_s):
         self.journal, self.certificate_lifetime_s = journal, certificate_lifetime_s
         self.csi_program = build("--csi") / "csi-driver"
+        self.nri_program = build("--nri") / "nri-plugin"
+        tunnel_command = tunnel.prepare(cleanup)
         self.cluster = cleanup.enter_context(start_cluster(*node_names, SIGNING_DURATION=f"{certificate_lifetime_s}s"))
         self.cluster.tool("kill", "scheduler")  # Every pod names its node.
+        self.network = Namespace(self.cluster.variables["NETNS"])
+        self.tunnel_server = tunnel.start_server(self.cluster, tunnel_command)
         self.cluster.start_registry("busybox")
         self.ledgers = self.cluster.directory / "ledgers"
         self.ledgers.mkdir()
@@ -49,7 +57,8 @@ class Testbed:
 
     def _create_objects(self, node_names):
         create = self.api.create
-        self.cluster.tool("kubectl", "create", "-f", TESTS.parent / "manifests/cluster/services.yaml")
+        for name in ("services", "network-policies"):
+            self.cluster.tool("kubectl", "create", "-f", TESTS.parent / f"manifests/cluster/{name}.yaml")
         for handler in ("wasm", "crun"):
             create("/apis/node.k8s.io/v1/runtimeclasses", {"metadata": {"name": handler}, "handler": handler})
         create("/apis/storage.k8s.io/v1/csidrivers", {

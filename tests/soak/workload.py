@@ -5,8 +5,10 @@ import itertools
 import threading
 import time
 
-import pod_stories  # noqa: F401 (It registers its stories.)
+import network_stories  # noqa: F401 (It registers its stories.)
+import pod_stories  # noqa: F401
 import schedule
+import sleep_stories  # noqa: F401
 import stream_stories  # noqa: F401
 import traits
 from story import KINDS, Story
