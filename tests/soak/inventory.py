@@ -72,10 +72,18 @@ def loop_devices(node):
     return [path for path in paths if path.startswith(f"{node.directory}/")]
 
 
+def without_tunnel_credentials(targets):
+    """The tunnel keeps the certificate with which it has connected, so a renewal adds one set of these files."""
+    names = collections.Counter(targets)
+    if names["/memfd:cert"] > 1:
+        names.subtract(["/memfd:ca", "/memfd:cert", "/memfd:key"])
+    return list(names.elements())
+
+
 def objects(node):
     """Returns a Counter of names for each kind of object."""
     pid = node.agent_pid()
-    targets = list(descriptors(pid))
+    targets = without_tunnel_credentials(descriptors(pid))
     found = {
         "descriptors": [target for target in targets if target not in CONNECTIONS],
         "connections": [target for target in targets if target in CONNECTIONS],

@@ -50,7 +50,7 @@ class Monitor:
             self.resident.delete_pod()
             self.resident.deploy()
         for reference in node.passing_images():
-            node.remove_image(reference)
+            self.journal.poll(f"the removal of {reference}", lambda reference=reference: node.remove_image(reference))
         # The agent caches measurements of the pods in its last summary.
         self.journal.poll(f"the summary of {node.name}", lambda: node.kubelet_api.try_page("/stats/summary"))
         node.kubelet_api.close_idle()

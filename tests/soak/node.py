@@ -79,11 +79,15 @@ class SoakNode(Node):
             self._stop_driver()
 
     def remove_image(self, reference):
+        """Returns False if it is still in use. The API server deletes a finished pod without waiting for its node."""
         try:
             self.enter(os.environ["OARSMAN"], "image", "rm", "--config", self.directory / "config.yaml", reference)
-        except HarnessError:
+        except HarnessError as error:
+            if "in use by a container" in str(error):
+                return False
             if reference in self.passing_images():  # Otherwise the agent's garbage collector was faster.
                 raise
+        return True
 
     def passing_images(self):
         """Returns the stored images that the garbage collector may remove at any time."""

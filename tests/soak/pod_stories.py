@@ -184,7 +184,7 @@ def image_pull(story):
     story.expect_log(reference + "\n")
     story.delete_pod()
     if story.random.random() < 0.7:  # The garbage collector or the next rest removes the others.
-        story.node.remove_image(reference)
+        story.poll("the image's removal", lambda: story.node.remove_image(reference))
 
 
 def write_to_csi_volume(story, **source):

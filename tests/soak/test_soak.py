@@ -129,7 +129,7 @@ class Schedule(unittest.TestCase):
             self.assertEqual({name for each in rounds for name in each.faults}, set(faults.WEIGHTS))
 
     def test_rounds_and_rests_fill_the_duration(self):
-        for minutes in (3, 10, 60):
+        for minutes in (3, 10, 60, 120):
             rounds = schedule.rounds(minutes, faults.WEIGHTS, 1)
             self.assertAlmostEqual(sum(each.work_s + schedule.REST_S for each in rounds), minutes * 60)
 
@@ -153,6 +153,10 @@ class Output(unittest.TestCase):
         self.assertEqual(inventory.normalized("pods/0f8fad5b-d9cb-469f-a165-70867728950e/kube-api-access-x7k2p/ca.crt"),
                          "pods/#/kube-api-access-#/ca.crt")
         self.assertEqual(inventory.normalized(f"containers/{'ab12' * 16}/10.log"), "containers/#/#.log")
+
+    def test_the_tunnel_explains_only_one_old_certificate(self):
+        files = ["/memfd:ca", "/memfd:cert", "/memfd:key"]
+        self.assertEqual([len(inventory.without_tunnel_credentials(files * sets)) for sets in (1, 2, 3)], [3, 3, 6])
 
     def test_the_plot_and_the_table_have_every_sample(self):
         rows = [{"seconds": seconds, "node": "a", "state": state, "heap_bytes": 4 * seconds, "zombies": 0}
