@@ -81,7 +81,8 @@ struct node_annotations {
 /* compiled: names of images whose WebAssembly has been compiled here, "a:1 b:2". Returns the annotations that before
  * lacks, or has with another value, sorted by key; in arena. */
 struct json_map node_annotations_missing(const struct node_annotations *a, const struct config *config,
-                                         const char *compiled, const struct json_map *before, struct arena *arena);
+                                         const char *compiled, const struct json_map *before,
+                                         const char *version_before, struct arena *arena);
 /* Returns true if a scheduler should learn of the change at once. Other changes are collected, because each update of
  * the Node is sent to all of its watchers. */
 bool node_annotations_are_urgent(const struct node_annotations *published, const struct node_annotations *measured);

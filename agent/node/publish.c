@@ -261,7 +261,7 @@ void node_create(struct node *n)
         return;
     node.metadata.name = n->facts->name;
     node_labels(n->facts, c, rt->handlers, rt->handlers_len, NULL, true, arena, &node.metadata.labels);
-    node.metadata.annotations = node_annotations_missing(&n->annotations, c, "", &none, arena);
+    node.metadata.annotations = node_annotations_missing(&n->annotations, c, "", &none, NULL, arena);
     node.spec.provider_id = str_empty(c->provider_id) ? NULL : c->provider_id;
     node.spec.taints.items = taints;
     node.spec.taints.len = taints_len;
@@ -310,8 +310,9 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
         return false;
     node_labels(n->facts, n->config, rt->handlers, rt->handlers_len, &now->metadata.labels, is_first, arena,
                 &after.metadata.labels);
-    after.metadata.annotations =
-        node_annotations_missing(&n->annotations, n->config, n->compiled, &now->metadata.annotations, arena);
+    after.metadata.annotations = node_annotations_missing(&n->annotations, n->config, n->compiled,
+                                                          &now->metadata.annotations,
+                                                          now->status.node_info.kubelet_version, arena);
     const struct json_pair stale = { NODE_PROVIDED_IPS, json_map_get(&now->metadata.annotations, NODE_PROVIDED_IPS) };
     if (stale.value && !node_provided_ips(n->config, arena))
         before.metadata.annotations = (struct json_map){ &stale, 1 }; /* the patch removes it */

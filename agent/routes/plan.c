@@ -440,7 +440,7 @@ struct route_plan route_plan(const struct route_plan_input *in)
         route_family(&p, f);
     if (p.self.node)
         p.plan.announcement = plan_announcement(&p);
-    p.plan.filters_bridged = p.self.node && !p.self.predates_overlay;
+    p.plan.filters_bridged = p.self.kind == PEER_BUILTIN && !p.self.predates_overlay;
     free(p.peers);
     return p.plan;
 }

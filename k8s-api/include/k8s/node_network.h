@@ -10,6 +10,6 @@
 /* This annotation is "true" on a node that adds routes to the pod CIDRs of the other nodes on its link. */
 #define NODE_POD_ROUTES "node.oarsman.dev/pod-routes"
 
-/* A Node that began to use the built-in network with release 0.2.0 lacks this annotation. Its firewalls may not expect
+/* A Node that began to use the built-in network before 0.3.0 lacks this annotation. Its firewalls may not expect
  * tunnels or bridged packets, so it keeps the paths that it had. */
 #define NODE_NETWORK_REVISION "node.oarsman.dev/network-revision"

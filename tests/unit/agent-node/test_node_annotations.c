@@ -14,13 +14,15 @@ FACT(annotations_match_the_scheduler_hooks)
     const struct node_annotations measured = { .waiting_percent = 20, .good = 96, .failed = 4, .joules = 12 };
     const struct config config = { .max_pods = 1 };
     struct json_map before = { .len = 0 };
-    struct json_map all = node_annotations_missing(&measured, &config, "docker.io/library/module:1", &before, arena);
+    struct json_map all =
+        node_annotations_missing(&measured, &config, "docker.io/library/module:1", &before, NULL, arena);
     assert_int_equal(file_read(AT_FDCWD, "data/hooks/words.json", &want, NULL), 0);
     assert_int_equal(json_encode(&json_map_type, &all, &got), 0);
     buf_putc(&got, '\n');
     assert_string_equal(buf_str(&got), buf_str(&want));
-    assert_int_equal(node_annotations_missing(&measured, &config, "docker.io/library/module:1", &all, arena).len, 0);
-    assert_string_equal(node_annotations_missing(&measured, &config, "", &all, arena).items[0].value,
+    assert_int_equal(node_annotations_missing(&measured, &config, "docker.io/library/module:1", &all, NULL, arena).len,
+                     0);
+    assert_string_equal(node_annotations_missing(&measured, &config, "", &all, NULL, arena).items[0].value,
                         ""); /* The image was removed. */
 }
 
@@ -42,7 +44,7 @@ FACT(the_configured_node_ip_is_published_for_cloud_controllers)
     const struct json_map before = { .len = 0 };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(arena_unref) struct arena *arena = arena_new(100000);
-        struct json_map all = node_annotations_missing(&measured, &cases[i].config, "", &before, arena);
+        struct json_map all = node_annotations_missing(&measured, &cases[i].config, "", &before, NULL, arena);
         const char *value = json_map_get(&all, "alpha.kubernetes.io/provided-node-ip");
         assert_true(cases[i].value ? str_eq(value, cases[i].value) : !value);
     }
@@ -101,15 +103,15 @@ FACT(a_node_announces_and_withdraws_its_pod_routes)
     const struct json_map none = { .len = 0 };
     AUTO(arena_unref) struct arena *arena = arena_new(100000);
 
-    const struct json_map never = node_annotations_missing(&measured, &other, "", &none, arena);
-    const struct json_map announced = node_annotations_missing(&measured, &routing, "", &none, arena);
-    const struct json_map withdrawn = node_annotations_missing(&measured, &other, "", &announced, arena);
+    const struct json_map never = node_annotations_missing(&measured, &other, "", &none, NULL, arena);
+    const struct json_map announced = node_annotations_missing(&measured, &routing, "", &none, NULL, arena);
+    const struct json_map withdrawn = node_annotations_missing(&measured, &other, "", &announced, NULL, arena);
     assert_null(json_map_get(&never, key));
     assert_string_equal(json_map_get(&announced, key), "true");
     assert_string_equal(json_map_get(&withdrawn, key), "false");
 }
 
-FACT(a_node_of_release_0_2_gets_the_network_revision_only_with_an_overlay_mode)
+FACT(a_node_of_an_earlier_release_gets_the_network_revision_only_with_an_overlay_mode)
 {
     static char builtin[] = "builtin", always[] = "always";
     static const struct json_pair routes = { "node.oarsman.dev/pod-routes", "true" };
@@ -117,13 +119,19 @@ FACT(a_node_of_release_0_2_gets_the_network_revision_only_with_an_overlay_mode)
         struct json_map before;
         char *mode;
         bool is_set;
-    } cases[] = { { { NULL, 0 }, NULL, true }, { { &routes, 1 }, NULL, false }, { { &routes, 1 }, always, true } };
+        const char *version;
+    } cases[] = {
+        { { NULL, 0 }, NULL, true, "v1.37.2" },
+        { { NULL, 0 }, NULL, false, "v1.37.0+oarsman.0.1.0" },
+        { { &routes, 1 }, NULL, false, NULL },
+        { { &routes, 1 }, always, true, NULL },
+    };
     AUTO(arena_unref) struct arena *arena = arena_new(100000);
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const struct config config = { .network_services = builtin, .overlay_mode = cases[i].mode };
-        const struct json_map added =
-            node_annotations_missing(&(struct node_annotations){ .good = 0 }, &config, "", &cases[i].before, arena);
+        const struct json_map added = node_annotations_missing(&(struct node_annotations){ .good = 0 }, &config, "",
+                                                               &cases[i].before, cases[i].version, arena);
 
         assert_int_equal(json_map_get(&added, "node.oarsman.dev/network-revision") != NULL, cases[i].is_set);
     }
