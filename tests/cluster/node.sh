@@ -214,12 +214,12 @@ kill_daemon() { # kill_daemon NAME
 }
 
 terminate_daemon() { # terminate_daemon NAME : fails unless it runs, and exits after SIGTERM
-	process_signal "$dir" "$1" TERM && process_wait_end "$dir" "$1" 30 && rm -f -- "$dir/$1.process"
+	process_signal "$dir" "$1" TERM && process_wait_end "$dir" "$1" $((30 * ${OARSMAN_TIME_SCALE:-1})) && rm -f -- "$dir/$1.process"
 }
 
 # wait_for PROCESS CONDITION... : while the process lives, for two minutes
 wait_for() {
-	local name=$1 deadline=$((SECONDS + 120)) pause=100
+	local name=$1 deadline=$((SECONDS + 120 * ${OARSMAN_TIME_SCALE:-1})) pause=100
 	shift
 	until "$@" >/dev/null 2>&1; do
 		if ! daemon_runs "$name" || ((SECONDS > deadline)); then

@@ -31,7 +31,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 LOG_TAIL_LINES = 300
 EXCERPTS_MAX = 5
-RELEASE_TIME_SCALE = 2  # A release run keeps the machine busy, so its tests get more time.
+RELEASE_TIME_SCALE = 3  # A release run keeps the machine busy, so its tests get more time.
 
 
 def parse_arguments() -> argparse.Namespace:

@@ -62,6 +62,7 @@ def run(*command: Argument, environment: Mapping[str, str] | None = None, stdin:
 
 def wait_for(condition: Callable[[], T | None], what: str, seconds: float = 60, pause_s: float = 0.05) -> T:
     """Returns the first true value of the condition."""
+    seconds *= int(os.environ.get("OARSMAN_TIME_SCALE") or 1)
     deadline = time.monotonic() + seconds
     while not (value := condition()):
         if time.monotonic() > deadline:
