@@ -156,20 +156,13 @@ const char *node_provided_ips(const struct config *config, struct arena *arena)
     return ips[1] ? arena_printf(arena, "%s,%s", ips[0], ips[1]) : ips[0];
 }
 
-/* The releases before 0.2.0 had the built-in network, but did not announce it. */
-static bool had_builtin_network(const struct json_map *annotations, const char *kubelet_version)
-{
-    return str_eq(json_map_get(annotations, NODE_POD_ROUTES), "true") ||
-           strstr(str_or(kubelet_version, ""), "+oarsman.0.1.");
-}
-
 struct json_map node_annotations_missing(const struct node_annotations *w, const struct config *config,
-                                         const char *compiled, const struct json_map *before,
-                                         const char *version_before, struct arena *arena)
+                                         const char *compiled, const struct json_map *before, bool ran_release_0_1,
+                                         struct arena *arena)
 {
     const char *was_compiled = json_map_get(before, "hooks.oarsman.dev/compiled");
     const bool adds_routes = str_eq(config->network_services, "builtin");
-    const bool is_new_network = !had_builtin_network(before, version_before) ||
+    const bool is_new_network = (!ran_release_0_1 && !str_eq(json_map_get(before, NODE_POD_ROUTES), "true")) ||
                                 str_eq(config->overlay_mode, "cross-subnet") || str_eq(config->overlay_mode, "always");
     const struct json_pair all[] = {
         { NODE_PROVIDED_IPS, node_provided_ips(config, arena) },
