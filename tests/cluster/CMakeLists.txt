@@ -56,11 +56,12 @@ add_test(NAME cluster_reboot_cni COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/behaviour/r
 set_tests_properties(cluster_damage_sample cluster_reboot_cni PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 set_tests_properties(cluster_damage PROPERTIES TIMEOUT 1800)
+set_tests_properties(cluster_hugepages PROPERTIES RUN_SERIAL ON) # It changes the capacity of all nodes.
 
 set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-http cluster_wasm-attack cluster_wasm-sdks
   PROPERTIES TIMEOUT 900) # they wait for compilations
 set_tests_properties(cluster_wasm cluster_wasm-exit cluster_wasm-formats cluster_wasm-mixed cluster_wasm-http cluster_wasm-sdks
-  cluster_wasm-attack cluster_wasm-pinning cluster_wasm-workloads PROPERTIES RESOURCE_LOCK compiler) # some count the machine's compilations
+  cluster_wasm-attack cluster_wasm-pinning cluster_wasm-workloads PROPERTIES RESOURCE_LOCK compiler) # Each compilation uses all cores.
 
 function(crash_test name) # crash_test(NAME OPTION...)
   add_test(NAME cluster_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash/crash ${ARGN})

@@ -10,6 +10,7 @@ foreach(suite network-policies volumes node containerd systemd drivers virtual-n
   conformance_test(${suite} ${suite})
 endforeach()
 set_tests_properties(conformance_all conformance_systemd conformance_virtual-node PROPERTIES TIMEOUT 10800)
+set_property(TEST conformance_virtual-node APPEND PROPERTY RESOURCE_LOCK kind)
 
 add_test(NAME test_conformance_results COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test-results)
 set_tests_properties(test_conformance_results PROPERTIES LABELS unit)

@@ -8,6 +8,7 @@ import dataclasses
 import json
 import os
 import pathlib
+import shutil
 from collections.abc import Iterable
 
 from results import Result
@@ -39,6 +40,12 @@ class Journal:
             os.fsync(output.fileno())
         temporary.replace(self.directory / name)
 
+    def progress_directory(self, name: str) -> pathlib.Path:
+        """A test that can resume keeps its partial results there."""
+        return self.directory / f"{name}.progress" / self.fingerprints[name][:16]
+
     def remove(self, names: Iterable[str]) -> None:
         for name in names:
             (self.directory / name).unlink(missing_ok=True)
+            with contextlib.suppress(FileNotFoundError):
+                shutil.rmtree(self.progress_directory(name).parent)

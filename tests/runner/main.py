@@ -155,6 +155,16 @@ def build_only(plan: Plan, tests: Sequence[Test], arguments: argparse.Namespace)
     return 1 if builder.failed else 0
 
 
+def for_release(test: Test, journal: Journal) -> Test:
+    environment = {
+        "OARSMAN_TIME_SCALE": os.environ.get("OARSMAN_TIME_SCALE", str(RELEASE_TIME_SCALE)),
+        "OARSMAN_PROGRESS": str(journal.progress_directory(test.name)),
+    }
+    return dataclasses.replace(
+        test, timeout_s=test.timeout_s * RELEASE_TIME_SCALE, environment=environment | test.environment
+    )
+
+
 def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
     root, executor = arguments.root, run.executor
     files = sources.hash_files(root) if run.journal else {}  # A later change may not be in the build.
@@ -175,8 +185,7 @@ def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argp
     groups = by_kind(runnable)
     if run.journal and runnable:  # In a release run, the tests of one kind use the time in which others wait.
         run.journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, root)
-        os.environ.setdefault("OARSMAN_TIME_SCALE", str(RELEASE_TIME_SCALE))
-        groups = [[dataclasses.replace(test, timeout_s=test.timeout_s * RELEASE_TIME_SCALE) for test in runnable]]
+        groups = [[for_release(test, run.journal) for test in runnable]]
     for tests in groups:
         if not executor.interrupted:
             run.run_group(tests)

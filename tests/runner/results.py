@@ -53,6 +53,8 @@ def evaluate(test: Test, attempt: Attempt, output: str, skips_fail: bool) -> Res
         status = PASSED
         if test.kind.root and not attempt.watched:
             remark = "a crash could have gone unnoticed"
+        elif "\npassed at attempt " in output:
+            remark = "only after some specs had failed"
         elif SKIPPED_CASE_LINE.search(output):
             remark = "without some of its cases"
     elif attempt.code < 0:

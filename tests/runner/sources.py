@@ -13,7 +13,8 @@ from plan import Scope, Test, matches
 
 # These variables change what is built, or what the tests run.
 VARIABLES = ("OARSMAN_ENGINE_UNOPTIMIZED", "OARSMAN_KUBERNETES", "OARSMAN_BACKEND", "OARSMAN_HANDLER",
-             "OARSMAN_NETWORK", "OARSMAN_IMAGE", "NODE_MACHINE", "NODE_KERNEL", "PROXY", "LABELS", "RUSTFLAGS")
+             "OARSMAN_NETWORK", "OARSMAN_IMAGE", "NODE_MACHINE", "NODE_KERNEL", "PROXY", "LABELS", "RUSTFLAGS",
+             "RUNSC", "BUSYBOX", "HUNG_PODS", "OARSMAN_KUBELET", "CONTAINERD_DRIVER")
 
 
 def hash_files(root: pathlib.Path) -> dict[str, str]:
@@ -26,7 +27,7 @@ def hash_files(root: pathlib.Path) -> dict[str, str]:
     else:  # This is a source archive.
         paths = [path for top in root.iterdir() if not top.name.startswith("build") for path in (top, *top.rglob("*"))]
     return {
-        str(path.relative_to(root)): hashlib.sha256(path.read_bytes()).hexdigest()
+        str(path.relative_to(root)): hashlib.sha256(path.read_bytes()).hexdigest() + "x" * os.access(path, os.X_OK)
         for path in sorted(paths)
         if path.is_file() and "__pycache__" not in path.parts
     }
@@ -58,6 +59,7 @@ def fingerprints(
             [value for scope, value in scope_hashes if any(test.is_named(word) for word in scope.tests)],
             [files.get(path, path) for path in named[test.name]],
             test.environment,
+            test.crashes,
         ])
         for test in tests
     }

@@ -17,6 +17,7 @@ foreach(entry ${entries})
   set_tests_properties(oracle_${name} PROPERTIES LABELS oracle TIMEOUT 1200 SKIP_RETURN_CODE 77
     REQUIRED_FILES ${PROJECT_SOURCE_DIR}/tests/cluster/behaviour/${name})
 endforeach()
+set_tests_properties(oracle_hugepages PROPERTIES RUN_SERIAL ON)
 
 add_test(NAME parity_status COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../parity/parity)
 add_test(NAME parity_evictions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../parity/evictions)
