@@ -149,3 +149,14 @@ FACT(a_pod_whose_exit_code_explains_its_failure_has_no_reason)
     assert_null(world_status(&world, uid)->reason);
     assert_false(world_saw_event(&world, "SandboxLost"));
 }
+
+FACT(a_container_of_the_previous_boot_is_not_probed)
+{
+    (void)world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':'server:1',"
+                               "'readinessProbe':{'exec':{'command':['0','9998','9999']},'periodSeconds':1}}]}}");
+    sim_run_for(world.loop, SYNCED_MS);
+    reboot(false);
+    sim_run_for(world.loop, OFFLINE_MS);
+    assert_int_equal(rt_fake_counts(world.fake).running, 1);
+    assert_int_equal(world_count_events(&world, "Unhealthy"), 0);
+}

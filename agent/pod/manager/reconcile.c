@@ -64,11 +64,11 @@ static void arm_wake_timer(struct pod_worker *w, const struct pod_plan *plan, in
         loop_timer_stop(&w->wake);
 }
 
-static void update_probes(struct pod_worker *w, struct arena *arena)
+static void update_probes(struct pod_worker *w, const struct pod_observed *seen, struct arena *arena)
 {
     const struct probe_target *targets = NULL;
     size_t len = 0;
-    if (!w->object)
+    if (!w->object || (!seen->listed && !w->has_probes)) /* The record may be from before a reboot. */
         return;
     if (w->record->verdict == VERDICT_ADMITTED && !w->is_forgotten)
         len = probe_targets(worker_pod(w), w->record, &w->pods->settings->policy, arena, &targets);
@@ -173,7 +173,7 @@ void reconcile_pod(struct pod_worker *w)
         rt_container_unref(seen.containers[i]);
     worker_account_resources(w);
     worker_index(w, is_finished(w, stage));
-    update_probes(w, arena);
+    update_probes(w, &seen, arena);
     metric_observe(&pods_work_seconds, (double)(clock_boot_ns() - now.boot_ns) / NS_PER_S, "sync");
     pods_notify_change(w->pods, w->record->uid);
     if (w->pods->on_reconciled)
