@@ -1,14 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
+set(common SKIP_RETURN_CODE 77 RESOURCE_LOCK compiler ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+
 add_test(NAME upgrade_stored COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stored)
-set_tests_properties(upgrade_stored PROPERTIES LABELS cluster TIMEOUT 600)
+set_tests_properties(upgrade_stored PROPERTIES LABELS cluster TIMEOUT 600 ${common})
 
-add_test(NAME upgrade_live COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/live)
-add_test(NAME upgrade_claims COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/claims)
-add_test(NAME upgrade_network COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/network)
-add_test(NAME upgrade_gvisor COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/gvisor)
-# The first run builds the last release.
-set_tests_properties(upgrade_live upgrade_claims upgrade_network upgrade_gvisor PROPERTIES LABELS upgrade TIMEOUT 1200)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases)
 
-set_tests_properties(upgrade_stored upgrade_live upgrade_claims upgrade_network upgrade_gvisor
-  PROPERTIES SKIP_RETURN_CODE 77 RESOURCE_LOCK compiler
-  ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+# upgrade_test(SCRIPT [FEATURE]) registers upgrade_SCRIPT_COMMIT for each release that has the feature.
+function(upgrade_test script)
+  file(STRINGS releases lines REGEX "^[0-9a-f].*${ARGN}")
+  foreach(line ${lines})
+    string(REGEX MATCH "^[0-9a-f]+" commit "${line}")
+    add_test(NAME upgrade_${script}_${commit} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${commit})
+    set_tests_properties(upgrade_${script}_${commit} PROPERTIES LABELS upgrade TIMEOUT 1200 ${common})
+  endforeach()
+endfunction()
+
+upgrade_test(interface)
+upgrade_test(live)
+upgrade_test(cni)
+upgrade_test(claims claims)
+upgrade_test(network services)
+upgrade_test(gvisor handlers)

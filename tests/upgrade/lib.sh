@@ -15,9 +15,24 @@ dra_driver=claims.example.org
 # ---------------------------------------------------------------- releases
 
 releases() { awk '/^[0-9a-f]/ { print $1 }' "$upgrade/releases"; }
-release_has() { grep -qE "^$release( .*)? $1( |\$)" "$upgrade/releases"; } # release_has KIND-OF-DATA
+release_has() { grep -qE "^$release( .*)? $1( |\$)" "$upgrade/releases"; } # release_has FEATURE
+with() { ! release_has "$1" || printf %s "$2"; } # with FEATURE TEXT : prints the text if the release has the feature
 snapshot_of() { printf '%s\n' "$tests/data/releases/$1.snapshot"; }
 release=
+
+use_release() { # use_release COMMIT : the agent is that release's until upgrade_agent
+	release=${1-}
+	grep -qxF -- "$release" <(releases) || fail "usage: ${0##*/} COMMIT, where COMMIT is listed in $upgrade/releases"
+	new_programs=$(dirname "$(realpath -e -- "$OARSMAN")")
+	old_programs=$("$upgrade/build-release" "$release")
+	OARSMAN=$old_programs/oarsman
+}
+
+upgrade_agent() {
+	agent term
+	OARSMAN=$new_programs/oarsman
+	agent again
+}
 
 # ---------------------------------------------------------------- checks
 
@@ -39,6 +54,18 @@ container_status() { # container_status POD JQ-FILTER [CONTAINER]
 # This script is followed by paths. It prints the first whose inode number is too large for JavaScript, or else "small".
 # shellcheck disable=SC2016,SC2034 # for a container's shell
 check_inodes='check() { for path; do n=$(stat -c %i $path) && [ ${#n} -le 15 ] || { echo $path $n; return; }; done; echo small; }; check'
+
+get() { inside curl -sSf -m 30 "http://$1"; }
+
+start_server() { # start_server POD [HOST-PORT] : the pod responds with its name
+	pod "$1" <<-END
+		nodeName: n1
+		terminationGracePeriodSeconds: 1
+		containers: [{name: c, image: $image, command: [sh, -c, 'echo $1 >index.html; exec httpd -f'], ports: [{containerPort: 80, hostPort: ${2-0}}]}]
+	END
+	k wait pod "$1" --for=condition=Ready --timeout=60s >/dev/null
+	expect "$1" get "$(field pod "$1" '{.status.podIP}')"
+}
 
 run_dir() { "$node_oarsman" run-dir "$S" n1; }
 
