@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-set(common SKIP_RETURN_CODE 77 RESOURCE_LOCK compiler ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
+set(common SKIP_RETURN_CODE 77 ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 
 add_test(NAME upgrade_stored COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/stored)
-set_tests_properties(upgrade_stored PROPERTIES LABELS cluster TIMEOUT 600 ${common})
+set_tests_properties(upgrade_stored PROPERTIES LABELS cluster TIMEOUT 600 RESOURCE_LOCK compiler ${common})
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases)
 
