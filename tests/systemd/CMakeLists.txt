@@ -24,3 +24,7 @@ endforeach()
 foreach(test cycles waking)
   systemd_test(sleep_${test} ../cluster/sleep/${test})
 endforeach()
+
+# run-kernel compiles its own copy. This target is for the compiler's warnings and the linters.
+add_library(uml_one_cpu OBJECT one_cpu.c)
+target_link_libraries(uml_one_cpu PRIVATE oarsman_flags)

@@ -5,6 +5,8 @@
 # and its daemons are services there. The node's cgroup on the host holds the machine.
 
 systemd_tests=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+# shellcheck source-path=SCRIPTDIR source=uml.sh
+source "$systemd_tests/uml.sh"
 cgroup_driver=${NODE_CGROUP_DRIVER:-systemd}
 case ${NODE_KERNEL:-complete} in
 complete) kernel_tool=$systemd_tests/build-kernel ;;
@@ -41,28 +43,23 @@ print_processes() { on_machine ps -N --ppid 2 -p 2 -o pid=,comm= | awk '{ print 
 
 # ---------------------------------------------------------------- the machine
 
-# UML's tap transport does not work with SMP, so the machine has a packet socket on one end of a veth pair.
 connect_machine() {
+	uml_connect "$index"
 	inside ip -batch - <<-END
 		address delete $address/24 dev node0
-		link add uml$index gso_max_segs 1 type veth peer name uml${index}b gso_max_segs 1
-		link set uml$index up promisc on arp off
-		link set uml${index}b master node0 up
-		link set uml${index}b type bridge_slave hairpin on
 		route add 10.$((100 + index)).0.0/16 via $address
 	END
-	# The host must not answer or forward what is meant for the machine. Its registry listens on loopback only.
+	# The host's registry listens on loopback only.
 	inside sysctl -qw net.ipv4.conf.node0.route_localnet=1
 	inside nft -f - <<-END
 		table ip uml$index {
-			chain own { type filter hook prerouting priority raw; iifname uml$index drop; }
 			chain registry { type nat hook prerouting priority dstnat; ip daddr 10.77.0.254 tcp dport 5000 dnat to 127.0.0.1; }
 		}
 	END
 }
 
 release_machine() {
-	! grep -sqE '^(BUG|Kernel panic)' "$dir/machine.log" ||
+	! kernel_has_failed "$dir/machine.log" ||
 		{ echo "the kernel of $node has failed:" && head -n 40 "$dir/machine.log"; } >>"$cluster/unexpected-exits"
 	inside nft delete table ip "uml$index" 2>/dev/null || :
 	inside ip -force -batch - 2>/dev/null <<-END || :
@@ -72,18 +69,14 @@ release_machine() {
 	END
 }
 
-# io_uring is off because libuv uses it, and a fork then corrupts the memory of Linux 7.2: UML's set_ptes() maps the wrong pages
-# when it copies three or more entries at once. Nothing else in this kernel maps large folios.
 boot_machine() {
 	local kernel disk deadline
 	kernel=$("$kernel_tool")
 	disk=$("$systemd_tests/build-root")
 	# shellcheck disable=SC2016 # for the other shell
 	process_start "$dir" machine sh -c 'echo $$ >"$0" && exec "$@"' "$(own_hierarchy)/$cgroup/daemons/cgroup.procs" \
-		nsenter --net="$NETNS" -- env TMPDIR=/dev/shm "$kernel" "mem=${NODE_MEMORY:-2048}M" ncpus=2 seccomp=on \
-		"ubd0=$dir/disk.cow,$disk" root=/dev/ubda rw "uml_dir=$dir" con=null con0=null,fd:1 quiet net.ifnames=0 \
-		"vec0:transport=raw,ifname=uml$index,depth=128,mac=02:00:0a:4d:00:0$index" \
-		security=apparmor sysctl.kernel.io_uring_disabled=2 "systemd.hostname=$node" "systemd.setenv=ADDRESS=$address"
+		nsenter --net="$NETNS" -- "$systemd_tests/run-kernel" "$kernel" "$index" "$dir" "mem=${NODE_MEMORY:-2048}M" \
+		"ubd0=$dir/disk.cow,$disk" "systemd.hostname=$node" "systemd.setenv=ADDRESS=$address"
 	deadline=$((SECONDS + 300))
 	until [[ $(connect 'echo up' </dev/null 2>&1) == up ]]; do
 		process_alive "$dir" machine && ((SECONDS < deadline)) || die "the machine does not boot: $(tail "$dir/machine.log")"
