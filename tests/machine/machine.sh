@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck disable=SC2154 # The scripts that source this file set some of its variables.
 # shellcheck shell=bash
-# These functions run an emulated stock Debian machine as node "box" of a test cluster. Source this file after
-# cluster/behaviour/lib.sh.
+# These functions run a stock Debian machine as node "box" of a test cluster. Source this file after cluster/behaviour/lib.sh.
+# The machine runs on User-Mode Linux, or with MACHINE=qemu on Debian's own kernel.
 
 machine=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=../support/processes.sh
 source "$machine/../support/processes.sh"
+# shellcheck source=../systemd/uml.sh
+source "$machine/../systemd/uml.sh"
 address=10.77.0.2
-machine_layout=(-smp 2) # A test may replace these options for QEMU's CPUs and NUMA nodes.
+machine_layout=(-smp "${NODE_CPUS:-1}") # A test may replace these options for QEMU's CPUs and NUMA nodes.
 
 # machine_begin PACKAGES SUITE : starts a test cluster in $S, and sets $disk to the directory of the machine's image.
 # The cluster and the machine are removed on exit.
@@ -27,7 +29,9 @@ machine_end() {
 	trap - EXIT
 	trap '' INT TERM
 	[[ $broken_facts -eq 0 ]] || status=1
-	[[ $status -eq 0 ]] || LIMIT=60 on 'journalctl --no-pager -n 60 -u oarsman -u kubelet; oarsman ps; systemctl --failed' >&2 || tail -n 20 "$S/console" >&2
+	! kernel_has_failed "$S/console" || { status=1 && head -n 60 "$S/console" >&2; }
+	[[ $status -eq 0 ]] || LIMIT=60 on 'journalctl -u oarsman -u kubelet | grep -v "blocked the loop" | tail -n 60
+		oarsman ps; systemctl --failed' >&2 || tail -n 20 "$S/console" >&2
 	[[ $status -eq 0 ]] || k get pods,nodes -A -o wide >&2 || :
 	process_kill "$S" box
 	at_end >/dev/null 2>&1 || :
@@ -90,25 +94,39 @@ pause_image() { "$1" config images list --kubernetes-version "$("$1" version -o 
 # machine_start DIR FILE... : boots the image in the cluster's network, with MEMORY MiB and KERNEL_ARGUMENTS. The FILEs
 # are copied to /root.
 machine_start() {
-	local image=$1 files=() console=ttyS0 emulator=(qemu-system-x86_64 -M q35 -cpu max)
-	shift
-	[[ $image != *-arm64-* ]] || console=ttyAMA0 emulator=(qemu-system-aarch64 -M virt -cpu cortex-a72)
-	for file; do files+=(-C "$(dirname "$(realpath "$file")")" "$(basename "$file")"); done
+	local file files=()
+	for file in "${@:2}"; do files+=(-C "$(dirname "$(realpath "$file")")" "$(basename "$file")"); done
 	tar -cf "$S/files.tar" "${files[@]}"
 	ip -n "${NETNS##*/}" address delete $address/24 dev node0
+	"start_${MACHINE:-uml}" "$1"
+	machine_wait
+	on 'tar -xf /dev/[uv]*db' # ubdb or vdb
+}
+
+start_uml() {
+	local kernel
+	[[ $1 != *-arm64-* ]] || fail "an arm64 machine needs MACHINE=qemu"
+	kernel=$("$tests/systemd/build-kernel")
+	uml_connect 2
+	ln -s box.log "$S/console"
+	# shellcheck disable=SC2086 # Word splitting is intended.
+	process_start "$S" box nsenter --net="$NETNS" -- "$tests/systemd/run-kernel" "$kernel" 2 "$S" "mem=${MEMORY:-2048}M" \
+		"ubd0=$S/disk,$1/disk" "ubd1r=$S/files.tar" rootflags=nobarrier systemd.mask=getty.target ${KERNEL_ARGUMENTS-}
+}
+
+start_qemu() {
+	local image=$1 console=ttyS0 emulator=(qemu-system-x86_64 -M q35 -cpu max)
+	[[ $image != *-arm64-* ]] || console=ttyAMA0 emulator=(qemu-system-aarch64 -M virt -cpu cortex-a72)
 	ip -n "${NETNS##*/}" tuntap add box0 mode tap
 	ip -n "${NETNS##*/}" link set box0 master node0 up
 	cp --sparse=always --reflink=auto "$image/disk" "$S/disk"
 	# A kernel patches its own code when it boots, loads a module or enables its first CPU quota. QEMU before 8.1 can then go on
-	# running the old translation on another thread, and the guest panics or hangs. One thread therefore emulates all CPUs,
-	# unless TCG_THREADS is "multi".
-	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel "tcg,thread=${TCG_THREADS:-single},tb-size=512" \
+	# running the old translation on another thread, and the guest panics or hangs. One thread therefore emulates all CPUs.
+	process_start "$S" box nsenter --net="$NETNS" -- "${emulator[@]}" -accel tcg,thread=single,tb-size=512 \
 		"${machine_layout[@]}" -m "${MEMORY:-2048}" -nodefaults -no-user-config -display none -kernel "$image/kernel" -initrd "$image/initrd" \
 		-append "console=$console root=/dev/vda quiet net.ifnames=0 ${KERNEL_ARGUMENTS-}" -serial "file:$S/console" -device virtio-rng-pci -rtc base=utc \
 		-drive "file=$S/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$S/files.tar,format=raw,if=virtio,readonly=on" \
 		-netdev tap,id=wire,ifname=box0,script=no,downscript=no -device virtio-net-pci,netdev=wire,romfile=
-	machine_wait
-	on 'tar -xf /dev/vdb'
 }
 
 # on SCRIPT : runs the script on the machine, prints its output and returns its exit code
@@ -123,10 +141,12 @@ on() {
 	return "${reply##*$'\n'}"
 }
 
-# poll_slowly SECONDS COMMAND... : like eventually, but waits PAUSE seconds between attempts, because the emulator needs the
+# poll_slowly SECONDS COMMAND... : like eventually, but waits PAUSE seconds between attempts, because the machine needs the
 # CPUs
 poll_slowly() {
-	local end=$((SECONDS + $1))
+	local end
+	time_limit end "$1"
+	end=$((SECONDS + end))
 	while ((SECONDS < end)); do
 		if "${@:2}" >/dev/null 2>&1; then return 0; fi
 		sleep "${PAUSE:-3}"
@@ -138,7 +158,7 @@ machine_boot() { LIMIT=20 on 'cat /proc/sys/kernel/random/boot_id' 2>/dev/null; 
 machine_wait() { # machine_wait [BOOT-ID] : waits until the machine responds with a different boot ID
 	local end=$((SECONDS + 600)) boot
 	until boot=$(machine_boot) && [[ $boot != "${1-}" ]]; do
-		process_alive "$S" box || fail "the emulator has exited: $(tail -n 5 "$S/console")"
+		process_alive "$S" box || fail "the machine has exited: $(tail -n 5 "$S/console")"
 		[[ $SECONDS -lt $end ]] || fail "the machine does not respond: $(tail -n 20 "$S/console")"
 		sleep 0.5
 	done
@@ -147,6 +167,12 @@ machine_reboot() {
 	local boot
 	boot=$(machine_boot)
 	on 'systemctl reboot' >/dev/null || :
+	machine_wait "$boot"
+}
+power_cut() {
+	local boot
+	boot=$(machine_boot)
+	LIMIT=5 on 'echo b >/proc/sysrq-trigger' >/dev/null || :
 	machine_wait "$boot"
 }
 
