@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/presence.h"
+#include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "nri_private.h"
@@ -75,10 +76,10 @@ static int nri_listener_bind(struct nri_listener *l, const struct nri_config *co
     AUTO(close) int lock = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0)
         return err_errno(err, errno, "lock the directory of %s", path);
-    if (remove_socket_if_stale(&address, err) < 0)
+    if (remove_socket_if_stale(&address, err) < 0 || path_unlink(record, err) < 0)
         return err->code;
-    (void)unlink(record);
-    (void)!symlink(path, record); /* Without it, a reset only leaves a stale socket. */
+    if (symlink(path, record) < 0)
+        return err_errno(err, errno, "create %s", record);
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || fchmod(fd, 0600) < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
         listen(fd, LIMIT_NRI_PLUGINS) < 0 || lstat(path, &l->file) < 0)
@@ -102,7 +103,7 @@ static void nri_listener_try(struct loop_timer *timer)
     l->is_taken = err.code == -EADDRINUSE;
     if (log_is_news(clock_boot_ms(), "nri %s", err.msg))
         log_warn(LOG_MODULE, "plugins cannot connect", "error=" LOG_Q, LOG_QUOTE(err.msg));
-    if (err.code == -EAGAIN || errno_is_transient(err.code))
+    if (err.code == -EAGAIN || errno_is_transient(err.code) || state_file_disk_refuses(err.code))
         loop_timer_start(timer, LISTEN_RETRY_MS);
 }
 
