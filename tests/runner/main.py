@@ -165,9 +165,10 @@ def for_release(test: Test, journal: Journal) -> Test:
     )
 
 
-def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
+def build_and_run(
+    plan: Plan, pending: Sequence[Test], run: Run, files: dict[str, str], arguments: argparse.Namespace
+) -> None:
     root, executor = arguments.root, run.executor
-    files = sources.hash_files(root) if run.journal else {}  # A later change may not be in the build.
     steps = possible_steps(plan, pending, root)
     builder = Builder(root, arguments.build, lambda: executor.interrupted)
     builder.announce(steps)
@@ -210,8 +211,8 @@ def main() -> int:
         return build_only(plan, tests, arguments)
 
     journal = Journal(build / "release-results") if "release" in arguments.words else None
+    files = sources.hash_files(arguments.root) if journal else {}  # A later change may not be in the build.
     if journal:
-        files = sources.hash_files(arguments.root)
         journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, arguments.root)
         if arguments.status:
             return print_table(tests, journal.load())
@@ -231,7 +232,7 @@ def main() -> int:
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             signal.signal(number, lambda *_: setattr(executor, "interrupted", True))
         run = Run(executor, journal, earlier)
-        build_and_run(plan, pending, run, arguments)
+        build_and_run(plan, pending, run, files, arguments)
         run.repeat_failures(pending)
 
     resume = "; the same command resumes" if journal else ""
