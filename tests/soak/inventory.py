@@ -2,7 +2,6 @@
 """Lists everything on a node that could leak, by names that stay the same from one pod or boot to the next."""
 
 import collections
-import glob
 import os
 import re
 
@@ -67,11 +66,6 @@ def sockets(node):
     return [use for line in node.sockets("--tcp", "--unix") for use, sign in uses.items() if re.search(sign, line)]
 
 
-def loop_devices(node):
-    paths = (read(path).strip() for path in glob.glob("/sys/block/loop*/loop/backing_file"))
-    return [path for path in paths if path.startswith(f"{node.directory}/")]
-
-
 def without_tunnel_credentials(targets):
     """The tunnel keeps the certificate with which it has connected, so a renewal adds one set of these files."""
     names = collections.Counter(targets)
@@ -93,7 +87,7 @@ def objects(node):
         "inotify_watches": inotify_watches(pid),
         "processes": map(command_name, node.pids()),
         "mounts": node.mount_points(),
-        "loop_devices": loop_devices(node),
+        "loop_devices": node.loop_devices(),
         "cgroups": node.cgroups(),
         "veths": veths(node),
         "cni_addresses": [name for name in entries(node.path("/var/lib/cni/addresses/pods")) if name[0].isdigit()],

@@ -5,11 +5,11 @@ import collections
 import dataclasses
 import json
 import math
-import os
 import threading
 import time
 
-TIME_SCALE = float(os.environ.get("OARSMAN_TIME_SCALE", "1"))
+from testkit.system import TIME_SCALE
+
 PATIENCE_S = 120 * TIME_SCALE
 AFTERMATH_S = 5
 PROBLEMS_MAX = 20

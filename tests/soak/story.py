@@ -9,11 +9,11 @@ import time
 from collections.abc import Callable
 
 import pods
-from journal import PATIENCE_S, TIME_SCALE, Stuck, Violation
+from journal import PATIENCE_S, Stuck, Violation
 from testkit.api import CORE, NETWORK_ERRORS, PODS
 from testkit.cluster import BUSYBOX
 from testkit.network import Namespace
-from testkit.system import HarnessError, read
+from testkit.system import TIME_SCALE, HarnessError, read
 
 # These are the faults that can excuse a story, by their names in faults.py.
 REBOOT = frozenset({"reboot"})

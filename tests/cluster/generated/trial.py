@@ -4,15 +4,14 @@
 import asyncio
 import dataclasses
 import json
-import os
 import time
 
 import accepted
 from case import LATE, Case, Step, containers_of, runs_to_completion
 from replica import Replica
 from testbed import Testbed
+from testkit.system import TIME_SCALE
 
-TIME_SCALE = float(os.environ.get("OARSMAN_TIME_SCALE", "1"))
 QUIET_S = 2.5  # longer than the back-off of a restart, and than the period of a probe
 PATIENCE_S = 20 * TIME_SCALE  # without any change, before the nodes count as different; longer than a retry takes
 STALL_S = 60 * TIME_SCALE

@@ -2,7 +2,6 @@
 """Runs both proxies as the node n1 of one control plane, and sends the same requests through each."""
 
 import itertools
-import os
 
 import sites
 from services import Service, ports
@@ -10,7 +9,7 @@ from sites import CLUSTER_CIDRS, LOCAL_PODS, POD_CIDRS, Site, address_in, addres
 from testkit.api import PODS
 from testkit.cluster import REGISTRY, Node
 from testkit.network import NODES, kube_proxy
-from testkit.system import TESTS, HarnessError, read, wait_for
+from testkit.system import TESTS, TIME_SCALE, HarnessError, read, wait_for
 from traffic import PROTOCOLS, Flow, Traffic
 
 KINDS = ("cluster", "nodeport", "external", "balancer")
@@ -18,7 +17,7 @@ CALLERS = ("pod", "a", "node", "outside", "remote-pod")
 # The requests for each case if there are several backends. A case that differs is repeated with the next number.
 SAMPLES = (4, 12, 48)
 NUMBERS = range(1, 86)  # The API server does not allocate the first 86 node ports by itself.
-TIMEOUT_S = 30 * int(os.environ.get("OARSMAN_TIME_SCALE", "1"))
+TIMEOUT_S = 30 * TIME_SCALE
 
 
 class Testbed:
@@ -73,7 +72,7 @@ class Testbed:
         self.api.call("POST", PODS, {"metadata": {"name": name}, "spec": {
             "nodeName": "n1", "tolerations": [{"operator": "Exists"}], "automountServiceAccountToken": False,
             "containers": [{"name": "c", "image": f"{REGISTRY}/pause:1", "env": [{"name": "POD", "value": name}]}]}})
-        addresses = wait_for(running, f"pod {name}", TIMEOUT_S, 0.2)
+        addresses = wait_for(running, f"pod {name}", pause_s=0.2)
         if len(addresses) != len(self.families):
             raise HarnessError(f"pod {name} lacks an IP family: {addresses}")
         self.addresses[name] = dict(zip(self.families, addresses, strict=True))
@@ -114,7 +113,7 @@ class Testbed:
         self._marker.set_backends("r", slice_ports=ports(sites.TARGET_PORT, name=f"p{port}")[:1])
         for site in only or self.sites:
             name = "oarsman" if site is self.subject else "kube-proxy"
-            wait_for(lambda site=site: is_served(site), f"{name} to apply a change", TIMEOUT_S)
+            wait_for(lambda site=site: is_served(site), f"{name} to apply a change")
 
     # ---- Requests ----
 

@@ -11,6 +11,7 @@
 import contextlib
 import ctypes
 import functools
+import glob
 import os
 import pathlib
 import re
@@ -125,6 +126,11 @@ class Node:
         """Returns the mount point, the file system type and the root of each mount."""
         rows = map(str.split, read(f"/proc/{self.holder}/mountinfo").splitlines())
         return [(fields[4], fields[fields.index("-") + 1], fields[3]) for fields in rows]
+
+    def loop_devices(self) -> list[str]:
+        """Returns the backing file of each loop device in the node's directory."""
+        files = (read(path).strip() for path in glob.glob("/sys/block/loop*/loop/backing_file"))
+        return [path for path in files if path.startswith(f"{self.directory}/")]
 
     # ---- The processes and cgroups of an oarsman node ----
 

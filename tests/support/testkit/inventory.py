@@ -83,7 +83,7 @@ class Inventory:
 
     def _loop_devices(self) -> Iterator[str]:
         """The agent may keep one device for each layer in its store. Any other device is a leak."""
-        files = [read(path).strip() for path in glob.glob("/sys/block/loop*/loop/backing_file")]
+        files = self.node.loop_devices()
         for path in files:
             if path.startswith(f"{self.node.directory}/state/") and (files.count(path) > 1 or not os.path.exists(path)):
                 yield path

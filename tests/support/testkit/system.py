@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from typing import TypeVar
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
+TIME_SCALE = int(os.environ.get("OARSMAN_TIME_SCALE") or 1)  # It multiplies the time limits on a busy machine.
 
 Argument = str | pathlib.Path
 T = TypeVar("T")
@@ -61,8 +62,8 @@ def run(*command: Argument, environment: Mapping[str, str] | None = None, stdin:
 
 
 def wait_for(condition: Callable[[], T | None], what: str, seconds: float = 60, pause_s: float = 0.05) -> T:
-    """Returns the first true value of the condition."""
-    seconds *= int(os.environ.get("OARSMAN_TIME_SCALE") or 1)
+    """Returns the first true value of the condition. It applies TIME_SCALE itself."""
+    seconds *= TIME_SCALE
     deadline = time.monotonic() + seconds
     while not (value := condition()):
         if time.monotonic() > deadline:
