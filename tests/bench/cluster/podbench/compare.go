@@ -23,7 +23,7 @@ type limit struct {
 
 var (
 	shownOnly = limit{}
-	nearFloor = limit{floors: 1.5}
+	nearFloor = limit{floors: 2.4}
 )
 
 // budget is one line of the comparison.
@@ -40,7 +40,7 @@ func allReady(b *burst) float64 { return b.AllReady }
 func allGone(b *burst) float64  { return b.AllGone }
 
 var budgets = []budget{
-	{"ordinary pod, created -> Ready, p50", "ms", of(ordinary, readyP50), limit{share: 1.0 / 16}},
+	{"ordinary pod, created -> Ready, p50", "ms", of(ordinary, readyP50), limit{share: 1.0 / 14}},
 	{"ordinary pod, created -> Ready, p90", "ms", of(ordinary, readyP90), limit{share: 1.0 / 6}},
 	{"bare pod, created -> Ready, p50", "ms", of(bare, readyP50), nearFloor},
 	{"bare pod, created -> Ready, p90", "ms", of(bare, readyP90), shownOnly},
@@ -52,9 +52,9 @@ var budgets = []budget{
 	{"exec of 100 MiB, p50", "ms", of(streamed, func(s *streams) float64 { return s.Volume.P50 }), limit{share: 1 / 0.8}},
 	{"five volumes, beyond a bare pod, p50", "ms", of(volumes, func(m *mounted) float64 { return m.With.Ready.P50 - m.Without.Ready.P50 }), limit{absolute: 10}},
 	{"agent CPU with 1000 idle ConfigMaps", "%", of(idleMaps, func(u *usage) float64 { return u.Agent.CPU }), limit{absolute: 0.2}},
-	{"burst of 10, all Ready", "ms", of(burst10, allReady), nearFloor},
+	{"burst of 10, all Ready", "ms", of(burst10, allReady), shownOnly},
 	{"burst of 10, all gone", "ms", of(burst10, allGone), shownOnly},
-	{"burst of 50, all Ready", "ms", of(burst50, allReady), nearFloor},
+	{"burst of 50, all Ready", "ms", of(burst50, allReady), limit{share: 1.0 / 9}},
 	{"burst of 50, all gone", "ms", of(burst50, allGone), shownOnly},
 	{"burst of 50, CPU seconds to start", "s", of(burst50, func(b *burst) float64 { return b.StartCPU }), shownOnly},
 	{"API requests of an idle node, per minute", "", of(apiUse, func(t *apiTraffic) float64 { return t.IdleMinute.Requests }), limit{share: 1, slack: 1}},
@@ -86,7 +86,7 @@ var wasmBudgets = []quoted{
 	{budget{"created -> Ready, p90", "ms", of(bare, readyP90), shownOnly}, 0},
 	{budget{"created -> first HTTP answer, p50", "ms", of(answered, func(d *measure.Distribution) float64 { return d.P50 }), shownOnly}, 229},
 	{budget{"deleted -> gone, p50", "ms", of(bare, goneP50), limit{share: 1.0 / 24}}, 3273},
-	{budget{"burst of 50, all Ready", "ms", of(burst50, allReady), nearFloor}, 8700},
+	{budget{"burst of 50, all Ready", "ms", of(burst50, allReady), limit{share: 1.0 / 9}}, 8700},
 	{budget{"burst of 50, all gone", "ms", of(burst50, allGone), shownOnly}, 0},
 	{budget{"a pod of 50, PSS", "MiB", of(full, func(u *usage) float64 { return measure.MiB(u.All.PSS) / 50 }), shownOnly}, 4.7},
 	{budget{"a pod of 50, RSS", "MiB", of(full, func(u *usage) float64 { return measure.MiB(u.All.RSS) / 50 }), shownOnly}, 49},

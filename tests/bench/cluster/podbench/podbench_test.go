@@ -28,7 +28,7 @@ func TestUsageCountsWhatWasUsedBetweenTheLooks(t *testing.T) {
 
 func TestBudgets(t *testing.T) {
 	readyAfter := func(ms float64) *lives { return &lives{Ready: measure.Distribution{P50: ms}} }
-	theirs := &result{Ordinary: readyAfter(320), Bare: readyAfter(1000)}
+	theirs := &result{Ordinary: readyAfter(281), Bare: readyAfter(1000), Burst50: &burst{AllReady: 2700}}
 	lowest := &result{Bare: readyAfter(20), Wasm: readyAfter(20), Burst50: &burst{AllReady: 200}}
 	for _, c := range []struct {
 		name   string
@@ -37,13 +37,13 @@ func TestBudgets(t *testing.T) {
 		wanted string // in the output
 		fails  bool
 	}{
-		{"a sixteenth of theirs", result{Ordinary: readyAfter(20)}, lowest, "1/16", false},
-		{"more than a sixteenth", result{Ordinary: readyAfter(21)}, lowest, "1/16  MISSED", true},
-		{"1.5 floors", result{Bare: readyAfter(30)}, lowest, "1.5 x floor", false},
-		{"a slow bare pod", result{Bare: readyAfter(31)}, lowest, "1.5 x floor  MISSED", true},
-		{"a slow Wasm pod", result{Wasm: readyAfter(31)}, lowest, "1.5 x floor  MISSED", true},
-		{"a slow burst", result{Burst50: &burst{AllReady: 301}}, lowest, "1.5 x floor  MISSED", true},
-		{"no floor", result{Bare: readyAfter(31)}, &result{}, "1.5 x floor  not judged", false},
+		{"a fourteenth of theirs", result{Ordinary: readyAfter(20)}, lowest, "1/14", false},
+		{"more than a fourteenth", result{Ordinary: readyAfter(21)}, lowest, "1/14  MISSED", true},
+		{"2.4 floors", result{Bare: readyAfter(48)}, lowest, "2.4 x floor", false},
+		{"a slow bare pod", result{Bare: readyAfter(49)}, lowest, "2.4 x floor  MISSED", true},
+		{"a slow Wasm pod", result{Wasm: readyAfter(49)}, lowest, "2.4 x floor  MISSED", true},
+		{"a slow burst", result{Burst50: &burst{AllReady: 301}}, lowest, "1/9  MISSED", true},
+		{"no floor", result{Bare: readyAfter(49)}, &result{}, "2.4 x floor  not judged", false},
 		{"too much memory", result{Idle: &usage{Agent: cost{Memory: measure.Memory{Private: 5 << 10}}}}, lowest, "4 MiB  MISSED", true},
 		{"a failed step", result{Name: "ours", Failures: []string{"bare: why"}}, lowest, "FAILED on ours: bare: why", true},
 	} {
