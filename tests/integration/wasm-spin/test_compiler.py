@@ -60,7 +60,8 @@ class Compiler(TestCase):
     def test_unsuitable_modules_are_rejected(self):
         start = '(func (export "_start"))'
         for role, fields, pattern in [
-            ("spin-http", '(func (export "handle-redis-message"))', "needs an HTTP handler.*handle-redis-message"),
+            ("spin-http", '(func (export "handle-timer"))', "needs an HTTP handler.*handle-timer"),
+            ("spin-http", '(func (export "handle-redis-message"))', "type mismatch"),
             ("spin-http", '(func (export "handle-http-request"))', "type mismatch"),
             ("spin-http", '(@custom "component-type:x" "\\02")', "custom section component-type:x"),
             ("spin-wagi", '(func (export "main"))', "the wagi executor needs a command: it exports main"),
