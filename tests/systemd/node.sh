@@ -138,6 +138,12 @@ kill_daemon() {
 	terminate_daemon "$1"
 }
 
-terminate_daemon() { on_machine systemctl stop "$(unit_of "$1")" 2>/dev/null && rm -- "$dir/$1.started"; }
+# systemd sends SIGKILL after 90 s. A process that survives it is blocked in the kernel, and the stacks show where.
+terminate_daemon() {
+	local code=0
+	on_machine timeout 150 systemctl stop "$(unit_of "$1")" 2>/dev/null || code=$?
+	[[ $code -ne 124 ]] || on_machine sh -c 'echo w >/proc/sysrq-trigger; dmesg | tail -n 400' >&2
+	[[ $code -eq 0 ]] && rm -- "$dir/$1.started"
+}
 
 daemon_record() { echo "$dir/$1.started"; }
