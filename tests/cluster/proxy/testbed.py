@@ -17,7 +17,8 @@ CALLERS = ("pod", "a", "node", "outside", "remote-pod")
 # The requests for each case if there are several backends. A case that differs is repeated with the next number.
 SAMPLES = (4, 12, 48)
 NUMBERS = range(1, 86)  # The API server does not allocate the first 86 node ports by itself.
-TIMEOUT_S = 30 * TIME_SCALE
+UNSCALED_TIMEOUT_S = 30
+TIMEOUT_S = UNSCALED_TIMEOUT_S * TIME_SCALE
 
 
 class Testbed:
@@ -72,7 +73,7 @@ class Testbed:
         self.api.call("POST", PODS, {"metadata": {"name": name}, "spec": {
             "nodeName": "n1", "tolerations": [{"operator": "Exists"}], "automountServiceAccountToken": False,
             "containers": [{"name": "c", "image": f"{REGISTRY}/pause:1", "env": [{"name": "POD", "value": name}]}]}})
-        addresses = wait_for(running, f"pod {name}", pause_s=0.2)
+        addresses = wait_for(running, f"pod {name}", UNSCALED_TIMEOUT_S, 0.2)
         if len(addresses) != len(self.families):
             raise HarnessError(f"pod {name} lacks an IP family: {addresses}")
         self.addresses[name] = dict(zip(self.families, addresses, strict=True))
@@ -113,7 +114,7 @@ class Testbed:
         self._marker.set_backends("r", slice_ports=ports(sites.TARGET_PORT, name=f"p{port}")[:1])
         for site in only or self.sites:
             name = "oarsman" if site is self.subject else "kube-proxy"
-            wait_for(lambda site=site: is_served(site), f"{name} to apply a change")
+            wait_for(lambda site=site: is_served(site), f"{name} to apply a change", UNSCALED_TIMEOUT_S)
 
     # ---- Requests ----
 
