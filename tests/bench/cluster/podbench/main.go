@@ -77,7 +77,7 @@ func (o *options) flags(command string) *flag.FlagSet {
 	f.StringVar(&o.json, "json", "", "file for the results, written after each step")
 	f.StringVar(&o.table, "table", "", "file for the results as a table, written after each step")
 	f.StringVar(&o.log, "log", "", "trace: the agent's log, shown between the steps")
-	f.StringVar(&o.steps, "steps", "idle,traffic,bare,ordinary,volumes,streams,burst10,maps,full", "what to measure; also wasm, burst50, tasks, http")
+	f.StringVar(&o.steps, "steps", "idle,traffic,bare,ordinary,volumes,streams,burst10,full,maps", "what to measure; also wasm, burst50, tasks, http")
 	f.IntVar(&o.pods, "n", 20, "pods created one by one")
 	f.IntVar(&o.full, "full", 50, "pods of the steps full and burst50")
 	f.DurationVar(&o.idle, "idle", 60*time.Second, "how long CPU time and idle traffic are counted")
