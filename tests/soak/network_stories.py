@@ -44,10 +44,8 @@ def relabel(story, **labels):
     story.api.call("PATCH", f"{PODS}/{story.name}", {"metadata": {"labels": labels}})
 
 
-@kind(weight=4, needs="bridge")
-def service(story):
+def exercise_service(story, affinity):
     """Endpoints come and go. One that loses its label keeps running, so a stale rule would still reach it."""
-    affinity = story.random.choice(["None", "None", "ClientIP"])
     story.create(SERVICES, spec={"type": "NodePort", "sessionAffinity": affinity, "selector": {"service": story.name},
                                  "ports": [{"port": 80, "targetPort": 8080}]})
     spec, second = story.api.call("GET", f"{SERVICES}/{story.name}")["spec"], story.companion("second")
@@ -75,6 +73,17 @@ def service(story):
     wait_for_answers(second.name)
     second.delete_pod()
     wait_for_answers(REFUSED)
+
+
+# The agent keeps the chains that Services of one shape share, so the warm-up must have used each shape.
+@kind(weight=3, needs="bridge")
+def service(story):
+    exercise_service(story, "None")
+
+
+@kind(weight=1, needs="bridge")
+def service_affinity(story):
+    exercise_service(story, "ClientIP")
 
 
 @kind(weight=4, needs="bridge")
