@@ -331,11 +331,11 @@ static void on_repaired(void *user, const struct err *err, const void *result)
 {
     struct rt_network *n = user;
     (void)result;
-    n->bridge.repairing = false;
-    if (n->closing) {
+    if (n->closing) {                     /* "repairing" stays set, so that no further repair starts. */
         loop_defer_start(&n->free_later); /* The operation that calls this has not ended yet. */
         return;
     }
+    n->bridge.repairing = false;
     note_repair_result(n, err);
     if (!err && !n->bridge.repair_again && TAKE(n->bridge.flows_outdated, false) && map_len(&n->records))
         bridge_sweep_sources(n);

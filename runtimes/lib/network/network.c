@@ -125,6 +125,8 @@ static void network_free_now(struct loop_defer *d)
     struct rt_network *n = container_of(d, struct rt_network, free_later);
     const struct network_record *r;
     loop_defer_stop(d);
+    bridge_watch_stop(n); /* Until now, a repair could have started it again. */
+    loop_timer_stop(&n->bridge.repair_retry);
     bridge_unlink_abandon(n);
     cni_status_stop(n);
     cni_watch_stop(&n->cni.watch);
@@ -154,8 +156,7 @@ struct rt_network *rt_network_free(struct rt_network *n)
 {
     if (!n)
         return NULL;
-    bridge_watch_stop(n);
-    loop_timer_stop(&n->bridge.repair_retry);
+    n->changed = NULL;
     cni_collect_stop(n);
     n->closing = true;
     if (!n->bridge.repairing)

@@ -402,6 +402,19 @@ FACT(stored_peers_apply_only_to_a_lost_table)
     wait_for(OUTSIDE_IS_PEER);
 }
 
+FACT(a_network_that_is_freed_during_a_repair_leaves_no_event_source)
+{
+    start(NODE_CIDR);
+    attach_with_ports("a", "10.85.0.2", &(struct rt_port_mapping){ RT_TCP, 80, 8080, "127.0.0.1" }, 1);
+    rt_network_set_routed_peers(network, outside_as_peer());
+    network = rt_network_free(network);
+    for (const int64_t end = clock_boot_ms() + 30000; loop_once(loop, 20);)
+        if (clock_boot_ms() > end)
+            fail_msg("the loop still has a source");
+    RUN(OUTSIDE_IS_PEER " && grep -qx 1 /proc/sys/net/ipv4/conf/oarsman0/route_localnet");
+    start(NODE_CIDR);
+}
+
 static void send_until_seen_as(int sender, int listener, const char *source)
 {
     struct sockaddr_in from = { .sin_port = 0 };
