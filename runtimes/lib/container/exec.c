@@ -529,8 +529,12 @@ static void exec_on_reported(struct rt_task *t)
 static void exec_on_terminal(struct console *c, int terminal)
 {
     struct exec *e = container_of(c, struct exec, console);
-    struct rt_streams s = { -1, -1, -1, terminal, false };
 
+    if (e->task.reported) { /* The start was cancelled, so the caller may be gone. The command gets a hangup. */
+        e->exited = NULL;
+        cleanup_close(&terminal);
+    }
+    struct rt_streams s = { -1, -1, -1, terminal, false };
     if (terminal >= 0) {
         (void)fcntl(terminal, F_SETFL, O_NONBLOCK);
         s.stdin_fd = fcntl(terminal, F_DUPFD_CLOEXEC, 3);

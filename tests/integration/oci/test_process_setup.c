@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include "base/clock.h"
 #include "base/file.h"
 #include "fact.h"
 #include "init/init.h"
@@ -165,6 +166,62 @@ FACT(an_exec_in_a_user_namespace_gets_a_terminal)
     run_as(&c, 1000);
     c.tty = true;
     assert_contains(exec_result_with_terminal(started(&c).id, "stat -c '%n %u' $(tty)"), "/dev/pts/1 1000");
+}
+
+struct cancelled_exec {
+    struct answer start; /* first */
+    bool exit_reported;
+};
+
+static void on_cancelled_exec_exit(void *user, int exit_code, const struct err *err)
+{
+    (void)exit_code;
+    (void)err;
+    ((struct cancelled_exec *)user)->exit_reported = true;
+}
+
+static int count_entry(int dir_fd, const char *name, void *count)
+{
+    (void)dir_fd;
+    (void)name;
+    ++*(int *)count;
+    return 0;
+}
+
+static int count_open_fds(void)
+{
+    int count = 0;
+
+    assert_int_equal(path_each("/proc/self/fd", count_entry, &count, NULL), 0);
+    return count;
+}
+
+/* A client that disconnects cancels the start, and its session is freed. */
+FACT(an_exec_that_is_cancelled_before_its_terminal_arrives_is_hung_up_and_reports_no_exit)
+{
+    static struct cancelled_exec exec;
+    const struct rt_container_config c = script_in(w.pod_id, "exec sleep 1000");
+    const struct answer container = started(&c);
+    const struct rt_exec_request request = { .container_id = container.id,
+                                             .command = { COMMAND("cat") },
+                                             .stdin_open = true,
+                                             .stdout_open = true,
+                                             .tty = true,
+                                             .exited = on_cancelled_exec_exit };
+    const struct rt_call call = world_call(&exec.start, world_on_nothing);
+
+    (void)exec_result(container.id, "true"); /* The first exec opens a descriptor that stays open. */
+    const int fds_before = count_open_fds();
+    struct rt_op *op = w.rt->containers->ops->exec(w.rt->containers, &request, &call);
+    (void)loop_once(w.loop, 0); /* This starts the runtime. Receiving the terminal takes two more rounds. */
+    assert_true(count_open_fds() > fds_before && !exec.start.done);
+    rt_op_cancel(op);
+    world_wait(&w, &exec.start);
+    assert_int_equal(exec.start.code, -ECANCELED);
+    for (const int64_t end = clock_boot_ms() + 30000; count_open_fds() > fds_before; (void)loop_once(w.loop, 20))
+        if (clock_boot_ms() > end)
+            fail_msg("the command still runs, or its descriptors were leaked");
+    assert_false(exec.exit_reported);
 }
 
 FACT(the_pid_namespace_belongs_to_the_pods_user_namespace)
