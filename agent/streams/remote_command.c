@@ -43,7 +43,6 @@ enum { OUTPUT_BYTES = 16 * 1024, DETACH_POLL_MS = 50 };
 
 struct remote {
     struct session session;
-    struct streams *streams;
     struct link *link;
     struct rt_containers *containers;
     char *container_id;
@@ -85,7 +84,7 @@ static void release_stream(struct remote *r, enum role role)
 {
     loop_fd_stop(&r->sources[role]);
     if (role != ROLE_STDIN && r->fds[role] >= 0 && *r->command && !r->tty)
-        proc_discard(r->streams->loop, TAKE_FD(r->fds[role]), r->container_id);
+        proc_discard(r->sources[role].loop, TAKE_FD(r->fds[role]), r->container_id);
     close_stream(r, role);
 }
 
@@ -551,7 +550,6 @@ void remote_command_start(struct streams *s, const struct remote_command *c, con
 
     *r = (struct remote){
         .session.free = remote_abort,
-        .streams = s,
         .containers = c->containers,
         .container_id = xstrdup(c->container_id),
         .command = strv_new(),
