@@ -12,6 +12,7 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/worker.h"
 #include "cgroups/cgroups.h"
 #include "container/plugins.h"
 #include "image/image.h"
@@ -31,6 +32,7 @@
 
 /* The layers are listed in the order in which they are opened. */
 struct runtime_stack {
+    struct loop *loop;
     struct config_warn warn;
     struct instance *instance;
     struct node_cgroups *cgroups;
@@ -249,6 +251,7 @@ int runtime_stack_open(struct loop *loop, const struct config *config, const str
 {
     AUTO(runtime_stack_close) struct runtime_stack *s = NEW(struct runtime_stack);
 
+    s->loop = loop;
     s->warn = *warn;
     s->run_dir = xstrdup(config->run_dir);
     if (selinux_policy_load(err) < 0)
@@ -273,8 +276,9 @@ static void runtime_stack_close_layers(struct runtime_stack *s)
     write_retry_stop(&s->run_files);
     if (s->backends.builtin)
         rt_containers_stop_nri(s->backends.builtin->containers);
-    runtime_backends_close(&s->backends);
     rt_network_drain(s->network);
+    worker_drain(s->loop); /* A job such as a container's removal uses its backend until it ends. */
+    runtime_backends_close(&s->backends);
     rt_images_close(s->images); /* This runs the loop, so every layer that may get a callback must still exist. */
     wasm_backend_free(s->wasm);
     wasm_cache_free(s->wasm_cache);

@@ -69,8 +69,10 @@ static void on_qos_cgroup_written(void *user, const struct err *err, const void 
 void qos_cgroups_update(struct pods *p)
 {
     static const struct rt_resources nothing;
+    if (p->is_stopped) /* The runtime may have been freed. */
+        return;
     struct rt_sandboxes *sandboxes = p->ports->runtime->sandboxes;
-    if (p->is_stopped || p->qos_cgroups.in_flight || !sandboxes->ops->update_parent)
+    if (p->qos_cgroups.in_flight || !sandboxes->ops->update_parent)
         return;
     struct qos_groups wanted = qos_groups(p->qos_cgroups.burstable_milli, &p->settings->all_pods);
     memory_protect_qos_groups(&p->qos_cgroups.memory, &p->settings->compute.memory, &wanted);
