@@ -100,6 +100,7 @@ static int console_listen(struct console *c, struct loop *loop, const char *dir,
         listen(c->fd, 1) < 0 || loop_fd_start(&c->source, c->fd, LOOP_READ) < 0) {
         (void)err_errno(err, errno, "create the console socket in %s", dir);
         console_done(c);
+        cleanup_close(&c->fd); /* Without a directory, the console counts as released. */
         return err ? err->code : -EIO;
     }
     return 0;
