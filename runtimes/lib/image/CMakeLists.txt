@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
-pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
 
 # Names of content, shared with the unpacker, which must not see the rest.
 oarsman_component(rt_digest
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/digest
   SOURCES digest/digest.c
   LINK base
-  LINK_PRIVATE PkgConfig::NETTLE)
+  LINK_PRIVATE PkgConfig::GNUTLS)
 
 # References and access rules are pure, so that the pod logic and the configuration can link them.
 oarsman_component(rt_image_names

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Both programs start once per layer, so they link only small libraries.
+# Both programs start once per layer, so they link few libraries. digest.c says why the unpacker has GnuTLS.
 oarsman_component(rt_unpack_confine
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   SOURCES confine.c

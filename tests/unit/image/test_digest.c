@@ -30,6 +30,26 @@ FACT(text_can_be_asked_for_in_the_middle)
     assert_string_equal(whole, ABC256);
 }
 
+FACT(the_digest_of_nothing_needs_no_buffer)
+{
+    assert_true(digest_matches("sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855", NULL, 0));
+}
+
+/* The vector is FIPS 180-2's million letters. GnuTLS hashes whole blocks and the remainders with different code. */
+FACT(the_digest_does_not_depend_on_how_the_content_is_split)
+{
+    AUTO(digest_free) struct digest_state *d = digest_new(NULL);
+    char letters[1500], text[DIGEST_TEXT_MAX];
+
+    memset(letters, 'a', sizeof(letters));
+    for (size_t left = 1000000, len = 0; left > 0; left -= len) {
+        len = len < left ? len + 1 : left;
+        digest_add(d, letters, len);
+    }
+    digest_text(d, text);
+    assert_string_equal(text, "sha256:cdc76e5c9914fb9281a1c7e284d73e67f1809a48a497200e046d39ccc7112cd0");
+}
+
 FACT(what_is_no_digest_is_refused)
 {
     assert_int_equal(digest_check(ABC256, NULL), 0);
