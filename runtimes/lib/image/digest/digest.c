@@ -2,8 +2,8 @@
 /*
  * digest.c - hashes content with GnuTLS.
  *
- * nettle would load faster, but on x86 CPUs without SHA instructions its SHA-256 takes 1.7 times as long, and hashing is
- * then most of a pull.
+ * nettle would load faster, but on x86 CPUs without SHA instructions its SHA-256 takes 1.7 times as long, and hashing
+ * is then about half of a pull.
  */
 #include "digest.h"
 
