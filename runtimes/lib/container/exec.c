@@ -50,13 +50,13 @@ static bool runtime_supports_console(const char *runtime)
 /* The console may be zeroed or already released. */
 static void console_done(struct console *c)
 {
-    if (!c->fn || c->dir_fd < 0)
+    if (!c->fn)
         return;
     loop_fd_stop(&c->source);
-    (void)unlinkat(c->dir_fd, c->name, 0);
-    if (c->fd >= 0)
-        (void)close(TAKE_FD(c->fd));
-    (void)close(TAKE_FD(c->dir_fd));
+    if (c->dir_fd >= 0)
+        (void)unlinkat(c->dir_fd, c->name, 0);
+    cleanup_close(&c->fd);
+    cleanup_close(&c->dir_fd);
 }
 
 static void on_console(struct loop_fd *f, int events)
@@ -100,7 +100,6 @@ static int console_listen(struct console *c, struct loop *loop, const char *dir,
         listen(c->fd, 1) < 0 || loop_fd_start(&c->source, c->fd, LOOP_READ) < 0) {
         (void)err_errno(err, errno, "create the console socket in %s", dir);
         console_done(c);
-        cleanup_close(&c->fd); /* Without a directory, the console counts as released. */
         return err ? err->code : -EIO;
     }
     return 0;
