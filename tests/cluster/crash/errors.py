@@ -83,6 +83,8 @@ class Sweep:
         self.sites = Sites(table, n1.program)
         n1.wrap = {"OARSMAN_WRAP": f"env LD_PRELOAD={library} INJECT_TABLE={table}"}
         n1.inventory.allows_temporary_files = True
+        # A failed start removes this hint, and a failed write of it is not retried.
+        n1.inventory.optional_files = {f"{n1.run_directory}/last-pod-addresses"}
         self.log = n1.directory / "agent.log"
         self.log.touch()
         self.before, self.pods, self.broken, self.injected = None, 0, [], []

@@ -41,6 +41,15 @@ def write_program(path, text):
     return path
 
 
+class CrashInventory(Inventory):
+    optional_files = frozenset()
+
+    def snapshot(self):
+        snapshot = super().snapshot()
+        snapshot["files"] -= self.optional_files
+        return snapshot
+
+
 class CrashNode(Node):
     def __init__(self, cluster, program, options, guests):
         super().__init__(cluster, "n1")
@@ -65,7 +74,7 @@ class CrashNode(Node):
         if options.drivers:  # Device plugins know only the default root directory.
             flags += ["--root-dir", ROOT]
         self.create(*flags, NODE_PRIVATE=f"{ROOT} {CDI}" if options.drivers else "")
-        self.inventory = Inventory(self, ROOT if options.drivers else None)
+        self.inventory = CrashInventory(self, ROOT if options.drivers else None)
 
     def start_agent(self, crash_at=0):
         """With the effects counted anew."""
