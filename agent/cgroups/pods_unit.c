@@ -78,17 +78,6 @@ struct pods_unit *pods_unit_new(struct loop *loop, const char *root)
     return u;
 }
 
-struct pods_unit *pods_unit_free(struct pods_unit *u)
-{
-    if (!u)
-        return NULL;
-    loop_timer_stop(&u->timer);
-    proc_done(&u->systemctl);
-    free(u->name);
-    free(u);
-    return NULL;
-}
-
 void pods_unit_set_limits(struct pods_unit *u, const struct rt_resources *limits)
 {
     /* The legacy unit also holds the supervisors, so it gets only what the pods need of their parent. */

@@ -57,12 +57,13 @@ static int run_agent_on(struct config *config, int argc, char **argv)
         return command_fail("agent", "unexpected argument \"%s\": flags begin with --", *line.names);
     const int r = config_parse(config, (int)strv_len(line.settings), line.settings, &warn, &err);
     const bool json = daemon_select_log_format(config);
-    if (r >= 0 && daemon_run(config, &err) >= 0)
-        return 0;
-    if (!json)
-        return command_fail("agent", "%s", err.msg);
-    log_error("agent", "command failed", "error=" LOG_Q, LOG_QUOTE(err.msg));
-    return 1;
+    if (r >= 0)
+        (void)daemon_run(config, &err);
+    if (json)
+        log_error("agent", "command failed", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    else
+        (void)command_fail("agent", "%s", err.msg);
+    _exit(1);
 }
 
 static int run_agent(int argc, char **argv)

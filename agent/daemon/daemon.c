@@ -577,79 +577,16 @@ static int daemon_start(struct daemon *d, struct err *err)
     return handle_stop_signals(d, err);
 }
 
-/* Clients go first, then servers, then what both use. Many destructors run the loop while any worker is busy, and its
- * callbacks would then meet freed parts. The workers therefore finish before anything is freed. */
-static void daemon_stop(struct daemon *d)
-{
-    if (d->runner)
-        pods_stop(d->runner->pods);
-    d->api_servers = api_servers_free(d->api_servers);
-    if (d->loop)
-        worker_drain(d->loop);
-    loop_signal_stop(&d->terminate);
-    loop_signal_stop(&d->interrupt);
-    write_retry_stop(&d->plugin_dirs);
-    loop_timer_stop(&d->memory.trim);
-    loop_timer_stop(&d->addresses_settle);
-    loop_fd_stop(&d->addresses);
-    (void)service_manager_end_startup();
-    oom_watcher_free(d->oom_watcher);
-    loop_timer_stop(&d->qos_refresh);
-    pods_unit_free(d->pods_unit);
-    daemon_stop_finding_pods(d);
-    d->proxy = proxy_free(d->proxy);
-    d->routes = routes_free(d->routes);
-    rt_util_chains_free(d->util_chains);
-    daemon_stop_serving(d);
-    if (d->runner)
-        eviction_unwatch_node(d->runner->eviction);
-    if (d->stack) {
-        runtime_stack_on_image(d->stack, NULL, NULL);
-        runtime_stack_on_backend_change(d->stack, NULL, NULL);
-        rt_network_on_change(runtime_stack_network(d->stack), NULL, NULL);
-    }
-    image_gc_free(d->image_gc);
-    node_free(TAKE_PTR(d->node));
-    policy_agent_free(d->policy);
-    plugins_free(d->plugins);
-    runtime_stack_close(d->stack);
-    cluster_api_free(d->cluster);
-    mirrors_free(d->mirrors);
-    runner_free(TAKE_PTR(d->runner)); /* its pods release their references */
-    csi_free(d->csi);
-    devices_free(d->devices);
-    pinning_free(d->pinning);
-    refs_api_free(d->refs);
-    credentials_free(d->credentials);
-    accounts_free(d->accounts);
-    events_free(d->events);
-    daemon_close_k3s(d);
-    k8s_client_free(d->client);
-    loop_free(d->loop);
-    free(d->shutdown_groups);
-    machine_facts_done(&d->facts);
-    strv_free(d->cloud_ips);
-    strv_free(d->cloud_names);
-    free(d->server_url);
-    free(d->dns_program);
-    free(d->range);
-    arena_unref(d->labels);
-    arena_unref(d->node_spec);
-    arena_unref(d->allocatable);
-}
-
 int daemon_run(const struct config *config, struct err *err)
 {
-    struct daemon d = { .config = config, .awaits_cloud_addresses = !str_empty(config->cloud_provider) };
-    int r;
+    static struct daemon d; /* After a failed start, workers may use it until the caller has exited. */
 
+    d = (struct daemon){ .config = config, .awaits_cloud_addresses = !str_empty(config->cloud_provider) };
     log_set_level(config->verbosity >= 4 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
     (void)signal(SIGPIPE, SIG_IGN);
-    r = daemon_start(&d, err);
-    if (r < 0) {
-        daemon_stop(&d);
+    const int r = daemon_start(&d, err);
+    if (r < 0)
         return r;
-    }
     log_info(mod, "started", "version=%s node=%s", build_version, d.facts.name);
     loop_run(d.loop);
     k8s_watch_flush_snapshots(d.client);

@@ -167,7 +167,6 @@ int daemon_open_k3s(struct daemon *d, const struct k8s_client_opts *opts, struct
 int daemon_send_to_k3s(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
                        struct err *err);
 void daemon_flush_k3s(struct daemon *d);
-void daemon_close_k3s(struct daemon *d);
 /* pinning.c */
 int daemon_open_pinning(struct daemon *d, struct err *err);
 uint64_t daemon_numa_affinity(void *user, const char *pod_uid, const char *container);
@@ -175,7 +174,6 @@ uint64_t daemon_numa_affinity(void *user, const char *pod_uid, const char *conta
 /* metrics.c: the page /metrics, but for volumes. user: the daemon. */
 void daemon_put_metrics(void *user, struct buf *out);
 int daemon_serve(struct daemon *d, struct err *err);
-void daemon_stop_serving(struct daemon *d);
 /* Starts to maintain the iptables chains, once. It is called when the node is known to be part of a cluster, because
  * only the cluster's pods use them and nothing removes them. */
 void daemon_maintain_util_chains(struct daemon *d);
@@ -185,4 +183,3 @@ void daemon_collect_leftovers(struct daemon *d);
 void daemon_find_pods(struct daemon *d);
 /* Starts the watch of the API server's pods, unless their statuses would have the wrong hostIP. */
 void daemon_watch_pods(struct daemon *d);
-void daemon_stop_finding_pods(struct daemon *d);

@@ -166,14 +166,3 @@ void daemon_find_pods(struct daemon *d)
     static_pods_reconcile(d->static_pods);
     daemon_watch_pods(d);
 }
-
-void daemon_stop_finding_pods(struct daemon *d)
-{
-    k8s_watch_stop(&d->pod_watch);
-    d->leftovers = leftovers_free(d->leftovers);
-    if (d->runner)
-        pods_on_gone(d->runner->pods, NULL, NULL);
-    d->static_pods = static_pods_free(d->static_pods);
-    free(d->static_headers);
-    d->static_headers = NULL;
-}

@@ -95,13 +95,6 @@ static int k3s_identity_open(struct k3s_identity *identity, struct daemon *d, en
     return 0;
 }
 
-static void k3s_identity_done(struct k3s_identity *identity)
-{
-    pki_free(identity->pki);
-    k8s_client_free(identity->client);
-    free(identity->path);
-}
-
 int daemon_open_k3s(struct daemon *d, const struct k8s_client_opts *opts, struct err *err)
 {
     d->proxy_client = d->policy_client = d->client;
@@ -128,15 +121,4 @@ void daemon_flush_k3s(struct daemon *d)
         return;
     k8s_watch_flush_snapshots(d->proxy_client);
     k8s_watch_flush_snapshots(d->policy_client);
-}
-
-void daemon_close_k3s(struct daemon *d)
-{
-    if (!d->k3s)
-        return;
-    d->k3s->controller.pki = pki_free(d->k3s->controller.pki); /* Freeing a client can run the loop. */
-    k3s_identity_done(&d->k3s->proxy);
-    k3s_identity_done(&d->k3s->controller);
-    http_pool_free(d->k3s->pool);
-    free(TAKE_PTR(d->k3s));
 }

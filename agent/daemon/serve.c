@@ -271,20 +271,3 @@ int daemon_serve(struct daemon *d, struct err *err)
         return err->code;
     return write_retry_start(&d->local_socket, d->loop, "local socket", open_local_socket, err);
 }
-
-void daemon_stop_serving(struct daemon *d)
-{
-    pods_api_free(d->pods_api);
-    pki_free(d->trust.client);
-    pki_free(d->trust.serving);
-    pki_bootstrapper_free(d->trust.bootstrap);
-    free(d->trust.identity_path);
-    free(d->trust.expired);
-    loop_timer_stop(&d->trust.check);
-    write_retry_stop(&d->local_socket);
-    health_free(d->health);
-    server_free(d->server);
-    webhook_free(d->webhook);
-    certificate_done(&d->trust.certificate);
-    free(d->trust.client_ca);
-}

@@ -61,17 +61,6 @@ struct image_gc *image_gc_new(struct loop *loop, const struct image_gc_opts *opt
     return gc;
 }
 
-struct image_gc *image_gc_free(struct image_gc *gc)
-{
-    if (!gc)
-        return NULL;
-    for (size_t i = 0; i < gc->collectors_len; i++)
-        image_collector_free(gc->collectors[i]);
-    free(gc->collectors);
-    free(gc);
-    return NULL;
-}
-
 void image_gc_observe(struct image_gc *gc, const struct rt_image_list *images)
 {
     for (size_t i = 0; i < gc->collectors_len; i++)

@@ -158,9 +158,3 @@ void proxy_health_init(struct proxy_health *h, struct loop *loop)
     (void)health_get_check(h, NODE_CHECK, NODE_HEALTH_PORT);
     (void)health_get_check(h, STATUS_CHECK, STATUS_PORT);
 }
-
-void proxy_health_done(struct proxy_health *h)
-{
-    loop_timer_stop(&h->listen);
-    map_destroy(&h->checks, health_check_free);
-}

@@ -20,7 +20,6 @@ struct proxy_health {
 };
 
 void proxy_health_init(struct proxy_health *h, struct loop *loop);
-void proxy_health_done(struct proxy_health *h);
 /* Says whether the rules are installed. No port is opened before they are. Returns true if they newly are. */
 bool proxy_health_set_in_sync(struct proxy_health *h, bool in_sync);
 /* service is "namespace/name". */

@@ -427,23 +427,3 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     }
     return p;
 }
-
-struct proxy *proxy_free(struct proxy *p)
-{
-    if (!p)
-        return NULL;
-    pass_stop(&p->pass);
-    loop_timer_stop(&p->dns_timer);
-    offline_dns_stop(p->dns);
-    k8s_watch_stop(&p->ranges);
-    rt_services_free(p->rules, true);
-    proxy_health_done(&p->health);
-    for (size_t i = 0; i < WATCHED_NR; i++)
-        k8s_watch_stop(&p->kinds[i].watch);
-    map_destroy(&p->services, proxy_service_free);
-    free(p->node_name);
-    free(p->zone);
-    free(p->failure);
-    free(p);
-    return NULL;
-}

@@ -116,10 +116,3 @@ void announcer_set_node(struct announcer *a, const struct k8s_node *node)
     if (a->network_unavailable && a->joined_flannel)
         loop_timer_start(&a->timer, 0);
 }
-
-void announcer_done(struct announcer *a)
-{
-    k8s_call_cancel(&a->call);
-    loop_timer_stop(&a->timer);
-    a->arena = arena_unref(a->arena);
-}

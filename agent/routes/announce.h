@@ -20,9 +20,8 @@ struct announcer {
     struct err err; /* of the last write, while it is still needed */
 };
 
-/* The arguments are borrowed until announcer_done(). */
+/* The arguments are borrowed. */
 void announcer_init(struct announcer *a, struct k8s_client *client, const struct k8s_watch *nodes,
                     const char *node_name);
 void announcer_set_plan(struct announcer *a, const struct route_plan *plan);
 void announcer_set_node(struct announcer *a, const struct k8s_node *node);
-void announcer_done(struct announcer *a);

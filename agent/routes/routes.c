@@ -48,7 +48,7 @@ struct routes {
 
 struct route_pass {
     struct worker_job job;
-    struct routes *owner; /* NULL: it has been freed. */
+    struct routes *owner;
     char *bridge, *node_name;
     struct k8s_object **objects;
     const struct route_node **nodes;
@@ -186,16 +186,14 @@ static void route_pass_done(struct worker_job *job)
     struct route_pass *p = container_of(job, struct route_pass, job);
     struct routes *r = p->owner;
 
-    if (r) {
-        r->pass = NULL;
-        r->pause_end_ms = clock_boot_ms() + PAUSE_MS + (int64_t)p->input.nodes_len;
-        if (p->plan.arena)
-            apply_plan(r, p);
-        set_problem(r, PROBLEM_ROUTES, p->err.code ? p->err.msg : NULL);
-        /* An event announces the end of a conflict. */
-        const bool failed = (p->err.code && p->err.code != -EEXIST) || p->tunnel_err.code;
-        schedule_pass(r, failed || !r->monitor ? RETRY_MS : RESYNC_MS);
-    }
+    r->pass = NULL;
+    r->pause_end_ms = clock_boot_ms() + PAUSE_MS + (int64_t)p->input.nodes_len;
+    if (p->plan.arena)
+        apply_plan(r, p);
+    set_problem(r, PROBLEM_ROUTES, p->err.code ? p->err.msg : NULL);
+    /* An event announces the end of a conflict. */
+    const bool failed = (p->err.code && p->err.code != -EEXIST) || p->tunnel_err.code;
+    schedule_pass(r, failed || !r->monitor ? RETRY_MS : RESYNC_MS);
     route_pass_free(p);
 }
 
@@ -317,21 +315,4 @@ void routes_trouble(const struct routes *r, struct buf *ret)
     for (size_t i = 0; i < PROBLEM_NR; i++)
         if (r->problems[i] && i != ROUTE_OFF_LINK)
             buf_printf(ret, "pod routes: %s\n", r->problems[i]);
-}
-
-struct routes *routes_free(struct routes *r)
-{
-    if (!r)
-        return NULL;
-    if (r->pass)
-        r->pass->owner = NULL;
-    announcer_done(&r->announcer);
-    loop_timer_stop(&r->timer);
-    loop_timer_stop(&r->join_grace);
-    rt_route_monitor_free(r->monitor);
-    k8s_watch_stop(&r->nodes);
-    for (size_t i = 0; i < PROBLEM_NR; i++)
-        free(r->problems[i]);
-    free(r);
-    return NULL;
 }

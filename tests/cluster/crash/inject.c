@@ -139,7 +139,7 @@ struct range {
     uintptr_t start, end;
 };
 static struct range program, libcgroup;
-static struct site *table; /* Slot 0 is no site: its field "armed" counts the calls of exit(). */
+static struct site *table; /* Slot 0 is no site: its field "armed" counts the agent's exits. */
 static pid_t agent;
 
 /* All functions are resolved at once, because a child that shares the agent's memory must not call dlsym(). */
@@ -264,8 +264,9 @@ static void __attribute__((constructor)) start(void)
     table = mapped;
 }
 
-static void __attribute__((destructor)) stop(void)
+void _exit(int status)
 {
     if (table && getpid() == agent)
         table[0].armed++;
+    _Exit(status);
 }

@@ -12,6 +12,5 @@ struct rt_resources;
 
 /* root is node_cgroups_root(). Returns NULL if the pods are in no unit. */
 struct pods_unit *pods_unit_new(struct loop *loop, const char *root);
-struct pods_unit *pods_unit_free(struct pods_unit *u);
 /* Passes the limits of all pods to systemd in the background, and retries after a failure. u may be NULL. */
 void pods_unit_set_limits(struct pods_unit *u, const struct rt_resources *limits);

@@ -16,7 +16,7 @@ struct loop;
 struct rt_image_list;
 struct rt_runtime;
 
-struct image_gc_opts { /* all borrowed until image_gc_free() */
+struct image_gc_opts { /* all borrowed */
     const struct config *config;
     struct rt_runtime *runtime;
     struct events *events;
@@ -28,8 +28,6 @@ struct image_gc_opts { /* all borrowed until image_gc_free() */
 };
 
 struct image_gc *image_gc_new(struct loop *loop, const struct image_gc_opts *opts);
-/* No callback follows. gc may be NULL. */
-struct image_gc *image_gc_free(struct image_gc *gc);
 
 /* Reports the images that exist now. An image's age counts from the first report or collection that finds it. */
 void image_gc_observe(struct image_gc *gc, const struct rt_image_list *images);

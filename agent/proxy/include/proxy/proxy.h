@@ -2,7 +2,6 @@
 /* proxy.h - Services without kube-proxy. It follows the cluster by itself. */
 #pragma once
 
-#include "base/cleanup.h"
 #include "offline_dns/offline_dns.h"
 
 struct k8s_client;
@@ -28,6 +27,3 @@ struct k8s_watch *proxy_service_watch(struct proxy *p); /* for k8s_watch_share()
 void proxy_set_node(struct proxy *p, const struct k8s_node *node);
 /* Returns a static message if a lack of permissions keeps the proxy from starting, or else NULL. p may be NULL. */
 const char *proxy_trouble(const struct proxy *p);
-/* The kernel's rules stay, so the agent's end stops no connection. */
-struct proxy *proxy_free(struct proxy *p); /* NULL */
-DEFINE_CLEANUP(struct proxy *, proxy_free)

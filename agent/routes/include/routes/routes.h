@@ -10,7 +10,7 @@ struct k8s_node;
 struct routes;
 struct rt_network;
 
-struct routes_opts { /* all borrowed until routes_free() */
+struct routes_opts { /* all borrowed */
     struct k8s_client *client;
     struct k8s_client *watch_client; /* It watches the Nodes. NULL means client. */
     struct rt_network *network;
@@ -29,5 +29,3 @@ struct routes *routes_new(const struct routes_opts *opts);
 void routes_set_node(struct routes *r, const struct k8s_node *node);
 /* Appends one line for each current problem. */
 void routes_trouble(const struct routes *r, struct buf *ret);
-/* The routes and tunnels stay in the kernel. */
-struct routes *routes_free(struct routes *r); /* NULL */
