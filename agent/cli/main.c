@@ -63,7 +63,9 @@ static int run_agent_on(struct config *config, int argc, char **argv)
         log_error("agent", "command failed", "error=" LOG_Q, LOG_QUOTE(err.msg));
     else
         (void)command_fail("agent", "%s", err.msg);
-    _exit(1);
+    if (r >= 0)
+        _exit(1); /* Threads of the failed start may still use the configuration. */
+    return 1;
 }
 
 static int run_agent(int argc, char **argv)

@@ -264,9 +264,14 @@ static void __attribute__((constructor)) start(void)
     table = mapped;
 }
 
-void _exit(int status)
+static void __attribute__((destructor)) count_exit(void)
 {
     if (table && getpid() == agent)
         table[0].armed++;
+}
+
+void _exit(int status)
+{
+    count_exit();
     _Exit(status);
 }

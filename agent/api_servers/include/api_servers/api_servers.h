@@ -19,7 +19,7 @@ struct api_servers_opts { /* Only the strings are copied. */
 };
 
 int api_servers_new(const struct api_servers_opts *opts, struct api_servers **ret, struct err *err);
-struct api_servers *api_servers_free(struct api_servers *s); /* Call it before the clients are freed. */
+struct api_servers *api_servers_free(struct api_servers *s);
 
 /* Makes another client of the same cluster fail over together with the first. */
 void api_servers_attach(struct api_servers *s, struct k8s_client *client);
