@@ -49,12 +49,19 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--build-only", action="store_true", help="build what the selected tests need, and run none")
     parser.add_argument("--restart", action="store_true", help="forget the results of an earlier release run")
     parser.add_argument("--failed", action="store_true", help="repeat the failed tests of an earlier release run")
+    parser.add_argument("--export", type=pathlib.Path, metavar="FILE", help="write all results of a release run")
+    parser.add_argument("--import", dest="source", type=pathlib.Path, metavar="FILE", help="add exported results")
     parser.add_argument("--build", default="build", help=argparse.SUPPRESS)
     parser.add_argument("--root", type=pathlib.Path, default=ROOT, help=argparse.SUPPRESS)
     parser.add_argument("--plan", type=pathlib.Path, default=HERE / "plan.toml", help=argparse.SUPPRESS)
     arguments = parser.parse_intermixed_args()
-    if (arguments.restart or arguments.failed or arguments.status) and "release" not in arguments.words:
-        parser.error("--restart, --failed and --status apply to the tier release, which is the only one that resumes")
+    resumes, transfers = arguments.restart or arguments.failed or arguments.status, arguments.export or arguments.source
+    if (resumes or transfers) and "release" not in arguments.words:
+        parser.error("--restart, --failed, --status, --export and --import apply only to the tier release")
+    if transfers and (resumes or arguments.only or arguments.list or arguments.build_only):
+        parser.error("--export and --import cannot be combined with other options")
+    if arguments.export and not arguments.export.name.endswith(sources.EXPORT_SUFFIX):
+        parser.error(f"the name of an export must end in {sources.EXPORT_SUFFIX}, so that it is not taken for a source")
     return arguments
 
 
@@ -109,7 +116,8 @@ class Run:
     def repeat_failures(self, tests: Sequence[Test]) -> None:
         """CI services often keep only the end of the output, so the cause of each failure must be there too."""
         failed = [test for test in tests if self.results.get(test.name, Result(NOT_RUN)).status == FAILED]
-        for test in failed[:EXCERPTS_MAX]:
+        logged = [test for test in failed if self.executor.log_of(test).exists()]  # An imported result has no log.
+        for test in logged[:EXCERPTS_MAX]:
             say(f"from the output of {test.name}:")
             lines = results.excerpt(self.executor.log_of(test).read_text(errors="replace"))
             print("".join(f"    {line}\n" for line in lines), end="", flush=True)
@@ -117,10 +125,7 @@ class Run:
     def _record(self, test: Test, attempt: results.Attempt) -> None:
         log = self.executor.log_of(test)
         output = log.read_text(errors="replace")
-        result = results.evaluate(test, attempt, output, self.in_ci)
-        before = self.results.get(test.name)
-        if result.status == PASSED and before and before.status == FAILED:
-            result = dataclasses.replace(result, remark="only after it had failed")
+        result = results.evaluate(test, attempt, output, self.in_ci).merge(self.results.get(test.name))
         self.results[test.name] = result
         if self.journal:
             self.journal.save(test.name, result)
@@ -186,6 +191,7 @@ def build_and_run(
     groups = by_kind(runnable)
     if run.journal and runnable:  # In a release run, the tests of one kind use the time in which others wait.
         run.journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, root)
+        run.results |= run.journal.verdicts()  # The results of compiled tests can be found only now.
         groups = [[for_release(test, run.journal) for test in runnable]]
     for tests in groups:
         if not executor.interrupted:
@@ -196,6 +202,19 @@ def print_table(tests: Sequence[Test], outcome: dict[str, Result]) -> int:
     say("results for " + subprocess.check_output([ROOT / "cmake/version"], text=True).strip())
     print("\n".join(results.table(tests, outcome)))
     return 0 if results.succeeded(tests, outcome) else 1
+
+
+def transfer(journal: Journal, source: pathlib.Path | None, destination: pathlib.Path | None) -> int:
+    try:
+        if source:
+            current, total = journal.import_from(source)
+            reason = "; the others are for other sources, or their programs are not built" if current < total else ""
+            say(f"imported {current} of {total} results{reason}")
+        if destination:
+            say(f"exported {journal.export_to(destination)} results")
+    except OSError as error:
+        raise PlanError(f"cannot transfer the results: {error}") from error
+    return 0
 
 
 def main() -> int:
@@ -214,15 +233,16 @@ def main() -> int:
     files = sources.hash_files(arguments.root) if journal else {}  # A later change may not be in the build.
     if journal:
         journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, arguments.root)
+        if arguments.source or arguments.export:
+            return transfer(journal, arguments.source, arguments.export)
         if arguments.status:
             return print_table(tests, journal.load())
     if os.geteuid() != 0 and any(test.kind.root for test in tests):
         raise PlanError('these tests need root for namespaces, mounts and cgroups; "./dev test unit sim fuzz" does not')
     if journal and arguments.restart:
         journal.remove(test.name for test in tests)
-    earlier = journal.load() if journal else {}
+    earlier = journal.verdicts() if journal else {}
     finished = (PASSED,) if arguments.failed else (PASSED, FAILED)
-    earlier = {name: result for name, result in earlier.items() if result.status in (PASSED, FAILED)}
     pending = [test for test in tests if test.name not in earlier or earlier[test.name].status not in finished]
     if len(pending) < len(tests):
         say(f"resuming: {len(tests) - len(pending)} of {len(tests)} tests have a result for these sources")

@@ -6,6 +6,7 @@ from __future__ import annotations
 import hashlib
 import os
 import pathlib
+import re
 import subprocess
 from collections.abc import Mapping, Sequence
 
@@ -14,7 +15,9 @@ from plan import Scope, Test, matches
 # These variables change what is built, or what the tests run.
 VARIABLES = ("OARSMAN_ENGINE_UNOPTIMIZED", "OARSMAN_KUBERNETES", "OARSMAN_BACKEND", "OARSMAN_HANDLER",
              "OARSMAN_NETWORK", "OARSMAN_IMAGE", "NODE_MACHINE", "NODE_KERNEL", "PROXY", "LABELS", "RUSTFLAGS",
-             "RUNSC", "BUSYBOX", "HUNG_PODS", "OARSMAN_KUBELET", "CONTAINERD_DRIVER")
+             "RUNSC", "BUSYBOX", "HUNG_PODS", "OARSMAN_KUBELET", "CONTAINERD_DRIVER", "REBOOTS", "UPDATE_GOLDEN",
+             "IP_FAMILIES", "FEATURE_GATES", "OARSMAN_WRAP", "OARSMAN_TEST_LAYER_FORMAT")
+EXPORT_SUFFIX = "results.tsv"
 
 
 def hash_files(root: pathlib.Path) -> dict[str, str]:
@@ -29,19 +32,24 @@ def hash_files(root: pathlib.Path) -> dict[str, str]:
     return {
         str(path.relative_to(root)): hashlib.sha256(path.read_bytes()).hexdigest() + "x" * os.access(path, os.X_OK)
         for path in sorted(paths)
-        if path.is_file() and "__pycache__" not in path.parts
+        if path.is_file() and "__pycache__" not in path.parts and not path.name.endswith(EXPORT_SUFFIX)
     }
 
 
 def digest(value: object) -> str:
-    return hashlib.sha256(ascii(value).encode()).hexdigest()
+    return hashlib.sha256(ascii(value).encode()).hexdigest()[:16]
+
+
+def portable(word: str, root: pathlib.Path) -> str:
+    """Removes what differs between machines: the directories of the checkout and of installed programs."""
+    return re.sub(r"^/\S*/(?=[^/\s]+$)", "", word.replace(f"{root}/", ""))
 
 
 def fingerprints(
     tests: Sequence[Test], scopes: Sequence[Scope], files: Mapping[str, str], root: pathlib.Path
 ) -> dict[str, str]:
     """Returns a hash for each of all tests. A file that is in no scope counts for every test."""
-    named = {test.name: [word.removeprefix(f"{root}/") for word in test.files] for test in tests}
+    named = {test.name: [portable(word, root) for word in test.files] for test in tests}
     scripts = {path for paths in named.values() for path in paths}
     common, scoped = list[tuple[str, str]](), [list[tuple[str, str]]() for _ in scopes]
     for path, content in files.items():
@@ -51,14 +59,14 @@ def fingerprints(
         elif not (scopes[index].scripts and path in scripts):
             scoped[index].append((path, content))
 
-    common_hash = digest([common, [os.environ.get(name, "") for name in VARIABLES]])
+    common_hash = digest([common, os.uname().machine, [os.environ.get(name, "") for name in VARIABLES]])
     scope_hashes = [(scope, digest(members)) for scope, members in zip(scopes, scoped, strict=True)]
     return {
         test.name: digest([
             common_hash,
             [value for scope, value in scope_hashes if any(test.is_named(word) for word in scope.tests)],
             [files.get(path, path) for path in named[test.name]],
-            test.environment,
+            {name: portable(value, root) for name, value in test.environment.items()},
             test.crashes,
         ])
         for test in tests

@@ -249,6 +249,66 @@ class Runner(unittest.TestCase):
         self.expect(0, "release --restart", "3 passed")
         self.assertEqual((self.work / "runs").read_text(), "\n\n")
 
+    def checkout_with(self, scripts):
+        self.setUp()
+        for name, script in scripts.items():
+            self.register(name, "long", f"printf {name} >>runs; {script}", f"ENVIRONMENT PROGRAM={self.work}/program")
+        return self.root / "results.tsv"
+
+    def test_a_release_run_continues_in_another_checkout(self):
+        scripts = {"a": "true", "b": "true", "c": "false", "d": "exit 77", "e": "true"}
+        exported = self.checkout_with(scripts)
+        self.expect(1, "release --only a b c d")
+        self.expect(0, f"release --export {exported}", "exported 3 results")
+        self.expect(1, "release --status", "2 passed")
+        self.expect(2, f"release --export {self.root}/source.c", "must end in results.tsv")
+        self.checkout_with(scripts)
+        (self.root / "read.md").touch()
+        self.expect(0, f"release --import {exported}", "imported 2 of 3 results")
+        self.expect(1, "release", "failed: c (exit code 1)", "3 passed, 1 failed, 1 skipped")
+        self.assertEqual((self.work / "runs").read_text(), "ade")
+
+    def test_an_import_hides_no_failure(self):
+        scripts = {"a": "test -e ready", "b": "test ! -e ready"}
+        exported = self.checkout_with(scripts)
+        self.expect(1, "release", "failed: a")
+        self.expect(0, f"release --export {exported}")
+        self.checkout_with(scripts)
+        (self.work / "ready").touch()
+        self.expect(1, "release", "failed: b")
+        self.expect(0, f"release --import {exported}", "imported 2 of 2 results")
+        self.expect(1, "release --status", "passed: a (only after it had failed)", "failed: b")
+
+    def test_an_export_keeps_the_results_of_the_file(self):
+        scripts = {"a": "test -e ready", "b": "true"}
+        exported = self.checkout_with(scripts)
+        self.expect(1, "release")
+        self.expect(0, f"release --export {exported}")
+        self.checkout_with(scripts)
+        (self.work / "ready").touch()
+        self.expect(0, "release --only a")
+        self.expect(0, f"release --export {exported}", "exported 1 results")
+        self.checkout_with(scripts)
+        self.expect(0, f"release --import {exported}")
+        self.expect(0, "release --status", "passed: a (only after it had failed)", "2 passed")
+
+    def test_a_skip_hides_no_failure(self):
+        self.register("whole", "long", FAILS_ONCE + "; exit 77")
+        self.register("part", "long", "test -e ready && echo 'not checked: a case'")
+        self.expect(1, "release")
+        (self.work / "ready").touch()
+        self.expect(1, "release --failed", "failed: whole", "(only after it had failed; without some of its cases)")
+
+    def test_nothing_is_imported_from_a_damaged_file(self):
+        exported = self.checkout_with({"a": "true"})
+        self.expect(1, f"release --import {exported}", "cannot transfer the results", str(exported))
+        self.expect(0, "release")
+        self.expect(0, f"release --export {exported}")
+        exported.write_text(exported.read_text() + "b\t0123\tpassed\t1.0\t2.0")
+        self.checkout_with({"a": "true"})
+        self.expect(1, f"release --import {exported}", f"{exported}:3: not a complete test result")
+        self.expect(1, "release --status", "did not run: a")
+
     def test_every_pattern_of_the_real_plan_matches_a_test(self):
         real = plan.Plan(tomllib.loads((main.HERE / "plan.toml").read_text()))
         unused = real.unused_patterns(main.registered_tests(real, BUILD))
