@@ -7,7 +7,7 @@ oarsman_component(rt_network
           bridge_flows.c bridge_range.c bridge_rules.c bridge_settings.c bridge_unlink.c
           cni.c cni_collect.c cni_format.c cni_host.c cni_host_local.c cni_netns.c
           cni_records.c cni_release.c cni_status.c cni_watch.c conntrack.c netlink.c network.c nft.c routes.c
-          nfnetlink.c nft_transaction.c service_elements.c service_rules.c service_table.c services.c util_chains.c
+          nfnetlink.c nft_transaction.c nft_watch.c service_elements.c service_rules.c service_table.c services.c util_chains.c
           netlink_route.c netlink_route_monitor.c overlay.c dns_redirect.c
           policy.c policy_ranges.c policy_rules.c policy_table.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include

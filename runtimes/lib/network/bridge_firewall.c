@@ -3,7 +3,7 @@
  * bridge_firewall.c - maintains the nftables rules of the bridge mode, alongside other firewalls.
  *
  * The whole table is rebuilt from the records after a start, when the range changes, and when another program has
- * removed the rules. After that, pods and peers are added and deleted as elements. A batch is generated when it is
+ * changed the rules. After that, pods and peers are added and deleted as elements. A batch is generated when it is
  * queued, and later replacements omit pods that are being detached, so the queue order determines the result. Changes
  * wait for a replacement that is in progress.
  */
@@ -27,6 +27,8 @@
 #include "conntrack.h"
 
 enum { SETTLES_MS = 1000 };
+
+static bool start_watching(struct rt_network *n);
 
 /* ---- the tables ---- */
 
@@ -223,6 +225,7 @@ void bridge_nft_replace(struct net_op *op, net_step_fn then)
     struct rt_network *n = op->n;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
     AUTO(free) struct bridge_pod *pods = xcalloc(map_len(&n->records) + 1, sizeof(*pods));
+    (void)start_watching(n); /* bridge_localnet_follow() retries it. */
     free(swap_table_peers(n).items);
     struct bridge_rules t = bridge_rules_of(n);
     const struct network_record *r;
@@ -323,10 +326,8 @@ int bridge_nft_check(const struct rt_network *n, const struct network_record *wa
  *
  * A host port on 127.0.0.1 reaches a pod only with route_localnet on the bridge. That setting would also expose the
  * node's loopback to pods. The chain "guard" prevents this, but other programs may remove it. The setting is therefore
- * on only while a host port is mapped, the table exists, and the table is watched for removal.
+ * on only while a host port is mapped, the table exists, and the table is watched.
  */
-
-static bool start_watching(struct rt_network *n);
 
 static void localnet_set(const struct rt_network *n, bool on)
 {
@@ -369,9 +370,11 @@ void bridge_localnet_start(struct rt_network *n)
 
 /* ---- other firewalls ---- */
 
-static void on_table_lost(struct nft_watch *w)
+static void on_table_changed(struct nft_watch *w)
 {
     struct rt_network *n = container_of(w, struct rt_network, bridge.watch);
+    n->bridge.generation++; /* A replacement in progress may have come before the change. */
+    n->bridge.must_recreate = true;
     n->bridge.nft_ready = n->bridge.nft_coming = false;
     n->bridge.table_was_lost = n->bridge.flows_outdated = true;
     bridge_localnet_follow(n);
@@ -388,7 +391,7 @@ static void on_firewall_settled(struct loop_timer *t)
         bridge_repair(n);
 }
 
-static void on_foreign_change(struct nft_watch *w)
+static void on_firewall_changed(struct nft_watch *w)
 {
     struct rt_network *n = container_of(w, struct rt_network, bridge.watch);
     if (!loop_timer_running(&n->bridge.settling))
@@ -397,11 +400,13 @@ static void on_foreign_change(struct nft_watch *w)
 
 static bool start_watching(struct rt_network *n)
 {
-    if (nft_watch_start(&n->bridge.watch, n->loop, n->bridge.table, "guard", on_table_lost, NULL) < 0)
-        return false;
-    n->bridge.watch.on_foreign_change = on_foreign_change;
+    const struct nft_watch_opts opts = { .tables = { n->bridge.table },
+                                         .on_changed = on_table_changed,
+                                         .on_firewall = on_firewall_changed };
+    if (n->bridge.watch.socket)
+        return true;
     loop_timer_init(&n->bridge.settling, n->loop, "firewall", on_firewall_settled);
-    return true;
+    return nft_watch_start(&n->bridge.watch, n->loop, &opts, NULL) == 0;
 }
 
 void bridge_watch_stop(struct rt_network *n)

@@ -66,7 +66,7 @@ static int set_bridge(struct rt_network *n, const struct rt_network_config *c, s
     n->bridge.table = xstrdup(str_or(c->nft_table, n->bridge.name));
     n->bridge.mtu = c->mtu;
     list_init(&n->bridge.unlink_waiting);
-    nft_runner_init(&n->bridge.nft, n->loop, str_or(c->nft, "nft"));
+    nft_runner_init(&n->bridge.nft, n->loop, str_or(c->nft, "nft"), &n->bridge.watch);
     n->bridge.tunnel_port = n->bridge.nft_socket = -1;
     bridge_repair_init(n);
     n->bridge.guest = c->guest;

@@ -57,7 +57,7 @@ struct rt_network {
         bool guest, trusting, enabled_forwarding[BRIDGE_FAMILIES];
         bool wants_filter, has_filter;         /* see rt_network_filter_bridged() */
         bool peers_are_stored, table_was_lost; /* see rt_network_set_stored_peers() */
-        bool must_recreate;                    /* The table could not be changed in place. */
+        bool must_recreate;                    /* The table may hold objects that are not ours. */
         int tunnel_port;                       /* 0: none; -1: not known yet */
         unsigned tunnel_mtu;
         const char *ipv6_error; /* static */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* nft.h - runs the nft program, deletes a table, and watches a chain. */
+/* nft.h - runs the nft program, and deletes a table. */
 #pragma once
 
 #include <stdint.h>
@@ -9,10 +9,9 @@
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/proc.h"
+#include "nft_watch.h"
 
 /*
- * ---- the nft program ----
- *
  * Runs are serialized, because concurrent ones would only make each other retry. All waiting batches go into the next
  * run as one transaction. If that fails, each batch is retried alone, so that it gets its own error.
  */
@@ -28,6 +27,7 @@ struct nft_batch { /* The owner embeds it and keeps it alive until fn runs. */
 struct nft_runner {
     struct loop *loop;
     char *program;
+    struct nft_watch *watch;
     struct list waiting, running, ended; /* These are lists of nft_batch. Ended batches await their callback. */
     struct err err;                      /* This is the result of the ended batches. */
     size_t alone;                        /* This many waiting batches failed together and now run alone. */
@@ -36,7 +36,8 @@ struct nft_runner {
     struct loop_defer next;
 };
 
-void nft_runner_init(struct nft_runner *r, struct loop *loop, const char *program);
+/* watch is that of the tables which the batches change, or NULL. It is borrowed. */
+void nft_runner_init(struct nft_runner *r, struct loop *loop, const char *program, struct nft_watch *watch);
 /* It may be called at any time, even from fn. Pending batches get no callback and are not touched. */
 void nft_runner_done(struct nft_runner *r);
 /* Takes ownership of text, which consists of whole lines. fn is called asynchronously, exactly once. */
@@ -46,28 +47,3 @@ void nft_run_join(struct list *waiting, bool alone, struct list *running, struct
 
 /* Deletes a table with its chains and sets. A missing table is not an error. family is an NFPROTO_ constant. */
 int nft_delete_table(uint8_t family, const char *table);
-
-/*
- * ---- watching a chain ----
- *
- * Many firewall configurations begin with "flush ruleset", so a reload removes all tables. The kernel reports every
- * rule change, and the watch then queries the chain. Nothing blocks.
- *
- * The watch also reports changes by programs other than this one and nft, which administrators use too. Such programs
- * are firewalls that start or restart. Changes by iptables-legacy are not visible.
- */
-struct mnl_socket;
-struct nft_watch;
-typedef void (*nft_watch_fn)(struct nft_watch *w); /* The chain is gone or empty. */
-struct nft_watch {
-    const char *table, *chain;          /* The names are borrowed. The table's family is inet. */
-    nft_watch_fn fn, on_foreign_change; /* The second is optional and is set after the start. */
-    struct mnl_socket *socket;          /* It is NULL while the watch is stopped. */
-    struct loop_fd fd;
-    bool changed;
-    bool is_empty; /* During fn: the chain exists, but has been flushed. */
-};
-
-int nft_watch_start(struct nft_watch *w, struct loop *loop, const char *table, const char *chain, nft_watch_fn fn,
-                    struct err *err);
-void nft_watch_stop(struct nft_watch *w); /* Accepts a zeroed watch that was never started. */

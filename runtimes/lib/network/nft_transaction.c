@@ -5,7 +5,9 @@
 #include <errno.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
+#include <stdatomic.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/effect.h"
 #include "base/err.h"
@@ -122,6 +124,47 @@ void nft_transaction_delete_table(struct nft_transaction *t)
     append_command(t, NFT_MSG_DELTABLE, 0, NULL);
 }
 
+/* ---- recognizing our own transactions ---- */
+
+static _Atomic uint32_t commits_started, commits_ended;
+
+struct nft_own_commits nft_own_commits(void)
+{
+    return (struct nft_own_commits){ .started = commits_started, .ended = commits_ended };
+}
+
+void nft_own_commit_begin(void)
+{
+    commits_started++;
+}
+
+void nft_own_commit_end(void)
+{
+    commits_ended++;
+}
+
+/* The kernel itself assigns pids, which have at most 22 bits, and numbers with bit 31. */
+uint32_t nft_first_own_port(void)
+{
+    return UINT32_C(1) << 30 | (uint32_t)getpid() * NFT_OWN_PORTS;
+}
+
+bool nft_port_is_own(uint32_t port)
+{
+    return port >> 30 == 1 && port - nft_first_own_port() < NFT_OWN_PORTS;
+}
+
+/* If all ports are taken, the kernel assigns one. The socket's commits then cause a needless repair. */
+static void bind_own_port(int fd)
+{
+    for (uint32_t i = 0; i < NFT_OWN_PORTS; i++) {
+        const struct sockaddr_nl address = { .nl_family = AF_NETLINK, .nl_pid = nft_first_own_port() + i };
+
+        if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
+            return;
+    }
+}
+
 /* ---- committing ---- */
 
 int nft_socket_open(struct err *err)
@@ -133,6 +176,7 @@ int nft_socket_open(struct err *err)
         return err_errno(err, errno, "open a netfilter socket");
     if (setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &bytes, sizeof(bytes)) < 0) /* It fails in a user namespace. */
         (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
+    bind_own_port(fd);
     return fd;
 }
 
@@ -177,7 +221,9 @@ int nft_transaction_commit(const struct nft_transaction *t, int fd, struct err *
     if (!t->len)
         return 0;
     effect("nft transaction");
+    nft_own_commit_begin();
     const int r = sendmsg(fd, &message, 0) < 0 ? -errno : read_errors(fd);
+    nft_own_commit_end();
     return r < 0 ? err_errno(err, -r, "change the nftables table %s", t->table) : 0;
 }
 
@@ -227,12 +273,11 @@ static void read_set_elements(const struct nlmsghdr *h, void *user)
         const struct nlattr *value = nfnetlink_nested(data, NFTA_DATA_VALUE);
         const struct nlattr *chain = nfnetlink_nested(nfnetlink_nested(data, NFTA_DATA_VERDICT), NFTA_VERDICT_CHAIN);
 
-        if (key)
-            l->on_element(l->user, &(struct nft_set_element){ .key = mnl_attr_get_payload(key),
-                                                              .key_len = mnl_attr_get_payload_len(key),
-                                                              .value = value ? mnl_attr_get_payload(value) : NULL,
-                                                              .value_len = value ? mnl_attr_get_payload_len(value) : 0,
-                                                              .chain = chain ? mnl_attr_get_str(chain) : NULL });
+        l->on_element(l->user, &(struct nft_set_element){ .key = key ? mnl_attr_get_payload(key) : NULL,
+                                                          .key_len = key ? mnl_attr_get_payload_len(key) : 0,
+                                                          .value = value ? mnl_attr_get_payload(value) : NULL,
+                                                          .value_len = value ? mnl_attr_get_payload_len(value) : 0,
+                                                          .chain = chain ? mnl_attr_get_str(chain) : NULL });
     }
 }
 
@@ -246,4 +291,20 @@ int nft_list_elements(uint8_t family, const char *table, const char *set, nft_el
     mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_SET, set);
     const int r = nfnetlink_dump(h, read_set_elements, &listing);
     return r < 0 && r != -ENOENT ? err_errno(err, -r, "list the set %s of the nftables table %s", set, table) : 0;
+}
+
+static void count_rule(const struct nlmsghdr *h, void *count)
+{
+    (void)h;
+    ++*(size_t *)count;
+}
+
+bool nft_chain_is_empty(uint8_t family, const char *table, const char *chain)
+{
+    union nfnetlink_request request = { .bytes = "" };
+    struct nlmsghdr *h = put_request(&request, NFT_MSG_GETRULE, NLM_F_DUMP, family, table);
+    size_t count = 0;
+
+    mnl_attr_put_strz(h, NFTA_RULE_CHAIN, chain);
+    return nfnetlink_dump(h, count_rule, &count) == 0 && count == 0;
 }

@@ -56,10 +56,30 @@ int nft_socket_open(struct err *err);
 /* Blocks for microseconds per change, and while another process commits. An empty transaction succeeds. */
 int nft_transaction_commit(const struct nft_transaction *t, int fd, struct err *err);
 
+/* ---- for the watch, which must tell this process's transactions from others ---- */
+
+/* The sockets of nft_socket_open() have port ids in an aligned range of this size. */
+enum { NFT_OWN_PORTS = 256 };
+uint32_t nft_first_own_port(void);
+bool nft_port_is_own(uint32_t port);
+
+/* The numbers of this process's commits, with those through nft and those that fail. They wrap around. Any thread. */
+struct nft_own_commits {
+    uint32_t started, ended;
+};
+struct nft_own_commits nft_own_commits(void);
+void nft_own_commit_begin(void);
+void nft_own_commit_end(void);
+
+/* ---- listing ---- */
+
 /* Both block, and treat a missing table or set as empty. The callbacks' arguments are valid during the call. */
 typedef void (*nft_object_fn)(void *user, enum nft_object_kind kind, const char *name);
 int nft_list_objects(uint8_t family, const char *table, nft_object_fn fn, void *user, struct err *err);
-/* Only the key, the value and the chain are filled in. An element can appear twice while the kernel resizes the set. */
+/* Only the key, the value and the chain are filled in. A catch-all element has an empty key. An element can appear
+ * twice while the kernel resizes the set. */
 typedef void (*nft_element_fn)(void *user, const struct nft_set_element *e);
 int nft_list_elements(uint8_t family, const char *table, const char *set, nft_element_fn fn, void *user,
                       struct err *err);
+/* Blocks. A missing chain is empty. It returns false after an error. */
+bool nft_chain_is_empty(uint8_t family, const char *table, const char *chain);

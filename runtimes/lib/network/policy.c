@@ -33,6 +33,7 @@ struct rt_policy {
 
     bool has_table, is_inherited;
     bool is_outdated;            /* The kernel's content is unknown, so a difference will not do. */
+    bool was_changed;            /* Another program has changed the tables since the last commit began. */
     uint64_t started, installed; /* generations */
     char *error;
     struct backoff backoff;
@@ -59,8 +60,9 @@ struct elements_job {
 
 static void policy_on_object(void *user, enum nft_object_kind kind, const char *name)
 {
-    if (kind == NFT_KIND_CHAIN && str_eq(name, POLICY_WATCHED_CHAIN))
-        *(bool *)user = true;
+    (void)kind;
+    (void)name;
+    *(bool *)user = true;
 }
 
 static int policy_find_table(struct rt_policy *p, struct err *err)
@@ -111,24 +113,25 @@ bool rt_policy_lacks_addresses(const struct rt_policy *p, const struct ip_addres
     return true;
 }
 
-/* The report may be older than our last commit. A commit in progress checks the table at its end. */
-static void policy_on_table_lost(struct nft_watch *w)
+/* A commit in progress may have come before the change, so it does not count. */
+static void policy_on_table_changed(struct nft_watch *w)
 {
     struct rt_policy *p = container_of(w, struct rt_policy, watch);
-    struct err err = ERR_INIT;
 
-    if (p->steps_len || !p->has_table || (!w->is_empty && policy_find_table(p, &err) == 0 && p->has_table))
-        return;
-    p->is_outdated = true;
-    p->is_inherited &= !w->is_empty;
+    p->is_outdated = p->was_changed = true;
+    p->is_inherited = false;
+    if (!p->steps_len && policy_find_table(p, &(struct err)ERR_INIT) < 0)
+        p->has_table = true; /* It may exist. */
     p->changed(p->user);
 }
 
+/* The watch also runs without a table, because a saved firewall can bring one back. */
 static int policy_watch_table(struct rt_policy *p, struct err *err)
 {
-    if (p->watch.socket)
-        return 0;
-    return nft_watch_start(&p->watch, p->network->loop, p->name, POLICY_WATCHED_CHAIN, policy_on_table_lost, err);
+    const struct nft_watch_opts opts = { .tables = { p->name, p->standby_name },
+                                         .on_changed = policy_on_table_changed };
+
+    return nft_watch_start(&p->watch, p->network->loop, &opts, err);
 }
 
 /* ---- Commits through nft ---- */
@@ -144,7 +147,7 @@ static void policy_end_commit(struct rt_policy *p, const struct err *err)
 {
     policy_drop_steps(p);
     free(TAKE_PTR(p->error));
-    p->is_outdated = err;
+    p->is_outdated = err || p->was_changed;
     if (err) {
         p->error = xstrdup(err->msg);
         loop_timer_start(&p->retry, backoff_next_ms(&p->backoff, 0));
@@ -153,8 +156,6 @@ static void policy_end_commit(struct rt_policy *p, const struct err *err)
     backoff_reset(&p->backoff);
     p->installed = p->started;
     p->is_inherited = false;
-    if (!p->has_table)
-        nft_watch_stop(&p->watch);
 }
 
 static void policy_run_step(struct rt_policy *p);
@@ -213,7 +214,7 @@ static void policy_commit_with_nft(struct rt_policy *p)
     policy_plan_steps(p);
     if (strlen(p->steps[0]) > LIMIT_NFT_BYTES)
         (void)err_set(&err, -E2BIG, "the rules are too large");
-    if (err.code || policy_watch_table(p, &err) < 0)
+    if (err.code)
         policy_end_commit(p, &err);
     else
         policy_run_step(p);
@@ -279,7 +280,10 @@ void rt_policy_commit(struct rt_policy *p)
         return;
     p->started++;
     p->is_deleting = policy_table_is_empty(p->table);
-    if (p->is_deleting && !p->has_table)
+    const bool may_have_tables = p->has_table || p->was_changed || p->error;
+
+    p->was_changed = false;
+    if (p->is_deleting && !may_have_tables)
         policy_end_commit(p, NULL);
     else if (!policy_commit_elements(p))
         policy_commit_with_nft(p);
@@ -334,12 +338,13 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
                              .socket = -1 };
     p->standby_name = xasprintf("%s" STANDBY_SUFFIX, p->name);
     loop_timer_init(&p->retry, n->loop, "policy rules", policy_on_retry);
-    nft_runner_init(&p->runner, n->loop, n->bridge.nft.program);
-    if (policy_find_table(p, err) < 0 || (p->has_table && policy_watch_table(p, err) < 0)) {
+    nft_runner_init(&p->runner, n->loop, n->bridge.nft.program, &p->watch);
+    if (policy_watch_table(p, err) < 0 || policy_find_table(p, err) < 0) {
         rt_policy_free(p);
         return err->code;
     }
-    p->is_inherited = p->is_outdated = p->has_table;
+    p->is_outdated = p->has_table;
+    p->is_inherited = p->has_table && !nft_chain_is_empty(NFPROTO_INET, p->name, POLICY_WATCHED_CHAIN);
     *ret = p;
     return 0;
 }

@@ -22,6 +22,8 @@
 #include "base/mem.h"
 #include "base/str.h"
 
+#define SERVICE_ENTRY_CHAIN "services"
+
 #define MARK       "0x2000" /* as for host ports */
 #define SET_MARK   "meta mark set meta mark | " MARK
 #define MASQUERADE "masquerade fully-random" /* Concurrent connections could otherwise get the same port. */
@@ -252,7 +254,10 @@ void service_rules_frontend(const struct service_rules *r, const struct rt_front
 
 static void need_base_chain(const struct service_rules *r, const char *name, const char *hook, const char *rules)
 {
-    r->need(r->user, &(struct service_object){ NFT_KIND_CHAIN, name, hook, rules, true });
+    /* An existing chain would keep the policy that someone else has given it. */
+    AUTO(free) char *declaration = xasprintf("%s%s", hook, *hook ? " policy accept;" : "");
+
+    r->need(r->user, &(struct service_object){ NFT_KIND_CHAIN, name, declaration, rules, true });
 }
 
 /* Declares a set or verdict map for each family, and appends the rules that look the packet up in them. */

@@ -4,7 +4,6 @@
 
 #include "service_elements.h"
 
-#define SERVICE_ENTRY_CHAIN "services"
 /* This bit of the conntrack mark lets firewalls recognize a Service's connections that do not pass the bridge. */
 #define SERVICE_TRANSIT_MARK "0x2000"
 

@@ -4,8 +4,8 @@
  *
  *   read the table ─▶ define the hooks (nft) ─▶ define new chains (nft) ─▶ commit elements ─▶ delete stale UDP flows
  *
- * The last three steps repeat for each change. The first two run at the start, after any failure, when the table has
- * disappeared, and once an hour.
+ * The last three steps repeat for each change. The first two run at the start, after any failure, when another program
+ * has changed the table, and once an hour.
  */
 #include "network/services.h"
 
@@ -54,6 +54,7 @@ struct services_job { /* It either reads the table or commits a transaction. */
     int socket;
     struct buf names[2]; /* by enum nft_object_kind; each name ends with a NUL */
     struct service_set set;
+    bool set_has_unknown_element;
     struct listed_element *elements;
     size_t len, cap;
 };
@@ -159,7 +160,25 @@ static void list_element(void *user, const struct nft_set_element *e)
     struct services_job *job = user;
 
     job->elements = xgrow(job->elements, &job->cap, job->len + 1, sizeof(*job->elements));
-    job->len += service_element_parse(&job->set, e, &job->elements[job->len].key, &job->elements[job->len].element);
+    if (service_element_parse(&job->set, e, &job->elements[job->len].key, &job->elements[job->len].element))
+        job->len++;
+    else
+        job->set_has_unknown_element = true;
+}
+
+/* No difference would remove an element that we cannot have written, so its set is filled anew. */
+static int read_set(struct services_job *job, const char *name, struct err *err)
+{
+    const size_t len_before = job->len;
+
+    job->set_has_unknown_element = false;
+    if (nft_list_elements(NFPROTO_INET, job->transaction.table, name, list_element, job, err) < 0)
+        return err->code;
+    if (job->set_has_unknown_element) {
+        nft_transaction_flush(&job->transaction, NFT_KIND_SET, name);
+        job->len = len_before;
+    }
+    return 0;
 }
 
 static int read_on_worker(void *request, struct err *err)
@@ -173,14 +192,13 @@ static int read_on_worker(void *request, struct err *err)
         /* Earlier versions reject traffic to these sets, which can contain the API server. */
         if (str_eq(name, "addresses") || str_eq(name, "unserved_ports"))
             nft_transaction_flush(&job->transaction, NFT_KIND_SET, name);
-        if (service_set_parse(name, &job->set) &&
-            nft_list_elements(NFPROTO_INET, table, name, list_element, job, err) < 0)
+        if (service_set_parse(name, &job->set) && read_set(job, name, err) < 0)
             return err->code;
     }
     return commit_on_worker(job, err);
 }
 
-static void services_on_lost(struct nft_watch *w)
+static void services_on_table_changed(struct nft_watch *w)
 {
     struct rt_services *s = container_of(w, struct rt_services, watch);
 
@@ -202,8 +220,6 @@ static void services_on_hooks(struct nft_batch *b, const struct err *err)
         return;
     }
     b->whole = false;
-    if (!err && !s->watch.socket) /* Without the watch, the next change finds out. */
-        (void)nft_watch_start(&s->watch, s->loop, s->config.table, SERVICE_ENTRY_CHAIN, services_on_lost, NULL);
     services_end_step(s, err);
 }
 
@@ -240,6 +256,9 @@ static void services_on_pass(struct pass *pass)
     if (s->busy || pass_is_before(pass, s->retry_boot_ms))
         return;
     if (!pass_is_before(pass, s->resync_boot_ms)) {
+        const struct nft_watch_opts watch = { .tables = { s->config.table }, .on_changed = services_on_table_changed };
+
+        (void)nft_watch_start(&s->watch, s->loop, &watch, NULL); /* Without it, the next resync finds a change. */
         s->busy = true;
         s->resync_boot_ms = clock_boot_ms() + RESYNC_MS;
         services_start_job(s, read_on_worker, services_on_read);
@@ -288,7 +307,7 @@ struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_
     s->change = (struct service_change){ .commands = BUF_TEXT,
                                          .transaction = NFT_TRANSACTION_INIT(NFPROTO_INET, s->config.table) };
     service_table_init(&s->table, &s->config);
-    nft_runner_init(&s->runner, loop, str_or(config->nft, "nft"));
+    nft_runner_init(&s->runner, loop, str_or(config->nft, "nft"), &s->watch);
     pass_init(&s->pass, loop, "services", services_on_pass);
     pass_schedule(&s->pass);
     return s;

@@ -350,12 +350,12 @@ FACT(peers_and_the_tunnel_port_outlast_a_restart)
     start(DUAL);
     rt_services_enable_forwarding(network);
     attach("a", "10.85.0.2");
-    RUN("nft add chain inet oarsman0 witness");
+    RUN("nft -a list table inet oarsman0 | head -1 >/tmp/handle");
     set_many_peers(2);
     rt_network_set_overlay(network, 8472, 1430);
     attach("b", "10.85.0.3");
     wait_for("nft list set inet oarsman0 tunnel_ports | grep -q 8472");
-    RUN("nft delete chain inet oarsman0 witness"); /* The table was not replaced. */
+    RUN("nft -a list table inet oarsman0 | head -1 | cmp - /tmp/handle"); /* The table was not replaced. */
     RUN(IN(B) "ip route show table all | grep -c '^default.* mtu 1430' | grep -qx 2");
     start(DUAL);
     rt_services_enable_forwarding(network);
@@ -435,8 +435,7 @@ FACT(a_udp_flow_follows_the_masquerading_rules)
     AUTO(close) int outside = node_listen(OUTSIDE, SOCK_DGRAM, 7946);
     AUTO(close) int sender = node_connect(A, SOCK_DGRAM, NODE_OUTSIDE, 7946);
     RUN("nft flush chain inet oarsman0 postrouting");
-    send_until_seen_as(sender, outside, "10.85.0.2");
-    RUN("nft flush chain inet oarsman0 guard");
+    assert_int_equal(send(sender, "", 1, 0), 1); /* The loop has not run, so this flow begins without the rules. */
     send_until_seen_as(sender, outside, NODE_ADDRESS);
     rt_network_set_routed_peers(network, outside_as_peer());
     send_until_seen_as(sender, outside, "10.85.0.2");

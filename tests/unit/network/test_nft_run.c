@@ -64,7 +64,7 @@ FACT(batches_that_fail_together_get_their_own_errors)
     const char *program = fact_file("nft", "#!/bin/sh\ncd ${0%/*}; echo >>runs; ! grep bad >&2\n");
     assert_int_equal(chmod(program, 0700), 0);
     assert_int_equal(loop_new(&loop, NULL), 0);
-    nft_runner_init(&r, loop, program);
+    nft_runner_init(&r, loop, program, NULL);
     nft_run(&r, &changes[0].batch, xstrdup(texts[0]), on_answer);
     while (list_empty(&r.running))
         (void)loop_once(loop, -1);
@@ -84,7 +84,7 @@ FACT(an_empty_batch_starts_no_program)
     struct nft_runner r;
     struct loop *loop;
     assert_int_equal(loop_new(&loop, NULL), 0);
-    nft_runner_init(&r, loop, "/bin/false");
+    nft_runner_init(&r, loop, "/bin/false", NULL);
     nft_run(&r, &change.batch, xstrdup(""), on_answer);
     loop_run(loop);
     assert_string_equal(change.said, "done");
@@ -115,7 +115,7 @@ FACT(the_first_of_several_answers_may_end_the_runner)
     struct loop *loop;
     int answers = 0;
     assert_int_equal(loop_new(&loop, NULL), 0);
-    nft_runner_init(r, loop, "true");
+    nft_runner_init(r, loop, "true", NULL);
     for (size_t i = 0; i < ARRAY_LEN(wishes); i++) {
         wishes[i] = (struct last_wish){ .runner = &r, .answers = &answers };
         nft_run(r, &wishes[i].batch, xstrdup("a\n"), end_runner);

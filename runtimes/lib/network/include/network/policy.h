@@ -10,7 +10,7 @@ struct rt_policy;
 #define RT_POLICY_INPUT_PRIORITY 10 /* of the chain that checks connections from pods to the node */
 
 /* Changes nothing before the first commit. The network and the table are borrowed. changed() is called when a commit
- * has ended in the background, or another program has removed the rules. The owner should then commit again. */
+ * has ended in the background, or another program has changed the rules. The owner should then commit again. */
 int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_network_changed_fn changed, void *user,
                   struct rt_policy **ret, struct err *err);
 struct rt_policy *rt_policy_free(struct rt_policy *p); /* NULL */
