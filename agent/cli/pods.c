@@ -156,7 +156,8 @@ static void put_containers(const struct k8s_pod *pod, const struct k8s_container
 {
     const struct k8s_pod_status *status = &pod->status;
     int64_t now_ns = clock_wall_ns(), start_ns = status->start_time.has ? status->start_time.unix_ns : now_ns;
-    long long age_s = now_ns > start_ns ? (now_ns - start_ns) / NS_PER_S : 0; /* the clock may have been set back */
+    /* The clock may have been set back. */
+    long long age_s = now_ns > start_ns ? elapsed_ns_between(start_ns, now_ns) / NS_PER_S : 0;
 
     for (size_t i = 0; i < len; i++) {
         const struct k8s_container_status *c = &statuses[i];

@@ -250,8 +250,8 @@ static void list_writable_layer(struct measurement *job, const struct rt_runtime
     usage->layer.inodes = (int64_t)cached.reported.rootfs_inodes;
     job->has_running = job->has_running || c->state == RT_CONTAINER_RUNNING;
     if (c->state == RT_CONTAINER_EXITED && !usage->is_history &&
-        (clock_wall_ns() - c->finished_wall_ns) / NS_PER_MS < 2 * (int64_t)REPORT_DELAY_MS &&
-        (cached.reported_wall_ns - c->finished_wall_ns) / NS_PER_MS < REPORT_DELAY_MS)
+        elapsed_ns_between(c->finished_wall_ns, clock_wall_ns()) / NS_PER_MS < 2 * (int64_t)REPORT_DELAY_MS &&
+        elapsed_ns_between(c->finished_wall_ns, cached.reported_wall_ns) / NS_PER_MS < REPORT_DELAY_MS)
         job->lacks_report = true;
 }
 

@@ -38,7 +38,7 @@ int64_t leftovers_birth_wall_ns(int dir_fd, const char *path)
     if (statx(dir_fd, path, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, STATX_BTIME, &st) < 0 ||
         !(st.stx_mask & STATX_BTIME))
         return 0;
-    return st.stx_btime.tv_sec * NS_PER_S + st.stx_btime.tv_nsec;
+    return ns_from_seconds(st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
 }
 
 struct neighbour_search {

@@ -69,7 +69,7 @@ static int list_deleted_pod(int dir_fd, const char *name, void *user)
         .path = xasprintf("%s/%s", listing->dir, name),
         .namespace_ = xstrdup(parts[0]),
         .name = xstrdup(parts[1]),
-        .deleted_wall_ns = st.st_mtim.tv_sec * NS_PER_S + st.st_mtim.tv_nsec,
+        .deleted_wall_ns = ns_from_seconds(st.st_mtim.tv_sec, st.st_mtim.tv_nsec),
     };
     return 0;
 }
@@ -106,7 +106,7 @@ int deleted_logs_list_marked(const char *logs_dir, struct deleted_pods *pods, st
 
 int64_t deleted_logs_grace_left_ms(int64_t period_ms, int64_t deleted_wall_ns, int64_t now_wall_ns)
 {
-    const int64_t age_ms = (now_wall_ns - deleted_wall_ns) / NS_PER_MS;
+    const int64_t age_ms = elapsed_ns_between(deleted_wall_ns, now_wall_ns) / NS_PER_MS;
 
     if (age_ms < 0)
         return period_ms;
@@ -120,7 +120,7 @@ int64_t deleted_logs_expire(struct deleted_pods *pods, const struct deleted_logs
 
     for (size_t i = 0; i < pods->len; i++) {
         struct deleted_pod *pod = &pods->items[i];
-        const int64_t age_ms = (now_wall_ns - pod->deleted_wall_ns) / NS_PER_MS;
+        const int64_t age_ms = elapsed_ns_between(pod->deleted_wall_ns, now_wall_ns) / NS_PER_MS;
 
         /* A time far in the future comes from a wrong clock. A pod that can never fit must not displace the others. */
         pod->is_expired = llabs(age_ms) >= limits->max_age_ms || pod->bytes > limits->max_bytes;

@@ -27,6 +27,7 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/now.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "base/work.h"
@@ -240,7 +241,7 @@ static int scan_entry(int dirfd, const char *name, void *user)
     s->sockets = xgrow(s->sockets, &s->cap, s->len + 1, sizeof(*s->sockets));
     s->sockets[s->len++] =
         (struct found_socket){ .path = path,
-                               .id = { st.stx_ino, st.stx_btime.tv_sec * 1000000000LL + st.stx_btime.tv_nsec } };
+                               .id = { st.stx_ino, ns_from_seconds(st.stx_btime.tv_sec, st.stx_btime.tv_nsec) } };
     return 0;
 }
 

@@ -76,7 +76,7 @@ static int is_entry_changed(int dir_fd, const char *name, void *user)
     struct stat st;
 
     if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
-        st.st_ctim.tv_sec * NS_PER_S + st.st_ctim.tv_nsec > *since_wall_ns)
+        ns_from_seconds(st.st_ctim.tv_sec, st.st_ctim.tv_nsec) > *since_wall_ns)
         return 1;
     if (!S_ISDIR(st.st_mode))
         return 0;

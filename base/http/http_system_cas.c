@@ -80,7 +80,7 @@ static int64_t changed_ns(const char *path)
 {
     struct stat st;
 
-    return stat(path, &st) < 0 ? -1 : st.st_ctim.tv_sec * NS_PER_S + st.st_ctim.tv_nsec;
+    return stat(path, &st) < 0 ? -1 : ns_from_seconds(st.st_ctim.tv_sec, st.st_ctim.tv_nsec);
 }
 
 struct http_tls *system_cas_get(struct system_cas *cas, CURL *easy)

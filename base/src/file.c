@@ -245,8 +245,8 @@ struct file_stamp file_stamp(const char *path)
         .device = st.st_dev,
         .inode = st.st_ino,
         .size_bytes = st.st_size,
-        .modified_wall_ns = (int64_t)st.st_mtim.tv_sec * NS_PER_S + st.st_mtim.tv_nsec,
-        .changed_wall_ns = (int64_t)st.st_ctim.tv_sec * NS_PER_S + st.st_ctim.tv_nsec,
+        .modified_wall_ns = ns_from_seconds(st.st_mtim.tv_sec, st.st_mtim.tv_nsec),
+        .changed_wall_ns = ns_from_seconds(st.st_ctim.tv_sec, st.st_ctim.tv_nsec),
     };
 }
 

@@ -99,7 +99,7 @@ static int apply_exec_credential(struct plugin *p, struct err *err)
         return err->code;
     if (client_take_credentials(p->client, s->token, s->certificate, s->key, err) < 0)
         return err_wrap(err, "failed parsing client key/certificate");
-    int64_t lifetime_ms = (s->expires.unix_ns - clock_wall_ns()) / NS_PER_MS;
+    int64_t lifetime_ms = elapsed_ns_between(clock_wall_ns(), s->expires.unix_ns) / NS_PER_MS;
     if (lifetime_ms < LIFETIME_MIN_MS)
         lifetime_ms = LIFETIME_MIN_MS;
     p->until_ms = s->expires.has ? clock_boot_ms() + lifetime_ms : INT64_MAX;

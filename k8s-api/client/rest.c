@@ -719,7 +719,7 @@ void client_note_answer(struct k8s_client *c, const struct http_call *answer)
     if (c->server_time.wall_ns && now_ns - c->server_time.boot_ns < TIME_KEPT_NS)
         return;
     int64_t date_s = http_call_date_s(answer);
-    if (date_s > 0)
+    if (date_s > 0 && date_s < 2 * ELAPSED_MAX_NS / NS_PER_S) /* Later dates leave no room for arithmetic. */
         c->server_time = (struct moment){ .wall_ns = date_s * NS_PER_S, .boot_ns = now_ns };
 }
 

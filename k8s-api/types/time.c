@@ -9,9 +9,8 @@
 
 #include "base/json_write.h"
 #include "base/mem.h"
+#include "base/now.h"
 #include "k8s/duration.h"
-
-#define NS_PER_S INT64_C(1000000000)
 
 /* Days since 1970 of a date of the Gregorian calendar. Years begin in March here, so that the leap
  * day is the last. */
@@ -101,7 +100,7 @@ int k8s_time_parse(const char *s, size_t len, int64_t *ret_unix_ns)
 {
     const char *end = s + len;
     int year, month, day, hour, minute, second;
-    int64_t fraction_ns, zone_s, unix_s, ns;
+    int64_t fraction_ns, zone_s, unix_s;
 
     if (!time_take(&s, end, 4, 0, 9999, '-', &year) || !time_take(&s, end, 2, 1, 12, '-', &month) ||
         !time_take(&s, end, 2, 1, 31, 'T', &day) || !time_take(&s, end, 2, 0, 23, ':', &hour) ||
@@ -109,9 +108,7 @@ int k8s_time_parse(const char *s, size_t len, int64_t *ret_unix_ns)
         !take_fraction(&s, end, &fraction_ns) || !take_zone(&s, end, &zone_s) || day > days_in_month(year, month))
         return -EINVAL;
     unix_s = days_of(year, month, day) * 86400 + hour * 3600 + minute * 60 + second - zone_s;
-    if (__builtin_mul_overflow(unix_s, NS_PER_S, &ns) || __builtin_add_overflow(ns, fraction_ns, &ns))
-        ns = unix_s < 0 ? INT64_MIN : INT64_MAX;
-    *ret_unix_ns = ns;
+    *ret_unix_ns = ns_from_seconds(unix_s, fraction_ns);
     return 0;
 }
 

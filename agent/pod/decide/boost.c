@@ -37,7 +37,7 @@ static int64_t boost_deadline_ns(const struct rt_container *run, const struct co
         return rec->live.started.boot_ns + duration_ms * NS_PER_MS;
     if (since_ns > now->wall_ns + NS_PER_S)
         return now->boot_ns; /* The clock has been set back, so the age of the run is unknown. */
-    return now->boot_ns - (now->wall_ns - since_ns) + duration_ms * NS_PER_MS;
+    return now->boot_ns - elapsed_ns_between(since_ns, now->wall_ns) + duration_ms * NS_PER_MS;
 }
 
 /* Returns whether the run is entitled to its boost. If its boost has to end, that becomes the step. */

@@ -242,7 +242,7 @@ static void see_who_is_unwanted(struct pod_record *r, const struct k8s_pod *pod,
         return;
     if (r->stop != STOP_NONE && !TAKE(r->live.stop_is_own, true)) {
         /* Its replacement may run already, so the grace period counts from the stop of the earlier agent. */
-        const int64_t begin_ns = now->boot_ns - (now->wall_ns - r->stop_wall_ns);
+        const int64_t begin_ns = now->boot_ns - elapsed_ns_between(r->stop_wall_ns, now->wall_ns);
 
         if (begin_ns < (r->live.ending_boot_ns ? r->live.ending_boot_ns : now->boot_ns))
             r->live.ending_boot_ns = begin_ns > 0 ? begin_ns : 1;

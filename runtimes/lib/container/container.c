@@ -397,7 +397,8 @@ static int container_adopt(void *object, struct err *err)
     if (!r->made || r->refused)
         return 0;
     /* An observer leaves a recent start to the agent, which is about to record its result. */
-    const bool is_starting = c->s->objects.observed && clock_wall_ns() - r->starting_wall_ns < RECENT_START_NS;
+    const bool is_starting = c->s->objects.observed &&
+                             elapsed_ns_between(r->starting_wall_ns, clock_wall_ns()) < RECENT_START_NS;
     if (r->starting_wall_ns && !r->started_wall_ns && !is_starting &&
         (container_is_in_gvisor(c) ? gvisor_has_started(c, NULL)
                                    : runtime_command_has_started(c->s, r->runtime, r->id)) > 0) {

@@ -271,7 +271,7 @@ struct rt_container_usage gvisor_usage(struct rt_containers *cs, const char *id)
                                                   .memory_usage_bytes = event.data.memory.used.usage,
                                                   .memory_working_set_bytes = event.data.memory.used.usage,
                                                   .pids = event.data.pids.current };
-    usage.reported_wall_ns = (int64_t)st.st_mtim.tv_sec * NS_PER_S + st.st_mtim.tv_nsec;
+    usage.reported_wall_ns = ns_from_seconds(st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
     return usage;
 }
 

@@ -408,7 +408,7 @@ static int collect_exit_file(struct container *c, const char *dir, const char *n
     if (r < 0)
         return r;
     c->exit_code = (int)code;
-    c->finished_wall_ns = (int64_t)st.st_mtim.tv_sec * NS_PER_S + st.st_mtim.tv_nsec;
+    c->finished_wall_ns = ns_from_seconds(st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
     return PATH_PRESENT;
 }
 

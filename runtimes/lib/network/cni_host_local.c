@@ -47,7 +47,7 @@ static int host_local_visit(int dir_fd, const char *name, void *user)
         .address = name,
         .container_id = id,
         .interface = rest + strspn(rest, "\r\n"),
-        .modified_wall_ns = (int64_t)st.st_mtim.tv_sec * NS_PER_S + st.st_mtim.tv_nsec,
+        .modified_wall_ns = ns_from_seconds(st.st_mtim.tv_sec, st.st_mtim.tv_nsec),
     };
     listing->fn(listing->user, &reservation);
     return 0;
