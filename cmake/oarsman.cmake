@@ -68,7 +68,9 @@ if(OARSMAN_COVERAGE)
   target_link_options(oarsman_flags INTERFACE --coverage)
 endif()
 if(OARSMAN_FUZZ)
-  target_compile_options(oarsman_flags INTERFACE -fsanitize=fuzzer-no-link)
+  # The same programs measure line coverage. They write a profile only if LLVM_PROFILE_FILE names one.
+  target_compile_options(oarsman_flags INTERFACE -fsanitize=fuzzer-no-link -fprofile-instr-generate=/dev/null -fcoverage-mapping)
+  target_link_options(oarsman_flags INTERFACE -fprofile-instr-generate=/dev/null)
 endif()
 
 # Components and programs (not tests) see base/banned.h before their first line.
@@ -116,24 +118,35 @@ function(oarsman_unit_test name)
   set_tests_properties(${target} PROPERTIES LABELS unit TIMEOUT $<IF:$<BOOL:${OARSMAN_SANITIZE}>,240,60>)
 endfunction()
 
-# oarsman_fuzzer(fuzz_<parser> LINK … [INCLUDE private-dir …] [SOURCES extra …]): a fuzzer, whose corpus is
+# oarsman_fuzzer(fuzz_<parser> LINK … TARGETS file … [INCLUDE private-dir …] [SOURCES extra …]): a fuzzer, whose corpus is
 # tests/fuzz/corpus/<parser>/. With OARSMAN_FUZZ it is a libFuzzer program. In any other sanitized build it is a test that
-# replays the corpus. A build without sanitizers has no fuzzers.
+# replays the corpus. A build without sanitizers has no fuzzers. TARGETS are globs, relative to the top of the tree, for the
+# files that the fuzzer is meant to cover. tests/fuzz/run reports their coverage, and takes its dictionary from them.
 function(oarsman_fuzzer name)
   if(NOT OARSMAN_FUZZ AND NOT OARSMAN_SANITIZE)
     return()
   endif()
-  cmake_parse_arguments(A "" "" "SOURCES;LINK;INCLUDE" ${ARGN})
+  cmake_parse_arguments(A "" "" "SOURCES;LINK;INCLUDE;TARGETS" ${ARGN})
+  string(REGEX REPLACE "^fuzz_" "" parser ${name})
   add_executable(${name} ${name}.c ${A_SOURCES})
   target_include_directories(${name} PRIVATE ${A_INCLUDE} ${PROJECT_SOURCE_DIR}/tests/fuzz)
   target_link_libraries(${name} PRIVATE ${A_LINK} oarsman_flags)
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
+  set(targets "")
+  foreach(pattern ${A_TARGETS})
+    file(GLOB files ${PROJECT_SOURCE_DIR}/${pattern})
+    if(NOT files)
+      message(FATAL_ERROR "${name}: no file matches the target ${pattern}")
+    endif()
+    list(APPEND targets ${files})
+  endforeach()
   if(OARSMAN_FUZZ)
+    list(JOIN targets "\n" lines)
+    file(WRITE ${CMAKE_BINARY_DIR}/fuzz/${parser}.targets "${lines}")
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
     return()
   endif()
   target_link_libraries(${name} PRIVATE fuzz_replay)
-  string(REGEX REPLACE "^fuzz_" "" parser ${name})
   add_test(NAME ${name} COMMAND ${OARSMAN_TEST_WRAPPER} $<TARGET_FILE:${name}> ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/${parser})
   set_tests_properties(${name} PROPERTIES LABELS fuzz TIMEOUT 60)
 endfunction()

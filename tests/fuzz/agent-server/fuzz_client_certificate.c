@@ -4,10 +4,16 @@
  *
  * An input is a series of DER certificates, each preceded by its length in two big-endian bytes. The authority's key
  * no longer exists, and "alice" is the only client in the corpus with a valid chain, so no other may be accepted.
+ *
+ * A mutation breaks the signature, and then the subject is never read. So the input is also parsed as a bare subject,
+ * whose names must be valid UTF-8.
  */
 #include <stdlib.h>
 
+#include "base/certificate_subject.h"
+#include "base/json_nul.h"
 #include "base/str.h"
+#include "base/utf8.h"
 #include "fuzz.h"
 #include "server_private.h"
 
@@ -53,6 +59,27 @@ static time_t fixed_time(time_t *ret)
     return now;
 }
 
+static void check_name(const char *name)
+{
+    AUTO(buf_done) struct buf bytes = BUF_TEXT;
+
+    json_text_to_bytes(name, &bytes);
+    assert(utf8_is_valid((const unsigned char *)bytes.data, bytes.len));
+}
+
+static void fuzz_subject(const uint8_t *data, size_t len)
+{
+    AUTO(certificate_subject_done) struct certificate_subject subject = { .common_name = NULL };
+
+    if (!certificate_subject_parse(data, len, &subject))
+        return;
+    check_name(str_or(subject.common_name, ""));
+    for (char **name = subject.organizations; *name; name++)
+        check_name(*name);
+    for (char **name = subject.uids; *name; name++)
+        check_name(*name);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     static gnutls_x509_trust_list_t trusted;
@@ -67,5 +94,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     if (client_certificate_identity(trusted, (const void *)&input, &identity))
         assert(str_eq(identity.user, "alice") && strv_len(identity.groups) == 2 &&
                str_eq(identity.groups[0], "admins"));
+    fuzz_subject(data, len);
     return 0;
 }

@@ -1,4 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(parser spdy websocket stream_protocol terminal_size)
-  oarsman_fuzzer(fuzz_${parser} INCLUDE ${PROJECT_SOURCE_DIR}/agent/streams LINK agent_streams)
-endforeach()
+oarsman_fuzzer(fuzz_spdy INCLUDE ${PROJECT_SOURCE_DIR}/agent/streams LINK agent_streams
+  TARGETS base/spdy/spdy.c)
+oarsman_fuzzer(fuzz_websocket INCLUDE ${PROJECT_SOURCE_DIR}/agent/streams LINK agent_streams
+  TARGETS agent/streams/websocket.c)
+oarsman_fuzzer(fuzz_stream_protocol INCLUDE ${PROJECT_SOURCE_DIR}/agent/streams LINK agent_streams
+  TARGETS agent/streams/streams.c)
+oarsman_fuzzer(fuzz_terminal_size INCLUDE ${PROJECT_SOURCE_DIR}/agent/streams LINK agent_streams
+  TARGETS agent/streams/remote_command.c)

@@ -1,47 +1,84 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_websocket.c - frames of a client: parts of a bounded size that begin and end in turn, or a refusal. */
-#include <stdint.h>
-#include <stdlib.h>
+/*
+ * fuzz_websocket.c - the frames of a client or of a server: parts of a bounded size that begin and end in turn, or an
+ * error. The input is also sent as a message in each direction, and must arrive unchanged.
+ */
+#include <string.h>
 
 #include "base/err.h"
+#include "fuzz.h"
 #include "streams/websocket.h"
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-struct fuzz_state {
-    bool open; /* a message has begun */
-    size_t total;
+struct endpoint {
+    struct websocket *websocket;
+    struct buf out, received;
+    bool in_message;
 };
 
-static void fuzz_on_part(void *user, const void *data, size_t len, bool first, bool last)
+static void endpoint_on_part(void *user, const void *data, size_t len, bool first, bool last)
 {
-    struct fuzz_state *s = user;
-    const unsigned char *bytes = data;
+    struct endpoint *e = user;
 
-    if (first == s->open || len > WEBSOCKET_PART_BYTES)
-        abort();
-    s->open = !last;
-    for (size_t i = 0; i < len; i++)
-        s->total += bytes[i];
+    assert(first != e->in_message && len <= WEBSOCKET_PART_BYTES);
+    e->in_message = !last;
+    buf_add(&e->received, data, len);
 }
 
-static bool fuzz_on_ready(void *user)
+static bool endpoint_is_ready(void *user)
 {
     (void)user;
     return true;
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void endpoint_init(struct endpoint *e, bool is_client)
 {
-    AUTO(buf_done) struct buf out = BUF_INIT(1u << 20);
-    struct fuzz_state state = { .open = false };
-    const struct websocket_events events = { .part = fuzz_on_part, .ready = fuzz_on_ready, .user = &state };
-    struct websocket *w = websocket_new(&events, &out, false);
-    struct err err = ERR_INIT;
-    ssize_t n = websocket_read(w, data, size, &err);
+    const struct websocket_events events = { .part = endpoint_on_part, .ready = endpoint_is_ready, .user = e };
 
-    if (n < 0 ? !*err.msg : (size_t)n > size)
-        abort();
-    websocket_free(w);
+    *e = (struct endpoint){ .out = BUF_TEXT, .received = BUF_TEXT };
+    e->websocket = websocket_new(&events, &e->out, is_client);
+}
+
+static void endpoint_done(struct endpoint *e)
+{
+    websocket_free(e->websocket);
+    buf_done(&e->out);
+    buf_done(&e->received);
+}
+
+static void fuzz_frames(const uint8_t *data, size_t len, bool is_client)
+{
+    struct err err = ERR_INIT;
+    struct endpoint reader;
+
+    endpoint_init(&reader, is_client);
+    const ssize_t used = websocket_read(reader.websocket, data, len, &err);
+    assert(used < 0 ? err.msg[0] != '\0' : (size_t)used <= len);
+    assert(reader.received.len <= len);
+    endpoint_done(&reader);
+}
+
+static void fuzz_message(const uint8_t *data, size_t len, bool from_client)
+{
+    struct endpoint sender, receiver;
+
+    endpoint_init(&sender, from_client);
+    endpoint_init(&receiver, !from_client);
+    websocket_ping(sender.websocket);
+    websocket_write(sender.websocket, data, len);
+    websocket_close(sender.websocket);
+
+    const ssize_t used = websocket_read(receiver.websocket, sender.out.data, sender.out.len, NULL);
+    assert(used == (ssize_t)sender.out.len && websocket_is_closed(receiver.websocket) && !receiver.in_message);
+    assert(receiver.received.len == len && memcmp(buf_str(&receiver.received), data, len) == 0);
+    endpoint_done(&sender);
+    endpoint_done(&receiver);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
+{
+    fuzz_frames(data, len, false);
+    fuzz_frames(data, len, true);
+    fuzz_message(data, len, false);
+    fuzz_message(data, len, true);
     return 0;
 }

@@ -1,2 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-oarsman_fuzzer(fuzz_net_dev LINK rt_sandbox)
+oarsman_fuzzer(fuzz_net_dev LINK rt_sandbox
+  TARGETS runtimes/lib/sandbox/usage.c)
