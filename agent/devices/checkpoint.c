@@ -5,6 +5,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/subject.h"
 #include "base/work.h"
 #include "devices_private.h"
 
@@ -79,6 +80,7 @@ void checkpoint_write(struct devices *d)
     w->text = checkpoint_encode(d, &text) < 0 ? NULL : arena_strdup(w->work.arena, buf_str(&text));
     d->checkpoint.writing = d->checkpoint.revision;
     list_push_back(&d->checkpoint.works, &w->work.node);
+    SUBJECT_SCOPE(0); /* The work is for all pods. */
     work_start(&w->work, d->loop, WORKER_DISK, checkpoint_run, checkpoint_on_written, d);
 }
 

@@ -28,12 +28,14 @@
 #include "k8s/event.h"
 #include "k8s/rest.h"
 
-#define MESSAGE_BYTES     (12 * KIB) /* the output of a probe, and some words */
-#define TRIES_MAX         12
-#define QUIET_MS          100  /* events wait for so long a pause: pods' starts and statuses go first */
-#define LATE_MS           2000 /* but no longer than this */
-#define ANNOTATIONS_BYTES (64 * KIB)
-#define PATCH_BYTES       (96 * KIB)
+#define MESSAGE_BYTES       (12 * KIB) /* the output of a probe, and some words */
+#define TRIES_MAX           12
+#define QUIET_MS            100  /* events wait for so long a pause: pods' starts and statuses go first */
+#define LATE_MS             2000 /* but no longer than this */
+#define ANNOTATIONS_BYTES   (64 * KIB)
+#define PATCH_BYTES         (96 * KIB)
+#define QUEUE_PER_OBJECT    (LIMIT_EVENTS_QUEUE / 5)
+#define QUEUE_PER_NAMESPACE (LIMIT_EVENTS_QUEUE * 3 / 4)
 
 struct queued {
     struct list node;
@@ -51,7 +53,8 @@ struct events {
     struct correlator *correlator;
     struct list queue;
     size_t queue_len;
-    int64_t newest_boot_ns; /* when the last one was recorded */
+    struct map queued_by_object, queued_by_namespace; /* UID or name → size_t, without objects of the cluster */
+    int64_t newest_boot_ns;                           /* when the last one was recorded */
     uint64_t dropped;
     struct loop_timer timer; /* the next turn */
     struct k8s_call call;
@@ -70,6 +73,47 @@ static void queued_free(struct queued *q)
         free((char *)(uintptr_t)all[i]);
     arena_unref(q->annotations_arena);
     free(q);
+}
+
+/* ---- shares of the queue ---- */
+
+static size_t count_get(const struct map *counts, const char *key)
+{
+    const size_t *count = map_get(counts, key);
+
+    return count ? *count : 0;
+}
+
+static void count_add(struct map *counts, const char *key, int change)
+{
+    size_t *count = map_get(counts, key);
+
+    if (!count) {
+        count = NEW(size_t);
+        (void)map_put(counts, key, count);
+    }
+    *count += (size_t)change;
+    if (*count == 0)
+        free(map_remove(counts, key));
+}
+
+static void events_count_queued(struct events *e, const struct k8s_object_reference *about, int change)
+{
+    e->queue_len += (size_t)change;
+    if (str_empty(about->namespace))
+        return;
+    count_add(&e->queued_by_object, str_or(about->uid, ""), change);
+    count_add(&e->queued_by_namespace, about->namespace, change);
+}
+
+static bool events_has_capacity(const struct events *e, const struct k8s_object_reference *about)
+{
+    if (e->queue_len >= LIMIT_EVENTS_QUEUE)
+        return false;
+    if (str_empty(about->namespace))
+        return true;
+    return count_get(&e->queued_by_object, str_or(about->uid, "")) < QUEUE_PER_OBJECT &&
+           count_get(&e->queued_by_namespace, about->namespace) < QUEUE_PER_NAMESPACE;
 }
 
 /* ---- sending --------------------------------------------------------------------------------------------- */
@@ -199,7 +243,7 @@ static void events_on_turn(struct loop_timer *t)
         return;
     }
     list_remove(&q->node);
-    e->queue_len--;
+    events_count_queued(e, &q->about, -1);
     e->current = q;
     correlator_decide(e->correlator,
                       &(struct event_occurrence){ .about = &q->about,
@@ -235,7 +279,7 @@ static void events_enqueue(struct events *e, const struct k8s_object_reference *
                       log_is_news(clock_boot_ms(), "%s %s %s %s", str_or(about->uid, str_or(about->name, "")),
                                   str_or(about->field_path, ""), reason, message);
 
-    if (e->queue_len >= LIMIT_EVENTS_QUEUE) {
+    if (!events_has_capacity(e, about)) {
         e->dropped++;
         if (news)
             log_warn("events", "the event queue is full, so this event is only logged",
@@ -260,7 +304,7 @@ static void events_enqueue(struct events *e, const struct k8s_object_reference *
     q->at = clock_now();
     e->newest_boot_ns = q->at.boot_ns;
     list_push_back(&e->queue, &q->node);
-    e->queue_len++;
+    events_count_queued(e, &q->about, 1);
     if (!earlier && news)
         log_info("events", "event", "kind=%s object=%s/%s type=%s reason=%s message=" LOG_Q, str_or(about->kind, ""),
                  str_or(about->namespace, ""), str_or(about->name, ""), type, reason, LOG_QUOTE(q->message));
@@ -323,6 +367,8 @@ struct events *events_free(struct events *e)
         list_remove(&q->node);
         queued_free(q);
     }
+    map_destroy(&e->queued_by_object, free);
+    map_destroy(&e->queued_by_namespace, free);
     event_decision_done(&e->decision);
     correlator_free(e->correlator);
     free(e->component);

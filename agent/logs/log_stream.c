@@ -18,6 +18,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/worker.h"
 #include "log_reader.h"
 
@@ -38,6 +39,7 @@ struct log_stream {
     bool changed;               /* since the last piece was started */
     bool freed;                 /* while a worker reads */
     /* owned by a worker while busy: */
+    uint64_t subject; /* under which the stream was opened */
     struct worker_job job;
     bool busy, opened, running, flush;
     struct log_reader reader;
@@ -214,6 +216,7 @@ int log_stream_open(struct loop *loop, const char *path, const struct log_option
     AUTO(log_stream_free) struct log_stream *s = NEW(struct log_stream);
 
     s->loop = loop;
+    s->subject = subject_current();
     s->events = *events;
     log_reader_init(&s->reader, path, options);
     buf_init(&s->ready, READY_BYTES);
@@ -276,6 +279,7 @@ int log_stream_read(struct log_stream *s, struct buf *out, size_t max_bytes, str
     s->running = s->events.is_running(s->events.user);
     s->flush = s->impatient;
     s->impatient = false;
+    SUBJECT_SCOPE(s->subject); /* The client's connection asks for the next piece. */
     worker_submit(s->loop, WORKER_READ, &s->job, log_stream_run, log_stream_on_piece);
     return LOG_STREAM_SOON;
 }

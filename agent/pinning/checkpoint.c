@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/presence.h"
 #include "base/state_file.h"
+#include "base/subject.h"
 #include "base/work.h"
 #include "pinning_private.h"
 
@@ -212,5 +213,6 @@ void pinning_checkpoint_write(struct pinning *p)
         f->memory_state = pinning_file_text(p, memory_manager_state_encode, f->work.arena);
     p->checkpoint.writing = p->revision;
     list_push_back(&p->works, &f->work.node);
+    SUBJECT_SCOPE(0); /* The work is for all pods. */
     work_start(&f->work, p->loop, WORKER_DISK, pinning_files_write, pinning_files_on_written, p);
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "base/subject.h"
 #include "k8s/interest.h"
 
 const char *certificates_watch_api_version(const struct certificates_watch *w)
@@ -22,6 +23,7 @@ static void certificates_watch_start(struct certificates_watch *w, enum certific
 {
     k8s_watch_stop(&w->watch);
     w->version = version;
+    SUBJECT_SCOPE(0); /* All pods share the watch. */
     k8s_watch_start(&w->watch, w->client,
                     &(struct k8s_watch_opts){ .kind = w->kind,
                                               .api_version = certificates_watch_api_version(w),

@@ -15,6 +15,7 @@
 #include "base/map.h"
 #include "base/metric_labels.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/worker.h"
 #include "certificates_watch.h"
 #include "pem_certificates.h"
@@ -372,6 +373,7 @@ static void pod_certificate_generate_key(struct pod_certificate *c)
         c->all->slow_job = c->job;
     }
     c->state.request = POD_REQUEST_SENDING;
+    SUBJECT_SCOPE(subject_of(c->job->pod_uid)); /* The end of another pod's job may have started this one. */
     worker_submit(k8s_client_loop(c->all->client), slow ? WORKER_DISK : WORKER_RUNTIME, &c->job->job, key_job_run,
                   key_job_done);
 }

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "csi/csi.h"
 #include "decide/containers.h"
 #include "decide/status.h"
@@ -153,7 +154,7 @@ static void explain_missing_log(const struct server_container *c, const struct k
 }
 
 static int answer_find_log(void *user, const struct server_container *c, uint32_t back, char **ret_path, char **ret_id,
-                           struct err *err)
+                           uint64_t *ret_subject, struct err *err)
 {
     const struct runner *r = user;
     struct pod_view view;
@@ -178,6 +179,7 @@ static int answer_find_log(void *user, const struct server_container *c, uint32_
     }
     *ret_path = xstrdup(log.path);
     *ret_id = xstrdup(log.container_id);
+    *ret_subject = subject_of(view.uid);
     return 0;
 }
 

@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "logs/log_stream.h"
 
 struct log_body {
@@ -138,6 +139,7 @@ void serve_container_logs(struct server *s, struct httpd_request *r)
     AUTO(free) char *path = NULL;
     struct log_options options;
     char *id = NULL;
+    uint64_t subject = 0;
     struct err err = ERR_INIT;
 
     if (strv_len(names) != 5 || str_empty(names[2]) || str_empty(names[3]) || str_empty(names[4])) {
@@ -154,7 +156,8 @@ void serve_container_logs(struct server *s, struct httpd_request *r)
         return;
     }
     const struct server_container c = container_in(names);
-    int outcome = s->deps.pods.find_log(s->deps.pods.user, &c, options.previous, &path, &id, &err);
+    int outcome = s->deps.pods.find_log(s->deps.pods.user, &c, options.previous, &path, &id, &subject, &err);
+    SUBJECT_SCOPE(subject);
     unsigned status = outcome == SERVER_NOT_FOUND ? 404 : outcome == SERVER_BAD_REQUEST ? 400 : 500;
     if (outcome != 0)
         httpd_answer_text(r, status, "%s\n", err.msg);

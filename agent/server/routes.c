@@ -52,6 +52,7 @@ static void serve_checkpoint(struct server *s, struct httpd_request *r)
     struct server_container c = { .namespace_ = NULL };
     AUTO(free) char *path = NULL;
     AUTO(free) char *id = NULL;
+    uint64_t subject = 0;
     struct err err = ERR_INIT;
 
     if (strv_len(names) != 5) {
@@ -61,7 +62,7 @@ static void serve_checkpoint(struct server *s, struct httpd_request *r)
     c.namespace_ = names[2];
     c.pod = names[3];
     c.container = names[4];
-    if (s->deps.pods.find_log(s->deps.pods.user, &c, false, &path, &id, &err) == SERVER_NOT_FOUND)
+    if (s->deps.pods.find_log(s->deps.pods.user, &c, false, &path, &id, &subject, &err) == SERVER_NOT_FOUND)
         httpd_answer_text(r, 404,
                           str_has_prefix(err.msg, "container") ? "container %s does not exist" : "pod does not exist",
                           c.container);

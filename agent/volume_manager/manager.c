@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "csi/csi.h"
 #include "pod/settings.h"
 #include "step.h"
@@ -251,6 +252,7 @@ static void volumes_on_torn_down(struct worker_job *job)
 
 static void volumes_work(struct step *s)
 {
+    SUBJECT_SCOPE(subject_of(s->uid)); /* Another pod's step may have started this one. */
     s->stage = STEP_WORKING;
     volume_tasks_done(&s->found);
     if (s->teardown)

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "csi/csi.h"
 #include "decide/containers.h"
 #include "decide/resources.h"
@@ -384,6 +385,7 @@ void set_up_start(struct step *s)
         select_pending(s, false);
         prepared_pod_of(s)->content = 0;
     }
+    SUBJECT_SCOPE(subject_of(s->uid)); /* A driver's response may have resumed the step. */
     worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, own_set_up_run, own_on_set_up);
 }
 

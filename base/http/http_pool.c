@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/subject.h"
 #include "http_private.h"
 
 #define CACHED_CONNECTIONS 8                         /* idle ones kept by a channel */
@@ -137,6 +138,7 @@ static struct channel_socket *socket_new(struct channel *c, CURL *easy, int fd)
     s->fd = fd;
     (void)curl_easy_getinfo(easy, CURLINFO_PRIVATE, &t);
     s->stagger_max_ms = t && !t->has_connection ? t->stagger_max_ms : 0;
+    SUBJECT_SCOPE(0); /* A connection outlives the request that opens it. */
     loop_timer_init(&s->stagger, c->pool->loop, c->pool->name, socket_on_stagger);
     loop_fd_init(&s->source, c->pool->loop, c->pool->name, on_socket_ready);
     list_push_back(&c->sockets, &s->node);
@@ -187,6 +189,7 @@ static struct channel *channel_new(struct http_pool *pool)
     c->pool = pool;
     list_init(&c->sockets);
     list_push_back(&pool->channels, &c->node);
+    SUBJECT_SCOPE(0); /* A channel outlives the request that creates it. */
     loop_timer_init(&c->timer, pool->loop, pool->name, http_pool_on_timer);
     loop_timer_init(&c->flush, pool->loop, pool->name, channel_on_flush);
     c->multi = curl_multi_init();

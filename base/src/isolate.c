@@ -24,6 +24,7 @@
 #include "base/mem.h"
 #include "base/mount_table.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "loop_impl.h"
 
 #undef fork /* The child allocates memory, so libc has to hand it a consistent heap. */
@@ -39,6 +40,8 @@ enum {
     RETRY_STUCK_MS = 10 * 60 * 1000,
     RUNNABLE_DEADLINES = 10, /* A child that only waits for a CPU gets this many deadlines. */
     LINKS_MAX = 40,          /* The kernel has the same limit. */
+    STUCK_PER_SUBJECT = LIMIT_STUCK_CHILDREN / 16,
+    STUCK_PER_TENANT = LIMIT_STUCK_CHILDREN / 2,
 };
 
 /* The memory that parent and child share. Only the child writes to it. */
@@ -58,6 +61,7 @@ struct isolated_child {
     struct loop *loop;
     pid_t pid;
     int pidfd;
+    uint64_t subject, tenant;
     struct loop_fd exit;
     /* These are set while the child has an owner. */
     struct isolated *owner;
@@ -121,6 +125,31 @@ size_t isolated_stuck_len(struct loop *loop)
     return len;
 }
 
+/* A pod can name any number of paths on a hung server, and must not reach the node's limit with them. */
+static int check_share_of_stuck(struct loop *loop, const char *path, int64_t now_ms, struct err *err)
+{
+    const uint64_t subject = subject_current();
+    const uint64_t tenant = subject_tenant(subject);
+    size_t of_subject = 0, of_tenant = 0;
+    struct isolated_child *c;
+
+    if (!subject)
+        return 0;
+    list_each(c, &loop->isolated, struct isolated_child, node) {
+        if (!is_stuck(c, now_ms))
+            continue;
+        of_subject += c->subject == subject;
+        of_tenant += c->tenant == tenant;
+    }
+    if (of_subject >= STUCK_PER_SUBJECT)
+        return err_set(err, -ETIMEDOUT, "%s: %d processes for this pod are already blocked on hung mounts", path,
+                       STUCK_PER_SUBJECT);
+    if (of_tenant >= STUCK_PER_TENANT)
+        return err_set(err, -ETIMEDOUT, "%s: %d processes for this namespace are already blocked on hung mounts", path,
+                       STUCK_PER_TENANT);
+    return 0;
+}
+
 /* A server can lose one request and respond to later ones, so a rare retry is let through: after ten minutes, and then
  * whenever the outage has lasted four times as long. */
 int isolated_check_path(struct loop *loop, const char *path, struct err *err)
@@ -138,7 +167,7 @@ int isolated_check_path(struct loop *loop, const char *path, struct err *err)
     }
     if (last_ms && now_ms - last_ms < RETRY_STUCK_MS + 3 * (last_ms - first_ms))
         return not_responding(path, err);
-    return 0;
+    return check_share_of_stuck(loop, path, now_ms, err);
 }
 
 /* ---- the child ---- */
@@ -372,7 +401,8 @@ static struct isolated_child *isolated_child_new(struct loop *loop)
 {
     struct isolated_child *c = NEW(struct isolated_child);
 
-    *c = (struct isolated_child){ .loop = loop, .pidfd = -1 };
+    *c = (struct isolated_child){ .loop = loop, .pidfd = -1, .subject = subject_current() };
+    c->tenant = subject_tenant(c->subject);
     loop_fd_init(&c->exit, loop, "isolated child", isolated_on_exit);
     loop_timer_init(&c->deadline, loop, "isolated child", isolated_on_deadline);
     list_push_back(&loop->isolated, &c->node);

@@ -6,6 +6,8 @@
  * bound; a job runs in a slot or waits in the class's queue, so a job handed to the pool always
  * finds a thread, and no class takes another's. Everything but run() happens on the loop thread: no
  * locks. A job's memory is the caller's again once done() has begun, so the slot lives beside it.
+ *
+ * A job that has started cannot be interrupted. So each queue keeps slots free from any one subject and tenant.
  */
 #include "base/worker.h"
 
@@ -17,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/crash_log.h"
+#include "base/fair_queue.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/now.h"
@@ -39,7 +42,7 @@ struct slot {
 struct class_queue {
     struct slot *slots;
     size_t slots_len;
-    struct list waiting;
+    struct fair_queue waiting;
     uint64_t finished;
 };
 
@@ -49,10 +52,11 @@ struct worker_pool {
     size_t jobs; /* submitted, done() not yet called */
 };
 
-static const size_t class_bound[WORKER_CLASS_NR] = {
-    [WORKER_RUNTIME] = LIMIT_WORKER_RUNTIME,
-    [WORKER_DISK] = LIMIT_WORKER_DISK,
-    [WORKER_READ] = LIMIT_WORKER_READ,
+static const struct fair_limits class_limits[WORKER_CLASS_NR] = {
+    /* A pod's start has three jobs at a time: its namespaces, its cgroup and its volumes. */
+    [WORKER_RUNTIME] = { .slots = LIMIT_WORKER_RUNTIME, .per_tenant = LIMIT_WORKER_RUNTIME - 2, .per_subject = 3 },
+    [WORKER_DISK] = { .slots = LIMIT_WORKER_DISK, .per_tenant = LIMIT_WORKER_DISK - 1, .per_subject = 3 },
+    [WORKER_READ] = { .slots = LIMIT_WORKER_READ, .per_tenant = LIMIT_WORKER_READ - 1, .per_subject = 1 },
 };
 
 static void call_done(struct worker_pool *pool, struct worker_job *job)
@@ -90,6 +94,7 @@ static void back_on_loop(uv_work_t *uv, int status)
 
     (void)status;
     pool->classes[job->class_].finished++;
+    fair_queue_release(&pool->classes[job->class_].waiting, job->subject);
     fill_slots(loop, &pool->classes[job->class_]);
     call_done(pool, job);
     loop_leave(loop, "worker", entered_ns);
@@ -97,15 +102,16 @@ static void back_on_loop(uv_work_t *uv, int status)
 
 static void fill_slots(struct loop *loop, struct class_queue *queue)
 {
-    for (size_t i = 0; i < queue->slots_len && !list_empty(&queue->waiting); i++) {
+    for (size_t i = 0; i < queue->slots_len; i++) {
         struct slot *slot = &queue->slots[i];
-        struct worker_job *job;
 
         if (slot->job)
             continue;
-        job = list_first(&queue->waiting, struct worker_job, node);
-        list_remove(&job->node);
-        slot->job = job;
+        struct list *node = fair_queue_take(&queue->waiting);
+
+        if (!node)
+            return;
+        slot->job = list_entry(node, struct worker_job, node);
         if (uv_queue_work(&loop->uv, &slot->uv, run_on_thread, back_on_loop) < 0)
             abort(); /* only for a missing function */
     }
@@ -124,9 +130,9 @@ struct worker_pool *worker_pool_new(void)
         pool->slots[i].pool = pool;
     for (size_t i = 0; i < WORKER_CLASS_NR; i++) {
         pool->classes[i].slots = next;
-        pool->classes[i].slots_len = class_bound[i];
-        list_init(&pool->classes[i].waiting);
-        next += class_bound[i];
+        pool->classes[i].slots_len = class_limits[i].slots;
+        fair_queue_init(&pool->classes[i].waiting, class_limits[i]);
+        next += class_limits[i].slots;
     }
     return pool;
 }
@@ -144,7 +150,7 @@ void worker_submit(struct loop *loop, enum worker_class class_, struct worker_jo
     *job =
         (struct worker_job){ .run = run, .done = done, .loop = loop, .class_ = class_, .subject = subject_current() };
     loop->workers->jobs++;
-    list_push_back(&queue->waiting, &job->node);
+    fair_queue_push(&queue->waiting, job->subject, &job->node);
     fill_slots(loop, queue);
 }
 

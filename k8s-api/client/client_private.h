@@ -13,13 +13,13 @@
 #include "base/map.h"
 #include "base/now.h"
 #include "base/proc.h"
-#include "base/rate_limit.h"
 #include "k8s/backoff.h"
 #include "k8s/client.h"
 #include "k8s/kubeconfig.h"
 #include "k8s/object.h"
 #include "k8s/rest.h"
 #include "outage.h"
+#include "throttle.h"
 
 /* ---- credentials (identity.c, kubeconfig.c) ---- */
 
@@ -124,7 +124,7 @@ struct k8s_client {
     struct loop *loop;
     struct k8s_access *access;
     struct http_pool *pools[POOL_NR];
-    struct rate_limit rates[K8S_PURPOSE_NR];
+    struct throttle throttles[K8S_PURPOSE_NR];
     struct ip_endpoint peers[K8S_PEERS_MAX];
     size_t peers_seen; /* The array is a ring. */
     void (*on_identity)(void *user, const struct err *err);

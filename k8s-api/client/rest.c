@@ -45,7 +45,7 @@ struct request {
     struct outage_wait turn;
     bool is_paced; /* by outage.h */
     int64_t deadline_ms, sent_boot_ns;
-    bool reserved; /* waits for its turn within the rate limit */
+    struct throttle_wait throttle;
     unsigned retries;
     struct credentials_wait wait;
     uint64_t credentials; /* their version */
@@ -65,8 +65,7 @@ static const char *const patch_types[] = {
 
 static struct request *rest_request_free(struct request *r)
 {
-    if (r->reserved)
-        rate_limit_give_back(&r->client->rates[r->purpose]);
+    throttle_cancel(&r->throttle);
     http_call_cancel(&r->http);
     loop_timer_stop(&r->timer);
     list_remove(&r->wait.node);
@@ -130,7 +129,7 @@ static bool try_again(struct request *r, int http_status, int64_t retry_after_ms
         return false;
     r->retries++;
     if (http_status == 429)
-        rate_limit_hold(&r->client->rates[r->purpose], now_ms, now_ms + wait_ms);
+        rate_limit_hold(&r->client->throttles[r->purpose].rate, now_ms, now_ms + wait_ms);
     loop_timer_start(&r->timer, wait_ms);
     return true;
 }
@@ -290,7 +289,7 @@ static int request_start_http(struct request *r, struct err *err)
 static void request_send(struct request *r)
 {
     struct err err = ERR_INIT;
-    r->reserved = false;
+    throttle_leave(&r->throttle);
     loop_timer_stop(&r->timer);
     if (clock_boot_ms() >= r->deadline_ms)
         err_set(&err, -ETIMEDOUT, "%s %s: no %s before the timeout", r->method, buf_str(&r->url),
@@ -363,17 +362,11 @@ static int build_body(struct request *r, const struct k8s_request *q, struct err
     return 0;
 }
 
-/* A request whose turn would come after its timeout fails at once, and uses up no turn. */
-static int take_turn(struct request *r, int64_t now_ms, struct err *err)
+static int take_turn(struct request *r, struct err *err)
 {
-    int64_t delay_ms = rate_limit_reserve(&r->client->rates[r->purpose], now_ms, r->deadline_ms - now_ms);
-    if (delay_ms == 0)
-        return request_start_http(r, err);
-    r->reserved = delay_ms > 0;
-    if (delay_ms < 0)
-        r->deadline_ms = now_ms;
-    loop_timer_start(&r->timer, delay_ms);
-    return 0;
+    if (!throttle_enter(&r->throttle, &r->client->throttles[r->purpose], &r->timer, &r->deadline_ms))
+        return 0;
+    return request_start_http(r, err);
 }
 
 void k8s_call_init(struct k8s_call *c, k8s_done_fn fn)
@@ -408,7 +401,7 @@ static int rest_request_start(struct k8s_call *c, struct k8s_client *client, con
     if (ret == 0)
         ret = build_body(r, q, &local);
     if (ret == 0)
-        ret = take_turn(r, now_ms, &local);
+        ret = take_turn(r, &local);
     if (ret < 0) {
         rest_request_free(r);
         err_copy(err, &local);
@@ -650,10 +643,9 @@ struct k8s_client *k8s_client_new(struct loop *loop, struct k8s_access *access, 
                                               .user = c,
                                           });
     }
-    int64_t now_ms = clock_boot_ms();
     for (size_t i = 0; i < K8S_PURPOSE_NR; i++) {
         const struct k8s_rate *r = opts->rates[i].per_second > 0 ? &opts->rates[i] : &client_purposes[i].rate;
-        rate_limit_init(&c->rates[i], r->per_second, r->burst, now_ms);
+        throttle_init(&c->throttles[i], r->per_second, r->burst);
     }
     return c;
 }

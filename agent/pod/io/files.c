@@ -26,6 +26,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/transient.h"
 #include "base/work.h"
 #include "logs/log_stream.h"
@@ -47,7 +48,8 @@ struct file_work { /* strings lie in its arena */
     const char *text; /* read */
     void (*read)(void *user, const char *text);
     void (*resolved)(void *user, const struct err *err, const char *text);
-    void *user; /* of read and resolved */
+    void *user;       /* of read and resolved */
+    uint64_t subject; /* of resolved */
 };
 
 static struct file_work *file_work_new(struct pod_files *f, const char *path)
@@ -265,6 +267,22 @@ static int run_read_resolver(void *request, struct err *err)
     return err->code;
 }
 
+static void files_on_node_file_read(void *request, const struct err *err)
+{
+    const struct file_work *w = request;
+    SUBJECT_SCOPE(w->subject);
+
+    files_on_read(request, err);
+}
+
+/* If a file of the node hangs, that is not the pod's fault, and the blocked workers must make the node unhealthy. */
+static void start_node_file_read(struct pod_files *f, struct file_work *w, work_run_fn run)
+{
+    w->subject = subject_current();
+    SUBJECT_SCOPE(0);
+    work_start(&w->work, f->loop, WORKER_RUNTIME, run, files_on_node_file_read, w);
+}
+
 void pod_files_read_resolver(struct pod_files *f, const char *path,
                              void (*done)(void *user, const struct err *err, const char *text), void *user)
 {
@@ -272,7 +290,7 @@ void pod_files_read_resolver(struct pod_files *f, const char *path,
 
     w->resolved = done;
     w->user = user;
-    work_start(&w->work, f->loop, WORKER_RUNTIME, run_read_resolver, files_on_read, w);
+    start_node_file_read(f, w, run_read_resolver);
 }
 
 static int run_read_hosts(void *request, struct err *err)
@@ -291,7 +309,7 @@ void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const st
 
     w->resolved = done;
     w->user = user;
-    work_start(&w->work, f->loop, WORKER_RUNTIME, run_read_hosts, files_on_read, w);
+    start_node_file_read(f, w, run_read_hosts);
 }
 
 /* ---- rotation of logs ---- */
@@ -457,6 +475,7 @@ struct size_check {
     const char *path;
     int64_t max_bytes, max_files;
     bool is_small;
+    uint64_t subject;
     pod_done_fn done;
     void *user;
 };
@@ -488,6 +507,8 @@ static void on_size_checks(void *user, const struct err *err)
     (void)err;
     (void)err_set(&small, -EAGAIN, "the log is too small to rotate");
     list_each(c, &checks->items, struct size_check, node) {
+        SUBJECT_SCOPE(c->subject);
+
         if (c->is_small) {
             c->done(c->user, &small);
             continue;
@@ -521,6 +542,7 @@ void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, 
     *c = (struct size_check){ .path = arena_strdup(f->checks->work.arena, path),
                               .max_bytes = max_bytes,
                               .max_files = max_files,
+                              .subject = subject_current(),
                               .done = done,
                               .user = user };
     list_push_back(&f->checks->items, &c->node);

@@ -28,6 +28,7 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/transient.h"
 #include "base/work.h"
 #include "decide/record.h"
@@ -178,6 +179,7 @@ static void store_start_first(struct pod_store *s, const char *uid)
 {
     struct list *queue = map_get(&s->queues, uid);
     struct store_work *w = list_first(queue, struct store_work, work.node);
+    SUBJECT_SCOPE(subject_of(uid));
     if (w)
         work_start(&w->work, s->loop, WORKER_DISK, w->run, store_on_done, w);
     else

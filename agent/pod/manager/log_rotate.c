@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "manager.h"
 #include "worker/observe.h"
 #include "worker/sleep.h"
@@ -94,6 +95,7 @@ static void rotate_pod(struct pod_worker *w)
 {
     const struct pod_settings *s = w->pods->settings;
     const struct rt_container_list list = worker_containers(w);
+    SUBJECT_SCOPE(subject_of(w->record->uid));
 
     for (size_t i = 0; i < list.len && !w->backend.is_unreachable; i++) {
         const struct rt_container *c = list.items[i];

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "worker/network_policy.h"
 #include "worker/observe.h"
 #include "worker/pinning.h"
@@ -93,6 +94,9 @@ static bool waits_for_resources(const struct pod_worker *w)
 
 void worker_index(struct pod_worker *w, bool is_finished)
 {
+    const uint64_t tenant = is_finished ? 0 : subject_of(str_or(w->record->namespace_, ""));
+
+    subject_set_tenant(subject_of(w->record->uid), tenant);
     if (is_finished)
         (void)map_remove(&w->pods->active, w->record->uid);
     else

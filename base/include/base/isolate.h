@@ -46,7 +46,7 @@ void isolated_cancel(struct isolated *job);
 
 /* Remembers another child, which SIGKILL has not ended, as stuck on path. Takes pidfd. */
 void isolated_adopt_stuck(struct loop *loop, int pidfd, const char *path);
-/* Fails with -ETIMEDOUT if a child is stuck on path or on a directory above it. */
+/* Fails with -ETIMEDOUT if a child is stuck on path or on a directory above it, or if the subject has too many. */
 int isolated_check_path(struct loop *loop, const char *path, struct err *err);
 size_t isolated_stuck_len(struct loop *loop);
 

@@ -17,9 +17,9 @@
 #define LIMIT_PROC_DISCARDS_EACH 64         /* the same for one container */
 #define LIMIT_PATH_BYTES         4096
 #define LIMIT_LOG_LINE_BYTES     (8 * KIB) /* cut */
-#define LIMIT_WORKER_RUNTIME     4         /* jobs of a class that run at once: the rest waits */
-#define LIMIT_WORKER_DISK        4
-#define LIMIT_WORKER_READ        2
+#define LIMIT_WORKER_RUNTIME     9         /* jobs of a class that run at once: the rest waits */
+#define LIMIT_WORKER_DISK        6
+#define LIMIT_WORKER_READ        3
 #define LIMIT_STUCK_CHILDREN     1024 /* killed, but blocked on a hung mount: the node is not ready */
 #define LIMIT_TREE_OPEN_DIRS     64   /* folders held open while a tree is removed, however deep it is */
 

@@ -17,7 +17,7 @@
 
 struct loop;
 
-/* Each class has its own bound, so that one kind never starves another. */
+/* Each class has its own threads, of which a subject gets a bounded share. So run() must never wait for a later job. */
 enum worker_class {
     WORKER_RUNTIME, /* netlink, cgroup files, mounts: milliseconds */
     WORKER_DISK,    /* hashing, copying, fsync: may take seconds */

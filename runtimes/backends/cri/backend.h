@@ -105,6 +105,7 @@ struct cri_client {
     struct cri_streams streams;
     struct cri_grants grants;
     struct rt_lane pull_lane;
+    struct fair_queue pull_shares;
     struct rate_limit pull_rate;
     struct list tasks;
     struct map lanes;

@@ -119,7 +119,7 @@ static struct cri_client *cri_client_new(struct loop *loop, const struct rt_cri_
         .uses_slices = config->systemd_cgroups,
         .set_pod_cidrs = cri_monitor_set_pod_cidrs,
     };
-    rt_lane_init(&client->pull_lane, config->pulls_max ? config->pulls_max : UINT_MAX, NULL);
+    rt_lane_init_shared(&client->pull_lane, &client->pull_shares, config->pulls_max);
     rate_limit_init(&client->pull_rate, config->pulls_per_second, config->pulls_burst, clock_boot_ms());
     list_init(&client->tasks);
     cri_streams_init(&client->streams, loop);

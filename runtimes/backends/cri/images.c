@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "image/access.h"
 #include "image/ref.h"
 #include "pod_cgroup.h"
@@ -321,6 +322,7 @@ static void pull_slot_request(struct cri_task *t)
         return;
     }
     rt_task_give_turn(&t->task);
+    SUBJECT_SCOPE(t->task.subject);
     loop_timer_init(&p->rate_delay, t->client->loop, "CRI pull rate", pull_slot_on_delay);
     (void)rt_task_init(&p->slot, t->client->loop, &cri_background_call, 0, pull_slot_release);
     rt_task_start(&p->slot, &t->client->pull_lane, pull_slot_on_turn);

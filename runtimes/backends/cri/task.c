@@ -4,6 +4,7 @@
 
 #include "backend.h"
 #include "base/str.h"
+#include "base/subject.h"
 
 enum { RETRY_MS = 250, RETRIES_MAX = 240 };
 
@@ -221,6 +222,7 @@ void cri_task_work(struct cri_task *t, enum worker_class class_, cri_step_fn wor
 {
     t->work = work;
     t->next = next;
+    SUBJECT_SCOPE(t->task.subject);
     worker_submit(t->client->loop, class_, &t->job, cri_task_on_worker, cri_task_on_work_done);
 }
 

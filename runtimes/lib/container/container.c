@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/transient.h"
 #include "container_private.h"
 #include "init/state.h"
@@ -206,6 +207,7 @@ void container_kill_cgroup(struct container *c)
     b = background_new(c, &c->retries.kill_cgroup);
     b->cgroups = c->s->cgroups;
     b->cgroup = xstrdup(c->record.cgroup_path);
+    SUBJECT_SCOPE(rt_object_subject(&c->object));
     worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, background_kill_cgroup, background_done);
 }
 
@@ -233,6 +235,7 @@ void container_move_supervisor(struct container *c)
     b->pid = (pid_t)c->record.conmon_pid;
     b->cgroups = c->s->cgroups;
     b->cgroup = xstrdup(c->s->supervisor_cgroup);
+    SUBJECT_SCOPE(rt_object_subject(&c->object));
     worker_submit(c->s->loop, WORKER_RUNTIME, &b->job, move_process, background_done);
 }
 

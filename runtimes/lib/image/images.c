@@ -510,7 +510,7 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->slots = pull_slots_for(sysconf(_SC_NPROCESSORS_ONLN));
     m->limits = limits_with_defaults(&opts->limits);
     m->warn = opts->warn;
-    rt_lane_init(&m->pull_lane, opts->pulls_max > 0 ? opts->pulls_max : UINT_MAX, NULL);
+    rt_lane_init_shared(&m->pull_lane, &m->pull_shares, opts->pulls_max);
     rate_limit_init(&m->pull_rate, opts->pulls_per_second, opts->pulls_burst, clock_boot_ms());
     list_init(&m->pulls);
     list_init(&m->loads);

@@ -36,6 +36,7 @@ struct images {
     void *progress_user;
     struct preload *preload; /* It is NULL unless a directory is watched. */
     struct rt_lane pull_lane;
+    struct fair_queue pull_shares;
     struct rate_limit pull_rate;
     struct list pulls;      /* struct shared_pull */
     struct list loads;      /* struct load */

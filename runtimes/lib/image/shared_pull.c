@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "images.h"
 
 struct shared_pull {     /* a pull and the operations that wait for it */
@@ -132,11 +133,17 @@ static char *shared_pull_key_of(const char *text, const struct rt_pull_request *
     return buf_take(&b);
 }
 
+/* A pull that has no turn yet may be waiting behind its tenant's stalled ones. */
+static bool shared_pull_may_join(const struct shared_pull *s)
+{
+    return !s->task.is_queued || subject_tenant(s->task.subject) == subject_tenant(subject_current());
+}
+
 static struct shared_pull *shared_pull_find(struct images *m, const char *key)
 {
     struct shared_pull *s;
     list_each(s, &m->pulls, struct shared_pull, node)
-        if (str_eq(s->key, key))
+        if (str_eq(s->key, key) && shared_pull_may_join(s))
             return s;
     return NULL;
 }

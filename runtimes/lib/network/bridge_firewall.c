@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "bridge.h"
 #include "bridge_elements.h"
 #include "bridge_host.h"
@@ -131,6 +132,7 @@ static void on_batch(struct nft_batch *b, const struct err *err)
 {
     struct net_op *op = container_of(b, struct net_op, nft);
     struct rt_network *n = op->n;
+    SUBJECT_SCOPE(op->task.subject); /* One run of nft serves several pods. */
     n->bridge.nft_coming &= !op->nft.whole;
     if (retry_without_anti_spoofing(op, err) || retry_with_new_table(op, err))
         return;

@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "base/subject.h"
 #include "base/work.h"
 #include "bridge.h"
 #include "conntrack.h"
@@ -62,5 +63,6 @@ void bridge_sweep_sources(const struct rt_network *n)
     s->ranges = n->bridge.ranges;
     s->configured = intervals_copy(n->bridge.masquerade.configured, s->work.arena);
     s->peers = intervals_copy(n->bridge.table_peers, s->work.arena);
+    SUBJECT_SCOPE(0); /* The work is for all pods. */
     work_start(&s->work, n->loop, WORKER_RUNTIME, source_sweep_run, NULL, NULL);
 }

@@ -9,6 +9,7 @@
 #include "base/effect.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "bridge.h"
 #include "netlink.h"
 
@@ -102,6 +103,7 @@ static void unlink_start_batch(struct rt_network *n)
         list_push_back(&batch->ops, &op->unlink_node);
         strv_push(&batch->names, op->link.name);
     }
+    SUBJECT_SCOPE(0); /* The batch is for several pods. */
     loop_fd_init(&batch->readable, n->loop, "deleted interfaces", unlink_on_readable);
     const int fd = netlink_watch_links(&batch->events);
     if (fd < 0 || loop_fd_start(&batch->readable, fd, LOOP_READ) < 0)

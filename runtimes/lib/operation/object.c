@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/transient.h"
 #include "operation/task.h"
 
@@ -91,6 +93,16 @@ int rt_object_save(const void *object, struct err *err)
 }
 
 /* ---- objects ---- */
+
+static uint64_t record_subject(const struct rt_kind *kind, const void *record)
+{
+    return subject_of(str_or(kind->pod_uid(record), ""));
+}
+
+uint64_t rt_object_subject(const struct rt_object *x)
+{
+    return record_subject(x->all->kind, x->record);
+}
 
 static void object_free(struct rt_object *x)
 {
@@ -201,6 +213,7 @@ static int object_adopt(int dirfd, const char *id, void *user)
         return all->observed ? 0 : object_clean(all, id, dir, adoption->err);
     if (r < 0)
         return r;
+    SUBJECT_SCOPE(record_subject(all->kind, record)); /* The object's timers and watches keep it. */
     struct rt_object *x = object_new(all, TAKE_PTR(arena), record);
     x->has_dir = true;
     x->stamp = stamp;
@@ -323,6 +336,7 @@ static struct rt_operation *operation_alloc(struct rt_objects *all, struct rt_ob
                                             int64_t bound_ms, rt_operation_fn run)
 {
     struct rt_operation *o = xcalloc(1, all->kind->operation_bytes);
+    SUBJECT_SCOPE(x ? rt_object_subject(x) : subject_current());
 
     (void)rt_task_init(&o->task, all->loop, call, bound_ms, operation_free);
     o->all = all;
@@ -382,6 +396,7 @@ void rt_operation_worker(struct rt_operation *o, enum worker_class class_, rt_op
 {
     o->work = work;
     o->then = then;
+    SUBJECT_SCOPE(o->task.subject); /* The previous step may have ended in a batch or on a shared connection. */
     worker_submit(o->all->loop, class_, &o->job, operation_on_worker, operation_on_worker_done);
 }
 
@@ -544,6 +559,16 @@ void rt_lane_init(struct rt_lane *lane, unsigned width, void (*unused)(struct rt
     list_init(&lane->waiting);
 }
 
+void rt_lane_init_shared(struct rt_lane *lane, struct fair_queue *shares, unsigned width)
+{
+    const unsigned turns = width > 0 ? width : UINT_MAX;
+
+    rt_lane_init(lane, turns, NULL);
+    fair_queue_init(shares, (struct fair_limits){
+                                .slots = turns, .per_tenant = turns - turns / 4, .per_subject = turns - turns / 2 });
+    lane->shares = shares;
+}
+
 enum { READY_PAUSE_MAX_MS = 200 };
 
 static void task_begin(struct rt_task *t)
@@ -568,12 +593,26 @@ struct rt_op *rt_op_when_ready(struct rt_op *op, bool (*is_ready)(struct rt_task
     return op;
 }
 
+/* Removes the task that gets the next turn from the queue. Returns NULL if there is none. */
+static struct rt_task *lane_take_next(struct rt_lane *lane)
+{
+    if (lane->shares) {
+        struct list *node = fair_queue_take(lane->shares);
+
+        return node ? list_entry(node, struct rt_task, node) : NULL;
+    }
+    struct rt_task *t = list_first(&lane->waiting, struct rt_task, node);
+
+    if (!t || lane->taken >= lane->width)
+        return NULL;
+    list_remove(&t->node);
+    return t;
+}
+
 static void lane_dispatch(struct rt_lane *lane)
 {
-    struct rt_task *t;
-
-    while (lane->taken < lane->width && (t = list_first(&lane->waiting, struct rt_task, node))) {
-        list_remove(&t->node);
+    for (struct rt_task *t = lane_take_next(lane); t; t = lane_take_next(lane)) {
+        t->is_queued = false;
         t->has_turn = true;
         lane->taken++;
         rt_task_later(t, task_begin);
@@ -589,7 +628,11 @@ void rt_task_start(struct rt_task *t, struct rt_lane *lane, rt_task_fn run)
     t->run = run;
     t->lane = lane;
     lane->users++;
-    list_push_back(&lane->waiting, &t->node);
+    t->is_queued = true;
+    if (lane->shares)
+        fair_queue_push(lane->shares, t->subject, &t->node);
+    else
+        list_push_back(&lane->waiting, &t->node);
     lane_dispatch(lane);
 }
 
@@ -608,6 +651,8 @@ void rt_task_give_turn(struct rt_task *t)
         return;
     t->has_turn = false;
     t->lane->taken--;
+    if (t->lane->shares)
+        fair_queue_release(t->lane->shares, t->subject);
     lane_dispatch(t->lane);
 }
 
@@ -615,6 +660,8 @@ void rt_task_give_turn(struct rt_task *t)
 
 static void task_report(struct rt_task *t, const struct err *err, const void *result)
 {
+    SUBJECT_SCOPE(t->subject);
+
     if (t->reported)
         return;
     t->reported = true;
@@ -671,6 +718,7 @@ struct rt_op *rt_task_init(struct rt_task *t, struct loop *loop, const struct rt
     int64_t deadline_ms = call->deadline_ms > 0 ? call->deadline_ms : bound_ms;
 
     *t = (struct rt_task){ .op.cancel = task_cancel, .call = *call, .free = free_fn, .hold_fd = -1 };
+    t->subject = subject_current();
     t->bound_ms = call->deadline_ms > 0 ? 0 : bound_ms;
     list_init(&t->node);
     loop_timer_init(&t->deadline, loop, "operation deadline", task_on_deadline);
@@ -710,6 +758,8 @@ void rt_task_end(struct rt_task *t, const struct err *err, const void *result)
     loop_defer_stop(&t->later);
     loop_timer_stop(&t->ready_timer);
     cleanup_close(&t->hold_fd);
+    if (t->is_queued && lane->shares)
+        fair_queue_remove(lane->shares, t->subject, &t->node);
     list_remove(&t->node);
     rt_task_give_turn(t);
     t->free(t);

@@ -358,7 +358,7 @@ FACT(serialized_pulls_take_turns_and_can_be_cancelled)
     }
     while (CLIENT->pull_lane.users < ARRAY_LEN(names) && !pulls[0].calls)
         (void)loop_once(C->loop, 0);
-    assert_int_equal(list_len(&CLIENT->pull_lane.waiting), 2);
+    assert_int_equal(CLIENT->pull_lane.users - CLIENT->pull_lane.taken, 2);
     rt_op_cancel(ops[1]);
     outcome_wait(C, &pulls[2]);
     assert_true(pulls[0].image.found);

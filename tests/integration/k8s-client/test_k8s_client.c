@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/http.h"
+#include "base/subject.h"
 #include "fact.h"
 #include "k8s/failover.h"
 #include "k8s/interest.h"
@@ -135,6 +136,32 @@ FACT(a_burst_beyond_the_rate_waits_its_turn)
     }
     assert_true(clock_boot_ms() - start_ms >= 590);
     assert_int_equal(outcome, K8S_OK);
+}
+
+static void start_for(uint64_t subject, struct k8s_call *c)
+{
+    const struct k8s_request request = { .verb = K8S_GET, .kind = K8S_KIND_NODE, .name = "fine" };
+    SUBJECT_SCOPE(subject);
+
+    k8s_call_init(c, on_call);
+    assert_int_equal(k8s_call_start(c, client, &request, NULL), 0);
+}
+
+FACT(one_pod_does_not_use_up_the_rate_of_the_others)
+{
+    static struct k8s_call greedy[20000]; /* They would take minutes. */
+    struct k8s_call others[2];
+
+    for (size_t i = 0; i < ARRAY_LEN(greedy); i++)
+        start_for(1, &greedy[i]);
+    start_for(2, &others[0]);
+    start_for(0, &others[1]);
+    while (k8s_call_running(&others[0]) || k8s_call_running(&others[1]))
+        (void)loop_once(loop, 20);
+    assert_int_equal(outcome, K8S_OK);
+    assert_true(k8s_call_running(&greedy[ARRAY_LEN(greedy) - 1]));
+    for (size_t i = 0; i < ARRAY_LEN(greedy); i++)
+        k8s_call_cancel(&greedy[i]);
 }
 
 FACT(cancelling_is_final)

@@ -130,6 +130,6 @@ FACT(blocked_workers_are_named_until_they_go_on)
     while (health_stall(health))
         (void)loop_once(loop, -1);
     health_free(health);
-    assert_true(str_has_prefix(stall, "all 2 read workers are blocked"));
+    assert_true(str_has_prefix(stall, "all 3 read workers are blocked"));
     assert_true(changes >= 2);
 }

@@ -124,9 +124,10 @@ static struct httpd_body *fake_pods(void *user, bool running)
 
 /* Pod "web" has the containers "app" (DIR/app/0.log), "gone" (a log that is not there) and "quiet" (none yet). */
 static int fake_find_log(void *user, const struct server_container *c, uint32_t back, char **ret_path, char **ret_id,
-                         struct err *err)
+                         uint64_t *ret_subject, struct err *err)
 {
     (void)user;
+    *ret_subject = 1;
     if (!str_eq(c->namespace_, "default") || !str_eq(c->pod, "web")) {
         err_set(err, -ENOENT, "pod \"%s\" not found", c->pod);
         return SERVER_NOT_FOUND;

@@ -5,9 +5,12 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/eventfd.h>
 #include <sys/wait.h>
 
+#include "base/limits.h"
 #include "base/loop.h"
+#include "base/subject.h"
 #include "fact.h"
 
 enum { LONG_MS = 10 * 60 * 1000 };
@@ -144,4 +147,39 @@ FACT(a_cancelled_child_is_killed_without_a_callback)
     isolated_cancel(&child);
     loop_run(loop);
     assert_int_equal(calls, 0);
+}
+
+/* An eventfd never becomes readable, like the pidfd of a child that cannot exit. */
+static void add_stuck_children(uint64_t subject, size_t len)
+{
+    SUBJECT_SCOPE(subject);
+
+    for (size_t i = 0; i < len; i++)
+        isolated_adopt_stuck(loop, eventfd(0, EFD_CLOEXEC), "/hung");
+}
+
+static int check_new_path_for(uint64_t subject)
+{
+    SUBJECT_SCOPE(subject);
+
+    return isolated_check_path(loop, "/other", &result);
+}
+
+FACT(a_pod_and_a_namespace_have_a_share_of_the_stuck_children)
+{
+    enum { TENANT = 100, NEIGHBOUR = 3, STRANGER = 4 };
+
+    for (uint64_t subject = 1; subject <= NEIGHBOUR; subject++)
+        subject_set_tenant(subject, TENANT);
+    add_stuck_children(1, 63);
+    assert_int_equal(check_new_path_for(1), 0);
+    add_stuck_children(1, 1);
+    assert_int_equal(check_new_path_for(1), -ETIMEDOUT);
+    assert_string_equal(result.msg, "/other: 64 processes for this pod are already blocked on hung mounts");
+    assert_int_equal(check_new_path_for(NEIGHBOUR), 0);
+
+    add_stuck_children(2, LIMIT_STUCK_CHILDREN / 2 - 64);
+    assert_int_equal(check_new_path_for(NEIGHBOUR), -ETIMEDOUT);
+    assert_int_equal(check_new_path_for(STRANGER), 0);
+    assert_int_equal(check_new_path_for(0), 0);
 }

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/loop.h"
+#include "base/subject.h"
 #include "fact.h"
 
 static struct loop *loop;
@@ -18,8 +19,11 @@ static void make_loop(void)
     assert_int_equal(loop_new(&loop, NULL), 0);
 }
 
+static atomic_bool hold;
+
 static void free_loop(void)
 {
+    atomic_store(&hold, false); /* A failed test may have left jobs stuck. */
     loop = loop_free(loop);
 }
 EACH_FACT(make_loop, free_loop);
@@ -33,7 +37,6 @@ struct request {
 };
 
 static atomic_int running[WORKER_CLASS_NR], most[WORKER_CLASS_NR], runs;
-static atomic_bool hold;
 
 static void pause_ms(long ms)
 {
@@ -131,6 +134,44 @@ FACT(stuck_disk_work_does_not_hold_up_runtime_work)
     worker_drain(loop);
     for (size_t i = 0; i < ARRAY_LEN(stuck); i++)
         assert_int_equal(stuck[i].times_done, 1);
+}
+
+/* Runs the loop until a new job of the subject is done. */
+static void run_job_of(uint64_t subject, enum worker_class class_)
+{
+    static struct request quick;
+    SUBJECT_SCOPE(subject);
+
+    submit(&quick, class_, 1);
+    assert_int_equal(list_linked(&quick.job.node), false); /* It does not wait. */
+    while (!quick.times_done)
+        assert_true(loop_once(loop, 10000));
+}
+
+FACT(stuck_subjects_leave_workers_for_the_others)
+{
+    enum { TENANT = 1000, NEIGHBOUR = 500, STRANGER = 501, SUBJECTS = 20, JOBS_EACH = 20 };
+    static struct request stuck[WORKER_CLASS_NR][SUBJECTS][JOBS_EACH];
+
+    reset();
+    atomic_store(&hold, true);
+    subject_set_tenant(NEIGHBOUR, TENANT);
+    for (size_t s = 0; s < SUBJECTS; s++) {
+        SUBJECT_SCOPE(s + 1);
+
+        subject_set_tenant(s + 1, TENANT);
+        for (enum worker_class c = 0; c < WORKER_CLASS_NR; c++) {
+            for (size_t i = 0; i < JOBS_EACH; i++)
+                submit(&stuck[c][s][i], c, -1);
+            if (s == 0 || (c == WORKER_RUNTIME && s < 4))
+                run_job_of(NEIGHBOUR, c);
+            run_job_of(STRANGER, c);
+            run_job_of(0, c);
+        }
+    }
+    atomic_store(&hold, false);
+    worker_drain(loop);
+    assert_int_equal(stuck[WORKER_READ][SUBJECTS - 1][JOBS_EACH - 1].times_done, 1);
 }
 
 static int chain_left;

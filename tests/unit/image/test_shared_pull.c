@@ -4,6 +4,7 @@
 
 #include "base/file.h"
 #include "base/loop.h"
+#include "base/subject.h"
 #include "fact.h"
 #include "images.h"
 
@@ -113,4 +114,29 @@ FACT(what_waits_ends_with_the_service)
     images = rt_images_close(images);
     assert_int_equal(first.calls, 1);
     assert_int_equal(second.code, -ECANCELED);
+}
+
+static void pull_for(uint64_t subject, const char *name, struct outcome *outcome)
+{
+    SUBJECT_SCOPE(subject);
+
+    (void)pull(name, outcome);
+}
+
+FACT(a_pull_does_not_wait_in_the_share_of_another_tenant)
+{
+    struct outcome first, queued, other;
+
+    begin(2);
+    const struct images *m = container_of(images, struct images, base);
+
+    pull_for(1, "a.wasm", &first);
+    pull_for(1, "b.wasm", &queued);
+    assert_int_equal(m->pull_lane.taken, 1);
+    pull_for(2, "b.wasm", &other);
+    assert_int_equal(m->pull_lane.taken, 2);
+    wait_for(&first);
+    wait_for(&queued);
+    wait_for(&other);
+    assert_int_equal(first.code | queued.code | other.code, 0);
 }

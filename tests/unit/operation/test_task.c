@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/subject.h"
 #include "fact.h"
 #include "operation/task.h"
 
@@ -7,6 +8,7 @@ static struct loop *loop;
 struct work {
     struct rt_task task; /* first */
     int times, code;     /* of done() */
+    uint64_t subject;
     const void *result;
     struct err err;
     int runs, early, frees;
@@ -16,6 +18,7 @@ static void on_done(void *user, const struct err *err, const void *result)
 {
     struct work *w = user;
     w->times++;
+    w->subject = subject_current();
     w->code = err ? err->code : 0;
     w->result = result;
     if (err)
@@ -233,4 +236,50 @@ FACT(a_lane_reports_its_last_user)
     if (second.frees == 0) /* its turn may have come first */
         rt_task_end(&second.task, NULL, NULL);
     assert_int_equal(unused_calls, 1);
+}
+
+static void begin_for(uint64_t subject, struct work *w, struct rt_lane *lane)
+{
+    SUBJECT_SCOPE(subject);
+
+    begin(w, lane, 0, 0);
+}
+
+FACT(one_pod_gets_a_share_of_a_shared_lane)
+{
+    struct work greedy[6], other;
+    struct fair_queue shares;
+    struct rt_lane lane;
+
+    rt_lane_init_shared(&lane, &shares, 5);
+    for (size_t i = 0; i < ARRAY_LEN(greedy); i++)
+        begin_for(1, &greedy[i], &lane);
+    begin_for(2, &other, &lane);
+    rt_op_cancel(&greedy[3].task.op);
+    turn(3);
+    assert_int_equal(other.runs, 1);
+    assert_int_equal(lane.taken, 4);
+    assert_int_equal(greedy[3].code, -ECANCELED);
+
+    rt_task_end(&greedy[0].task, NULL, NULL);
+    turn(3);
+    assert_int_equal(greedy[4].runs, 1);
+    assert_int_equal(greedy[5].runs, 0);
+
+    for (size_t i = 0; i < ARRAY_LEN(greedy); i++)
+        if (!greedy[i].frees)
+            rt_task_end(&greedy[i].task, NULL, NULL);
+    rt_task_end(&other.task, NULL, NULL);
+    assert_true(fair_queue_is_idle(&shares));
+}
+
+FACT(a_task_reports_under_its_own_subject)
+{
+    struct work w;
+
+    begin_for(1, &w, NULL);
+    turn(2);
+    SUBJECT_SCOPE(2);
+    rt_task_end(&w.task, NULL, NULL);
+    assert_int_equal(w.subject, 1);
 }

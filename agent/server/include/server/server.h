@@ -94,10 +94,10 @@ struct server_pods {
     void (*waits)(void *user, struct buf *out);  /* why pods wait: a line each, its UID and a sentence */
     void (*probes)(void *user, struct buf *out); /* Prometheus text; NULL: nothing is probed */
     size_t (*volumes)(void *user, struct arena *arena, const struct server_volume **ret);
-    /* Where the log is, and of which run of the container; both are the server's to free. 0; SERVER_NOT_FOUND and
-     * SERVER_BAD_REQUEST with the text for the client in err. */
+    /* Where the log is, and of which run of the container; both are the server's to free. The subject is the pod's.
+     * 0; SERVER_NOT_FOUND and SERVER_BAD_REQUEST with the text for the client in err. */
     int (*find_log)(void *user, const struct server_container *c, uint32_t back, char **ret_path, char **ret_id,
-                    struct err *err);
+                    uint64_t *ret_subject, struct err *err);
     bool (*is_running)(void *user, const struct server_container *c, const char *id); /* that run */
     /* 0; SERVER_NOT_FOUND: there is no such pod; SERVER_BAD_REQUEST: nothing of it runs that could be spoken with. */
     int (*find_target)(void *user, const struct server_container *c, struct server_target *ret, struct err *err);

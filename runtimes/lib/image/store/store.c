@@ -18,6 +18,7 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/work.h"
 #include "bundle/layers.h"
 #include "layer.h"
@@ -330,6 +331,7 @@ static void read_index_again(struct store *s)
         return;
     s->reading = work_new(sizeof(*s->reading));
     s->reading->store = s;
+    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
     work_start(&s->reading->work, s->loop, WORKER_DISK, store_run_read, store_read_done, s->reading);
 }
 
@@ -451,6 +453,7 @@ static void next_change(struct store *s)
     if (json_encode(&image_index_type, &index, &c->text) < 0)
         (void)err_set(&c->err, -E2BIG, "too many images in %s", s->root);
     s->writing = true;
+    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
     worker_submit(s->loop, WORKER_DISK, &s->write_job, store_run_write, store_write_done);
 }
 
@@ -565,6 +568,7 @@ void store_collect(struct store *s)
         return;
     s->collecting = true;
     s->collect_scratch = s->scratch;
+    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
     worker_submit(s->loop, WORKER_DISK, &s->collect_job, store_run_collect, store_collect_done);
 }
 

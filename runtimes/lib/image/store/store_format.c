@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/transient.h"
 #include "base/work.h"
 #include "bundle/layers.h"
@@ -131,6 +132,7 @@ void store_format_probe(struct store *s)
     probe->store = s;
     probe->dir = arena_strdup(probe->work.arena, dir);
     s->format.probing = true;
+    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
     work_start(&probe->work, s->loop, WORKER_RUNTIME, run_probe, on_probed, probe);
 }
 

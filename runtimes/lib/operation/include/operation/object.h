@@ -115,6 +115,7 @@ int rt_objects_reload(struct rt_objects *all, struct err *err); /* An observer r
 void rt_objects_done(struct rt_objects *all);                   /* Frees memory, but destroys no object. */
 
 int rt_object_save(const void *object, struct err *err); /* writes the record */
+uint64_t rt_object_subject(const struct rt_object *x);   /* of its pod; see base/subject.h */
 
 enum { RT_OPERATION_BOUND_MS = 2 * 60 * 1000 };
 /* Calls run() after the object's earlier operations; it must end with rt_task_end(). If id is NULL or unknown,

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/fair_queue.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "rt/backend.h"
@@ -26,8 +27,12 @@ struct rt_lane {
     unsigned users;      /* tasks that wait, have a turn, or have given it on and are not at their end yet */
     struct list waiting; /* struct rt_task.node */
     void (*unused)(struct rt_lane *lane); /* the last user has gone: may free it. NULL: nothing to do */
+    struct fair_queue *shares;            /* If it is set, it replaces the waiting list. */
 };
 void rt_lane_init(struct rt_lane *lane, unsigned width, void (*unused)(struct rt_lane *lane));
+/* Initializes a lane for all pods, and its queue. One pod gets at most half of the turns and one tenant three quarters,
+ * rounded up. A width of 0 means no limit. */
+void rt_lane_init_shared(struct rt_lane *lane, struct fair_queue *shares, unsigned width);
 
 struct rt_task;
 typedef void (*rt_task_fn)(struct rt_task *t);
@@ -35,12 +40,13 @@ typedef void (*rt_task_fn)(struct rt_task *t);
 struct rt_task {
     struct rt_op op; /* first: what rt_op_cancel() gets */
     struct rt_call call;
+    uint64_t subject; /* under which the task was created, and under which it reports */
     int64_t bound_ms; /* It is 0 if the call has a deadline of its own. */
     struct loop_timer deadline;
     struct loop_defer cancelled, later;
     struct rt_lane *lane; /* NULL: none */
     struct list node;     /* in lane->waiting; from its turn on the owner's */
-    bool begun, has_turn, reported;
+    bool is_queued, begun, has_turn, reported;
     rt_task_fn run, step;
     rt_task_fn free;
     rt_task_fn early; /* after an early report, which ended nothing: what only waits may stop. NULL: nothing does */
