@@ -47,6 +47,8 @@ static const struct cause failed[] = {
     { "DeadlineExceeded", NULL, "it ran longer than activeDeadlineSeconds", "raise it, or find out what took so long" },
     { "VolumeAttachmentLimitExceeded", NULL, "this node has reached the volume limit of the CSI driver",
       "let it run on another node" },
+    { "Quarantined", "event loop", "it blocks the agent's event loop",
+      "delete it, and report the bug with its manifest; a reboot or another version of oarsman tries it again" },
     { "Quarantined", NULL, "it makes the agent crash",
       "delete it, and report the bug with its manifest; a reboot or another version of oarsman tries it again" },
     { "UnexpectedAdmissionError", NULL, "the node could not admit it", "see the message" },

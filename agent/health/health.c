@@ -97,11 +97,13 @@ int health_new(struct loop *loop, const struct health_opts *opts, struct health 
     *h = (struct health){ .loop = loop, .opts = *opts };
     loop_timer_init(&h->sample, loop, "health", health_on_sample);
     loop_timer_init(&h->watchdog, loop, "watchdog", health_on_watchdog);
-    if (loop_monitor_new(opts, &h->monitor, err) < 0) {
+    h->watchdog_interval_ms = service_manager_end_startup();
+    const struct blocker_limits limits = blocker_limits_for(opts->stall_timeout_ms, h->watchdog_interval_ms);
+
+    if (loop_monitor_new(loop, opts, limits, &h->monitor, err) < 0) {
         health_free(h);
         return err->code;
     }
-    h->watchdog_interval_ms = service_manager_end_startup();
     (void)notify_systemd("READY=1");
     loop_timer_start(&h->sample, 0);
     if (h->watchdog_interval_ms)

@@ -8,6 +8,7 @@
 
 #include "base/loop.h"
 #include "base/worker_sample.h"
+#include "blockers.h"
 #include "health/health.h"
 
 /* ---- stall.c: the decisions, which are pure ---- */
@@ -35,7 +36,9 @@ bool loop_progress_update(struct loop_progress *p, uint64_t beats, int64_t timeo
 /* ---- monitor.c: the thread that watches the loop ---- */
 
 struct loop_monitor;
-int loop_monitor_new(const struct health_opts *opts, struct loop_monitor **ret, struct err *err); /* on the loop */
+/* Call it on the watched loop. */
+int loop_monitor_new(const struct loop *watched, const struct health_opts *opts, struct blocker_limits limits,
+                     struct loop_monitor **ret, struct err *err);
 struct loop_monitor *loop_monitor_free(struct loop_monitor *m);
 void loop_monitor_beat(struct loop_monitor *m);
 /* Returns " in the kernel function NAME" if the thread of this process sleeps, or "". The caller frees. */

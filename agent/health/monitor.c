@@ -3,8 +3,8 @@
  * monitor.c - a thread with a loop of its own, which reports that the agent's loop is blocked.
  *
  * A blocked loop renews no lease, so the control plane would mark the node as unknown, but without a cause. The thread
- * shares only a counter and a listening socket with that loop. It sends the status from a child process, because the
- * kubeconfig may be on the very file system that hangs.
+ * shares only a few counters and a listening socket with that loop. It sends the status from a child process, because
+ * the kubeconfig may be on the very file system that hangs.
  */
 #include "health_private.h"
 
@@ -29,6 +29,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "blocker_watch.h"
 #include "k8s/identity_file.h"
 #include "k8s/kubeconfig.h"
 #include "k8s/rest.h"
@@ -51,6 +52,7 @@ struct loop_monitor {
     struct loop_timer sample, report;
     struct loop_fd stop, listener;
     struct loop_progress progress;
+    struct blocker_watch blocker_watch;
     struct isolated reporter;
     char *cause; /* This is NULL while the loop runs. */
     int64_t blocked_wall_ns;
@@ -244,9 +246,13 @@ static void monitor_on_stop(struct loop_fd *f, int events)
 static void *loop_monitor_main(void *arg)
 {
     struct loop_monitor *m = arg;
+    struct err err = ERR_INIT;
 
+    if (blocker_watch_start(&m->blocker_watch, m->loop, &err) < 0)
+        monitor_log(m, "a pod that blocks the event loop will not be quarantined", "error", err.msg);
     loop_timer_start(&m->sample, 0);
     loop_run(m->loop);
+    blocker_watch_stop(&m->blocker_watch);
     end_reporting(m);
     loop_timer_stop(&m->sample);
     return NULL;
@@ -269,7 +275,8 @@ static int monitor_start_thread(struct loop_monitor *m)
     return r;
 }
 
-int loop_monitor_new(const struct health_opts *opts, struct loop_monitor **ret, struct err *err)
+int loop_monitor_new(const struct loop *watched, const struct health_opts *opts, struct blocker_limits limits,
+                     struct loop_monitor **ret, struct err *err)
 {
     struct loop *loop = NULL;
 
@@ -279,6 +286,7 @@ int loop_monitor_new(const struct health_opts *opts, struct loop_monitor **ret, 
     *m = (struct loop_monitor){ .opts = *opts, .watched_thread = gettid(), .loop = loop };
     m->kubeconfig = path_absolute(opts->kubeconfig);
     m->identity_file = path_absolute(opts->identity_file);
+    blocker_watch_init(&m->blocker_watch, watched, limits);
     loop_timer_init(&m->sample, loop, "monitor", monitor_on_sample);
     loop_timer_init(&m->report, loop, "monitor report", monitor_on_report);
     loop_fd_init(&m->stop, loop, "monitor stop", monitor_on_stop);

@@ -222,7 +222,7 @@ struct runner *runner_free(struct runner *r)
     checks_free(r->checks);
     log_grace_free(TAKE_PTR(r->ports.log_grace));
     pods_free(r->pods);
-    free(r->settings.crashes.subjects);
+    free(r->settings.crashes.items);
     free(r->seccomp_dir);
     free(r->no_users);
     free(r);

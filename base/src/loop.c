@@ -53,6 +53,7 @@ void loop_leave(struct loop *loop, const char *name, uint64_t entered_ns)
     const uint64_t now_ns = uv_hrtime();
     const int64_t took_ns = (int64_t)(now_ns - entered_ns), cpu_ns = cpu_since_last_reading(loop, now_ns);
 
+    loop->callbacks++;
     name = name ? name : "unnamed";
     keep_longest(&loop->stats.wall, took_ns, name);
     keep_longest(&loop->stats.cpu, cpu_ns < took_ns ? cpu_ns : took_ns, name);
@@ -63,6 +64,11 @@ void loop_leave(struct loop *loop, const char *name, uint64_t entered_ns)
 struct loop_stats loop_stats(const struct loop *loop)
 {
     return loop->stats;
+}
+
+uint64_t loop_callbacks(const struct loop *loop)
+{
+    return loop->callbacks;
 }
 
 /*

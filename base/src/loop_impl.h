@@ -21,6 +21,7 @@ struct loop {
     uv_loop_t uv;
     loop_slow_fn on_slow;
     struct loop_stats stats;
+    _Atomic uint64_t callbacks;
     uint64_t cpu_read_ns;     /* when the thread's CPU time was read last */
     int64_t cpu_ns;           /* what it was then */
     uv_prepare_t before_poll; /* refreshes the time: else sleeps last longer by the callbacks */

@@ -7,11 +7,17 @@
 
 enum { CRASHES_PER_LEVEL = 2 };
 
-enum quarantine quarantine_of(size_t crashes)
+/* One crash may be a coincidence, but a block is recorded only after many seconds of evidence. */
+enum quarantine quarantine_of(struct crash_counts counts)
 {
-    const size_t level = crashes / CRASHES_PER_LEVEL;
+    const size_t level = counts.faults / CRASHES_PER_LEVEL + counts.blocks;
 
     return level < QUARANTINE_PERMANENT ? (enum quarantine)level : QUARANTINE_PERMANENT;
+}
+
+enum word quarantine_cause(struct crash_counts counts)
+{
+    return counts.blocks > 0 ? WORD_BLOCKS_LOOP : WORD_QUARANTINED;
 }
 
 /* Nothing probes or restarts the containers any more, so no traffic may be sent to them. */
@@ -57,16 +63,16 @@ static struct k8s_container_status *mark_terminated(const struct k8s_container_s
 
 #define MARK_TERMINATED(list, arena) (!(list).len || ((list).items = mark_terminated((list).items, (list).len, arena)))
 
-const struct k8s_pod_status *quarantine_status(const struct k8s_pod *pod, bool has_stopped, const struct now *now,
-                                               struct arena *arena)
+const struct k8s_pod_status *quarantine_status(const struct k8s_pod *pod, enum word cause, bool has_stopped,
+                                               const struct now *now, struct arena *arena)
 {
     struct k8s_pod_status *s = arena_copy(arena, &pod->status, sizeof(*s));
 
     if (!s || phase_is_terminal(phase_from_name(s->phase)))
         return s;
     s->phase = has_stopped ? "Failed" : str_or(s->phase, "Pending");
-    s->reason = word_reason(WORD_QUARANTINED);
-    s->message = word_text(WORD_QUARANTINED)->format;
+    s->reason = word_reason(cause);
+    s->message = word_text(cause)->format;
     if (!mark_not_ready(s, now, arena))
         return NULL;
     if (has_stopped &&

@@ -131,6 +131,9 @@ static const struct word_text texts[WORD_NR] = {
     WARNING(WORD_QUARANTINED, "Quarantined",
             "The node agent has crashed repeatedly while working on this pod, and no longer starts, probes or restarts "
             "its containers. The pod can be deleted."),
+    WARNING(WORD_BLOCKS_LOOP, "Quarantined",
+            "Work on this pod has blocked the node agent's event loop, so the agent no longer starts, probes or "
+            "restarts its containers. The pod can be deleted."),
     WARNING(WORD_NODE_CONDITION, "Evicted", "The node had condition: [%s]. "),
     WARNING(WORD_EVICTED, "Evicted", "%s"),
     WARNING(WORD_PREEMPTED, "Preempting", "Preempted in order to admit critical pod"),

@@ -22,7 +22,7 @@
 #include "worker/sleep.h"
 #include "worker/task.h"
 
-enum { PASSES_PER_ROUND = 32 }; /* The loop serves its other sources between two rounds. */
+enum { PASSES_PER_ROUND = 32, ROUND_MS = 10 }; /* The loop serves its other sources between two rounds. */
 enum { FIRST_LIST_WAIT_MS = 5000 };
 
 /* ---- Rounds of passes ---- */
@@ -30,6 +30,7 @@ enum { FIRST_LIST_WAIT_MS = 5000 };
 static void pods_on_round(struct loop_defer *d)
 {
     struct pods *p = container_of(d, struct pods, round);
+    const int64_t end_ms = clock_boot_ms() + ROUND_MS;
     struct list due;
     list_init(&due);
     for (size_t i = 0; i < PASSES_PER_ROUND && !list_empty(&p->dirty); i++) {
@@ -41,6 +42,13 @@ static void pods_on_round(struct loop_defer *d)
         struct pod_worker *w = list_first(&due, struct pod_worker, dirty);
         list_remove(&w->dirty);
         reconcile_pod(w); /* A pod that becomes dirty meanwhile waits for a later round. */
+        if (clock_boot_ms() >= end_ms)
+            break;
+    }
+    while (!list_empty(&due)) {
+        struct list *node = due.prev;
+        list_remove(node);
+        list_push_front(&p->dirty, node);
     }
     if (!p->is_stopped && !list_empty(&p->dirty))
         loop_defer_start(&p->round);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * quarantine.c - keeps a pod on which the agent has crashed repeatedly away from the rest of the agent.
+ * quarantine.c - keeps a pod that has crashed the agent or blocked its loop away from the rest of the agent.
  *
  * The pod's object stays here, so its worker looks like an orphan, and no other code reads the spec. The worker has no
  * passes until the pod is deleted. This file reports the status, and deletes the object once the worker has gone.
@@ -24,6 +24,7 @@ struct quarantined_pod {
     struct k8s_object *object; /* as its source has it */
     struct arena *arena;       /* of the status */
     struct k8s_pod shown;      /* the object with the status of the quarantine */
+    enum word cause;
     struct loop_timer step;
     bool is_removed; /* from its source */
     bool has_stopped;
@@ -35,15 +36,14 @@ struct quarantined_pod {
     } request;
 };
 
+static struct crash_counts count_crashes(const struct pods *p, const char *uid)
+{
+    return crash_log_count(&p->settings->crashes, subject_of(uid));
+}
+
 enum quarantine pods_quarantine_level(const struct pods *p, const char *uid)
 {
-    const struct crash_log *log = &p->settings->crashes;
-    const uint64_t subject = log->len ? subject_of(uid) : 0;
-    size_t crashes = 0;
-
-    for (size_t i = 0; i < log->len; i++)
-        crashes += log->subjects[i] == subject;
-    return quarantine_of(crashes);
+    return quarantine_of(count_crashes(p, uid));
 }
 
 const struct k8s_pod *pods_quarantined_pod(const struct pods *p, const char *uid)
@@ -85,7 +85,7 @@ static void quarantine_update_status(struct quarantined_pod *q)
 
     arena_unref(q->arena);
     q->arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
-    const struct k8s_pod_status *status = quarantine_status(pod, q->has_stopped, &now, q->arena);
+    const struct k8s_pod_status *status = quarantine_status(pod, q->cause, q->has_stopped, &now, q->arena);
 
     q->shown = *pod;
     if (status)
@@ -159,15 +159,17 @@ static void quarantine_on_step(struct loop_timer *t)
 
 static struct quarantined_pod *quarantine_new(struct pods *p, const struct k8s_pod *pod)
 {
-    const struct word_text *text = word_text(WORD_QUARANTINED);
+    const enum word cause = quarantine_cause(count_crashes(p, pod->metadata.uid));
+    const struct word_text *text = word_text(cause);
     struct quarantined_pod *q = NEW(struct quarantined_pod);
 
     q->pods = p;
+    q->cause = cause;
     loop_timer_init(&q->step, p->ports->loop, "quarantined pod", quarantine_on_step);
     (void)map_put(&p->quarantined, pod->metadata.uid, q);
     pods_adopt(p, pod->metadata.uid, pod->metadata.namespace, pod->metadata.name);
-    log_error("pod", "quarantined, because the agent has crashed repeatedly while working on it", "pod=%s/%s",
-              pod->metadata.namespace, pod->metadata.name);
+    log_error("pod", "quarantined", "pod=%s/%s reason=" LOG_Q, pod->metadata.namespace, pod->metadata.name,
+              LOG_QUOTE(text->format));
     p->ports->cluster->ops->refused(p->ports->cluster, pod, text->reason, text->format);
     return q;
 }

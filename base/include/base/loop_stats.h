@@ -18,3 +18,5 @@ struct loop_stats {
 };
 
 struct loop_stats loop_stats(const struct loop *loop);
+/* Returns the number of callbacks that have ended. Any thread may call it. */
+uint64_t loop_callbacks(const struct loop *loop);

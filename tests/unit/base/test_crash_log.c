@@ -86,7 +86,7 @@ static void start_work(struct loop *loop, enum way way)
 }
 
 /* Runs a program that opens the log and crashes. Returns the signal that ended it, or else the number of crashes of
- * "pod" that it has read, negated. */
+ * "pod" that it has read, negated. A block counts as 21. */
 static int run_program(const char *path, enum way way, void (*how)(void))
 {
     const pid_t pid = fork();
@@ -105,7 +105,8 @@ static int run_program(const char *path, enum way way, void (*how)(void))
     if (crash_log_open(path, &log, NULL) < 0 || loop_new(&loop, NULL) < 0)
         _exit(100);
     for (size_t i = 0; i < log.len; i++)
-        count += log.subjects[i] == subject_of("pod") ? 1 : 10;
+        count += log.items[i].subject == subject_of("pod") ? 1 : 10;
+    count += 20 * (int)crash_log_count(&log, subject_of("pod")).blocks;
     if (!how)
         _exit(count);
     crash = how;
@@ -152,4 +153,36 @@ FACT(other_versions_and_torn_lines_do_not_count)
     assert_int_equal(fclose(file), 0);
     assert_int_equal(run_program(path, AT_ONCE, abort), SIGABRT);
     assert_int_equal(count_crashes(path), 1);
+}
+
+static void be_aborted_by_another_process(void)
+{
+    if (fork() == 0)
+        _exit(kill(getppid(), SIGABRT));
+    (void)pause();
+}
+
+FACT(a_signal_from_a_watchdog_is_not_the_fault_of_the_subject)
+{
+    const char *path = fact_path("crashes");
+
+    assert_int_equal(run_program(path, IN_TIMER, be_aborted_by_another_process), SIGABRT);
+    assert_int_equal(count_crashes(path), 0);
+}
+
+static void record_block(void)
+{
+    _exit(-crash_log_add_block(subject_current(), NULL));
+}
+
+FACT(a_subject_gets_at_most_two_blocks_beside_its_crashes)
+{
+    const char *path = fact_path("crashes");
+
+    assert_int_equal(run_program(path, AT_ONCE, record_block), 0);
+    assert_int_equal(run_program(path, AT_ONCE, abort), SIGABRT);
+    assert_int_equal(run_program(path, AT_ONCE, record_block), 0);
+    assert_int_equal(run_program(path, AT_ONCE, record_block), -EALREADY);
+    assert_int_equal(count_crashes(path), 1 + 2 * 21);
+    assert_int_equal(run_program(fact_path("absent/crashes"), AT_ONCE, record_block), -ENOENT);
 }

@@ -3,7 +3,8 @@
  * health.h - finds out whether the agent makes progress, and feeds systemd's watchdog while it does.
  *
  * The loop watches the worker pools, and its owner reports their stalls. A thread watches the loop. While the loop is
- * blocked, that thread fails the requests on the plain health port and sets the node's Ready condition itself.
+ * blocked, that thread fails the requests on the plain health port and sets the node's Ready condition itself. If
+ * the loop computes too long for one pod, the thread records that in the crash log and ends the process.
  */
 #pragma once
 

@@ -124,6 +124,7 @@ enum word {
     WORD_NODE_SHUTDOWN,
     WORD_SANDBOX_LOST, /* also its event */
     WORD_QUARANTINED,  /* also its event */
+    WORD_BLOCKS_LOOP,  /* also its event */
     /* refusals */
     WORD_REJECTED, /* message of the refusal: that of the status; the event has it bare */
     WORD_OUT_OF,   /* resource, requested, used, capacity; the reason gets the resource appended */
