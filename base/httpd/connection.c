@@ -88,6 +88,7 @@ void httpd_connection_cut(struct httpd_connection *c)
     loop_fd_stop(&c->plain);
     loop_timer_stop(&c->deadline);
     loop_defer_stop(&c->more);
+    httpd_strangers_remove(&l->httpd->strangers, c);
     (void)close(c->net_fd);
     if (c->plain_fd >= 0)
         (void)close(c->plain_fd);
@@ -288,22 +289,26 @@ static void open_connection(struct httpd_connection *c, bool long_head)
 static void advance_first_line(struct httpd_connection *c)
 {
     c->stage = HTTPD_FIRST_LINE;
-    while (c->in.len < sizeof(c->in.data)) {
+    for (int i = 0; i < RELAY_AT_ONCE; i++) {
         char *end = c->in.data + c->in.len;
         const ssize_t n = net_recv(c, end, sizeof(c->in.data) - c->in.len);
 
+        if (n == -EAGAIN)
+            break;
         if (n <= 0) {
-            if (n != -EAGAIN || loop_fd_start(&c->net, c->net_fd, LOOP_READ) < 0)
-                httpd_connection_cut(c);
+            httpd_connection_cut(c);
             return;
         }
         c->in.len += (size_t)n;
-        if (memchr(end, '\n', (size_t)n)) {
-            open_connection(c, false);
+        const bool is_complete = memchr(end, '\n', (size_t)n);
+
+        if (is_complete || c->in.len == sizeof(c->in.data)) {
+            open_connection(c, !is_complete);
             return;
         }
     }
-    open_connection(c, true);
+    if (loop_fd_start(&c->net, c->net_fd, LOOP_READ) < 0)
+        httpd_connection_cut(c);
 }
 
 static void advance_handshake(struct httpd_connection *c)
@@ -320,7 +325,7 @@ static void advance_handshake(struct httpd_connection *c)
     }
 }
 
-static void httpd_connection_advance(struct httpd_connection *c)
+void httpd_connection_advance(struct httpd_connection *c)
 {
     static void (*const stages[])(struct httpd_connection * c) = {
         [HTTPD_HANDSHAKE] = advance_handshake,
@@ -331,10 +336,21 @@ static void httpd_connection_advance(struct httpd_connection *c)
     stages[c->stage](c);
 }
 
+/* Each stage but the last watches the network again at the end of its step. */
+static void httpd_connection_advance_in_turn(struct httpd_connection *c)
+{
+    if (!c->session || c->standing == HTTPD_VOUCHED || c->stage == HTTPD_DRAIN) {
+        httpd_connection_advance(c);
+        return;
+    }
+    loop_fd_stop(&c->net);
+    httpd_strangers_add(&c->listener->httpd->strangers, c);
+}
+
 static void httpd_connection_on_net(struct loop_fd *f, int events)
 {
     (void)events;
-    httpd_connection_advance(container_of(f, struct httpd_connection, net));
+    httpd_connection_advance_in_turn(container_of(f, struct httpd_connection, net));
 }
 
 static void httpd_connection_on_plain(struct loop_fd *f, int events)
@@ -345,7 +361,7 @@ static void httpd_connection_on_plain(struct loop_fd *f, int events)
 
 static void httpd_connection_on_more(struct loop_defer *d)
 {
-    httpd_connection_advance(container_of(d, struct httpd_connection, more));
+    httpd_connection_advance_in_turn(container_of(d, struct httpd_connection, more));
 }
 
 static void httpd_connection_on_deadline(struct loop_timer *t)
@@ -378,6 +394,7 @@ void httpd_connection_start(struct httpd_listener *l, int fd, const char *peer)
     struct loop *loop = l->httpd->loop;
 
     c->listener = l;
+    list_init(&c->turn);
     c->net_fd = fd;
     c->plain_fd = -1;
     c->stall_s = LIMIT_HTTPD_IDLE_S;

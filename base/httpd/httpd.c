@@ -165,6 +165,7 @@ int httpd_new(struct loop *loop, const struct httpd_opts *opts, struct httpd **r
 
     *h = (struct httpd){ .loop = loop, .opts = *opts };
     list_init(&h->requests);
+    httpd_strangers_init(&h->strangers, loop);
     loop_defer_init(&h->soon, loop, "httpd", httpd_on_soon);
     if (!httpd_daemon_start(h, &h->ordinary, LIMIT_HTTPD_HEAD_BYTES))
         return err_set(err, -EIO, "the HTTP server cannot be started");
@@ -183,6 +184,7 @@ struct httpd *httpd_free(struct httpd *h)
     loop_defer_stop(&h->soon);
     for (size_t i = 0; i < HTTPD_LISTENERS_MAX; i++)
         h->listeners[i] = httpd_listener_free(h->listeners[i]);
+    httpd_strangers_stop(&h->strangers);
     list_each(r, &h->requests, struct httpd_request, node)
         httpd_request_leave(r);
     httpd_daemon_stop(&h->ordinary);

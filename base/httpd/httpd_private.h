@@ -14,6 +14,7 @@
 #include <microhttpd.h>
 #include <netinet/in.h>
 
+#include "base/fair_queue.h"
 #include "base/httpd.h"
 #include "base/list.h"
 #include "base/loop.h"
@@ -60,6 +61,7 @@ struct relay_buffer {
 struct httpd_connection {
     struct httpd_listener *listener;
     struct list node;
+    struct list turn; /* in the strangers' queue */
     enum httpd_stage stage;
     char peer[HTTPD_PEER_BYTES];
     enum httpd_standing standing;
@@ -81,6 +83,7 @@ struct httpd_connection {
 
 /* fd: taken. peer: as httpd_request_peer() returns it. */
 void httpd_connection_start(struct httpd_listener *l, int fd, const char *peer);
+void httpd_connection_advance(struct httpd_connection *c); /* It may free the connection. */
 void httpd_connection_cut(struct httpd_connection *c);
 /* Sends as much of the queued output as the network takes now, and then cuts the connection. */
 void httpd_connection_close(struct httpd_connection *c);
@@ -92,6 +95,20 @@ void httpd_connection_carry(struct httpd_connection *c, struct httpd_request *r)
 struct httpd_connection *httpd_connection_to_cut(struct httpd_listener *l, const char *peer);
 /* Whether a new one can be accepted, if need be by closing a stranger's. */
 bool httpd_connection_has_room(const struct httpd_listener *l);
+
+/* ---- strangers.c ---- */
+
+struct httpd_strangers {
+    struct fair_queue waiting;
+    struct loop_defer step;
+    struct loop_timer pause;
+    int64_t paid_boot_ns; /* when the past steps will be within their share of the time */
+};
+void httpd_strangers_init(struct httpd_strangers *s, struct loop *loop);
+void httpd_strangers_stop(struct httpd_strangers *s);
+/* Calls httpd_connection_advance() in the connection's turn, unless it is removed before. */
+void httpd_strangers_add(struct httpd_strangers *s, struct httpd_connection *c);
+void httpd_strangers_remove(struct httpd_strangers *s, struct httpd_connection *c);
 
 /* ---- httpd.c ---- */
 
@@ -106,6 +123,7 @@ struct httpd {
     struct loop *loop;
     struct httpd_opts opts;
     struct httpd_daemon ordinary, long_heads; /* The second is started when it is first needed. */
+    struct httpd_strangers strangers;
     struct loop_defer soon;
     bool running, stopped;
     struct httpd_listener *listeners[HTTPD_LISTENERS_MAX];
