@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_component(agent_offline_dns
-  SOURCES offline_dns.c records.c
+  SOURCES dns_service.c offline_dns.c records.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK k8s_client
   LINK_PRIVATE base_io rt_network)

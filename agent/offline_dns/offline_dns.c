@@ -45,6 +45,7 @@ struct offline_dns {
     struct file_stamp resolv_conf;
     struct worker_job job; /* It owns the following fields while it runs. */
     struct rt_dns_redirect redirect;
+    struct dns_omissions omissions;
     int zone_fd, rules_fd, sockets[RT_DNS_TRANSPORT_NR];
     struct err err;
 };
@@ -76,9 +77,7 @@ static int write_zone(struct offline_dns *dns, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_DNS_ZONE_BYTES);
 
-    dns_records_write(dns->objects, dns->argv[ARG_DOMAIN], &text);
-    if (buf_too_large(&text))
-        return err_set(err, -E2BIG, "the cluster has too many DNS records");
+    dns->omissions = dns_records_write(dns->objects, dns->argv[ARG_DOMAIN], &text);
     dns->zone_fd = memfd_create("zone", MFD_CLOEXEC);
     if (dns->zone_fd < 0)
         return err_errno(err, errno, "create the zone file");
@@ -180,6 +179,17 @@ static int start_responder(struct offline_dns *dns)
     return proc_start(&dns->responder, &spec, &(struct proc_opts){ .capture_error = true }, &dns->err);
 }
 
+static void log_omitted_records(const struct dns_omissions *omissions)
+{
+    if (!omissions->largest)
+        return;
+    const struct k8s_service_meta *meta = &omissions->largest->metadata;
+    AUTO(free) char *name = xasprintf("%s/%s", str_or(meta->namespace, ""), str_or(meta->name, ""));
+
+    log_warn(mod, "some DNS records do not fit into their namespace's share, and are left out",
+             "services=%zu largest=" LOG_Q, omissions->services, LOG_QUOTE(name));
+}
+
 static void on_dns_opened(struct worker_job *job)
 {
     struct offline_dns *dns = container_of(job, struct offline_dns, job);
@@ -189,6 +199,7 @@ static void on_dns_opened(struct worker_job *job)
         return;
     }
     dns->state = SERVING;
+    log_omitted_records(&dns->omissions);
     rt_dns_redirect_delete_flows(&dns->redirect, dns->loop);
     loop_timer_start(&dns->timer, CHECK_RESOLV_CONF_MS);
     log_info(mod, "answering DNS queries from the stored Services", "address=%s",

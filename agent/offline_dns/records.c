@@ -1,69 +1,143 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* records.c - the records of the specification "Kubernetes DNS-Based Service Discovery", version 1.1.0. */
+/*
+ * records.c - the records of the specification "Kubernetes DNS-Based Service Discovery", version 1.1.0.
+ *
+ * A Service's records come in parts, and the parts compete for their namespace's share of the zone. The Services' own
+ * names come first, and then the other parts from small to large.
+ */
 #include "records.h"
 
 #include <ctype.h>
 
+#include "base/fair_share.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "k8s/service_brief.h"
 
-static bool endpoint_is_ready(const struct k8s_endpoint_brief *e)
+enum {
+    RECORD_OVERHEAD_BYTES = 64, /* what the responder needs for a record besides its text */
+    RECORDS_PER_ADDRESS = 3,    /* for the estimates */
+    RECORDS_PER_PORT = 3,
+};
+
+enum zone_part_kind {
+    PART_NAME,      /* the Service's own addresses, or its alias */
+    PART_ENDPOINTS, /* the addresses of its endpoints */
+    PART_PORTS,     /* its SRV records */
+    PART_NR,
+};
+
+struct zone_service {
+    const struct k8s_service_brief *object;
+    char *name; /* with the domain */
+    bool is_headless, is_incomplete;
+    const struct k8s_slice_brief **slices;
+    size_t slices_len, slices_cap;
+    struct zone_part {
+        struct zone_service *service;
+        enum zone_part_kind kind;
+    } parts[PART_NR];
+};
+
+struct zone_writer {
+    const char *domain;
+    struct buf *out;
+    size_t available; /* for the current part */
+    bool is_full;     /* A record of the current part has not fitted. */
+    struct dns_omissions omissions;
+};
+
+/* ---- records ---- */
+
+static void write_record(struct zone_writer *w, const char *format, ...) __attribute__((format(printf, 2, 3)));
+static void write_record(struct zone_writer *w, const char *format, ...)
 {
-    return !e->conditions.ready.has || e->conditions.ready.value;
+    const size_t start = w->out->len;
+    va_list arguments;
+
+    if (w->is_full)
+        return;
+    va_start(arguments, format);
+    buf_vprintf(w->out, format, arguments);
+    va_end(arguments);
+    const size_t cost = w->out->len - start + RECORD_OVERHEAD_BYTES;
+
+    if (cost <= w->available) {
+        w->available -= cost;
+        return;
+    }
+    w->is_full = true;
+    w->out->len = start;
+    w->out->data[start] = '\0';
 }
 
-/* ---- the zone ---- */
-
-static char *service_domain_name(const char *name, const char *namespace, const char *domain)
+static void write_address(struct zone_writer *w, const char *name, const struct ip_address *a)
 {
-    return xasprintf("%s.%s.svc.%s", str_or(name, ""), str_or(namespace, ""), domain);
+    write_record(w, "%s %s %s\n", name, a->len == 4 ? "A" : "AAAA", IP_ADDRESS_TEXT(a));
 }
 
-static void write_address(const char *name, const struct ip_address *a, struct buf *out)
+static void write_host(struct zone_writer *w, const char *name, const struct ip_address *a)
 {
-    buf_printf(out, "%s %s %s\n", name, a->len == 4 ? "A" : "AAAA", IP_ADDRESS_TEXT(a));
+    const unsigned char *b = a->bytes;
+    char digits[2 * sizeof(a->bytes) + 1], reversed[4 * sizeof(a->bytes) + 1] = "";
+
+    write_address(w, name, a);
+    if (a->len == 4) {
+        write_record(w, "%d.%d.%d.%d.in-addr.arpa PTR %s\n", b[3], b[2], b[1], b[0], name);
+        return;
+    }
+    str_hex(b, sizeof(a->bytes), digits);
+    for (size_t i = 0; i < sizeof(digits) - 1; i++) {
+        reversed[2 * i] = digits[sizeof(digits) - 2 - i];
+        reversed[2 * i + 1] = '.';
+    }
+    write_record(w, "%sip6.arpa PTR %s\n", reversed, name);
 }
 
-static void write_host(const char *name, const struct ip_address *a, struct buf *out)
+static const char *protocol_label(const char *protocol)
 {
-    write_address(name, a, out);
-    for (size_t i = a->len; i-- > 0;)
-        if (a->len == 4)
-            buf_printf(out, "%d.", a->bytes[i]);
-        else
-            buf_printf(out, "%x.%x.", a->bytes[i] & 0xfU, (unsigned)a->bytes[i] >> 4);
-    buf_printf(out, "%s.arpa PTR %s\n", a->len == 4 ? "in-addr" : "ip6", name);
+    if (str_eq(protocol, "UDP"))
+        return "udp";
+    return str_eq(protocol, "SCTP") ? "sctp" : "tcp";
 }
 
-static void write_port(const char *service, const char *target, const struct k8s_service_port *port, struct buf *out)
+static void write_port(struct zone_writer *w, const char *service, const char *target,
+                       const struct k8s_service_port *port)
 {
-    const char *protocol = str_eq(port->protocol, "UDP") ? "udp" : str_eq(port->protocol, "SCTP") ? "sctp" : "tcp";
-
-    buf_printf(out, "%s SRV %s %d\n", service, target, port->port);
+    write_record(w, "%s SRV %s %d\n", service, target, port->port);
     if (!str_empty(port->name))
-        buf_printf(out, "_%s._%s.%s SRV %s %d\n", port->name, protocol, service, target, port->port);
+        write_record(w, "_%s._%s.%s SRV %s %d\n", port->name, protocol_label(port->protocol), service, target,
+                     port->port);
 }
 
-static void write_service(const char *name, const struct k8s_service_spec *spec, struct buf *out)
-{
-    bool has_address = false;
+/* ---- the parts of a Service ---- */
 
-    buf_printf(out, "%s EMPTY -\n", name + strcspn(name, ".") + 1);
-    if (str_eq(spec->type, "ExternalName") && !str_empty(spec->external_name) &&
-        !ip_address_parse(spec->external_name).len)
-        buf_printf(out, "%s CNAME %.*s\n", name,
-                   (int)strlen(spec->external_name) - str_has_suffix(spec->external_name, "."), spec->external_name);
+static void write_service_name(struct zone_writer *w, const struct zone_service *s)
+{
+    const struct k8s_service_spec *spec = &s->object->spec;
+    const char *namespace_ = str_or(s->object->metadata.namespace, "");
+    const char *alias = spec->external_name;
+
+    if (str_eq(spec->type, "ExternalName") && !str_empty(alias) && !ip_address_parse(alias).len)
+        write_record(w, "%s CNAME %.*s\n", s->name, (int)strlen(alias) - str_has_suffix(alias, "."), alias);
     for (size_t i = 0; i < spec->cluster_ips.len; i++) {
         const struct ip_address address = ip_address_parse(spec->cluster_ips.items[i]);
 
         if (address.len > 0)
-            write_host(name, &address, out);
-        has_address |= address.len > 0;
+            write_host(w, s->name, &address);
     }
-    for (size_t i = 0; has_address && i < spec->ports.len; i++)
-        write_port(name, name, &spec->ports.items[i], out);
+    write_record(w, "%s.svc.%s EMPTY -\n", namespace_, w->domain);
+    write_record(w, "%s.pod.%s EMPTY -\n", namespace_, w->domain);
+}
+
+static void write_service_ports(struct zone_writer *w, const struct zone_service *s)
+{
+    const struct k8s_service_spec *spec = &s->object->spec;
+
+    if (!spec->cluster_ips.len || !ip_address_parse(spec->cluster_ips.items[0]).len)
+        return;
+    for (size_t i = 0; i < spec->ports.len && !w->is_full; i++)
+        write_port(w, s->name, s->name, &spec->ports.items[i]);
 }
 
 /* An endpoint without a hostname is named after its address, as in 10-1-2-3. */
@@ -78,47 +152,130 @@ static char *endpoint_domain_name(const char *hostname, const struct ip_address 
     return xasprintf("%s.%s", str_or(hostname, dashed), service);
 }
 
-static void write_endpoint(const char *service, bool headless, const struct k8s_slice_brief *slice,
-                           const struct k8s_endpoint_brief *endpoint, struct buf *out)
+/* What to write for each address of a slice. */
+struct slice_records {
+    const struct zone_service *service;
+    enum zone_part_kind kind;
+    struct k8s_service_port *ports; /* those that have a number */
+    size_t ports_len;
+};
+
+static void write_endpoint_address(struct zone_writer *w, const struct slice_records *r, const char *hostname,
+                                   const struct ip_address *address)
 {
-    if (!endpoint_is_ready(endpoint))
-        return;
-    for (size_t i = 0; i < endpoint->addresses.len && !buf_too_large(out); i++) {
-        const struct ip_address address = ip_address_parse(endpoint->addresses.items[i]);
+    const char *service = r->service->name;
+    AUTO(free) char *name = endpoint_domain_name(hostname, address, service);
 
-        if (address.len == 0)
-            continue;
-        AUTO(free) char *name = endpoint_domain_name(endpoint->hostname, &address, service);
-        write_host(name, &address, out);
-        if (!headless)
-            continue;
-        write_address(service, &address, out);
-        for (size_t j = 0; j < slice->ports.len; j++) {
-            const struct k8s_endpoint_port *p = &slice->ports.items[j];
-            const struct k8s_service_port port = { .name = p->name, .protocol = p->protocol, .port = p->port.value };
+    if (r->kind == PART_ENDPOINTS) {
+        if (r->service->is_headless)
+            write_address(w, service, address);
+        write_host(w, name, address);
+    }
+    for (size_t i = 0; i < r->ports_len && !w->is_full; i++) {
+        write_port(w, service, name, &r->ports[i]);
+        write_record(w, "%s SRV %s %d\n", name, name, r->ports[i].port);
+    }
+}
 
-            if (!p->port.has)
-                continue;
-            write_port(service, name, &port, out);
-            buf_printf(out, "%s SRV %s %d\n", name, name, port.port);
+static void write_slice(struct zone_writer *w, const struct zone_part *part, const struct k8s_slice_brief *slice)
+{
+    const size_t ports_len = part->kind == PART_PORTS ? slice->ports.len : 0;
+    AUTO(free) struct k8s_service_port *ports = xcalloc(ports_len + 1, sizeof(*ports));
+    struct slice_records records = { .service = part->service, .kind = part->kind, .ports = ports };
+
+    for (size_t i = 0; i < ports_len; i++) {
+        const struct k8s_endpoint_port *p = &slice->ports.items[i];
+
+        if (p->port.has)
+            ports[records.ports_len++] =
+                (struct k8s_service_port){ .name = p->name, .protocol = p->protocol, .port = p->port.value };
+    }
+    for (size_t i = 0; i < slice->endpoints.len; i++) {
+        const struct k8s_endpoint_brief *e = &slice->endpoints.items[i];
+
+        for (size_t k = 0; dns_endpoint_is_ready(e) && k < e->addresses.len && !w->is_full; k++) {
+            const struct ip_address address = ip_address_parse(e->addresses.items[k]);
+
+            if (address.len > 0)
+                write_endpoint_address(w, &records, e->hostname, &address);
         }
     }
 }
 
-void dns_records_write(struct dns_objects objects, const char *domain, struct buf *out)
+static size_t write_part(void *user, const struct fair_share_item *item, size_t available)
 {
-    AUTO(map_done) struct map services = MAP_INIT;
+    struct zone_writer *w = user;
+    const struct zone_part *part = item->subject;
+    struct zone_service *s = part->service;
 
-    buf_printf(out, "svc.%s EMPTY -\npod.%s EMPTY -\ndns-version.%s TXT 1.1.0\n", domain, domain, domain);
-    for (size_t i = 0; i < objects.len && !buf_too_large(out); i++) {
+    w->available = available;
+    w->is_full = false;
+    if (part->kind == PART_NAME)
+        write_service_name(w, s);
+    else if (part->kind == PART_PORTS && !s->is_headless)
+        write_service_ports(w, s);
+    else
+        for (size_t i = 0; i < s->slices_len && !w->is_full; i++)
+            write_slice(w, part, s->slices[i]);
+    if (w->is_full && !s->is_incomplete) {
+        s->is_incomplete = true;
+        w->omissions.services++;
+        w->omissions.largest = s->object;
+    }
+    return available - w->available;
+}
+
+/* The estimate for the ports includes that for the endpoints, so SRV records come after their targets. */
+static size_t estimate_part_bytes(const struct zone_part *part)
+{
+    const struct zone_service *s = part->service;
+    const size_t record_bytes = 2 * strlen(s->name) + RECORD_OVERHEAD_BYTES;
+    size_t records = 1;
+
+    if (part->kind == PART_NAME)
+        return 1;
+    if (part->kind == PART_PORTS && !s->is_headless)
+        return (records + RECORDS_PER_PORT * s->object->spec.ports.len) * record_bytes;
+    for (size_t i = 0; i < s->slices_len; i++) {
+        const struct k8s_slice_brief *slice = s->slices[i];
+        const size_t ports_len = part->kind == PART_PORTS ? slice->ports.len : 0;
+
+        for (size_t k = 0; k < slice->endpoints.len; k++)
+            records += slice->endpoints.items[k].addresses.len * (RECORDS_PER_ADDRESS + RECORDS_PER_PORT * ports_len);
+    }
+    return records * record_bytes;
+}
+
+/* ---- the zone ---- */
+
+static char *service_domain_name(const char *name, const char *namespace, const char *domain)
+{
+    return xasprintf("%s.%s.svc.%s", str_or(name, ""), str_or(namespace, ""), domain);
+}
+
+static void zone_service_free(struct zone_service *s)
+{
+    if (!s)
+        return;
+    free(s->slices);
+    free(s->name);
+    free(s);
+}
+
+/* Fills a map from domain names to struct zone_service. */
+static void group_objects(struct dns_objects objects, const char *domain, struct map *ret)
+{
+    for (size_t i = 0; i < objects.len; i++) {
         const struct k8s_service_brief *service = K8S_OBJECT_AS(objects.items[i], k8s_service_brief);
 
         if (!service)
             continue;
-        AUTO(free) char *name = service_domain_name(service->metadata.name, service->metadata.namespace, domain);
-        (void)map_put(&services, name, objects.items[i]);
-        buf_printf(out, "%s.pod.%s EMPTY -\n", str_or(service->metadata.namespace, ""), domain);
-        write_service(name, &service->spec, out);
+        struct zone_service *s = NEW(struct zone_service);
+
+        s->object = service;
+        s->name = service_domain_name(service->metadata.name, service->metadata.namespace, domain);
+        s->is_headless = STRINGS_HAVE(service->spec.cluster_ips, "None");
+        zone_service_free(map_put(ret, s->name, s));
     }
     for (size_t i = 0; i < objects.len; i++) {
         const struct k8s_slice_brief *slice = K8S_OBJECT_AS(objects.items[i], k8s_slice_brief);
@@ -127,76 +284,39 @@ void dns_records_write(struct dns_objects objects, const char *domain, struct bu
             continue;
         AUTO(free)
         char *name = service_domain_name(slice->metadata.labels.service_name, slice->metadata.namespace, domain);
-        const struct k8s_service_brief *service = K8S_OBJECT_AS(map_get(&services, name), k8s_service_brief);
-        for (size_t j = 0; service && j < slice->endpoints.len; j++)
-            write_endpoint(name, STRINGS_HAVE(service->spec.cluster_ips, "None"), slice, &slice->endpoints.items[j],
-                           out);
+        struct zone_service *s = map_get(ret, name);
+
+        if (!s)
+            continue;
+        s->slices = xgrow(s->slices, &s->slices_cap, s->slices_len + 1, sizeof(const struct k8s_slice_brief *));
+        s->slices[s->slices_len++] = slice;
     }
 }
 
-/* ---- the DNS Service ---- */
-
-/* Returns the slice's port behind the Service's port 53, or 0. */
-static uint16_t dns_target_port(const struct k8s_service_brief *service, const struct k8s_slice_brief *slice,
-                                enum rt_dns_transport transport)
+struct dns_omissions dns_records_write(struct dns_objects objects, const char *domain, struct buf *out)
 {
-    for (size_t i = 0; i < service->spec.ports.len; i++) {
-        const struct k8s_service_port *port = &service->spec.ports.items[i];
+    struct zone_writer w = { .domain = domain, .out = out, .available = out->max_bytes };
+    struct map services = MAP_INIT;
+    struct zone_service *s;
+    size_t len = 0;
 
-        if (port->port != RT_DNS_PORT ||
-            !str_eq(str_or(port->protocol, "TCP"), transport == RT_DNS_UDP ? "UDP" : "TCP"))
-            continue;
-        for (size_t j = 0; j < slice->ports.len; j++)
-            if (str_eq(str_or(slice->ports.items[j].name, ""), str_or(port->name, "")))
-                return (uint16_t)slice->ports.items[j].port.value;
-    }
-    return 0;
-}
+    write_record(&w, "svc.%s EMPTY -\npod.%s EMPTY -\ndns-version.%s TXT 1.1.0\n", domain, domain, domain);
+    group_objects(objects, domain, &services);
+    AUTO(free) struct fair_share_item *items = xcalloc(PART_NR * map_len(&services) + 1, sizeof(*items));
 
-/* Prefers a ready endpoint, because the pod of another may be gone from the policies. Among those it prefers one
- * on another node, which has not been rebooted. */
-static struct ip_endpoint choose_dns_pod(struct dns_objects objects, const struct k8s_service_brief *service,
-                                         const char *node_name, size_t address_len, enum rt_dns_transport transport)
-{
-    struct ip_endpoint chosen = { .port = 0 };
-    int best_rank = 0;
-
-    for (size_t i = 0; i < objects.len; i++) {
-        const struct k8s_slice_brief *slice = K8S_OBJECT_AS(objects.items[i], k8s_slice_brief);
-
-        if (!slice || !str_eq(slice->metadata.namespace, service->metadata.namespace) ||
-            !str_eq(slice->metadata.labels.service_name, service->metadata.name))
-            continue;
-        const uint16_t port = dns_target_port(service, slice, transport);
-        for (size_t j = 0; port && j < slice->endpoints.len; j++) {
-            const struct k8s_endpoint_brief *e = &slice->endpoints.items[j];
-            const struct ip_address address = ip_address_parse(e->addresses.len > 0 ? e->addresses.items[0] : NULL);
-            const int rank = !endpoint_is_ready(e) ? 1 : str_eq(e->node_name, node_name) ? 2 : 3;
-
-            if (address.len != address_len || rank <= best_rank)
-                continue;
-            chosen = (struct ip_endpoint){ address, port };
-            best_rank = rank;
+    map_each(s, &services)
+        for (enum zone_part_kind kind = 0; kind < PART_NR; kind++) {
+            s->parts[kind] = (struct zone_part){ s, kind };
+            items[len++] = (struct fair_share_item){ .tenant = str_or(s->object->metadata.namespace, ""),
+                                                     .size = estimate_part_bytes(&s->parts[kind]),
+                                                     .subject = &s->parts[kind] };
         }
-    }
-    return chosen;
-}
+    const struct fair_share share = { .capacity = w.available,
+                                      .tenant_max = out->max_bytes / DNS_NAMESPACE_SHARE_DIVISOR,
+                                      .consume = write_part,
+                                      .user = &w };
 
-bool dns_service_find(struct dns_objects objects, const char *address, const char *node_name,
-                      struct rt_dns_service *ret)
-{
-    const struct ip_address parsed = ip_address_parse(address);
-    const char *canonical = parsed.len > 0 ? IP_ADDRESS_TEXT(&parsed) : NULL;
-
-    for (size_t i = 0; canonical && i < objects.len; i++) {
-        const struct k8s_service_brief *service = K8S_OBJECT_AS(objects.items[i], k8s_service_brief);
-
-        if (!service || !STRINGS_HAVE(service->spec.cluster_ips, canonical))
-            continue;
-        ret->address = parsed;
-        for (enum rt_dns_transport transport = 0; transport < RT_DNS_TRANSPORT_NR; transport++)
-            ret->endpoints[transport] = choose_dns_pod(objects, service, node_name, parsed.len, transport);
-        return true;
-    }
-    return false;
+    fair_share_divide(&share, items, len);
+    map_destroy(&services, zone_service_free);
+    return w.omissions;
 }

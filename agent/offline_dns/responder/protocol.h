@@ -17,7 +17,7 @@
 
 #include "base/limits.h"
 
-#define LIMIT_DNS_ZONE_BYTES (128 * MIB) /* about 250,000 endpoints of headless Services */
+#define LIMIT_DNS_ZONE_BYTES (128 * MIB) /* about 150,000 endpoints of headless Services with one port */
 
 /* The sockets are bound and non-blocking. The UDP socket reports packet information, and the TCP socket listens. */
 enum { DNS_ZONE_FD = 0, DNS_UDP_FD = 3, DNS_TCP_FD = 4 };
