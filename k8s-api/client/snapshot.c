@@ -25,6 +25,7 @@
 #include "base/str.h"
 #include "base/worker.h"
 #include "client_private.h"
+#include "snapshot_items.h"
 
 #define LIMIT_SNAPSHOT_BYTES_PER_S (4 * KIB)   /* the average write rate of one snapshot, to spare flash storage */
 #define LIMIT_SNAPSHOT_BURST_BYTES (512 * KIB) /* written without that limit after a quiet period */
@@ -33,6 +34,7 @@
 #define CHUNK_BYTES          (64 * KIB)
 #define PEM_BEGIN            "-----BEGIN CERTIFICATE-----"
 #define HEAD_START           "{\"version\":1,\"source\":\""
+#define TAIL                 "]}\n"
 
 enum { VERSION = 1, SETTLE_MS = 1000, RETRY_MS = 10000, FLUSH_MS = 5000, OBJECTS_PER_ROUND = 500 };
 
@@ -54,6 +56,7 @@ struct snapshot {
     char *path, *temporary, *marker; /* constant, so workers may read them */
     const char *dir;
     char *query;
+    enum k8s_kind_id kind;
     struct snapshot_owner owner;
     enum snapshot_state state;
     struct loop_timer timer;
@@ -70,32 +73,60 @@ struct snapshot_job {
     int (*run)(struct snapshot_job *job);
     void (*done)(struct snapshot_job *job);
     const struct json_type *type;
+    enum k8s_kind_id kind;
     char *source;
     struct k8s_object **objects;
     size_t len, cap, delivered, written_bytes;
+    struct snapshot_omissions omissions;
     bool found;
     struct err err;
 };
 
 /* ---- on a worker ---- */
 
+struct snapshot_file {
+    struct snapshot_job *job;
+    int fd;
+    struct buf pending;
+};
+
+static void snapshot_file_flush(struct snapshot_file *file)
+{
+    struct snapshot_job *job = file->job;
+
+    if (!job->err.code) {
+        job->written_bytes += file->pending.len;
+        (void)file_write_all(file->fd, file->pending.data, file->pending.len, &job->err);
+    }
+    buf_clear(&file->pending);
+}
+
+static void snapshot_file_append(void *user, const char *text, size_t len)
+{
+    struct snapshot_file *file = user;
+
+    buf_add(&file->pending, text, len);
+    if (file->pending.len >= CHUNK_BYTES)
+        snapshot_file_flush(file);
+}
+
 static int write_objects(struct snapshot_job *job, int fd)
 {
-    AUTO(buf_done) struct buf text = BUF_TEXT;
+    struct snapshot_file file = { .job = job, .fd = fd, .pending = BUF_TEXT };
 
-    buf_printf(&text, HEAD_START "%s\",\"items\":[", job->source);
-    for (size_t i = 0; i <= job->len; i++) {
-        buf_puts(&text, i == job->len ? "]}\n" : i > 0 ? ",\n" : "\n");
-        if (i < job->len)
-            (void)json_encode(job->type, k8s_object_get(job->objects[i]), &text); /* The buffer has no maximum. */
-        if (i < job->len && text.len < CHUNK_BYTES)
-            continue;
-        job->written_bytes += text.len;
-        if (file_write_all(fd, text.data, text.len, &job->err) < 0)
-            return job->err.code;
-        buf_clear(&text);
-    }
-    return 0;
+    buf_printf(&file.pending, HEAD_START "%s\",\"items\":[", job->source);
+    const struct snapshot_items items = { .kind = job->kind,
+                                          .objects = job->objects,
+                                          .len = job->len,
+                                          .max_bytes = LIMIT_K8S_LIST_BYTES - file.pending.len - strlen(TAIL),
+                                          .write = snapshot_file_append,
+                                          .user = &file };
+
+    job->omissions = snapshot_items_write(&items);
+    buf_puts(&file.pending, TAIL);
+    snapshot_file_flush(&file);
+    buf_done(&file.pending);
+    return job->err.code;
 }
 
 static int sync_snapshot_dir(struct snapshot_job *job)
@@ -213,6 +244,7 @@ static struct snapshot_job *job_new(struct snapshot *s, int (*run)(struct snapsh
     job->run = run;
     job->done = done;
     job->type = s->owner.type;
+    job->kind = s->kind;
     job->source = run == run_snapshot_discard ? NULL : format_source(s, &job->err);
     return job;
 }
@@ -338,10 +370,22 @@ static void save_in(struct snapshot *s, int64_t delay_ms)
     loop_timer_start(&s->timer, delay_ms + (int64_t)map_len(s->owner.objects));
 }
 
+static void log_omitted_objects(const struct snapshot *s, const struct snapshot_omissions *omissions)
+{
+    if (!omissions->largest || !log_is_news(clock_boot_ms(), "snapshot share %s", s->path))
+        return;
+    const struct k8s_object_id id = k8s_object_id(omissions->largest);
+    AUTO(free) char *name = xasprintf("%s/%s", str_or(id.namespace, ""), str_or(id.name, ""));
+
+    log_warn("state", "some objects do not fit into their namespace's share of a snapshot, and are left out",
+             "path=" LOG_Q " objects=%zu largest=" LOG_Q, LOG_QUOTE(s->path), omissions->objects, LOG_QUOTE(name));
+}
+
 static void on_snapshot_saved(struct snapshot_job *job)
 {
     struct snapshot *s = job->snapshot;
 
+    log_omitted_objects(s, &job->omissions);
     s->next_write_ms = snapshot_next_write_ms(s->next_write_ms, clock_boot_ms(), job->written_bytes);
     if (job->err.code && s->state == SNAPSHOT_SAVING)
         save_in(s, RETRY_MS);
@@ -456,6 +500,7 @@ struct snapshot *snapshot_open(struct k8s_client *client, const struct k8s_watch
     assert(s->state == SNAPSHOT_CLOSED);
     s->state = SNAPSHOT_WAITING;
     s->owner = *owner;
+    s->kind = opts->kind;
     s->query = xasprintf("%s\n%s\n%s\n%s", k8s_kinds[opts->kind].plural, str_or(opts->namespace, ""),
                          str_or(opts->field_selector, ""), str_or(opts->label_selector, ""));
     return s;

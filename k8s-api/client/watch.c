@@ -34,6 +34,7 @@
 #define URL_BYTES            (64 * KIB) /* continue tokens and selectors are long */
 #define ERROR_BYTES          (64 * KIB)
 #define PAGE_ITEMS           "500"
+#define SMALL_PAGE_ITEMS     "32" /* So many objects of the largest size fit into one list. */
 #define LIST_IDLE_MS         30000
 #define WATCH_SECONDS_MIN    300    /* the server ends a watch after that time, doubled at most */
 #define WATCH_IDLE_MS        130000 /* the server sends a bookmark every minute: two have not come */
@@ -71,6 +72,7 @@ struct watch {
     bool is_delayed;        /* It has waited only to spare the server, and has not caught up. */
     unsigned list_failures; /* with this list_version */
     unsigned outages;       /* how many had ended at the last request */
+    bool has_large_objects; /* A page has exceeded LIMIT_K8S_LIST_BYTES. */
     char *continue_page;    /* NULL: the first page */
     struct http_call call;
     struct credentials_wait wait;
@@ -365,9 +367,17 @@ static void on_head(struct http_call *c)
         w->on_resumed(w->owner);
 }
 
+/* One namespace's large objects could otherwise make every list fail. */
+static void note_oversized_page(struct watch *w, const struct err *err)
+{
+    if (err->code == -E2BIG && w->phase == WATCH_LISTING && !w->list_version)
+        w->has_large_objects = true;
+}
+
 static void stream_failed(struct watch *w, const struct err *err)
 {
     AUTO(free) struct err *reported = TAKE_PTR(w->stream_err);
+    note_oversized_page(w, err);
     if (!reported)
         w->stream_outcome = K8S_BAD_ANSWER;
     /* After a broken event we may have missed a change. */
@@ -432,6 +442,7 @@ static void watch_refused(struct watch *w, struct http_call *c)
 static void watch_transport_failed(struct watch *w, const struct http_call *c, const struct err *err)
 {
     const struct err failure = client_note_failure(w->client, &w->turn, c, err);
+    note_oversized_page(w, err);
     if (err->code == -E2BIG || (http_call_stage(c) == HTTP_CONNECTED && cached_list_keeps_failing(w)))
         forget_version(w);
     watch_trouble(w, err->code == -E2BIG ? K8S_BAD_ANSWER : K8S_UNREACHABLE, &failure, -1);
@@ -522,7 +533,7 @@ static void list_url(struct watch *w, struct buf *url)
     if (w->list_version && !w->continue_page)
         url_add_query(url, "resourceVersion", w->list_version);
     else
-        url_add_query(url, "limit", PAGE_ITEMS);
+        url_add_query(url, "limit", w->has_large_objects ? SMALL_PAGE_ITEMS : PAGE_ITEMS);
     if (w->continue_page) {
         url_add_query(url, "continue", w->continue_page);
         return;

@@ -156,10 +156,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.begin_stream()
                 self.chunk(b"{\"type\":\"ADDED\",\"object\":[}\n")
                 time.sleep(1000)
-        elif namespace == "many" and not watch:
-            self.list_items(namespace, [f"m{i}" for i in range(1200)], 5)
-        elif namespace == "many":
+        elif namespace == "huge" and query.get("limit") == "500":
+            self.begin_stream()
+            while True:  # The client gives up, and closes the connection.
+                self.chunk(b" " * (1 << 20))
+        elif namespace == "huge" and not watch:
+            self.list_items(namespace, ["a"], 5)
+        elif namespace in ("huge", "many") and watch:
             self.hang()
+        elif namespace == "many":
+            self.list_items(namespace, [f"m{i}" for i in range(1200)], 5)
         elif namespace == "bookmark":
             if not watch:
                 self.list_items(namespace, ["a"], 5)

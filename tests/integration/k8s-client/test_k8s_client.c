@@ -269,6 +269,17 @@ FACT(pages_that_expire_are_asked_for_from_the_start)
     k8s_watch_stop(&f.watch);
 }
 
+FACT(a_page_that_is_too_large_is_requested_in_smaller_ones)
+{
+    static struct follower f;
+    const int64_t start_ms = clock_boot_ms();
+    follow(&f, "huge", 0);
+    while (!f.lists && clock_boot_ms() - start_ms < 60000)
+        (void)loop_once(loop, 20);
+    assert_string_equal(f.told, "+a ");
+    k8s_watch_stop(&f.watch);
+}
+
 FACT(a_long_list_is_reported_over_several_rounds_of_the_loop)
 {
     static struct follower f;
