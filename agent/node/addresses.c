@@ -2,6 +2,7 @@
 #include "node/addresses.h"
 
 #include "base/ip.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
 
@@ -28,6 +29,7 @@ char **node_host_ips(const struct k8s_node_status *status)
 
 char **node_serving_names(const struct k8s_node_status *status)
 {
+    AUTO(map_done) struct map seen = MAP_INIT;
     char **names = strv_new();
 
     for (size_t i = 0; i < status->addresses.len; i++) {
@@ -36,10 +38,12 @@ char **node_serving_names(const struct k8s_node_status *status)
         const bool is_name = str_eq(a->type, "Hostname") || str_eq(a->type, "InternalDNS") ||
                              str_eq(a->type, "ExternalDNS");
         const bool is_ip = str_eq(a->type, "InternalIP") || str_eq(a->type, "ExternalIP");
+        const bool is_valid = is_ip ? ip_parse(a->address, bytes) > 0 : is_name && !str_empty(a->address);
 
-        if ((is_ip ? ip_parse(a->address, bytes) > 0 : is_name && !str_empty(a->address)) &&
-            !strv_has(names, a->address))
-            strv_push(&names, a->address);
+        if (!is_valid || map_get(&seen, a->address))
+            continue;
+        (void)map_put(&seen, a->address, &seen);
+        strv_push(&names, a->address);
     }
     strv_sort(names);
     return names;

@@ -81,7 +81,7 @@ void saved_refs_encode(const struct fetched_set *set, const char *namespace_, bo
     for (size_t i = 0; i < set->len; i++)
         if (secrets || (set->items[i].kind != REFERENCE_SECRET && set->items[i].kind != REFERENCE_TOKEN))
             write_saved_object(&w, &set->items[i]);
-    for (size_t i = 0; i < set->services_len; i++)
+    for (size_t i = 0; i < set->services_len && !buf_too_large(out); i++)
         if (is_service_visible(set->services[i], namespace_))
             write_saved_object(&w, &(struct fetched){ .kind = REFERENCE_SERVICES, .object = set->services[i] });
     json_write_end(&w);

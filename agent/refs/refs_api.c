@@ -441,7 +441,8 @@ static void on_keep(struct loop_timer *t)
 
     if (held_collect(h, &h->all, &set, NULL) < 0 || set.remembered)
         return;
-    saved_refs_encode(&set, meta->namespace, h->refs->keep_secrets, &text);
+    const struct opt_bool links = K8S_OBJECT_AS(h->pod, k8s_pod)->spec.enable_service_links;
+    saved_refs_encode(&set, !links.has || links.value ? meta->namespace : NULL, h->refs->keep_secrets, &text);
     uint64_t hash = str_hash(buf_str(&text), text.len);
     if (TAKE(h->kept_hash, hash) == hash)
         return;

@@ -32,7 +32,8 @@ void tokens_free(struct list *tokens);
 
 /* ---- kept.c ---- */
 
-/* Serializes the objects of a pod in this namespace. Secrets and tokens are included only if secrets is true. */
+/* Serializes the objects of a pod, with the Services of this namespace unless it is NULL. Secrets and tokens are
+ * included only if secrets is true. */
 void saved_refs_encode(const struct fetched_set *set, const char *namespace_, bool secrets, struct buf *out);
 /* The caller releases ret with fetched_done(). Its strings are allocated in the arena. */
 int saved_refs_decode(const char *text, struct arena *arena, struct fetched_set *ret, struct err *err);
