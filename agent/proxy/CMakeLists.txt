@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_component(agent_proxy
-  SOURCES health.c plan.c proxy.c
+  SOURCES endpoints.c health.c plan.c proxy.c queue.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK agent_offline_dns k8s_client
   LINK_PRIVATE base_httpd base_io rt_network)

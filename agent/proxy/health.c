@@ -13,6 +13,7 @@
 #define STATUS_CHECK "status"
 
 enum { NODE_HEALTH_PORT = 10256, STATUS_PORT = 10249, FIXED_CHECKS = 2, CONNECTIONS_MAX = 64, LISTEN_RETRY_MS = 5000 };
+enum { LISTENS_PER_CALLBACK = 32 };
 
 struct health_check {
     const struct proxy_health *health;
@@ -20,7 +21,7 @@ struct health_check {
     uint16_t port; /* It is 0 if the balancer checks the node's port. */
     size_t endpoints;
     struct httpd *server;
-    bool warned;
+    int64_t retry_boot_ms; /* It is 0 until the port has failed to open. */
 };
 
 static const char *boolean(bool value)
@@ -79,33 +80,61 @@ static void serve_service_check(void *user, struct httpd_request *r)
     respond(r, c->endpoints && c->health->in_sync, json);
 }
 
+static int health_check_listen(struct health_check *c, struct err *err)
+{
+    struct httpd_opts opts = { .serve = serve_service_check, .user = c };
+    struct httpd_listen at = { .address = "::", .port = c->port, .connections_max = CONNECTIONS_MAX };
+
+    if (str_eq(c->service, NODE_CHECK))
+        opts.serve = serve_node_check;
+    if (str_eq(c->service, STATUS_CHECK)) {
+        opts.serve = serve_proxy_status;
+        at.address = "127.0.0.1";
+    }
+    if (httpd_new(c->health->loop, &opts, &c->server, err) == 0 && httpd_listen(c->server, &at, err) == 0)
+        return 0;
+    c->server = httpd_free(c->server);
+    return err->code;
+}
+
+/* Returns false if the port should be tried again. */
+static bool health_check_open(struct health_check *c)
+{
+    struct err err = ERR_INIT;
+
+    if (health_check_listen(c, &err) == 0)
+        return true;
+    if (str_eq(c->service, STATUS_CHECK) || map_len(&c->health->checks) == FIXED_CHECKS)
+        return true; /* No load balancer needs the port. */
+    if (!c->retry_boot_ms)
+        log_warn("proxy", "cannot serve the health checks of load balancers, retrying",
+                 "service=" LOG_Q " error=" LOG_Q, LOG_QUOTE(c->service), LOG_QUOTE(err.msg));
+    c->retry_boot_ms = clock_boot_ms() + LISTEN_RETRY_MS;
+    return false;
+}
+
 /* Ports are opened after all updates of one pass, because a port can move from one Service to another. */
 static void health_on_listen(struct loop_timer *t)
 {
     struct proxy_health *h = container_of(t, struct proxy_health, listen);
+    const int64_t now_ms = clock_boot_ms();
     struct health_check *c;
+    size_t attempts = 0;
 
     map_each(c, &h->checks) {
-        const bool is_status = str_eq(c->service, STATUS_CHECK);
-        const struct httpd_opts opts = { .serve = is_status                        ? serve_proxy_status
-                                                  : str_eq(c->service, NODE_CHECK) ? serve_node_check
-                                                                                   : serve_service_check,
-                                         .user = c };
-        const struct httpd_listen at = {
-            .address = is_status ? "127.0.0.1" : "::", .port = c->port, .connections_max = CONNECTIONS_MAX
-        };
-        struct err err = ERR_INIT;
-
-        if (!c->port || c->server ||
-            (httpd_new(h->loop, &opts, &c->server, &err) == 0 && httpd_listen(c->server, &at, &err) == 0))
+        if (!c->port || c->server)
             continue;
-        c->server = httpd_free(c->server);
-        if (is_status || map_len(&h->checks) == FIXED_CHECKS) /* No load balancer needs the port. */
+        if (now_ms < c->retry_boot_ms) {
+            loop_timer_start(t, LISTEN_RETRY_MS);
             continue;
-        if (!TAKE(c->warned, true))
-            log_warn("proxy", "cannot serve the health checks of load balancers, retrying",
-                     "service=" LOG_Q " error=" LOG_Q, LOG_QUOTE(c->service), LOG_QUOTE(err.msg));
-        loop_timer_start(t, LISTEN_RETRY_MS);
+        }
+        if (attempts == LISTENS_PER_CALLBACK) {
+            loop_timer_start(t, 0);
+            return;
+        }
+        attempts++;
+        if (!health_check_open(c))
+            loop_timer_start(t, LISTEN_RETRY_MS);
     }
 }
 

@@ -6,7 +6,6 @@
 #include "proxy/proxy.h"
 
 #include "base/clock.h"
-#include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/pass.h"
@@ -16,23 +15,15 @@
 #include "k8s/node.h"
 #include "k8s/service_cidr.h"
 #include "k8s/watch.h"
-#include "plan.h"
+#include "queue.h"
 
 #define NO_PERMISSION "nodes lack permission to watch Services"
 
 static const char mod[] = "proxy";
 
-enum { SYNCS_PER_SECOND = 10, SYNCS_BURST = 10, SERVICES_PER_PASS = 500, DNS_PORT = 53, DNS_BYPASS_TRIAL_MS = 20000 };
-enum { DNS_GRACE_S = 30 };
+enum { SYNCS_PER_SECOND = 10, SYNCS_BURST = 10, DNS_PORT = 53, DNS_BYPASS_TRIAL_MS = 20000 };
+enum { DNS_GRACE_S = 30, LONG_PASS_MS = 20 };
 enum watched { SERVICES, SLICES, WATCHED_NR };
-
-/* It exists while the Service or one of its slices does. The objects are borrowed from the watches. */
-struct proxy_service {
-    struct list node; /* in proxy.dirty */
-    char *key;        /* "namespace/name" */
-    const struct k8s_service_brief *service;
-    struct proxy_slices slices;
-};
 
 struct proxy {
     struct k8s_client *client;
@@ -47,11 +38,11 @@ struct proxy {
         bool forbidden; /* The last failure of the watch was a 403. */
     } kinds[WATCHED_NR];
     struct k8s_watch ranges;
-    struct map services;
-    struct list dirty;
+    struct proxy_queue queue;
     struct pass pass;
     struct rate_limit rate;
-    bool has_backlog; /* The last pass has left Services for the next one, so that the loop is not blocked. */
+    bool has_backlog;          /* The last pass has left Services for the next one, so that the loop is not blocked. */
+    int64_t pause_end_boot_ms; /* A long pass is followed by an equally long pause, for the other work of the loop. */
     struct rt_services *rules;
     bool table_was_empty; /* Any snapshot is then better than what the kernel has. */
     struct proxy_health health;
@@ -63,35 +54,6 @@ struct proxy {
     struct loop_timer dns_timer;
     int dns_grace_s;
 };
-
-static void proxy_service_free(struct proxy_service *s)
-{
-    free(s->slices.items);
-    free(s->key);
-    free(s);
-}
-
-static void proxy_mark_dirty(struct proxy *p, struct proxy_service *s)
-{
-    if (!list_linked(&s->node))
-        list_push_back(&p->dirty, &s->node);
-    pass_schedule(&p->pass);
-}
-
-/* Returns the entry of a Service that is about to change. */
-static struct proxy_service *proxy_touch(struct proxy *p, const char *namespace_, const char *name)
-{
-    AUTO(free) char *key = xasprintf("%s/%s", str_or(namespace_, ""), str_or(name, ""));
-    struct proxy_service *s = map_get(&p->services, key);
-
-    if (!s) {
-        s = NEW(struct proxy_service);
-        s->key = TAKE_PTR(key);
-        (void)map_put(&p->services, s->key, s);
-    }
-    proxy_mark_dirty(p, s);
-    return s;
-}
 
 /* ---- rules ---- */
 
@@ -126,41 +88,59 @@ static void alternate_dns_bypass(struct proxy *p)
     rt_services_set(p->rules, "name servers", frontends, p->bypasses_dns ? ARRAY_LEN(frontends) : 0);
 }
 
-static void sync_service(struct proxy *p, struct proxy_service *s)
+/* Each namespace gets one line for each kind of omission, however many Services it has. */
+static void log_omitted_rules(const char *service, const struct proxy_plan *plan)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
-    const struct proxy_plan plan = proxy_plan(s->service, &s->slices, &p->node, arena);
+    static const struct {
+        enum proxy_omission omission;
+        const char *effect;
+    } effects[] = {
+        { OMITTED_PORTS, "its last ports are not served" },
+        { OMITTED_BALANCERS, "its load balancer addresses are not served, because of its source ranges" },
+        { OMITTED_ENDPOINTS, "some of its endpoints are not used" },
+        { OMITTED_AFFINITY, "its session affinity uses a hash of the client's address" },
+    };
+    const char *message = plan->is_starved ? "a Service does not fit into its namespace's share of the rules"
+                                           : "a Service is too large";
 
-    if (plan.too_large && log_is_news(clock_boot_ms(), "large service %s", s->key))
-        log_warn(mod, "a Service has too many addresses, ports and endpoints, so its last ports are not served",
-                 "service=" LOG_Q, LOG_QUOTE(s->key));
-    rt_services_set(p->rules, s->key, plan.frontends, plan.len);
-    proxy_health_update(&p->health, s->key, &plan);
-    list_remove(&s->node);
-    if (!s->service && !s->slices.len)
-        proxy_service_free(map_remove(&p->services, s->key));
+    for (size_t i = 0; i < ARRAY_LEN(effects); i++) {
+        if (!(plan->omitted & effects[i].omission))
+            continue;
+        if (log_is_news(clock_boot_ms(), "large service %.*s %zu %d", (int)strcspn(service, "/"), service, i,
+                        plan->is_starved))
+            log_warn(mod, message, "service=" LOG_Q " effect=" LOG_Q, LOG_QUOTE(service), LOG_QUOTE(effects[i].effect));
+    }
+}
+
+static void proxy_on_plan(void *user, const char *service, const struct proxy_plan *plan)
+{
+    struct proxy *p = user;
+
+    log_omitted_rules(service, plan);
+    rt_services_set(p->rules, service, plan->frontends, plan->len);
+    proxy_health_update(&p->health, service, plan);
 }
 
 static void proxy_on_pass(struct pass *pass)
 {
     struct proxy *p = container_of(pass, struct proxy, pass);
-    struct proxy_service *s;
 
     if (!p->kinds[SERVICES].complete || !p->kinds[SLICES].complete)
+        return;
+    if (pass_is_before(pass, p->pause_end_boot_ms))
         return;
     if (!p->has_backlog && !rate_limit_try(&p->rate, clock_boot_ms())) {
         pass_schedule_at(pass, clock_boot_ms() + 1000 / SYNCS_PER_SECOND);
         return;
     }
     bypass_api_server(p);
-    size_t count = 0;
+    const int64_t start_ms = clock_boot_ms();
 
-    list_each(s, &p->dirty, struct proxy_service, node) {
-        if (count++ == SERVICES_PER_PASS)
-            break;
-        sync_service(p, s);
-    }
-    p->has_backlog = !list_empty(&p->dirty);
+    p->has_backlog = proxy_queue_run(&p->queue, &p->node, proxy_on_plan, p);
+    const int64_t duration_ms = clock_boot_ms() - start_ms;
+
+    if (duration_ms >= LONG_PASS_MS)
+        p->pause_end_boot_ms = clock_boot_ms() + duration_ms;
     if (p->has_backlog)
         pass_schedule(pass);
     else
@@ -188,7 +168,6 @@ void proxy_set_node(struct proxy *p, const struct k8s_node *node)
 {
     const char *zone = str_or(json_map_get(&node->metadata.labels, "topology.kubernetes.io/zone"), "");
     struct ip_address ips[2] = { { .len = 0 } };
-    struct proxy_service *s;
 
     if (!p)
         return;
@@ -206,8 +185,8 @@ void proxy_set_node(struct proxy *p, const struct k8s_node *node)
     free(TAKE(p->zone, xstrdup(zone)));
     p->node.zone = p->zone;
     memcpy(p->node.ips, ips, sizeof(ips));
-    map_each(s, &p->services)
-        proxy_mark_dirty(p, s);
+    proxy_queue_change_all(&p->queue);
+    pass_schedule(&p->pass);
 }
 
 /* ---- watches ---- */
@@ -216,33 +195,21 @@ static void proxy_on_service(struct k8s_watch *w, struct k8s_object *before, str
                              struct k8s_object *last)
 {
     struct proxy *p = container_of(w, struct watched_kind, watch)->proxy;
-    const struct k8s_object_id id = k8s_object_id(after ? after : before);
 
     (void)last;
-    proxy_touch(p, id.namespace, id.name)->service = K8S_OBJECT_AS(after, k8s_service_brief);
+    proxy_queue_change_service(&p->queue, K8S_OBJECT_AS(before, k8s_service_brief),
+                               K8S_OBJECT_AS(after, k8s_service_brief));
+    pass_schedule(&p->pass);
 }
 
 static void proxy_on_slice(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
                            struct k8s_object *last)
 {
     struct proxy *p = container_of(w, struct watched_kind, watch)->proxy;
-    const struct k8s_slice_brief *old = K8S_OBJECT_AS(before, k8s_slice_brief),
-                                 *new = K8S_OBJECT_AS(after, k8s_slice_brief);
 
     (void)last;
-    if (old) {
-        struct proxy_slices *all = &proxy_touch(p, old->metadata.namespace, old->metadata.labels.service_name)->slices;
-
-        for (size_t i = 0; i < all->len; i++)
-            if (all->items[i] == old)
-                all->items[i] = all->items[--all->len];
-    }
-    if (new) {
-        struct proxy_slices *all = &proxy_touch(p, new->metadata.namespace, new->metadata.labels.service_name)->slices;
-
-        all->items = xgrow(all->items, &all->cap, all->len + 1, sizeof(const struct k8s_slice_brief *));
-        all->items[all->len++] = new;
-    }
+    proxy_queue_change_slice(&p->queue, K8S_OBJECT_AS(before, k8s_slice_brief), K8S_OBJECT_AS(after, k8s_slice_brief));
+    pass_schedule(&p->pass);
 }
 
 static void update_service_ranges(struct k8s_watch *w)
@@ -408,7 +375,7 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     p->dns_config = opts->dns;
     p->dns_config.node_name = p->node_name;
     loop_timer_init(&p->dns_timer, loop, "offline dns", proxy_on_dns_timer);
-    list_init(&p->dirty);
+    proxy_queue_init(&p->queue);
     pass_init(&p->pass, loop, "proxy", proxy_on_pass);
     rate_limit_init(&p->rate, SYNCS_PER_SECOND, SYNCS_BURST, clock_boot_ms());
     proxy_health_init(&p->health, loop);

@@ -32,8 +32,11 @@ struct service_key service_key_of(const struct rt_frontend *f)
 
 const char *service_key_format(const struct service_key *key, char ret[SERVICE_KEY_TEXT_BYTES])
 {
-    (void)snprintf(ret, SERVICE_KEY_TEXT_BYTES, "%c%c%s %u", '0' + (int)key->match, '0' + (int)key->protocol,
-                   IP_ADDRESS_TEXT(&key->at.address), key->at.port);
+    unsigned char bytes[3 + sizeof(key->at.address.bytes)] = { (uint8_t)(key->match << 4 | key->protocol),
+                                                               (uint8_t)(key->at.port >> 8), (uint8_t)key->at.port };
+
+    memcpy(bytes + 3, key->at.address.bytes, key->at.address.len);
+    str_hex(bytes, 3U + key->at.address.len, ret);
     return ret;
 }
 

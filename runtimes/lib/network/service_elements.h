@@ -5,7 +5,7 @@
 #include "network/services.h"
 #include "nft_transaction.h"
 
-enum { SERVICE_NAME_BYTES = 32, SERVICE_KEY_TEXT_BYTES = INET6_ADDRSTRLEN + 24 };
+enum { SERVICE_NAME_BYTES = 32, SERVICE_KEY_TEXT_BYTES = 40 };
 
 enum service_match { MATCH_PORT, MATCH_NODE_PORT, MATCH_ADDRESS, MATCH_FROM_NODE, SERVICE_MATCH_NR };
 struct service_key { /* It identifies a frontend. The keys of all its elements begin with it. */
@@ -15,7 +15,7 @@ struct service_key { /* It identifies a frontend. The keys of all its elements b
 };
 const char *service_protocol_name(enum rt_protocol protocol);
 struct service_key service_key_of(const struct rt_frontend *f);
-const char *service_key_format(const struct service_key *key, char ret[SERVICE_KEY_TEXT_BYTES]);
+const char *service_key_format(const struct service_key *key, char ret[SERVICE_KEY_TEXT_BYTES]); /* for a map */
 
 enum service_role { ROLE_DISPATCH, ROLE_ENDPOINTS, ROLE_UNSERVED, ROLE_BYPASS, SERVICE_ROLE_NR };
 struct service_element {    /* Unused bytes are zero. */

@@ -29,8 +29,6 @@
 #define MASQUERADE "masquerade fully-random" /* Concurrent connections could otherwise get the same port. */
 
 enum { FIRST_LOCAL_SLOT = 1000000000, COMMON_ENDPOINTS_MAX = 16, HASH_BYTES = 11 };
-/* Beyond this, a hash of the client's address chooses its endpoint, so a change of the endpoints moves clients. */
-#define LIMIT_AFFINITY_ENDPOINTS 1000
 
 struct name {
     char text[SERVICE_NAME_BYTES];
@@ -189,7 +187,7 @@ static char *choose_endpoint(const struct service_rules *r, const struct rt_fron
 
     if (!to.len) /* Another node has endpoints, and a load balancer may send the client's retransmission there. */
         return xstrdup("drop");
-    const struct name chain = has_affinity(f) && to.len <= LIMIT_AFFINITY_ENDPOINTS
+    const struct name chain = has_affinity(f) && !f->affinity_by_hash && to.len <= LIMIT_AFFINITY_ENDPOINTS
                                   ? choose_by_client(r, f, to)
                                   : choose_at_random(r, f, to, local ? FIRST_LOCAL_SLOT : 0, ret);
     return xasprintf("goto %s", chain.text);

@@ -6,6 +6,9 @@
 
 /* A change ends after the frontend with which it reaches one of these. */
 enum { BATCH_ELEMENTS = 2048, BATCH_FRONTENDS = 1024, BATCH_COMMAND_BYTES = 256 * 1024 };
+/* It also ends after this much work, since a frontend has to be compared even if it has not changed. An element counts
+ * as one, and a line of rules as several. */
+enum { BATCH_WORK = 32768, WORK_PER_RULE = 8 };
 
 struct table_object {
     struct list node; /* in service_table.unused */
@@ -21,10 +24,18 @@ struct table_objects {
     size_t len, cap;
 };
 
+struct dirty_queue {
+    struct list node; /* in service_table.turns */
+    struct list frontends;
+    size_t len;
+    char *tenant;
+};
+
 struct table_frontend {
     struct service_key key;
-    struct list node;   /* in service_table.dirty */
-    struct list claims; /* Several Services can have the same external address and port. */
+    struct list node;          /* in queue */
+    struct dirty_queue *queue; /* NULL unless it is dirty */
+    struct list claims;        /* Several Services can have the same external address and port. */
     struct service_elements installed;
     struct table_objects objects; /* without the common ones */
     uint64_t flows_hash;
@@ -35,11 +46,12 @@ struct claim {
     struct list node;
     struct table_frontend *frontend;
     const char *owner;
-    struct rt_frontend wanted; /* It owns its arrays. */
+    struct rt_frontend wanted;
 };
 
 struct owner {
     char *name;
+    char *arrays; /* the endpoints and sources of all claims */
     size_t len;
     struct claim claims[];
 };
@@ -119,6 +131,80 @@ static void remove_unused_objects(struct service_table *t, struct nft_transactio
         }
 }
 
+/* ---- dirty frontends ---- */
+
+#define NO_TENANT ""
+
+static void dirty_queue_free(struct dirty_queue *q)
+{
+    free(q->tenant);
+    free(q);
+}
+
+/* An empty queue is freed at its next turn. */
+static struct dirty_queue *table_get_queue(struct service_table *t, const char *owner)
+{
+    AUTO(free) char *tenant = xstrndup(owner, strcspn(owner, "/"));
+    struct dirty_queue *q = map_get(&t->queues, tenant);
+
+    if (q)
+        return q;
+    q = NEW(struct dirty_queue);
+    q->tenant = TAKE_PTR(tenant);
+    list_init(&q->frontends);
+    list_push_back(&t->turns, &q->node);
+    (void)map_put(&t->queues, q->tenant, q);
+    return q;
+}
+
+static void mark_clean(struct table_frontend *f)
+{
+    if (!f->queue)
+        return;
+    list_remove(&f->node);
+    f->queue->len--;
+    f->queue = NULL;
+}
+
+/* Any tenant can claim any address, so a frontend waits in the shorter of two queues. */
+static void mark_dirty(struct dirty_queue *q, struct table_frontend *f)
+{
+    if (f->queue && f->queue->len <= q->len)
+        return;
+    mark_clean(f);
+    list_push_back(&q->frontends, &f->node);
+    q->len++;
+    f->queue = q;
+}
+
+static void mark_all_dirty(struct service_table *t)
+{
+    struct dirty_queue *q = table_get_queue(t, NO_TENANT);
+    struct table_frontend *f;
+
+    map_each(f, &t->frontends)
+        if (!f->queue)
+            mark_dirty(q, f);
+}
+
+/* Returns NULL if none is dirty. */
+static struct table_frontend *take_dirty(struct service_table *t)
+{
+    while (!list_empty(&t->turns)) {
+        struct dirty_queue *q = list_first(&t->turns, struct dirty_queue, node);
+        struct table_frontend *f = list_first(&q->frontends, struct table_frontend, node);
+
+        list_remove(&q->node);
+        if (f) {
+            list_push_back(&t->turns, &q->node);
+            mark_clean(f);
+            return f;
+        }
+        dirty_queue_free(map_remove(&t->queues, q->tenant));
+    }
+    return NULL;
+}
+
 /* ---- frontends ---- */
 
 static struct table_frontend *table_get_frontend(struct service_table *t, const struct service_key *key)
@@ -148,19 +234,14 @@ static void table_frontend_free(struct table_frontend *f)
     free(f);
 }
 
-static void mark_dirty(struct service_table *t, struct table_frontend *f)
-{
-    if (!list_linked(&f->node))
-        list_push_back(&t->dirty, &f->node);
-}
-
 void service_table_adopt_element(struct service_table *t, const struct service_key *key,
                                  const struct service_element *e)
 {
     struct table_frontend *f = table_get_frontend(t, key);
 
     service_elements_add(&f->installed, e);
-    mark_dirty(t, f);
+    if (!f->queue)
+        mark_dirty(table_get_queue(t, NO_TENANT), f);
 }
 
 /* The order does not depend on history, so all nodes agree on the winner. */
@@ -173,13 +254,15 @@ static bool claim_precedes(const struct claim *a, const struct claim *b)
     return strcmp(a->owner, b->owner) < 0;
 }
 
-static const struct rt_frontend *winning_claim(struct table_frontend *f)
+static const struct rt_frontend *winning_claim(struct table_frontend *f, size_t *work)
 {
     struct claim *c, *best = NULL;
 
-    list_each(c, &f->claims, struct claim, node)
+    list_each(c, &f->claims, struct claim, node) {
+        ++*work;
         if (!best || claim_precedes(c, best))
             best = c;
+    }
     return best ? &best->wanted : NULL;
 }
 
@@ -201,19 +284,21 @@ static void allow_flows(struct table_frontend *f, const struct rt_frontend *want
         ret->len = first;
 }
 
-static void sync_frontend(struct service_table *t, struct table_frontend *f, struct service_change *ret)
+static void sync_frontend(struct service_table *t, struct table_frontend *f, size_t *work, struct service_change *ret)
 {
-    const struct rt_frontend *wanted = winning_claim(f);
+    const struct rt_frontend *wanted = winning_claim(f, work);
     struct service_elements elements = { .len = 0 };
     struct table_objects objects = { .len = 0 };
     struct object_user user = { t, &objects, &ret->commands };
     char text[SERVICE_KEY_TEXT_BYTES];
 
-    list_remove(&f->node);
     if (!wanted && !t->complete && !f->was_claimed)
         return;
     if (wanted)
         service_rules_frontend(&(struct service_rules){ t->config, use_object, &user }, wanted, &elements);
+    *work += f->installed.len + elements.len + WORK_PER_RULE * objects.len;
+    if (wanted)
+        *work += wanted->serving.len + WORK_PER_RULE * wanted->sources_len;
     service_elements_diff(&f->key, &f->installed, &elements, &ret->transaction);
     if (f->key.protocol == RT_UDP && f->key.match != MATCH_FROM_NODE)
         allow_flows(f, wanted, &ret->flows);
@@ -225,16 +310,18 @@ static void sync_frontend(struct service_table *t, struct table_frontend *f, str
 
 bool service_table_next(struct service_table *t, struct service_change *ret)
 {
-    struct table_frontend *f;
-    size_t count = 0;
+    size_t count = 0, work = 0;
 
     if (TAKE(t->ranges_dirty, false))
         buf_puts(&ret->commands, buf_str(&t->ranges));
-    list_each(f, &t->dirty, struct table_frontend, node) {
-        sync_frontend(t, f, ret);
-        if (++count == BATCH_FRONTENDS || ret->transaction.len >= BATCH_ELEMENTS ||
-            ret->commands.len >= BATCH_COMMAND_BYTES)
+    while (count < BATCH_FRONTENDS && work < BATCH_WORK && ret->transaction.len < BATCH_ELEMENTS &&
+           ret->commands.len < BATCH_COMMAND_BYTES) {
+        struct table_frontend *f = take_dirty(t);
+
+        if (!f)
             break;
+        sync_frontend(t, f, &work, ret);
+        count++;
     }
     if (!count && t->complete)
         remove_unused_objects(t, &ret->transaction);
@@ -243,53 +330,96 @@ bool service_table_next(struct service_table *t, struct service_change *ret)
 
 /* ---- owners ---- */
 
-static void *copy_array(const void *items, size_t len, size_t size)
+/* The frontends of a port follow each other and have the same arrays, so each kind remembers its last one. */
+struct array_copier {
+    char *memory; /* NULL: it only counts the bytes. */
+    size_t bytes;
+    struct last_array {
+        const void *original, *copy;
+        size_t bytes;
+    } cluster, local, serving, sources;
+};
+
+static const void *copy_array(struct array_copier *c, struct last_array *last, const void *items, size_t bytes)
 {
-    return len ? memcpy(xmalloc(len * size), items, len * size) : NULL;
+    const size_t alignment = _Alignof(struct cidr);
+
+    if (!bytes)
+        return NULL;
+    if (items == last->original && bytes == last->bytes)
+        return last->copy;
+    *last = (struct last_array){ .original = items, .bytes = bytes };
+    if (c->memory)
+        last->copy = memcpy(c->memory + c->bytes, items, bytes);
+    c->bytes += (bytes + alignment - 1) / alignment * alignment;
+    return last->copy;
+}
+
+static struct rt_frontend copy_frontend(struct array_copier *c, struct rt_frontend f)
+{
+    f.cluster.items = copy_array(c, &c->cluster, f.cluster.items, f.cluster.len * sizeof(*f.cluster.items));
+    f.local.items = copy_array(c, &c->local, f.local.items, f.local.len * sizeof(*f.local.items));
+    f.serving.items = copy_array(c, &c->serving, f.serving.items, f.serving.len * sizeof(*f.serving.items));
+    f.sources = copy_array(c, &c->sources, f.sources, f.sources_len * sizeof(*f.sources));
+    return f;
+}
+
+static struct owner *owner_new(struct service_table *t, const char *name, const struct rt_frontend *frontends,
+                               size_t len)
+{
+    struct owner *o = xcalloc(1, sizeof(*o) + len * sizeof(*o->claims));
+    struct array_copier copier = { .memory = NULL };
+
+    for (size_t i = 0; i < len; i++)
+        (void)copy_frontend(&copier, frontends[i]);
+    o->name = xstrdup(name);
+    o->arrays = copier.bytes ? xmalloc(copier.bytes) : NULL;
+    o->len = len;
+    copier = (struct array_copier){ .memory = o->arrays };
+    for (size_t i = 0; i < len; i++) {
+        const struct service_key key = service_key_of(&frontends[i]);
+        struct claim *c = &o->claims[i];
+
+        c->frontend = table_get_frontend(t, &key);
+        c->owner = o->name;
+        c->wanted = copy_frontend(&copier, frontends[i]);
+        c->frontend->was_claimed = true;
+        list_push_back(&c->frontend->claims, &c->node);
+    }
+    return o;
 }
 
 static void owner_free(struct owner *o)
 {
-    for (size_t i = 0; i < o->len; i++) {
-        const struct rt_frontend *f = &o->claims[i].wanted;
-        const void *const arrays[] = { f->cluster.items, f->local.items, f->serving.items, f->sources };
-
+    for (size_t i = 0; i < o->len; i++)
         list_remove(&o->claims[i].node);
-        for (size_t k = 0; k < ARRAY_LEN(arrays); k++)
-            free((void *)(uintptr_t)arrays[k]);
-    }
+    free(o->arrays);
     free(o->name);
     free(o);
+}
+
+static void owner_mark_dirty(struct service_table *t, const struct owner *o)
+{
+    struct dirty_queue *q = table_get_queue(t, o->name);
+
+    for (size_t i = 0; i < o->len; i++)
+        mark_dirty(q, o->claims[i].frontend);
 }
 
 void service_table_set(struct service_table *t, const char *owner, const struct rt_frontend *frontends, size_t len)
 {
     struct owner *old = map_remove(&t->owners, owner);
-    struct owner *o = len ? xcalloc(1, sizeof(*o) + len * sizeof(*o->claims)) : NULL;
 
     if (len) {
-        o->name = xstrdup(owner);
-        (void)map_put(&t->owners, owner, o);
-    }
-    for (size_t i = 0; i < len; i++) {
-        const struct rt_frontend *f = &frontends[i];
-        const struct service_key key = service_key_of(f);
-        struct claim *c = &o->claims[o->len++];
+        struct owner *o = owner_new(t, owner, frontends, len);
 
-        *c = (struct claim){ .frontend = table_get_frontend(t, &key), .owner = o->name, .wanted = *f };
-        c->wanted.cluster.items = copy_array(f->cluster.items, f->cluster.len, sizeof(*f->cluster.items));
-        c->wanted.local.items = copy_array(f->local.items, f->local.len, sizeof(*f->local.items));
-        c->wanted.serving.items = copy_array(f->serving.items, f->serving.len, sizeof(*f->serving.items));
-        c->wanted.sources = copy_array(f->sources, f->sources_len, sizeof(*f->sources));
-        c->frontend->was_claimed = true;
-        list_push_back(&c->frontend->claims, &c->node);
-        mark_dirty(t, c->frontend);
+        (void)map_put(&t->owners, owner, o);
+        owner_mark_dirty(t, o);
     }
-    if (!old)
-        return;
-    for (size_t i = 0; i < old->len; i++)
-        mark_dirty(t, old->claims[i].frontend);
-    owner_free(old);
+    if (old) {
+        owner_mark_dirty(t, old);
+        owner_free(old);
+    }
 }
 
 /* ---- the table ---- */
@@ -303,12 +433,10 @@ void service_table_set_ranges(struct service_table *t, const struct cidr *ranges
 
 void service_table_complete(struct service_table *t)
 {
-    struct table_frontend *f;
-
-    if (TAKE(t->complete, true))
+    if (t->complete)
         return;
-    map_each(f, &t->frontends)
-        mark_dirty(t, f);
+    t->complete = true;
+    mark_all_dirty(t);
 }
 
 void service_table_reset(struct service_table *t, struct buf *ret_commands)
@@ -316,10 +444,9 @@ void service_table_reset(struct service_table *t, struct buf *ret_commands)
     struct object_user user = { .table = t, .commands = ret_commands }; /* The base has only common objects. */
     struct table_frontend *f;
 
-    map_each(f, &t->frontends) {
+    map_each(f, &t->frontends)
         table_frontend_forget(f);
-        mark_dirty(t, f);
-    }
+    mark_all_dirty(t);
     map_destroy(&t->objects, free);
     list_init(&t->unused);
     buf_printf(ret_commands, "add table inet %s\n", t->config->table);
@@ -330,7 +457,7 @@ void service_table_reset(struct service_table *t, struct buf *ret_commands)
 void service_table_init(struct service_table *t, const struct rt_services_config *config)
 {
     *t = (struct service_table){ .config = config, .ranges = BUF_TEXT };
-    list_init(&t->dirty);
+    list_init(&t->turns);
     list_init(&t->unused);
 }
 
@@ -339,5 +466,6 @@ void service_table_done(struct service_table *t)
     buf_done(&t->ranges);
     map_destroy(&t->owners, owner_free);
     map_destroy(&t->frontends, table_frontend_free);
+    map_destroy(&t->queues, dirty_queue_free);
     map_destroy(&t->objects, free);
 }

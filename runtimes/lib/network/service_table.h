@@ -12,7 +12,8 @@ struct service_table {
     bool complete;
     /* private */
     struct map owners, frontends, objects;
-    struct list dirty;  /* frontends */
+    struct map queues;  /* tenant → its dirty frontends */
+    struct list turns;  /* these queues, in the order in which they are served */
     struct list unused; /* objects */
     struct buf ranges;  /* the nft commands for them */
     bool ranges_dirty;

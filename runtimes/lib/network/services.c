@@ -5,7 +5,8 @@
  *   read the table ─▶ define the hooks (nft) ─▶ define new chains (nft) ─▶ commit elements ─▶ delete stale UDP flows
  *
  * The last three steps repeat for each change. The first two run at the start, after any failure, when another program
- * has changed the table, and once an hour.
+ * has changed the table, and once an hour if the table cannot be watched. No change is applied while the table is read,
+ * and the kernel's time for listing a set grows with the square of its size.
  */
 #include "network/services.h"
 
@@ -22,6 +23,18 @@
 #include "service_table.h"
 
 enum { RETRY_FIRST_MS = 100, RETRY_MAX_MS = 10000, SILENT_FAILURES = 2, RESYNC_MS = 3600 * 1000 };
+enum { ADOPTIONS_PER_PASS = 16384 };
+
+struct listed_element {
+    struct service_key key;
+    struct service_element element;
+};
+
+struct listing { /* the kernel's elements while they are being adopted */
+    struct listed_element *elements;
+    size_t len, adopted;
+    bool has_service;
+};
 
 struct rt_services {
     struct loop *loop;
@@ -31,7 +44,7 @@ struct rt_services {
     struct pass pass;
     struct backoff retry;
     int64_t retry_boot_ms;
-    int64_t resync_boot_ms; /* The table is read again at this time. */
+    int64_t resync_boot_ms; /* The table is read again at this time. INT64_MAX: never. */
     bool busy;
     int socket;
     struct nft_runner runner;
@@ -39,11 +52,7 @@ struct rt_services {
     struct nft_watch watch;
     struct service_change change;
     struct services_job *job;
-};
-
-struct listed_element {
-    struct service_key key;
-    struct service_element element;
+    struct listing listing;
 };
 
 struct services_job { /* It either reads the table or commits a transaction. */
@@ -223,11 +232,32 @@ static void services_on_hooks(struct nft_batch *b, const struct err *err)
     services_end_step(s, err);
 }
 
+/* A large table takes several passes, so that the loop is not blocked. */
+static void services_adopt_elements(struct rt_services *s)
+{
+    struct listing *l = &s->listing;
+
+    for (size_t i = 0; i < ADOPTIONS_PER_PASS && l->adopted < l->len; i++) {
+        const struct listed_element *e = &l->elements[l->adopted++];
+
+        service_table_adopt_element(&s->table, &e->key, &e->element);
+        l->has_service |= e->element.role != ROLE_BYPASS;
+    }
+    if (l->adopted < l->len) {
+        pass_schedule(&s->pass);
+        return;
+    }
+    if (!l->has_service && s->config.on_empty)
+        s->config.on_empty(s->config.user);
+    free(l->elements);
+    *l = (struct listing){ .len = 0 };
+    nft_run(&s->runner, &s->batch, buf_take(&s->change.commands), services_on_hooks);
+}
+
 static void services_on_read(void *user, const struct err *err)
 {
     struct services_job *job = user;
     struct rt_services *s = job->services;
-    bool is_empty = true;
 
     if (!s || err) {
         services_on_committed(job, err);
@@ -237,14 +267,9 @@ static void services_on_read(void *user, const struct err *err)
     for (enum nft_object_kind kind = NFT_KIND_SET; kind <= NFT_KIND_CHAIN; kind++)
         names_each(name, &job->names[kind])
             service_table_adopt_object(&s->table, kind, name);
-    for (size_t i = 0; i < job->len; i++) {
-        service_table_adopt_element(&s->table, &job->elements[i].key, &job->elements[i].element);
-        is_empty &= job->elements[i].element.role == ROLE_BYPASS;
-    }
-    if (is_empty && s->config.on_empty)
-        s->config.on_empty(s->config.user);
+    s->listing = (struct listing){ .elements = TAKE_PTR(job->elements), .len = job->len };
     services_end_job(job);
-    nft_run(&s->runner, &s->batch, buf_take(&s->change.commands), services_on_hooks);
+    services_adopt_elements(s);
 }
 
 /* ---- the object ---- */
@@ -253,14 +278,19 @@ static void services_on_pass(struct pass *pass)
 {
     struct rt_services *s = container_of(pass, struct rt_services, pass);
 
+    if (s->listing.len) {
+        services_adopt_elements(s);
+        return;
+    }
     if (s->busy || pass_is_before(pass, s->retry_boot_ms))
         return;
-    if (!pass_is_before(pass, s->resync_boot_ms)) {
+    if (s->resync_boot_ms != INT64_MAX && !pass_is_before(pass, s->resync_boot_ms)) {
         const struct nft_watch_opts watch = { .tables = { s->config.table }, .on_changed = services_on_table_changed };
 
-        (void)nft_watch_start(&s->watch, s->loop, &watch, NULL); /* Without it, the next resync finds a change. */
+        const bool is_watched = nft_watch_start(&s->watch, s->loop, &watch, NULL) == 0;
+
         s->busy = true;
-        s->resync_boot_ms = clock_boot_ms() + RESYNC_MS;
+        s->resync_boot_ms = is_watched ? INT64_MAX : clock_boot_ms() + RESYNC_MS;
         services_start_job(s, read_on_worker, services_on_read);
     } else if (service_table_next(&s->table, &s->change)) {
         s->busy = true;
@@ -323,6 +353,7 @@ struct rt_services *rt_services_free(struct rt_services *s, bool keep)
     nft_watch_stop(&s->watch);
     nft_runner_done(&s->runner);
     free(s->batch.text);
+    free(s->listing.elements);
     if (s->socket >= 0)
         (void)close(s->socket);
     if (!keep)

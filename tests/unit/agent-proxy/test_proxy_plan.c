@@ -26,7 +26,7 @@ static struct proxy_plan plan_of(const char *service_yaml, const char *slice_yam
     AUTO(k8s_object_unref) struct k8s_object *slice = object(&k8s_slice_brief_type, slice_yaml);
     const struct k8s_slice_brief *twice[] = { k8s_object_get(slice), k8s_object_get(slice) };
 
-    return proxy_plan(k8s_object_get(service), &(struct proxy_slices){ twice, 2, 2 }, &node, arena);
+    return proxy_plan(k8s_object_get(service), &(struct proxy_slices){ twice, 2, 2 }, &node, &proxy_service_max, arena);
 }
 
 /* Only the last byte of each address is shown. */
@@ -146,7 +146,26 @@ FACT(a_service_has_a_limited_size)
     AUTO(free) char *slice = xasprintf(SLICE("%s"), buf_str(&endpoints));
     const struct proxy_plan plan = plan_of(service, slice, arena);
 
-    assert_true(plan.too_large);
+    assert_int_equal(plan.omitted, OMITTED_PORTS);
     assert_in_range(plan.len, 1, 1000);
     assert_int_equal(plan.frontends[0].cluster.len, 1100);
+}
+
+FACT(one_address_can_serve_a_port_at_several_target_ports)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(k8s_object_unref) struct k8s_object *service = object(&k8s_service_brief_type, SERVICE(""));
+    AUTO(k8s_object_unref) struct k8s_object *high = object(&k8s_slice_brief_type, SLICE(POD(2, "") POD(3, "")));
+    AUTO(k8s_object_unref)
+    struct k8s_object *low = object(&k8s_slice_brief_type,
+                                    "addressType: IPv4\nports: [{name: http, port: 80}]\nendpoints: [" POD(2, "") "]");
+    const struct k8s_slice_brief *slices[] = { k8s_object_get(high), k8s_object_get(low), k8s_object_get(high) };
+    const struct proxy_plan plan =
+        proxy_plan(k8s_object_get(service), &(struct proxy_slices){ slices, 3, 3 }, &node, &proxy_service_max, arena);
+    const struct ip_endpoint expected[] = { { { 4, { 10, 1, 0, 2 } }, 80 },
+                                            { { 4, { 10, 1, 0, 2 } }, 8080 },
+                                            { { 4, { 10, 1, 0, 3 } }, 8080 } };
+
+    assert_int_equal(plan.frontends[0].cluster.len, ARRAY_LEN(expected));
+    assert_memory_equal(plan.frontends[0].cluster.items, expected, sizeof(expected));
 }

@@ -87,3 +87,54 @@ FACT(nothing_of_an_earlier_process_is_removed_before_all_services_are_known)
     assert_int_equal(drain(&t).messages, 3); /* The element is deleted, and the chain is flushed and deleted. */
     service_table_done(&t);
 }
+
+enum { LARGE_FRONTENDS = 200, LARGE_ENDPOINTS = 1000 };
+
+/* The last frontend has the address of frontend(0). */
+static void set_large_service(struct service_table *t)
+{
+    static struct ip_endpoint endpoints[LARGE_ENDPOINTS];
+    struct rt_frontend frontends[LARGE_FRONTENDS];
+
+    for (unsigned i = 0; i < LARGE_ENDPOINTS; i++)
+        endpoints[i] = (struct ip_endpoint){ pods[0].address, (uint16_t)(i + 1) };
+    for (unsigned i = 0; i < LARGE_FRONTENDS; i++) {
+        frontends[i] = frontend(LARGE_FRONTENDS - 1 - i, endpoints, LARGE_ENDPOINTS);
+        frontends[i].kind = RT_FRONTEND_EXTERNAL_IP;
+    }
+    service_table_set(t, "large/service", frontends, LARGE_FRONTENDS);
+}
+
+FACT(a_tenant_does_not_wait_for_the_changes_of_another)
+{
+    static const struct ip_endpoint marked = { { 4, { 10, 77, 77, 77 } }, 80 };
+    const struct rt_frontend small = frontend(0, &marked, 1);
+    struct service_change c = { .commands = BUF_TEXT, .transaction = NFT_TRANSACTION_INIT(1, "t") };
+    struct service_table t;
+
+    service_table_init(&t, &config);
+    set_large_service(&t);
+    service_table_set(&t, "small/service", &small, 1);
+    assert_true(service_table_next(&t, &c));
+    assert_non_null(memmem(c.transaction.messages.data, c.transaction.messages.len, marked.address.bytes, 4));
+    buf_done(&c.commands);
+    nft_transaction_done(&c.transaction);
+    service_table_done(&t);
+}
+
+FACT(comparing_unchanged_frontends_takes_several_steps)
+{
+    struct service_change c = { .commands = BUF_TEXT, .transaction = NFT_TRANSACTION_INIT(1, "t") };
+    struct service_table t;
+    size_t steps = 0;
+
+    service_table_init(&t, &config);
+    set_large_service(&t);
+    (void)drain(&t);
+    set_large_service(&t);
+    while (service_table_next(&t, &c))
+        steps++;
+    assert_int_equal(c.transaction.len + c.commands.len, 0);
+    assert_true(steps >= 10);
+    service_table_done(&t);
+}

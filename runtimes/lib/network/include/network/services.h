@@ -34,6 +34,9 @@ struct rt_endpoints { /* They have the family of their frontend. */
     size_t len;
 };
 
+/* Beyond this, a hash of the client's address chooses its endpoint, so a change of the endpoints moves clients. */
+#define LIMIT_AFFINITY_ENDPOINTS 1000
+
 /* One address and port of a Service. Connections are refused if it has neither cluster nor local endpoints. */
 struct rt_frontend {
     enum rt_frontend_kind kind;
@@ -44,8 +47,9 @@ struct rt_frontend {
     struct rt_endpoints serving; /* UDP flows to these continue too, though they may get no new ones. */
     const struct cidr *sources;  /* If there are any, other clients are dropped. */
     size_t sources_len;
-    int affinity_s;       /* A client keeps its endpoint until it has been idle for so long. 0 turns that off. */
-    uint64_t affinity_id; /* The frontends of one Service port have the same, and so share their clients. */
+    int affinity_s;        /* A client keeps its endpoint until it has been idle for so long. 0 turns that off. */
+    bool affinity_by_hash; /* The hash applies also below LIMIT_AFFINITY_ENDPOINTS, which saves a set for each. */
+    uint64_t affinity_id;  /* The frontends of one Service port have the same, and so share their clients. */
 };
 
 #define RT_SERVICES_TABLE "-services"
@@ -68,7 +72,8 @@ void rt_services_enable_forwarding(struct rt_network *n);
 void rt_services_tune_conntrack(void);
 
 struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_config *config);
-/* Replaces the frontends of one owner, such as a Service. Everything is copied. Each frontend changes atomically. */
+/* Replaces the frontends of one owner, such as a Service. Everything is copied. Each frontend changes atomically.
+ * The part of owner before a slash names its tenant. The changes of different tenants take turns. */
 void rt_services_set(struct rt_services *s, const char *owner, const struct rt_frontend *frontends, size_t len);
 /* Replaces the ranges of cluster IPs. Packets to their unknown addresses are dropped. They would otherwise leave the
  * node, and their connection would stay untranslated even after its Service has arrived. Until the first call, the
