@@ -26,6 +26,7 @@ static void daemon_on_policy_condition(void *user)
 int daemon_open_policy(struct daemon *d, struct err *err)
 {
     const struct policy_agent_opts opts = { .client = d->policy_client,
+                                            .events = d->events,
                                             .network = runtime_stack_network(d->stack),
                                             .node_name = d->facts.name,
                                             .state_dir = d->config->state_dir,

@@ -3,6 +3,9 @@
  * compile.c - translates the policies of one namespace into rules. Pure.
  *
  * A peer or a port that this version does not understand matches nothing, so it never allows too much.
+ *
+ * Filling the new groups can take several updates. Each walks the same snapshot from its start, and finds the groups of
+ * the earlier ones in the namespace's draft. Only the last writes rules.
  */
 #include "base/arena.h"
 #include "base/str.h"
@@ -11,77 +14,55 @@
 struct policy_compiler {
     struct policy_plan *plan;
     struct policy_namespace *ns;
-    struct k8s_object *policy; /* the current one */
-    struct arena *arena;       /* The limits of a namespace bound its size. */
+    struct arena *arena; /* The limits of a namespace bound its size. */
     struct rt_policy_rule *rules;
     size_t len, cap;
+    size_t members; /* of the draft */
+    enum policy_compile_result result;
 };
 
-struct policy_rule_list {
-    const struct k8s_network_policy_rule *items;
-    size_t len;
-};
-struct policy_peer_list {
-    const struct k8s_network_policy_peer *items;
-    size_t len;
-};
-struct policy_size {
-    size_t entries, cidrs;
-};
-
-bool policy_has_direction(const struct k8s_network_policy *policy, enum rt_policy_direction direction)
+static void draft_add(struct policy_compiler *c, struct policy_group *group)
 {
-    if (!policy->spec.policy_types.len)
-        return direction == RT_INGRESS || policy->spec.egress.len;
-    return STRINGS_HAVE(policy->spec.policy_types, direction == RT_INGRESS ? "Ingress" : "Egress");
+    const size_t allowance = c->plan->allowance.of[POLICY_MEMBERS];
+    struct policy_namespace *ns = c->ns;
+
+    c->members += group->members;
+    ns->members = c->members < allowance ? c->members : allowance;
+    if (ns->members > policy_class_limits[ns->class_].of[POLICY_MEMBERS])
+        c->result = POLICY_OUTGROWN;
+    else if (c->members > allowance)
+        ns->truncated = POLICY_MEMBERS;
+    else
+        (void)map_put(&ns->draft, group->key, policy_group_ref(group));
 }
 
-static struct policy_rule_list rules_of_policy(const struct k8s_network_policy *policy,
-                                               enum rt_policy_direction direction)
+/* Returns NULL if the selection gets no set. It then matches nothing. */
+static struct rt_policy_set *compile_selection(struct policy_compiler *c, struct policy_selection selection)
 {
-    if (!policy_has_direction(policy, direction))
-        return (struct policy_rule_list){ .len = 0 };
-    return direction == RT_INGRESS ? (struct policy_rule_list){ policy->spec.ingress.items, policy->spec.ingress.len }
-                                   : (struct policy_rule_list){ policy->spec.egress.items, policy->spec.egress.len };
-}
+    struct policy_namespace *ns = c->ns;
 
-static struct policy_peer_list peers_of_rule(const struct k8s_network_policy_rule *rule,
-                                             enum rt_policy_direction direction)
-{
-    return direction == RT_INGRESS ? (struct policy_peer_list){ rule->from.items, rule->from.len }
-                                   : (struct policy_peer_list){ rule->to.items, rule->to.len };
-}
+    if (c->result != POLICY_COMPILED)
+        return NULL;
+    selection.class_ = ns->class_;
+    AUTO(free) char *key = policy_selection_key(&selection);
+    struct policy_group *group = map_get(&ns->draft, key);
 
-static unsigned peers_needed_by(const struct k8s_network_policy_peer *peer)
-{
-    const struct k8s_label_selector *namespaces = peer->namespace_selector;
-
-    if (namespaces && (namespaces->match_labels.len || namespaces->match_expressions.len))
-        return PEERS_PODS | PEERS_NAMESPACES;
-    return namespaces || peer->pod_selector ? PEERS_PODS : 0;
-}
-
-unsigned policy_needed_peers(const struct k8s_network_policy *policy, enum rt_policy_direction direction)
-{
-    const struct policy_rule_list rules = rules_of_policy(policy, direction);
-    unsigned needed = 0;
-
-    for (size_t i = 0; i < rules.len; i++) {
-        const struct k8s_network_policy_rule *rule = &rules.items[i];
-        const struct policy_peer_list peers = peers_of_rule(rule, direction);
-
-        for (size_t k = 0; k < peers.len; k++)
-            needed |= peers_needed_by(&peers.items[k]);
-        for (size_t k = 0; direction == RT_EGRESS && k < rule->ports.len; k++)
-            if (rule->ports.items[k].port.has && !rule->ports.items[k].port.is_int)
-                needed |= PEERS_PODS;
+    if (group)
+        return group->set;
+    if (ns->truncated == POLICY_RESOURCE_NR && map_len(&ns->draft) >= c->plan->allowance.of[POLICY_SELECTORS])
+        ns->truncated = POLICY_SELECTORS;
+    if (ns->truncated != POLICY_RESOURCE_NR)
+        return NULL;
+    if (!map_get(&c->plan->groups, key) && c->plan->work > POLICY_WORK_PER_UPDATE) {
+        c->result = POLICY_UNFINISHED;
+        return NULL;
     }
-    return needed;
-}
+    group = policy_group_get(c->plan, key, &selection);
+    draft_add(c, group);
+    struct rt_policy_set *set = map_get(&ns->draft, key) ? group->set : NULL;
 
-static const struct rt_policy_set *compile_selection(struct policy_compiler *c, struct policy_selection selection)
-{
-    return policy_group_use(c->plan, c->ns, c->policy, selection);
+    policy_group_unref(group);
+    return set;
 }
 
 static void compile_block(struct policy_compiler *c, const struct k8s_ip_block *block, struct rt_policy_rule *rule)
@@ -103,10 +84,14 @@ static void compile_peer(struct policy_compiler *c, const struct k8s_network_pol
                                            .namespaces = peer->namespace_selector,
                                            .pods = peer->pod_selector };
 
-    if (peer->ip_block)
+    if (peer->ip_block) {
         compile_block(c, peer->ip_block, rule);
-    else if (pods.namespaces || pods.pods)
-        rule->peers[rule->peers_len++] = compile_selection(c, pods);
+        return;
+    }
+    struct rt_policy_set *set = pods.namespaces || pods.pods ? compile_selection(c, pods) : NULL;
+
+    if (set)
+        rule->peers[rule->peers_len++] = set;
 }
 
 /* A name is resolved on the server: for ingress that is a local pod, and for egress any pod of the cluster. */
@@ -136,27 +121,23 @@ static void compile_port(struct policy_compiler *c, const struct k8s_network_pol
         };
 
         port.named = compile_selection(c, servers);
+        if (!port.named)
+            return;
     }
     rule->ports[rule->ports_len++] = port;
 }
 
+/* rule has the policy, the direction and the subjects. */
 static void compile_rule(struct policy_compiler *c, const struct k8s_network_policy_rule *spec,
-                         enum rt_policy_direction direction)
+                         struct rt_policy_rule rule)
 {
-    const struct k8s_network_policy *policy = k8s_object_get(c->policy);
-    const struct policy_selection subjects = { .scope = c->ns, .pods = &policy->spec.pod_selector, .local_only = true };
-    const struct policy_peer_list peers = peers_of_rule(spec, direction);
-    struct rt_policy_rule rule = {
-        .policy = str_or(policy->metadata.name, ""),
-        .direction = direction,
-        .subjects = compile_selection(c, subjects),
-        .any_peer = !peers.len,
-        .any_port = !spec->ports.len,
-        .peers = arena_alloc(c->arena, (peers.len + 1) * sizeof(struct rt_policy_set *)),
-        .blocks = arena_alloc(c->arena, (peers.len + 1) * sizeof(struct rt_policy_block)),
-        .ports = arena_alloc(c->arena, (spec->ports.len + 1) * sizeof(struct rt_policy_port)),
-    };
+    const struct policy_peer_list peers = policy_rule_peers(spec, rule.direction);
 
+    rule.any_peer = !peers.len;
+    rule.any_port = !spec->ports.len;
+    rule.peers = (struct rt_policy_set **)arena_alloc(c->arena, (peers.len + 1) * sizeof(struct rt_policy_set *));
+    rule.blocks = arena_alloc(c->arena, (peers.len + 1) * sizeof(struct rt_policy_block));
+    rule.ports = arena_alloc(c->arena, (spec->ports.len + 1) * sizeof(struct rt_policy_port));
     for (size_t i = 0; i < peers.len; i++)
         compile_peer(c, &peers.items[i], &rule);
     for (size_t i = 0; i < spec->ports.len; i++)
@@ -165,55 +146,52 @@ static void compile_rule(struct policy_compiler *c, const struct k8s_network_pol
     c->rules[c->len++] = rule;
 }
 
-static void policy_size_add(struct policy_size *size, const struct k8s_network_policy *policy,
-                            enum rt_policy_direction direction)
+static void compile_policy(struct policy_compiler *c, const struct policy_entry *entry)
 {
-    const struct policy_rule_list rules = rules_of_policy(policy, direction);
+    const struct policy_selection subjects = { .scope = c->ns,
+                                               .pods = &entry->policy->spec.pod_selector,
+                                               .local_only = true };
+    struct rt_policy_rule rule = { .policy = entry->name };
 
-    for (size_t i = 0; i < rules.len; i++) {
-        const struct policy_peer_list peers = peers_of_rule(&rules.items[i], direction);
+    if (!entry->size.of[POLICY_RULES])
+        return;
+    rule.subjects = compile_selection(c, subjects);
+    if (!rule.subjects)
+        return;
+    for (rule.direction = 0; rule.direction < RT_DIRECTION_NR; rule.direction++) {
+        const struct policy_rule_list rules = policy_entry_rules(entry, rule.direction);
 
-        size->entries += 1 + rules.items[i].ports.len;
-        for (size_t k = 0; k < peers.len; k++)
-            if (peers.items[k].ip_block)
-                size->cidrs += 1 + peers.items[k].ip_block->except.len;
-            else
-                size->entries++;
+        for (size_t i = 0; i < rules.len && c->result == POLICY_COMPILED; i++)
+            compile_rule(c, &rules.items[i], rule);
     }
 }
 
-/* Returns false if the policy does not fit. */
-static bool compile_policy(struct policy_compiler *c, struct k8s_object *object, struct policy_size *total)
-{
-    const struct k8s_network_policy *policy = k8s_object_get(object);
-    struct policy_size size = *total;
-
-    policy_size_add(&size, policy, RT_INGRESS);
-    policy_size_add(&size, policy, RT_EGRESS);
-    if (size.entries > LIMIT_POLICY_ENTRIES || size.cidrs > LIMIT_POLICY_CIDRS)
-        return false;
-    *total = size;
-    c->policy = object;
-    for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++) {
-        const struct policy_rule_list rules = rules_of_policy(policy, direction);
-
-        for (size_t i = 0; i < rules.len; i++)
-            compile_rule(c, &rules.items[i], direction);
-    }
-    return true;
-}
-
-bool policy_compile(struct policy_plan *plan, struct policy_namespace *ns)
+/* Earlier groups are released last, so that those which are still used keep their members. */
+enum policy_compile_result policy_compile(struct policy_plan *plan, struct policy_namespace *ns)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
-    struct policy_compiler c = { .plan = plan, .ns = ns, .arena = arena };
-    struct policy_size total = { .entries = 0 };
-    struct k8s_object *policy;
-    bool all_fit = true;
+    struct policy_compiler c = { .plan = plan, .ns = ns, .arena = arena, .result = POLICY_COMPILED };
+    const size_t len = ns->admission == POLICY_ADMITTED ? ns->snapshot.fitting_len : 0;
+    const size_t earlier_members = ns->members;
+    struct map earlier = TAKE(ns->draft, (struct map)MAP_INIT);
 
-    map_each(policy, &ns->policies)
-        all_fit &= compile_policy(&c, policy, &total);
-    rt_policy_table_set_rules(plan->table, ns->name, c.rules, c.len);
+    ns->truncated = POLICY_RESOURCE_NR;
+    ns->members = 0;
+    for (size_t i = 0; i < len && c.result == POLICY_COMPILED; i++)
+        compile_policy(&c, ns->snapshot.entries[i]);
+    if (c.result == POLICY_COMPILED) {
+        struct policy_installation *installation = &ns->installations[ns->class_];
+
+        rt_policy_partition_set_rules(rt_policy_table_partition(plan->table, ns->class_), ns->name, c.rules, c.len);
+        map_destroy(&installation->groups, policy_group_unref);
+        installation->groups = TAKE(ns->draft, (struct map)MAP_INIT);
+        installation->has_rules = true;
+    }
+    if (c.result == POLICY_UNFINISHED || ns->admission == POLICY_CLOSED)
+        ns->members = earlier_members;
+    if (len)
+        plan->work += POLICY_WORK_PER_RULE * (ns->snapshot.size.of[POLICY_RULES] + ns->snapshot.size.of[POLICY_CIDRS]);
+    map_destroy(&earlier, policy_group_unref);
     free(c.rules);
-    return all_fit;
+    return c.result;
 }

@@ -3,6 +3,8 @@
 
 #include "base/mem.h"
 
+enum { QUIET_FAILURES = 8 };
+
 static bool expects_policies(const struct policy_state *s)
 {
     return s->had_policies || s->kernel.is_inherited;
@@ -22,6 +24,8 @@ bool policy_may_commit(const struct policy_state *s)
 {
     if (!policy_knows_policies(s))
         return s->sources[WATCH_POLICIES].stays_forbidden && !s->had_policies;
+    if (s->kernel.is_inherited && s->is_incomplete)
+        return false;
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++) {
         const struct policy_source_state *source = &s->sources[i];
 
@@ -77,6 +81,24 @@ bool policy_may_start(const struct policy_state *s, const struct policy_start *p
         return true;
     *ret_warning = s->kernel.error;
     return false;
+}
+
+/* One failure may be an accident, but a timeout is too expensive to repeat. */
+bool policy_blame_is_due(struct policy_blame *blame, const struct rt_policy_status *kernel)
+{
+    if (!kernel->failures)
+        *blame = (struct policy_blame){ .handled = 0 };
+    if (kernel->failures == blame->handled)
+        return false;
+    blame->handled = kernel->failures;
+    if (kernel->failures <= blame->quiet_until)
+        return false;
+    return kernel->failures > 1 || kernel->is_overloaded;
+}
+
+void policy_blame_acquit(struct policy_blame *blame)
+{
+    blame->quiet_until = blame->handled + QUIET_FAILURES;
 }
 
 static struct policy_condition unavailable(const char *reason, char *message)

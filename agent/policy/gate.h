@@ -30,6 +30,7 @@ struct policy_state {
     const char *missing_module; /* a kernel module without which pods can evade the rules, or NULL */
     const char *oversized;      /* see policy_plan_oversized() */
     bool awaits_filter;         /* Packets between local pods may still bypass the rules. */
+    bool is_incomplete;         /* see policy_plan_is_incomplete() */
     bool has_policies;
     bool had_policies; /* according to the marker file */
     bool first_list_is_overdue;
@@ -51,6 +52,16 @@ bool policy_may_commit(const struct policy_state *s);
 bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns);
 /* If the pod waits because of a failure, *ret_warning is set to a borrowed message. */
 bool policy_may_start(const struct policy_state *s, const struct policy_start *pod, const char **ret_warning);
+
+/* What to do about failures of nft. If closing every large namespace does not end them, those are not the cause. */
+struct policy_blame {
+    unsigned handled;     /* the failures in a row that have been evaluated */
+    unsigned quiet_until; /* Up to this many, no namespace is blamed. */
+};
+/* Returns true once for each failure after which the most expensive namespace should be closed. */
+bool policy_blame_is_due(struct policy_blame *blame, const struct rt_policy_status *kernel);
+/* Call it if there was none left to close. */
+void policy_blame_acquit(struct policy_blame *blame);
 
 struct policy_condition {
     bool is_unavailable;

@@ -7,8 +7,9 @@
 #include "plan.h"
 
 #include "base/str.h"
-#include "k8s/label_selector.h"
 #include "plan_private.h"
+
+static const bool no_direction[RT_DIRECTION_NR];
 
 /* ---- Namespaces ---- */
 
@@ -19,6 +20,8 @@ static struct policy_namespace *namespace_get(struct policy_plan *plan, const ch
     if (!ns) {
         ns = NEW(struct policy_namespace);
         ns->name = xstrdup(name);
+        ns->node_excess = POLICY_RESOURCE_NR;
+        ns->truncated = POLICY_RESOURCE_NR;
         list_init(&ns->groups);
         (void)map_put(&plan->namespaces, name, ns);
     }
@@ -27,23 +30,35 @@ static struct policy_namespace *namespace_get(struct policy_plan *plan, const ch
 
 static void policy_namespace_free(struct policy_namespace *ns)
 {
+    list_remove(&ns->governed);
     list_remove(&ns->dirty);
+    list_remove(&ns->moving);
     list_remove(&ns->oversized);
-    map_destroy(&ns->used_groups, policy_group_unref);
-    map_destroy(&ns->policies, k8s_object_unref);
+    list_remove(&ns->unreported);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        map_destroy(&ns->installations[c].groups, policy_group_unref);
+    map_destroy(&ns->draft, policy_group_unref);
+    policy_snapshot_done(&ns->snapshot);
+    map_destroy(&ns->policies, policy_entry_unref);
     map_destroy(&ns->pods, policy_pod_free);
     k8s_object_unref(ns->object);
+    free(ns->warning);
     free(ns->name);
     free(ns);
 }
 
-static void namespace_free_if_unused(struct policy_plan *plan, struct policy_namespace *ns)
+void policy_namespace_free_if_unused(struct policy_plan *plan, struct policy_namespace *ns)
 {
-    if (!ns->object && !ns->has_rules && !map_len(&ns->policies) && !map_len(&ns->pods))
+    if (!ns->object && !list_linked(&ns->governed) && !map_len(&ns->pods))
         policy_namespace_free(map_remove(&plan->namespaces, ns->name));
 }
 
-static void namespace_mark_dirty(struct policy_plan *plan, struct policy_namespace *ns)
+bool policy_namespace_has_rules(const struct policy_namespace *ns)
+{
+    return ns->installations[ns->installed_class].has_rules;
+}
+
+void policy_namespace_mark_dirty(struct policy_plan *plan, struct policy_namespace *ns)
 {
     if (!list_linked(&ns->dirty))
         list_push_back(&plan->dirty, &ns->dirty);
@@ -52,17 +67,13 @@ static void namespace_mark_dirty(struct policy_plan *plan, struct policy_namespa
 void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struct k8s_object *peer_namespace)
 {
     struct policy_namespace *ns = namespace_get(plan, name);
-    const struct policy_pod *pod;
 
-    map_each(pod, &ns->pods)
-        policy_groups_count(plan, ns, pod, -1);
+    policy_groups_relabel(plan, ns, peer_namespace);
     k8s_object_unref(TAKE(ns->object, peer_namespace ? k8s_object_ref(peer_namespace) : NULL));
-    map_each(pod, &ns->pods)
-        policy_groups_count(plan, ns, pod, 1);
-    namespace_free_if_unused(plan, ns);
+    policy_namespace_free_if_unused(plan, ns);
 }
 
-/* ---- Pods ---- */
+/* ---- Isolation ---- */
 
 static void set_needed_peers(struct policy_plan *plan, struct policy_pod *pod, unsigned peers)
 {
@@ -74,80 +85,166 @@ static void set_needed_peers(struct policy_plan *plan, struct policy_pod *pod, u
     plan->needing_namespaces -= (old & PEERS_NAMESPACES) != 0;
 }
 
-/* Returns whether the policies that select the pod need missing peers. */
-static bool match_policies(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod)
+static void match_policies(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod)
 {
-    const struct k8s_object *object;
-    unsigned peers = 0;
-
-    if (!pod->is_local)
-        return false;
-    memset(pod->is_selected, 0, sizeof(pod->is_selected));
-    map_each(object, &ns->policies) {
-        const struct k8s_network_policy *policy = k8s_object_get(object);
-
-        if (!k8s_label_selector_matches(&policy->spec.pod_selector, pod->labels))
-            continue;
-        for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++) {
-            pod->is_selected[direction] |= policy_has_direction(policy, direction);
-            peers |= policy_needed_peers(policy, direction);
-        }
-    }
-    set_needed_peers(plan, pod, peers);
-    return peers & plan->missing_peers;
+    set_needed_peers(plan, pod, policy_snapshot_match(&ns->snapshot, pod, pod->is_selected));
 }
 
-static void update_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
-                             const bool wanted[RT_DIRECTION_NR])
+void policy_namespace_refresh(struct policy_plan *plan, struct policy_namespace *ns)
 {
-    for (enum rt_policy_direction direction = 0; pod->is_local && direction < RT_DIRECTION_NR; direction++) {
-        const bool is_isolated = wanted[direction];
+    struct policy_pod *pod;
 
-        if (TAKE(pod->is_isolated[direction], is_isolated) == is_isolated || !pod->link)
+    if (ns->snapshot_revision == ns->revision || ns->is_compiling)
+        return;
+    policy_snapshot_done(&ns->snapshot);
+    ns->snapshot = policy_snapshot_take(&ns->policies);
+    ns->snapshot_revision = ns->revision;
+    plan->needs_admission = true;
+    map_each(pod, &ns->pods)
+        if (pod->is_local)
+            match_policies(plan, ns, pod);
+}
+
+bool policy_namespace_awaits_peers(const struct policy_plan *plan, const struct policy_namespace *ns)
+{
+    const struct policy_pod *pod;
+
+    if (!plan->missing_peers || !ns->local_pods || ns->admission == POLICY_CLOSED)
+        return false;
+    map_each(pod, &ns->pods)
+        if (pod->needed_peers & plan->missing_peers)
+            return true;
+    return false;
+}
+
+static void set_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
+                          enum rt_policy_class class_, const bool wanted[RT_DIRECTION_NR])
+{
+    struct rt_policy_partition *partition = rt_policy_table_partition(plan->table, class_);
+
+    for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++) {
+        if (pod->is_isolated[class_][direction] == wanted[direction])
             continue;
-        for (size_t i = 0; i < pod->addresses_len; i++) {
+        pod->is_isolated[class_][direction] = wanted[direction];
+        pod->classes |= 1U << class_;
+        for (size_t i = 0; pod->link && i < pod->addresses_len; i++) {
             const struct rt_policy_isolation isolation = { direction, ns->name, pod->link, pod->addresses[i] };
 
-            rt_policy_table_isolate(plan->table, &isolation, is_isolated ? 1 : -1);
+            rt_policy_partition_isolate(partition, &isolation, wanted[direction] ? 1 : -1);
         }
     }
 }
 
-/* New rules may have to wait for a list of peers. A running pod that a new label selects is isolated at once. */
+static void isolate_if_selected(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod)
+{
+    set_isolation(plan, ns, pod, ns->installed_class, pod->is_selected);
+    pod->planned_revision = ns->snapshot_revision;
+}
+
+void policy_namespace_isolate(struct policy_plan *plan, struct policy_namespace *ns)
+{
+    struct policy_pod *pod;
+
+    map_each(pod, &ns->pods)
+        if (pod->is_local)
+            isolate_if_selected(plan, ns, pod);
+}
+
+void policy_namespace_uninstall(struct policy_plan *plan, struct policy_namespace *ns, enum rt_policy_class class_)
+{
+    struct policy_installation *installation = &ns->installations[class_];
+    struct policy_pod *pod;
+
+    if (!installation->has_rules)
+        return;
+    map_each(pod, &ns->pods)
+        set_isolation(plan, ns, pod, class_, no_direction);
+    rt_policy_partition_remove_rules(rt_policy_table_partition(plan->table, class_), ns->name);
+    map_destroy(&installation->groups, policy_group_unref);
+    *installation = (struct policy_installation){ .has_rules = false };
+}
+
+/* New rules may have to wait. A running pod that a new label selects is isolated at once. */
 static void inherit_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
-                              struct policy_pod *old)
+                              const struct policy_pod *old, enum rt_policy_class class_)
 {
     bool wanted[RT_DIRECTION_NR];
 
-    (void)match_policies(plan, ns, old); /* The policies may have changed too. */
     for (enum rt_policy_direction d = 0; d < RT_DIRECTION_NR; d++)
-        wanted[d] = old->is_isolated[d] || (ns->has_rules && pod->is_selected[d] && !old->is_selected[d]);
-    update_isolation(plan, ns, pod, wanted);
+        wanted[d] = old->is_isolated[class_][d] || (pod->is_selected[d] && !old->is_selected[d]);
+    set_isolation(plan, ns, pod, class_, wanted);
+}
+
+/* ---- Pods ---- */
+
+/* old is the pod's earlier version, or NULL. */
+static void add_local_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod,
+                          const struct policy_pod *old)
+{
+    ns->local_pods++;
+    match_policies(plan, ns, pod);
+    if (!list_linked(&ns->governed))
+        return;
+    plan->needs_admission |= ns->local_pods == 1;
+    if (!policy_namespace_has_rules(ns) || (pod->needed_peers & plan->missing_peers))
+        policy_namespace_mark_dirty(plan, ns);
+    if (!old && ns->warning && !list_linked(&ns->unreported))
+        list_push_back(&plan->unreported, &ns->unreported);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++) {
+        if (c == ns->installed_class && !list_linked(&ns->dirty))
+            isolate_if_selected(plan, ns, pod);
+        else if (old && ns->installations[c].has_rules)
+            inherit_isolation(plan, ns, pod, old, c);
+    }
+}
+
+static void remove_local_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod)
+{
+    ns->local_pods--;
+    plan->needs_admission |= !ns->local_pods && list_linked(&ns->governed);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        set_isolation(plan, ns, pod, c, no_direction);
+    set_needed_peers(plan, pod, 0);
 }
 
 void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const char *key, struct policy_pod *pod)
 {
     struct policy_namespace *ns = namespace_get(plan, namespace_);
+
+    if (pod && pod->is_local)
+        policy_namespace_refresh(plan, ns);
     struct policy_pod *old = pod ? map_put(&ns->pods, key, pod) : map_remove(&ns->pods, key);
 
     if (pod) {
-        ns->local_pods += pod->is_local;
         policy_groups_count(plan, ns, pod, 1);
-        if (match_policies(plan, ns, pod) || (pod->is_local && map_len(&ns->policies) && !ns->has_rules))
-            namespace_mark_dirty(plan, ns);
-        if (!list_linked(&ns->dirty))
-            update_isolation(plan, ns, pod, pod->is_selected);
-        else if (old)
-            inherit_isolation(plan, ns, pod, old);
+        if (pod->is_local)
+            add_local_pod(plan, ns, pod, old);
     }
     if (old) {
-        ns->local_pods -= old->is_local;
         policy_groups_count(plan, ns, old, -1);
-        update_isolation(plan, ns, old, (const bool[RT_DIRECTION_NR]){ false });
-        set_needed_peers(plan, old, 0);
+        if (old->is_local)
+            remove_local_pod(plan, ns, old);
         policy_pod_free(old);
     }
-    namespace_free_if_unused(plan, ns);
+    policy_namespace_free_if_unused(plan, ns);
+}
+
+enum policy_pod_state policy_plan_pod_state(const struct policy_plan *plan, const char *namespace_,
+                                            const struct policy_pod *pod, uint64_t revision)
+{
+    const struct policy_namespace *ns = map_get(&plan->namespaces, namespace_);
+
+    if (ns->snapshot_revision < revision)
+        return POLICY_POD_WAITING;
+    if (!pod->is_selected[RT_INGRESS] && !pod->is_selected[RT_EGRESS])
+        return POLICY_POD_UNSELECTED;
+    if (!pod->planned_revision || pod->planned_revision < revision)
+        return POLICY_POD_WAITING;
+    /* The older rules of a smaller class would take precedence. */
+    for (enum rt_policy_class c = 0; c < ns->installed_class; c++)
+        if (pod->is_isolated[c][RT_INGRESS] || pod->is_isolated[c][RT_EGRESS])
+            return POLICY_POD_WAITING;
+    return POLICY_POD_PLANNED;
 }
 
 /* ---- Policies ---- */
@@ -158,57 +255,31 @@ void policy_plan_set_policy(struct policy_plan *plan, const char *namespace_, co
     struct policy_namespace *ns = namespace_get(plan, namespace_);
 
     plan->policies -= map_len(&ns->policies);
-    k8s_object_unref(policy ? map_put(&ns->policies, name, k8s_object_ref(policy)) : map_remove(&ns->policies, name));
+    if (policy)
+        policy_entry_unref(map_put(&ns->policies, name, policy_entry_new(namespace_, name, policy)));
+    else
+        policy_entry_unref(map_remove(&ns->policies, name));
     plan->policies += map_len(&ns->policies);
-    namespace_mark_dirty(plan, ns);
+    ns->revision++;
+    if (!list_linked(&ns->governed))
+        list_push_back(&plan->governed, &ns->governed);
+    policy_namespace_mark_dirty(plan, ns);
+    plan->needs_admission = true;
 }
 
-/* The old groups are released last, so that those which are still used keep their members. */
-static void namespace_update(struct policy_plan *plan, struct policy_namespace *ns)
-{
-    struct policy_pod *pod;
-    bool awaits_peers = false;
-
-    map_each(pod, &ns->pods)
-        awaits_peers |= match_policies(plan, ns, pod);
-    if (awaits_peers)
-        return;
-    struct map old_groups = TAKE(ns->used_groups, (struct map)MAP_INIT);
-
-    list_remove(&ns->dirty);
-    list_remove(&ns->oversized);
-    ns->members = 0;
-    ns->has_rules = map_len(&ns->policies) && (ns->local_pods || plan->policies <= LIMIT_POLICY_EAGER);
-    if (!ns->has_rules)
-        rt_policy_table_remove_rules(plan->table, ns->name);
-    else if (!policy_compile(plan, ns) && !list_linked(&ns->oversized))
-        list_push_back(&plan->oversized, &ns->oversized);
-    map_destroy(&old_groups, policy_group_unref);
-    map_each(pod, &ns->pods)
-        update_isolation(plan, ns, pod, pod->is_selected);
-    namespace_free_if_unused(plan, ns);
-}
-
-/* Groups grow and shrink with the pods, so the limit is applied again after each large change. */
-static void check_member_limit(struct policy_plan *plan)
+void policy_plan_mark_listed(struct policy_plan *plan)
 {
     struct policy_namespace *ns;
 
-    if (llabs(plan->members - plan->checked_members) < LIMIT_POLICY_MEMBERS / 10)
-        return;
-    plan->checked_members = plan->members;
-    map_each(ns, &plan->namespaces)
-        if (list_linked(&ns->oversized) || policy_groups_members(&ns->used_groups) > LIMIT_POLICY_MEMBERS)
-            namespace_mark_dirty(plan, ns);
+    list_each(ns, &plan->governed, struct policy_namespace, governed)
+        ns->listed_revision = ns->revision;
 }
 
-void policy_plan_update(struct policy_plan *plan)
+uint64_t policy_plan_revision(const struct policy_plan *plan, const char *namespace_)
 {
-    struct policy_namespace *ns;
+    const struct policy_namespace *ns = map_get(&plan->namespaces, namespace_);
 
-    check_member_limit(plan);
-    list_each(ns, &plan->dirty, struct policy_namespace, dirty)
-        namespace_update(plan, ns);
+    return ns ? ns->revision : 0;
 }
 
 /* ---- The plan ---- */
@@ -228,28 +299,19 @@ bool policy_plan_needs(const struct policy_plan *plan, enum policy_peers peers)
     return (peers == PEERS_PODS ? plan->needing_pods : plan->needing_namespaces) > 0;
 }
 
-bool policy_plan_awaits_peers(const struct policy_plan *plan, const char *namespace_)
-{
-    const struct policy_namespace *ns = map_get(&plan->namespaces, namespace_);
-
-    return ns && list_linked(&ns->dirty);
-}
-
-const char *policy_plan_oversized(const struct policy_plan *plan)
-{
-    const struct policy_namespace *ns = list_first(&plan->oversized, struct policy_namespace, oversized);
-
-    return ns ? ns->name : NULL;
-}
-
 struct policy_plan *policy_plan_new(struct rt_policy_table *table)
 {
     struct policy_plan *plan = NEW(struct policy_plan);
 
     plan->table = table;
+    plan->allowance.of[POLICY_SELECTORS] = LIMIT_POLICY_GROUPS;
+    plan->allowance.of[POLICY_MEMBERS] = policy_class_limits[RT_POLICY_LARGE].of[POLICY_MEMBERS];
     list_init(&plan->cluster_groups);
+    list_init(&plan->governed);
     list_init(&plan->dirty);
+    list_init(&plan->moving);
     list_init(&plan->oversized);
+    list_init(&plan->unreported);
     return plan;
 }
 

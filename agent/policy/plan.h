@@ -9,13 +9,14 @@
 
 #include "pod.h"
 
-/* Up to this many policies in the cluster, all have rules in advance, so that no pod waits for nft. With more, a
- * namespace gets its rules with its first pod on this node. */
+/* Up to this many policies in the cluster, small namespaces have rules in advance, so that no pod waits for nft. Any
+ * other namespace gets its rules with its first pod on this node. */
 #define LIMIT_POLICY_EAGER 256
-/* A policy that would take its namespace beyond these isolates its pods, but allows nothing. */
-#define LIMIT_POLICY_ENTRIES 2048   /* rules, selector peers and ports */
-#define LIMIT_POLICY_MEMBERS 100000 /* addresses, summed over its selectors; further selectors match nothing */
-#define LIMIT_POLICY_CIDRS   32768  /* ipBlocks and their exceptions */
+/* The distinct selectors of one namespace. */
+#define LIMIT_POLICY_GROUPS 2048
+/* The distinct selectors of all namespaces, and the addresses that they match. The largest namespaces lose some. */
+#define LIMIT_POLICY_NODE_GROUPS  4096
+#define LIMIT_POLICY_NODE_MEMBERS 250000
 
 struct policy_plan;
 
@@ -29,14 +30,51 @@ void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struc
 /* Takes the pod, which stays valid until its key is set again. */
 void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const char *key, struct policy_pod *pod);
 
+/* Call it when the policies are those of a complete list. */
+void policy_plan_mark_listed(struct policy_plan *plan);
 /* Names the enum policy_peers that have not been listed. Rules without them would cut allowed connections, so a
  * namespace whose local pods need them keeps its earlier rules. */
 void policy_plan_set_missing_peers(struct policy_plan *plan, unsigned peers);
 
-/* Compiles the namespaces whose policies have changed. It must precede a commit of the table, and the calls below. */
-void policy_plan_update(struct policy_plan *plan);
+enum policy_update_mode {
+    POLICY_UPDATE_SMALL, /* like the next, but only for the small class */
+    POLICY_UPDATE_PACED, /* A partition gets no more than fits into one short commit, and only while it is not busy. */
+    POLICY_UPDATE_WHOLE, /* The next commit replaces the whole table. */
+};
+/* Does a bounded part of the compilation. Returns true if more can be done without a commit. */
+bool policy_plan_update(struct policy_plan *plan, enum policy_update_mode mode);
+
+/* The calls below reflect the last update. */
 bool policy_plan_uses(const struct policy_plan *plan, enum policy_peers peers);  /* in any rule */
 bool policy_plan_needs(const struct policy_plan *plan, enum policy_peers peers); /* for a local pod */
-bool policy_plan_awaits_peers(const struct policy_plan *plan, const char *namespace_);
-/* Returns a namespace whose policies exceed the limits, or NULL. */
+/* Returns whether a namespace with local pods has no rules, or ones from before the last list of the policies. One that
+ * waits for peers does not count. */
+bool policy_plan_is_incomplete(const struct policy_plan *plan);
+
+/* A revision counts the changes of a namespace's policies. */
+uint64_t policy_plan_revision(const struct policy_plan *plan, const char *namespace_);
+enum policy_pod_state {
+    POLICY_POD_UNSELECTED,
+    POLICY_POD_WAITING, /* A policy selects it or may do so, but the table does not have its rules yet. */
+    POLICY_POD_PLANNED,
+};
+/* Returns the state of a local pod under this revision or a later one. */
+enum policy_pod_state policy_plan_pod_state(const struct policy_plan *plan, const char *namespace_,
+                                            const struct policy_pod *pod, uint64_t revision);
+
+/* ---- Namespaces that do not fit ---- */
+
+/* Closes the most expensive namespace that is open and not small. Returns false if there is none. */
+bool policy_plan_suspend_largest(struct policy_plan *plan);
+void policy_plan_resume_all(struct policy_plan *plan);
+
+/* Returns a namespace with local pods in which some policy allows less than it says, or NULL. */
 const char *policy_plan_oversized(const struct policy_plan *plan);
+
+struct policy_warning { /* The members are borrowed until the plan changes. */
+    const char *namespace_;
+    struct k8s_object *policy; /* the namespace's largest */
+    const char *message;
+};
+/* Returns such a namespace once after each compilation and each new local pod. Returns false if none is left. */
+bool policy_plan_next_warning(struct policy_plan *plan, struct policy_warning *ret);

@@ -2,6 +2,7 @@
 #include "pod.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/str.h"
@@ -13,6 +14,27 @@ JSON_TYPE(peer_status, PEER_STATUS_FIELDS);
 JSON_TYPE(peer_pod, PEER_POD_FIELDS);
 JSON_TYPE(peer_namespace, PEER_NAMESPACE_FIELDS);
 
+static int label_compare(const void *a, const void *b)
+{
+    return strcmp(((const struct json_pair *)a)->key, ((const struct json_pair *)b)->key);
+}
+
+/* Decoded labels are sorted, but those of a sandbox need not be. */
+static void policy_pod_set_labels(struct policy_pod *pod, const struct json_map *labels)
+{
+    bool is_sorted = true;
+
+    pod->labels = *labels;
+    for (size_t i = 1; is_sorted && i < labels->len; i++)
+        is_sorted = label_compare(&labels->items[i - 1], &labels->items[i]) <= 0;
+    if (is_sorted)
+        return;
+    pod->sorted_labels = xcalloc(labels->len, sizeof(struct json_pair));
+    memcpy(pod->sorted_labels, labels->items, labels->len * sizeof(struct json_pair));
+    qsort(pod->sorted_labels, labels->len, sizeof(struct json_pair), label_compare);
+    pod->labels.items = pod->sorted_labels;
+}
+
 static struct policy_pod *policy_pod_new(struct k8s_object *object, const char *namespace_,
                                          const struct json_map *labels)
 {
@@ -20,7 +42,7 @@ static struct policy_pod *policy_pod_new(struct k8s_object *object, const char *
 
     pod->object = k8s_object_ref(object);
     pod->namespace_ = str_or(namespace_, "default");
-    pod->labels = labels;
+    policy_pod_set_labels(pod, labels);
     return pod;
 }
 
@@ -42,6 +64,34 @@ static void policy_pod_add_ports(struct policy_pod *pod, const struct k8s_contai
             pod->named_ports[pod->named_ports_len++] = &ports[i];
 }
 
+static int port_compare(const void *a, const void *b)
+{
+    return strcmp((*(const struct k8s_container_port *const *)a)->name,
+                  (*(const struct k8s_container_port *const *)b)->name);
+}
+
+static void policy_pod_sort_ports(struct policy_pod *pod)
+{
+    if (pod->named_ports_len)
+        qsort((void *)pod->named_ports, pod->named_ports_len, sizeof(struct k8s_container_port *), port_compare);
+}
+
+size_t policy_pod_find_port(const struct policy_pod *pod, const char *name)
+{
+    size_t low = 0;
+    size_t high = pod->named_ports_len;
+
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+
+        if (strcmp(pod->named_ports[middle]->name, name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
 {
     const struct peer_pod *peer = K8S_OBJECT_AS(object, peer_pod);
@@ -58,6 +108,7 @@ struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
     for (size_t i = 0; i < peer->spec.init_containers.len; i++)
         if (str_eq(init[i].restart_policy, "Always"))
             policy_pod_add_ports(pod, init[i].ports.items, init[i].ports.len);
+    policy_pod_sort_ports(pod);
     return pod;
 }
 
@@ -76,6 +127,7 @@ struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_str
     for (size_t i = 0; i < local->spec.init_containers.len; i++)
         if (str_eq(init[i].restart_policy, "Always"))
             policy_pod_add_ports(pod, init[i].ports.items, init[i].ports.len);
+    policy_pod_sort_ports(pod);
     return pod;
 }
 
@@ -85,6 +137,7 @@ struct policy_pod *policy_pod_free(struct policy_pod *pod)
         return NULL;
     k8s_object_unref(pod->object);
     free(pod->named_ports);
+    free(pod->sorted_labels);
     free(pod->link);
     free(pod);
     return NULL;

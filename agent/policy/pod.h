@@ -43,8 +43,9 @@ enum policy_peers { PEERS_PODS = 1, PEERS_NAMESPACES = 2 };
 struct policy_pod {
     struct k8s_object *object; /* holds the namespace, the labels and the ports */
     const char *namespace_;
-    const struct json_map *labels;
-    const struct k8s_container_port **named_ports;
+    struct json_map labels;                        /* sorted by key */
+    struct json_pair *sorted_labels;               /* a copy, if those of the object are not sorted */
+    const struct k8s_container_port **named_ports; /* sorted by name */
     size_t named_ports_len;
     struct ip_address addresses[2];
     size_t addresses_len;
@@ -52,7 +53,10 @@ struct policy_pod {
     bool is_local;
     /* The plan sets the rest, for local pods. */
     bool is_selected[RT_DIRECTION_NR];
-    bool is_isolated[RT_DIRECTION_NR]; /* It lags behind is_selected while the namespace waits for peers. */
+    /* In each partition. It lags behind is_selected while the namespace waits to be compiled. */
+    bool is_isolated[RT_POLICY_CLASS_NR][RT_DIRECTION_NR];
+    unsigned classes;          /* the bit 1 << CLASS for each partition that has ever isolated it */
+    uint64_t planned_revision; /* of the policies according to which it is isolated, or 0 */
     unsigned needed_peers;
 };
 
@@ -60,4 +64,6 @@ struct policy_pod {
 struct policy_pod *policy_pod_new_remote(struct k8s_object *object);
 /* object is a k8s_pod. The addresses are those of its sandbox, which are known before its status has them. */
 struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_strings addresses, const char *link);
+/* Returns the index of the first port with this name, or of a later one if there is none. */
+size_t policy_pod_find_port(const struct policy_pod *pod, const char *name);
 struct policy_pod *policy_pod_free(struct policy_pod *pod); /* NULL */

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/file.h"
@@ -19,14 +20,19 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "events/events.h"
 #include "sources.h"
 
-enum { FIRST_LIST_MS = 5000, MARKER_RETRY_MS = 5000, FILTER_POLL_MS = 100 };
+enum { FIRST_LIST_MS = 5000, MARKER_RETRY_MS = 5000, FILTER_POLL_MS = 100, COMPILE_PAUSE_MS = 10 };
+enum { SUSPENSION_FIRST_MS = 60000, SUSPENSION_MAX_MS = 1800000 };
 
 struct local_pod {
     char *uid, *sandbox_id;
     struct policy_pod *planned; /* The plan owns it. */
-    uint64_t generation;        /* the rules that its start waits for, or 0 */
+    /* Its start waits for fixed targets, so that a stream of other changes cannot hold it back. */
+    bool has_revision, has_generation;
+    uint64_t revision;
+    struct rt_policy_generation generation;
     struct list waiting;
 };
 
@@ -42,8 +48,11 @@ struct policy_agent {
     struct map pods;      /* UID → struct local_pod */
     struct map addresses; /* address → struct local_pod */
     struct list waiting;  /* struct local_pod */
-    struct map released;  /* the addresses of former pods, until release_generation is installed */
-    uint64_t release_generation;
+    struct map released;  /* a former pod's address → struct rt_policy_generation, until that is installed */
+
+    struct policy_blame blame;
+    struct backoff suspension;
+    int64_t resume_boot_ms; /* a deadline of the pass */
 
     char *node_name, *marker_path;
     bool has_marker;
@@ -65,8 +74,8 @@ static void update_missing_peers(struct policy_agent *a)
     policy_plan_set_missing_peers(a->plan, pods | namespaces);
 }
 
-/* Brings the plan up to date, unless it has only a part of the first list. */
-static struct policy_state policy_agent_observe(struct policy_agent *a)
+/* Advances the plan, unless it has only a part of the first list. */
+static struct policy_state policy_agent_observe(struct policy_agent *a, enum policy_update_mode mode)
 {
     struct policy_state s = {
         .kernel = rt_policy_status(a->kernel),
@@ -77,9 +86,11 @@ static struct policy_state policy_agent_observe(struct policy_agent *a)
 
     if (a->sources[WATCH_POLICIES].state.data > DATA_AWAITED) {
         update_missing_peers(a);
-        policy_plan_update(a->plan);
+        if (policy_plan_update(a->plan, mode))
+            pass_schedule_at(&a->pass, clock_boot_ms() + COMPILE_PAUSE_MS);
         policy_source_follow_plan(&a->sources[WATCH_PEER_PODS], PEERS_PODS);
         policy_source_follow_plan(&a->sources[WATCH_NAMESPACES], PEERS_NAMESPACES);
+        s.is_incomplete = policy_plan_is_incomplete(a->plan);
         s.oversized = policy_plan_oversized(a->plan);
     }
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
@@ -117,15 +128,41 @@ static void local_pod_plan(struct policy_agent *a, struct local_pod *pod, struct
 
 static void local_pod_remove(struct policy_agent *a, struct local_pod *pod)
 {
-    for (size_t i = 0; pod->planned->link && i < pod->planned->addresses_len; i++) {
-        const char *address = IP_ADDRESS_TEXT(&pod->planned->addresses[i]);
+    const size_t addresses_len = pod->planned->link ? pod->planned->addresses_len : 0;
+    struct ip_address addresses[ARRAY_LEN(pod->planned->addresses)];
 
-        (void)map_remove(&a->addresses, address);
-        (void)map_put(&a->released, address, a);
-    }
+    memcpy(addresses, pod->planned->addresses, sizeof(addresses));
     local_pod_plan(a, pod, NULL);
-    a->release_generation = rt_policy_generation(a->kernel);
+    for (size_t i = 0; i < addresses_len; i++) {
+        const char *address = IP_ADDRESS_TEXT(&addresses[i]);
+        struct rt_policy_generation *generation = NEW(struct rt_policy_generation);
+
+        *generation = rt_policy_generation(a->kernel, RT_POLICY_ALL_CLASSES);
+        (void)map_remove(&a->addresses, address);
+        free(map_put(&a->released, address, generation));
+    }
     local_pod_free(map_remove(&a->pods, pod->uid));
+}
+
+static void forget_released_addresses(struct policy_agent *a, bool has_table)
+{
+    const struct rt_policy_generation *generation;
+    const char *address;
+
+    map_each_entry(address, generation, &a->released)
+        if (!has_table || rt_policy_is_installed(a->kernel, *generation))
+            free(map_remove(&a->released, address));
+}
+
+static bool has_released_address(const struct policy_agent *a, const struct policy_pod *pod)
+{
+    for (size_t i = 0; i < pod->addresses_len; i++) {
+        const struct rt_policy_generation *generation = map_get(&a->released, IP_ADDRESS_TEXT(&pod->addresses[i]));
+
+        if (generation && !rt_policy_is_installed(a->kernel, *generation))
+            return true;
+    }
+    return false;
 }
 
 /* The last owner of an address may not have reported the end of its sandbox yet. */
@@ -177,11 +214,32 @@ static void policy_agent_set_pod(struct pod_network_policy *port, const char *ui
 
     if (!pod)
         pod = local_pod_add(a, sandbox, planned);
-    pod->generation = 0;
+    pod->has_revision = false;
+    pod->has_generation = false;
     local_pod_plan(a, pod, planned);
 }
 
-/* A pod waits for a fixed generation, so that a stream of other changes cannot hold it back. */
+/* Sets the pod's targets if it has none, and returns how far it has come. */
+static struct policy_start local_pod_observe(const struct policy_agent *a, struct local_pod *pod, bool has_table)
+{
+    const struct policy_pod *planned = pod->planned;
+
+    if (!pod->has_revision)
+        pod->revision = policy_plan_revision(a->plan, planned->namespace_);
+    const enum policy_pod_state state = policy_plan_pod_state(a->plan, planned->namespace_, planned, pod->revision);
+    struct policy_start start = { .is_isolated = state != POLICY_POD_UNSELECTED,
+                                  .is_on_bridge = planned->link,
+                                  .reuses_address = has_table && has_released_address(a, planned) };
+
+    if (!pod->has_generation)
+        pod->generation = rt_policy_generation(a->kernel, planned->classes);
+    pod->has_revision = true;
+    pod->has_generation = state == POLICY_POD_PLANNED;
+    start.is_installed = state != POLICY_POD_WAITING && !start.reuses_address &&
+                         rt_policy_is_installed(a->kernel, pod->generation);
+    return start;
+}
+
 static bool policy_agent_may_start(struct pod_network_policy *port, const char *uid, int64_t arrival_boot_ns,
                                    const char **ret_warning)
 {
@@ -190,26 +248,20 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
 
     if (!pod)
         return true;
-    const struct policy_state state = policy_agent_observe(a);
-    const uint64_t generation = pod->generation ? pod->generation : rt_policy_generation(a->kernel);
-    const bool is_selected = pod->planned->is_selected[RT_INGRESS] || pod->planned->is_selected[RT_EGRESS];
-    const bool is_planned = !is_selected || !policy_plan_awaits_peers(a->plan, pod->planned->namespace_);
-    struct policy_start start = {
-        .arrival_boot_ns = arrival_boot_ns,
-        .is_isolated = is_selected,
-        .is_on_bridge = pod->planned->link,
-        .is_installed = is_planned && rt_policy_is_installed(a->kernel, generation),
-    };
+    const struct policy_state state = policy_agent_observe(a, POLICY_UPDATE_SMALL);
+    struct policy_start start = local_pod_observe(a, pod, state.kernel.has_table);
 
-    for (size_t i = 0; state.kernel.has_table && i < pod->planned->addresses_len; i++)
-        start.reuses_address |= map_get(&a->released, IP_ADDRESS_TEXT(&pod->planned->addresses[i])) != NULL;
+    start.arrival_boot_ns = arrival_boot_ns;
     if (state.kernel.is_inherited && !start.is_isolated && policy_is_current_for(&state, arrival_boot_ns) &&
         (policy_has_failing_watch(&state) || state.kernel.error))
         start.is_new_to_inherited =
             rt_policy_lacks_addresses(a->kernel, pod->planned->addresses, pod->planned->addresses_len);
     const bool may_start = policy_may_start(&state, &start, ret_warning);
 
-    pod->generation = !may_start && is_planned && policy_is_current_for(&state, arrival_boot_ns) ? generation : 0;
+    if (may_start || !policy_is_current_for(&state, arrival_boot_ns)) {
+        pod->has_revision = false;
+        pod->has_generation = false;
+    }
     list_remove(&pod->waiting);
     if (!may_start)
         list_push_back(&a->waiting, &pod->waiting);
@@ -258,11 +310,49 @@ static void update_policy_condition(struct policy_agent *a, const struct policy_
     a->opts.condition_changed(a->opts.user);
 }
 
+/* The event is about a policy, so that the owner of the namespace sees it. */
+static void report_oversized_namespaces(struct policy_agent *a)
+{
+    struct policy_warning warning;
+
+    while (policy_plan_next_warning(a->plan, &warning)) {
+        const struct k8s_object_id id = k8s_object_id(warning.policy);
+        const struct k8s_object_reference policy = { .api_version = "networking.k8s.io/v1",
+                                                     .kind = "NetworkPolicy",
+                                                     .namespace = warning.namespace_,
+                                                     .name = id.name,
+                                                     .uid = id.uid };
+
+        events_record(a->opts.events, &policy, EVENT_WARNING, "TooManyRules", "On node %s: %s", a->node_name,
+                      warning.message);
+    }
+}
+
+static void suspend_or_resume_namespaces(struct policy_agent *a, const struct rt_policy_status *kernel)
+{
+    if (pass_is_due(&a->pass, &a->resume_boot_ms))
+        policy_plan_resume_all(a->plan);
+    if (!policy_blame_is_due(&a->blame, kernel))
+        return;
+    if (!policy_plan_suspend_largest(a->plan)) {
+        policy_blame_acquit(&a->blame);
+        policy_plan_resume_all(a->plan);
+        a->resume_boot_ms = 0;
+        backoff_reset(&a->suspension);
+    } else if (!a->resume_boot_ms) {
+        pass_set_deadline(&a->pass, &a->resume_boot_ms, backoff_next_ms(&a->suspension, 0));
+    }
+}
+
 static void policy_agent_on_pass(struct pass *pass)
 {
     struct policy_agent *a = container_of(pass, struct policy_agent, pass);
-    struct policy_state state = policy_agent_observe(a);
+    const struct rt_policy_status kernel = rt_policy_status(a->kernel);
     const struct local_pod *pod;
+
+    suspend_or_resume_namespaces(a, &kernel);
+    struct policy_state state =
+        policy_agent_observe(a, kernel.awaits_whole_commit ? POLICY_UPDATE_WHOLE : POLICY_UPDATE_PACED);
 
     if (a->first_list_boot_ms && !state.first_list_is_overdue)
         pass_schedule_at(pass, a->first_list_boot_ms);
@@ -273,10 +363,8 @@ static void policy_agent_on_pass(struct pass *pass)
         state.kernel = rt_policy_status(a->kernel);
         update_marker(a, state.has_policies || (a->has_marker && state.kernel.has_table));
     }
-    if (!state.kernel.has_table || rt_policy_is_installed(a->kernel, a->release_generation)) {
-        map_done(&a->released);
-        a->released = (struct map)MAP_INIT;
-    }
+    forget_released_addresses(a, state.kernel.has_table);
+    report_oversized_namespaces(a);
     update_policy_condition(a, &state);
     list_each(pod, &a->waiting, struct local_pod, waiting)
         a->opts.wake_pod(a->opts.user, pod->uid);
@@ -301,6 +389,7 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
     a->plan = policy_plan_new(a->table);
     a->node_name = xstrdup(opts->node_name);
     a->marker_path = policy_marker_path(opts->state_dir);
+    a->suspension = (struct backoff){ .first_ms = SUSPENSION_FIRST_MS, .max_ms = SUSPENSION_MAX_MS };
     list_init(&a->waiting);
     pass_init(&a->pass, k8s_client_loop(opts->client), "network policies", policy_agent_on_pass);
     for (enum policy_source_id id = 0; id < POLICY_SOURCE_NR; id++)
@@ -333,7 +422,7 @@ struct policy_agent *policy_agent_free(struct policy_agent *a)
         k8s_watch_stop(&a->sources[i].watch);
     map_destroy(&a->pods, local_pod_free);
     map_done(&a->addresses);
-    map_done(&a->released);
+    map_destroy(&a->released, free);
     rt_policy_free(a->kernel);
     policy_plan_free(a->plan);
     rt_policy_table_free(a->table);

@@ -55,6 +55,8 @@ static void source_on_resumed(struct k8s_watch *w)
     struct policy_source *s = container_of(w, struct policy_source, watch);
 
     s->state = (struct policy_source_state){ .data = DATA_LISTED };
+    if (s->id == WATCH_POLICIES)
+        policy_plan_mark_listed(s->plan);
     pass_schedule(s->pass);
 }
 

@@ -9,7 +9,8 @@ oarsman_component(rt_network
           cni_records.c cni_release.c cni_status.c cni_watch.c conntrack.c netlink.c network.c nft.c routes.c
           nfnetlink.c nft_transaction.c nft_watch.c service_elements.c service_rules.c service_table.c services.c util_chains.c
           netlink_route.c netlink_route_monitor.c overlay.c dns_redirect.c
-          policy.c policy_ranges.c policy_rules.c policy_table.c
+          policy.c policy_commit.c policy_namespace.c policy_queue.c policy_ranges.c policy_rules.c policy_steps.c
+          policy_table.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK rt_operation base base_io base_json
   LINK_PRIVATE PkgConfig::MNL PkgConfig::NETTLE base_state_file)

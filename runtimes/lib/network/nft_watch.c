@@ -178,11 +178,9 @@ static void nft_watch_receive(struct nft_watch *w)
 
 static void nft_watch_attribute(struct nft_watch *w)
 {
-    const unsigned own = w->is_running_nft ? 1 : 0;
-
-    if (w->transactions <= own)
+    if (w->transactions <= w->nft_runs)
         return;
-    w->transactions = own;
+    w->transactions = w->nft_runs;
     nft_watch_report_change(w);
 }
 
@@ -208,7 +206,7 @@ void nft_watch_begin_run(struct nft_watch *w)
     if (!w || !w->socket)
         return;
     nft_watch_check(w);
-    w->is_running_nft = true;
+    w->nft_runs++;
 }
 
 void nft_watch_end_run(struct nft_watch *w, bool has_committed)
@@ -216,9 +214,10 @@ void nft_watch_end_run(struct nft_watch *w, bool has_committed)
     if (!w || !w->socket)
         return;
     nft_watch_receive(w);
-    if (w->is_running_nft && has_committed && w->transactions > 0)
+    if (w->nft_runs > 0 && has_committed && w->transactions > 0)
         w->transactions--;
-    w->is_running_nft = false;
+    if (w->nft_runs > 0)
+        w->nft_runs--;
     nft_watch_attribute(w);
 }
 

@@ -39,7 +39,7 @@ struct nft_watch {
     struct rate_limit reports;
     unsigned transactions; /* those on our tables that have not been attributed yet */
     uint32_t counted_port; /* the sender of the transaction that is being read, once it has been counted */
-    bool is_running_nft;
+    unsigned nft_runs;     /* those in progress */
     bool has_overflowed;
     uint32_t generation; /* of the last transaction that has been read */
     uint32_t own_ended;  /* nft_own_commits().ended at that time */

@@ -2,6 +2,9 @@
 /*
  * policy.c - commits the NetworkPolicy tables, as a difference if the kernel's content is known, and otherwise whole.
  *
+ * Each partition has its own queue of differences. Those of the larger classes pause between their steps, which leaves
+ * the lock of nftables and the CPU to others. A whole table waits for all queues, and then uses the first.
+ *
  * Replacing a table is not atomic for a packet in flight: it can pass the new hook before the commit and the old one
  * after it, and find both empty. A standby copy therefore filters while an existing table is replaced.
  */
@@ -9,20 +12,25 @@
 
 #include <errno.h>
 #include <linux/netfilter.h>
-#include <unistd.h>
 
 #include "base/backoff.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "network_internal.h"
-#include "nft_transaction.h"
-#include "policy_internal.h"
+#include "policy_commit.h"
+#include "policy_queue.h"
+#include "policy_rules.h"
 
 #define STANDBY_SUFFIX "-standby"
 
-enum { COMMIT_STEPS_MAX = 3 };
+static const unsigned pause_factors[RT_POLICY_CLASS_NR] = { [RT_POLICY_MEDIUM] = 1, [RT_POLICY_LARGE] = 2 };
+
+struct partition_queue {
+    struct rt_policy *policy;
+    struct rt_policy_partition *partition;
+    struct policy_queue queue;
+};
 
 struct rt_policy {
     struct rt_network *network;
@@ -32,28 +40,17 @@ struct rt_policy {
     void *user;
 
     bool has_table, is_inherited;
-    bool is_outdated;            /* The kernel's content is unknown, so a difference will not do. */
-    bool was_changed;            /* Another program has changed the tables since the last commit began. */
-    uint64_t started, installed; /* generations */
+    bool is_outdated; /* The kernel's content is unknown, so a difference will not do. */
+    bool was_changed; /* Another program has changed the tables since the last whole commit began. */
+    bool is_in_whole_commit, is_deleting;
     char *error;
+    unsigned failures;
+    bool is_overloaded;
     struct backoff backoff;
     struct loop_timer retry;
 
-    int socket; /* -1 before the first change of elements, and while a job has it */
-    struct elements_job *job;
     struct nft_watch watch;
-    struct nft_runner runner;
-    struct nft_batch batch;
-    char *steps[COMMIT_STEPS_MAX]; /* the input for each run of nft in the current commit */
-    size_t steps_len, next_step;   /* steps_len is 0 between commits. */
-    bool is_deleting;
-};
-
-struct elements_job {
-    struct work work;
-    struct rt_policy *policy; /* NULL if that has been freed */
-    struct nft_transaction inet, bridge;
-    int socket;
+    struct partition_queue queues[RT_POLICY_CLASS_NR];
 };
 
 /* ---- The kernel's state ---- */
@@ -120,7 +117,7 @@ static void policy_on_table_changed(struct nft_watch *w)
 
     p->is_outdated = p->was_changed = true;
     p->is_inherited = false;
-    if (!p->steps_len && policy_find_table(p, &(struct err)ERR_INIT) < 0)
+    if (!p->is_in_whole_commit && policy_find_table(p, &(struct err)ERR_INIT) < 0)
         p->has_table = true; /* It may exist. */
     p->changed(p->user);
 }
@@ -134,178 +131,243 @@ static int policy_watch_table(struct rt_policy *p, struct err *err)
     return nft_watch_start(&p->watch, p->network->loop, &opts, err);
 }
 
-/* ---- Commits through nft ---- */
+/* ---- The end of a commit ---- */
 
-static void policy_drop_steps(struct rt_policy *p)
+static void policy_record_failure(struct rt_policy *p, const struct err *err)
 {
-    for (size_t i = 0; i < COMMIT_STEPS_MAX; i++)
-        free(TAKE_PTR(p->steps[i]));
-    p->steps_len = p->next_step = 0;
+    free(p->error);
+    p->error = xstrdup(err->msg);
+    p->failures++;
+    p->is_overloaded = err->code == -ETIMEDOUT || err->code == -E2BIG;
+    loop_timer_start(&p->retry, backoff_next_ms(&p->backoff, 0));
 }
 
-static void policy_end_commit(struct rt_policy *p, const struct err *err)
+static void policy_end_whole_commit(struct rt_policy *p, const struct err *err)
 {
-    policy_drop_steps(p);
-    free(TAKE_PTR(p->error));
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        policy_partition_end_commit(p->queues[c].partition, !err);
+    p->is_in_whole_commit = false;
     p->is_outdated = err || p->was_changed;
     if (err) {
-        p->error = xstrdup(err->msg);
-        loop_timer_start(&p->retry, backoff_next_ms(&p->backoff, 0));
+        policy_record_failure(p, err);
         return;
     }
+    free(TAKE_PTR(p->error));
     backoff_reset(&p->backoff);
-    p->installed = p->started;
+    p->failures = 0;
+    p->is_overloaded = false;
     p->is_inherited = false;
 }
 
-static void policy_run_step(struct rt_policy *p);
-
-static void policy_on_step(struct nft_batch *b, const struct err *err)
+static void policy_check_whole_commit(struct rt_policy *p, const struct err *err)
 {
-    struct rt_policy *p = container_of(b, struct rt_policy, batch);
     struct err check = ERR_INIT;
 
-    if (!err && p->next_step < p->steps_len) {
-        policy_run_step(p);
-        return;
-    }
     if (policy_find_table(p, &check) < 0)
         p->has_table = true; /* It may exist. */
     else if (!p->has_table && !p->is_deleting)
         (void)err_set(&check, -ENOENT, "another program has removed the nftables table %s", p->name);
-    policy_end_commit(p, err ? err : check.code ? &check : NULL);
+    if (!err && check.code)
+        err = &check;
+    policy_end_whole_commit(p, err);
+}
+
+/* After a failure over netlink, nft replaces the table at once, and reports any error that persists. */
+static void policy_end_difference(struct partition_queue *q, const struct err *err)
+{
+    struct rt_policy *p = q->policy;
+
+    policy_partition_end_commit(q->partition, !err);
+    if (!err)
+        return;
+    p->is_outdated = true;
+    if (q->queue.is_in_nft)
+        policy_record_failure(p, err);
+}
+
+static void policy_on_queue_done(struct policy_queue *queue, const struct err *err)
+{
+    struct partition_queue *q = container_of(queue, struct partition_queue, queue);
+    struct rt_policy *p = q->policy;
+
+    if (p->is_in_whole_commit)
+        policy_check_whole_commit(p, err);
+    else if (queue->is_cancelled && !err)
+        policy_partition_end_commit(q->partition, false);
+    else
+        policy_end_difference(q, err);
     p->changed(p->user);
 }
 
-static void policy_run_step(struct rt_policy *p)
-{
-    const size_t step = p->next_step++;
+/* ---- Whole tables ---- */
 
-    nft_run(&p->runner, &p->batch, TAKE_PTR(p->steps[step]), policy_on_step);
+static void write_partitions(const struct rt_policy *p, const char *name, enum rt_policy_class first,
+                             enum rt_policy_class last, struct buf *out)
+{
+    for (enum rt_policy_class c = first; c <= last; c++)
+        policy_write_partition(p->queues[c].partition, name, out);
 }
 
-static void policy_plan_steps(struct rt_policy *p)
+static void plan_replacement(const struct rt_policy *p, struct policy_steps *steps)
 {
-    const char *bridge = p->network->bridge.name;
-    AUTO(buf_done) struct buf text = BUF_TEXT;
+    const char *const names[] = { p->standby_name, p->name };
+    struct buf text = BUF_TEXT;
 
-    if (p->is_deleting) {
-        policy_table_write_deletion(p->standby_name, &text);
-        policy_table_write_deletion(p->name, &text);
-    } else if (!p->has_table) {
-        policy_table_write_deletion(p->standby_name, &text);
-        policy_table_write(p->table, p->name, bridge, &text);
-    } else if (p->is_outdated) {
-        policy_table_write(p->table, p->standby_name, bridge, &text);
-        p->steps[p->steps_len++] = buf_take(&text);
-        policy_table_write(p->table, p->name, bridge, &text);
-        p->steps[p->steps_len++] = buf_take(&text);
-        policy_table_write_deletion(p->standby_name, &text);
-    } else {
-        policy_table_write_changes(p->table, p->name, &text);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        policy_write_base(p->table, names[i], p->network->bridge.name, &text);
+        write_partitions(p, names[i], RT_POLICY_SMALL, RT_POLICY_LARGE, &text);
+        policy_steps_add_text(steps, &text, 1);
     }
-    p->steps[p->steps_len++] = buf_take(&text);
+    policy_write_deletion(p->standby_name, &text);
+    policy_steps_add_text(steps, &text, 1);
 }
 
-static void policy_commit_with_nft(struct rt_policy *p)
+/* Small namespaces come first. The others follow as differences, unless they have lost their rules. A standby table may
+ * be all that filters until then. */
+static void plan_creation(const struct rt_policy *p, struct policy_steps *steps)
 {
+    struct buf text = BUF_TEXT;
+
+    policy_write_base(p->table, p->name, p->network->bridge.name, &text);
+    write_partitions(p, p->name, RT_POLICY_SMALL, RT_POLICY_SMALL, &text);
+    if (p->is_outdated) {
+        AUTO(buf_done) struct buf rest = BUF_TEXT;
+
+        write_partitions(p, p->name, RT_POLICY_MEDIUM, RT_POLICY_LARGE, &rest);
+        if (rest.len)
+            policy_steps_add_text(steps, &text, 1);
+        buf_puts(&text, buf_str(&rest));
+    }
+    policy_write_deletion(p->standby_name, &text);
+    policy_steps_add_text(steps, &text, 1);
+}
+
+static void plan_deletion(const struct rt_policy *p, struct policy_steps *steps)
+{
+    struct buf text = BUF_TEXT;
+
+    policy_write_deletion(p->standby_name, &text);
+    policy_write_deletion(p->name, &text);
+    policy_steps_add_text(steps, &text, 1);
+}
+
+static int check_sizes(const struct policy_steps *steps, struct err *err)
+{
+    const struct policy_step *step;
+
+    list_each(step, &steps->list, struct policy_step, node)
+        if (step->text.len > LIMIT_NFT_BYTES)
+            return err_set(err, -E2BIG, "the rules are too large");
+    return 0;
+}
+
+static void policy_commit_whole(struct rt_policy *p)
+{
+    struct policy_queue *queue = &p->queues[RT_POLICY_SMALL].queue;
+    const bool may_have_tables = p->has_table || p->was_changed || p->error;
     struct err err = ERR_INIT;
 
-    policy_plan_steps(p);
-    if (strlen(p->steps[0]) > LIMIT_NFT_BYTES)
-        (void)err_set(&err, -E2BIG, "the rules are too large");
-    if (err.code)
-        policy_end_commit(p, &err);
-    else
-        policy_run_step(p);
+    p->is_deleting = policy_table_is_empty(p->table);
+    p->was_changed = false;
+    queue->steps.max_weight = 0;
+    if (p->is_deleting && may_have_tables)
+        plan_deletion(p, &queue->steps);
+    else if (!p->is_deleting && p->has_table)
+        plan_replacement(p, &queue->steps);
+    else if (!p->is_deleting)
+        plan_creation(p, &queue->steps);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        if (c == RT_POLICY_SMALL || p->is_outdated || p->is_deleting)
+            policy_partition_begin_commit(p->queues[c].partition);
+
+    if (list_empty(&queue->steps.list)) {
+        policy_end_whole_commit(p, NULL);
+    } else if (check_sizes(&queue->steps, &err) < 0) {
+        policy_steps_clear(&queue->steps);
+        policy_end_whole_commit(p, &err);
+    } else {
+        p->is_in_whole_commit = true;
+        policy_queue_start(queue, 0);
+    }
 }
 
-/* ---- Commits of elements. They block while any other commit on the machine is in progress. ---- */
+/* ---- Differences ---- */
 
-static int elements_job_run(void *request, struct err *err)
+static void policy_commit_difference(struct partition_queue *q)
 {
-    struct elements_job *job = request;
-
-    if (job->socket < 0)
-        job->socket = nft_socket_open(err);
-    if (job->socket < 0 || nft_transaction_commit(&job->inet, job->socket, err) < 0)
-        return err->code;
-    return nft_transaction_commit(&job->bridge, job->socket, err);
-}
-
-/* After a failure, nft replaces the table and reports any error that persists. */
-static void elements_job_done(void *user, const struct err *err)
-{
-    struct elements_job *job = user;
-    struct rt_policy *p = job->policy;
-    AUTO(close) int fd = job->socket;
-
-    nft_transaction_done(&job->inet);
-    nft_transaction_done(&job->bridge);
-    if (!p)
+    if (q->queue.is_running || !policy_partition_has_changes(q->partition))
         return;
-    p->job = NULL;
-    p->socket = TAKE_FD(fd);
-    p->is_outdated |= err != NULL;
-    if (!p->is_outdated)
-        policy_end_commit(p, NULL);
-    p->changed(p->user);
+    policy_add_changes(q->partition, &q->queue.steps);
+    policy_partition_begin_commit(q->partition);
+    if (!list_empty(&q->queue.steps.list)) {
+        policy_queue_start(&q->queue, pause_factors[q->partition->class_]);
+        return;
+    }
+    policy_partition_end_commit(q->partition, true);
+    q->policy->changed(q->policy->user);
 }
 
-/* Returns false if nft must do it. */
-static bool policy_commit_elements(struct rt_policy *p)
+static void policy_cancel_differences(struct rt_policy *p)
 {
-    struct nft_transaction inet = NFT_TRANSACTION_INIT(NFPROTO_INET, p->name);
-    struct nft_transaction bridge = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, p->name);
-
-    if (p->is_outdated || !policy_table_encode_changes(p->table, &inet, &bridge))
-        return false;
-    struct elements_job *job = p->job = work_new(sizeof(*job));
-
-    inet.table = bridge.table = arena_strdup(job->work.arena, p->name);
-    job->policy = p;
-    job->inet = inet;
-    job->bridge = bridge;
-    job->socket = TAKE_FD(p->socket);
-    work_start(&job->work, p->network->loop, WORKER_RUNTIME, elements_job_run, elements_job_done, job);
-    return true;
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++) {
+        policy_queue_cancel(&p->queues[c].queue);
+        if (!p->queues[c].queue.is_running)
+            policy_partition_end_commit(p->queues[c].partition, false);
+    }
 }
 
 /* ---- The interface ---- */
 
 void rt_policy_commit(struct rt_policy *p)
 {
-    if (p->steps_len || p->job || loop_timer_running(&p->retry) ||
-        !(p->is_outdated || policy_table_has_changes(p->table)))
+    bool is_running = false;
+    bool has_changes = false;
+
+    if (p->is_in_whole_commit || loop_timer_running(&p->retry))
         return;
-    p->started++;
-    p->is_deleting = policy_table_is_empty(p->table);
-    const bool may_have_tables = p->has_table || p->was_changed || p->error;
+    if (p->is_outdated)
+        policy_cancel_differences(p);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++) {
+        is_running |= p->queues[c].queue.is_running;
+        has_changes |= policy_partition_has_changes(p->queues[c].partition);
+    }
+    const bool must_create = !p->has_table && has_changes;
+    const bool must_delete = p->has_table && policy_table_is_empty(p->table);
 
-    p->was_changed = false;
-    if (p->is_deleting && !may_have_tables)
-        policy_end_commit(p, NULL);
-    else if (!policy_commit_elements(p))
-        policy_commit_with_nft(p);
-    policy_table_mark_committed(p->table);
+    if (!is_running && (p->is_outdated || must_create || must_delete)) {
+        policy_commit_whole(p);
+        return;
+    }
+    for (enum rt_policy_class c = 0; !p->is_outdated && c < RT_POLICY_CLASS_NR; c++)
+        policy_commit_difference(&p->queues[c]);
 }
 
-uint64_t rt_policy_generation(const struct rt_policy *p)
+struct rt_policy_generation rt_policy_generation(const struct rt_policy *p, unsigned classes)
 {
-    return p->started + policy_table_has_changes(p->table);
+    struct rt_policy_generation generation = { .of = { 0 } };
+
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        if (classes & (1U << c))
+            generation.of[c] = rt_policy_partition_generation(p->queues[c].partition);
+    return generation;
 }
 
-/* A generation whose changes were undone is never committed. */
-bool rt_policy_is_installed(const struct rt_policy *p, uint64_t generation)
+bool rt_policy_is_installed(const struct rt_policy *p, struct rt_policy_generation generation)
 {
-    return !p->is_outdated && (p->installed >= generation || p->installed == rt_policy_generation(p));
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        if (!rt_policy_partition_is_installed(p->queues[c].partition, generation.of[c]))
+            return false;
+    return !p->is_outdated;
 }
 
 struct rt_policy_status rt_policy_status(const struct rt_policy *p)
 {
-    return (struct rt_policy_status){ .has_table = p->has_table || p->steps_len,
+    return (struct rt_policy_status){ .has_table = p->has_table || p->is_in_whole_commit,
                                       .is_inherited = p->is_inherited,
-                                      .error = p->error };
+                                      .awaits_whole_commit = p->is_outdated && !p->is_in_whole_commit,
+                                      .error = p->error,
+                                      .failures = p->failures,
+                                      .is_overloaded = p->is_overloaded };
 }
 
 const char *rt_policy_link(const struct rt_policy *p, const char *sandbox_id)
@@ -332,13 +394,20 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
                              .name = xasprintf("%s" RT_NETWORK_POLICIES_TABLE, n->bridge.table),
                              .changed = changed,
                              .user = user,
-                             .started = 1,
-                             .installed = 1,
-                             .backoff = { .first_ms = 50, .max_ms = 10000 },
-                             .socket = -1 };
+                             .backoff = { .first_ms = 50, .max_ms = 10000 } };
     p->standby_name = xasprintf("%s" STANDBY_SUFFIX, p->name);
     loop_timer_init(&p->retry, n->loop, "policy rules", policy_on_retry);
-    nft_runner_init(&p->runner, n->loop, n->bridge.nft.program, &p->watch);
+    const struct policy_queue_opts queue_opts = { .loop = n->loop,
+                                                  .table = p->name,
+                                                  .program = n->bridge.nft.program,
+                                                  .watch = &p->watch,
+                                                  .done = policy_on_queue_done };
+
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++) {
+        p->queues[c].policy = p;
+        p->queues[c].partition = rt_policy_table_partition(table, c);
+        policy_queue_init(&p->queues[c].queue, &queue_opts);
+    }
     if (policy_watch_table(p, err) < 0 || policy_find_table(p, err) < 0) {
         rt_policy_free(p);
         return err->code;
@@ -353,15 +422,10 @@ struct rt_policy *rt_policy_free(struct rt_policy *p)
 {
     if (!p)
         return NULL;
-    if (p->job)
-        p->job->policy = NULL;
     loop_timer_stop(&p->retry);
     nft_watch_stop(&p->watch);
-    nft_runner_done(&p->runner);
-    policy_drop_steps(p);
-    if (p->socket >= 0)
-        (void)close(p->socket);
-    free(p->batch.text);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        policy_queue_done(&p->queues[c].queue);
     free(p->error);
     free(p->name);
     free(p->standby_name);

@@ -4,19 +4,11 @@
  *
  * An exception applies only to its own block, so each block is reduced first, and the results are then merged.
  */
+#include "policy_ranges.h"
+
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/mem.h"
-#include "policy_internal.h"
-
-struct ip_range {
-    struct ip_address first, last;
-};
-struct ip_ranges {
-    struct ip_range *items;
-    size_t len, cap;
-};
 
 static struct ip_range ip_range_of(const struct cidr *cidr)
 {
@@ -72,24 +64,34 @@ static void ip_ranges_add_block(struct ip_ranges *ranges, const struct rt_policy
     ip_ranges_add(ranges, rest);
 }
 
-void policy_ranges_write(const struct rt_policy_block *blocks, size_t len, size_t address_len, struct buf *out)
+struct ip_ranges ip_ranges_from_blocks(const struct rt_policy_block *blocks, size_t len, size_t address_len)
 {
     struct ip_ranges all = { .len = 0 };
+    size_t last = 0;
 
     for (size_t i = 0; i < len; i++)
         if (blocks[i].cidr.address_len == address_len)
             ip_ranges_add_block(&all, &blocks[i]);
-    if (all.len)
-        qsort(all.items, all.len, sizeof(*all.items), ip_address_compare);
-    for (size_t i = 0; i < all.len;) {
-        struct ip_range range = all.items[i];
+    if (!all.len)
+        return all;
+    qsort(all.items, all.len, sizeof(*all.items), ip_address_compare);
+    for (size_t i = 1; i < all.len; i++) {
+        const struct ip_range next = all.items[i];
 
-        buf_printf(out, "%s%s", i ? ", " : "", IP_ADDRESS_TEXT(&range.first));
-        for (i++; i < all.len && !ip_is_below(range.last, all.items[i].first); i++)
-            if (ip_is_below(range.last, all.items[i].last))
-                range.last = all.items[i].last;
-        if (ip_is_below(range.first, range.last))
-            buf_printf(out, "-%s", IP_ADDRESS_TEXT(&range.last));
+        if (ip_is_below(all.items[last].last, next.first))
+            all.items[++last] = next;
+        else if (ip_is_below(all.items[last].last, next.last))
+            all.items[last].last = next.last;
     }
-    free(all.items);
+    all.len = last + 1;
+    return all;
+}
+
+void ip_range_write(const struct ip_range *range, struct buf *out)
+{
+    buf_puts(out, IP_ADDRESS_TEXT(&range->first));
+    if (ip_is_below(range->first, range->last)) {
+        buf_putc(out, '-');
+        buf_puts(out, IP_ADDRESS_TEXT(&range->last));
+    }
 }

@@ -6,90 +6,55 @@
 #include <net/if.h>
 #include <stdio.h>
 
-#include "base/list.h"
-#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "nft_transaction.h"
-#include "policy_internal.h"
-
-#define LIMIT_POLICY_INLINE_CHANGES 1000 /* elements in one netlink transaction; nft commits more */
-
-enum { SET_NAME_BYTES = 32, ELEMENT_KEY_BYTES = 32, ELEMENTS_PER_COMMAND = 250 };
-
-struct rt_policy_set {
-    struct rt_policy_table *table;
-    struct list node;
-    char name[SET_NAME_BYTES];
-    struct map elements; /* text → struct policy_element */
-    bool is_fixed;       /* It is declared by policy_rules_write_base(). */
-    bool in_bridge_table, has_ports, is_committed, is_removed;
-};
-
-struct element_key {
-    unsigned char bytes[ELEMENT_KEY_BYTES]; /* in the kernel's layout */
-    uint16_t len;
-    uint16_t address_len; /* selects the set of the family; 0 if the key has no address */
-};
-
-struct policy_element {
-    struct rt_policy_set *set;
-    struct list changed; /* linked while the element differs from the last commit */
-    int count;
-    bool is_committed;
-    struct element_key key;
-    char text[]; /* "KEY", or "KEY : goto CHAIN" */
-};
-#define GOTO         " : goto "
-#define ELEMENTS_END " }\n"
-
-struct namespace_rules {
-    char *text; /* NULL if the rules are being removed */
-    char **chains;
-    char **old_chains; /* those of the last commit; NULL if nothing has changed since */
-};
-
-struct rt_policy_table {
-    struct list sets, changed_elements;
-    struct map namespaces; /* name → struct namespace_rules */
-    struct rt_policy_set *dispatch[RT_DIRECTION_NR], *hairpin, *isolated_links, *link_addresses;
-    uint64_t last_set_id;
-    bool needs_nft; /* A set or a chain has changed. */
-};
+#include "policy_namespace.h"
+#include "policy_partition.h"
+#include "policy_rules.h"
 
 /* ---- Sets ---- */
 
-static struct rt_policy_set *policy_set_add(struct rt_policy_table *t)
+bool policy_set_is_fixed(const struct rt_policy_set *set)
+{
+    return set->type >= POLICY_SET_DISPATCH;
+}
+
+static struct rt_policy_set *policy_set_add(struct rt_policy_partition *p, enum policy_set_type type)
 {
     struct rt_policy_set *set = NEW(struct rt_policy_set);
 
-    set->table = t;
-    list_push_back(&t->sets, &set->node);
+    set->partition = p;
+    set->type = type;
+    list_push_back(&p->sets, &set->node);
+    p->table->sets_len++;
     return set;
 }
 
-static struct rt_policy_set *policy_set_add_fixed(struct rt_policy_table *t, const char *name)
+static struct rt_policy_set *policy_set_add_fixed(struct rt_policy_partition *p, enum policy_set_type type,
+                                                  const char *name)
 {
-    struct rt_policy_set *set = policy_set_add(t);
+    struct rt_policy_set *set = policy_set_add(p, type);
 
-    (void)snprintf(set->name, sizeof(set->name), "%s", name);
-    set->is_fixed = set->is_committed = true;
+    (void)snprintf(set->name, sizeof(set->name), "%s%s", policy_class_prefixes[p->class_], name);
+    set->state = POLICY_SET_COMMITTED;
     return set;
 }
 
-struct rt_policy_set *rt_policy_set_new(struct rt_policy_table *t, bool has_ports)
+struct rt_policy_set *rt_policy_set_new(struct rt_policy_partition *p, bool has_ports)
 {
-    struct rt_policy_set *set = policy_set_add(t);
+    struct rt_policy_set *set = policy_set_add(p, has_ports ? POLICY_SET_PORTS : POLICY_SET_PODS);
 
-    (void)snprintf(set->name, sizeof(set->name), "%s-%" PRIu64, has_ports ? "ports" : "pods", ++t->last_set_id);
-    set->has_ports = has_ports;
-    t->needs_nft = true;
+    p->table->last_set_id++;
+    (void)snprintf(set->name, sizeof(set->name), "%s-%" PRIu64, has_ports ? "ports" : "pods", p->table->last_set_id);
     return set;
 }
 
-const char *policy_set_name(const struct rt_policy_set *set)
+static void policy_set_use(struct rt_policy_set *set)
 {
-    return set->name;
+    if (set->state != POLICY_SET_UNUSED)
+        return;
+    set->state = POLICY_SET_NEW;
+    set->partition->has_changed_rules = true;
 }
 
 static void policy_element_free(struct policy_element *e)
@@ -103,6 +68,7 @@ static void policy_set_free(struct rt_policy_set *set)
 {
     map_destroy(&set->elements, policy_element_free);
     list_remove(&set->node);
+    set->partition->table->sets_len--;
     free(set);
 }
 
@@ -110,17 +76,20 @@ void rt_policy_set_remove(struct rt_policy_set *set)
 {
     struct policy_element *e;
 
+    if (set->state != POLICY_SET_COMMITTED) {
+        policy_set_free(set);
+        return;
+    }
     map_each(e, &set->elements)
         policy_element_free(e);
-    set->is_removed = set->table->needs_nft = true;
-    if (!set->is_committed)
-        policy_set_free(set);
+    set->state = POLICY_SET_REMOVED;
+    set->partition->has_changed_rules = true;
 }
 
 /* ---- Elements ---- */
 
 struct element_builder {
-    struct element_key key;
+    struct policy_key key;
     struct buf text;
 };
 #define ELEMENT_BUILDER ((struct element_builder){ .text = BUF_TEXT })
@@ -164,10 +133,10 @@ static void element_count(struct element_builder *b, struct rt_policy_set *set, 
     e->count += delta;
     assert(e->count >= 0);
     list_remove(&e->changed);
-    if ((e->count > 0) != e->is_committed)
-        list_push_back(&set->table->changed_elements, &e->changed);
-    else if (!e->count)
+    if (!e->count && !e->is_committed)
         policy_element_free(e);
+    else if (set->state == POLICY_SET_COMMITTED && (e->count > 0) != e->is_committed)
+        list_push_back(&set->partition->changed_elements, &e->changed);
 }
 
 void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *member, int delta)
@@ -175,7 +144,7 @@ void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *me
     struct element_builder b = ELEMENT_BUILDER;
 
     element_add_address(&b, &member->address);
-    if (set->has_ports) {
+    if (set->type == POLICY_SET_PORTS) {
         AUTO(free) char *text = xasprintf("%d", member->port);
         const uint16_t port = htons(member->port);
 
@@ -184,72 +153,156 @@ void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *me
     element_count(&b, set, delta);
 }
 
-void rt_policy_table_isolate(struct rt_policy_table *t, const struct rt_policy_isolation *isolation, int delta)
+void rt_policy_partition_isolate(struct rt_policy_partition *p, const struct rt_policy_isolation *isolation, int delta)
 {
-    AUTO(free) char *chain = policy_rules_chain(isolation->namespace_, isolation->direction);
+    AUTO(free) char *chain = policy_entry_chain(p->class_, isolation->namespace_, isolation->direction);
     struct element_builder b = ELEMENT_BUILDER;
 
     element_add_address(&b, &isolation->address);
-    buf_printf(&b.text, GOTO "%s", chain);
-    element_count(&b, t->dispatch[isolation->direction], delta);
+    buf_printf(&b.text, POLICY_GOTO "%s", chain);
+    element_count(&b, p->dispatch[isolation->direction], delta);
 
     element_add_address(&b, &isolation->address);
     element_add_address(&b, &isolation->address);
-    element_count(&b, t->hairpin, delta);
+    element_count(&b, p->hairpin, delta);
     if (isolation->direction != RT_INGRESS)
         return;
 
     element_add_link(&b, isolation->link);
-    element_count(&b, t->isolated_links, delta);
+    element_count(&b, p->links, delta);
 
     element_add_link(&b, isolation->link);
     element_add_address(&b, &isolation->address);
-    element_count(&b, t->link_addresses, delta);
+    element_count(&b, p->link_addresses, delta);
 }
 
 /* ---- Rules ---- */
 
-static void namespace_rules_free(struct namespace_rules *rules)
+/* Takes the ruleset, which may be NULL. */
+static void namespace_rules_replace(struct policy_namespace_rules *rules, struct policy_ruleset *ruleset)
 {
-    free(rules->text);
-    strv_free(rules->chains);
-    strv_free(rules->old_chains);
+    if (rules->wanted != rules->committed)
+        policy_ruleset_free(rules->wanted);
+    rules->wanted = ruleset;
+    if (policy_ruleset_equal(ruleset, rules->committed)) {
+        policy_ruleset_free(ruleset);
+        rules->wanted = rules->committed;
+    }
+}
+
+static void namespace_rules_free(struct policy_namespace_rules *rules)
+{
+    if (rules->wanted != rules->committed)
+        policy_ruleset_free(rules->wanted);
+    policy_ruleset_free(rules->committed);
     free(rules);
 }
 
-/* Takes text and chains. */
-static void namespace_rules_replace(struct rt_policy_table *t, struct namespace_rules *rules, char *text, char **chains)
+static void use_sets_of_rule(const struct rt_policy_rule *rule)
 {
-    if (!str_eq(text, rules->text) && !rules->old_chains) {
-        rules->old_chains = TAKE_PTR(rules->chains);
-        t->needs_nft = true;
-    }
-    free(TAKE(rules->text, text));
-    strv_free(TAKE(rules->chains, chains));
+    policy_set_use(rule->subjects);
+    for (size_t i = 0; i < rule->peers_len; i++)
+        policy_set_use(rule->peers[i]);
+    for (size_t i = 0; i < rule->ports_len; i++)
+        if (rule->ports[i].named)
+            policy_set_use(rule->ports[i].named);
 }
 
-void rt_policy_table_set_rules(struct rt_policy_table *t, const char *namespace_, const struct rt_policy_rule *rules,
-                               size_t len)
+void rt_policy_partition_set_rules(struct rt_policy_partition *p, const char *namespace_,
+                                   const struct rt_policy_rule *rules, size_t len)
 {
-    struct namespace_rules *entry = map_get(&t->namespaces, namespace_);
-    AUTO(buf_done) struct buf text = BUF_TEXT;
-    char **chains = strv_new();
+    struct policy_namespace_rules *entry = map_get(&p->namespaces, namespace_);
 
     if (!entry) {
-        entry = NEW(struct namespace_rules);
-        entry->chains = strv_new();
-        (void)map_put(&t->namespaces, namespace_, entry);
+        entry = NEW(struct policy_namespace_rules);
+        (void)map_put(&p->namespaces, namespace_, entry);
     }
-    policy_rules_write_namespace(namespace_, rules, len, &chains, &text);
-    namespace_rules_replace(t, entry, xstrdup(buf_str(&text)), chains);
+    for (size_t i = 0; i < len; i++)
+        use_sets_of_rule(&rules[i]);
+    namespace_rules_replace(entry, policy_ruleset_new(p->class_, namespace_, rules, len));
+    p->has_changed_rules |= entry->wanted != entry->committed;
 }
 
-void rt_policy_table_remove_rules(struct rt_policy_table *t, const char *namespace_)
+void rt_policy_partition_remove_rules(struct rt_policy_partition *p, const char *namespace_)
 {
-    struct namespace_rules *rules = map_get(&t->namespaces, namespace_);
+    struct policy_namespace_rules *entry = map_get(&p->namespaces, namespace_);
 
-    if (rules)
-        namespace_rules_replace(t, rules, NULL, strv_new());
+    if (!entry)
+        return;
+    namespace_rules_replace(entry, NULL);
+    p->has_changed_rules = true;
+}
+
+/* ---- Generations ---- */
+
+bool policy_partition_has_changes(const struct rt_policy_partition *p)
+{
+    return p->has_changed_rules || !list_empty(&p->changed_elements);
+}
+
+static void mark_rules_committed(struct rt_policy_partition *p)
+{
+    struct policy_namespace_rules *rules;
+    struct policy_element *e;
+    struct rt_policy_set *set;
+    const char *name;
+
+    list_each(set, &p->sets, struct rt_policy_set, node) {
+        if (set->state == POLICY_SET_REMOVED) {
+            policy_set_free(set);
+        } else if (set->state == POLICY_SET_NEW) {
+            set->state = POLICY_SET_COMMITTED;
+            map_each(e, &set->elements)
+                e->is_committed = true;
+        }
+    }
+    map_each_entry(name, rules, &p->namespaces) {
+        if (rules->committed != rules->wanted)
+            policy_ruleset_free(rules->committed);
+        rules->committed = rules->wanted;
+        if (!rules->wanted)
+            namespace_rules_free(map_remove(&p->namespaces, name));
+    }
+    p->has_changed_rules = false;
+}
+
+void policy_partition_begin_commit(struct rt_policy_partition *p)
+{
+    struct policy_element *e;
+
+    p->started++;
+    p->is_committing = true;
+    list_each(e, &p->changed_elements, struct policy_element, changed) {
+        list_remove(&e->changed);
+        e->is_committed = true;
+        if (!e->count)
+            policy_element_free(e);
+    }
+    if (p->has_changed_rules)
+        mark_rules_committed(p);
+}
+
+void policy_partition_end_commit(struct rt_policy_partition *p, bool has_succeeded)
+{
+    if (p->is_committing && has_succeeded)
+        p->installed = p->started;
+    p->is_committing = false;
+}
+
+uint64_t rt_policy_partition_generation(const struct rt_policy_partition *p)
+{
+    return p->started + policy_partition_has_changes(p);
+}
+
+/* A generation whose changes were undone is never committed. */
+bool rt_policy_partition_is_installed(const struct rt_policy_partition *p, uint64_t generation)
+{
+    return p->installed >= generation || p->installed == rt_policy_partition_generation(p);
+}
+
+bool rt_policy_partition_is_busy(const struct rt_policy_partition *p)
+{
+    return p->is_committing || p->has_changed_rules;
 }
 
 /* ---- The table ---- */
@@ -258,14 +311,18 @@ struct rt_policy_table *rt_policy_table_new(void)
 {
     struct rt_policy_table *t = NEW(struct rt_policy_table);
 
-    list_init(&t->sets);
-    list_init(&t->changed_elements);
-    t->dispatch[RT_INGRESS] = policy_set_add_fixed(t, "ingress");
-    t->dispatch[RT_EGRESS] = policy_set_add_fixed(t, "egress");
-    t->hairpin = policy_set_add_fixed(t, "hairpin");
-    t->isolated_links = policy_set_add_fixed(t, "isolated");
-    t->link_addresses = policy_set_add_fixed(t, "addresses");
-    t->isolated_links->in_bridge_table = t->link_addresses->in_bridge_table = true;
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++) {
+        struct rt_policy_partition *p = &t->partitions[c];
+
+        *p = (struct rt_policy_partition){ .table = t, .class_ = c, .started = 1, .installed = 1 };
+        list_init(&p->sets);
+        list_init(&p->changed_elements);
+        for (enum rt_policy_direction d = 0; d < RT_DIRECTION_NR; d++)
+            p->dispatch[d] = policy_set_add_fixed(p, POLICY_SET_DISPATCH, policy_direction_names[d]);
+        p->hairpin = policy_set_add_fixed(p, POLICY_SET_HAIRPIN, "hairpin");
+        p->links = policy_set_add_fixed(p, POLICY_SET_LINKS, "isolated");
+        p->link_addresses = policy_set_add_fixed(p, POLICY_SET_LINK_ADDRESSES, "addresses");
+    }
     return t;
 }
 
@@ -273,180 +330,26 @@ struct rt_policy_table *rt_policy_table_free(struct rt_policy_table *t)
 {
     if (!t)
         return NULL;
-    list_destroy(&t->sets, struct rt_policy_set, node, policy_set_free);
-    map_destroy(&t->namespaces, namespace_rules_free);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++) {
+        list_destroy(&t->partitions[c].sets, struct rt_policy_set, node, policy_set_free);
+        map_destroy(&t->partitions[c].namespaces, namespace_rules_free);
+    }
     free(t);
     return NULL;
 }
 
+struct rt_policy_partition *rt_policy_table_partition(struct rt_policy_table *t, enum rt_policy_class class_)
+{
+    return &t->partitions[class_];
+}
+
 bool policy_table_is_empty(const struct rt_policy_table *t)
 {
-    const struct namespace_rules *rules;
+    const struct policy_namespace_rules *rules;
 
-    map_each(rules, &t->namespaces)
-        if (rules->text)
-            return false;
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        map_each(rules, &t->partitions[c].namespaces)
+            if (rules->wanted)
+                return false;
     return true;
-}
-
-bool policy_table_has_changes(const struct rt_policy_table *t)
-{
-    return t->needs_nft || !list_empty(&t->changed_elements);
-}
-
-void policy_table_mark_committed(struct rt_policy_table *t)
-{
-    struct namespace_rules *rules;
-    struct policy_element *e;
-    struct rt_policy_set *set;
-    const char *name;
-
-    list_each(e, &t->changed_elements, struct policy_element, changed) {
-        list_remove(&e->changed);
-        e->is_committed = true;
-        if (!e->count)
-            policy_element_free(e);
-    }
-    if (!TAKE(t->needs_nft, false))
-        return;
-    list_each(set, &t->sets, struct rt_policy_set, node) {
-        set->is_committed = true;
-        if (set->is_removed)
-            policy_set_free(set);
-    }
-    map_each_entry(name, rules, &t->namespaces) {
-        rules->old_chains = strv_free(rules->old_chains);
-        if (!rules->text)
-            namespace_rules_free(map_remove(&t->namespaces, name));
-    }
-}
-
-/* ---- Output. Elements are deleted before others are added, because a key can move to another chain. ---- */
-
-static char *element_set_name(const struct policy_element *e)
-{
-    return xasprintf("%s%s", e->set->name, !e->key.address_len ? "" : e->key.address_len == 4 ? "-v4" : "-v6");
-}
-
-static void element_encode(const struct policy_element *e, struct nft_transaction *t)
-{
-    AUTO(free) char *set = element_set_name(e);
-    struct nft_set_element element = { .key = e->key.bytes, .key_len = e->key.len };
-    const char *verdict = strstr(e->text, GOTO);
-
-    if (!e->count) {
-        nft_transaction_delete_element(t, set, &element);
-        return;
-    }
-    element.chain = verdict ? verdict + strlen(GOTO) : NULL;
-    nft_transaction_add_element(t, set, &element);
-}
-
-bool policy_table_encode_changes(const struct rt_policy_table *t, struct nft_transaction *inet,
-                                 struct nft_transaction *bridge)
-{
-    const struct policy_element *e;
-
-    if (t->needs_nft || list_len(&t->changed_elements) > LIMIT_POLICY_INLINE_CHANGES)
-        return false;
-    for (int adds = 0; adds <= 1; adds++)
-        list_each(e, &t->changed_elements, struct policy_element, changed)
-            if ((e->count > 0) == adds)
-                element_encode(e, e->set->in_bridge_table ? bridge : inet);
-    return true;
-}
-
-static void element_write(const struct policy_element *e, const char *table, struct buf *out)
-{
-    AUTO(free) char *set = element_set_name(e);
-
-    buf_printf(out, "%s element %s %s %s { %s" ELEMENTS_END, e->count ? "add" : "delete",
-               e->set->in_bridge_table ? "bridge" : "inet", table, set, e->text);
-}
-
-/* nft reads one command with many elements three times as fast as one command for each. */
-static void policy_set_write(const struct rt_policy_set *set, size_t address_len, const char *table, struct buf *out)
-{
-    const struct policy_element *e;
-    size_t len = 0;
-
-    map_each(e, &set->elements) {
-        if (!e->count || e->key.address_len != address_len)
-            continue;
-        if (len++ % ELEMENTS_PER_COMMAND == 0) {
-            element_write(e, table, out);
-            continue;
-        }
-        out->len -= strlen(ELEMENTS_END);
-        buf_printf(out, ", %s" ELEMENTS_END, e->text);
-    }
-}
-
-static void write_definitions(const struct rt_policy_table *t, const char *name, bool all, struct buf *out)
-{
-    const struct namespace_rules *rules;
-    const struct rt_policy_set *set;
-
-    buf_printf(out, "table inet %s {\n", name);
-    list_each(set, &t->sets, struct rt_policy_set, node) {
-        const char *port = set->has_ports ? " . inet_service" : "";
-
-        if (!set->is_fixed && !set->is_removed && (all || !set->is_committed))
-            buf_printf(out, "set %s-v4 { type ipv4_addr%s; }\nset %s-v6 { type ipv6_addr%s; }\n", set->name, port,
-                       set->name, port);
-    }
-    map_each(rules, &t->namespaces)
-        if (rules->text && (all || rules->old_chains))
-            buf_puts(out, rules->text);
-    buf_puts(out, "}\n");
-}
-
-/* Deleting a missing table fails, so it is created first. */
-void policy_table_write_deletion(const char *name, struct buf *out)
-{
-    buf_printf(out, "table inet %s\ndelete table inet %s\n", name, name);
-    buf_printf(out, "table bridge %s\ndelete table bridge %s\n", name, name);
-}
-
-void policy_table_write(const struct rt_policy_table *t, const char *name, const char *bridge, struct buf *out)
-{
-    static const size_t address_lens[] = { 0, 4, 16 };
-    const struct rt_policy_set *set;
-
-    policy_table_write_deletion(name, out);
-    policy_rules_write_base(name, bridge, out);
-    write_definitions(t, name, true, out);
-    list_each(set, &t->sets, struct rt_policy_set, node)
-        for (size_t i = 0; i < ARRAY_LEN(address_lens); i++)
-            policy_set_write(set, address_lens[i], name, out);
-}
-
-static void write_unused_deletions(const struct rt_policy_table *t, const char *name, struct buf *out)
-{
-    const struct namespace_rules *rules;
-    const struct rt_policy_set *set;
-
-    map_each(rules, &t->namespaces)
-        for (char **chain = rules->old_chains; chain && *chain; chain++)
-            if (!strv_has(rules->chains, *chain))
-                buf_printf(out, "delete chain inet %s %s\n", name, *chain);
-    list_each(set, &t->sets, struct rt_policy_set, node)
-        if (set->is_removed)
-            buf_printf(out, "delete set inet %s %s-v4\ndelete set inet %s %s-v6\n", name, set->name, name, set->name);
-}
-
-void policy_table_write_changes(const struct rt_policy_table *t, const char *name, struct buf *out)
-{
-    const struct namespace_rules *rules;
-    const struct policy_element *e;
-
-    map_each(rules, &t->namespaces)
-        for (char **chain = rules->old_chains; chain && *chain; chain++)
-            buf_printf(out, "flush chain inet %s %s\n", name, *chain);
-    write_definitions(t, name, false, out);
-    for (int adds = 0; adds <= 1; adds++)
-        list_each(e, &t->changed_elements, struct policy_element, changed)
-            if ((e->count > 0) == adds)
-                element_write(e, name, out);
-    write_unused_deletions(t, name, out);
 }

@@ -110,7 +110,15 @@ static void on_changed(void *user)
 
 static bool is_installed(void)
 {
-    return rt_policy_is_installed(kernel, rt_policy_generation(kernel));
+    return rt_policy_is_installed(kernel, rt_policy_generation(kernel, RT_POLICY_ALL_CLASSES));
+}
+
+/* Returns whether the plan has more to do. */
+static bool update(void)
+{
+    const bool is_whole = rt_policy_status(kernel).awaits_whole_commit;
+
+    return policy_plan_update(plan, is_whole ? POLICY_UPDATE_WHOLE : POLICY_UPDATE_PACED);
 }
 
 /* Returns whether the commit did without nft, whose page faults would count as those of a child. */
@@ -119,8 +127,7 @@ static bool commit(void)
     struct rusage before, after;
 
     assert_int_equal(getrusage(RUSAGE_CHILDREN, &before), 0);
-    policy_plan_update(plan);
-    while (!is_installed()) {
+    while (update() || !is_installed()) {
         rt_policy_commit(kernel);
         (void)loop_once(loop, 10);
         if (rt_policy_status(kernel).error)
@@ -273,6 +280,34 @@ FACT(policies_allow_what_they_name)
     assert_int_equal(node_shell("nft list tables | grep -q policies"), 1);
 }
 
+/* Adds a policy for pod a whose rules allow only addresses that no host has. Each rule costs two of nftables. */
+static void set_filler(int rules)
+{
+    AUTO(buf_done) struct buf spec = BUF_TEXT;
+
+    buf_puts(&spec, APP("a") ",'ingress':[");
+    for (int i = 0; i < rules; i++)
+        buf_printf(&spec, "%s{'from':[{'ipBlock':{'cidr':'172.16.%d.%d/32'}}]}", i ? "," : "", i / 256, i % 256);
+    buf_puts(&spec, "]");
+    set_policy("x", "filler", buf_str(&spec));
+}
+
+enum { CACHED_RULES = 40, MEDIUM_RULES = 200, LARGE_RULES = 2100 };
+
+FACT(a_long_list_of_blocks_allows_exactly_its_addresses)
+{
+    AUTO(buf_done) struct buf spec = BUF_TEXT;
+
+    buf_puts(&spec, APP("a") ",'ingress':[{'from':[{'ipBlock':{'cidr':'fd00:85::3/128'}},");
+    buf_puts(&spec, "{'ipBlock':{'cidr':'10.0.0.0/8','except':[");
+    for (int i = 0; i < 2500; i++)
+        buf_printf(&spec, "'10.1.%d.%d/32',", i / 100, i % 100 * 2);
+    buf_puts(&spec, "'10.85.0.4/32']}}],'ports':[{'port':80},{'port':82}]}]");
+    set_policy("x", "p", buf_str(&spec));
+    (void)commit();
+    expect("exceptions", "+bat80 -bat81 +bat82 -cat80");
+}
+
 FACT(pods_change_without_nft)
 {
     struct host successor = *host('a');
@@ -325,6 +360,118 @@ static void expect_datagram(int from, int to, bool is_expected)
     assert_int_equal(send(from, &byte, 1, 0), 1);
     assert_int_equal(arrives(to, is_expected), is_expected);
     (void)recv(to, &byte, 1, 0);
+}
+
+FACT(a_cached_verdict_ends_with_the_permission)
+{
+    for (int v6 = 0; v6 <= 1; v6++) {
+        AUTO(close) int server = open_at('a', 'u', v6 ? "::" : "0.0.0.0", 80);
+        AUTO(close) int client = open_at('b', 'u', host('a')->addresses[v6], 80);
+
+        set_filler(CACHED_RULES);
+        set_policy("x", "p", INGRESS("{'from':[{" APP("b") "}],'ports':[{'protocol':'UDP','port':80}]}"));
+        (void)commit();
+        expect_datagram(client, server, true);
+        expect("other ports and peers", "-bau81 -cau80 -bat80");
+        set_policy("x", "p", INGRESS("{'from':[{" APP("b") "}],'ports':[{'protocol':'UDP','port':81}]}"));
+        (void)commit();
+        expect_datagram(client, server, false);
+        set_policy("x", "p", INGRESS("{'from':[{" APP("b") "}]}"));
+        for (int round = 0; round < 2; round++) {
+            set_pod(host('b'), "b");
+            (void)commit();
+            expect_datagram(client, server, true);
+            set_pod(host('b'), "other");
+            assert_true(commit());
+            expect_datagram(client, server, false);
+        }
+        set_pod(host('b'), "b");
+    }
+}
+
+/* A packet that reached the rules would be dropped, because they are gone. The cache is made to last for the test. */
+FACT(an_allowed_connection_passes_without_the_rules)
+{
+    AUTO(close) int server = open_at('a', 'u', "0.0.0.0", 80);
+    AUTO(close) int client = open_at('b', 'u', "10.85.0.2", 80);
+
+    set_filler(CACHED_RULES);
+    set_policy("x", "p", INGRESS("{'from':[{" APP("b") "}]}"));
+    (void)commit();
+    assert_int_equal(
+        node_shell("nft list chain inet oarsman0-policies ingress/x/allow | grep 'add @' |\n"
+                   "  sed 's/ }/ timeout 1h }/; s,^,insert rule inet oarsman0-policies ingress/x/allow ,' |\n"
+                   "  nft -f -"),
+        0);
+    expect_datagram(client, server, true);
+    assert_int_equal(node_shell("nft 'flush chain inet oarsman0-policies ingress/x/allow\n"
+                                "  add rule inet oarsman0-policies ingress/x/allow drop'"),
+                     0);
+    expect_datagram(client, server, true);
+    expect("a new connection", "-bau81");
+}
+
+/* The probes run between the transactions. */
+FACT(a_namespace_changes_its_class_without_a_gap)
+{
+    static const int sizes[] = { MEDIUM_RULES, LARGE_RULES, 1, LARGE_RULES, MEDIUM_RULES, 1 };
+    static const char *const prefixes[] = { "medium-", "large-", "", "large-", "medium-", "" };
+
+    set_policy("x", "p", INGRESS("{'from':[{" APP("b") "}]}"));
+    (void)commit();
+    for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
+        AUTO(free)
+        char *check =
+            xasprintf("test \"$(nft list chains inet | grep -o '[a-z-]*ingress/x ')\" = '%singress/x '", prefixes[i]);
+
+        set_filler(sizes[i]);
+        while (update() || !is_installed()) {
+            rt_policy_commit(kernel);
+            expect("during a move", "+bau80 -cau80");
+            (void)loop_once(loop, 10);
+            assert_null(rt_policy_status(kernel).error);
+        }
+        assert_int_equal(node_shell(check), 0);
+    }
+}
+
+FACT(a_small_namespace_is_committed_while_a_large_one_is)
+{
+    set_policy("x", "p", INGRESS(""));
+    (void)commit();
+    set_filler(LARGE_RULES);
+    while (update())
+        continue;
+    rt_policy_commit(kernel);
+    set_policy("y", "p", "");
+    while (update() || !rt_policy_is_installed(kernel, rt_policy_generation(kernel, 1U << RT_POLICY_SMALL))) {
+        rt_policy_commit(kernel);
+        (void)loop_once(loop, 10);
+    }
+    assert_false(is_installed());
+    expect("the small namespace", "-bcu80");
+    (void)commit();
+}
+
+FACT(all_classes_return_after_a_flush_or_a_restart_and_can_be_saved)
+{
+    for (int i = 0; i < 3; i++) {
+        if (i == 1) {
+            stop_agent();
+            start_agent();
+        }
+        set_filler(MEDIUM_RULES);
+        set_policy("x", "p", INGRESS("{'from':[{" APP("b") "}]}"));
+        set_policy("y", "p", "");
+        if (i == 2) {
+            assert_int_equal(node_shell("nft delete table inet oarsman0-policies"), 0);
+            while (!rt_policy_status(kernel).awaits_whole_commit)
+                (void)loop_once(loop, 10);
+        }
+        (void)commit();
+        expect("whole", "+bau80 -cau80 -bcu80");
+    }
+    assert_int_equal(node_shell("nft list table inet oarsman0-policies | unshare --net nft -c -f -"), 0);
 }
 
 static int open_with_fixed_ports(char name, char peer, int v6, uint16_t port)

@@ -91,3 +91,30 @@ FACT(a_selected_pod_starts_only_behind_its_rules)
             fail_msg("case %zu", i);
     }
 }
+
+FACT(an_inherited_table_stays_until_every_namespace_with_pods_has_rules)
+{
+    struct policy_state s = { .sources = { [WATCH_POLICIES] = { .data = DATA_LISTED } }, .is_incomplete = true };
+
+    assert_true(policy_may_commit(&s));
+    s.kernel.is_inherited = true;
+    assert_false(policy_may_commit(&s));
+    s.is_incomplete = false;
+    assert_true(policy_may_commit(&s));
+}
+
+FACT(a_namespace_is_blamed_once_for_each_repeated_failure_or_timeout)
+{
+    struct policy_blame blame = { .handled = 0 };
+    unsigned failures = 3;
+
+    assert_false(policy_blame_is_due(&blame, &(struct rt_policy_status){ .failures = 1 }));
+    assert_true(policy_blame_is_due(&blame, &(struct rt_policy_status){ .failures = 2 }));
+    assert_false(policy_blame_is_due(&blame, &(struct rt_policy_status){ .failures = 2 }));
+    policy_blame_acquit(&blame);
+    while (!policy_blame_is_due(&blame, &(struct rt_policy_status){ .failures = failures }) && failures < 100)
+        failures++;
+    assert_in_range(failures, 5, 20);
+    assert_false(policy_blame_is_due(&blame, &(struct rt_policy_status){ .failures = 0 }));
+    assert_true(policy_blame_is_due(&blame, &(struct rt_policy_status){ .failures = 1, .is_overloaded = true }));
+}

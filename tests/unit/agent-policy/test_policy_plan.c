@@ -4,22 +4,23 @@
 
 #include "fact_object.h"
 #include "k8s/network_policy.h"
-#include "policy_internal.h"
+#include "policy_driver.h"
 
+static struct policy_driver *driver;
 static struct rt_policy_table *table;
 static struct policy_plan *plan;
 static struct buf text = BUF_TEXT;
 
 static void set_up(void)
 {
-    table = rt_policy_table_new();
-    plan = policy_plan_new(table);
+    driver = policy_driver_new();
+    table = driver->table;
+    plan = driver->plan;
 }
 
 static void tear_down(void)
 {
-    policy_plan_free(plan);
-    rt_policy_table_free(table);
+    policy_driver_free(driver);
     buf_done(&text);
 }
 EACH_FACT(set_up, tear_down);
@@ -42,12 +43,22 @@ static void set_peer(const char *ns, const char *name, const char *app, const ch
     policy_plan_set_pod(plan, ns, name, policy_pod_new_remote(o));
 }
 
+static const struct policy_pod *local;
+
 static void set_local_as(const char *ns, const char *json)
 {
     static const char *const address = "fd00::2";
     AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&k8s_pod_type, json);
+    struct policy_pod *pod = policy_pod_new_local(o, (struct rt_strings){ &address, 1 }, "oar1");
 
-    policy_plan_set_pod(plan, ns, "local", policy_pod_new_local(o, (struct rt_strings){ &address, 1 }, "oar1"));
+    policy_plan_set_pod(plan, ns, "local", pod);
+    local = pod;
+}
+
+/* Returns the state of the last local pod. */
+static enum policy_pod_state local_state(const char *ns)
+{
+    return policy_plan_pod_state(plan, ns, local, policy_plan_revision(plan, ns));
 }
 
 static void set_local(const char *ns)
@@ -63,16 +74,12 @@ static void set_namespace(const char *name, const char *team)
     policy_plan_set_namespace(plan, name, o);
 }
 
-/* Returns the changes as input for nft, without an empty table. */
+/* Returns the changes as input for nft. */
 static const char *commit(void)
 {
-    static const char empty[] = "table inet t {\n}\n";
-
     buf_clear(&text);
-    policy_plan_update(plan);
-    policy_table_write_changes(table, "t", &text);
-    policy_table_mark_committed(table);
-    return buf_str(&text) + (str_has_prefix(buf_str(&text), empty) ? strlen(empty) : 0);
+    policy_driver_commit(driver, &text);
+    return buf_str(&text);
 }
 
 #define FROM_WEB "'ingress':[{'from':[{'podSelector':{'matchLabels':{'app':'web'}}}]}]"
@@ -126,16 +133,15 @@ FACT(missing_peers_delay_only_the_namespaces_that_need_them)
     set_policy("x", FROM_WEB);
     set_local("x");
     assert_string_equal(commit(), "");
-    assert_true(policy_plan_awaits_peers(plan, "x"));
+    assert_int_equal(local_state("x"), POLICY_POD_WAITING);
     set_policy("y", FROM_WEB);
     assert_non_null(strstr(commit(), "chain ingress/y {"));
     set_local("y");
     assert_null(strstr(commit(), "goto ingress/y"));
-    assert_true(policy_plan_awaits_peers(plan, "y"));
+    assert_int_equal(local_state("y"), POLICY_POD_WAITING);
     policy_plan_set_pod(plan, "y", "local", NULL);
     policy_plan_set_missing_peers(plan, 0);
     assert_non_null(strstr(commit(), "fd00::2 : goto ingress/x"));
-    assert_false(policy_plan_awaits_peers(plan, "x"));
     policy_plan_set_pod(plan, "x", "local", NULL);
     assert_false(policy_plan_needs(plan, PEERS_PODS));
     assert_true(policy_plan_uses(plan, PEERS_PODS));
@@ -229,75 +235,33 @@ FACT(with_many_policies_a_namespace_gets_rules_with_its_first_pod)
     assert_non_null(strstr(commit(), "chain ingress/n7 {"));
 }
 
-FACT(an_oversized_policy_isolates_and_allows_nothing)
-{
-    AUTO(buf_done) struct buf spec = BUF_TEXT;
-
-    buf_puts(&spec, "'ingress':[{}");
-    for (int i = 0; i < LIMIT_POLICY_ENTRIES; i++)
-        buf_puts(&spec, ",{}");
-    buf_puts(&spec, "]");
-    set_policy("x", buf_str(&spec));
-    set_local("x");
-    const char *changes = commit();
-    assert_null(strstr(changes, "accept"));
-    assert_non_null(strstr(changes, "fd00::2 : goto ingress/x"));
-    assert_string_equal(policy_plan_oversized(plan), "x");
-    set_policy("x", "");
-    (void)commit();
-    assert_null(policy_plan_oversized(plan));
-}
-
-FACT(the_selectors_of_a_namespace_match_a_limited_number_of_addresses)
-{
-    enum { SELECTORS = 200, PODS = LIMIT_POLICY_MEMBERS / SELECTORS * 3 / 2 };
-    AUTO(buf_done) struct buf spec = BUF_TEXT;
-
-    for (int i = 0; i < SELECTORS; i++)
-        buf_printf(&spec, "%s{'podSelector':{'matchExpressions':[{'key':'k%d','operator':'DoesNotExist'}]}}",
-                   i ? "," : "'ingress':[{'from':[", i);
-    buf_puts(&spec, "]}]");
-    set_policy("x", buf_str(&spec));
-    (void)commit();
-    for (int exist = 1; exist >= 0; exist--) {
-        for (int i = 0; i < PODS; i++) {
-            AUTO(free) char *name = xasprintf("p%d", i);
-
-            if (exist)
-                set_peer("x", name, "web", "");
-            else
-                policy_plan_set_pod(plan, "x", name, NULL);
-        }
-        const char *changes = commit();
-        assert_non_null(strstr(changes, PEER));
-        assert_null(strstr(changes, "pods-200-v4 { 10.2.0.2 }"));
-        assert_int_equal(policy_plan_oversized(plan) != NULL, exist);
-    }
-}
-
 FACT(blocks_become_disjoint_ranges)
 {
 #define BLOCK(cidr, except) "{'ipBlock':{'cidr':'" cidr "','except':[" except "]}}"
     static const struct {
-        const char *peers, *ranges; /* NULL: nothing is allowed */
+        const char *peers, *ranges;
     } cases[] = {
-        { BLOCK("010.1.2.3/16", ""), "{ 10.1.0.0-10.1.255.255 }" },
-        { BLOCK("0.0.0.0/0", "'255.0.0.0/8','0.0.0.0/8'"), "{ 1.0.0.0-254.255.255.255 }" },
-        { BLOCK("1.0.0.0/8", "'1.1.1.0/24','1.1.0.0/16'"), "{ 1.0.0.0-1.0.255.255, 1.2.0.0-1.255.255.255 }" },
-        { BLOCK("1.0.0.0/24", "'1.0.0.0/25'") "," BLOCK("1.0.0.7/32", ""), "{ 1.0.0.7, 1.0.0.128-1.0.0.255 }" },
-        { BLOCK("1.0.0.8/30", "") "," BLOCK("1.0.0.0/24", ""), "{ 1.0.0.0-1.0.0.255 }" },
-        { BLOCK("fd00::/112", "'fd00::100/120'"), "{ fd00::-fd00::ff, fd00::200-fd00::ffff }" },
-        { BLOCK("1.0.0.0/24", "'1.0.0.0/25','1.0.0.128/25'"), NULL },
-        { BLOCK("1.0.0.0/24", "'invalid'"), NULL },
-        { "{'futureSelector':{}}", NULL },
+        { BLOCK("010.1.2.3/16", ""), "10.1.0.0-10.1.255.255" },
+        { BLOCK("0.0.0.0/0", "'255.0.0.0/8','0.0.0.0/8'"), "1.0.0.0-254.255.255.255" },
+        { BLOCK("1.0.0.0/8", "'1.1.1.0/24','1.1.0.0/16'"), "1.0.0.0-1.0.255.255 1.2.0.0-1.255.255.255" },
+        { BLOCK("1.0.0.0/24", "'1.0.0.0/25'") "," BLOCK("1.0.0.7/32", ""), "1.0.0.7 1.0.0.128-1.0.0.255" },
+        { BLOCK("1.0.0.8/30", "") "," BLOCK("1.0.0.0/24", ""), "1.0.0.0-1.0.0.255" },
+        { BLOCK("fd00::/112", "'fd00::100/120'"), "fd00::-fd00::ff fd00::200-fd00::ffff" },
+        { BLOCK("1.0.0.0/24", "'1.0.0.0/25','1.0.0.128/25'"), "" },
+        { BLOCK("1.0.0.0/24", "'invalid'"), "" },
+        { "{'futureSelector':{}}", "" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(free) char *spec = xasprintf("'ingress':[{'from':[%s]}]", cases[i].peers), *ns = xasprintf("n%zu", i);
         set_policy(ns, spec);
-        const char *changes = commit();
-        if (cases[i].ranges ? !strstr(changes, cases[i].ranges) : strstr(changes, "accept") != NULL)
-            fail_msg("%s: %s", cases[i].peers, changes);
+        AUTO(strv_free) char **words = strv_split(commit(), ' ');
+        AUTO(buf_done) struct buf ranges = BUF_TEXT;
+
+        for (size_t k = 2; words[k - 2] && words[k - 1] && words[k]; k++)
+            if (str_eq(words[k - 2], "saddr") && words[k - 1][0] != '@')
+                buf_printf(&ranges, "%s%s", ranges.len ? " " : "", words[k - 1]);
+        assert_string_equal(buf_str(&ranges), cases[i].ranges);
     }
 }
 

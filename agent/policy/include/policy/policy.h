@@ -5,12 +5,14 @@
 #include "k8s/node.h"
 #include "pod/network_policy.h"
 
+struct events;
 struct k8s_client;
 struct policy_agent;
 struct rt_network;
 
 struct policy_agent_opts { /* The strings are copied, and the rest is borrowed. */
     struct k8s_client *client;
+    struct events *events;
     struct rt_network *network;
     const char *node_name, *state_dir;
     void (*wake_pod)(void *user, const char *uid); /* A pod that had to wait should try again. */

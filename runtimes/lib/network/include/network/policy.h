@@ -15,18 +15,26 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
                   struct rt_policy **ret, struct err *err);
 struct rt_policy *rt_policy_free(struct rt_policy *p); /* NULL */
 
-/* Sends the table's changes to the kernel in the background: over netlink if only a few elements have changed, and
- * otherwise through nft. It does nothing during another commit, or during the back-off after a failed one. */
+/* Sends the changes of each partition to the kernel in the background. It does nothing for one whose last commit is still
+ * in progress, or during the back-off after a failure. */
 void rt_policy_commit(struct rt_policy *p);
-/* Returns a positive number that stands for the table's present content. */
-uint64_t rt_policy_generation(const struct rt_policy *p);
+
+struct rt_policy_generation {
+    uint64_t of[RT_POLICY_CLASS_NR]; /* 0 for a partition that does not matter */
+};
+enum { RT_POLICY_ALL_CLASSES = (1 << RT_POLICY_CLASS_NR) - 1 };
+/* Stands for the present content of some partitions. classes has the bit 1 << CLASS for each. */
+struct rt_policy_generation rt_policy_generation(const struct rt_policy *p, unsigned classes);
 /* Returns whether the kernel has that content, or a later one. */
-bool rt_policy_is_installed(const struct rt_policy *p, uint64_t generation);
+bool rt_policy_is_installed(const struct rt_policy *p, struct rt_policy_generation generation);
 
 struct rt_policy_status {
     bool has_table;
-    bool is_inherited; /* The kernel's table is that of an earlier process. */
-    const char *error; /* why the last commit failed, or NULL */
+    bool is_inherited;        /* The kernel's table is that of an earlier process. */
+    bool awaits_whole_commit; /* The next commit replaces all partitions at once. */
+    const char *error;        /* why the last commit failed, or NULL */
+    unsigned failures;        /* in a row */
+    bool is_overloaded;       /* The last failure was a timeout, or the rules were too large. */
 };
 struct rt_policy_status rt_policy_status(const struct rt_policy *p);
 

@@ -4,6 +4,9 @@
  *
  * Rules refer to pods only through sets, so a pod that comes or goes changes only elements. Elements are counted: one
  * stays while any pod accounts for it, and a removal that is undone before the commit never reaches the kernel.
+ *
+ * The table has a partition for each size class of namespaces. Partitions share no chain and no set of pods, and are
+ * committed independently, so the rules of a small namespace never wait for those of a large one.
  */
 #pragma once
 
@@ -11,10 +14,12 @@
 #include "base/ip.h"
 #include "rt/runtime.h"
 
+struct rt_policy_partition;
 struct rt_policy_set;
 struct rt_policy_table;
 
 enum rt_policy_direction { RT_INGRESS, RT_EGRESS, RT_DIRECTION_NR };
+enum rt_policy_class { RT_POLICY_SMALL, RT_POLICY_MEDIUM, RT_POLICY_LARGE, RT_POLICY_CLASS_NR };
 
 struct rt_policy_block {
     struct cidr cidr; /* No range has bits beyond its prefix. */
@@ -25,41 +30,65 @@ struct rt_policy_block {
 struct rt_policy_port {
     enum rt_protocol protocol;
     uint16_t first, last;
-    const struct rt_policy_set *named; /* If set, it has the allowed destinations, and replaces the range. */
+    struct rt_policy_set *named; /* If set, it has the allowed destinations, and replaces the range. */
 };
 
 /* A rule allows connections between its subjects and any of its peers or blocks, to any of its ports. */
 struct rt_policy_rule {
     const char *policy; /* for a comment */
     enum rt_policy_direction direction;
-    const struct rt_policy_set *subjects;
+    struct rt_policy_set *subjects;
     bool any_peer, any_port;
-    const struct rt_policy_set **peers;
+    struct rt_policy_set **peers;
     struct rt_policy_block *blocks;
     struct rt_policy_port *ports;
     size_t peers_len, blocks_len, ports_len;
 };
 
-/* In this direction, a local pod's address has only the connections that the rules of its namespace allow. */
+/* In this direction, a local pod's address has only the connections that the rules of its namespace allow. If several
+ * partitions isolate it, that of the smallest class decides. */
 struct rt_policy_isolation {
     enum rt_policy_direction direction;
-    const char *namespace_; /* It must have rules at the next commit. */
+    const char *namespace_; /* It must have rules in the partition at the next commit. */
     const char *link;       /* the pod's port of the bridge */
     struct ip_address address;
 };
 
+/* The numbers on which the size of a rule depends. */
+struct rt_policy_rule_shape {
+    size_t name_bytes; /* of its namespace and its policy */
+    size_t peers;      /* A rule for any peer has 1. */
+    size_t cidrs[2];   /* blocks with their exceptions, for IPv4 and IPv6 */
+    size_t numbered_ports, named_ports;
+};
+
+/* Upper bounds of what nft gets, apart from the sets of pods. */
+struct rt_policy_rule_size {
+    size_t rules, sets, bytes;
+};
+struct rt_policy_rule_size rt_policy_rule_size(const struct rt_policy_rule_shape *shape);
+
 struct rt_policy_table *rt_policy_table_new(void);
 struct rt_policy_table *rt_policy_table_free(struct rt_policy_table *t); /* NULL */
+struct rt_policy_partition *rt_policy_table_partition(struct rt_policy_table *t, enum rt_policy_class class_);
 
-/* Returns an empty set of addresses, or of addresses with a port. The table owns it. */
-struct rt_policy_set *rt_policy_set_new(struct rt_policy_table *t, bool has_ports);
+/* Returns an empty set of addresses, or of addresses with a port. The partition owns it, and commits it once a rule
+ * refers to it. */
+struct rt_policy_set *rt_policy_set_new(struct rt_policy_partition *p, bool has_ports);
 /* No rule may refer to the set at the next commit. */
 void rt_policy_set_remove(struct rt_policy_set *set);
 /* delta is 1 or -1. The port is 0 in a set without ports. */
 void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *member, int delta);
-void rt_policy_table_isolate(struct rt_policy_table *t, const struct rt_policy_isolation *isolation, int delta);
+void rt_policy_partition_isolate(struct rt_policy_partition *p, const struct rt_policy_isolation *isolation, int delta);
 
 /* Replaces the rules of a namespace; len may be 0. The kernel has a table only while some namespace has rules. */
-void rt_policy_table_set_rules(struct rt_policy_table *t, const char *namespace_, const struct rt_policy_rule *rules,
-                               size_t len);
-void rt_policy_table_remove_rules(struct rt_policy_table *t, const char *namespace_);
+void rt_policy_partition_set_rules(struct rt_policy_partition *p, const char *namespace_,
+                                   const struct rt_policy_rule *rules, size_t len);
+void rt_policy_partition_remove_rules(struct rt_policy_partition *p, const char *namespace_);
+
+/* Returns a positive number that stands for the partition's present content. */
+uint64_t rt_policy_partition_generation(const struct rt_policy_partition *p);
+/* Returns whether that content, or a later one, has been committed successfully. */
+bool rt_policy_partition_is_installed(const struct rt_policy_partition *p, uint64_t generation);
+/* Returns true during a commit, and while changed rules wait for one. */
+bool rt_policy_partition_is_busy(const struct rt_policy_partition *p);
