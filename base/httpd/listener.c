@@ -18,6 +18,9 @@
 #include "base/str.h"
 #include "httpd_private.h"
 
+/* The client chooses the group, and a large finite field costs far more than any curve. Go has none of them. */
+#define WITHOUT_FFDHE ":-GROUP-DH-ALL:-DHE-RSA"
+
 enum { ACCEPT_AT_ONCE = 16, ACCEPT_PAUSE_MS = 200, BACKLOG = 128 };
 
 union any_address {
@@ -233,7 +236,7 @@ int httpd_listen(struct httpd *h, const struct httpd_listen *o, struct err *err)
     AUTO(httpd_listener_free) struct httpd_listener *l = NEW(struct httpd_listener);
 
     *l = (struct httpd_listener){ .httpd = h, .id = o->id, .fd = -1, .connections_max = o->connections_max };
-    l->priorities = xstrdup(str_or(o->priorities, "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1"));
+    l->priorities = xasprintf("%s" WITHOUT_FFDHE, str_or(o->priorities, "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1"));
     list_init(&l->connections);
     loop_fd_init(&l->source, h->loop, "httpd.accept", httpd_listener_on_connect);
     loop_timer_init(&l->pause, h->loop, "httpd.accept", httpd_listener_on_pause);

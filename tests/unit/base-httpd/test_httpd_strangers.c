@@ -209,3 +209,28 @@ FACT(a_key_update_is_accepted_but_a_flood_of_them_ends_the_connection)
         assert_int_equal(gnutls_session_key_update(c->session, 0), 0);
     assert_true(client_get(c) <= 0);
 }
+
+static bool system_allows_group(gnutls_group_t group)
+{
+    gnutls_priority_t priorities;
+    const unsigned *groups;
+    bool is_allowed = false;
+
+    assert_int_equal(gnutls_priority_init(&priorities, "NORMAL", NULL), 0);
+    const int len = gnutls_priority_group_list(priorities, &groups);
+
+    for (int i = 0; i < len; i++)
+        is_allowed |= groups[i] == group;
+    gnutls_priority_deinit(priorities);
+    return is_allowed;
+}
+
+FACT(a_client_cannot_choose_a_finite_field_key_exchange)
+{
+    assert_true(system_allows_group(GNUTLS_GROUP_X25519));
+    if (!system_allows_group(GNUTLS_GROUP_FFDHE8192))
+        skip(); /* The machine's policy for GnuTLS forbids it anyway. */
+    struct client *c = client_connect("127.0.0.2", "NORMAL:-GROUP-ALL:+GROUP-FFDHE8192");
+
+    assert_true(gnutls_error_is_fatal(client_handshake(c)));
+}
