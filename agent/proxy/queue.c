@@ -10,8 +10,10 @@
 #include "base/str.h"
 
 enum {
-    RESERVE_DIVISOR = 5, /* A fifth of the share is reserved. */
-    SMALL_DIVISOR = 500, /* A Service is small if it needs at most this part of the share. */
+    RESERVE_DIVISOR = 5,         /* A fifth of the share is reserved. */
+    SMALL_DIVISOR = 500,         /* A Service is small if it needs at most this part of the share. */
+    UNSHARDED_ELEMENTS = 100000, /* of one namespace */
+    ELEMENTS_PER_STRIPE = 8192,
     WORK_PER_RUN = 100000,
     WORK_PER_SERVICE = 200,
 };
@@ -178,6 +180,24 @@ static bool queued_service_set_cost(struct queued_service *s, const struct proxy
     return has_shrunk;
 }
 
+/* A large namespace spreads its endpoints over further maps, so that the table stays quick to read back. The node's name
+ * keeps the choice of a Service's name from filling one map everywhere. */
+static void assign_shards(const struct queued_service *s, const struct proxy_node *node, const struct proxy_plan *plan)
+{
+    if (s->namespace_->used.of[COST_ELEMENTS] <= UNSHARDED_ELEMENTS)
+        return;
+    AUTO(free) char *seed = xasprintf("%s %s", node->name, s->key);
+    const size_t first = str_hash(seed, strlen(seed)) % RT_SERVICE_SHARDS;
+    size_t elements = 0;
+
+    for (size_t i = 0; i < plan->len; i++) {
+        struct rt_frontend *f = &plan->frontends[i];
+
+        f->shard = (uint8_t)(1 + (first + elements / ELEMENTS_PER_STRIPE) % RT_SERVICE_SHARDS);
+        elements += f->cluster.len + f->local.len;
+    }
+}
+
 static void queued_namespace_retry_starved(struct queued_namespace *n)
 {
     struct queued_service *s;
@@ -200,6 +220,7 @@ static size_t queue_plan_service(struct proxy_queue *q, struct queued_service *s
     const size_t removal_work = proxy_cost_work(&s->cost);
     const bool has_shrunk = queued_service_set_cost(s, &plan.cost);
 
+    assign_shards(s, node, &plan);
     fn(user, s->key, &plan);
     list_remove(&s->node);
     if (has_shrunk && s->state == SERVICE_CHANGED)

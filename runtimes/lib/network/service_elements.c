@@ -41,7 +41,8 @@ const char *service_key_format(const struct service_key *key, char ret[SERVICE_K
 }
 
 /* Each protocol has its own map of endpoints, because nft 1.0 cannot add a rule for a map with "typeof th dport". */
-const char *service_set_name(const struct service_key *key, enum service_role role, char ret[SERVICE_NAME_BYTES])
+const char *service_set_name(const struct service_key *key, enum service_role role, uint32_t shard,
+                             char ret[SERVICE_NAME_BYTES])
 {
     static const char *const matches[] = {
         [MATCH_PORT] = "port", [MATCH_NODE_PORT] = "nodeport", [MATCH_ADDRESS] = "address", [MATCH_FROM_NODE] = "node"
@@ -51,21 +52,26 @@ const char *service_set_name(const struct service_key *key, enum service_role ro
                                          [ROLE_UNSERVED] = "unserved",
                                          [ROLE_BYPASS] = "bypass" };
     const bool by_protocol = role == ROLE_ENDPOINTS && key->match != MATCH_ADDRESS;
+    const char shard_suffix[] = { '_', (char)('a' + shard - 1), '\0' };
 
-    (void)snprintf(ret, SERVICE_NAME_BYTES, "%s%c_%s%s%s", matches[key->match], key->at.address.len == 4 ? '4' : '6',
-                   roles[role], by_protocol ? "_" : "", by_protocol ? protocols[key->protocol].name : "");
+    (void)snprintf(ret, SERVICE_NAME_BYTES, "%s%c_%s%s%s%s", matches[key->match], key->at.address.len == 4 ? '4' : '6',
+                   roles[role], by_protocol ? "_" : "", by_protocol ? protocols[key->protocol].name : "",
+                   shard ? shard_suffix : "");
     return ret;
 }
 
 bool service_set_parse(const char *name, struct service_set *ret)
 {
+    const char *suffix = strrchr(name, '_');
     char candidate[SERVICE_NAME_BYTES];
 
     *ret = (struct service_set){ .key.at.address.len = strchr(name, '4') ? 4 : 16 };
+    if (suffix && suffix[1] >= 'a' && suffix[1] < 'a' + RT_SERVICE_SHARDS && suffix[2] == '\0')
+        ret->shard = (uint32_t)(suffix[1] - 'a' + 1);
     for (ret->role = 0; ret->role < SERVICE_ROLE_NR; ret->role++)
         for (ret->key.match = 0; ret->key.match < SERVICE_MATCH_NR; ret->key.match++)
             for (ret->key.protocol = 0; ret->key.protocol < ARRAY_LEN(protocols); ret->key.protocol++)
-                if (str_eq(name, service_set_name(&ret->key, ret->role, candidate)))
+                if (str_eq(name, service_set_name(&ret->key, ret->role, ret->shard, candidate)))
                     return true;
     return false;
 }
@@ -123,7 +129,7 @@ bool service_element_parse(const struct service_set *set, const struct nft_set_e
     const unsigned char *key = e->key, *value = e->value;
 
     *ret_key = set->key;
-    *ret = (struct service_element){ .role = set->role };
+    *ret = (struct service_element){ .role = set->role, .shard = set->shard };
     if (e->key_len != element_key(ret_key, ret).len || e->value_len != element_value(ret_key, ret).len)
         return false;
     if (set->key.match != MATCH_NODE_PORT)
@@ -180,7 +186,7 @@ static void change_missing(const struct service_key *key, const struct service_e
             (others->len && bsearch(e, others->items, others->len, sizeof(*e), compare_elements)))
             continue;
         const struct fields k = element_key(key, e), v = element_value(key, e);
-        change(t, service_set_name(key, e->role, set),
+        change(t, service_set_name(key, e->role, e->shard, set),
                &(struct nft_set_element){ .key = k.bytes,
                                           .key_len = k.len,
                                           .value = v.len ? v.bytes : NULL,

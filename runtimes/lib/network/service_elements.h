@@ -21,6 +21,7 @@ enum service_role { ROLE_DISPATCH, ROLE_ENDPOINTS, ROLE_UNSERVED, ROLE_BYPASS, S
 struct service_element {    /* Unused bytes are zero. */
     enum service_role role; /* With the frontend's key, this selects the set. */
     uint32_t slot;          /* of an endpoint */
+    uint32_t shard;         /* likewise */
     union {
         char chain[SERVICE_NAME_BYTES];
         struct ip_endpoint endpoint;
@@ -30,7 +31,8 @@ struct service_elements {
     struct service_element *items;
     size_t len, cap;
 };
-const char *service_set_name(const struct service_key *key, enum service_role role, char ret[SERVICE_NAME_BYTES]);
+const char *service_set_name(const struct service_key *key, enum service_role role, uint32_t shard,
+                             char ret[SERVICE_NAME_BYTES]);
 void service_elements_add(struct service_elements *e, const struct service_element *one);
 /* Appends the changes that turn before into after. It sorts both, and ignores duplicates. */
 void service_elements_diff(const struct service_key *key, struct service_elements *before,
@@ -41,6 +43,7 @@ void service_elements_diff(const struct service_key *key, struct service_element
 struct service_set {
     enum service_role role;
     struct service_key key; /* It has the match and the family. */
+    uint32_t shard;
 };
 /* Both return false for what this version does not write. */
 bool service_set_parse(const char *name, struct service_set *ret);

@@ -158,9 +158,9 @@ static struct name choose_at_random(const struct service_rules *r, const struct 
     if (f->at.port)
         buf_printf(&type, " . %s dport", protocol);
     buf_putc(&type, ';');
-    need_set(r, service_set_name(&key, ROLE_ENDPOINTS, map), buf_str(&type), true);
+    need_set(r, service_set_name(&key, ROLE_ENDPOINTS, f->shard, map), buf_str(&type), true);
     for (size_t i = 0; i < to.len; i++) {
-        struct service_element e = { .role = ROLE_ENDPOINTS, .slot = first_slot + (uint32_t)i };
+        struct service_element e = { .role = ROLE_ENDPOINTS, .slot = first_slot + (uint32_t)i, .shard = f->shard };
 
         memcpy(&e.endpoint, &to.items[i], sizeof(e.endpoint));
         service_elements_add(ret, &e);
@@ -272,7 +272,7 @@ static void put_lookups(const struct service_rules *r, enum service_match match,
                                role == ROLE_DISPATCH ? " : verdict" : "");
         char set[SERVICE_NAME_BYTES];
 
-        need_set(r, service_set_name(&key, role, set), type, true);
+        need_set(r, service_set_name(&key, role, 0, set), type, true);
         if (match == MATCH_NODE_PORT && r->config->loopback)
             buf_printf(ret, "meta nfproto %s fib daddr type local ", f->nfproto);
         else if (match == MATCH_NODE_PORT)

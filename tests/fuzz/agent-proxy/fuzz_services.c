@@ -25,7 +25,7 @@ enum { INPUT_BYTES_MAX = 8192, ZONE_BYTES = 256 * 1024 };
 struct run {
     struct services_driver driver;
     struct table_model model;
-    bool has_starved;
+    bool depends_on_history;
 };
 
 static void check_endpoints(const struct rt_frontend *f, struct rt_endpoints e)
@@ -42,13 +42,14 @@ static void check_plan(void *user, const char *service, const struct proxy_plan 
     size_t elements = 0;
 
     (void)service;
-    run->has_starved |= plan->is_starved;
+    run->depends_on_history |= plan->is_starved;
     for (size_t i = 0; i < plan->len; i++) {
         const struct rt_frontend *f = &plan->frontends[i];
 
         check_endpoints(f, f->cluster);
         check_endpoints(f, f->local);
         check_endpoints(f, f->serving);
+        run->depends_on_history |= f->shard != 0;
         assert(f->at.port || f->kind == RT_FRONTEND_CLUSTER_IP);
         assert(!f->sources_len || f->kind == RT_FRONTEND_LOAD_BALANCER);
         elements += f->cluster.len + f->local.len + f->serving.len + f->sources_len;
@@ -68,7 +69,7 @@ static void check_change(void *user, const struct service_change *change)
 
 static void run_init(struct run *run)
 {
-    *run = (struct run){ .has_starved = false };
+    *run = (struct run){ .depends_on_history = false };
     services_driver_init(&run->driver,
                          &(struct services_observer){ .on_plan = check_plan, .on_change = check_change, .user = run });
 }
@@ -96,7 +97,7 @@ static void play_lines(struct services_driver *d, char *text)
     (void)services_driver_sync(d);
 }
 
-/* A namespace's share goes to the Services that came first, so the history matters once it is used up. */
+/* A namespace's share goes to the Services that came first, so the history matters in a large one. */
 static void check_history_is_irrelevant(const struct run *run)
 {
     struct k8s_object *object;
@@ -108,7 +109,8 @@ static void check_history_is_irrelevant(const struct run *run)
     map_each(object, &run->driver.services)
         services_driver_put(&fresh.driver, object);
     (void)services_driver_sync(&fresh.driver);
-    assert(run->has_starved || fresh.has_starved || table_model_has_same_elements(&run->model, &fresh.model));
+    assert(run->depends_on_history || fresh.depends_on_history ||
+           table_model_has_same_elements(&run->model, &fresh.model));
     run_done(&fresh);
 }
 

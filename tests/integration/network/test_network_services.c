@@ -99,6 +99,7 @@ static struct rt_frontend random_frontend(unsigned *seed, struct ip_endpoint end
 
     f.protocol = rand_r(seed) % 3;
     f.local_policy = rand_r(seed) % 2;
+    f.shard = (uint8_t)(rand_r(seed) % 3 * RT_SERVICE_SHARDS / 2);
     f.affinity_s = rand_r(seed) % 4 ? 0 : 60;
     f.sources_len = rand_r(seed) % 4 == 0;
     f.cluster = (struct rt_endpoints){ endpoints, rand_r(seed) % (RANDOM_ENDPOINTS + 1) };
@@ -222,7 +223,7 @@ FACT(pods_and_node_reach_services)
         FRONTEND(EXTERNAL_IP, "10.96.0.3", 80, .cluster = b), /* It cannot take over a cluster IP. */
         FRONTEND(NODE_PORT, "0.0.0.0", 30080, .cluster = b),
         FRONTEND(NODE_PORT, "0.0.0.0", 30081, .cluster = b, .local = b, .local_policy = true),
-        FRONTEND(LOAD_BALANCER, "198.51.100.1", 80, .cluster = b),
+        FRONTEND(LOAD_BALANCER, "198.51.100.1", 80, .cluster = b, .shard = 1),
         FRONTEND(EXTERNAL_IP, NODE_ADDRESS, 80, .cluster = b),
         FRONTEND(EXTERNAL_IP, NODE_ADDRESS, 81, .cluster = b, .local = b, .local_policy = true),
     };

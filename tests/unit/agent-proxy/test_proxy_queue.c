@@ -15,6 +15,7 @@ struct outcome {
     struct proxy_plan plan; /* without its frontends */
     size_t run;
     size_t balancers, hashed, most_endpoints;
+    size_t in_shard[RT_SERVICE_SHARDS + 1];
 };
 
 static struct proxy_queue queue;
@@ -97,6 +98,7 @@ static void record_outcome(void *user, const char *service, const struct proxy_p
         const struct rt_frontend *f = &plan->frontends[i];
 
         o->balancers += f->kind == RT_FRONTEND_LOAD_BALANCER;
+        o->in_shard[f->shard] += f->cluster.len;
         o->hashed += f->affinity_by_hash;
         if (f->cluster.len > o->most_endpoints)
             o->most_endpoints = f->cluster.len;
@@ -165,6 +167,15 @@ FACT(a_starved_service_gets_what_another_has_freed)
     assert_int_equal(outcome_of("a/s1")->plan.omitted, OMITTED_PORTS);
     proxy_queue_change_service(&queue, k8s_object_get(map_get(&objects, "a/s0")), NULL);
     assert_int_equal(outcome_of("a/s1")->plan.omitted, 0);
+}
+
+FACT(only_a_large_namespace_is_spread_over_shards)
+{
+    add_service("large", 0, (struct shape){ .ports = 300, .slices = 1, .endpoints = 1000 });
+    add_service("small", 0, ordinary);
+    assert_int_equal(outcome_of("small/s0")->in_shard[0], 2 * 3 * 5);
+    for (size_t i = 1; i <= RT_SERVICE_SHARDS; i++)
+        assert_in_range(outcome_of("large/s0")->in_shard[i], 1, 50000);
 }
 
 FACT(a_balancer_with_too_many_source_ranges_is_closed)

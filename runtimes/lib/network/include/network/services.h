@@ -37,12 +37,17 @@ struct rt_endpoints { /* They have the family of their frontend. */
 /* Beyond this, a hash of the client's address chooses its endpoint, so a change of the endpoints moves clients. */
 #define LIMIT_AFFINITY_ENDPOINTS 1000
 
+enum { RT_SERVICE_SHARDS = 26 };
+
 /* One address and port of a Service. Connections are refused if it has neither cluster nor local endpoints. */
 struct rt_frontend {
     enum rt_frontend_kind kind;
     enum rt_protocol protocol;
     struct ip_endpoint at; /* Port 0 stands for all other traffic to a cluster IP, which keeps its port. */
     bool local_policy;     /* The traffic policy for this kind is Local. */
+    /* Selects the map that holds its endpoints: 0 to RT_SERVICE_SHARDS. The kernel's time for listing a map grows with
+     * the square of its size, but each further map needs its own chains. */
+    uint8_t shard;
     struct rt_endpoints cluster, local;
     struct rt_endpoints serving; /* UDP flows to these continue too, though they may get no new ones. */
     const struct cidr *sources;  /* If there are any, other clients are dropped. */
