@@ -184,6 +184,10 @@ class OfflineDns(unittest.TestCase):
                 for transport in "+notcp", "+tcp":
                     self.assertEqual(dig(client, server, f"{WEB} {transport}"), ANSWERS[WEB], (client, server))
 
+    def test_a_firewall_that_was_saved_meanwhile_loads_and_leaves_no_redirect(self):
+        self.assertIn("-dns", sh("nft list tables"))
+        self.assertNotIn("-dns", sh("nft list ruleset | unshare --net sh -ec 'nft -f -; nft list tables'"))
+
     def test_only_queries_for_the_service_reach_it(self):
         self.assertEqual(dig(self.pod, NOT_A_SERVICE, WEB, 1), [])
         for option, transport in ("-u", "+notcp"), ("-t", "+tcp"):
