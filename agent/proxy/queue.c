@@ -239,8 +239,9 @@ bool proxy_queue_run(struct proxy_queue *q, const struct proxy_node *node, proxy
 {
     for (size_t work = 0; work < WORK_PER_RUN && !list_empty(&q->with_dirty);) {
         struct queued_namespace *n = list_first(&q->with_dirty, struct queued_namespace, node);
+        struct queued_service *s = list_entry(n->dirty.next, struct queued_service, node);
 
-        work += queue_plan_service(q, list_first(&n->dirty, struct queued_service, node), node, fn, user);
+        work += queue_plan_service(q, s, node, fn, user);
         list_remove(&n->node);
         if (!list_empty(&n->dirty))
             list_push_back(&q->with_dirty, &n->node);
