@@ -51,7 +51,12 @@ static void on_sync(void *user, const struct err *err)
 
 static void on_policy_changed(void *user)
 {
+    const enum policy_update_mode mode = rt_policy_status(policy).awaits_whole_commit ? POLICY_UPDATE_WHOLE
+                                                                                      : POLICY_UPDATE_PACED;
+
     (void)user;
+    while (policy_plan_update(plan, mode))
+        ;
     rt_policy_commit(policy);
 }
 
@@ -91,8 +96,7 @@ static void set_policy(const char *json)
     AUTO(k8s_object_unref) struct k8s_object *o = json ? fact_object(&k8s_network_policy_type, json) : NULL;
 
     policy_plan_set_policy(plan, "x", "p", o);
-    policy_plan_update(plan);
-    rt_policy_commit(policy);
+    on_policy_changed(NULL);
 }
 
 /* Each version has another Service, and a policy for another port. */
@@ -119,7 +123,7 @@ static void begin_version(int version)
 static void wait_for_commits(void)
 {
     for (const int64_t end = clock_boot_ms() + GIVE_UP_MS; clock_boot_ms() < end; (void)loop_once(loop, 20))
-        if (services_are_synced && rt_policy_is_installed(policy, rt_policy_generation(policy)))
+        if (services_are_synced && rt_policy_is_installed(policy, rt_policy_generation(policy, RT_POLICY_ALL_CLASSES)))
             return;
     fail_msg("the commits do not end");
 }
