@@ -5,4 +5,4 @@ oarsman_fuzzer(fuzz_pod_life LINK agent_translate agent_decide k8s_types base
 oarsman_fuzzer(fuzz_record LINK agent_record_codec base
   TARGETS agent/pod/record/codec.c)
 oarsman_fuzzer(fuzz_env_file LINK agent_environment base
-  TARGETS agent/pod/environment/environment.c)
+  TARGETS agent/pod/environment/env_file.c)
