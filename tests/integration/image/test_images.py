@@ -689,6 +689,23 @@ class Network(Case):
         self.assertEqual(len(asked), 2)
         self.assert_tree(other, [images.busybox_root(), Layer().file("two", "2")])
 
+    def test_one_entry_of_each_index_is_followed_to_a_limited_depth(self):
+        address = self.registry("--log-requests")
+        thing = Image([Layer().file("a")])
+        for _ in range(4):
+            thing = Index([thing, thing])
+        self.push(address, "wide", thing)
+        log = os.path.join(self.dir, "registry", "registry.log")
+        os.truncate(log, 0)
+        self.good("pull", f"{address}/wide:1")
+        with open(log, encoding="utf-8") as source:
+            self.assertEqual(source.read().count('"GET /v2/wide/manifests/'), 5)
+        thing = Image([Layer().file("b")])
+        for _ in range(9):
+            thing = Index([thing])
+        self.push(address, "deep", thing)
+        self.assertIn("nested too deeply", self.bad("pull", f"{address}/deep:1"))
+
     def test_an_image_that_has_not_changed_is_asked_for_by_its_digest_alone(self):
         address = self.registry("--log-requests")
         log = os.path.join(self.dir, "registry", "registry.log")

@@ -102,6 +102,17 @@ FACT(who_has_more_groups_than_are_kept_is_refused)
     }
 }
 
+FACT(a_group_file_cannot_give_a_user_more_groups_than_the_limit)
+{
+    const struct rt_security security = { .has_uid = false };
+    AUTO(buf_done) struct buf groups = BUF_TEXT;
+    AUTO(user_ids_done) struct user_ids u = { 0 };
+
+    for (int gid = 0; gid <= LIMIT_CONTAINER_GROUPS; gid++)
+        buf_printf(&groups, "g:x:%d:alice\n", gid);
+    assert_int_equal(user_resolve(&security, "alice", passwd, buf_str(&groups), &u, NULL), -E2BIG);
+}
+
 FACT(an_image_without_files_has_root)
 {
     const struct rt_security security = { .has_uid = false };

@@ -139,6 +139,14 @@ FACT(whiteouts_become_devices_and_opaque_is_reported)
     assert_false(has("2/never"));
 }
 
+FACT(a_directory_with_many_opaque_marks_is_reported_once)
+{
+    assert_int_equal(unpack("d a\nf a/old 1", "1"), 0);
+    assert_int_equal(unpack("f a/x 1\nf a/.wh..wh..opq\nf a/y 2\nf a/.wh..wh..opq\nf a/.wh..wh..opq", "2"), 0);
+    assert_int_equal(w->result.opaque.len, sizeof("a"));
+    assert_true(holds("2/a/x", "1") && holds("2/a/y", "2"));
+}
+
 FACT(a_whiteout_behind_a_new_link_removes_nothing_elsewhere)
 {
     assert_int_equal(unpack("d a\nf a/x 1\nd b\nf b/x 1\nl old b", "1"), 0);
