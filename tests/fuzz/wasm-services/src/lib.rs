@@ -22,9 +22,13 @@ mod wagi;
 use bytes::Bytes;
 use futures::FutureExt;
 use http::{HeaderMap, HeaderValue};
+use mqtt::Incoming;
+use rumqttc::Packet;
 use stand_ins::*;
+use tokio::io::AsyncReadExt;
 
-const MQTT_MAX_BYTES: usize = 64;
+const MQTT_MAX_BYTES: usize = 70_000;
+static MQTT_PADDING: [u8; 2 * MQTT_MAX_BYTES] = [0; _];
 
 /// The input is the OID of a type in two bytes, and a value.
 fn fuzz_postgres(input: &[u8]) {
@@ -38,14 +42,11 @@ fn fuzz_postgres(input: &[u8]) {
     }
 }
 
-/// Every packet consumes input, and a payload above the limit is never returned as complete.
-fn fuzz_mqtt_packets(mut input: &[u8]) {
-    loop {
-        let before = input.len();
-        let received = mqtt::receive(&mut input, MQTT_MAX_BYTES).now_or_never().expect("a slice never blocks");
-        let Ok(incoming) = received else { return };
-        assert!(input.len() < before);
-        if let mqtt::Incoming::Packet(rumqttc::Packet::Publish(message)) = incoming {
+/// Zeros follow the input, so that a short one can announce a large packet. No payload exceeds the limit.
+fn fuzz_mqtt_packets(input: &[u8]) {
+    let mut stream = input.chain(&MQTT_PADDING[..]);
+    while let Ok(incoming) = mqtt::receive(&mut stream, MQTT_MAX_BYTES).now_or_never().expect("a slice never blocks") {
+        if let Incoming::Packet(Packet::Publish(message)) | Incoming::TooLarge(message) = incoming {
             assert!(message.payload.len() <= MQTT_MAX_BYTES);
         }
     }

@@ -71,6 +71,19 @@ pub mod databases {
     }
 }
 
+pub mod offers {
+    /// The limit is lower than the host's, so that reaching it takes little time.
+    #[derive(Default)]
+    pub struct ResultSize(usize);
+
+    impl ResultSize {
+        pub fn add(&mut self, bytes: usize) -> Result<(), String> {
+            self.0 += bytes;
+            if self.0 > 16 << 20 { Err("the result is too large".into()) } else { Ok(()) }
+        }
+    }
+}
+
 pub mod spin_http {
     use http::{HeaderMap, HeaderName, HeaderValue, Response, StatusCode};
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Converts PostgreSQL's binary values for a guest. This file is pure.
 use super::wit::postgres4::{Bound, Column, Date, DbDataType, DbValue, Interval, Time};
+use crate::offers::ResultSize;
 use bytes::Buf;
 use chrono::{Datelike, NaiveDate, NaiveDateTime, NaiveTime, Timelike};
 use postgres_protocol::types::{Range, RangeBound, int4_from_sql, int8_from_sql, range_from_sql, uuid_from_sql};
@@ -52,6 +53,17 @@ fn json(bytes: &[u8]) -> Decoded<Vec<u8>> {
     Ok(text)
 }
 
+/// Prints `len` digits of base 10,000 from the index `first` on. Those that the list lacks are zeros.
+fn print_digits(digits: &[u16], first: i32, len: usize) -> String {
+    let mut text = "0000".repeat(len);
+    for (position, digit) in (-first..).zip(digits) {
+        if let Some(position) = usize::try_from(position).ok().filter(|position| *position < len) {
+            text.replace_range(4 * position..4 * position + 4, &format!("{digit:04}"));
+        }
+    }
+    text
+}
+
 /// A numeric has digits of base 10,000. The weight is the exponent of the first one, and the scale counts decimal places.
 fn decimal(mut bytes: &[u8]) -> Decoded<String> {
     let (count, weight) = (bytes.try_get_u16()?, i32::from(bytes.try_get_i16()?));
@@ -65,15 +77,36 @@ fn decimal(mut bytes: &[u8]) -> Decoded<String> {
         0xF000 => return Ok("-Infinity".into()),
         _ => return Err("invalid sign of a numeric".into()),
     };
-    let digit = |i: i32| format!("{:04}", usize::try_from(i).ok().and_then(|i| digits.get(i)).unwrap_or(&0));
-    let whole: String = (0..=weight).map(digit).collect();
-    let fraction: String = (weight + 1..).take(scale.div_ceil(4).into()).map(digit).collect();
+    if digits.iter().any(|digit| *digit > 9999) {
+        return Err("invalid digit of a numeric".into());
+    }
+    let first = digits.iter().position(|digit| *digit != 0).map_or(weight + 1, |index| index as i32);
+    let whole = print_digits(&digits, first, usize::try_from(weight + 1 - first).unwrap_or(0));
+    let fraction = print_digits(&digits, weight + 1, scale.div_ceil(4).into());
     let point = if scale > 0 { "." } else { "" };
     Ok(format!("{sign}{:0>1}{point}{}", whole.trim_start_matches('0'), &fraction[..scale.into()]))
 }
 
+/// Ten bytes can stand for 196,000 characters, so the size of the text is limited too.
 fn decimals(items: Vec<Option<Raw<'_>>>) -> Decoded<Vec<Option<String>>> {
-    items.into_iter().map(|item| item.map(|raw| decimal(raw.0)).transpose()).collect()
+    let mut size = ResultSize::default();
+    let mut texts = Vec::new();
+    for item in items {
+        let text = item.map(|raw| decimal(raw.0)).transpose()?;
+        size.add(text.as_ref().map_or(0, String::len))?;
+        texts.push(text);
+    }
+    Ok(texts)
+}
+
+/// The crate allocates memory for the declared length before it reads an element. Each element has at least four bytes.
+fn array<'a, T: FromSql<'a>>(ty: &Type, bytes: &'a [u8]) -> Decoded<Vec<T>> {
+    const LENGTH_OFFSET: usize = 12;
+    let declared = bytes.get(LENGTH_OFFSET..).and_then(|mut rest| rest.try_get_u32().ok()).unwrap_or(0);
+    if declared as usize > bytes.len() / 4 {
+        return Err("the array is shorter than its declared length".into());
+    }
+    FromSql::from_sql(ty, bytes)
 }
 
 /// The interface cannot express an empty range. Spin returns it without limits.
@@ -128,10 +161,10 @@ types! { |ty, bytes|
     INT4_RANGE => RangeInt32(range(bytes, int4_from_sql)?),
     INT8_RANGE => RangeInt64(range(bytes, int8_from_sql)?),
     NUM_RANGE => RangeDecimal(range(bytes, decimal)?),
-    INT4_ARRAY => ArrayInt32(FromSql::from_sql(ty, bytes)?),
-    INT8_ARRAY => ArrayInt64(FromSql::from_sql(ty, bytes)?),
-    NUMERIC_ARRAY => ArrayDecimal(decimals(FromSql::from_sql(ty, bytes)?)?),
-    TEXT_ARRAY | VARCHAR_ARRAY | BPCHAR_ARRAY => ArrayStr(FromSql::from_sql(ty, bytes)?),
+    INT4_ARRAY => ArrayInt32(array(ty, bytes)?),
+    INT8_ARRAY => ArrayInt64(array(ty, bytes)?),
+    NUMERIC_ARRAY => ArrayDecimal(decimals(array(ty, bytes)?)?),
+    TEXT_ARRAY | VARCHAR_ARRAY | BPCHAR_ARRAY => ArrayStr(array(ty, bytes)?),
 }
 
 pub fn decode_row(row: &Row) -> Result<Vec<DbValue>, String> {
