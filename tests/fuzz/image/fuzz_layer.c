@@ -115,11 +115,32 @@ static void write_entry(int fd, const uint8_t *group)
         must(write(fd, content, sizeof(content)) == sizeof(content));
 }
 
+/* Without this, nearly every mutation of a header would end at its checksum. */
+static void write_with_checksums(int fd, const uint8_t *data, size_t size)
+{
+    enum { BLOCK_BYTES = 512, CHECKSUM_OFFSET = 148, CHECKSUM_BYTES = 8, MAGIC_OFFSET = 257 };
+    AUTO(free) char *copy = xmalloc(size + 1);
+
+    memcpy(copy, data, size);
+    for (size_t at = 0; at + BLOCK_BYTES <= size; at += BLOCK_BYTES) {
+        char *block = copy + at;
+        unsigned sum = 0;
+
+        if (memcmp(block + MAGIC_OFFSET, "ustar", strlen("ustar")) != 0)
+            continue;
+        memset(block + CHECKSUM_OFFSET, ' ', CHECKSUM_BYTES);
+        for (size_t i = 0; i < BLOCK_BYTES; i++)
+            sum += (unsigned char)block[i];
+        (void)snprintf(block + CHECKSUM_OFFSET, CHECKSUM_BYTES, "%06o", sum);
+    }
+    must(write(fd, copy, size) == (ssize_t)size);
+}
+
 static void write_layer(int fd, const uint8_t *data, size_t size)
 {
     static const char end[1024];
     if (!size || data[0] != 'T') {
-        must(write(fd, data, size) == (ssize_t)size);
+        write_with_checksums(fd, data, size);
         return;
     }
     for (size_t at = 1; at + 3 <= size; at += 3)
