@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # This fuzzer needs Rust and a minute to build, so it exists only in the build with libFuzzer.
 if(NOT OARSMAN_FUZZ)
+  add_library(fuzz_spin_services_entry OBJECT fuzz_spin_services.c) # clang-tidy needs its compile command.
+  target_include_directories(fuzz_spin_services_entry PRIVATE ..)
+  target_link_libraries(fuzz_spin_services_entry PRIVATE oarsman_flags)
   return()
 endif()
 execute_process(COMMAND ${PROJECT_SOURCE_DIR}/runtimes/lib/wasm/engine/build check RESULT_VARIABLE no_rust OUTPUT_QUIET)
