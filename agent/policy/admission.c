@@ -233,7 +233,7 @@ bool policy_plan_suspend_largest(struct policy_plan *plan)
 
     list_each(ns, &plan->governed, struct policy_namespace, governed) {
         const struct policy_size size = namespace_size(ns);
-        const uint64_t cost = policy_size_cost(&size);
+        const uint64_t cost = policy_size_nft_time(&size);
 
         if (ns->admission != POLICY_ADMITTED || ns->is_suspended || namespace_is_small(ns) || cost <= largest_cost)
             continue;

@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 
-/* A commit of one namespace takes nft about 20 ms, 200 ms and 1.5 s. */
+/* The rules of a small namespace fit into one short transaction. */
 const struct policy_size policy_class_limits[] = {
     /*                       rules  CIDRs  sets  selectors terms  bytes    members */
     [RT_POLICY_SMALL] = { { 256, 512, 8, 64, 1024, 128 * KIB, 4096 } },
@@ -63,6 +63,15 @@ uint64_t policy_size_cost(const struct policy_size *size)
             cost = share;
     }
     return cost;
+}
+
+uint64_t policy_size_nft_time(const struct policy_size *size)
+{
+    enum { ELEMENTS_PER_RULE = 4, RULES_PER_SET = 16 };
+    const uint64_t elements = size->of[POLICY_CIDRS] + size->of[POLICY_MEMBERS];
+    const uint64_t sets = size->of[POLICY_SELECTORS] + size->of[POLICY_CIDR_SETS];
+
+    return size->of[POLICY_RULES] + elements / ELEMENTS_PER_RULE + sets * RULES_PER_SET;
 }
 
 enum rt_policy_class policy_size_class(const struct policy_size *size)

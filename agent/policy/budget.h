@@ -32,6 +32,8 @@ enum policy_resource policy_size_excess(const struct policy_size *sum, const str
 bool policy_size_fits(const struct policy_size *sum, const struct policy_size *size, const struct policy_size *limit);
 /* Returns the greatest share of a namespace's limit that any resource takes, in millionths. */
 uint64_t policy_size_cost(const struct policy_size *size);
+/* Estimates the time of nft on a full node, in units of one rule. */
+uint64_t policy_size_nft_time(const struct policy_size *size);
 enum rt_policy_class policy_size_class(const struct policy_size *size);
 
 enum policy_admission {

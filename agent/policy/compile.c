@@ -21,7 +21,7 @@ struct policy_compiler {
     enum policy_compile_result result;
 };
 
-static void draft_add(struct policy_compiler *c, struct policy_group *group)
+static void draft_add_group(struct policy_compiler *c, struct policy_group *group)
 {
     const size_t allowance = c->plan->allowance.of[POLICY_MEMBERS];
     struct policy_namespace *ns = c->ns;
@@ -58,7 +58,7 @@ static struct rt_policy_set *compile_selection(struct policy_compiler *c, struct
         return NULL;
     }
     group = policy_group_get(c->plan, key, &selection);
-    draft_add(c, group);
+    draft_add_group(c, group);
     struct rt_policy_set *set = map_get(&ns->draft, key) ? group->set : NULL;
 
     policy_group_unref(group);

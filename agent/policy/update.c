@@ -12,7 +12,7 @@
 
 /* ---- Warnings ---- */
 
-static char *describe_problem(const struct policy_plan *plan, const struct policy_namespace *ns)
+static char *namespace_warning(const struct policy_plan *plan, const struct policy_namespace *ns)
 {
     const struct policy_snapshot *s = &ns->snapshot;
 
@@ -41,7 +41,7 @@ static char *describe_problem(const struct policy_plan *plan, const struct polic
 static void update_warning(struct policy_plan *plan, struct policy_namespace *ns)
 {
     free(ns->warning);
-    ns->warning = describe_problem(plan, ns);
+    ns->warning = namespace_warning(plan, ns);
     if (!ns->warning) {
         list_remove(&ns->oversized);
         list_remove(&ns->unreported);

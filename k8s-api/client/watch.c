@@ -45,6 +45,7 @@
 #define OBJECT_BYTES         KIB /* an estimate, until a list has had objects */
 #define CACHED_LIST_ATTEMPTS 3
 #define CHANGES_PER_ROUND    500 /* of a list; the loop serves its other sources between two rounds */
+#define ROUND_MS             10  /* A round of expensive changes ends earlier. */
 
 enum watch_phase { WATCH_WAITING, WATCH_LISTING, WATCH_REPORTING, WATCH_WATCHING };
 
@@ -248,6 +249,7 @@ static int on_list_item(void *user, struct k8s_object *item, struct err *err)
 /* Reports the difference between the cache and a complete list, and then starts to watch. */
 static void report_list(struct watch *w)
 {
+    const int64_t end_ms = clock_boot_ms() + ROUND_MS;
     struct k8s_object *before, *after;
     for (size_t reported = 1; watch_cache_list_step(&w->cache, &before, &after); reported++) {
         bool alive = watch_report_change(w, before, after, after ? after : before);
@@ -255,7 +257,7 @@ static void report_list(struct watch *w)
         k8s_object_unref(after);
         if (!alive)
             return;
-        if (reported == CHANGES_PER_ROUND) {
+        if (reported == CHANGES_PER_ROUND || clock_boot_ms() >= end_ms) {
             w->phase = WATCH_REPORTING;
             loop_timer_start(&w->timer, 0);
             return;

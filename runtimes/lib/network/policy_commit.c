@@ -22,9 +22,12 @@
 enum {
     STEP_WEIGHT = 1024,     /* about 30 ms of nft */
     SETS_PER_WEIGHT = 1024, /* With this many sets of pods, the kernel's search doubles the cost of a rule. */
-    ELEMENTS_PER_BLOCK = 512,
-    ELEMENTS_PER_WEIGHT = 4, /* in a block; each netlink message searches for its set, and so weighs 1 */
+    ELEMENTS_PER_PART = 512,
+    ELEMENTS_PER_WEIGHT = 4, /* in a definition */
     SET_WEIGHT = 2,
+    BLOCK_WEIGHT = 16,
+    /* Netlink has no cost for each transaction, so the larger classes hold the lock for much less than a run of nft. */
+    BACKGROUND_CHANGE_WEIGHT = 8,
 };
 
 /* ---- Sets ---- */
@@ -55,12 +58,12 @@ static const size_t *set_address_lens(const struct rt_policy_set *set)
     return set->type == POLICY_SET_LINKS ? none : both;
 }
 
-static void write_set_head(const struct rt_policy_set *set, size_t address_len, const char *table, struct buf *out)
+static void write_set_head(const struct rt_policy_set *set, size_t address_len, struct buf *out)
 {
     const char *address = address_len == 4 ? "ipv4_addr" : "ipv6_addr";
 
-    buf_printf(out, "table %s %s {\n%s %s%s { type ", family_name(set), table,
-               set->type == POLICY_SET_DISPATCH ? "map" : "set", set->name, set_suffix(address_len));
+    buf_printf(out, "%s %s%s { type ", set->type == POLICY_SET_DISPATCH ? "map" : "set", set->name,
+               set_suffix(address_len));
     switch (set->type) {
     case POLICY_SET_PODS:
         buf_printf(out, "%s;", address);
@@ -84,12 +87,12 @@ static void write_set_head(const struct rt_policy_set *set, size_t address_len, 
 }
 
 /* Declares the set with up to max_len of its elements from *position on, and returns their number. */
-static size_t write_set_block(const struct rt_policy_set *set, size_t address_len, const char *table, size_t *position,
-                              size_t max_len, struct buf *out)
+static size_t write_set_part(const struct rt_policy_set *set, size_t address_len, size_t *position, size_t max_len,
+                             struct buf *out)
 {
     size_t len = 0;
 
-    write_set_head(set, address_len, table, out);
+    write_set_head(set, address_len, out);
     while (len < max_len) {
         const struct policy_element *e = map_next_value(&set->elements, position, NULL);
 
@@ -101,16 +104,16 @@ static size_t write_set_block(const struct rt_policy_set *set, size_t address_le
         buf_puts(out, e->text);
         len++;
     }
-    buf_puts(out, len ? " }; }\n}\n" : " }\n}\n");
+    buf_puts(out, len ? " }; }\n" : " }\n");
     return len;
 }
 
-static void write_set(const struct rt_policy_set *set, const char *table, size_t max_len, struct buf *out)
+static void write_set(const struct rt_policy_set *set, size_t max_len, struct buf *out)
 {
     for (const size_t *address_len = set_address_lens(set); *address_len != SIZE_MAX; address_len++) {
         size_t position = 0;
 
-        (void)write_set_block(set, *address_len, table, &position, max_len, out);
+        (void)write_set_part(set, *address_len, &position, max_len, out);
     }
 }
 
@@ -123,42 +126,57 @@ void policy_write_deletion(const char *name, struct buf *out)
     buf_printf(out, "table bridge %s\ndelete table bridge %s\n", name, name);
 }
 
-void policy_write_base(const struct rt_policy_table *t, const char *name, const char *bridge, struct buf *out)
+static void declare_fixed_sets(const struct rt_policy_table *t, bool in_bridge_table, struct buf *out)
 {
     const struct rt_policy_set *set;
 
-    policy_write_deletion(name, out);
     for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
         list_each(set, &t->partitions[c].sets, struct rt_policy_set, node)
-            if (policy_set_is_fixed(set))
-                write_set(set, name, 0, out);
+            if (policy_set_is_fixed(set) && is_in_bridge_table(set) == in_bridge_table)
+                write_set(set, 0, out);
+}
+
+void policy_write_base(const struct rt_policy_table *t, const char *name, const char *bridge, struct buf *out)
+{
+    policy_write_deletion(name, out);
     buf_printf(out, "table inet %s {\n", name);
+    declare_fixed_sets(t, false, out);
     policy_rules_write_inet(bridge, out);
     buf_printf(out, "}\ntable bridge %s {\n", name);
+    declare_fixed_sets(t, true, out);
     policy_rules_write_bridge(out);
     buf_puts(out, "}\n");
 }
 
+static void write_sets_of_table(const struct rt_policy_partition *p, bool in_bridge_table, struct buf *out)
+{
+    const struct rt_policy_set *set;
+
+    list_each(set, &p->sets, struct rt_policy_set, node) {
+        const bool is_wanted = set->state == POLICY_SET_NEW || set->state == POLICY_SET_COMMITTED;
+
+        if (is_wanted && is_in_bridge_table(set) == in_bridge_table)
+            write_set(set, SIZE_MAX, out);
+    }
+}
+
+/* Within a block, nft creates all chains before the elements and rules that refer to them. */
 void policy_write_partition(const struct rt_policy_partition *p, const char *name, struct buf *out)
 {
     const struct policy_namespace_rules *rules;
     const struct policy_object *object;
-    const struct rt_policy_set *set;
 
-    list_each(set, &p->sets, struct rt_policy_set, node)
-        if (!policy_set_is_fixed(set) && (set->state == POLICY_SET_NEW || set->state == POLICY_SET_COMMITTED))
-            write_set(set, name, SIZE_MAX, out);
-    map_each(rules, &p->namespaces) {
-        if (!rules->wanted)
-            continue;
-        buf_printf(out, "table inet %s {\n", name);
-        map_each(object, &rules->wanted->objects)
-            buf_puts(out, object->text);
-        buf_puts(out, "}\n");
-    }
-    list_each(set, &p->sets, struct rt_policy_set, node)
-        if (policy_set_is_fixed(set) && map_len(&set->elements))
-            write_set(set, name, SIZE_MAX, out);
+    if (!map_len(&p->namespaces))
+        return;
+    buf_printf(out, "table inet %s {\n", name);
+    write_sets_of_table(p, false, out);
+    map_each(rules, &p->namespaces)
+        if (rules->wanted)
+            map_each(object, &rules->wanted->objects)
+                buf_puts(out, object->text);
+    buf_printf(out, "}\ntable bridge %s {\n", name);
+    write_sets_of_table(p, true, out);
+    buf_puts(out, "}\n");
 }
 
 /* ---- Differences of elements ---- */
@@ -176,6 +194,7 @@ static void mark_address_changed(const struct policy_key *key, struct nft_transa
 
 struct element_writer {
     struct policy_steps *steps;
+    size_t weight;                  /* of each change */
     const struct policy_step *step; /* the one that has got the last element */
     struct map marked;              /* the addresses that this step adds to the changed ones */
 };
@@ -200,7 +219,7 @@ static void mark_once_per_step(struct element_writer *w, struct policy_step *ste
 static void add_element_change(struct element_writer *w, const struct policy_element *e)
 {
     AUTO(free) char *set = xasprintf("%s%s", e->set->name, set_suffix(e->key.address_len));
-    struct policy_step *step = policy_steps_reserve(w->steps, 1);
+    struct policy_step *step = policy_steps_reserve(w->steps, w->weight);
     struct nft_transaction *t = is_in_bridge_table(e->set) ? &step->bridge : &step->inet;
     struct nft_set_element element = { .key = e->key.bytes, .key_len = e->key.len };
     const char *verdict = strstr(e->text, POLICY_GOTO);
@@ -230,7 +249,7 @@ static enum element_change change_of_element(const struct policy_element *e)
 static void add_element_changes(const struct rt_policy_partition *p, enum element_change change,
                                 struct policy_steps *steps)
 {
-    struct element_writer w = { .steps = steps };
+    struct element_writer w = { .steps = steps, .weight = p->class_ == RT_POLICY_SMALL ? 1 : BACKGROUND_CHANGE_WEIGHT };
     const struct policy_element *e;
 
     list_each(e, &p->changed_elements, struct policy_element, changed)
@@ -243,15 +262,16 @@ static void add_element_changes(const struct rt_policy_partition *p, enum elemen
 
 static void add_new_set(const struct rt_policy_set *set, struct policy_steps *steps)
 {
-    struct buf text = BUF_TEXT;
+    AUTO(buf_done) struct buf text = BUF_TEXT;
 
     for (const size_t *address_len = set_address_lens(set); *address_len != SIZE_MAX; address_len++) {
         size_t position = 0;
-        size_t len = ELEMENTS_PER_BLOCK;
+        size_t len = ELEMENTS_PER_PART;
 
-        while (len == ELEMENTS_PER_BLOCK) {
-            len = write_set_block(set, *address_len, steps->table, &position, ELEMENTS_PER_BLOCK, &text);
-            policy_steps_add_text(steps, &text, SET_WEIGHT + len / ELEMENTS_PER_WEIGHT);
+        while (len == ELEMENTS_PER_PART) {
+            buf_clear(&text);
+            len = write_set_part(set, *address_len, &position, ELEMENTS_PER_PART, &text);
+            policy_steps_add_definition(steps, buf_str(&text), SET_WEIGHT + len / ELEMENTS_PER_WEIGHT);
         }
     }
 }
@@ -271,19 +291,17 @@ static void add_new_objects(const struct policy_namespace_rules *rules, struct p
         if (object->is_entry && !ruleset_has(rules->committed, object))
             buf_printf(&text, "add chain inet %s %s\n", steps->table, object->name);
     policy_steps_add_text(steps, &text, 1);
-    map_each(object, &rules->wanted->objects) {
-        if (object->is_entry || ruleset_has(rules->committed, object))
-            continue;
-        buf_printf(&text, "table inet %s {\n%s}\n", steps->table, object->text);
-        policy_steps_add_text(steps, &text, object->weight);
-    }
+    map_each(object, &rules->wanted->objects)
+        if (!object->is_entry && !ruleset_has(rules->committed, object))
+            policy_steps_add_definition(steps, object->text, object->weight);
 }
 
 static void add_entry_switch(const struct policy_namespace_rules *rules, struct policy_steps *steps)
 {
     const struct policy_object *object;
+    AUTO(buf_done) struct buf chains = BUF_TEXT;
     struct buf text = BUF_TEXT;
-    size_t weight = 0;
+    size_t weight = BLOCK_WEIGHT;
 
     map_each(object, &rules->wanted->objects) {
         const struct policy_object *old = rules->committed ? map_get(&rules->committed->objects, object->name) : NULL;
@@ -292,9 +310,10 @@ static void add_entry_switch(const struct policy_namespace_rules *rules, struct 
             continue;
         if (old)
             buf_printf(&text, "flush chain inet %s %s\n", steps->table, object->name);
-        buf_printf(&text, "table inet %s {\n%s}\n", steps->table, object->text);
+        buf_puts(&chains, object->text);
         weight += object->weight;
     }
+    buf_printf(&text, "table inet %s {\n%s}\n", steps->table, buf_str(&chains));
     policy_steps_add_text(steps, &text, weight);
 }
 

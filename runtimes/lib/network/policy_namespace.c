@@ -151,7 +151,7 @@ struct direction_writer {
     struct chain_builder chains[VIEW_NR];
 };
 
-static char *hashed_name(const struct direction_writer *w, const char *role, const struct buf *content)
+static char *hashed_object_name(const struct direction_writer *w, const char *role, const struct buf *content)
 {
     struct sha256_ctx hash;
     uint8_t digest[HASH_BYTES];
@@ -171,7 +171,7 @@ static void chain_end_rule(const struct direction_writer *w, struct chain_builde
     c->rules_len++;
     if (c->rules_len < RULES_PER_PART)
         return;
-    char *name = hashed_name(w, "part", &c->rules);
+    char *name = hashed_object_name(w, "part", &c->rules);
     const struct policy_object *part = ruleset_add(w->ruleset, NFT_KIND_CHAIN, name, &c->rules, c->rules_len);
 
     buf_printf(&c->jumps, "jump %s\n", part->name);
@@ -224,7 +224,7 @@ static const char *add_ports_chain(const struct direction_writer *w, const struc
     }
     const size_t len = chain_finish(&chain, &body);
 
-    return ruleset_add(w->ruleset, NFT_KIND_CHAIN, hashed_name(w, "ports", &body), &body, len)->name;
+    return ruleset_add(w->ruleset, NFT_KIND_CHAIN, hashed_object_name(w, "ports", &body), &body, len)->name;
 }
 
 struct rule_writer {
@@ -277,7 +277,8 @@ static const char *add_range_set(const struct direction_writer *w, const struct 
         ip_range_write(&ranges[i], &body);
         buf_puts(&body, i + 1 < len ? ", " : " };\n");
     }
-    return ruleset_add(w->ruleset, NFT_KIND_SET, hashed_name(w, "ranges", &body), &body, len / RANGES_PER_WEIGHT)->name;
+    return ruleset_add(w->ruleset, NFT_KIND_SET, hashed_object_name(w, "ranges", &body), &body, len / RANGES_PER_WEIGHT)
+        ->name;
 }
 
 static void write_blocks(const struct rule_writer *r, const struct policy_family *f)
@@ -299,7 +300,7 @@ static void write_blocks(const struct rule_writer *r, const struct policy_family
     free(ranges.items);
 }
 
-static void write_rule(struct direction_writer *w, const struct rt_policy_rule *rule)
+static void write_policy_rule(struct direction_writer *w, const struct rt_policy_rule *rule)
 {
     struct rule_writer r = { .direction = w, .rule = rule, .shape = shape_of_rule(rule) };
 
@@ -324,7 +325,7 @@ static void write_rule(struct direction_writer *w, const struct rt_policy_rule *
 /* ---- A direction ---- */
 
 /* Takes the name. */
-static void add_entry(const struct direction_writer *w, char *name, const struct buf *body, size_t weight)
+static void add_entry_chain(const struct direction_writer *w, char *name, const struct buf *body, size_t weight)
 {
     ruleset_add(w->ruleset, NFT_KIND_CHAIN, name, body, weight)->is_entry = true;
 }
@@ -341,7 +342,7 @@ static void add_caches(const struct direction_writer *w, const struct buf *rules
 
         buf_printf(&type, "type ip%s_addr . ip%s_addr . inet_proto . inet_service; ", f->suffix, f->suffix);
         buf_printf(&type, "flags dynamic,timeout; timeout %ds; size %d;\n", POLICY_CACHE_SECONDS, CACHE_ENTRIES);
-        const char *cache = ruleset_add(w->ruleset, NFT_KIND_SET, hashed_name(w, role, rules), &type, 0)->name;
+        const char *cache = ruleset_add(w->ruleset, NFT_KIND_SET, hashed_object_name(w, role, rules), &type, 0)->name;
 
         for (size_t is_reply = 0; is_reply < VIEW_NR; is_reply++) {
             const struct packet_view view = policy_packet_view(w->direction, is_reply);
@@ -357,8 +358,8 @@ static void add_caches(const struct direction_writer *w, const struct buf *rules
     }
     buf_puts(&fill, "accept\n");
     buf_puts(&fill_reply, "accept\n");
-    add_entry(w, xasprintf("%s/allow", w->entry), &fill, 3);
-    add_entry(w, xasprintf("%s/allow-reply", w->entry), &fill_reply, 3);
+    add_entry_chain(w, xasprintf("%s/allow", w->entry), &fill, 3);
+    add_entry_chain(w, xasprintf("%s/allow-reply", w->entry), &fill_reply, 3);
 }
 
 static bool needs_cache(const struct rt_policy_rule *rules, size_t len, enum rt_policy_direction direction)
@@ -391,7 +392,7 @@ static void write_direction(struct policy_ruleset *ruleset, const char *entry, e
 
     for (size_t i = 0; i < len; i++)
         if (rules[i].direction == direction)
-            write_rule(&w, &rules[i]);
+            write_policy_rule(&w, &rules[i]);
     const size_t weight = chain_finish(&w.chains[false], &request_rules);
 
     policy_write_if_reply(replies, &entries[false]);
@@ -400,8 +401,8 @@ static void write_direction(struct policy_ruleset *ruleset, const char *entry, e
     (void)chain_finish(&w.chains[true], &entries[true]);
     buf_puts(&entries[true], "counter goto denied-reply\n");
     buf_printf(&entries[false], "%scounter drop\n", buf_str(&request_rules));
-    add_entry(&w, xasprintf("%s/replies", entry), &entries[true], weight);
-    add_entry(&w, xstrdup(entry), &entries[false], weight);
+    add_entry_chain(&w, xasprintf("%s/replies", entry), &entries[true], weight);
+    add_entry_chain(&w, xstrdup(entry), &entries[false], weight);
     buf_done(&entries[false]);
     buf_done(&entries[true]);
 }

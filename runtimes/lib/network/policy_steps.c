@@ -3,6 +3,7 @@
 
 #include <linux/netfilter.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct policy_step *policy_step_free(struct policy_step *step)
 {
@@ -54,7 +55,24 @@ void policy_steps_add_text(struct policy_steps *s, struct buf *text, size_t weig
         buf_add(&step->text, text->data, text->len);
     else
         step->text = TAKE(*text, (struct buf)BUF_TEXT);
+    step->ends_with_definition = false;
     buf_done(text);
+}
+
+void policy_steps_add_definition(struct policy_steps *s, const char *text, size_t weight)
+{
+    static const char block_end[] = "}\n";
+    struct policy_step *step = step_with_capacity(s, true, weight);
+
+    if (s->log)
+        buf_printf(s->log, "table inet %s {\n%s}\n", s->table, text);
+    if (step->ends_with_definition)
+        step->text.len -= strlen(block_end);
+    else
+        buf_printf(&step->text, "table inet %s {\n", s->table);
+    buf_puts(&step->text, text);
+    buf_puts(&step->text, block_end);
+    step->ends_with_definition = true;
 }
 
 struct policy_step *policy_steps_reserve(struct policy_steps *s, size_t weight)

@@ -9,7 +9,7 @@
  *   - No namespace has more rules, sets or bytes than the budget has counted for it.
  *   - A small namespace that the input does not name keeps its rules and its isolated pod.
  *
- * With OARSMAN_POLICY_RULES=1 in the environment, it prints all commands, which "nft -f" must accept.
+ * With OARSMAN_POLICY_RULES=1 in the environment, it prints all commands, which check-with-nft then gives to nft.
  */
 #include <stdio.h>
 

@@ -15,8 +15,8 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
                   struct rt_policy **ret, struct err *err);
 struct rt_policy *rt_policy_free(struct rt_policy *p); /* NULL */
 
-/* Sends the changes of each partition to the kernel in the background. It does nothing for one whose last commit is still
- * in progress, or during the back-off after a failure. */
+/* Sends the changes of each partition to the kernel in the background. It does nothing for one whose last commit is
+ * still in progress, or during the back-off after a failure. */
 void rt_policy_commit(struct rt_policy *p);
 
 struct rt_policy_generation {
