@@ -23,3 +23,6 @@ set_tests_properties(test_network_policy PROPERTIES LABELS integration TIMEOUT 3
 oarsman_unit_test(test_network_repair SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/policy ${PROJECT_SOURCE_DIR}/runtimes/lib/network
   LINK agent_policy rt_network)
 set_tests_properties(test_network_repair PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+
+oarsman_unit_test(test_network_health SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/proxy LINK agent_proxy rt_network)
+set_tests_properties(test_network_health PROPERTIES LABELS integration TIMEOUT 120 SKIP_RETURN_CODE 77)
