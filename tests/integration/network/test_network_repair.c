@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Whatever another program does to our nftables tables is undone, and our own commits cause no repair. */
 #include <arpa/inet.h> /* It must precede the kernel's headers. */
+#include <fcntl.h>
 #include <linux/netfilter.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/loop.h"
 #include "fact.h"
 #include "fact_object.h"
@@ -24,6 +25,16 @@
 
 enum { GIVE_UP_MS = 60000, QUIET_ROUNDS = 10 };
 
+/* It gives nft another pid than the one that was started. After the first input that matches /tmp/trigger, it loads the
+ * saved firewall before it exits. */
+static const char wrapper[] = "#!/bin/sh -e\n"
+                              "input=$(cat)\n"
+                              "echo \"$input\" | nft \"$@\"\n"
+                              "echo \"$input\" | grep -qsf /tmp/trigger || exit 0\n"
+                              "rm /tmp/trigger\n"
+                              "(echo flush ruleset; cat " SAVED ") | nft -f -\n"
+                              "sleep 0.1\n";
+
 static struct loop *loop;
 static struct rt_network *network;
 static struct rt_services *services;
@@ -36,8 +47,7 @@ static void enter(void)
 {
     node_enter();
     assert_int_equal(loop_new(&loop, NULL), 0);
-    /* The wrapper gives nft another pid than the one that was started. */
-    RUN("printf '#!/bin/sh\\ncat | nft \"$@\"\\n' >" NFT " && chmod +x " NFT);
+    assert_int_equal(file_write_atomic(AT_FDCWD, NFT, wrapper, strlen(wrapper), 0700, 0, NULL), 0);
     (void)node_add_netns("a");
     (void)node_add_netns("b");
 }
@@ -148,6 +158,8 @@ static void wait_for_rules(const char *after)
     for (const int64_t end = clock_boot_ms() + GIVE_UP_MS; clock_boot_ms() < end;) {
         for (int i = 0; i < QUIET_ROUNDS; i++)
             (void)loop_once(loop, 5);
+        if (nft_own_commits().started != nft_own_commits().ended)
+            continue;
         if (node_shell(LIST_RULES " | diff /tmp/expected - >/dev/null") == 0)
             return;
     }
@@ -213,17 +225,18 @@ FACT(a_firewall_that_was_loaded_while_the_agent_was_down_is_replaced)
     assert_false(rt_network_is_trusting(network));
 }
 
-/* Each round loads the file at a later step of our own commits. */
-FACT(a_reload_during_our_commit_is_noticed)
+FACT(a_reload_before_the_end_of_our_own_commit_is_noticed)
 {
-    for (int steps = 0; steps < 8; steps += 2) {
-        begin_version(3);
-        wait_for_commits();
-        begin_version(2);
-        for (int i = 0; i < steps; i++)
-            (void)loop_once(loop, 20);
-        RUN("(echo flush ruleset; cat " SAVED ") | nft -f -");
-        wait_for_rules("a concurrent reload");
+    static const char *const suffixes[] = { "", RT_SERVICES_TABLE, RT_NETWORK_POLICIES_TABLE };
+
+    for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
+        AUTO(free)
+        char *command = xasprintf(
+            "table=oarsman0%s; echo \"table inet $table\\$\" >/tmp/trigger; nft flush table inet $table", suffixes[i]);
+
+        RUN(command);
+        wait_for_rules(command);
+        RUN("[ ! -e /tmp/trigger ]");
     }
 }
 
