@@ -180,8 +180,8 @@ static bool queued_service_set_cost(struct queued_service *s, const struct proxy
     return has_shrunk;
 }
 
-/* A large namespace spreads its endpoints over further maps, so that the table stays quick to read back. The node's name
- * keeps the choice of a Service's name from filling one map everywhere. */
+/* A large namespace spreads its endpoints over further maps, so that the table stays quick to read back. With the
+ * node's name in the hash, no choice of Service names fills one map on all nodes. */
 static void assign_shards(const struct queued_service *s, const struct proxy_node *node, const struct proxy_plan *plan)
 {
     if (s->namespace_->used.of[COST_ELEMENTS] <= UNSHARDED_ELEMENTS)

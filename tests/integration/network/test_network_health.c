@@ -29,6 +29,7 @@ FACT(ports_are_opened_over_several_callbacks_and_a_taken_one_delays_no_other)
     struct loop *loop = NULL;
     size_t open_ports = 0, largest_step = 0;
 
+    assert_true(taken >= 0);
     assert_int_equal(loop_new(&loop, NULL), 0);
     proxy_health_init(&health, loop);
     for (int i = 0; i < PORTS; i++) {
