@@ -18,7 +18,7 @@ const struct policy_size policy_class_limits[] = {
 const struct policy_size policy_node_limit = { { 65536, 163840, 2048, SIZE_MAX, 262144, 18 * MIB, SIZE_MAX } };
 
 /* Every pod's change is committed to the sets of all small namespaces together, so their sum is limited too. */
-static const struct policy_size *const small_partition_limit = &policy_class_limits[RT_POLICY_MEDIUM];
+static const struct policy_size small_partition_limit = { { 2048, 4096, 32, 256, 8192, 2 * MIB, 32768 } };
 
 const char *const policy_resource_names[] = {
     [POLICY_RULES] = "nftables rules",
@@ -110,7 +110,7 @@ static void decide_claim(struct policy_claim *claim, struct policy_size *node, s
 {
     claim->excess = policy_size_excess(node, &claim->size, &policy_node_limit);
     claim->class_ = policy_size_class(&claim->size);
-    if (claim->class_ == RT_POLICY_SMALL && !policy_size_fits(small, &claim->size, small_partition_limit))
+    if (claim->class_ == RT_POLICY_SMALL && !policy_size_fits(small, &claim->size, &small_partition_limit))
         claim->class_ = RT_POLICY_MEDIUM;
     const bool fits = claim->excess == POLICY_RESOURCE_NR;
 

@@ -202,10 +202,14 @@ static bool class_is_open(const struct policy_plan *plan, enum rt_policy_class c
 bool policy_plan_update(struct policy_plan *plan, enum policy_update_mode mode)
 {
     const struct policy_namespace *ns;
+    bool is_open[RT_POLICY_CLASS_NR];
 
+    /* The rules that the admission removes must not delay others by a commit. */
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        is_open[c] = class_is_open(plan, c, mode);
     policy_plan_admit(plan);
     for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
-        if (!list_empty(&plan->dirty) && class_is_open(plan, c, mode))
+        if (!list_empty(&plan->dirty) && is_open[c])
             compile_class(plan, c, mode);
     finish_moves(plan, mode);
     policy_plan_admit(plan);

@@ -407,6 +407,8 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
         p->queues[c].policy = p;
         p->queues[c].partition = rt_policy_table_partition(table, c);
         policy_queue_init(&p->queues[c].queue, &queue_opts);
+        if (c != RT_POLICY_SMALL)
+            p->queues[c].queue.yields_to = &p->queues[RT_POLICY_SMALL].queue;
     }
     if (policy_watch_table(p, err) < 0 || policy_find_table(p, err) < 0) {
         rt_policy_free(p);

@@ -65,6 +65,7 @@ struct rt_policy_partition {
     struct rt_policy_set *dispatch[RT_DIRECTION_NR], *hairpin, *links, *link_addresses;
     bool has_changed_rules; /* A set or a chain comes, goes or changes. */
     bool is_committing;
+    bool last_commit_had_rules;
     uint64_t started, installed; /* generations */
 };
 

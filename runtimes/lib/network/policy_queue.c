@@ -6,7 +6,7 @@
 #include "base/clock.h"
 #include "base/work.h"
 
-enum { PAUSE_MAX_MS = 500 };
+enum { PAUSE_MAX_MS = 500, YIELD_MS = 10, YIELDS_PER_STEP = 20 };
 
 /* A transaction blocks while any other on the machine is in progress. */
 struct policy_job {
@@ -79,13 +79,27 @@ static void policy_queue_start_job(struct policy_queue *q, struct policy_step *s
     work_start(&job->work, q->loop, WORKER_RUNTIME, policy_job_run, policy_job_done, job);
 }
 
+/* nft begins by reading all sets and chains, and starts over after each transaction that comes between. */
+static bool policy_queue_must_yield(const struct policy_queue *q)
+{
+    if (!q->yields_to || q->yields >= YIELDS_PER_STEP)
+        return false;
+    return q->yields_to->is_running && q->yields_to->is_in_nft;
+}
+
 static void policy_queue_run_next(struct policy_queue *q)
 {
     struct policy_step *step = list_first(&q->steps.list, struct policy_step, node);
 
     if (!step || loop_timer_running(&q->pause))
         return;
+    if (policy_queue_must_yield(q)) {
+        q->yields++;
+        loop_timer_start(&q->pause, YIELD_MS);
+        return;
+    }
     list_remove(&step->node);
+    q->yields = 0;
     q->step_boot_ms = clock_boot_ms();
     q->is_in_nft = step->text.len > 0;
     if (!q->is_in_nft) {

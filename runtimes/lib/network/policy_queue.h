@@ -12,9 +12,11 @@ typedef void (*policy_queue_fn)(struct policy_queue *q, const struct err *err);
 struct policy_queue {
     struct policy_steps steps; /* The owner adds to them while the queue is not running. */
     bool is_running;
-    bool is_cancelled; /* Steps of the current or last commit have been dropped. */
-    bool is_in_nft;    /* The current or last step is a run of nft. */
+    bool is_cancelled;                    /* Steps of the current or last commit have been dropped. */
+    bool is_in_nft;                       /* The current or last step is a run of nft. */
+    const struct policy_queue *yields_to; /* The owner may set it. Steps wait a while for that queue's runs of nft. */
     /* private */
+    unsigned yields;
     struct loop *loop;
     policy_queue_fn done;
     unsigned pause_factor;

@@ -30,16 +30,21 @@ void policy_steps_clear(struct policy_steps *s)
 
 static struct policy_step *step_with_capacity(struct policy_steps *s, bool is_text, size_t weight)
 {
-    struct policy_step *step = list_empty(&s->list) ? NULL : list_entry(s->list.prev, struct policy_step, node);
+    if (!list_empty(&s->list)) {
+        struct policy_step *last = list_entry(s->list.prev, struct policy_step, node);
 
-    if (!step || (step->text.len > 0) != is_text || step->weight + weight > s->max_weight) {
-        step = NEW(struct policy_step);
-        *step = (struct policy_step){ .text = BUF_TEXT,
-                                      .inet = NFT_TRANSACTION_INIT(NFPROTO_INET, s->table),
-                                      .bridge = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, s->table) };
-        list_push_back(&s->list, &step->node);
+        if ((last->text.len > 0) == is_text && last->weight + weight <= s->max_weight) {
+            last->weight += weight;
+            return last;
+        }
     }
-    step->weight += weight;
+    struct policy_step *step = NEW(struct policy_step);
+
+    *step = (struct policy_step){ .text = BUF_TEXT,
+                                  .inet = NFT_TRANSACTION_INIT(NFPROTO_INET, s->table),
+                                  .bridge = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, s->table),
+                                  .weight = weight };
+    list_push_back(&s->list, &step->node);
     return step;
 }
 

@@ -34,4 +34,4 @@ void policy_steps_add_text(struct policy_steps *s, struct buf *text, size_t weig
 /* Adds a set or a chain for the body of the inet table. Adjacent ones share a block, which costs as much as ten sets. */
 void policy_steps_add_definition(struct policy_steps *s, const char *text, size_t weight);
 /* Returns the step that takes changes of this weight, which then stay together. */
-struct policy_step *policy_steps_reserve(struct policy_steps *s, size_t weight);
+struct policy_step *policy_steps_reserve(struct policy_steps *s, size_t weight) __attribute__((returns_nonnull));

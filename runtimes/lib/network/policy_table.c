@@ -272,6 +272,7 @@ void policy_partition_begin_commit(struct rt_policy_partition *p)
 
     p->started++;
     p->is_committing = true;
+    p->last_commit_had_rules = p->has_changed_rules;
     list_each(e, &p->changed_elements, struct policy_element, changed) {
         list_remove(&e->changed);
         e->is_committed = true;
@@ -302,7 +303,9 @@ bool rt_policy_partition_is_installed(const struct rt_policy_partition *p, uint6
 
 bool rt_policy_partition_is_busy(const struct rt_policy_partition *p)
 {
-    return p->is_committing || p->has_changed_rules;
+    if (p->is_committing || p->has_changed_rules)
+        return true;
+    return p->last_commit_had_rules && !list_empty(&p->changed_elements);
 }
 
 /* ---- The table ---- */

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How namespaces with large policies share a node with small ones. */
-#include "budget.h"
-
 #include "base/limits.h"
 #include "base/str.h"
 #include "fact.h"
@@ -186,7 +184,7 @@ FACT(many_small_namespaces_without_pods_get_a_limited_number_of_rules)
     set_policy("tiny", "tiny", RULES, 1);
     (void)commit();
     assert_true(has_rules_of("tiny"));
-    assert_in_range(count_in_table("comment"), 1, policy_class_limits[RT_POLICY_MEDIUM].of[POLICY_RULES]);
+    assert_in_range(count_in_table("comment"), 1, 2048);
     expect_warnings("");
 }
 
@@ -279,7 +277,7 @@ FACT(a_small_namespace_is_in_the_next_commit_while_others_keep_editing)
         AUTO(free) char *name = xasprintf("v%d", round);
 
         set_policy("large", "large", SELECTORS, 100 + round);
-        for (int i = 0; i < 10; i++) {
+        for (int i = 0; i < 8; i++) {
             AUTO(free) char *ns = xasprintf("n%d", i);
 
             set_policy(ns, ns, RULES, 90 + round);
@@ -290,7 +288,23 @@ FACT(a_small_namespace_is_in_the_next_commit_while_others_keep_editing)
         assert_non_null(strstr(buf_str(&log), name));
     }
     policy_driver_write_table(driver, &text);
-    assert_true(has_rules_of("large") && has_rules_of("n0") && has_rules_of("n9"));
+    assert_true(has_rules_of("large") && has_rules_of("n0") && has_rules_of("n7"));
+}
+
+FACT(a_new_pod_is_committed_between_two_edits_of_another_namespace)
+{
+    AUTO(buf_done) struct buf log = BUF_TEXT;
+
+    add_tenant("victim", RULES, 1);
+    add_tenant("editor", RULES, 50);
+    (void)commit();
+    add_pod("victim", "local");
+    set_policy("editor", "editor", RULES, 51);
+    (void)policy_driver_pass(driver, &log);
+    assert_non_null(strstr(buf_str(&log), "10.0.0.3 : goto ingress/victim"));
+    assert_null(strstr(buf_str(&log), "editor"));
+    (void)policy_driver_pass(driver, &log);
+    assert_non_null(strstr(buf_str(&log), "editor"));
 }
 
 FACT(the_plan_is_incomplete_until_the_listed_policies_are_compiled)

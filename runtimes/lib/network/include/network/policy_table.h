@@ -90,5 +90,6 @@ void rt_policy_partition_remove_rules(struct rt_policy_partition *p, const char 
 uint64_t rt_policy_partition_generation(const struct rt_policy_partition *p);
 /* Returns whether that content, or a later one, has been committed successfully. */
 bool rt_policy_partition_is_installed(const struct rt_policy_partition *p, uint64_t generation);
-/* Returns true during a commit, and while changed rules wait for one. */
+/* Returns true during a commit, and while changed rules wait for one. Elements that have waited for a commit of rules
+ * count too, so that a pod's start does not wait for a second one. */
 bool rt_policy_partition_is_busy(const struct rt_policy_partition *p);
