@@ -31,7 +31,7 @@ void policy_steps_clear(struct policy_steps *s);
 
 /* Adds commands for nft, which stay together. Takes the content of the buffer. */
 void policy_steps_add_text(struct policy_steps *s, struct buf *text, size_t weight);
-/* Adds a set or a chain for the body of the inet table. Adjacent ones share a block, which costs as much as ten sets. */
+/* Adds a set or a chain to the inet table. Adjacent ones share a block, which costs as much as ten sets. */
 void policy_steps_add_definition(struct policy_steps *s, const char *text, size_t weight);
 /* Returns the step that takes changes of this weight, which then stay together. */
 struct policy_step *policy_steps_reserve(struct policy_steps *s, size_t weight) __attribute__((returns_nonnull));
