@@ -9,7 +9,7 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/tls_client.h"
+#include "base/tls_peer_key.h"
 #include "dial.h"
 
 #define READ_BYTES    (20 * KIB) /* more than any TLS record, so that GnuTLS keeps nothing that poll cannot see */
@@ -59,7 +59,7 @@ static int tls_before_message(gnutls_session_t session, unsigned type, unsigned 
      * the hello messages, that mode would also drop the extended master secret, which some servers require. */
     if (type == GNUTLS_HANDSHAKE_CERTIFICATE_PKT)
         gnutls_session_enable_compatibility_mode(session);
-    return tls_client_limit_key(session, type, when, incoming, message);
+    return tls_limit_peer_key(session, type, when, incoming, message);
 }
 
 static int tls_error(const struct transport *t, int code, struct err *err)

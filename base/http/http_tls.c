@@ -18,7 +18,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/tls_client.h"
+#include "base/tls_peer_key.h"
 #include "http_private.h"
 
 static char *unique_path(int fd)
@@ -187,7 +187,7 @@ static int tls_on_trace(CURL *easy, curl_infotype type, char *data, size_t len, 
         return 0;
     gnutls_session_set_verify_function(info->internals, tls_ignore_key_usage);
     gnutls_session_set_keylog_function(info->internals, tls_on_secret);
-    gnutls_handshake_set_hook_function(info->internals, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_PRE, tls_client_limit_key);
+    gnutls_handshake_set_hook_function(info->internals, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_PRE, tls_limit_peer_key);
     return 0;
 }
 

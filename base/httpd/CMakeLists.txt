@@ -6,4 +6,4 @@ oarsman_component(base_httpd
   SOURCES httpd.c listener.c connection.c request.c strangers.c
   PUBLIC_INCLUDE ${PROJECT_SOURCE_DIR}/base/include
   LINK base base_io
-  LINK_PRIVATE PkgConfig::MHD PkgConfig::GNUTLS)
+  LINK_PRIVATE PkgConfig::MHD PkgConfig::GNUTLS base_certificate)

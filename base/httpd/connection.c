@@ -19,6 +19,7 @@
 
 #include "base/limits.h"
 #include "base/str.h"
+#include "base/tls_peer_key.h"
 #include "httpd_private.h"
 
 enum { RELAY_AT_ONCE = 8, DRAIN_MS = 2000, CLOSE_STEPS = 64 };
@@ -383,6 +384,7 @@ static bool open_session(struct httpd_connection *c)
     c->credentials = httpd_credentials_ref(c->listener->credentials);
     gnutls_certificate_server_set_request(c->session, GNUTLS_CERT_REQUEST);
     gnutls_certificate_send_x509_rdn_sequence(c->session, 1);
+    gnutls_handshake_set_hook_function(c->session, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_PRE, tls_limit_peer_key);
     gnutls_handshake_set_timeout(c->session, GNUTLS_INDEFINITE_TIMEOUT); /* the loop keeps the time */
     gnutls_transport_set_int(c->session, c->net_fd);
     return true;

@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "pki.h"
+#include <gnutls/abstract.h>
 #include <gnutls/x509.h>
 
 static gnutls_datum_t datum(const char *text)
@@ -53,6 +54,32 @@ static void add_attribute(gnutls_x509_crt_t crt, const struct pki_attribute *a)
     assert_true(gnutls_x509_crt_set_dn_by_oid(crt, a->oid, 1, der, (unsigned)len + 2) >= 0);
 }
 
+static void generate_long_exponent(gnutls_x509_privkey_t key)
+{
+    gnutls_x509_privkey_t usual;
+    gnutls_datum_t m, e, d, p, q, u;
+
+    assert_true(gnutls_x509_privkey_init(&usual) >= 0);
+    assert_true(gnutls_x509_privkey_generate(usual, GNUTLS_PK_RSA, 2048, 0) >= 0);
+    assert_true(gnutls_x509_privkey_export_rsa_raw(usual, &m, &e, &d, &p, &q, &u) >= 0);
+    assert_true(gnutls_x509_privkey_import_rsa_raw(key, &m, &d, &e, &p, &q, &u) >= 0);
+    gnutls_x509_privkey_deinit(usual);
+    for (gnutls_datum_t *const *number = (gnutls_datum_t *const[]){ &m, &e, &d, &p, &q, &u, NULL }; *number; number++)
+        gnutls_free((*number)->data);
+}
+
+static void show_modulus(gnutls_x509_crt_t crt, size_t bytes)
+{
+    AUTO(free) unsigned char *ones = memset(xmalloc(bytes), 0xff, bytes);
+    const gnutls_datum_t modulus = { ones, (unsigned)bytes }, exponent = { ones, 2 };
+    gnutls_pubkey_t key;
+
+    assert_true(gnutls_pubkey_init(&key) >= 0);
+    assert_true(gnutls_pubkey_import_rsa_raw(key, &modulus, &exponent) >= 0);
+    assert_true(gnutls_x509_crt_set_pubkey(crt, key) >= 0);
+    gnutls_pubkey_deinit(key);
+}
+
 struct pki_pair pki_make(const struct pki_wish *o)
 {
     static unsigned char serial;
@@ -62,8 +89,11 @@ struct pki_pair pki_make(const struct pki_wish *o)
     time_t now_s = time(NULL);
     serial++;
     assert_true(gnutls_x509_crt_init(&crt) >= 0 && gnutls_x509_privkey_init(&key) >= 0);
-    assert_true(
-        gnutls_x509_privkey_generate(key, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), 0) >= 0);
+    if (o->long_exponent)
+        generate_long_exponent(key);
+    else
+        assert_true(gnutls_x509_privkey_generate(key, GNUTLS_PK_ECDSA, GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1),
+                                                 0) >= 0);
     assert_true(gnutls_x509_crt_set_version(crt, 3) >= 0 && gnutls_x509_crt_set_serial(crt, &serial, 1) >= 0);
     assert_true(gnutls_x509_crt_set_activation_time(crt, now_s + o->from_s - 60) >= 0);
     assert_true(gnutls_x509_crt_set_expiration_time(crt, now_s + (o->until_s ? o->until_s : 3600)) >= 0);
@@ -83,6 +113,8 @@ struct pki_pair pki_make(const struct pki_wish *o)
     if (o->uris)
         constrain(crt, o->uris);
     assert_true(gnutls_x509_crt_set_key(crt, key) >= 0);
+    if (o->modulus_bytes)
+        show_modulus(crt, o->modulus_bytes);
     sign(crt, key, o->issuer);
     assert_true(gnutls_x509_crt_export2(crt, GNUTLS_X509_FMT_PEM, &cert_pem) >= 0);
     assert_true(gnutls_x509_privkey_export2(key, GNUTLS_X509_FMT_PEM, &key_pem) >= 0);

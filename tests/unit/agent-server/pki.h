@@ -22,6 +22,8 @@ struct pki_wish {
     bool is_ca;
     const char *purpose;  /* OID; NULL: none is named */
     const char *uris;     /* a critical constraint: names that are URIs lie below this host. NULL: none */
+    bool long_exponent;   /* Its key is RSA, with a public exponent as long as the modulus. */
+    size_t modulus_bytes; /* It shows an RSA key of this size, for which nobody has the private key. */
     long from_s, until_s; /* relative to now; until_s 0: an hour */
 };
 struct pki_pair pki_make(const struct pki_wish *o);

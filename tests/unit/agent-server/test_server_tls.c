@@ -154,6 +154,52 @@ FACT(a_new_serving_certificate_is_for_new_connections)
     pki_done(&fresh);
 }
 
+/* A status of 0 means that the handshake has failed. */
+static void expect_in_both_versions(const struct pki_pair *who, int status)
+{
+    static const char *const versions[] = { "NORMAL", "NORMAL:-VERS-TLS1.3" };
+
+    for (size_t i = 0; i < ARRAY_LEN(versions); i++) {
+        struct peer p = { .port = server_port(f.server, SERVER_TLS),
+                          .who = who,
+                          .priorities = versions[i],
+                          .fd = -1,
+                          .request = xstrdup("GET /pods HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n") };
+
+        peer_start_thread(&p);
+        assert_int_equal(fixture_end(&p), status);
+    }
+}
+
+static void expect_with_issuer_key(size_t modulus_bytes, int status)
+{
+    struct pki_pair issuer = pki_make(
+        &(struct pki_wish){ .name = "ca", .is_ca = true, .issuer = &f.other_ca, .modulus_bytes = modulus_bytes });
+    struct pki_pair signer = pki_make(&(struct pki_wish){ .name = "ca", .is_ca = true });
+    struct pki_pair client = pki_make(&(struct pki_wish){ .name = "client", .issuer = &signer });
+    AUTO(free) char *chain = xasprintf("%s%s", client.cert, issuer.cert);
+
+    expect_in_both_versions(&(struct pki_pair){ .cert = chain, .key = client.key }, status);
+    pki_done(&client);
+    pki_done(&signer);
+    pki_done(&issuer);
+}
+
+FACT(a_client_key_that_is_expensive_to_verify_ends_the_handshake)
+{
+    struct pki_pair client = pki_make(&(struct pki_wish){ .name = "client", .long_exponent = true });
+
+    expect_in_both_versions(&client, 0);
+    pki_done(&client);
+    expect_with_issuer_key(8192 / 8 + 1, 0);
+}
+
+FACT(a_client_without_a_key_or_with_the_largest_one_reaches_the_authentication)
+{
+    expect_in_both_versions(NULL, 401);
+    expect_with_issuer_key(8192 / 8, 401);
+}
+
 static unsigned looks;
 
 static void look(void *user)
@@ -224,6 +270,8 @@ FACT(the_configuration_selects_tls_versions_and_ciphers)
     } cases[] = {
         { "", "NORMAL", 200 },
         { "", "NORMAL:-VERS-ALL:+VERS-TLS1.1", 0 },
+        { "", "NORMAL:-GROUP-ALL:+GROUP-FFDHE8192:-RSA", 0 },
+        { "", "NORMAL:-GROUP-ALL:+GROUP-FFDHE8192:-RSA:-VERS-TLS1.3", 0 },
         { "tlsMinVersion: VersionTLS13", "NORMAL", 200 },
         { "tlsMinVersion: VersionTLS13", "NORMAL:-VERS-TLS1.3", 0 },
         { "tlsMinVersion: VersionTLS10", "NORMAL:-VERS-TLS1.3", 200 },
