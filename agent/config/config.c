@@ -364,18 +364,16 @@ static void follow_frequency(struct config *c, const struct findings *findings)
 static void drop_useless(struct config *c, struct findings *findings)
 {
     unsigned char address[16];
-    size_t kept = 0;
 
-    for (char **ip = c->cluster_dns; ip && *ip; ip++) {
-        if (ip_parse(*ip, address)) {
-            c->cluster_dns[kept++] = *ip;
+    for (size_t i = 0; c->cluster_dns && c->cluster_dns[i];) {
+        if (ip_parse(c->cluster_dns[i], address)) {
+            i++;
             continue;
         }
-        findings_warn_value(findings, c, &c->cluster_dns, "\"%s\" is ignored: it is not an IP address", *ip);
-        free(*ip);
+        findings_warn_value(findings, c, &c->cluster_dns, "\"%s\" is ignored: it is not an IP address",
+                            c->cluster_dns[i]);
+        strv_remove(c->cluster_dns, i);
     }
-    if (c->cluster_dns)
-        c->cluster_dns[kept] = NULL;
     if (!str_empty(c->cloud_provider) && !str_eq(c->cloud_provider, "external")) {
         findings_warn_value(findings, c, &c->cloud_provider,
                             "\"%s\" is ignored: only \"external\" is supported, for a cloud controller manager",

@@ -204,12 +204,13 @@ static void pods_reader_start(struct pods_api *api, struct grpc_call *call, bool
         return;
     }
     struct pods_reader *r = NEW(struct pods_reader);
-    AUTO(strv_free) char **uids = xcalloc(pods_len(api->pods) + 1, sizeof(*uids));
+    AUTO(strv_free) char **uids = strv_new();
     struct pod_view view;
 
     *r = (struct pods_reader){ .api = api, .call = call, .is_watch = is_watch };
     for (size_t i = 0; pods_next(api->pods, &i, &view);)
-        uids[r->initial_len++] = xstrdup(view.uid);
+        strv_push(&uids, view.uid);
+    r->initial_len = strv_len(uids);
     strv_sort(uids);
     for (char **uid = uids; *uid; uid++)
         (void)map_put(&r->queue, *uid, r);

@@ -2,6 +2,7 @@
 /* str.c - strings and numbers from text. The one place that may turn digits into numbers. */
 #include "base/str.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
@@ -10,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/map.h"
 #include "base/mem.h"
 
 bool str_eq(const char *a, const char *b)
@@ -166,18 +168,58 @@ int str_base64_decode(const char *s, size_t len, unsigned char **ret_data, size_
     return 0;
 }
 
-char **strv_new(void)
+/* This header precedes the array, so that appending need not search for the end. */
+struct strv {
+    size_t len;
+    size_t cap; /* without the final NULL */
+    char *items[];
+};
+
+static struct strv *strv_header(char **v)
 {
-    return (char **)xcalloc(1, sizeof(char *));
+    struct strv *s = container_of(v, struct strv, items);
+
+    assert(!s->items[s->len] && (s->len == 0 || s->items[s->len - 1]));
+    return s;
 }
 
-static void push_owned(char ***v, char *s)
+char **strv_new(void)
 {
-    size_t len = strv_len(*v);
+    struct strv *s = xcalloc(1, sizeof(*s) + sizeof(char *));
 
-    *v = (char **)xrealloc(*v, (len + 2) * sizeof(char *));
-    (*v)[len] = s;
-    (*v)[len + 1] = NULL;
+    return s->items;
+}
+
+static void push_owned(char ***v, char *item)
+{
+    struct strv *s = strv_header(*v ? *v : strv_new());
+
+    if (s->len == s->cap) {
+        s->cap = 2 * s->cap + 1;
+        s = xrealloc(s, sizeof(*s) + (s->cap + 1) * sizeof(char *));
+    }
+    s->items[s->len++] = item;
+    s->items[s->len] = NULL;
+    *v = s->items;
+}
+
+void strv_remove(char **v, size_t index)
+{
+    struct strv *s = strv_header(v);
+
+    assert(index < s->len);
+    free(v[index]);
+    memmove(&v[index], &v[index + 1], (s->len - index) * sizeof(*v));
+    s->len--;
+}
+
+void strv_truncate(char **v, size_t len)
+{
+    struct strv *s = strv_header(v);
+
+    while (s->len > len)
+        free(v[--s->len]);
+    v[s->len] = NULL;
 }
 
 void strv_push(char ***v, const char *s)
@@ -233,14 +275,17 @@ bool strv_has(char *const *v, const char *s)
 
 void strv_add_variables(char ***v, char *const *more)
 {
-    const size_t own = strv_len(*v);
+    AUTO(map_done) struct map names = MAP_INIT;
 
+    for (char **own = *v; own && *own; own++) {
+        AUTO(free) char *name = xstrndup(*own, strcspn(*own, "="));
+
+        (void)map_put(&names, name, &names);
+    }
     for (; more && *more; more++) {
-        const size_t name_len = strcspn(*more, "=") + 1;
-        size_t i = 0;
-        while (i < own && strncmp((*v)[i], *more, name_len) != 0)
-            i++;
-        if (i == own)
+        AUTO(free) char *name = xstrndup(*more, strcspn(*more, "="));
+
+        if (!map_get(&names, name))
             strv_push(v, *more);
     }
 }
@@ -258,9 +303,10 @@ void strv_sort(char **v)
 
 char **strv_free(char **v)
 {
-    for (size_t i = 0; v && v[i]; i++)
-        free(v[i]);
-    free(v);
+    if (!v)
+        return NULL;
+    strv_truncate(v, 0);
+    free(strv_header(v));
     return NULL;
 }
 

@@ -187,11 +187,9 @@ static const char *dns_join(char *const *list, struct arena *arena)
 
 static bool truncate_list(char **list, size_t max)
 {
-    size_t len = strv_len(list);
-    for (size_t i = max; i < len; i++) {
-        free(list[i]);
-        list[i] = NULL;
-    }
+    const size_t len = strv_len(list);
+
+    strv_truncate(list, max);
     return len > max;
 }
 

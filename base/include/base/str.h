@@ -31,12 +31,15 @@ int str_base64_decode(const char *s, size_t len, unsigned char **ret_data, size_
 bool strings_have(const char *const *items, size_t len, const char *s);
 #define STRINGS_HAVE(list, s) strings_have((list).items, (list).len, s) /* for a struct with items and len */
 
-/* A NULL-terminated array of strings, all owned by it. */
+/* A NULL-terminated array of strings, all owned by it. It knows its length, so appending takes constant time. Only these
+ * functions may allocate it, free it or change its length. Those that only read accept any NULL-terminated array. */
 char **strv_new(void);
 void strv_push(char ***v, const char *s);
 void strv_pushf(char ***v, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-size_t strv_len(char *const *v);              /* NULL counts as empty */
-bool strv_has(char *const *v, const char *s); /* likewise */
+void strv_remove(char **v, size_t index);
+void strv_truncate(char **v, size_t len);     /* A shorter array stays as it is. */
+size_t strv_len(char *const *v);              /* It counts, so keep it out of loops. NULL counts as empty. */
+bool strv_has(char *const *v, const char *s); /* NULL counts as empty. */
 void strv_sort(char **v);
 char **strv_copy(const char *const *v);
 char **strv_free(char **v); /* NULL */

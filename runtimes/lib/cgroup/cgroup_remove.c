@@ -90,7 +90,7 @@ static int kill_members(const struct cgroup_hierarchy *h, const char *group, voi
     if (r < 0 && r != -E2BIG)
         return errno_is_transient(r) ? r : 0; /* The cgroup is gone, or has only threads. */
     AUTO(strv_free) char **pids = strv_split(buf_str(&procs), '\n');
-    for (size_t i = 0; i < strv_len(pids); i++) {
+    for (size_t i = 0; pids && pids[i]; i++) {
         if (str_empty(pids[i]))
             continue;
         (*found)++;

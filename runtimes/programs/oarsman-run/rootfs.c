@@ -150,7 +150,7 @@ static int link_controllers(int dir_fd, const char *name)
 {
     AUTO(strv_free) char **parts = strv_split(name, ',');
 
-    for (char **part = parts; strv_len(parts) > 1 && *part; part++)
+    for (char **part = parts; *part && parts[1]; part++)
         if (symlinkat(name, dir_fd, *part) < 0)
             return -1;
     return 0;

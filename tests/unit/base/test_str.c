@@ -195,3 +195,18 @@ FACT(utf8_is_validated_and_cut_between_characters)
     assert_int_equal(utf8_prefix_length(text, 3), 3);
     assert_int_equal(utf8_prefix_length(text, 9), 4);
 }
+
+FACT(a_vector_can_be_appended_to_after_it_has_shrunk)
+{
+    AUTO(strv_free) char **v = strv_split("a,b,c,d", ',');
+
+    strv_remove(v, 1);
+    strv_truncate(v, 9);
+    assert_int_equal(strv_len(v), 3);
+    strv_truncate(v, 2);
+    strv_push(&v, "e");
+    assert_string_equal(v[0], "a");
+    assert_string_equal(v[1], "c");
+    assert_string_equal(v[2], "e");
+    assert_null(v[3]);
+}

@@ -204,8 +204,7 @@ static void add_grant(char ***grants, const char *grant)
     if (len >= LIMIT_IMAGE_GRANTS) {
         while (oldest + 1 < len && is_open((*grants)[oldest]))
             oldest++;
-        free((*grants)[oldest]);
-        memmove(*grants + oldest, *grants + oldest + 1, (len - oldest) * sizeof(**grants));
+        strv_remove(*grants, oldest);
     }
     strv_push(grants, grant);
 }
