@@ -217,6 +217,7 @@ int yaml_next_tree(struct yaml_reader *r, const struct yaml_node **ret_root, str
         if (next_is_json(r, bytes))
             break;
         start_tree(r);
+        r->tree.source_bytes = bytes;
         ret = yaml_parse_events(&r->tree, r->text + r->at, bytes, r->line, &why);
         skip(r, bytes);
     } while (ret == 0 && is_nothing(r->tree.root));

@@ -36,7 +36,7 @@ void yaml_tree_init(struct yaml_tree *t, const char *name, struct arena *arena)
     t->name = name;
     t->arena = arena;
     t->root = NULL;
-    t->merged = t->depth = 0;
+    t->merged = t->merged_bytes = t->source_bytes = t->depth = 0;
 }
 
 void yaml_tree_done(struct yaml_tree *t)
@@ -126,13 +126,26 @@ static struct yaml_node *yaml_link(struct yaml_tree *t, struct yaml_node *node, 
     return node;
 }
 
+/* Counts an entry of a merged map, and returns false beyond a limit. Go's parser, too, lets aliases expand a document
+ * only a hundredfold. */
+static bool yaml_may_merge(struct yaml_tree *t, const struct yaml_node *entry)
+{
+    enum { ENTRY_BYTES = 8, EXPANSION_MAX = 100, FREE_BYTES = 16 * KIB };
+
+    t->merged++;
+    t->merged_bytes += ENTRY_BYTES + strlen(entry->key);
+    return t->merged <= LIMIT_YAML_VALUES && t->merged_bytes <= FREE_BYTES + EXPANSION_MAX * t->source_bytes;
+}
+
 /* merged: the value of a merge key. Marks the keys above it that it has, too. */
 static void yaml_override(struct yaml_tree *t, const struct yaml_node *merged)
 {
     const bool several = merged->kind == YAML_LIST;
 
     for (const struct yaml_node *map = several ? merged->first : merged; map; map = several ? map->next : NULL)
-        for (const struct yaml_node *e = map->first; e && e->key && t->merged++ < LIMIT_YAML_VALUES; e = e->next) {
+        for (const struct yaml_node *e = map->first; e && e->key; e = e->next) {
+            if (!yaml_may_merge(t, e)) /* The merge itself then fails. */
+                return;
             struct yaml_node *own = map_get(&yaml_top(t)->keys, e->key);
             if (own)
                 own->overridden = true;
@@ -197,8 +210,9 @@ static int yaml_merge_map(struct yaml_tree *t, const struct yaml_node *from, str
     if (from->kind != YAML_MAP)
         return yaml_fail(t->name, from->line, err, "a merge key (<<) requires a map or a list of maps");
     for (const struct yaml_node *e = from->first; e; e = e->next) {
-        if (++t->merged > LIMIT_YAML_VALUES)
-            return yaml_fail(t->name, from->line, err, "merge keys (<<) name more than %d values",
+        if (!yaml_may_merge(t, e))
+            return yaml_fail(t->name, from->line, err,
+                             "merge keys (<<) name more than %d values, or expand the document more than a hundredfold",
                              (int)LIMIT_YAML_VALUES);
         const struct yaml_node *own = map_get(&l->keys, e->key);
         if (own && !own->overridden)

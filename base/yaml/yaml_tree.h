@@ -33,6 +33,8 @@ struct yaml_tree {
     bool last_counts;       /* of a key that is there twice; else it is an error */
     bool like_kubectl;      /* see yaml_reader_like_kubectl() */
     size_t merged;          /* entries looked at for merge keys */
+    size_t merged_bytes;    /* the same, weighted by the lengths of their keys */
+    size_t source_bytes;    /* of the document */
     size_t depth;
     struct yaml_level levels[LIMIT_JSON_DEPTH];
 };

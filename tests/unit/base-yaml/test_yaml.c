@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/str.h"
 #include "base/yaml.h"
 #include "fact.h"
 
@@ -85,6 +86,30 @@ FACT(errors_name_file_line_and_cause)
         assert_string_equal(err.msg, cases[i].error);
         buf_done(&out);
     }
+}
+
+static int merge_repeatedly(size_t keys, size_t merges, struct err *err)
+{
+    AUTO(buf_done) struct buf yaml = BUF_TEXT;
+    AUTO(buf_done) struct buf json = BUF_TEXT;
+
+    buf_puts(&yaml, "- &a {");
+    for (size_t i = 0; i < keys; i++)
+        buf_printf(&yaml, "key%zu: 1,", i);
+    buf_puts(&yaml, "}\n- {<<: [");
+    for (size_t i = 0; i < merges; i++)
+        buf_puts(&yaml, "*a,");
+    buf_puts(&yaml, "]}\n");
+    return yaml_to_json("f", yaml.data, yaml.len, &json, err);
+}
+
+FACT(merge_keys_expand_a_document_at_most_a_hundredfold)
+{
+    struct err err = ERR_INIT;
+
+    assert_int_equal(merge_repeatedly(500, 20, &err), 0);
+    assert_int_equal(merge_repeatedly(500, 200, &err), -EINVAL);
+    assert_true(str_has_suffix(err.msg, "or expand the document more than a hundredfold"));
 }
 
 FACT(the_last_value_of_a_key_counts_where_that_is_wanted)
