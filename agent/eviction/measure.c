@@ -292,18 +292,18 @@ static void list_container_paths(const struct measurer *m, const struct k8s_pod 
 static void list_volume_paths(const struct measurer *m, const struct k8s_pod *pod, struct pod_usage *usage)
 {
     const struct volume_request request = { .root_dir = m->config->root_dir, .pod = pod };
-    AUTO(volume_paths_done) struct volume_paths paths = { .len = 0 };
 
-    volumes_paths(&request, &paths);
     usage->volumes = arena_alloc(usage->arena, (pod->spec.volumes.len + 1) * sizeof(*usage->volumes));
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         const struct k8s_volume *volume = &pod->spec.volumes.items[i];
 
         if (!storage_is_ephemeral(volume))
             continue;
+        AUTO(free) char *path = volume_mount_source(&request, volume);
+
         usage->volumes[usage->volumes_len++] = (struct volume_usage){
             .name = arena_strdup(usage->arena, volume->name),
-            .files.path = arena_strdup(usage->arena, volume_paths_get(&paths, volume->name)),
+            .files.path = arena_strdup(usage->arena, path),
         };
     }
 }

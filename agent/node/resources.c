@@ -119,7 +119,7 @@ static struct k8s_resource_list merged(const struct k8s_quantity *values, const 
         if (!node_resources_is_own(before->items[i].name))
             items[n++] = before->items[i];
     }
-    qsort(items, n, sizeof *items, node_by_name);
+    k8s_resources_sort(items, n);
     return (struct k8s_resource_list){ .items = items, .len = n };
 }
 
@@ -166,6 +166,7 @@ struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list,
                                                 .quantity = k8s_quantity_from_value(allocatable ? devices[k].allocatable
                                                                                                 : devices[k].capacity,
                                                                                     K8S_DECIMAL_SI) };
+    k8s_resources_sort(items, n);
     return (struct k8s_resource_list){ .items = items, .len = n };
 }
 

@@ -297,15 +297,13 @@ static struct probed_pod *probed_pod_free(struct probed_pod *pod)
     return NULL;
 }
 
-static void probed_pod_take(struct probed_pod *pod, const struct probe_target *t)
+/* existing has the pod's probes by their container's name, for each kind. */
+static void probed_pod_take(struct probed_pod *pod, const struct map existing[PROBE_KIND_NR],
+                            const struct probe_target *t)
 {
-    struct probe *p = NULL, *other;
+    struct probe *p = map_get(&existing[t->kind], t->spec->name);
 
-    list_each(other, &pod->probes, struct probe, node)
-        if (other->target.kind == t->kind && other->target.attempt == t->attempt &&
-            str_eq(other->target.spec->name, t->spec->name))
-            p = other;
-    if (!p)
+    if (!p || p->target.attempt != t->attempt)
         p = probe_new(pod, t);
     if (!str_eq(p->target.address, t->address)) {
         free((char *)(uintptr_t)p->target.address);
@@ -320,6 +318,7 @@ void probes_set(struct probes *all, struct k8s_object *object, const struct prob
 {
     const char *uid = k8s_object_metadata(object)->uid;
     struct probed_pod *pod = map_get(&all->pods, uid);
+    struct map existing[PROBE_KIND_NR] = { MAP_INIT };
     struct k8s_object *old;
     struct probe *p;
 
@@ -333,8 +332,12 @@ void probes_set(struct probes *all, struct k8s_object *object, const struct prob
     }
     old = pod->object;
     pod->object = k8s_object_ref(object);
+    list_each(p, &pod->probes, struct probe, node)
+        (void)map_put(&existing[p->target.kind], p->target.spec->name, p);
     for (size_t i = 0; i < len; i++)
-        probed_pod_take(pod, &targets[i]);
+        probed_pod_take(pod, existing, &targets[i]);
+    for (size_t i = 0; i < PROBE_KIND_NR; i++)
+        map_done(&existing[i]);
     list_each(p, &pod->probes, struct probe, node) {
         if (!p->wanted)
             probe_free(p);

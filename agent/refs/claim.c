@@ -22,7 +22,7 @@ struct claim {
     struct list node;
     struct k8s_client *client;
     enum reference_kind kind;
-    char *ref_name, *namespace_, *name, *pod_uid;
+    char *namespace_, *name, *pod_uid;
     struct k8s_object *claim, *volume;
     bool is_rereading;
     struct err err;
@@ -157,26 +157,14 @@ static void claim_on_retry(struct loop_timer *t)
     claim_ask(container_of(t, struct claim, retry));
 }
 
-struct claim *claim_find(const struct list *claims, const struct reference *ref)
-{
-    struct claim *c;
-
-    list_each(c, claims, struct claim, node) {
-        if (c->kind == ref->kind && str_eq(c->ref_name, ref->name))
-            return c;
-    }
-    return NULL;
-}
-
-void claim_new(struct list *claims, struct k8s_client *client, const struct k8s_pod *pod, const struct reference *ref,
-               void (*changed)(void *user), void *user)
+struct claim *claim_new(struct list *claims, struct k8s_client *client, const struct k8s_pod *pod,
+                        const struct reference *ref, void (*changed)(void *user), void *user)
 {
     struct claim *c = NEW(struct claim);
 
     *c = (struct claim){
         .client = client,
         .kind = ref->kind,
-        .ref_name = xstrdup(ref->name),
         .namespace_ = xstrdup(pod->metadata.namespace),
         .name = ref->kind == REFERENCE_OWN_CLAIM ? xasprintf("%s-%s", pod->metadata.name, ref->name)
                                                  : xstrdup(ref->name),
@@ -190,6 +178,7 @@ void claim_new(struct list *claims, struct k8s_client *client, const struct k8s_
     loop_timer_init(&c->retry, k8s_client_loop(client), "claim", claim_on_retry);
     list_push_back(claims, &c->node);
     claim_ask(c);
+    return c;
 }
 
 struct k8s_object *claim_volume(const struct claim *c)
@@ -227,7 +216,6 @@ void claims_free(struct list *claims)
         k8s_object_unref(c->claim);
         k8s_object_unref(c->volume);
         list_remove(&c->node);
-        free(c->ref_name);
         free(c->namespace_);
         free(c->name);
         free(c->pod_uid);

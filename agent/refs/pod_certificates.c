@@ -39,6 +39,7 @@ struct pod_certificate {
     struct list in_node, in_pod;
     struct pod_certificates *all;
     struct k8s_object *pod;
+    size_t position; /* in its pod's list */
     struct reference ref;
     struct pod_certificate_state state;
     struct k8s_object *content;
@@ -422,8 +423,8 @@ static void pod_certificate_on_timer(struct loop_timer *t)
 
 /* ---- the interface ---- */
 
-void pod_certificate_new(struct pod_certificates *all, struct list *list, struct k8s_object *pod,
-                         const struct reference *ref)
+struct pod_certificate *pod_certificate_new(struct pod_certificates *all, struct list *list, struct k8s_object *pod,
+                                            const struct reference *ref)
 {
     const struct now now = pod_certificates_now(all);
     const bool was_running = str_eq(K8S_OBJECT_AS(pod, k8s_pod)->status.phase, "Running");
@@ -432,7 +433,9 @@ void pod_certificate_new(struct pod_certificates *all, struct list *list, struct
     *c = (struct pod_certificate){
         .all = all, .pod = k8s_object_ref(pod), .ref = *ref, .state = pod_certificate_initial(was_running, &now)
     };
-    if (list_len(list) < LIMIT_POD_CERTIFICATES) {
+    if (!list_empty(list))
+        c->position = container_of(list->prev, struct pod_certificate, in_pod)->position + 1;
+    if (c->position < LIMIT_POD_CERTIFICATES) {
         c->content = projected_pem_failed(NOT_ISSUED);
     } else {
         c->content = projected_pem_failed("the pod has more than %d podCertificate sources", LIMIT_POD_CERTIFICATES);
@@ -445,17 +448,7 @@ void pod_certificate_new(struct pod_certificates *all, struct list *list, struct
     list_push_back(&all->certificates, &c->in_node);
     certificates_watch_acquire(&all->watch);
     pod_certificate_sync_soon(c);
-}
-
-struct pod_certificate *pod_certificate_find(const struct list *list, const struct reference *ref)
-{
-    struct pod_certificate *c;
-
-    list_each(c, list, struct pod_certificate, in_pod) {
-        if (c->ref.source_index == ref->source_index && str_eq(c->ref.name, ref->name))
-            return c;
-    }
-    return NULL;
+    return c;
 }
 
 void pod_certificate_list_free(struct list *list)

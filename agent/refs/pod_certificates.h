@@ -23,9 +23,8 @@ struct pod_certificates *pod_certificates_free(struct pod_certificates *all); /*
 void pod_certificates_write_states(const struct pod_certificates *all, const char *name, struct buf *out);
 
 /* Adds one projection to its pod's list. ref borrows from pod. events->changed() reports new content. */
-void pod_certificate_new(struct pod_certificates *all, struct list *list, struct k8s_object *pod,
-                         const struct reference *ref);
-struct pod_certificate *pod_certificate_find(const struct list *list, const struct reference *ref);
+struct pod_certificate *pod_certificate_new(struct pod_certificates *all, struct list *list, struct k8s_object *pod,
+                                            const struct reference *ref);
 void pod_certificate_list_free(struct list *list);
 
 /* Returns a borrowed projected_pem: the key and its chain, or the reason why there is none. */

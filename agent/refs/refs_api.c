@@ -59,14 +59,13 @@ struct held_object {
     struct list node;
     struct held *held;
     struct k8s_interest interest;
-    enum reference_kind kind;
-    char *name;
 };
 struct held { /* for one pod */
     struct refs_api *refs;
     struct k8s_object *pod;
     struct references all; /* of pod, which they borrow from */
     struct list objects, tokens, claims, bundles, certificates;
+    struct map holders;        /* the elements of those lists, by reference_key() */
     struct loop_timer timeout; /* runs: answers are waited for */
     struct loop_timer keep;    /* runs: what the pod was given is to be written */
     bool has_container;        /* One has been created since the agent started. */
@@ -97,37 +96,32 @@ static void on_keep(struct loop_timer *t);
 
 /* ---- what is held for a pod ---- */
 
-static struct held_object *held_find(const struct held *h, const struct reference *ref)
+/* The reference's kind decides the type of the result, which is NULL if the object is not held. */
+static const void *held_find(const struct held *h, const struct reference *ref)
 {
-    struct held_object *o;
+    AUTO(free) char *key = reference_key(ref);
 
-    list_each(o, &h->objects, struct held_object, node) {
-        if (o->kind == ref->kind && str_eq(o->name, ref->name))
-            return o;
-    }
-    return NULL;
+    return map_get(&h->holders, key);
 }
 
-static void hold_object(struct held *h, enum k8s_kind_id kind, const struct reference *ref)
+static struct held_object *hold_object(struct held *h, enum k8s_kind_id kind, const struct reference *ref)
 {
     const char *namespace_ = k8s_kinds[kind].namespaced ? k8s_object_metadata(h->pod)->namespace : NULL;
     struct held_object *o = NEW(struct held_object);
 
-    *o = (struct held_object){ .held = h, .kind = ref->kind, .name = xstrdup(ref->name) };
+    o->held = h;
     list_push_back(&h->objects, &o->node);
     k8s_interest_init(&o->interest, on_interest);
     k8s_interest_start(&o->interest, h->refs->interests, kind, namespace_, ref->name);
+    return o;
 }
 
 static bool is_held(const struct held *h, const struct reference *ref)
 {
-    if (ref->projection)
-        return trust_bundle_user_find(&h->bundles, ref) || pod_certificate_find(&h->certificates, ref);
-    return ref->kind == REFERENCE_SERVICES /* they are watched for all */ || held_find(h, ref) ||
-           (ref->kind == REFERENCE_TOKEN && token_find(&h->tokens, ref)) || claim_find(&h->claims, ref);
+    return ref->kind == REFERENCE_SERVICES /* they are watched for all */ || held_find(h, ref);
 }
 
-static void hold(struct held *h, const struct reference *ref)
+static void *holder_new(struct held *h, const struct reference *ref)
 {
     const struct k8s_pod *pod = K8S_OBJECT_AS(h->pod, k8s_pod);
     struct refs_api *r = h->refs;
@@ -136,29 +130,29 @@ static void hold(struct held *h, const struct reference *ref)
     case REFERENCE_TRUST_BUNDLE:
         if (!r->bundles)
             r->bundles = trust_bundles_new(r->client);
-        trust_bundle_user_new(r->bundles, &h->bundles, ref, held_changed, h);
-        break;
+        return trust_bundle_user_new(r->bundles, &h->bundles, ref, held_changed, h);
     case REFERENCE_POD_CERTIFICATE:
         if (!r->certificates)
             r->certificates = pod_certificates_new(r->client, &r->events);
-        pod_certificate_new(r->certificates, &h->certificates, h->pod, ref);
-        break;
+        return pod_certificate_new(r->certificates, &h->certificates, h->pod, ref);
     case REFERENCE_CONFIG_MAP:
-        hold_object(h, K8S_KIND_CONFIG_MAP, ref);
-        break;
+        return hold_object(h, K8S_KIND_CONFIG_MAP, ref);
     case REFERENCE_SECRET:
-        hold_object(h, K8S_KIND_SECRET, ref);
-        break;
+        return hold_object(h, K8S_KIND_SECRET, ref);
     case REFERENCE_RUNTIME_CLASS:
-        hold_object(h, K8S_KIND_RUNTIME_CLASS, ref);
-        break;
+        return hold_object(h, K8S_KIND_RUNTIME_CLASS, ref);
     case REFERENCE_TOKEN:
-        (void)token_new(&h->tokens, h->refs->client, pod, ref, held_changed, h);
-        break;
+        return token_new(&h->tokens, r->client, pod, ref, held_changed, h);
     default:
-        claim_new(&h->claims, h->refs->client, pod, ref, held_changed, h);
-        break;
+        return claim_new(&h->claims, r->client, pod, ref, held_changed, h);
     }
+}
+
+static void hold(struct held *h, const struct reference *ref)
+{
+    AUTO(free) char *key = reference_key(ref);
+
+    (void)map_put(&h->holders, key, holder_new(h, ref));
 }
 
 /* A source that the API server has dropped would otherwise leave the pod without its files, and without a hint. */
@@ -224,9 +218,9 @@ static void held_free(struct held *h)
 
     list_each(o, &h->objects, struct held_object, node) {
         k8s_interest_stop(&o->interest);
-        free(o->name);
         free(o);
     }
+    map_done(&h->holders);
     tokens_free(&h->tokens);
     claims_free(&h->claims);
     trust_bundle_users_free(&h->bundles);
@@ -269,19 +263,19 @@ static int server_answer(const struct held *h, const struct reference *ref, stru
 
     *ret_object = NULL;
     if (ref->kind == REFERENCE_TOKEN) {
-        t = token_find(&h->tokens, ref);
+        t = held_find(h, ref);
         *ret_object = t ? token_object(t) : NULL;
         why = t && !*ret_object ? token_error(t) : NULL;
     } else if (ref->kind == REFERENCE_CLAIM || ref->kind == REFERENCE_OWN_CLAIM) {
-        c = claim_find(&h->claims, ref);
+        c = held_find(h, ref);
         *ret_object = c ? claim_volume(c) : NULL;
         why = c && !*ret_object ? claim_error(c) : NULL;
     } else if (ref->kind == REFERENCE_TRUST_BUNDLE) {
-        const struct trust_bundle_user *user = trust_bundle_user_find(&h->bundles, ref);
+        const struct trust_bundle_user *user = held_find(h, ref);
         *ret_object = user ? trust_bundle_content(user) : NULL;
         why = user && !*ret_object ? trust_bundle_error(user) : NULL;
     } else if (ref->kind == REFERENCE_POD_CERTIFICATE) {
-        const struct pod_certificate *certificate = pod_certificate_find(&h->certificates, ref);
+        const struct pod_certificate *certificate = held_find(h, ref);
         *ret_object = certificate ? pod_certificate_content(certificate) : NULL;
     } else if (ref->kind == REFERENCE_SERVICES) { /* a static pod takes those that are known: it may be the server */
         return (k8s_watch_listed(&h->refs->services) &&
@@ -323,13 +317,10 @@ static void on_kept(void *user, const char *uid, const char *text)
 static int kept_answer(const struct held *h, const struct reference *ref, struct k8s_object **ret_object,
                        struct err *err)
 {
-    for (size_t i = 0; i < h->kept.len && !*ret_object; i++) {
-        const struct fetched *f = &h->kept.items[i];
-        if (f->kind == ref->kind && (ref->kind == REFERENCE_TOKEN || str_eq(f->name, ref->name)) &&
-            str_eq(f->audience, ref->audience) && f->expiration_s == ref->expiration_s &&
-            f->source_index == ref->source_index)
-            *ret_object = f->object;
-    }
+    const struct fetched *kept = fetched_find(&h->kept, ref);
+
+    if (!*ret_object && kept)
+        *ret_object = kept->object;
     if (ref->kind == REFERENCE_TOKEN && !*ret_object)
         *ret_object = h->refs->no_token;
     if (*ret_object || ref->optional || ref->kind == REFERENCE_SERVICES)
@@ -374,7 +365,7 @@ static bool is_awaited(struct held *h, const struct reference *ref)
     struct k8s_object *object;
 
     if (ref->kind == REFERENCE_POD_CERTIFICATE)
-        return pod_certificate_is_pending(pod_certificate_find(&h->certificates, ref));
+        return pod_certificate_is_pending(held_find(h, ref));
     return held_answer(h, ref, &object, NULL) == 0;
 }
 

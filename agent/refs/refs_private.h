@@ -22,8 +22,6 @@ struct k8s_token_request;
 int64_t token_use_ms(const struct k8s_token_request *request, int64_t expiration_s);
 
 struct token;
-/* Returns NULL if the token has not been requested. */
-struct token *token_find(const struct list *tokens, const struct reference *ref);
 struct token *token_new(struct list *tokens, struct k8s_client *client, const struct k8s_pod *pod,
                         const struct reference *ref, void (*changed)(void *user), void *user);
 struct k8s_object *token_object(const struct token *t); /* Returns the TokenRequest, or NULL until it arrives. */
@@ -41,10 +39,8 @@ int saved_refs_decode(const char *text, struct arena *arena, struct fetched_set 
 /* ---- claim.c ---- */
 
 struct claim;
-/* Returns NULL if the claim has not been requested. */
-struct claim *claim_find(const struct list *claims, const struct reference *ref);
-void claim_new(struct list *claims, struct k8s_client *client, const struct k8s_pod *pod, const struct reference *ref,
-               void (*changed)(void *user), void *user);
+struct claim *claim_new(struct list *claims, struct k8s_client *client, const struct k8s_pod *pod,
+                        const struct reference *ref, void (*changed)(void *user), void *user);
 struct k8s_object *claim_volume(const struct claim *c); /* Returns the PersistentVolume, or NULL until it arrives. */
 const struct err *claim_error(const struct claim *c);   /* Returns NULL if there is no error. */
 /* Fetches the known PersistentVolumes again. changed() is called for each one that differs. */

@@ -126,17 +126,6 @@ static void token_on_retry(struct loop_timer *timer)
         token_ask(t);
 }
 
-struct token *token_find(const struct list *tokens, const struct reference *ref)
-{
-    struct token *t;
-
-    list_each(t, tokens, struct token, node) {
-        if (str_eq(t->audience, ref->audience) && t->expiration_s == ref->expiration_s)
-            return t;
-    }
-    return NULL;
-}
-
 struct token *token_new(struct list *tokens, struct k8s_client *client, const struct k8s_pod *pod,
                         const struct reference *ref, void (*changed)(void *user), void *user)
 {

@@ -29,8 +29,6 @@ struct trust_selection {
 struct trust_bundle_user {
     struct list in_pod, in_selection;
     struct trust_selection *selection;
-    char *volume;
-    size_t source_index;
     void (*changed)(void *context);
     void *context;
 };
@@ -118,29 +116,18 @@ static void trust_selection_free(struct trust_selection *s)
     free(s);
 }
 
-void trust_bundle_user_new(struct trust_bundles *all, struct list *users, const struct reference *ref,
-                           void (*changed)(void *context), void *context)
+struct trust_bundle_user *trust_bundle_user_new(struct trust_bundles *all, struct list *users,
+                                                const struct reference *ref, void (*changed)(void *context),
+                                                void *context)
 {
     struct trust_bundle_user *user = NEW(struct trust_bundle_user);
 
     *user = (struct trust_bundle_user){ .selection = trust_selection_get(all, ref->projection->cluster_trust_bundle),
-                                        .volume = xstrdup(ref->name),
-                                        .source_index = ref->source_index,
                                         .changed = changed,
                                         .context = context };
     list_push_back(users, &user->in_pod);
     list_push_back(&user->selection->users, &user->in_selection);
-}
-
-struct trust_bundle_user *trust_bundle_user_find(const struct list *users, const struct reference *ref)
-{
-    struct trust_bundle_user *user;
-
-    list_each(user, users, struct trust_bundle_user, in_pod) {
-        if (user->source_index == ref->source_index && str_eq(user->volume, ref->name))
-            return user;
-    }
-    return NULL;
+    return user;
 }
 
 void trust_bundle_users_free(struct list *users)
@@ -152,7 +139,6 @@ void trust_bundle_users_free(struct list *users)
         list_remove(&user->in_selection);
         if (list_empty(&user->selection->users))
             trust_selection_free(user->selection);
-        free(user->volume);
         free(user);
     }
 }

@@ -18,9 +18,9 @@ struct trust_bundles *trust_bundles_new(struct k8s_client *client);
 struct trust_bundles *trust_bundles_free(struct trust_bundles *all); /* All users must have been freed. */
 
 /* Adds one projection of a pod to that pod's list. changed() is never called from within these functions. */
-void trust_bundle_user_new(struct trust_bundles *all, struct list *users, const struct reference *ref,
-                           void (*changed)(void *context), void *context);
-struct trust_bundle_user *trust_bundle_user_find(const struct list *users, const struct reference *ref);
+struct trust_bundle_user *trust_bundle_user_new(struct trust_bundles *all, struct list *users,
+                                                const struct reference *ref, void (*changed)(void *context),
+                                                void *context);
 void trust_bundle_users_free(struct list *users);
 
 /* Returns a borrowed projected_pem, or NULL before the bundles have been listed. */

@@ -21,7 +21,7 @@ static void check_entries(const struct validation *v, const char *texts_field, c
     }
     for (size_t i = 0; i < bytes->len; i++) {
         check_format(v, FIELD("%s[%s]", bytes_field, bytes->items[i].key), bytes->items[i].key, &config_key_format);
-        size += json_map_get(texts, bytes->items[i].key) ? 0 : bytes->items[i].value.len;
+        size += json_sorted_map_get(texts, bytes->items[i].key) ? 0 : bytes->items[i].value.len;
     }
     if (size > MIB)
         refuse(v, "data", "Too long: may not be more than %llu bytes", MIB);
@@ -34,7 +34,7 @@ static void check_config_map(const struct validation *v)
     check_entries(v, "data", &map->data, "binaryData", &map->binary_data);
     for (size_t i = 0; i < map->binary_data.len; i++) {
         const char *key = map->binary_data.items[i].key;
-        if (json_map_get(&map->data, key))
+        if (json_sorted_map_get(&map->data, key))
             refuse_value(v, FIELD("data[%s]", key), key, "duplicate of key present in binaryData");
     }
 }

@@ -25,6 +25,7 @@
 #include "decide/containers.h"
 #include "k8s/object.h"
 #include "k8s/persistent_volume.h"
+#include "k8s/pod_index.h"
 #include "kind.h"
 #include "volume/mount_point.h"
 
@@ -63,13 +64,7 @@ static bool is_claim_read_only(const struct volume_request *req, const struct k8
 {
     const struct k8s_persistent_volume_claim_volume_source *claim = v->persistent_volume_claim;
 
-    for (size_t i = 0; claim && i < req->pod->spec.volumes.len; i++) {
-        const struct k8s_persistent_volume_claim_volume_source *other =
-            req->pod->spec.volumes.items[i].persistent_volume_claim;
-        if (other && str_eq(other->claim_name, claim->claim_name) && !other->read_only)
-            return false;
-    }
-    return claim != NULL;
+    return claim && !k8s_pod_writes_claim(req->pod, claim->claim_name);
 }
 
 struct mount_attr volume_bind_attributes(const char *options)

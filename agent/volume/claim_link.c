@@ -28,6 +28,7 @@
 #include "base/str.h"
 #include "decide/containers.h"
 #include "k8s/persistent_volume.h"
+#include "k8s/pod_index.h"
 #include "kind.h"
 
 #define LINKS_DIR "claims"
@@ -42,10 +43,9 @@ char *claim_link_path(const struct volume_request *req, const struct k8s_volume 
 /* The pod's own NFS volumes and its PersistentVolumes share a directory, and their names are independent. */
 static bool has_inline_nfs(const struct k8s_pod *pod, const char *name)
 {
-    for (size_t i = 0; i < pod->spec.volumes.len; i++)
-        if (pod->spec.volumes.items[i].nfs && str_eq(pod->spec.volumes.items[i].name, name))
-            return true;
-    return false;
+    const struct k8s_volume *volume = k8s_pod_find_volume(pod, name);
+
+    return volume && volume->nfs;
 }
 
 static const char *volumes_dir_of(const struct volume_request *req, const struct k8s_volume *v)

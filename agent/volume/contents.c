@@ -72,7 +72,7 @@ static int add_keys(const struct payload_args *a, const struct keys *k, const st
     if (!items_len)
         return add_all_keys(a, k, err);
     for (size_t i = 0; i < items_len; i++) {
-        const char *text = json_map_get(k->text, items[i].key);
+        const char *text = json_sorted_map_get(k->text, items[i].key);
         const struct json_bytes *bytes = json_bytes_map_get(k->bytes, items[i].key);
         if (!text && !bytes && !optional)
             return err_set(err, -ENOENT, "%s key: %s", what, items[i].key);
@@ -449,18 +449,40 @@ static enum version_state compare_version(int data_fd, const char *data, const s
     return files == p->len ? VERSION_CURRENT : VERSION_LACKS_TOKENS;
 }
 
+/* Replaces *dir_fd with its subdirectory, which is created if it is missing. */
+static int enter_directory(int *dir_fd, const char *name)
+{
+    if (mkdirat(*dir_fd, name, 0755) == 0) {
+        if (fchmodat(*dir_fd, name, 0755, 0) < 0) /* The umask must not take bits away. */
+            return -errno;
+    } else if (errno != EEXIST) {
+        return -errno;
+    }
+    const int child = openat(*dir_fd, name, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+    if (child < 0)
+        return -errno;
+    (void)close(*dir_fd);
+    *dir_fd = child;
+    return 0;
+}
+
 static int write_file(int fd, const struct payload_file *f, struct err *err)
 {
-    for (const char *slash = strchr(f->path, '/'); slash; slash = strchr(slash + 1, '/')) {
-        AUTO(free) char *parent = xstrndup(f->path, (size_t)(slash - f->path));
-        if (mkdirat(fd, parent, 0755) < 0) {
-            if (errno != EEXIST)
-                return err_errno(err, errno, "mkdir %s", parent);
-        } else if (fchmodat(fd, parent, 0755, 0) < 0) { /* The umask must not take bits away. */
-            return err_errno(err, errno, "chmod %s", parent);
-        }
+    AUTO(close) int parent_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    const char *name = f->path;
+
+    if (parent_fd < 0)
+        return err_errno(err, errno, "create %s", f->path);
+    for (const char *slash = strchr(name, '/'); slash; slash = strchr(name, '/')) {
+        AUTO(free) char *directory = xstrndup(name, (size_t)(slash - name));
+        const int r = directory[0] ? enter_directory(&parent_fd, directory) : 0;
+
+        if (r < 0)
+            return err_errno(err, -r, "mkdir %.*s", (int)(slash - f->path), f->path);
+        name = slash + 1;
     }
-    AUTO(close) int out = openat(fd, f->path, O_CREAT | O_EXCL | O_WRONLY | O_NOFOLLOW | O_CLOEXEC, 0600);
+    AUTO(close) int out = openat(parent_fd, name, O_CREAT | O_EXCL | O_WRONLY | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (out < 0)
         return err_errno(err, errno, "create %s", f->path);
     if (file_write_all(out, f->data, f->len, err) < 0)

@@ -98,12 +98,40 @@ static int resolver_follow(struct resolver *r, char **at, const char *path, bool
     return type;
 }
 
+/* Returns true if the path consists of plain names, and none of those that exist is a symbolic link. This takes linear
+ * time, while the resolver opens each of a path's directories from the volume's root. */
+static bool is_plain_path(int root_fd, const char *path)
+{
+    AUTO(strv_free) char **names = strv_split(path, '/');
+    AUTO(close) int fd = -1;
+    struct stat st;
+
+    for (char **name = names; *name; name++)
+        if (!path_is_name(*name))
+            return false;
+    for (char **name = names; *name; name++) {
+        const int next = openat(fd >= 0 ? fd : root_fd, *name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+
+        if (next < 0)
+            return errno == ENOENT;
+        cleanup_close(&fd);
+        fd = next;
+        if (fstat(fd, &st) < 0 || S_ISLNK(st.st_mode))
+            return false;
+    }
+    return fd >= 0;
+}
+
 /* The result is relative to the volume. The caller frees it. */
 static int subpath_resolve(int root_fd, const char *path, bool may_leave, char **ret, struct err *err)
 {
     AUTO(free) char *self = xasprintf("/proc/self/fd/%d", root_fd);
     AUTO(free) char *root = xcalloc(1, LIMIT_PATH_BYTES);
 
+    if (is_plain_path(root_fd, path)) {
+        *ret = xstrdup(path);
+        return 0;
+    }
     if (readlink(self, root, LIMIT_PATH_BYTES - 1) < 0)
         return err_errno(err, errno, "read %s", self);
     struct resolver r = { .root_fd = root_fd, .root = str_eq(root, "/") ? "" : root, .may_leave = may_leave };
@@ -117,29 +145,40 @@ static int subpath_resolve(int root_fd, const char *path, bool may_leave, char *
     return 0;
 }
 
-/* Missing folders get the mode of the volume's root, so that the same users can write to them. */
+/* Missing directories get the mode of the volume's root, so that the same users can write to them. */
+static int open_or_create_directory(int parent_fd, const char *name, mode_t mode)
+{
+    const int fd = openat(parent_fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+    if (fd >= 0 || errno != ENOENT)
+        return fd >= 0 ? fd : -errno;
+    effect("make subPath folder");
+    if (mkdirat(parent_fd, name, 0700) < 0 && errno != EEXIST)
+        return -errno;
+    AUTO(close) int created_fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (created_fd < 0 || fchmod(created_fd, mode) < 0)
+        return -errno;
+    return TAKE_FD(created_fd);
+}
+
+/* The path has been resolved, so a symbolic link in it is new, and is an error. */
 static int make_missing(int root_fd, const char *path, struct err *err)
 {
+    AUTO(strv_free) char **names = strv_split(path, '/');
+    AUTO(close) int fd = -1;
     struct stat root;
 
     if (fstat(root_fd, &root) < 0)
         return err_errno(err, errno, "stat the volume");
-    for (size_t len = strcspn(path, "/");; len += 1 + strcspn(path + len + 1, "/")) {
-        AUTO(free) char *part = xstrndup(path, len);
-        AUTO(close) int fd = -1;
-        if (path_open_beneath(root_fd, str_empty(part) ? "." : part, O_PATH, 0, &fd, err) == -ENOENT) {
-            err_clear(err);
-            effect("make subPath folder");
-            if (path_mkdirs_beneath(root_fd, part, 0700, &fd, err) < 0)
-                return err->code;
-            if (fchmod(fd, root.st_mode & 07777) < 0)
-                return err_errno(err, errno, "chmod %s", part);
-        }
-        if (fd < 0)
-            return err->code;
-        if (!path[len])
-            return 0;
+    for (char **name = names; *name; name++) {
+        const int next = open_or_create_directory(fd >= 0 ? fd : root_fd, *name, root.st_mode & 07777);
+
+        if (next < 0)
+            return err_errno(err, -next, "create directory %s", path);
+        cleanup_close(&fd);
+        fd = next;
     }
+    return 0;
 }
 
 static int open_part(int root_fd, const char *path, int *ret_fd, struct err *err)

@@ -22,7 +22,9 @@
 #include "base/str.h"
 #include "decide/containers.h"
 #include "k8s/persistent_volume.h"
+#include "k8s/pod_index.h"
 #include "kind.h"
+#include "volume/nested_mounts.h"
 
 /* By the member of struct k8s_volume that is set. */
 #define SOURCE(member) offsetof(struct k8s_volume, member)
@@ -52,22 +54,6 @@ static const struct volume_kind *volume_kind_of(const struct k8s_volume *v)
     return NULL;
 }
 
-void volume_paths_done(struct volume_paths *p)
-{
-    for (size_t i = 0; i < p->len; i++)
-        free(p->items[i].host_path);
-    free(p->items);
-    *p = (struct volume_paths){ 0 };
-}
-
-const char *volume_paths_get(const struct volume_paths *p, const char *name)
-{
-    for (size_t i = 0; i < p->len; i++)
-        if (str_eq(p->items[i].name, name))
-            return p->items[i].host_path;
-    return NULL;
-}
-
 static char *volume_path_of(const struct volume_request *req, const struct volume_kind *kind,
                             const struct k8s_volume *v)
 {
@@ -85,17 +71,11 @@ static char *volume_dir_of(const struct volume_request *req, const struct volume
     return kind == &volume_claim ? claim_dir(req, v) : volume_path_of(req, kind, v);
 }
 
-void volumes_paths(const struct volume_request *req, struct volume_paths *ret)
+char *volume_mount_source(const struct volume_request *req, const struct k8s_volume *v)
 {
-    size_t len = req->pod->spec.volumes.len;
+    const struct volume_kind *kind = volume_kind_of(v);
 
-    *ret = (struct volume_paths){ .items = xcalloc(len + 1, sizeof(*ret->items)) };
-    for (size_t i = 0; i < len; i++) {
-        const struct k8s_volume *v = &req->pod->spec.volumes.items[i];
-        const struct volume_kind *kind = volume_kind_of(v);
-        if (kind)
-            ret->items[ret->len++] = (struct volume_path){ .name = v->name, .host_path = volume_path_of(req, kind, v) };
-    }
+    return kind ? volume_path_of(req, kind, v) : NULL;
 }
 
 const char *volume_plugin(const struct k8s_volume *v)
@@ -144,47 +124,32 @@ int volume_create_mount_point(const char *path, bool device, struct err *err)
     return 0;
 }
 
-/* Returns true if no other mount point lies between mount and path. */
-static bool is_innermost(char *const *points, const char *mount, const char *path)
+static int create_nested_mount_points(const struct nested_mounts *all, const char *volume, const char *dir,
+                                      struct err *err)
 {
-    for (char *const *between = points; *between; between++)
-        if (path_is_below(*between, mount) && path_is_below(path, *between))
-            return false;
-    return true;
-}
+    char *const *paths = nested_mounts_get(all, volume);
 
-/* Mounts of other volumes within this one need a folder each, which cannot be made later: it is mounted read-only. */
-static int make_mount_points(const struct k8s_container *c, const char *volume, const char *dir, struct err *err)
-{
-    AUTO(strv_free) char **points = strv_new();
-
-    if (!container_uses_volume(c, volume))
+    if (!paths)
         return 0;
-    for (size_t i = 0; i < c->volume_mounts.len; i++) {
-        AUTO(free) char *clean = path_clean(str_or(c->volume_mounts.items[i].mount_path, ""));
-        strv_push(&points, clean);
-    }
-    for (size_t i = 0; points[i]; i++) {
-        for (char **path = points; str_eq(c->volume_mounts.items[i].name, volume) && *path; path++) {
-            if (!path_is_below(*path, points[i]) || !is_innermost(points, points[i], *path))
-                continue;
-            AUTO(close) int root_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-            if (root_fd < 0)
-                return err_errno(err, errno, "open %s", dir);
-            if (path_mkdirs_beneath(root_fd, *path + strlen(points[i]), 0755, NULL, err) < 0)
-                return err_wrap(err, "unable to create nested volume mountpoints");
-        }
-    }
+    AUTO(close) int root_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (root_fd < 0)
+        return err_errno(err, errno, "open %s", dir);
+    for (; *paths; paths++)
+        if (path_mkdirs_beneath(root_fd, *paths, 0755, NULL, err) < 0)
+            return err_wrap(err, "unable to create nested volume mountpoints");
     return 0;
 }
 
-/* Ephemeral containers are left out, so that a bad mount of one fails only that container. */
-static int make_pod_mount_points(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err)
+/* Mounts of other volumes within this one need a directory each, which cannot be created later: the volume is mounted
+ * read-only. known may be NULL. */
+static int make_pod_mount_points(const struct k8s_pod *pod, const struct nested_mounts *known, const char *volume,
+                                 const char *dir, struct err *err)
 {
-    for (size_t i = 0; i < pod->spec.init_containers.len + pod->spec.containers.len; i++)
-        if (make_mount_points(containers_at(pod, i).spec, volume, dir, err) < 0)
-            return err->code;
-    return 0;
+    AUTO(nested_mounts_done) struct nested_mounts own = { .by_volume = MAP_INIT };
+
+    if (!known)
+        nested_mounts_find(pod, &own);
+    return create_nested_mount_points(known ? known : &own, volume, dir, err);
 }
 
 int volume_make_image_directory(const struct k8s_pod *pod, const char *volume, const char *dir, struct err *err)
@@ -196,7 +161,7 @@ int volume_make_image_directory(const struct k8s_pod *pod, const char *volume, c
     if (mounted != 0) /* The mount points were created before that, and the image's files can hide them. */
         return mounted < 0 ? mounted : 0;
     /* The image can be mounted for another container in the meantime. */
-    if (make_pod_mount_points(pod, volume, dir, err) < 0 && is_mount_point(dir, NULL) <= 0)
+    if (make_pod_mount_points(pod, NULL, volume, dir, err) < 0 && is_mount_point(dir, NULL) <= 0)
         return err->code;
     err_clear(err);
     return 0;
@@ -316,7 +281,8 @@ static int volume_prepare(const struct volume_request *req, const struct k8s_vol
         return err->code;
     if (kind->in_memory && tmpfs_mount(dir, &root, err) < 0)
         return err->code;
-    if (kind->readonly && kind != &volume_image && make_pod_mount_points(req->pod, v->name, dir, err) < 0)
+    if (kind->readonly && kind != &volume_image &&
+        make_pod_mount_points(req->pod, req->nested_mounts, v->name, dir, err) < 0)
         return err->code;
     return kind->fill ? kind->fill(req, v, dir, err) : 0;
 }
@@ -380,15 +346,19 @@ int volumes_create_pod_dir(const struct volume_request *req, struct err *err)
 
 int volumes_prepare(const struct volume_request *req, struct err *err)
 {
+    AUTO(nested_mounts_done) struct nested_mounts nested = { .by_volume = MAP_INIT };
+    struct volume_request with_mounts = *req;
     int first = volumes_create_pod_dir(req, err);
 
     if (first < 0)
         return first;
+    nested_mounts_find(req->pod, &nested);
+    with_mounts.nested_mounts = &nested;
     for (size_t i = 0; i < req->pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &req->pod->spec.volumes.items[i];
         const int64_t began_ns = clock_boot_ns();
         struct err own = ERR_INIT;
-        const int r = volume_set_up(req, v, &own);
+        const int r = volume_set_up(&with_mounts, v, &own);
 
         volume_set_up_observe(v, clock_boot_ns() - began_ns, r < 0);
         if (req->errors) {
@@ -462,10 +432,7 @@ static const char *source_name(const struct k8s_volume *v)
 /* An ephemeral container comes later, and must not stop its pod. Its volume fails in the set-up instead. */
 static bool is_needed_to_run(const struct k8s_pod *pod, const char *volume)
 {
-    for (size_t i = 0; i < pod->spec.init_containers.len + pod->spec.containers.len; i++)
-        if (container_uses_volume(containers_at(pod, i).spec, volume))
-            return true;
-    return false;
+    return k8s_pod_volume_uses(pod, volume) & K8S_VOLUME_NOT_ONLY_EPHEMERAL;
 }
 
 const char *volumes_unsupported(const struct k8s_pod *pod)

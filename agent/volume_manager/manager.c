@@ -25,6 +25,7 @@
 #include "base/str.h"
 #include "base/subject.h"
 #include "csi/csi.h"
+#include "k8s/pod_index.h"
 #include "pod/settings.h"
 #include "step.h"
 
@@ -336,10 +337,10 @@ void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn do
 const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, const char *volume, struct arena *arena)
 {
     const struct volume_request request = { .root_dir = root_dir, .pod = pod };
-    AUTO(volume_paths_done) struct volume_paths paths = { 0 };
+    const struct k8s_volume *v = k8s_pod_find_volume(pod, volume);
+    AUTO(free) char *path = v ? volume_mount_source(&request, v) : NULL;
 
-    volumes_paths(&request, &paths);
-    return arena_strdup(arena, volume_paths_get(&paths, volume));
+    return arena_strdup(arena, path);
 }
 
 const char *pod_volumes_unsupported(const struct k8s_pod *pod)

@@ -8,8 +8,8 @@
 
 struct prepared_pod {
     uintptr_t content;       /* the hash of all sources of its volumes at the last prepare; 0: they are not complete */
-    char **ready;            /* the names of its volumes without content that are set up */
-    char **content_dirs;     /* the directories of those with content, unless they are external */
+    struct map ready;        /* the set of the names of its volumes without content that are set up */
+    struct map content_dirs; /* the set of the directories of those with content, unless they are external */
     int64_t written_wall_ns; /* when a worker last wrote or compared them */
 };
 void prepared_pod_free(struct prepared_pod *p);

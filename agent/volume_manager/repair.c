@@ -66,10 +66,14 @@ static void content_check_on_timer(struct loop_timer *t)
 
     c->port = v;
     map_each_entry(uid, p, &v->prepared) {
-        if (*p->content_dirs)
-            c->pods[c->len++] = (struct checked_pod){ .uid = xstrdup(uid),
-                                                      .dirs = strv_copy((const char *const *)p->content_dirs),
-                                                      .written_wall_ns = p->written_wall_ns };
+        if (map_len(&p->content_dirs) == 0)
+            continue;
+        struct checked_pod *checked = &c->pods[c->len++];
+        const char *dir;
+
+        *checked = (struct checked_pod){ .uid = xstrdup(uid), .written_wall_ns = p->written_wall_ns };
+        for (size_t i = 0; map_next_value(&p->content_dirs, &i, &dir);)
+            strv_push(&checked->dirs, dir);
     }
     worker_submit(v->loop, WORKER_RUNTIME, &c->job, content_check_run, content_check_done);
 }

@@ -23,6 +23,7 @@
 #include "pod/settings.h"
 #include "selinux_labels/policy.h"
 #include "step.h"
+#include "volume/nested_mounts.h"
 
 static const char mod[] = "volumes";
 
@@ -58,8 +59,6 @@ static struct prepared_pod *prepared_pod_of(const struct step *s)
 
     if (!p) {
         p = NEW(struct prepared_pod);
-        p->ready = strv_new();
-        p->content_dirs = strv_new();
         (void)map_put(&s->port->prepared, s->uid, p);
     }
     return p;
@@ -69,8 +68,8 @@ void prepared_pod_free(struct prepared_pod *p)
 {
     if (!p)
         return;
-    strv_free(p->ready);
-    strv_free(p->content_dirs);
+    map_done(&p->ready);
+    map_done(&p->content_dirs);
     free(p);
 }
 
@@ -94,7 +93,7 @@ static void mark_volume_set_up(const struct step *s, struct volume_result *r)
 {
     r->is_set_up = true;
     if (!volume_has_content(r->spec))
-        strv_push(&prepared_pod_of(s)->ready, r->spec->name);
+        (void)map_put(&prepared_pod_of(s)->ready, r->spec->name, s->port);
 }
 
 static void select_pending(struct step *s, bool external)
@@ -105,7 +104,7 @@ static void select_pending(struct step *s, bool external)
     for (size_t i = 0; i < s->results_len; i++) {
         struct volume_result *r = &s->results[i];
 
-        r->is_set_up = r->is_set_up || strv_has(prepared_pod_of(s)->ready, r->spec->name);
+        r->is_set_up = r->is_set_up || map_get(&prepared_pod_of(s)->ready, r->spec->name);
         if (!r->is_set_up && !r->err.code && pod_volume_is_external(pod, r->spec->name) == external)
             s->pending[s->pending_len++] = i;
     }
@@ -143,9 +142,12 @@ static void set_up_external(struct step *s);
 static int external_set_up_run(struct isolated *child, struct err *err)
 {
     const struct step *s = container_of(child, struct step, child);
+    AUTO(nested_mounts_done) struct nested_mounts nested = { .by_volume = MAP_INIT };
     struct volume_request request = step_request(s);
 
     (void)err;
+    nested_mounts_find(request.pod, &nested);
+    request.nested_mounts = &nested;
     for (size_t i = 0; i < s->pending_len; i++) {
         const struct k8s_volume *v = pending_at(s, i)->spec;
         const int64_t began_ns = clock_boot_ns();
@@ -342,15 +344,15 @@ static void watch_content(const struct step *s)
 {
     const struct volume_request request = step_request(s);
     struct prepared_pod *p = prepared_pod_of(s);
-    AUTO(volume_paths_done) struct volume_paths paths = { 0 };
 
-    volumes_paths(&request, &paths);
     for (size_t i = 0; i < s->pending_len; i++) {
         const struct volume_result *r = pending_at(s, i);
-        const char *dir = volume_paths_get(&paths, r->spec->name);
 
-        if (r->is_set_up && volume_has_content(r->spec) && !strv_has(p->content_dirs, dir))
-            strv_push(&p->content_dirs, dir);
+        if (!r->is_set_up || !volume_has_content(r->spec))
+            continue;
+        AUTO(free) char *dir = volume_mount_source(&request, r->spec);
+
+        (void)map_put(&p->content_dirs, dir, p);
     }
     p->written_wall_ns = clock_wall_ns();
     content_check_schedule(s->port);

@@ -173,6 +173,8 @@ static void copy_value(struct copier *c, const struct json_type *type, size_t at
 
     switch (type->shape) {
     case JSON_RECORD:
+        if (type->derived_bytes)
+            memset(c->draft + at + type->size - type->derived_bytes, 0, type->derived_bytes);
         fields = type->fields(&n);
         for (size_t i = 0; i < n; i++) {
             if (!has_pointer(&fields[i], c->draft + at + fields[i].offset))

@@ -3,6 +3,7 @@
  */
 #include "base/json.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/json_nul.h"
@@ -58,6 +59,23 @@ const char *json_map_get(const struct json_map *map, const char *key)
     return NULL;
 }
 
+/* The key is the first member of each kind of pair. */
+static int compare_key_with_pair(const void *key, const void *pair)
+{
+    const char *const *pair_key = pair;
+
+    return strcmp(key, *pair_key);
+}
+
+const char *json_sorted_map_get(const struct json_map *map, const char *key)
+{
+    if (map->len == 0)
+        return NULL;
+    const struct json_pair *pair = bsearch(key, map->items, map->len, sizeof(*pair), compare_key_with_pair);
+
+    return pair ? pair->value : NULL;
+}
+
 void json_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena)
 {
     struct json_pair *items = arena_alloc(arena, (map->len + 1) * sizeof(*items));
@@ -78,10 +96,11 @@ void json_map_set(struct json_map *map, const char *key, const char *value, stru
 
 const struct json_bytes *json_bytes_map_get(const struct json_bytes_map *map, const char *key)
 {
-    for (size_t i = 0; i < map->len; i++)
-        if (strcmp(map->items[i].key, key) == 0)
-            return &map->items[i].value;
-    return NULL;
+    if (map->len == 0)
+        return NULL;
+    const struct json_bytes_pair *pair = bsearch(key, map->items, map->len, sizeof(*pair), compare_key_with_pair);
+
+    return pair ? &pair->value : NULL;
 }
 
 bool json_text_has_nul(const char *text)

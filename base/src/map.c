@@ -46,6 +46,16 @@ static size_t find_slot(const struct map *m, const char *key)
     return slot;
 }
 
+/* A removed entry's slot is used again. Otherwise, a key that comes and goes would leave an ever longer trail. */
+static size_t find_vacant_slot(const struct map *m, const char *key)
+{
+    size_t slot = (size_t)key_hash(key) & (m->slot_cap - 1);
+
+    while (m->slots[slot] && m->entries[m->slots[slot] - 1].key)
+        slot = (slot + 1) & (m->slot_cap - 1);
+    return slot;
+}
+
 static struct map_entry *map_find(const struct map *m, const char *key)
 {
     size_t slot;
@@ -105,7 +115,7 @@ void *map_put(struct map *m, const char *key, void *value)
         rebuild(m);
     m->entries = (struct map_entry *)xgrow(m->entries, &m->cap, m->len + 1, sizeof(*m->entries));
     m->entries[m->len] = (struct map_entry){ .key = xstrdup(key), .value = value };
-    m->slots[find_slot(m, key)] = (unsigned)++m->len;
+    m->slots[find_vacant_slot(m, key)] = (unsigned)++m->len;
     m->live++;
     return NULL;
 }

@@ -83,11 +83,16 @@ int path_mkdirs(const char *path, mode_t mode, struct err *err)
     if (r == 0)
         r = path_make_dir(copy, mode);
     /* Up to the first that can be made, and down again: mostly few are missing. */
-    for (char *slash; r == -ENOENT && (slash = strrchr(copy, '/')) && slash > copy;) {
+    for (size_t len = strlen(path); r == -ENOENT;) {
+        char *slash = memrchr(copy, '/', len);
+
+        if (!slash || slash == copy)
+            break;
+        len = (size_t)(slash - copy);
         *slash = '\0';
         r = path_make_dir(copy, mode);
     }
-    for (size_t len; r == 0 && path[len = strlen(copy)];) {
+    for (size_t len = r == 0 ? strlen(copy) : 0; r == 0 && path[len]; len += strlen(copy + len)) {
         copy[len] = '/';
         r = path_make_dir(copy, mode);
     }
@@ -150,6 +155,27 @@ static int open_or_make(int root_fd, char *copy, size_t parent_len, size_t len, 
     return fd;
 }
 
+/* Does the same for a name in the open parent, without resolving the whole path again. Returns -ELOOP for a name that
+ * has to be resolved from the root, because it may lead elsewhere. */
+static int open_or_make_child(int parent_fd, const char *name, size_t name_len, mode_t mode)
+{
+    const int flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC;
+    AUTO(free) char *copy = xstrndup(name, name_len);
+    int fd;
+
+    if (!path_is_name(copy))
+        return -ELOOP;
+    fd = openat(parent_fd, copy, flags);
+    if (fd < 0 && errno == ENOENT) {
+        if (mkdirat(parent_fd, copy, mode) < 0 && errno != EEXIST)
+            return -errno;
+        fd = openat(parent_fd, copy, flags);
+    }
+    if (fd < 0)
+        return errno == ENOTDIR ? -ELOOP : -errno;
+    return fd;
+}
+
 int path_mkdirs_beneath(int root_fd, const char *path, mode_t mode, int *ret_fd, struct err *err)
 {
     AUTO(close) int fd = -1;
@@ -160,8 +186,11 @@ int path_mkdirs_beneath(int root_fd, const char *path, mode_t mode, int *ret_fd,
 
     while (r == 0 && (end = next_component(end))) {
         size_t len = (size_t)(end - copy);
+        const char *name = copy + parent_len + strspn(copy + parent_len, "/");
 
-        r = open_or_make(root_fd, copy, parent_len, len, mode);
+        r = open_or_make_child(fd >= 0 ? fd : root_fd, name, (size_t)(end - name), mode);
+        if (r == -ELOOP)
+            r = open_or_make(root_fd, copy, parent_len, len, mode);
         if (r < 0)
             break;
         if (fd >= 0)

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/json_write.h"
 #include "base/limits.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "k8s/node.h"
@@ -108,25 +109,19 @@ static const char *key_value(const struct json_type *type, const char *key, cons
     return str_or(s, "");
 }
 
-static const char *find_element(const struct json_field *f, const char *key, const struct list_view *list,
-                                const char *wanted)
+static void index_elements(const struct json_field *f, const char *key, const struct list_view *list, struct map *ret)
 {
     for (size_t i = 0; i < list->len; i++) {
         const char *element = list->items + i * f->type->size;
-        if (strcmp(key_value(f->type, key, element), wanted) == 0)
-            return element;
+        (void)map_put(ret, key_value(f->type, key, element), (void *)(uintptr_t)element);
     }
-    return NULL;
 }
 
 static bool keys_unique(const struct json_field *f, const char *key, const struct list_view *list)
 {
-    for (size_t i = 0; i < list->len; i++) {
-        const char *element = list->items + i * f->type->size;
-        if (find_element(f, key, list, key_value(f->type, key, element)) != element)
-            return false;
-    }
-    return true;
+    AUTO(map_done) struct map elements = MAP_INIT;
+    index_elements(f, key, list, &elements);
+    return map_len(&elements) == list->len;
 }
 
 static void write_replaced(struct diff *d, const struct json_field *f, const struct list_view *after)
@@ -158,10 +153,14 @@ static void write_changed_element(struct diff *d, const struct json_field *f, co
 static void write_merged(struct diff *d, const struct json_field *f, const char *key, const struct list_view *before,
                          const struct list_view *after)
 {
+    AUTO(map_done) struct map before_by_key = MAP_INIT;
+    AUTO(map_done) struct map after_by_key = MAP_INIT;
+    index_elements(f, key, before, &before_by_key);
+    index_elements(f, key, after, &after_by_key);
     json_write_array(d->w);
     for (size_t i = 0; i < before->len; i++) {
         const char *name = key_value(f->type, key, before->items + i * f->type->size);
-        if (find_element(f, key, after, name))
+        if (map_get(&after_by_key, name))
             continue;
         json_write_object(d->w);
         json_write_key_string(d->w, "$patch", "delete");
@@ -170,7 +169,7 @@ static void write_merged(struct diff *d, const struct json_field *f, const char 
     }
     for (size_t i = 0; i < after->len; i++) {
         const char *element = after->items + i * f->type->size;
-        const char *old = find_element(f, key, before, key_value(f->type, key, element));
+        const char *old = map_get(&before_by_key, key_value(f->type, key, element));
         if (old)
             write_changed_element(d, f, key, old, element);
         else
@@ -188,29 +187,31 @@ static const char *entry_key(const char *entry)
     return key;
 }
 
-static const char *find_entry(const struct json_type *t, const struct list_view *map, const char *key)
+static void index_entries(const struct json_type *t, const struct list_view *map, struct map *ret)
 {
     for (size_t i = 0; i < map->len; i++) {
         const char *entry = map->items + i * t->elem_size;
-        if (strcmp(entry_key(entry), key) == 0)
-            return entry;
+        (void)map_put(ret, entry_key(entry), (void *)(uintptr_t)entry);
     }
-    return NULL;
 }
 
 static void write_map(struct diff *d, const struct json_type *t, const char *before, const char *after)
 {
     const struct list_view *a = (const void *)before, *b = (const void *)after;
+    AUTO(map_done) struct map before_by_key = MAP_INIT;
+    AUTO(map_done) struct map after_by_key = MAP_INIT;
+    index_entries(t, a, &before_by_key);
+    index_entries(t, b, &after_by_key);
     json_write_object(d->w);
     for (size_t i = 0; i < a->len; i++) {
         const char *key = entry_key(a->items + i * t->elem_size);
-        if (find_entry(t, b, key))
+        if (map_get(&after_by_key, key))
             continue;
         json_write_key(d->w, key);
         json_write_null(d->w);
     }
     for (size_t i = 0; i < b->len; i++) {
-        const char *entry = b->items + i * t->elem_size, *old = find_entry(t, a, entry_key(entry));
+        const char *entry = b->items + i * t->elem_size, *old = map_get(&before_by_key, entry_key(entry));
         const struct json_field value = { .type = t->elem, .offset = t->value_offset, .storage = JSON_IN_PLACE };
         if (old && same_field(&value, old, entry))
             continue;

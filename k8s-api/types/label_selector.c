@@ -5,7 +5,7 @@
 
 static bool label_requirement_holds(const struct k8s_label_selector_requirement *r, const struct json_map *labels)
 {
-    const char *value = r->key ? json_map_get(labels, r->key) : NULL;
+    const char *value = r->key ? json_sorted_map_get(labels, r->key) : NULL;
     bool listed = false;
 
     for (size_t i = 0; value && i < r->values.len; i++)
@@ -19,7 +19,8 @@ bool k8s_label_selector_matches(const struct k8s_label_selector *selector, const
     if (!selector)
         return false;
     for (size_t i = 0; i < selector->match_labels.len; i++)
-        if (!str_eq(json_map_get(labels, selector->match_labels.items[i].key), selector->match_labels.items[i].value))
+        if (!str_eq(json_sorted_map_get(labels, selector->match_labels.items[i].key),
+                    selector->match_labels.items[i].value))
             return false;
     for (size_t i = 0; i < selector->match_expressions.len; i++)
         if (!label_requirement_holds(&selector->match_expressions.items[i], labels))

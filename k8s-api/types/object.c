@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "k8s/kinds.h"
+#include "k8s/pod_index.h"
 #include "k8s/status.h"
 
 struct k8s_object {                   /* the value follows it */
@@ -55,6 +56,8 @@ int k8s_object_new(const struct json_type *type, const void *value, const struct
     o->unknown = &no_paths;
     if (unknown && unknown->len && copy_paths(arena, unknown, &o->unknown) < 0)
         return err_set(err, -E2BIG, "object needs too much memory");
+    if (type == &k8s_pod_type)
+        k8s_pod_index_build(copy, arena);
     o->arena = TAKE_PTR(arena);
     *ret_object = o;
     return 0;

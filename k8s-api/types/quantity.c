@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/json_write.h"
@@ -294,12 +295,38 @@ struct k8s_quantity k8s_quantity_sub(const struct k8s_quantity *a, const struct 
     return from_wide(to_wide(a) - to_wide(b), common_format(a, b));
 }
 
+static int compare_name_with_resource(const void *name, const void *item)
+{
+    const struct k8s_resource *resource = item;
+
+    return strcmp(name, resource->name);
+}
+
 const struct k8s_quantity *k8s_resource_list_get(const struct k8s_resource_list *list, const char *name)
 {
+    if (list->len > K8S_RESOURCES_UNSORTED_MAX) {
+        const struct k8s_resource *found =
+            bsearch(name, list->items, list->len, sizeof(*found), compare_name_with_resource);
+
+        return found ? &found->quantity : NULL;
+    }
     for (size_t i = 0; i < list->len; i++)
         if (strcmp(list->items[i].name, name) == 0)
             return &list->items[i].quantity;
     return NULL;
+}
+
+static int compare_resources(const void *a, const void *b)
+{
+    const struct k8s_resource *resource = a;
+
+    return compare_name_with_resource(resource->name, b);
+}
+
+void k8s_resources_sort(struct k8s_resource *items, size_t len)
+{
+    if (len > 1)
+        qsort(items, len, sizeof(*items), compare_resources);
 }
 
 /* ---- JSON ---- */

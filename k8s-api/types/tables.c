@@ -161,7 +161,7 @@ JSON_TYPE(k8s_claim_consumer, K8S_CLAIM_CONSUMER_FIELDS);
 JSON_TYPE(k8s_resource_claim_status, K8S_RESOURCE_CLAIM_STATUS_FIELDS);
 JSON_TYPE(k8s_resource_claim_object, K8S_RESOURCE_CLAIM_OBJECT_FIELDS);
 
-JSON_TYPE(k8s_pod, K8S_POD_FIELDS);
+JSON_TYPE_WITH_DERIVED(k8s_pod, K8S_POD_FIELDS, sizeof(struct k8s_pod) - offsetof(struct k8s_pod, index));
 
 JSON_TYPE(k8s_sysctl, K8S_SYSCTL_FIELDS);
 JSON_TYPE(k8s_pod_security_context, K8S_POD_SECURITY_CONTEXT_FIELDS);

@@ -101,6 +101,20 @@ static bool router_container_is_running(struct rt_containers *s, const char *id)
     return target->ops->is_running(target, id);
 }
 
+static const struct rt_container *router_container_find(struct rt_containers *s, const char *id)
+{
+    struct router *r = container_of(s, struct router, containers);
+    struct routed_backend *b;
+
+    router_each_backend(b, r) {
+        const struct rt_container *c = b->runtime->containers->ops->find(b->runtime->containers, id);
+
+        if (c)
+            return c;
+    }
+    return NULL;
+}
+
 static int router_compare_containers(const void *a, const void *b)
 {
     const struct rt_container *x = *(const struct rt_container *const *)a, *y = *(const struct rt_container *const *)b;
@@ -165,5 +179,6 @@ const struct rt_containers_ops router_containers_ops = {
     .port_forward = router_container_port_forward,
     .is_running = router_container_is_running,
     .list = router_container_list,
+    .find = router_container_find,
     .next_pod = router_container_next_pod,
 };

@@ -183,15 +183,26 @@ static int fake_container_apply_remove(struct fake_op *op, const void **ret_resu
     return 0;
 }
 
+static const struct rt_container *fake_container_view(struct fake_container *c)
+{
+    struct rt_container now = c->view;
+    now.labels = (struct json_map){ .len = 0 };
+    return rt_container_renew(&c->seen, &now);
+}
+
 static void fake_container_put(void *user, void *thing)
 {
     struct rt_fake *f = user;
-    struct fake_container *c = thing;
-    struct rt_container now = c->view;
-    now.labels = (struct json_map){ .len = 0 };
     f->listed_containers = xgrow(f->listed_containers, &f->listed_containers_cap, f->listed_containers_len + 1,
                                  sizeof(*f->listed_containers));
-    f->listed_containers[f->listed_containers_len++] = rt_container_renew(&c->seen, &now);
+    f->listed_containers[f->listed_containers_len++] = fake_container_view(thing);
+}
+
+static const struct rt_container *fake_container_find_by_id(struct rt_containers *s, const char *id)
+{
+    struct fake_container *c = map_get(&fake_of_containers(s)->container_map, id);
+
+    return c ? fake_container_view(c) : NULL;
 }
 
 static struct rt_container_list fake_container_list(struct rt_containers *s, const char *pod_uid)
@@ -298,6 +309,7 @@ const struct rt_containers_ops fake_containers_ops = { .name = "fake",
                                                        .stop = fake_container_stop,
                                                        .remove = remove_container,
                                                        .list = fake_container_list,
+                                                       .find = fake_container_find_by_id,
                                                        .next_pod = fake_container_next_pod,
                                                        .update_resources = update_resources,
                                                        .reopen_log = fake_container_reopen_log,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sim_certificates.c - pod certificates, trust bundles and the node's own requests, over hours of virtual time. */
+#include "base/limits.h"
 #include "base/worker.h"
 #include "certificates_server.h"
 #include "environment/projected_pem.h"
@@ -20,6 +21,7 @@ static struct {
     struct trust_bundles *bundles;
     struct list certificate_list, bundle_list;
     struct references refs;
+    const void *holders[2 * LIMIT_POD_CERTIFICATES]; /* for each reference, its certificate or its bundle */
     struct k8s_object *pod;
     const char *uid;
     struct buf warnings;
@@ -102,9 +104,11 @@ static void add_pod(const char *phase, const char *sources)
     references_of_volume(&node.refs, K8S_OBJECT_AS(node.pod, k8s_pod)->spec.volumes.items);
     for (size_t i = 0; i < node.refs.len; i++) {
         if (node.refs.items[i].kind == REFERENCE_POD_CERTIFICATE)
-            pod_certificate_new(node.certificates, &node.certificate_list, node.pod, &node.refs.items[i]);
+            node.holders[i] =
+                pod_certificate_new(node.certificates, &node.certificate_list, node.pod, &node.refs.items[i]);
         else
-            trust_bundle_user_new(node.bundles, &node.bundle_list, &node.refs.items[i], on_bundle_changed, NULL);
+            node.holders[i] =
+                trust_bundle_user_new(node.bundles, &node.bundle_list, &node.refs.items[i], on_bundle_changed, NULL);
     }
 }
 
@@ -112,9 +116,8 @@ static const struct projected_pem *content(size_t source)
 {
     const struct reference *ref = &node.refs.items[source];
 
-    return K8S_OBJECT_AS(ref->kind == REFERENCE_POD_CERTIFICATE
-                             ? pod_certificate_content(pod_certificate_find(&node.certificate_list, ref))
-                             : trust_bundle_content(trust_bundle_user_find(&node.bundle_list, ref)),
+    return K8S_OBJECT_AS(ref->kind == REFERENCE_POD_CERTIFICATE ? pod_certificate_content(node.holders[source])
+                                                                : trust_bundle_content(node.holders[source]),
                          projected_pem);
 }
 
@@ -399,7 +402,7 @@ FACT(a_server_without_the_api_is_named_and_polled_slowly)
     run_for(HOUR);
     assert_string_equal(content(0)->error, "credential bundle is not issued yet: the API server does not serve "
                                            "podcertificaterequests in certificates.k8s.io/v1, v1beta1 or v1alpha1");
-    assert_false(pod_certificate_is_pending(pod_certificate_find(&node.certificate_list, &node.refs.items[0])));
+    assert_false(pod_certificate_is_pending(node.holders[0]));
     assert_in_range(server.lists, 3, 3 * 66);
     assert_int_equal(node.changes, 1);
     server.version = "v1";

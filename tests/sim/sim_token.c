@@ -113,9 +113,9 @@ static void use_for_s(int64_t seconds)
 {
     static const struct reference ref = { .kind = REFERENCE_TOKEN, .expiration_s = LIFE_S };
     static const struct k8s_pod pod = { .metadata = { .name = "p", .namespace = "ns", .uid = "u" } };
-    const struct token *t = token_find(&tokens, &ref);
+    static const struct token *t;
 
-    if (!t)
+    if (list_empty(&tokens))
         t = token_new(&tokens, NULL, &pod, &ref, nobody_listens, NULL);
     for (int64_t i = 0; i < seconds; i++) {
         sim_run_for(server.loop, 1000);

@@ -127,12 +127,31 @@ static void on_hook_deadline(struct loop_timer *t)
     send_stop_signal(container_of(t, struct graceful_stop, hook_deadline), 0);
 }
 
+static size_t count_stops(const struct action *a)
+{
+    return (size_t)(uintptr_t)map_get(&a->task.worker->stops, a->planned.container);
+}
+
+static void set_stop_count(const struct action *a, size_t count)
+{
+    struct map *stops = &a->task.worker->stops;
+
+    if (count > 0)
+        (void)map_put(stops, a->planned.container, (void *)(uintptr_t)count);
+    else
+        (void)map_remove(stops, a->planned.container);
+    if (map_len(stops) == 0)
+        map_done(stops);
+}
+
 /* A stop is repeated when its grace period is shortened. Returns true if there is an earlier one. */
 static bool shorten_earlier_stops(const struct graceful_stop *s)
 {
     struct pod_task *task;
     bool found = false;
 
+    if (count_stops(s->action) == 1) /* This spares the search when all containers of a pod stop in one pass. */
+        return false;
     list_each(task, &s->action->task.worker->tasks, struct pod_task, node) {
         struct action *a = action_of_task(task);
 
@@ -170,10 +189,13 @@ void graceful_stop_init(struct graceful_stop *s, struct action *a,
 {
     *s = (struct graceful_stop){ .action = a, .done = done, .err = ERR_INIT };
     loop_timer_init(&s->hook_deadline, action_ports(a)->loop, "preStop", on_hook_deadline);
+    set_stop_count(a, count_stops(a) + 1);
 }
 
 void graceful_stop_done(struct graceful_stop *s)
 {
+    if (s->action && s->action->task.worker)
+        set_stop_count(s->action, count_stops(s->action) - 1);
     loop_timer_stop(&s->hook_deadline);
 }
 

@@ -5,11 +5,13 @@
  */
 #include "decide/admission.h"
 
+#include <assert.h>
 #include <fnmatch.h>
 #include <string.h>
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/sysctl.h"
@@ -494,11 +496,18 @@ static bool users_in_host_network(const struct k8s_pod *pod)
     return pod_has_own_users(pod) && pod->spec.host_network;
 }
 
+static bool has_too_many_containers(const struct k8s_pod *pod)
+{
+    static_assert(LIMIT_POD_CONTAINERS == 1000, "The message names the limit.");
+    return pod->spec.init_containers.len + pod->spec.containers.len > LIMIT_POD_CONTAINERS;
+}
+
 static const struct {
     const char *field;
     bool (*asks)(const struct k8s_pod *pod);
 } pod_rows[] = {
     { "spec.hostUsers=false with hostNetwork", users_in_host_network },
+    { "a pod with more than 1000 containers", has_too_many_containers },
 };
 
 static const char *find_field(const struct k8s_pod *pod)

@@ -189,9 +189,9 @@ static const struct k8s_container_state_terminated *terminated(const struct cont
     return terminated_state(i, last_words(in, i->message), in->policy->runtime_name, in->arena);
 }
 
-/* Returns true if a finished pod had reached its main containers. A container that was only created leaves no record.
- * The exit of a sidecar does not show whether its postStart hook had ended, but the earlier status does. */
-static bool has_initialized(const struct container_status_in *in)
+/* A container that was only created leaves no record. The exit of a sidecar does not show whether its postStart hook
+ * had ended, but the earlier status does. */
+bool containers_have_initialized(const struct container_status_in *in)
 {
     size_t inits = in->pod->spec.init_containers.len;
     for (size_t i = inits; i < inits + in->pod->spec.containers.len; i++) {
@@ -215,7 +215,7 @@ static bool has_initialized(const struct container_status_in *in)
 static bool was_due(const struct container_status_in *in, const struct container_ref *c)
 {
     if (c->kind == CONTAINER_MAIN)
-        return has_initialized(in);
+        return in->has_initialized;
     return c->kind != CONTAINER_EPHEMERAL && c->index == 0;
 }
 
@@ -381,20 +381,32 @@ const struct k8s_container_status *pod_status_container(const struct k8s_pod_sta
     return c;
 }
 
+/* The statuses of init containers are in the order of the spec, unless another client has written them. */
+static const struct k8s_container_status *reported_init_status(const struct k8s_pod *pod, const struct container_ref *c)
+{
+    const struct k8s_container_status *items = pod->status.init_container_statuses.items;
+    const size_t len = pod->status.init_container_statuses.len;
+
+    if (c->index < len && str_eq(items[c->index].name, c->spec->name))
+        return &items[c->index];
+    return status_named(items, len, c->spec->name);
+}
+
 /*
  * An init container runs again in a new sandbox. But unless its policy is Always, the API server rejects the whole
  * status if that takes back a reported exit, and the pod would stay Ready at its old address. Only the exits of such a
  * container are shown. Returns rec, or a changed shallow copy in *copy.
  */
 static const struct container_record *record_to_show(const struct k8s_pod *pod, const struct container_ref *c,
-                                                     const struct container_record *rec, struct container_record *copy)
+                                                     const struct container_record *rec, bool may_restart_all,
+                                                     struct container_record *copy)
 {
     if (c->kind != CONTAINER_INIT)
         return rec;
-    const struct k8s_container_status *reported = pod_status_container(&pod->status, c->spec->name);
+    const struct k8s_container_status *reported = reported_init_status(pod, c);
     const struct container_ref as_main = { .kind = CONTAINER_MAIN, .spec = c->spec }; /* as the API server treats it */
 
-    if (!reported || !reported->state.terminated || restart_all_may_be(pod) ||
+    if (!reported || !reported->state.terminated || may_restart_all ||
         container_restarts(pod, &as_main, reported->state.terminated->exit_code))
         return rec;
     *copy = *rec;
@@ -408,6 +420,7 @@ static const struct container_record *record_to_show(const struct k8s_pod *pod, 
 bool container_statuses(const struct container_status_in *in, struct k8s_pod_status *status)
 {
     const struct k8s_pod_spec *spec = &in->pod->spec;
+    const bool may_restart_all = restart_all_may_be(in->pod);
     size_t all = containers_len(in->pod);
     struct k8s_container_status *s = arena_alloc(in->arena, (all + 1) * sizeof(*s));
     if (!s)
@@ -417,7 +430,8 @@ bool container_statuses(const struct container_status_in *in, struct k8s_pod_sta
         const struct container_record *rec = record_of(in->r, i, c.spec->name);
         static const struct container_record none = { .current = &rt_container_none, .previous = &rt_container_none };
         struct container_record copy;
-        if (!container_status_fill(in, &c, record_to_show(in->pod, &c, rec ? rec : &none, &copy), &s[i]))
+        if (!container_status_fill(in, &c, record_to_show(in->pod, &c, rec ? rec : &none, may_restart_all, &copy),
+                                   &s[i]))
             return false;
     }
     if (in->r->verdict == VERDICT_REJECTED)

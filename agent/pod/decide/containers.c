@@ -3,6 +3,7 @@
 #include "decide/containers.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -10,6 +11,7 @@
 #include "base/mem.h"
 #include "base/now.h"
 #include "base/str.h"
+#include "k8s/pod_index.h"
 
 static const struct container_traits traits[CONTAINER_KIND_NR] = {
     [CONTAINER_INIT] = { .list = "initContainers", .blocks_next = true },
@@ -37,17 +39,15 @@ static bool is_file_name(const char *s)
 
 static bool is_unique(const struct k8s_pod *pod, size_t i)
 {
-    for (size_t n = 0; n < i; n++)
-        if (str_eq(containers_at(pod, n).spec->name, containers_at(pod, i).spec->name))
-            return false;
-    return true;
+    size_t first = 0;
+
+    return k8s_pod_find_container(pod, containers_at(pod, i).spec->name, &first) && first == i;
 }
 
 bool pod_is_sound(const struct k8s_pod *pod)
 {
     const struct k8s_object_meta *m = &pod->metadata;
-    if (!is_file_name(m->name) || !is_file_name(m->namespace) || !is_file_name(m->uid) ||
-        containers_len(pod) > LIMIT_POD_CONTAINERS)
+    if (!is_file_name(m->name) || !is_file_name(m->namespace) || !is_file_name(m->uid))
         return false;
     for (size_t i = 0; i < containers_len(pod); i++)
         if (!is_file_name(containers_at(pod, i).spec->name) || !is_unique(pod, i))
@@ -93,69 +93,44 @@ struct container_ref containers_at(const struct k8s_pod *pod, size_t i)
 
 bool containers_find(const struct k8s_pod *pod, const char *name, struct container_ref *ret)
 {
-    for (size_t i = 0; i < containers_len(pod); i++) {
-        struct container_ref c = containers_at(pod, i);
-        if (str_eq(c.spec->name, name)) {
-            *ret = c;
-            return true;
-        }
-    }
-    return false;
-}
+    size_t position;
 
-static bool mounts_volume(const struct k8s_container *c, const char *volume)
-{
-    for (size_t i = 0; i < c->volume_mounts.len; i++)
-        if (str_eq(c->volume_mounts.items[i].name, volume))
-            return true;
-    return false;
+    if (!k8s_pod_find_container(pod, name, &position))
+        return false;
+    *ret = containers_at(pod, position);
+    return true;
 }
 
 bool pod_mounts_volume(const struct k8s_pod *pod, const char *volume)
 {
-    for (size_t i = 0; i < containers_len(pod); i++)
-        if (mounts_volume(containers_at(pod, i).spec, volume))
-            return true;
-    return false;
+    return k8s_pod_volume_uses(pod, volume) & K8S_VOLUME_MOUNTED;
 }
 
 bool pod_mounts_part_of(const struct k8s_pod *pod, const char *volume)
 {
-    for (size_t i = 0; i < containers_len(pod); i++) {
-        const struct k8s_container *c = containers_at(pod, i).spec;
-        for (size_t k = 0; k < c->volume_mounts.len; k++) {
-            const struct k8s_volume_mount *m = &c->volume_mounts.items[k];
-            if (str_eq(m->name, volume) && (!str_empty(m->sub_path) || !str_empty(m->sub_path_expr)))
-                return true;
-        }
-    }
-    return false;
-}
-
-static bool has_volume_device(const struct k8s_container *c, const char *volume)
-{
-    for (size_t i = 0; i < c->volume_devices.len; i++)
-        if (str_eq(c->volume_devices.items[i].name, volume))
-            return true;
-    return false;
+    return k8s_pod_volume_uses(pod, volume) & K8S_VOLUME_SUB_PATH;
 }
 
 bool pod_has_device(const struct k8s_pod *pod, const char *volume)
 {
-    for (size_t i = 0; i < containers_len(pod); i++)
-        if (has_volume_device(containers_at(pod, i).spec, volume))
-            return true;
-    return false;
-}
-
-bool container_uses_volume(const struct k8s_container *c, const char *volume)
-{
-    return mounts_volume(c, volume) || has_volume_device(c, volume);
+    return k8s_pod_volume_uses(pod, volume) & K8S_VOLUME_DEVICE;
 }
 
 bool pod_uses_volume(const struct k8s_pod *pod, const char *volume)
 {
-    return pod_mounts_volume(pod, volume) || pod_has_device(pod, volume);
+    return k8s_pod_volume_uses(pod, volume) != 0;
+}
+
+size_t container_volumes_len(const struct k8s_container *c)
+{
+    return c->volume_mounts.len + c->volume_devices.len;
+}
+
+const struct k8s_volume *container_volume_at(const struct k8s_pod *pod, const struct k8s_container *c, size_t i)
+{
+    if (i < c->volume_mounts.len)
+        return k8s_pod_find_volume(pod, c->volume_mounts.items[i].name);
+    return k8s_pod_find_volume(pod, c->volume_devices.items[i - c->volume_mounts.len].name);
 }
 
 bool volume_has_content(const struct k8s_volume *v)
@@ -165,21 +140,11 @@ bool volume_has_content(const struct k8s_volume *v)
 
 bool pod_volume_is_external(const struct k8s_pod *pod, const char *volume)
 {
-    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
-        const struct k8s_volume *v = &pod->spec.volumes.items[i];
-        if (str_eq(v->name, volume) &&
-            !(v->empty_dir || v->config_map || v->secret || v->downward_api || v->projected || v->image))
-            return true;
-    }
-    for (size_t i = 0; i < containers_len(pod); i++) {
-        const struct k8s_container *c = containers_at(pod, i).spec;
-        for (size_t k = 0; k < c->volume_mounts.len; k++) {
-            const struct k8s_volume_mount *m = &c->volume_mounts.items[k];
-            if (str_eq(m->name, volume) && str_eq(m->mount_propagation, "Bidirectional"))
-                return true;
-        }
-    }
-    return false;
+    const struct k8s_volume *v = k8s_pod_find_volume(pod, volume);
+
+    if (v && !v->empty_dir && !v->image && !volume_has_content(v))
+        return true;
+    return k8s_pod_volume_uses(pod, volume) & K8S_VOLUME_BIDIRECTIONAL;
 }
 
 const char *pod_volume_to_own(const struct k8s_pod *pod)
@@ -191,15 +156,49 @@ const char *pod_volume_to_own(const struct k8s_pod *pod)
     return NULL;
 }
 
+static int compare_volume_positions(const void *a, const void *b)
+{
+    const struct k8s_volume *x = *(const struct k8s_volume *const *)a;
+    const struct k8s_volume *y = *(const struct k8s_volume *const *)b;
+
+    return (x > y) - (x < y);
+}
+
+const struct k8s_volume **container_image_volumes(const struct k8s_pod *pod, const struct k8s_container *c,
+                                                  size_t *ret_len)
+{
+    const struct k8s_volume **volumes = xcalloc(c->volume_mounts.len, sizeof(const struct k8s_volume *));
+    size_t len = 0;
+
+    for (size_t i = 0; i < c->volume_mounts.len; i++) {
+        const struct k8s_volume *v = container_volume_at(pod, c, i);
+
+        if (v && v->image)
+            volumes[len++] = v;
+    }
+    qsort(volumes, len, sizeof(const struct k8s_volume *), compare_volume_positions);
+    *ret_len = 0;
+    for (size_t i = 0; i < len; i++)
+        if (i == 0 || volumes[i] != volumes[i - 1])
+            volumes[(*ret_len)++] = volumes[i];
+    return volumes;
+}
+
 bool container_image_at(const struct k8s_pod *pod, const struct k8s_container *c, size_t i, struct image_want *ret)
 {
+    size_t len;
+
     *ret = (struct image_want){ str_or(c->image, ""), c->image_pull_policy, NULL };
-    for (size_t k = 0; i > 0 && k < pod->spec.volumes.len; k++) {
-        const struct k8s_volume *v = &pod->spec.volumes.items[k];
-        if (v->image && mounts_volume(c, v->name) && --i == 0)
-            *ret = (struct image_want){ str_or(v->image->reference, ""), v->image->pull_policy, v->name };
-    }
-    return i == 0;
+    if (i == 0)
+        return true;
+    AUTO(free) const struct k8s_volume **volumes = container_image_volumes(pod, c, &len);
+
+    if (i > len)
+        return false;
+    const struct k8s_volume *v = volumes[i - 1];
+
+    *ret = (struct image_want){ str_or(v->image->reference, ""), v->image->pull_policy, v->name };
+    return true;
 }
 
 static enum restart_policy restart_policy_from(const char *name, enum restart_policy fallback)

@@ -45,7 +45,7 @@ int64_t restart_all_due_boot_ns(const struct pod_record *r);
 
 /* ---- run_stop.c ---- */
 
-/* Returns the reason why the created or running container must not go on, or RUN_STOP_NONE. pod may be NULL. */
+/* Returns the reason why a created or running container must not go on although its pod does, or RUN_STOP_NONE. */
 enum run_stop run_stop_cause(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen,
                              const struct container_record *rec);
 /* Records the present cause for a running container, unless its stop has begun for a reason of at least that weight. */
@@ -68,9 +68,12 @@ struct container_status_in {
     const struct now *now;
     bool over;            /* The reported phase is terminal. */
     bool was_initialized; /* An earlier status had the condition Initialized. */
+    bool has_initialized; /* containers_have_initialized() */
     struct arena *arena;
 };
 
+/* Returns true if a finished pod had reached its main containers. */
+bool containers_have_initialized(const struct container_status_in *in);
 /* Fills the three lists of container statuses. Returns false if the arena is full. */
 bool container_statuses(const struct container_status_in *in, struct k8s_pod_status *status);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/resources.h"
@@ -279,16 +280,55 @@ static int32_t held_port(const struct k8s_pod *pod, const struct container_ref *
     return p->host_port == 0 && pod->spec.host_network ? p->container_port : p->host_port;
 }
 
-static bool holds_port(const struct k8s_pod *pod, const struct k8s_container_port *wanted, int32_t port)
+static bool port_set_has(const struct map *set, int32_t port, const char *protocol, const char *address)
+{
+    AUTO(free) char *key = xasprintf("%d %s %s", port, protocol, address);
+
+    return map_get(set, key);
+}
+
+static void port_set_add(struct map *set, int32_t port, const char *protocol, const char *address)
+{
+    AUTO(free) char *key = xasprintf("%d %s %s", port, protocol, address);
+
+    (void)map_put(set, key, set);
+}
+
+/* A port on all addresses has the address ALL. Each port is also in the set with SOME. */
+#define ALL  "all"
+#define SOME "some"
+
+static bool add_wanted_port(struct map *wanted, int32_t port, const struct k8s_container_port *p)
+{
+    const char *protocol = str_or(p->protocol, "TCP");
+
+    port_set_add(wanted, port, protocol, any_address(p->host_ip) ? ALL : p->host_ip);
+    port_set_add(wanted, port, protocol, SOME);
+    return false;
+}
+
+static bool is_wanted_port(struct map *wanted, int32_t port, const struct k8s_container_port *p)
+{
+    const char *protocol = str_or(p->protocol, "TCP");
+
+    if (any_address(p->host_ip))
+        return port_set_has(wanted, port, protocol, SOME);
+    return port_set_has(wanted, port, protocol, ALL) || port_set_has(wanted, port, protocol, p->host_ip);
+}
+
+/* Stops and returns true when fn does. */
+static bool each_held_port(const struct k8s_pod *pod,
+                           bool (*fn)(struct map *wanted, int32_t port, const struct k8s_container_port *p),
+                           struct map *wanted)
 {
     for (size_t i = 0; i < containers_len(pod); i++) {
         const struct container_ref c = containers_at(pod, i);
 
         for (size_t n = 0; n < c.spec->ports.len; n++) {
             const struct k8s_container_port *p = &c.spec->ports.items[n];
+            const int32_t port = held_port(pod, &c, p);
 
-            if (held_port(pod, &c, p) == port && str_eq(str_or(p->protocol, "TCP"), str_or(wanted->protocol, "TCP")) &&
-                (any_address(p->host_ip) || any_address(wanted->host_ip) || str_eq(p->host_ip, wanted->host_ip)))
+            if (port > 0 && fn(wanted, port, p))
                 return true;
         }
     }
@@ -297,17 +337,13 @@ static bool holds_port(const struct k8s_pod *pod, const struct k8s_container_por
 
 bool ledger_has_port_conflict(const struct pod_ledger *l, unsigned roles, const struct k8s_pod *pod)
 {
-    for (size_t i = 0; !l->is_resize && i < containers_len(pod); i++) {
-        const struct container_ref c = containers_at(pod, i);
+    AUTO(map_done) struct map wanted = MAP_INIT;
 
-        for (size_t n = 0; n < c.spec->ports.len; n++) {
-            const struct k8s_container_port *p = &c.spec->ports.items[n];
-            const int32_t port = held_port(pod, &c, p);
-
-            for (size_t k = 0; port > 0 && k < l->len; k++)
-                if (is_counted(&l->entries[k], roles) && holds_port(l->entries[k].pod, p, port))
-                    return true;
-        }
-    }
+    if (l->is_resize)
+        return false;
+    (void)each_held_port(pod, add_wanted_port, &wanted);
+    for (size_t i = 0; map_len(&wanted) > 0 && i < l->len; i++)
+        if (is_counted(&l->entries[i], roles) && each_held_port(l->entries[i].pod, is_wanted_port, &wanted))
+            return true;
     return false;
 }

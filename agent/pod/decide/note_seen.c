@@ -137,15 +137,6 @@ static void see_container(struct pod_record *r, const struct k8s_pod *pod, const
     see_run(&c->current, seen);
 }
 
-static bool is_listed(const struct pod_observed *seen, const struct container_record *c)
-{
-    for (size_t i = 0; i < seen->containers_len; i++)
-        if (seen->containers[i]->state != RT_CONTAINER_NONE && seen->containers[i]->attempt == c->current->attempt &&
-            str_eq(seen->containers[i]->name, c->name))
-            return true;
-    return false;
-}
-
 /* Returns true if the container is not restarted after the machine has killed it. pod may be NULL. */
 static bool runs_at_most_once(const struct k8s_pod *pod, const struct container_record *c)
 {
@@ -170,9 +161,9 @@ static void lose_run(const struct pod_record *r, const struct k8s_pod *pod, stru
 }
 
 static void settle_container(const struct pod_record *r, const struct k8s_pod *pod, struct container_record *c,
-                             const struct pod_observed *seen, const struct now *now)
+                             bool is_listed, const struct pod_observed *seen, const struct now *now)
 {
-    if (seen->listed && !is_listed(seen, c))
+    if (!is_listed)
         lose_run(r, pod, c, seen, now);
     if (c->current->state == RT_CONTAINER_CREATED && c->live.sync == RUN_SYNC_NONE && runs_at_most_once(pod, c))
         c->live.sync = RUN_SYNC_NEEDED;
@@ -188,6 +179,22 @@ static void settle_container(const struct pod_record *r, const struct k8s_pod *p
         run.reason = word_reason(run.exit_code ? WORD_ERROR : WORD_COMPLETED);
         run_changes(c, &run);
     }
+}
+
+static void settle_containers(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *seen,
+                              const struct now *now)
+{
+    AUTO(free) bool *is_listed = xcalloc(r->containers_len, sizeof(*is_listed));
+
+    for (size_t i = 0; i < seen->containers_len; i++) {
+        const struct rt_container *run = seen->containers[i];
+        const struct container_record *c = pod_record_container(r, run->name);
+
+        if (c && run->state != RT_CONTAINER_NONE && run->attempt == c->current->attempt)
+            is_listed[c - r->containers] = true;
+    }
+    for (size_t i = 0; i < r->containers_len; i++)
+        settle_container(r, pod, &r->containers[i], is_listed[i], seen, now);
 }
 
 static void see_moments(struct pod_record *r, const struct now *now)
@@ -264,30 +271,37 @@ static bool asks_for_it(const struct k8s_pod *pod, const struct container_ref *c
            exit_outcome_of(pod, c, rec->stop, rec->current->exit_code) == EXIT_RESTARTS_ALL;
 }
 
-/* The agent stops sidecars only after the other containers have exited, so an earlier exit is the sidecar's own. So
- * is one at the same time, in a reboot. The time of an exit that is known only from the API server is too coarse
- * to decide this. */
-static bool exited_before_completion(const struct k8s_pod *pod, const struct pod_record *r,
-                                     const struct rt_container *run)
+/* Returns the time of the last exit of a container that is done, other than a sidecar. */
+static int64_t completion_wall_ns(const struct k8s_pod *pod, const struct pod_record *r)
 {
-    for (size_t i = 0; run->sandbox_id && i < containers_len(pod); i++) {
-        const struct container_ref c = containers_at(pod, i);
-        const struct container_record *rec = record_of(r, i, c.spec->name);
+    int64_t latest_ns = INT64_MIN;
 
-        if ((c.kind == CONTAINER_MAIN || c.kind == CONTAINER_INIT) && container_is_done(pod, &c, rec) &&
-            rec->current->finished_wall_ns >= run->finished_wall_ns)
-            return true;
-    }
-    return false;
-}
-
-static bool restarts_all(const struct pod_record *r, const struct k8s_pod *pod)
-{
     for (size_t i = 0; i < containers_len(pod); i++) {
         const struct container_ref c = containers_at(pod, i);
         const struct container_record *rec = record_of(r, i, c.spec->name);
 
-        if (rec && asks_for_it(pod, &c, rec) && (!pod_ends(pod, r) || exited_before_completion(pod, r, rec->current)))
+        if ((c.kind == CONTAINER_MAIN || c.kind == CONTAINER_INIT) && container_is_done(pod, &c, rec) &&
+            rec->current->finished_wall_ns > latest_ns)
+            latest_ns = rec->current->finished_wall_ns;
+    }
+    return latest_ns;
+}
+
+/* The agent stops sidecars only after the other containers have exited, so an earlier exit is the sidecar's own. So
+ * is one at the same time, in a reboot. The time of an exit that is known only from the API server is too coarse
+ * to decide this. */
+static bool restarts_all(const struct pod_record *r, const struct k8s_pod *pod)
+{
+    const bool ends = pod_ends(pod, r);
+    const int64_t completed_ns = ends ? completion_wall_ns(pod, r) : 0;
+
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct container_ref c = containers_at(pod, i);
+        const struct container_record *rec = record_of(r, i, c.spec->name);
+
+        if (!rec || !asks_for_it(pod, &c, rec))
+            continue;
+        if (!ends || (rec->current->sandbox_id && rec->current->finished_wall_ns <= completed_ns))
             return true;
     }
     return r->restarting_all;
@@ -367,7 +381,9 @@ static void see_stops(struct pod_record *r, const struct k8s_pod *pod, const str
 {
     if (!pod && !seen->sources_ready)
         return;
-    if (!pod_ends(pod, r))
+    const bool ends = pod_ends(pod, r);
+
+    if (!ends)
         r->live.ending_boot_ns = 0;
     else if (!r->live.ending_boot_ns)
         r->live.ending_boot_ns = now->boot_ns;
@@ -375,7 +391,7 @@ static void see_stops(struct pod_record *r, const struct k8s_pod *pod, const str
         struct container_record *c = &r->containers[i];
 
         if (c->current->state == RT_CONTAINER_RUNNING)
-            run_stop_record(c, run_stop_cause(pod, r, seen, c), now);
+            run_stop_record(c, ends ? RUN_STOP_POD : run_stop_cause(pod, r, seen, c), now);
     }
 }
 
@@ -424,7 +440,8 @@ static bool code_ends_container(const struct k8s_pod *pod, const char *name, int
  * An agent that dies between reporting and saving leaves a record that is older than the object's status. So does a
  * power cut, and a lost disk leaves no record. In all other cases the status has nothing that the record lacks.
  */
-static void adopt_status(struct pod_record *r, const struct k8s_pod *pod, const struct k8s_container_status *reported)
+static void adopt_status(struct pod_record *r, const struct k8s_pod *pod, const struct k8s_container_status *reported,
+                         bool may_restart_all)
 {
     struct container_record *c = pod_record_container(r, str_or(reported->name, ""));
     uint32_t attempt = reported->restart_count > 0 ? (uint32_t)reported->restart_count : 0;
@@ -439,7 +456,7 @@ static void adopt_status(struct pod_record *r, const struct k8s_pod *pod, const 
     const bool newer = attempt >= c->next_attempt;
     const bool exited = c->current->state == RT_CONTAINER_EXITED, same = c->current->attempt == attempt;
     const bool code_ends = end && code_ends_container(pod, c->name, end->exit_code);
-    const bool is_final = code_ends && reported->state.terminated && !restart_all_may_be(pod);
+    const bool is_final = code_ends && reported->state.terminated && !may_restart_all;
     /* After a power cut, the API may know an exit code that the record has lost. */
     const bool corrects = end && is_unseen_end(c->current->reason) && !is_unseen_end(end->reason);
     /* While a run is being started, a reported end is that of a lost run with the same number. */
@@ -465,12 +482,13 @@ static void adopt_status(struct pod_record *r, const struct k8s_pod *pod, const 
 static void adopt_reported(struct pod_record *r, const struct k8s_pod *pod)
 {
     const struct k8s_pod_status *reported = &pod->status;
+    const bool may_restart_all = restart_all_may_be(pod);
     for (size_t i = 0; i < reported->init_container_statuses.len; i++)
-        adopt_status(r, pod, &reported->init_container_statuses.items[i]);
+        adopt_status(r, pod, &reported->init_container_statuses.items[i], may_restart_all);
     for (size_t i = 0; i < reported->container_statuses.len; i++)
-        adopt_status(r, pod, &reported->container_statuses.items[i]);
+        adopt_status(r, pod, &reported->container_statuses.items[i], may_restart_all);
     for (size_t i = 0; i < reported->ephemeral_container_statuses.len; i++)
-        adopt_status(r, pod, &reported->ephemeral_container_statuses.items[i]);
+        adopt_status(r, pod, &reported->ephemeral_container_statuses.items[i], may_restart_all);
 }
 
 static void see_object(struct pod_record *r, const struct k8s_pod *pod, const struct now *now)
@@ -586,8 +604,7 @@ void note_seen(struct pod_record *r, const struct k8s_pod *pod, const struct pod
     }
     for (size_t i = seen->containers_len; i-- > 0;) /* oldest first */
         see_container(r, pod, seen->containers[i]);
-    for (size_t i = 0; i < r->containers_len; i++)
-        settle_container(r, pod, &r->containers[i], seen, now);
+    settle_containers(r, pod, seen, now);
     see_moments(r, now);
     oom_add_events(r, now, events);
     see_sandboxes(r, pod, seen);

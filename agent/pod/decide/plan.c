@@ -21,6 +21,9 @@
 #include "decide/volume_readiness.h"
 #include "planner.h"
 
+/* A creation begins on the event loop, and takes time and memory in proportion to the whole pod and its ConfigMaps. */
+enum { CREATIONS_AT_ONCE = 4 };
+
 const char *stage_name(enum pod_stage stage)
 {
     static const char *const names[STAGE_NR] = {
@@ -60,9 +63,18 @@ void planner_wake_at(struct planner *p, int64_t boot_ns)
         p->plan->wake_boot_ns = boot_ns;
 }
 
+struct planned_container *planner_container(const struct planner *p, const struct container_record *c)
+{
+    return &p->containers[c - p->r->containers];
+}
+
 void planner_add(struct planner *p, struct pod_action action)
 {
     struct pod_plan *plan = p->plan;
+    const struct container_record *c = action.container ? pod_record_container(p->r, action.container) : NULL;
+
+    if (c)
+        planner_container(p, c)->has_action = true;
     plan->actions = xgrow(plan->actions, &plan->cap, plan->len + 1, sizeof(*plan->actions));
     plan->actions[plan->len++] = action;
 }
@@ -122,9 +134,8 @@ static void plan_remove_container(struct planner *p, const struct rt_container *
     if (!c || c->live.in_flight != ACT_NONE || seen->state == RT_CONTAINER_RUNNING || !may_forget(p) ||
         !planner_may_try(p, &c->live.stop))
         return;
-    for (size_t i = 0; i < p->plan->len; i++)
-        if (str_eq(p->plan->actions[i].container, seen->name))
-            return; /* one action a lane */
+    if (planner_container(p, c)->has_action)
+        return; /* one action a lane */
     planner_add(p, (struct pod_action){ .act = ACT_CONTAINER_REMOVE, .container = c->name, .id = seen->id });
 }
 
@@ -243,24 +254,24 @@ static bool is_of_the_past(const struct planner *p, const struct container_ref *
            (rec->before_restart_all || !is_of_sandbox(p, rec->current));
 }
 
-/* One pull is enough for the containers of a pod that have one image; the others look again when it
- * has ended. */
-static bool is_being_pulled(const struct planner *p, const char *image)
+static void find_actions_in_flight(struct planner *p)
 {
     for (size_t i = 0; i < containers_len(p->pod); i++) {
-        struct container_ref other = containers_at(p->pod, i);
-        const struct container_record *rec = record_of(p->r, i, other.spec->name);
-        bool pulls = rec && rec->live.in_flight == ACT_IMAGE_PULL;
-        for (size_t k = 0; rec && !pulls && k < p->plan->len; k++)
-            pulls = p->plan->actions[k].act == ACT_IMAGE_PULL && str_eq(p->plan->actions[k].container, rec->name);
+        const struct container_ref c = containers_at(p->pod, i);
+        const struct container_record *rec = record_of(p->r, i, c.spec->name);
         struct image_want want;
-        if (pulls && container_image_at(p->pod, other.spec, rec->live.images_present, &want) &&
-            str_eq(want.image, image))
-            return true;
+
+        if (!rec)
+            continue;
+        if (rec->live.in_flight == ACT_CONTAINER_CREATE)
+            p->creations++;
+        if (rec->live.in_flight == ACT_IMAGE_PULL &&
+            container_image_at(p->pod, c.spec, rec->live.images_present, &want))
+            (void)map_put(&p->pulled_images, want.image, p);
     }
-    return false;
 }
 
+/* One pull is enough for the containers of a pod that have one image; the others check again when it has ended. */
 static bool image_ready(struct planner *p, const struct container_ref *c, const struct container_record *rec)
 {
     if (rec->live.image == IMAGE_PRESENT)
@@ -270,8 +281,10 @@ static bool image_ready(struct planner *p, const struct container_ref *c, const 
         return false;
     bool always = str_eq(want.pull_policy, "Always");
     bool absent = rec->live.image == IMAGE_ABSENT;
-    if (absent && !always && is_being_pulled(p, want.image))
+    if (absent && !always && map_get(&p->pulled_images, want.image))
         return false;
+    if (absent)
+        (void)map_put(&p->pulled_images, want.image, p);
     planner_add(p, (struct pod_action){ .act = absent ? ACT_IMAGE_PULL : ACT_IMAGE_CHECK, .container = rec->name });
     return false;
 }
@@ -305,10 +318,13 @@ static void plan_make(struct planner *p, const struct container_ref *c, const st
                        : awaits_resize(p)           ? "the pod's new resources"
                        : p->before == PROGRESS_NONE ? "the containers before it"
                                                     : NULL;
+    if (!what && p->creations >= CREATIONS_AT_ONCE)
+        what = "the containers before it";
     if (what) {
         planner_wait(p, rec, what);
         return;
     }
+    p->creations++;
     planner_add(p, (struct pod_action){ .act = ACT_CONTAINER_CREATE,
                                         .container = rec->name,
                                         .id = p->sandbox->id,
@@ -335,11 +351,8 @@ static void plan_start(struct planner *p, const struct container_record *rec)
 
 static void plan_replace(struct planner *p, const struct container_ref *c, const struct container_record *rec)
 {
-    const struct rt_container *seen = NULL;
+    const struct rt_container *seen = planner_container(p, rec)->current;
     p->wants_sandbox = true;
-    for (size_t i = 0; i < p->seen->containers_len && !seen; i++)
-        if (p->seen->containers[i]->attempt == rec->current->attempt && str_eq(p->seen->containers[i]->name, rec->name))
-            seen = p->seen->containers[i];
     if (!seen)
         return;
     if (seen->state == RT_CONTAINER_RUNNING)
@@ -351,16 +364,13 @@ static void plan_replace(struct planner *p, const struct container_ref *c, const
 /* Stops a run that the API server's status has superseded (note_seen.c). Returns true if there is one. */
 static bool plan_superseded(struct planner *p, const struct container_record *rec)
 {
-    for (size_t i = 0; i < p->seen->containers_len; i++) {
-        const struct rt_container *seen = p->seen->containers[i];
-        const bool is_current = rec->current->state == RT_CONTAINER_RUNNING && seen->attempt == rec->current->attempt;
-        if (seen->state != RT_CONTAINER_RUNNING || is_current || !str_eq(seen->name, rec->name))
-            continue;
-        planner_wait(p, rec, "the end of a run that the pod's status has superseded");
-        plan_stop_container(p, rec, seen, spec_grace_ms(p->pod));
-        return true;
-    }
-    return false;
+    const struct rt_container *run = planner_container(p, rec)->superseded;
+
+    if (!run)
+        return false;
+    planner_wait(p, rec, "the end of a run that the pod's status has superseded");
+    plan_stop_container(p, rec, run, spec_grace_ms(p->pod));
+    return true;
 }
 
 enum situation {
@@ -434,6 +444,7 @@ static void plan_containers(struct planner *p)
     enum progress before = PROGRESS_PAST;
     bool gate_open = true; /* ephemeral containers do not stand at it */
     p->initialized = pod_is_initialized(p);
+    find_actions_in_flight(p);
     for (size_t i = 0; i < containers_len(p->pod); i++) {
         struct container_ref c = containers_at(p->pod, i);
         const struct container_record *rec = record_of(p->r, i, c.spec->name);
@@ -595,11 +606,35 @@ static void plan_active(struct planner *p)
 
 /* ---- all stages ---- */
 
+static void find_listed_runs(struct planner *p)
+{
+    for (size_t i = 0; i < p->seen->containers_len; i++) {
+        const struct rt_container *run = p->seen->containers[i];
+        const struct container_record *rec = pod_record_container(p->r, run->name);
+
+        if (!rec)
+            continue;
+        struct planned_container *c = planner_container(p, rec);
+        const bool has_current_attempt = run->attempt == rec->current->attempt;
+
+        if (has_current_attempt && !c->current)
+            c->current = run;
+        if (run->state != RT_CONTAINER_RUNNING)
+            continue;
+        c->is_running = true;
+        if (!c->superseded && !(has_current_attempt && rec->current->state == RT_CONTAINER_RUNNING))
+            c->superseded = run;
+    }
+}
+
 void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen,
               const struct pod_policy *policy, const struct now *now, struct pod_plan *ret_plan)
 {
     *ret_plan = (struct pod_plan){ .actions = NULL };
     struct planner p = { .pod = pod, .r = r, .seen = seen, .policy = policy, .now = now, .plan = ret_plan };
+    p.containers = xcalloc(r->containers_len, sizeof(*p.containers));
+    find_listed_runs(&p);
+    planner_find_last_running(&p);
     switch (pod_stage(pod, r, seen)) {
     case STAGE_ACTIVE:
         plan_active(&p);
@@ -624,4 +659,6 @@ void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struc
         break;
     }
     plan_wakes(&p);
+    free(p.containers);
+    map_done(&p.pulled_images);
 }

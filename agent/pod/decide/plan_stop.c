@@ -47,30 +47,25 @@ static bool awaits_saved_reason(struct planner *p, const struct container_record
 /* ---- Stopping all containers in order ---- */
 
 /* A container that is being started counts as running. */
-static bool runs(const struct planner *p, const char *name)
+void planner_find_last_running(struct planner *p)
 {
-    const struct container_record *c = pod_record_container(p->r, name);
-    if (c && c->live.in_flight == ACT_CONTAINER_START)
-        return true;
-    for (size_t i = 0; i < p->seen->containers_len; i++)
-        if (p->seen->containers[i]->state == RT_CONTAINER_RUNNING && str_eq(p->seen->containers[i]->name, name))
-            return true;
-    return false;
+    for (size_t i = 0; p->pod && i < containers_len(p->pod); i++) {
+        const struct container_ref c = containers_at(p->pod, i);
+        const struct container_record *rec = record_of(p->r, i, c.spec->name);
+
+        if (!rec || (c.kind != CONTAINER_MAIN && c.kind != CONTAINER_SIDECAR))
+            continue;
+        if (rec->live.in_flight == ACT_CONTAINER_START || planner_container(p, rec)->is_running)
+            p->last_running = rec->name;
+    }
 }
 
+/* The container runs. A sidecar's turn has come when nothing after it in the spec does. */
 static bool is_turn_to_stop(const struct planner *p, const struct container_record *c)
 {
     if (!p->pod || !container_traits(c->kind)->stops_last)
         return true;
-    for (size_t i = containers_len(p->pod); i-- > 0;) {
-        const struct container_ref other = containers_at(p->pod, i);
-
-        if (str_eq(other.spec->name, c->name))
-            break;
-        if ((other.kind == CONTAINER_MAIN || other.kind == CONTAINER_SIDECAR) && runs(p, other.spec->name))
-            return false;
-    }
-    return true;
+    return !p->last_running || str_eq(p->last_running, c->name);
 }
 
 /* min_ms is granted even after the end of the grace period. */

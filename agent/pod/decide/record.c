@@ -104,6 +104,7 @@ struct pod_record *pod_record_free(struct pod_record *r)
         free(c->message);
     }
     free(r->containers);
+    map_done(&r->container_positions);
     free(r->conditions);
     strv_free(r->pod_ips);
     free(r->uid);
@@ -125,8 +126,23 @@ bool pod_record_is_remnant(const struct pod_record *r, bool from_before)
     return r->stop == STOP_REMOVED || (from_before && (was_displaced || r->verdict == VERDICT_REJECTED));
 }
 
+static void index_new_containers(struct pod_record *r)
+{
+    enum { UNINDEXED_CONTAINERS_MAX = 8 };
+
+    if (r->containers_len <= UNINDEXED_CONTAINERS_MAX)
+        return;
+    for (size_t i = map_len(&r->container_positions); i < r->containers_len; i++)
+        (void)map_put(&r->container_positions, str_or(r->containers[i].name, ""), (void *)(uintptr_t)(i + 1));
+}
+
 struct container_record *pod_record_container(const struct pod_record *r, const char *name)
 {
+    if (map_len(&r->container_positions) > 0) {
+        const size_t position = (size_t)(uintptr_t)map_get(&r->container_positions, str_or(name, ""));
+
+        return position ? &r->containers[position - 1] : NULL;
+    }
     for (size_t i = 0; i < r->containers_len; i++)
         if (str_eq(r->containers[i].name, name))
             return &r->containers[i];
@@ -142,6 +158,7 @@ struct container_record *pod_record_add_container(struct pod_record *r, const ch
         *c = (struct container_record){ .name = xstrdup(name),
                                         .current = &rt_container_none,
                                         .previous = &rt_container_none };
+        index_new_containers(r);
     }
     c->kind = kind;
     return c;

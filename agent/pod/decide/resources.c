@@ -2,6 +2,7 @@
 #include "decide/resources.h"
 
 #include "base/arena.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
 
@@ -55,23 +56,38 @@ const struct k8s_quantity *container_ceiling(const struct k8s_pod *pod, const st
     return (own && !k8s_quantity_is_zero(own)) || !whole ? own : k8s_resource_list_get(&whole->limits, resource);
 }
 
+/* The most that a pod's containers need at one time. They are added in the order in which they start. */
+struct peak {
+    int64_t sidecars, mains, inits;
+};
+
+static void peak_add(struct peak *p, enum container_kind kind, int64_t own)
+{
+    if (kind == CONTAINER_SIDECAR)
+        p->sidecars = sum(p->sidecars, own);
+    else if (kind == CONTAINER_MAIN)
+        p->mains = sum(p->mains, own);
+    else if (kind == CONTAINER_INIT && sum(p->sidecars, own) > p->inits)
+        p->inits = sum(p->sidecars, own);
+}
+
+static int64_t peak_total(const struct peak *p)
+{
+    const int64_t together = sum(p->sidecars, p->mains);
+
+    return together > p->inits ? together : p->inits;
+}
+
 int64_t containers_peak(const struct k8s_pod *pod, container_amount_fn amount_of, const char *resource)
 {
-    int64_t sidecars = 0, mains = 0, inits = 0;
+    struct peak peak = { .sidecars = 0 };
+
     for (size_t i = 0; i < containers_len(pod); i++) {
-        struct container_ref c = containers_at(pod, i);
-        int64_t own = amount_of(c.spec, resource);
-        if (c.kind == CONTAINER_SIDECAR)
-            sidecars = sum(sidecars, own);
-        else if (c.kind == CONTAINER_MAIN)
-            mains = sum(mains, own);
-        else if (c.kind == CONTAINER_INIT && sum(sidecars, own) > inits)
-            inits = sum(sidecars, own);
-        if (c.kind == CONTAINER_SIDECAR && sidecars > inits)
-            inits = sidecars;
+        const struct container_ref c = containers_at(pod, i);
+
+        peak_add(&peak, c.kind, amount_of(c.spec, resource));
     }
-    int64_t together = sum(sidecars, mains);
-    return together > inits ? together : inits;
+    return peak_total(&peak);
 }
 
 /* What the containers ask for, whatever the pod does as a whole. */
@@ -80,12 +96,16 @@ static int64_t containers_request(const struct k8s_pod *pod, const char *resourc
     return containers_peak(pod, container_request, resource);
 }
 
-int64_t pod_request(const struct k8s_pod *pod, const char *resource)
+static int64_t pod_request_given(const struct k8s_pod *pod, const char *resource, int64_t of_containers)
 {
     const struct k8s_resource_requirements *whole = pod->spec.resources;
     bool of_all = whole && k8s_resource_list_get(&whole->requests, resource);
-    return sum(of_all ? amount(&whole->requests, resource) : containers_request(pod, resource),
-               amount(&pod->spec.overhead, resource));
+    return sum(of_all ? amount(&whole->requests, resource) : of_containers, amount(&pod->spec.overhead, resource));
+}
+
+int64_t pod_request(const struct k8s_pod *pod, const char *resource)
+{
+    return pod_request_given(pod, resource, containers_request(pod, resource));
 }
 
 /* ---- class of service ---- */
@@ -332,11 +352,15 @@ struct compute container_compute(const struct k8s_pod *pod, const struct contain
 }
 
 /* Returns the sum of the limits that are set, without the overhead. */
-static int64_t declared_limits(const struct k8s_pod *pod, const char *resource)
+static int64_t declared_limits_given(const struct k8s_pod *pod, const char *resource, int64_t of_containers)
 {
     const struct k8s_resource_requirements *whole = pod->spec.resources;
-    return whole && is_set(&whole->limits, resource) ? amount(&whole->limits, resource)
-                                                     : containers_peak(pod, container_limit, resource);
+    return whole && is_set(&whole->limits, resource) ? amount(&whole->limits, resource) : of_containers;
+}
+
+static int64_t declared_limits(const struct k8s_pod *pod, const char *resource)
+{
+    return declared_limits_given(pod, resource, containers_peak(pod, container_limit, resource));
 }
 
 /* As pod_request(), of the limits that are set. */
@@ -442,14 +466,15 @@ struct compute pod_compute(const struct k8s_pod *pod, const struct compute_facts
  * in force is the same with the limits, until the pod runs; then it is cpu and memory, as the pod's group has them.
  */
 
-typedef int64_t (*amount_fn)(const struct k8s_pod *pod, const char *resource);
+struct total {
+    const struct k8s_resource *first; /* where the resource is first named; it says how the amount is written */
+    struct peak containers;
+};
 
-struct whole {
-    const struct k8s_pod *pod;
-    amount_fn amount;
-    bool group_only; /* nothing but what the group of a pod knows */
-    struct k8s_resource *items;
+struct totals {
+    struct total *items;
     size_t len;
+    struct map by_name;
 };
 
 static bool is_of_group(const char *resource)
@@ -467,18 +492,28 @@ static struct k8s_quantity quantity_of(int64_t sum, const struct k8s_resource *r
     return cpu ? k8s_quantity_from_milli(sum, format) : k8s_quantity_from_value(sum, format);
 }
 
-/* Sorted by name, each once; the first who names a resource says how it is written. */
-static void whole_add(struct whole *w, const struct k8s_resource *r)
+static void totals_name(struct totals *t, const struct k8s_resource_list *list)
 {
-    int64_t sum = w->amount(w->pod, r->name);
-    size_t at = 0;
-    while (at < w->len && strcmp(w->items[at].name, r->name) < 0)
-        at++;
-    bool known = at < w->len && str_eq(w->items[at].name, r->name);
-    if (known || (w->group_only && (!is_of_group(r->name) || !sum)))
-        return;
-    memmove(&w->items[at + 1], &w->items[at], (w->len++ - at) * sizeof(*w->items));
-    w->items[at] = (struct k8s_resource){ r->name, quantity_of(sum, r) };
+    for (size_t i = 0; i < list->len; i++) {
+        if (map_get(&t->by_name, list->items[i].name))
+            continue;
+        t->items[t->len] = (struct total){ .first = &list->items[i] };
+        map_put(&t->by_name, list->items[i].name, &t->items[t->len]);
+        t->len++;
+    }
+}
+
+/* Resources that are in skipped, or that have no total, are left out. */
+static void totals_add(struct totals *t, enum container_kind kind, const struct k8s_resource_list *list,
+                       const struct k8s_resource_list *skipped)
+{
+    for (size_t i = 0; i < list->len; i++) {
+        const struct k8s_resource *r = &list->items[i];
+        struct total *total = map_get(&t->by_name, r->name);
+
+        if (total && !(skipped && k8s_resource_list_get(skipped, r->name)))
+            peak_add(&total->containers, kind, number_of(&r->quantity, r->name));
+    }
 }
 
 static const struct k8s_resource_list *side_of(const struct k8s_resource_requirements *r, bool limits)
@@ -486,29 +521,78 @@ static const struct k8s_resource_list *side_of(const struct k8s_resource_require
     return limits ? &r->limits : &r->requests;
 }
 
+/* Sums all resources in one pass, because each container may name others. */
+static void totals_fill(struct totals *t, const struct k8s_pod *pod, bool limits)
+{
+    const struct k8s_resource_requirements *own = pod->spec.resources;
+    size_t room = (own ? side_of(own, limits)->len : 0) + pod->spec.overhead.len;
+
+    for (size_t i = 0; i < containers_len(pod); i++)
+        room += side_of(&containers_at(pod, i).spec->resources, limits)->len;
+    t->items = xcalloc(room + 1, sizeof(*t->items));
+    if (own)
+        totals_name(t, side_of(own, limits));
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct container_ref c = containers_at(pod, i);
+
+        if (c.kind != CONTAINER_EPHEMERAL)
+            totals_name(t, side_of(&c.spec->resources, limits));
+    }
+    if (!limits)
+        totals_name(t, &pod->spec.overhead);
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct container_ref c = containers_at(pod, i);
+        const struct k8s_resource_requirements *r = &c.spec->resources;
+
+        totals_add(t, c.kind, side_of(r, limits), NULL);
+        if (!limits) /* A limit stands in for a missing request. */
+            totals_add(t, c.kind, &r->limits, &r->requests);
+    }
+}
+
+static void totals_done(struct totals *t)
+{
+    free(t->items);
+    map_done(&t->by_name);
+}
+DEFINE_CLEANUP_DONE(struct totals, totals_done)
+
+static int64_t total_of_pod(const struct k8s_pod *pod, const struct total *total, bool limits, bool group_only)
+{
+    const char *name = total->first->name;
+    const int64_t of_containers = peak_total(&total->containers);
+
+    if (!limits)
+        return pod_request_given(pod, name, of_containers);
+    if (group_only)
+        return pod_limit(pod, name);
+    return sum(declared_limits_given(pod, name, of_containers), amount(&pod->spec.overhead, name));
+}
+
+/* group_only leaves out what the pod's cgroup does not know. The result is sorted by name. */
 static bool whole_list(const struct k8s_pod *pod, bool limits, bool group_only, struct arena *arena,
                        struct k8s_resource_list *ret)
 {
-    amount_fn total = !limits ? pod_request : group_only ? pod_limit : pod_limits_sum;
-    struct whole w = { .pod = pod, .amount = total, .group_only = group_only };
-    const struct k8s_resource_requirements *own = pod->spec.resources;
-    size_t room = (own ? side_of(own, limits)->len : 0) + pod->spec.overhead.len;
-    for (size_t i = 0; i < containers_len(pod); i++)
-        room += side_of(&containers_at(pod, i).spec->resources, limits)->len;
-    w.items = arena_alloc(arena, (room + 1) * sizeof(*w.items));
-    if (!w.items)
+    AUTO(totals_done) struct totals totals = { .len = 0 };
+    size_t len = 0;
+
+    totals_fill(&totals, pod, limits);
+    struct k8s_resource *items = arena_alloc(arena, (totals.len + 1) * sizeof(*items));
+
+    if (!items)
         return false;
-    for (size_t i = 0; own && i < side_of(own, limits)->len; i++)
-        whole_add(&w, &side_of(own, limits)->items[i]);
-    for (size_t i = 0; i < containers_len(pod); i++) {
-        struct container_ref c = containers_at(pod, i);
-        const struct k8s_resource_list *list = side_of(&c.spec->resources, limits);
-        for (size_t k = 0; c.kind != CONTAINER_EPHEMERAL && k < list->len; k++)
-            whole_add(&w, &list->items[k]);
+    for (size_t i = 0; i < totals.len; i++) {
+        const struct k8s_resource *first = totals.items[i].first;
+
+        if (group_only && !is_of_group(first->name))
+            continue;
+        const int64_t total = total_of_pod(pod, &totals.items[i], limits, group_only);
+
+        if (total != 0 || !group_only)
+            items[len++] = (struct k8s_resource){ first->name, quantity_of(total, first) };
     }
-    for (size_t i = 0; !limits && i < pod->spec.overhead.len; i++)
-        whole_add(&w, &pod->spec.overhead.items[i]);
-    *ret = (struct k8s_resource_list){ w.items, w.len };
+    k8s_resources_sort(items, len);
+    *ret = (struct k8s_resource_list){ items, len };
     return true;
 }
 

@@ -53,8 +53,6 @@ enum run_stop run_stop_cause(const struct k8s_pod *pod, const struct pod_record 
     const struct seen_sandbox *sandbox = sandbox_usable(pod, seen);
     struct container_ref c;
 
-    if (pod_ends(pod, r))
-        return RUN_STOP_POD;
     if (r->restarting_all && rec->kind != CONTAINER_EPHEMERAL)
         return RUN_STOP_RESTART_ALL;
     /* A stored object may be older than the run, so only the pod's source can name another image. */

@@ -184,20 +184,22 @@ enum probe_kind container_failed_probe(const struct container_record *rec)
 }
 
 /* A kubelet begins to probe a container only after it has tried to start the main containers behind it. A program may
- * need those to become healthy, so no probe kills it during their first pull or postStart hook. */
-static bool awaits_later_containers(const struct k8s_pod *pod, const struct pod_record *r, size_t index)
+ * need those to become healthy, so no probe kills it during their first pull or postStart hook. This returns
+ * the position of the last such container, or 0. */
+static size_t last_awaited_container(const struct k8s_pod *pod, const struct pod_record *r)
 {
-    for (size_t i = index + 1; i < containers_len(pod) && containers_at(pod, index).kind == CONTAINER_MAIN; i++) {
+    size_t last = 0;
+    for (size_t i = 0; i < containers_len(pod); i++) {
         const struct container_ref c = containers_at(pod, i);
         const struct container_record *rec = record_of(r, i, c.spec->name);
         if (c.kind != CONTAINER_MAIN || !rec || rec->previous->state != RT_CONTAINER_NONE)
             continue;
         if (rec->live.in_flight == ACT_IMAGE_PULL && rec->current->state == RT_CONTAINER_NONE && !rec->live.pull.reason)
-            return true;
+            last = i;
         if (rec->live.in_flight == ACT_CONTAINER_START && c.spec->lifecycle && c.spec->lifecycle->post_start)
-            return true;
+            last = i;
     }
-    return false;
+    return last;
 }
 
 static bool is_asked(const struct container_ref *c, const struct container_record *rec, enum probe_kind kind,
@@ -219,13 +221,13 @@ const char *pod_address(const struct k8s_pod *pod, const struct pod_record *r, c
 size_t probe_targets(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_policy *policy,
                      struct arena *arena, const struct probe_target **ret)
 {
+    const size_t awaited = last_awaited_container(pod, r);
     struct probe_target *targets = NULL;
     size_t len = 0;
     for (size_t i = 0; i < containers_len(pod); i++) {
         struct container_ref c = containers_at(pod, i);
         const struct container_record *rec = record_of(r, i, c.spec->name);
-        const bool only_readiness = r->stop != STOP_NONE || ((c.spec->liveness_probe || c.spec->startup_probe) &&
-                                                             awaits_later_containers(pod, r, i));
+        const bool only_readiness = r->stop != STOP_NONE || (c.kind == CONTAINER_MAIN && i < awaited);
         for (int kind = 0; rec && kind < PROBE_KIND_NR; kind++) {
             if (!is_asked(&c, rec, (enum probe_kind)kind, only_readiness))
                 continue;

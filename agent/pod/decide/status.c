@@ -215,6 +215,36 @@ const struct k8s_pod_condition *condition_find(const struct k8s_pod_status *s, c
     return NULL;
 }
 
+static struct verdict_of_condition readiness_gates(const struct conditions_in *in)
+{
+    enum { MESSAGE_BYTES = 32 * KIB }; /* Further gates are not named. */
+    const struct k8s_pod_status *status = &in->pod->status;
+    AUTO(map_done) struct map statuses = MAP_INIT;
+    AUTO(buf_done) struct buf message = BUF_INIT(MESSAGE_BYTES);
+
+    if (in->pod->spec.readiness_gates.len == 0)
+        return yes();
+    for (size_t i = status->conditions.len; i-- > 0;) { /* The first one of a type counts. */
+        const struct k8s_pod_condition *c = &status->conditions.items[i];
+
+        (void)map_put(&statuses, str_or(c->type, ""), (void *)(uintptr_t)str_or(c->status, ""));
+    }
+    for (size_t i = 0; i < in->pod->spec.readiness_gates.len && !buf_too_large(&message); i++) {
+        const char *type = str_or(in->pod->spec.readiness_gates.items[i].condition_type, "");
+        const char *gate = map_get(&statuses, type);
+
+        if (str_eq(gate, TRUE_))
+            continue;
+        if (message.len > 0)
+            buf_puts(&message, ", ");
+        if (gate)
+            buf_printf(&message, "the status of pod readiness gate \"%s\" is not \"True\", but %s", type, gate);
+        else
+            buf_printf(&message, "corresponding condition of pod readiness gate \"%s\" does not exist.", type);
+    }
+    return message.len > 0 ? no(WORD_GATES_NOT_READY, arena_strdup(in->arena, buf_str(&message))) : yes();
+}
+
 static struct verdict_of_condition conditions_ready(const struct conditions_in *in)
 {
     /* A pod that is not Ready would use up its DaemonSet's maxUnavailable, and stop rollouts on all other nodes. */
@@ -225,21 +255,7 @@ static struct verdict_of_condition conditions_ready(const struct conditions_in *
     struct verdict_of_condition containers = containers_ready(in);
     if (!containers.ok)
         return containers;
-    const char *message = NULL;
-    for (size_t i = 0; i < in->pod->spec.readiness_gates.len; i++) {
-        const char *type = in->pod->spec.readiness_gates.items[i].condition_type;
-        const struct k8s_pod_condition *gate = condition_find(&in->pod->status, type);
-        const char *fault = NULL;
-        if (!gate)
-            fault =
-                arena_printf(in->arena, "corresponding condition of pod readiness gate \"%s\" does not exist.", type);
-        else if (!str_eq(gate->status, TRUE_))
-            fault = arena_printf(in->arena, "the status of pod readiness gate \"%s\" is not \"True\", but %s", type,
-                                 str_or(gate->status, ""));
-        if (fault)
-            message = message ? arena_printf(in->arena, "%s, %s", message, fault) : fault;
-    }
-    return message ? no(WORD_GATES_NOT_READY, message) : yes();
+    return readiness_gates(in);
 }
 
 static const struct {
@@ -498,6 +514,7 @@ struct k8s_pod_status *pod_status(const struct k8s_pod *pod, const struct pod_re
                                               .over = phase_is_terminal(e.phase),
                                               .was_initialized = was_true(r, initialized_type),
                                               .arena = arena };
+    containers.has_initialized = containers_have_initialized(&containers);
     struct conditions_in conditions = {
         .pod = pod, .r = r, .seen = seen, .now = now, .phase = e.phase, .arena = arena
     };

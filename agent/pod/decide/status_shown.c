@@ -66,6 +66,20 @@ uint64_t pod_status_summary_hash(const struct k8s_pod_status *s)
     return json_hash_mix(summary, addresses_and_runs_hash(s));
 }
 
+/* The object has the order that we have reported, unless another client has written it. */
+static const struct k8s_container_status *shown_container(const struct k8s_pod_status *object, const char *name,
+                                                          size_t position)
+{
+    const struct k8s_container_status *mains = object->container_statuses.items;
+    const struct k8s_container_status *inits = object->init_container_statuses.items;
+
+    if (position < object->container_statuses.len && str_eq(mains[position].name, name))
+        return &mains[position];
+    if (position < object->init_container_statuses.len && str_eq(inits[position].name, name))
+        return &inits[position];
+    return pod_status_container(object, name);
+}
+
 static bool shows_optional(const struct json_type *type, const void *reported, const void *object)
 {
     return !reported || !object || json_equal(type, reported, object);
@@ -74,7 +88,7 @@ static bool shows_optional(const struct json_type *type, const void *reported, c
 static bool shows_resources(const struct k8s_pod_status *object, const struct k8s_container_status *items, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
-        const struct k8s_container_status *shown = pod_status_container(object, items[i].name);
+        const struct k8s_container_status *shown = shown_container(object, items[i].name, i);
 
         if (shown && !(shows_optional(&k8s_resource_requirements_type, items[i].resources, shown->resources) &&
                        shows_optional(&k8s_container_user_type, items[i].user, shown->user)))
@@ -106,7 +120,7 @@ bool pod_status_is_shown(const struct k8s_pod_status *reported, const struct k8s
 static bool takes_back_exit(const struct k8s_pod_status *object, const struct k8s_container_status *items, size_t len)
 {
     for (size_t i = 0; i < len; i++) {
-        const struct k8s_container_status *shown = pod_status_container(object, items[i].name);
+        const struct k8s_container_status *shown = shown_container(object, items[i].name, i);
 
         if (shown && shown->state.terminated && !items[i].state.terminated)
             return true;

@@ -9,10 +9,10 @@ static enum volume_readiness readiness_of(const struct pod_live *live, const cha
 static bool own_volumes_reach(const struct k8s_pod *pod, const struct pod_live *live, const struct k8s_container *c,
                               enum volume_readiness least)
 {
-    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
-        const char *name = pod->spec.volumes.items[i].name;
+    for (size_t i = 0; i < container_volumes_len(c); i++) {
+        const struct k8s_volume *v = container_volume_at(pod, c, i);
 
-        if (readiness_of(live, name) < least && container_uses_volume(c, name))
+        if (v && readiness_of(live, v->name) < least)
             return false;
     }
     return true;

@@ -188,7 +188,7 @@ static int config_map_key(struct build *b, const struct k8s_config_map_key_selec
     const struct k8s_config_map *map =
         K8S_OBJECT_AS(fetched_get(b->fetched, REFERENCE_CONFIG_MAP, ref->name), k8s_config_map);
 
-    *ret = map ? json_map_get(&map->data, ref->key) : NULL;
+    *ret = map ? json_sorted_map_get(&map->data, ref->key) : NULL;
     return *ret ? 0 : missing(b, map, ref->optional, "ConfigMap", ref->name, ref->key);
 }
 
@@ -197,7 +197,7 @@ static int secret_key(struct build *b, const struct k8s_secret_key_selector *ref
     const struct k8s_secret *secret = K8S_OBJECT_AS(fetched_get(b->fetched, REFERENCE_SECRET, ref->name), k8s_secret);
     const struct json_bytes *bytes = secret ? json_bytes_map_get(&secret->data, ref->key) : NULL;
 
-    *ret = secret ? json_map_get(&secret->string_data, ref->key) : NULL;
+    *ret = secret ? json_sorted_map_get(&secret->string_data, ref->key) : NULL;
     *ret_has_nul = json_text_has_nul(*ret);
     if (!*ret && bytes) {
         *ret = arena_strndup(b->env->arena, (const char *)bytes->data, bytes->len);
@@ -320,19 +320,20 @@ int env_build(struct env *e, const struct k8s_pod *pod, const struct k8s_contain
 
 /* What stands at text, which begins with '$'; returns how much of it was read. missing: NULL, or takes the names
  * without a value. */
-static size_t expand_dollar(const struct env *e, const char *text, struct buf *out, struct buf *missing,
-                            bool *ret_has_nul)
+static size_t expand_dollar(const struct env *e, const char *text, const char *last_parenthesis, struct buf *out,
+                            struct buf *missing, bool *ret_has_nul)
 {
-    size_t name_len = text[1] == '(' ? strcspn(text + 2, ")") : 0;
+    const bool is_reference = text[1] == '(' && last_parenthesis && text < last_parenthesis;
 
     if (text[1] == '$') {
         buf_putc(out, '$');
         return 2;
     }
-    if (text[1] != '(' || text[2 + name_len] != ')') {
+    if (!is_reference) {
         buf_putc(out, '$');
         return 1;
     }
+    const size_t name_len = strcspn(text + 2, ")");
     AUTO(free) char *name = xstrndup(text + 2, name_len);
     const char *value = env_get(e, name);
     if (value && ret_has_nul && environment_find(e, name)->has_nul)
@@ -353,12 +354,14 @@ static const char *expand_text(const struct env *e, const char *text, struct are
 
     if (!strchr(text, '$'))
         return arena_strdup(arena, text);
+    const char *last_parenthesis = strrchr(text, ')');
+
     while (*text && !buf_too_large(&out)) {
         size_t plain = strcspn(text, "$");
         buf_add(&out, text, plain);
         text += plain;
         if (*text)
-            text += expand_dollar(e, text, &out, missing, ret_has_nul);
+            text += expand_dollar(e, text, last_parenthesis, &out, missing, ret_has_nul);
     }
     return buf_too_large(&out) ? NULL : arena_strndup(arena, buf_str(&out), out.len);
 }

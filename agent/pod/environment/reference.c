@@ -16,31 +16,38 @@
 #include "k8s/quantity.h"
 
 enum { TOKEN_EXPIRATION_S = 3600 };
+enum { UNINDEXED_OBJECTS_MAX = 8 };
 
 JSON_TYPE(projected_pem, PROJECTED_PEM_FIELDS);
 
 void references_done(struct references *r)
 {
     free(r->items);
+    map_done(&r->index);
     *r = (struct references){ 0 };
 }
 
-static bool is_same(const struct reference *a, const struct reference *b)
+char *reference_key(const struct reference *ref)
 {
-    return a->kind == b->kind && str_eq(a->name, b->name) && str_eq(a->audience, b->audience) &&
-           a->expiration_s == b->expiration_s && a->source_index == b->source_index;
+    const char *text = ref->kind == REFERENCE_TOKEN ? ref->audience : ref->name;
+
+    return xasprintf("%d %lld %zu %s", (int)ref->kind, (long long)ref->expiration_s, ref->source_index,
+                     str_or(text, ""));
 }
 
 static void environment_reference_add(struct references *r, struct reference ref)
 {
-    for (size_t i = 0; i < r->len; i++)
-        if (is_same(&r->items[i], &ref)) {
-            r->items[i].optional = r->items[i].optional && ref.optional;
-            r->items[i].best_effort = r->items[i].best_effort && ref.best_effort;
-            return;
-        }
+    AUTO(free) char *key = reference_key(&ref);
+    const size_t number = (size_t)(uintptr_t)map_get(&r->index, key);
+
+    if (number) {
+        r->items[number - 1].optional &= ref.optional;
+        r->items[number - 1].best_effort &= ref.best_effort;
+        return;
+    }
     r->items = xgrow(r->items, &r->cap, r->len + 1, sizeof(*r->items));
     r->items[r->len++] = ref;
+    (void)map_put(&r->index, key, (void *)(uintptr_t)r->len);
 }
 
 static void environment_reference_add_named(struct references *r, enum reference_kind kind, const char *name,
@@ -69,7 +76,7 @@ static void references_add_claim(struct references *r, const struct k8s_volume *
 
 /* A PersistentVolume names the mount point of a subPath, and its hostPath is checked for each container. Its group is
  * given to all containers, but the volume of an ephemeral container may never become available. */
-static void references_add_used_claims(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
+static void references_add_used_claims(struct references *r, const struct k8s_pod *pod)
 {
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &pod->spec.volumes.items[i];
@@ -77,14 +84,20 @@ static void references_add_used_claims(struct references *r, const struct k8s_po
 
         if (str_empty(ref.name) || !pod_uses_volume(pod, v->name))
             continue;
-        ref.optional = ref.best_effort = !container_uses_volume(c, v->name);
+        ref.optional = ref.best_effort = true;
         environment_reference_add(r, ref);
     }
 }
 
-void references_of_container(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
+/* What the container itself names. Its own claims are required. */
+static void references_add_container(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
 {
-    references_add_used_claims(r, pod, c);
+    for (size_t i = 0; i < container_volumes_len(c); i++) {
+        const struct k8s_volume *v = container_volume_at(pod, c, i);
+
+        if (v)
+            references_add_claim(r, v);
+    }
     environment_reference_add(r, (struct reference){ .kind = REFERENCE_SERVICES, .optional = true });
     for (size_t i = 0; i < c->env_from.len; i++) {
         const struct k8s_env_from_source *from = &c->env_from.items[i];
@@ -103,6 +116,12 @@ void references_of_container(struct references *r, const struct k8s_pod *pod, co
             environment_reference_add_named(r, REFERENCE_SECRET, from->secret_key_ref->name,
                                             from->secret_key_ref->optional);
     }
+}
+
+void references_of_container(struct references *r, const struct k8s_pod *pod, const struct k8s_container *c)
+{
+    references_add_used_claims(r, pod);
+    references_add_container(r, pod, c);
 }
 
 static void environment_reference_add_projection(struct references *r, const struct k8s_volume *v, size_t index)
@@ -165,14 +184,62 @@ void references_of_sandbox(struct references *r, const struct k8s_pod *pod)
 
 void references_of_pod(struct references *r, const struct k8s_pod *pod)
 {
+    references_add_used_claims(r, pod);
     for (size_t i = 0; i < containers_len(pod); i++)
-        references_of_container(r, pod, containers_at(pod, i).spec);
+        references_add_container(r, pod, containers_at(pod, i).spec);
     references_of_pull_secrets(r, pod);
     references_of_volumes(r, pod);
     references_of_sandbox(r, pod);
 }
 
 /* ---- sets ---- */
+
+static struct reference reference_of_fetched(const struct fetched *f)
+{
+    return (struct reference){ .kind = f->kind,
+                               .name = f->name,
+                               .audience = f->audience,
+                               .expiration_s = f->expiration_s,
+                               .source_index = f->source_index };
+}
+
+/* A set can have an object several times. The first one counts. */
+static void fetched_update_index(struct fetched_set *set)
+{
+    for (; set->len > UNINDEXED_OBJECTS_MAX && set->indexed_len < set->len; set->indexed_len++) {
+        const struct reference ref = reference_of_fetched(&set->items[set->indexed_len]);
+        AUTO(free) char *key = reference_key(&ref);
+
+        if (!map_get(&set->index, key))
+            (void)map_put(&set->index, key, (void *)(uintptr_t)(set->indexed_len + 1));
+    }
+}
+
+const struct fetched *fetched_find(const struct fetched_set *set, const struct reference *ref)
+{
+    if (set->indexed_len > 0) {
+        AUTO(free) char *key = reference_key(ref);
+        const size_t number = (size_t)(uintptr_t)map_get(&set->index, key);
+
+        return number ? &set->items[number - 1] : NULL;
+    }
+    for (const struct fetched *f = set->items; f && f < set->items + set->len; f++) {
+        const bool has_name = ref->kind == REFERENCE_TOKEN ? str_eq(f->audience, ref->audience)
+                                                           : str_eq(f->name, ref->name);
+
+        if (f->kind == ref->kind && has_name && f->expiration_s == ref->expiration_s &&
+            f->source_index == ref->source_index)
+            return f;
+    }
+    return NULL;
+}
+
+static struct k8s_object *fetched_object(const struct fetched_set *set, struct reference ref)
+{
+    const struct fetched *f = fetched_find(set, &ref);
+
+    return f ? f->object : NULL;
+}
 
 void fetched_add(struct fetched_set *set, const struct reference *ref, struct k8s_object *object)
 {
@@ -185,6 +252,7 @@ void fetched_add(struct fetched_set *set, const struct reference *ref, struct k8
                                           .source_index = ref->source_index,
                                           .object = k8s_object_ref(object) };
     set->items = items;
+    fetched_update_index(set);
 }
 
 void fetched_add_current(struct fetched_set *set, const struct reference *ref, struct k8s_object *object)
@@ -210,58 +278,40 @@ void fetched_done(struct fetched_set *set)
         k8s_object_unref(set->services[i]);
     free((void *)(uintptr_t)set->items);
     free((void *)(uintptr_t)set->services);
+    map_done(&set->index);
     *set = (struct fetched_set){ .len = 0 };
 }
 
 bool fetched_is_current(const struct fetched_set *set, const struct reference *ref)
 {
-    for (size_t i = 0; i < set->len; i++) {
-        const struct fetched *f = &set->items[i];
+    const struct fetched *f = fetched_find(set, ref);
 
-        if (f->kind == ref->kind && str_eq(f->name, ref->name) && str_eq(f->audience, ref->audience) &&
-            f->expiration_s == ref->expiration_s && f->source_index == ref->source_index)
-            return f->is_current;
-    }
-    return false;
+    return f && f->is_current;
 }
 
 const struct k8s_object *fetched_get(const struct fetched_set *set, enum reference_kind kind, const char *name)
 {
-    for (size_t i = 0; i < set->len; i++)
-        if (set->items[i].kind == kind && str_eq(set->items[i].name, name))
-            return set->items[i].object;
-    return NULL;
+    return fetched_object(set, (struct reference){ .kind = kind, .name = name });
 }
 
 const struct k8s_object *fetched_projection(const struct fetched_set *set, enum reference_kind kind, const char *volume,
                                             size_t source_index)
 {
-    for (size_t i = 0; i < set->len; i++)
-        if (set->items[i].kind == kind && set->items[i].source_index == source_index &&
-            str_eq(set->items[i].name, volume))
-            return set->items[i].object;
-    return NULL;
+    return fetched_object(set, (struct reference){ .kind = kind, .name = volume, .source_index = source_index });
 }
 
 struct k8s_object *fetched_persistent_volume(const struct fetched_set *set, const struct k8s_volume *claim)
 {
     const struct reference ref = reference_of_claim(claim);
 
-    for (size_t i = 0; ref.name && i < set->len; i++)
-        if (set->items[i].kind == ref.kind && str_eq(set->items[i].name, ref.name))
-            return set->items[i].object;
-    return NULL;
+    return ref.name ? fetched_object(set, ref) : NULL;
 }
 
 const struct k8s_object *fetched_token(const struct fetched_set *set, const char *audience, int64_t expiration_s)
 {
-    if (str_empty(audience))
-        audience = NULL;
-    for (size_t i = 0; i < set->len; i++)
-        if (set->items[i].kind == REFERENCE_TOKEN && str_eq(set->items[i].audience, audience) &&
-            set->items[i].expiration_s == (expiration_s ? expiration_s : TOKEN_EXPIRATION_S))
-            return set->items[i].object;
-    return NULL;
+    return fetched_object(set, (struct reference){ .kind = REFERENCE_TOKEN,
+                                                   .audience = str_or(audience, NULL),
+                                                   .expiration_s = expiration_s ? expiration_s : TOKEN_EXPIRATION_S });
 }
 
 /* ---- fields of the pod and resources of a container ---- */
@@ -432,7 +482,7 @@ static bool map_value(const struct field_args *a, const char *path, bool in_volu
             return true;
         }
         if (key) {
-            *ret = str_or(json_map_get(map, key), "");
+            *ret = str_or(json_sorted_map_get(map, key), "");
             return true;
         }
     }
@@ -461,13 +511,9 @@ int field_value(const struct k8s_pod *pod, const struct pod_facts *facts, const 
 
 static const struct k8s_container *find_container(const struct k8s_pod *pod, const char *name)
 {
-    for (size_t i = 0; i < pod->spec.containers.len; i++)
-        if (str_eq(pod->spec.containers.items[i].name, name))
-            return &pod->spec.containers.items[i];
-    for (size_t i = 0; i < pod->spec.init_containers.len; i++)
-        if (str_eq(pod->spec.init_containers.items[i].name, name))
-            return &pod->spec.init_containers.items[i];
-    return NULL;
+    struct container_ref c;
+
+    return containers_find(pod, name, &c) && c.kind != CONTAINER_EPHEMERAL ? c.spec : NULL;
 }
 
 /* Where no limit is set, what the node could give; huge pages are had with a limit alone. */

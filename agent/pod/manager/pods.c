@@ -69,7 +69,7 @@ void pods_wake_active(struct pods *p)
 static bool maps_are_equal(const struct json_map *a, const struct json_map *b)
 {
     for (size_t i = 0; i < a->len && a->len == b->len; i++)
-        if (!str_eq(json_map_get(b, a->items[i].key), a->items[i].value))
+        if (!str_eq(json_sorted_map_get(b, a->items[i].key), a->items[i].value))
             return false;
     return a->len == b->len;
 }

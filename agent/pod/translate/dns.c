@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/limits.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "translate/translate.h"
@@ -21,31 +22,22 @@ struct lists {
     char **servers, **searches, **options;
 };
 
-static void add_once(char ***list, const char *s)
+/* Keeps each entry's first position. An entry's name ends before the separator, if there is one, and a later entry
+ * replaces an earlier one of its name. */
+static void merge_duplicates(char ***list, const char *separator)
 {
-    for (size_t i = 0; (*list)[i]; i++)
-        if (str_eq((*list)[i], s))
-            return;
-    strv_push(list, s);
-}
+    AUTO(map_done) struct map latest = MAP_INIT;
+    AUTO(strv_free) char **all = *list;
+    const char *entry;
 
-static size_t option_name_len(const char *option)
-{
-    return strcspn(option, ":");
-}
+    for (char **candidate = all; *candidate; candidate++) {
+        AUTO(free) char *name = xstrndup(*candidate, strcspn(*candidate, separator));
 
-/* A later option replaces an earlier one of its name. */
-static void dns_set_option(char ***list, const char *option)
-{
-    size_t len = option_name_len(option);
-    for (size_t i = 0; (*list)[i]; i++) {
-        if (option_name_len((*list)[i]) != len || strncmp((*list)[i], option, len) != 0)
-            continue;
-        free((*list)[i]);
-        (*list)[i] = xstrdup(option);
-        return;
+        (void)map_put(&latest, name, *candidate);
     }
-    strv_push(list, option);
+    *list = strv_new();
+    map_each(entry, &latest)
+        strv_push(list, entry);
 }
 
 /* ---- the node's file: man 5 resolv.conf ---- */
@@ -72,9 +64,9 @@ static void read_line(struct lists *l, char *line)
         if (search && s[len - 1] == '.')
             s[len - 1] = '\0';
         if (search && s[0])
-            add_once(&l->searches, s);
+            strv_push(&l->searches, s);
         else if (options)
-            dns_set_option(&l->options, s);
+            strv_push(&l->options, s);
     }
 }
 
@@ -93,6 +85,7 @@ static void read_host(struct lists *l, const char *text)
     AUTO(strv_free) char **lines = strv_split(str_or(text, ""), '\n');
     for (size_t i = 0; lines && lines[i]; i++)
         read_line(l, lines[i]);
+    merge_duplicates(&l->searches, "");
 }
 
 void translate_resolv_conf(const char *text, char ***ret_servers, char ***ret_searches)
@@ -118,16 +111,16 @@ static void use_cluster(struct lists *l, const struct pod_settings *settings, co
     clear(&l->options);
     for (size_t i = 0; settings->cluster_dns[i]; i++)
         strv_push(&l->servers, settings->cluster_dns[i]);
-    dns_set_option(&l->options, "ndots:5");
+    strv_push(&l->options, "ndots:5");
     if (str_empty(settings->cluster_domain))
         return;
     AUTO(strv_free) char **host = TAKE(l->searches, strv_new());
     const char *domain = settings->cluster_domain;
     strv_pushf(&l->searches, "%s.svc.%s", pod->metadata.namespace, domain);
     strv_pushf(&l->searches, "svc.%s", domain);
-    add_once(&l->searches, domain);
+    strv_push(&l->searches, domain);
     for (size_t i = 0; host[i]; i++)
-        add_once(&l->searches, host[i]);
+        strv_push(&l->searches, host[i]);
 }
 
 /* --resolv-conf="": nobody is asked but who listens on the pod's own loopback. */
@@ -163,15 +156,16 @@ static void apply_pod(struct lists *l, const struct k8s_pod_dns_config *config)
     if (!config)
         return;
     for (size_t i = 0; i < config->nameservers.len; i++)
-        add_once(&l->servers, config->nameservers.items[i]);
+        strv_push(&l->servers, config->nameservers.items[i]);
+    merge_duplicates(&l->servers, "");
     for (size_t i = 0; i < config->searches.len; i++)
-        add_once(&l->searches, config->searches.items[i]);
+        strv_push(&l->searches, config->searches.items[i]);
     for (size_t i = 0; i < config->options.len; i++) {
         const struct k8s_pod_dns_config_option *o = &config->options.items[i];
         AUTO(free)
         char *option = str_empty(o->value) ? xstrdup(str_or(o->name, ""))
                                            : xasprintf("%s:%s", str_or(o->name, ""), o->value);
-        dns_set_option(&l->options, option);
+        strv_push(&l->options, option);
     }
 }
 
@@ -250,6 +244,8 @@ int translate_dns(const struct pod_settings *settings, const struct k8s_pod *pod
         leave_out_resolved(&l);
     ret->no_cluster = !apply_policy(&l, settings, pod);
     apply_pod(&l, pod->spec.dns_config);
+    merge_duplicates(&l.searches, "");
+    merge_duplicates(&l.options, ":");
     ret->warnings = apply_limits(&l, arena);
     int r = to_arena(l.servers, arena, &ret->servers);
     if (r == 0)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/arena.h"
+#include "base/map.h"
 #include "base/str.h"
 #include "decide/app_armor.h"
 #include "k8s/persistent_volume.h"
@@ -84,6 +85,34 @@ static int64_t annotated_group(const struct translate_container_in *in, const st
                                                                                                                    : -1;
 }
 
+/* Returns false if the set has the group already. */
+static bool group_set_add(struct map *set, int64_t gid)
+{
+    char key[24];
+
+    (void)snprintf(key, sizeof(key), "%lld", (long long)gid);
+    return !map_put(set, key, set);
+}
+
+/* Appends the groups of the PersistentVolumes that ids lacks. Returns its new length. */
+static size_t add_volume_groups(const struct translate_container_in *in, int64_t *ids, size_t len)
+{
+    AUTO(map_done) struct map known = MAP_INIT;
+    size_t known_len = 0;
+
+    for (size_t i = 0; i < in->pod->spec.volumes.len; i++) {
+        const int64_t gid = annotated_group(in, &in->pod->spec.volumes.items[i]);
+
+        if (gid < 0)
+            continue;
+        while (known_len < len)
+            (void)group_set_add(&known, ids[known_len++]);
+        if (group_set_add(&known, gid))
+            ids[len++] = gid;
+    }
+    return len;
+}
+
 static int groups(const struct translate_container_in *in, struct arena *arena, struct rt_security *ret)
 {
     const struct k8s_pod_security_context *pod = shared(in->pod);
@@ -95,14 +124,7 @@ static int groups(const struct translate_container_in *in, struct arena *arena, 
         ids[i] = pod->supplemental_groups.items[i];
     if (pod->fs_group.has)
         ids[len++] = pod->fs_group.value;
-    for (size_t i = 0; i < in->pod->spec.volumes.len; i++) {
-        size_t first = 0;
-
-        ids[len] = annotated_group(in, &in->pod->spec.volumes.items[i]);
-        while (ids[first] != ids[len])
-            first++;
-        len += ids[len] >= 0 && first == len;
-    }
+    len = add_volume_groups(in, ids, len);
     ret->supplemental_groups = ids;
     ret->supplemental_groups_len = len;
     ret->supplemental_groups_strict = str_eq(pod->supplemental_groups_policy, "Strict");

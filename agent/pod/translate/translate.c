@@ -7,11 +7,13 @@
 #include "base/arena.h"
 #include "base/duration.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/sleep.h"
 #include "environment/environment.h"
 #include "k8s/persistent_volume.h"
+#include "k8s/pod_index.h"
 #include "k8s/quantity.h"
 #include "k8s/runtime_class.h"
 #include "pod/selinux.h"
@@ -250,12 +252,20 @@ bool translate_prefers_wasm(const struct k8s_pod *pod, const struct fetched_set 
 
 /* ---- the container ---- */
 
-static struct rt_strings expand(const struct env *env, const char *const *items, size_t len, struct arena *arena)
+static int expand(const struct env *env, const char *field, const char *const *items, size_t len,
+                  struct rt_strings *ret, struct err *err)
 {
-    const char **out = arena_alloc(arena, (len + 1) * sizeof(*out));
-    for (size_t i = 0; out && i < len; i++)
-        out[i] = env_expand(env, items[i], arena);
-    return (struct rt_strings){ out, out ? len : 0 };
+    const char **out = arena_alloc(env->arena, (len + 1) * sizeof(*out));
+
+    if (!out)
+        return translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
+    for (size_t i = 0; i < len; i++) {
+        out[i] = env_expand(env, items[i], env->arena);
+        if (!out[i])
+            return err_set(err, -E2BIG, "%s[%zu]: with their variables expanded, the arguments are too long", field, i);
+    }
+    *ret = (struct rt_strings){ out, len };
+    return 0;
 }
 
 /* What the container's process finds, and with it the names in its command and arguments. */
@@ -279,18 +289,21 @@ static int environment(const struct translate_container_in *in, struct env *env,
         envs[len++] = (struct json_pair){ env->items[i].name, env->items[i].value };
     config->envs = envs;
     config->envs_len = len;
-    config->command = expand(env, c->command.items, c->command.len, env->arena);
-    config->args = expand(env, c->args.items, c->args.len, env->arena);
-    return 0;
+    if (expand(env, "command", c->command.items, c->command.len, &config->command, err) < 0)
+        return err->code;
+    return expand(env, "args", c->args.items, c->args.len, &config->args, err);
 }
 
 /* ---- mounts and devices ---- */
 
 /* The API accepts paths such as "a//b/../c/". The runtime gets them absolute and clean. */
-static int clean_pod_path(const char *path, struct arena *arena, const char **ret, struct err *err)
+static int clean_pod_path(const char *field, const char *path, struct arena *arena, const char **ret, struct err *err)
 {
     AUTO(free) char *clean = path_clean(str_or(path, ""));
 
+    if (strlen(clean) >= LIMIT_PATH_BYTES)
+        return err_set(err, -ENAMETOOLONG, "%s \"%.64s...\" has %zu bytes, but Linux accepts at most %d in a path",
+                       field, clean, strlen(clean), LIMIT_PATH_BYTES - 1);
     *ret = arena_strdup(arena, clean);
     return *ret ? 0 : translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
 }
@@ -313,10 +326,9 @@ static bool is_readonly(const struct k8s_volume *v)
 static const struct k8s_volume *volume_named(const struct k8s_pod *pod, const char *name)
 {
     static const struct k8s_volume none;
-    for (size_t i = 0; i < pod->spec.volumes.len; i++)
-        if (str_eq(pod->spec.volumes.items[i].name, name))
-            return &pod->spec.volumes.items[i];
-    return &none;
+    const struct k8s_volume *volume = k8s_pod_find_volume(pod, name);
+
+    return volume ? volume : &none;
 }
 
 /* In a cluster the API server has seen to the words; manifests of this machine come without. */
@@ -351,11 +363,10 @@ static int sub_path(const struct env *env, const struct k8s_volume_mount *m, con
         return err ? err->code : 0;
     if (**ret == '/')
         return err_set(err, -EINVAL, "error SubPath `%s` must not be an absolute path", *ret);
-    AUTO(strv_free) char **names = strv_split(*ret, '/');
-    for (char **name = names; *name; name++)
-        if (str_eq(*name, ".."))
-            return err_set(err, -EINVAL, "unable to provision SubPath `%s`: must not contain '..'", *ret);
-    if (clean_pod_path(*ret, env->arena, ret, err) < 0)
+    AUTO(free) char *enclosed = xasprintf("/%s/", *ret);
+    if (strstr(enclosed, "/../"))
+        return err_set(err, -EINVAL, "unable to provision SubPath `%s`: must not contain '..'", *ret);
+    if (clean_pod_path("subPath", *ret, env->arena, ret, err) < 0)
         return err->code;
     *ret = str_or(*ret + 1, ".");
     return 0;
@@ -368,18 +379,18 @@ const char *translate_image_mount_point(const char *volume_dir, const char *imag
     return arena_printf(arena, "%s.%s", volume_dir, colon ? colon + 1 : image_id); /* A volume's name has no dot. */
 }
 
-/* Returns NULL unless the volume is an image. */
-static const char *volume_image_id(const struct translate_container_in *in, const char *volume, struct arena *arena)
+/* Maps the names of the container's image volumes to the IDs of their images. */
+static void find_image_ids(const struct translate_container_in *in, struct map *ret)
 {
-    struct image_want want;
-    for (size_t i = 0; i < strv_len(in->volume_image_ids); i++)
-        if (container_image_at(in->pod, in->ref.spec, i + 1, &want) && str_eq(want.volume, volume))
-            return arena_strdup(arena, in->volume_image_ids[i]);
-    return NULL;
+    size_t len;
+    AUTO(free) const struct k8s_volume **volumes = container_image_volumes(in->pod, in->ref.spec, &len);
+
+    for (size_t i = 0; i < len && in->volume_image_ids && in->volume_image_ids[i]; i++)
+        (void)map_put(ret, volumes[i]->name, in->volume_image_ids[i]);
 }
 
-static int translate_mount(const struct translate_container_in *in, const struct env *env, size_t index,
-                           struct translate_container_out *out, struct rt_mount *ret, struct err *err)
+static int translate_mount(const struct translate_container_in *in, const struct env *env, const struct map *image_ids,
+                           size_t index, struct translate_container_out *out, struct rt_mount *ret, struct err *err)
 {
     const struct k8s_volume_mount *m = &in->ref.spec->volume_mounts.items[index];
     const struct k8s_volume *volume = volume_named(in->pod, m->name);
@@ -393,9 +404,9 @@ static int translate_mount(const struct translate_container_in *in, const struct
                               "cannot find volume \"%s\" to mount into container \"%s\"", str_or(m->name, ""),
                               in->ref.spec->name);
     if (mount_recursive_readonly(m, &deep, err) < 0 || denied_by(m, &denied, err) < 0 ||
-        sub_path(env, m, &part, err) < 0 || clean_pod_path(m->mount_path, arena, &mount_path, err) < 0)
+        sub_path(env, m, &part, err) < 0 || clean_pod_path("mountPath", m->mount_path, arena, &mount_path, err) < 0)
         return err->code;
-    const char *image_id = volume_image_id(in, m->name, arena);
+    const char *image_id = volume->image ? arena_strdup(arena, map_get(image_ids, m->name)) : NULL;
     if (image_id && in->backend_mounts_images) {
         *ret = (struct rt_mount){ .container_path = mount_path,
                                   .readonly = true,
@@ -454,15 +465,18 @@ static int translate_mounts(const struct translate_container_in *in, const struc
     out->parts = arena_alloc(env->arena, (c->volume_mounts.len + 1) * sizeof(*out->parts));
     if (!items || !out->parts)
         return translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
+    AUTO(map_done) struct map image_ids = MAP_INIT;
+
+    find_image_ids(in, &image_ids);
     for (; len < c->volume_mounts.len; len++)
-        if (translate_mount(in, env, len, out, &items[len], err) < 0)
+        if (translate_mount(in, env, &image_ids, len, out, &items[len], err) < 0)
             return err->code;
     if (in->hosts_path)
         items[len++] =
             (struct rt_mount){ .container_path = "/etc/hosts", .host_path = in->hosts_path, .selinux_relabel = true };
     items[len] = (struct rt_mount){ .host_path = in->termination_log, .selinux_relabel = true };
-    if (clean_pod_path(str_or(c->termination_message_path, TERMINATION_PATH), env->arena, &items[len++].container_path,
-                       err) < 0)
+    if (clean_pod_path("terminationMessagePath", str_or(c->termination_message_path, TERMINATION_PATH), env->arena,
+                       &items[len++].container_path, err) < 0)
         return err->code;
     for (size_t i = 0; i < in->plugged.mounts_len; i++) {
         items[len] = in->plugged.mounts[i];
@@ -491,7 +505,7 @@ static int translate_devices(const struct translate_container_in *in, const stru
                            c->name);
         items[i] = (struct rt_device){ .host_path = path,
                                        .permissions = is_readonly(volume_named(in->pod, d->name)) ? "r" : "rwm" };
-        if (clean_pod_path(d->device_path, env->arena, &items[i].container_path, err) < 0)
+        if (clean_pod_path("devicePath", d->device_path, env->arena, &items[i].container_path, err) < 0)
             return err->code;
     }
     for (size_t i = 0; i < in->plugged.devices_len; i++)

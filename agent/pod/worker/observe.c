@@ -23,12 +23,9 @@ struct rt_container_list worker_containers(const struct pod_worker *w)
 
 const struct rt_container *worker_find_container(const struct pod_worker *w, const char *id)
 {
-    const struct rt_container_list list = worker_containers(w);
+    struct rt_containers *containers = w->pods->ports->runtime->containers;
 
-    for (size_t i = 0; i < list.len; i++)
-        if (str_eq(list.items[i]->id, id))
-            return list.items[i];
-    return NULL;
+    return id ? containers->ops->find(containers, id) : NULL;
 }
 
 /* Returns the container state that the planner should see, or NULL to hide the container. */

@@ -40,6 +40,7 @@ void worker_detach_tasks(struct pod_worker *w)
 {
     struct pod_task *task;
 
+    map_done(&w->stops);
     list_each(task, &w->tasks, struct pod_task, node) {
         task->worker = NULL;
         list_remove(&task->node);

@@ -21,19 +21,19 @@ static void message_read_release(struct pod_task *task)
 {
     struct message_read *m = container_of(task, struct message_read, task);
 
+    if (m->task.worker)
+        (void)map_remove(&m->task.worker->exits.reads, m->container->id);
     loop_timer_stop(&m->retry);
     rt_container_unref(m->container);
 }
 
 static void cache_exit(struct pod_worker *w, const struct rt_container *c, const char *text)
 {
-    struct worker_exits *exits = &w->exits;
     struct rt_container exited = *c;
     AUTO(free) char *both = !str_empty(text) && !str_empty(c->message) ? xasprintf("%s: %s", c->message, text) : NULL;
 
     exited.message = both ? both : str_or(text, c->message);
-    exits->items = xgrow(exits->items, &exits->cap, exits->len + 1, sizeof(*exits->items));
-    exits->items[exits->len++] = rt_container_keep(&exited);
+    rt_container_unref(map_put(&w->exits.known, c->id, (void *)(uintptr_t)rt_container_keep(&exited)));
 }
 
 /* text is NULL after a transient error. */
@@ -92,15 +92,12 @@ static void on_read_retry(struct loop_timer *t)
 
 static void start_message_read(struct pod_worker *w, const struct rt_container *c)
 {
-    struct pod_task *task;
-
-    list_each(task, &w->tasks, struct pod_task, node)
-        if (task->release == message_read_release &&
-            str_eq(container_of(task, struct message_read, task)->container->id, c->id))
-            return;
+    if (map_get(&w->exits.reads, c->id))
+        return;
     struct message_read *m = pod_task_new(w, sizeof(*m), message_read_release);
 
     m->container = rt_container_ref(c);
+    (void)map_put(&w->exits.reads, c->id, m);
     loop_timer_init(&m->retry, w->pods->ports->loop, "retry of a termination message", on_read_retry);
     read_message_file(m);
 }
@@ -115,9 +112,10 @@ static bool exit_is_recorded(const struct pod_record *r, const struct rt_contain
 
 const struct rt_container *worker_exit_of(struct pod_worker *w, const struct rt_container *c)
 {
-    for (size_t i = 0; i < w->exits.len; i++)
-        if (str_eq(w->exits.items[i]->id, c->id))
-            return w->exits.items[i];
+    const struct rt_container *known = map_get(&w->exits.known, c->id);
+
+    if (known)
+        return known;
     if (exit_is_recorded(w->record, c))
         return c;
     start_message_read(w, c);
@@ -126,24 +124,20 @@ const struct rt_container *worker_exit_of(struct pod_worker *w, const struct rt_
 
 void worker_exits_prune(struct pod_worker *w, const struct rt_container_list *existing)
 {
-    struct worker_exits *exits = &w->exits;
-    size_t len = 0;
+    struct map kept = MAP_INIT;
 
-    for (size_t i = 0; i < exits->len; i++) {
-        bool exists = false;
+    for (size_t i = 0; i < existing->len; i++) {
+        void *known = map_remove(&w->exits.known, existing->items[i]->id);
 
-        for (size_t j = 0; j < existing->len && !exists; j++)
-            exists = str_eq(existing->items[j]->id, exits->items[i]->id);
-        if (exists)
-            exits->items[len++] = exits->items[i];
-        else
-            rt_container_unref(exits->items[i]);
+        if (known)
+            (void)map_put(&kept, existing->items[i]->id, known);
     }
-    exits->len = len;
+    map_destroy(&w->exits.known, rt_container_unref);
+    w->exits.known = kept;
 }
 
 void worker_exits_done(struct pod_worker *w)
 {
-    worker_exits_prune(w, &(struct rt_container_list){ .len = 0 });
-    free(w->exits.items);
+    map_destroy(&w->exits.known, rt_container_unref);
+    map_done(&w->exits.reads);
 }

@@ -74,6 +74,8 @@ struct json_map {
     size_t len;
 };
 const char *json_map_get(const struct json_map *map, const char *key); /* NULL: absent */
+/* The same by binary search. Use it where a peer chooses the number of lookups. The maps of API objects are sorted. */
+const char *json_sorted_map_get(const struct json_map *map, const char *key);
 /* Replaces the map with a copy in the arena that has the key, or lacks it if value is NULL. A sorted map stays sorted.
  * The strings are borrowed. If the arena is full, the map stays as it is. */
 void json_map_set(struct json_map *map, const char *key, const char *value, struct arena *arena);
@@ -191,6 +193,7 @@ struct json_type {
     const struct json_type *elem;                      /* JSON_MAPPING: of a value, JSON_SEQUENCE: of an element */
     uint32_t elem_size, value_offset;                  /* JSON_MAPPING, JSON_SEQUENCE */
     uint32_t words_len;
+    uint32_t derived_bytes; /* JSON_RECORD: last members that no field describes. A copy has them zeroed. */
 };
 
 extern const struct json_type json_string_type, json_bool_type, json_i32_type, json_u32_type, json_i64_type,
@@ -321,17 +324,20 @@ void json_type_walk(const struct json_type *type, void (*fn)(void *user, const c
     extern const struct json_type stem##_type
 
 /* The table of a record; in one source file. */
-#define JSON_TYPE(stem, FIELDS)                                                                   \
-    static const struct json_field *stem##_fields(size_t *ret_n)                                  \
-    {                                                                                             \
-        typedef struct stem json_self;                                                            \
-        static const struct json_field fields[] = { FIELDS(JSON_FIELD_) };                        \
-        *ret_n = sizeof(fields) / sizeof(fields[0]);                                              \
-        return fields;                                                                            \
-    }                                                                                             \
-    const struct json_type stem##_type = {                                                        \
-        .name = #stem, .shape = JSON_RECORD, .size = sizeof(struct stem), .fields = stem##_fields \
-    }
+#define JSON_TYPE(stem, FIELDS) JSON_TYPE_WITH_DERIVED(stem, FIELDS, 0)
+#define JSON_TYPE_WITH_DERIVED(stem, FIELDS, bytes)                        \
+    static const struct json_field *stem##_fields(size_t *ret_n)           \
+    {                                                                      \
+        typedef struct stem json_self;                                     \
+        static const struct json_field fields[] = { FIELDS(JSON_FIELD_) }; \
+        *ret_n = sizeof(fields) / sizeof(fields[0]);                       \
+        return fields;                                                     \
+    }                                                                      \
+    const struct json_type stem##_type = { .name = #stem,                  \
+                                           .shape = JSON_RECORD,           \
+                                           .size = sizeof(struct stem),    \
+                                           .fields = stem##_fields,        \
+                                           .derived_bytes = (bytes) }
 
 /* Both of the above, for a record that only one source file uses. */
 #define JSON_DEFINE(stem, FIELDS) \

@@ -13,4 +13,8 @@
     F(embed, k8s_object_meta, metadata, "metadata", 0)   \
     F(embed, k8s_pod_spec, spec, "spec", 0)              \
     F(embed, k8s_pod_status, status, "status", 0)
-JSON_STRUCT(k8s_pod, K8S_POD_FIELDS);
+struct k8s_pod {
+    K8S_POD_FIELDS(JSON_MEMBER_)
+    const struct k8s_pod_index *index; /* private to pod_index.h */
+};
+extern const struct json_type k8s_pod_type;

@@ -60,5 +60,9 @@ bool k8s_quantity_is_zero(const struct k8s_quantity *q);
 struct k8s_quantity k8s_quantity_add(const struct k8s_quantity *a, const struct k8s_quantity *b);
 struct k8s_quantity k8s_quantity_sub(const struct k8s_quantity *a, const struct k8s_quantity *b);
 
+/* A longer list has to be sorted by name. Decoded lists are. */
+enum { K8S_RESOURCES_UNSORTED_MAX = 16 };
+
 /* Borrowed; NULL: not listed. */
 const struct k8s_quantity *k8s_resource_list_get(const struct k8s_resource_list *list, const char *name);
+void k8s_resources_sort(struct k8s_resource *items, size_t len);

@@ -31,6 +31,13 @@ static struct cri_entry *entry_of_task(struct cri_task *t)
     return cri_cache_find(t->client, CRI_CONTAINER, t->id);
 }
 
+static const struct rt_container *cri_op_find(struct rt_containers *s, const char *id)
+{
+    const struct cri_entry *entry = cri_cache_find(CLIENT_OF(s, containers), CRI_CONTAINER, id);
+
+    return entry ? entry->container : NULL;
+}
+
 static bool cri_op_is_running(struct rt_containers *s, const char *id)
 {
     const struct cri_entry *entry = cri_cache_find(CLIENT_OF(s, containers), CRI_CONTAINER, id);
@@ -380,6 +387,7 @@ const struct rt_containers_ops cri_containers_ops = {
     .stop = cri_op_stop_container,
     .remove = cri_op_remove_container,
     .list = cri_cache_containers,
+    .find = cri_op_find,
     .next_pod = cri_cache_next_pod,
     .update_resources = cri_op_resize_container,
     .reopen_log = cri_op_reopen_log,

@@ -173,6 +173,18 @@ static void annotate_bandwidth(struct json_map *annotations, const char *key, ui
         json_map_set(annotations, key, arena_printf(arena, "%" PRIu64, bits), arena);
 }
 
+/* They follow those that the map has already. Of two entries with one key, a receiver takes the later. */
+static void request_sysctls(const struct rt_sandbox_config *config, struct arena *arena, struct json_map *sysctls)
+{
+    struct json_pair *items =
+        array_join(arena, sysctls->items, sysctls->len, NULL, config->sysctls_len, sizeof(*items));
+
+    for (size_t i = 0; i < config->sysctls_len; i++)
+        items[sysctls->len++] =
+            (struct json_pair){ dotted_sysctl(config->sysctls[i].name, arena), config->sysctls[i].value };
+    sysctls->items = items;
+}
+
 int cri_translate_sandbox(const struct rt_sandbox_config *config, const struct cri_target *target, struct arena *arena,
                           struct cri_run_pod_sandbox_request *ret, struct err *err)
 {
@@ -200,9 +212,7 @@ int cri_translate_sandbox(const struct rt_sandbox_config *config, const struct c
     if (config->users.len && !target->handler.user_namespaces)
         return runtime_lacks("user namespaces (hostUsers: false)", err);
     request_network(config, arena, &to);
-    for (size_t i = 0; i < config->sysctls_len; i++)
-        json_map_set(&to.linux_.sysctls, dotted_sysctl(config->sysctls[i].name, arena), config->sysctls[i].value,
-                     arena);
+    request_sysctls(config, arena, &to.linux_.sysctls);
 
     protobuf_encode(&cri_pod_sandbox_config_message, &to, &encoded);
     const struct cri_record record = {

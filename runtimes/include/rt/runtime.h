@@ -410,6 +410,7 @@ struct rt_containers_ops {
     /* Those of a pod (RT_LABEL_POD_UID), or of all (NULL), by name and then newest first, also remains of unfinished
      * creations. The list is borrowed as that of sandboxes; a container in it can be kept (rt_container_ref()). */
     struct rt_container_list (*list)(struct rt_containers *s, const char *pod_uid);
+    const struct rt_container *(*find)(struct rt_containers *s, const char *id); /* as in that list; NULL if unknown */
     const char *(*next_pod)(struct rt_containers *s, size_t *i); /* each pod that has containers; NULL: no more */
     struct rt_op *(*update_resources)(struct rt_containers *s, const char *id, const struct rt_resources *r,
                                       const struct rt_call *call);

@@ -19,6 +19,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "mount_resolve.h"
 
 static const char *const last[] = { "/sys", "/proc", "/dev" };
 
@@ -50,7 +51,7 @@ bool mount_is_of_runtime(const char *path)
     return false;
 }
 
-static size_t mount_rank(const char *path)
+size_t mount_rank(const char *path)
 {
     for (size_t i = 0; i < ARRAY_LEN(last); i++)
         if (path_is_within(path, last[i]))
@@ -74,13 +75,39 @@ bool mount_comes_after(const char *a, const char *b)
     return rank_a != rank_b ? rank_a > rank_b : mount_depth(a) > mount_depth(b);
 }
 
-static void put_in_order(struct mount_plan *p, const struct mount_line *line)
-{
-    size_t at = p->len++;
+struct ordered_line {
+    size_t rank, depth, position;
+    struct mount_line line;
+    const struct rt_mount *own;
+};
 
-    for (; at > 0 && mount_comes_after(p->lines[at - 1].destination, line->destination); at--)
-        p->lines[at] = p->lines[at - 1];
-    p->lines[at] = *line;
+static int compare_lines(const void *a, const void *b)
+{
+    const struct ordered_line *x = a;
+    const struct ordered_line *y = b;
+
+    if (x->rank != y->rank)
+        return x->rank < y->rank ? -1 : 1;
+    if (x->depth != y->depth)
+        return x->depth < y->depth ? -1 : 1;
+    return x->position < y->position ? -1 : 1;
+}
+
+/* The order is that of mount_comes_after(), and equal lines keep theirs. */
+static void sort_lines(struct mount_plan *p)
+{
+    AUTO(free) struct ordered_line *ordered = xcalloc(p->len, sizeof(*ordered));
+
+    for (size_t i = 0; i < p->len; i++) {
+        const char *path = p->lines[i].destination;
+
+        ordered[i] = (struct ordered_line){ mount_rank(path), mount_depth(path), i, p->lines[i], p->own[i] };
+    }
+    qsort(ordered, p->len, sizeof(*ordered), compare_lines);
+    for (size_t i = 0; i < p->len; i++) {
+        p->lines[i] = ordered[i].line;
+        p->own[i] = ordered[i].own;
+    }
 }
 
 /* ---- refusals ---- */
@@ -170,9 +197,10 @@ int mount_plan(const struct mount_line *common, size_t common_len, const struct 
     }
     paths = p.paths;
     p.lines = xcalloc(common_len + config->mounts_len + 1, sizeof(*p.lines));
+    p.own = xcalloc(common_len + config->mounts_len + 1, sizeof(const struct rt_mount *));
     for (size_t i = 0; i < common_len; i++)
         if (common[i].source && !is_replaced(&common[i], config, paths))
-            put_in_order(&p, &common[i]);
+            p.lines[p.len++] = common[i];
     for (size_t i = 0; i < config->mounts_len; i++) {
         const struct rt_mount *m = &config->mounts[i];
 
@@ -188,8 +216,10 @@ int mount_plan(const struct mount_line *common, size_t common_len, const struct 
                    flag_option(m, RT_MOUNT_NOEXEC, ",noexec", ",exec"),
                    flag_option(m, RT_MOUNT_NOSUID, ",nosuid", ",suid"),
                    flag_option(m, RT_MOUNT_NODEV, ",nodev", ",dev"));
-        put_in_order(&p, &(struct mount_line){ paths[i], "bind", m->host_path, p.options[i] });
+        p.own[p.len] = m;
+        p.lines[p.len++] = (struct mount_line){ paths[i], "bind", m->host_path, p.options[i] };
     }
+    sort_lines(&p);
     *ret = TAKE(p, (struct mount_plan){ .len = 0 });
     return 0;
 }
@@ -197,6 +227,7 @@ int mount_plan(const struct mount_line *common, size_t common_len, const struct 
 void mount_plan_done(struct mount_plan *p)
 {
     free(p->lines);
+    free(p->own);
     strv_free(p->paths);
     strv_free(p->options);
     *p = (struct mount_plan){ .len = 0 };
@@ -271,31 +302,23 @@ static bool is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* The mount that a line stands for, in a plan without common mounts. */
-static const struct rt_mount *mount_of_line(const struct rt_container_config *config, const struct mount_plan *plan,
-                                            size_t line)
+static void find_own_mounts(const struct mount_plan *plan, struct own_mounts *ret)
 {
-    size_t i = 0;
+    AUTO(path_tree_done) struct path_tree earlier = { .nodes = MAP_INIT };
 
-    while (plan->paths[i] != plan->lines[line].destination)
-        i++;
-    return &config->mounts[i];
-}
-
-static void find_own_mounts(const struct rt_container_config *config, const struct mount_plan *plan,
-                            struct own_mounts *ret)
-{
     ret->items = xcalloc(plan->len + 1, sizeof(*ret->items));
     for (; ret->len < plan->len; ret->len++) {
         struct own_mount *m = &ret->items[ret->len];
 
         *m = (struct own_mount){ .number = ret->len, .place = plan->lines[ret->len].destination, .tree_fd = -1 };
-        m->mount = *mount_of_line(config, plan, ret->len);
-        for (size_t i = 0; i < ret->len; i++)
-            if (path_is_below(m->place, ret->items[i].place))
-                m->outer = &ret->items[i];
-        if (m->outer && !is_folder(m->mount.host_path) && !mount_rank(m->place))
-            m->outer = NULL;
+        m->mount = *plan->own[ret->len];
+
+        struct path_node *node = path_tree_add(&earlier, m->place);
+        const struct path_node *above = path_node_above(node);
+
+        node->value = m;
+        if (above && (is_folder(m->mount.host_path) || mount_rank(m->place)))
+            m->outer = (struct own_mount *)(uintptr_t)above->value;
     }
 }
 
@@ -447,7 +470,7 @@ static int assemble_mounts(const struct mount_context *context, struct arena *ar
     if (mount_plan(NULL, 0, config, &plan, err) < 0 ||
         (users->len && proc_user_ns(users->first, users->len, &users_fd, err) < 0))
         return err->code;
-    find_own_mounts(config, &plan, &own);
+    find_own_mounts(&plan, &own);
     for (size_t i = 0; r == 0 && i < own.len; i++)
         r = mount_prepare_one(context->dir, &own.items[i], users_fd, arena, err);
     config->mounts = mounts;
@@ -458,57 +481,6 @@ static int assemble_mounts(const struct mount_context *context, struct arena *ar
     return r;
 }
 
-/* Reads the link at a clean path as the container will see it when these mounts are there. NULL: it is no link. */
-static char *read_container_link(int root_fd, const struct rt_mount *mounts, size_t len, const char *path)
-{
-    AUTO(close) int source_fd = -1;
-    AUTO(close) int fd = -1;
-    char target[LIMIT_PATH_BYTES];
-
-    while (len > 0 && !path_is_within(path, mounts[len - 1].container_path))
-        len--;
-    if (len > 0) {
-        source_fd = open(mounts[len - 1].host_path, O_PATH | O_CLOEXEC);
-        path += strlen(mounts[len - 1].container_path);
-    } else if (mount_rank(path)) {
-        return NULL; /* the image's files there are covered */
-    }
-    if (!*path || path_open_beneath(len > 0 ? source_fd : root_fd, path, O_PATH | O_NOFOLLOW, 0, &fd, NULL) < 0)
-        return NULL;
-    const ssize_t n = readlinkat(fd, "", target, sizeof(target));
-    return n > 0 ? xstrndup(target, (size_t)n) : NULL;
-}
-
-/* Returns path without symbolic links, or NULL if there are too many. The caller frees. */
-static char *resolve_container_path(int root_fd, const struct rt_mount *mounts, size_t len, const char *path)
-{
-    AUTO(free) char *resolved = xstrdup("/");
-    AUTO(free) char *pending = xstrdup(path);
-    const char *rest = pending;
-
-    for (unsigned links = 0; *(rest += strspn(rest, "/"));) {
-        const size_t name_len = strcspn(rest, "/");
-        AUTO(free) char *joined = xasprintf("%s/%.*s", resolved, (int)name_len, rest);
-        AUTO(free) char *next = path_clean(joined);
-        AUTO(free) char *target = read_container_link(root_fd, mounts, len, next);
-
-        rest += name_len;
-        if (!target) {
-            free(resolved);
-            resolved = TAKE_PTR(next);
-            continue;
-        }
-        if (++links > LIMIT_PLACE_LINKS)
-            return NULL;
-        if (target[0] == '/')
-            resolved[1] = '\0';
-        char *expanded = xasprintf("%s%s", target, rest);
-        free(pending);
-        rest = pending = expanded;
-    }
-    return TAKE_PTR(resolved);
-}
-
 /*
  * Rewrites the mounts of *config, whose plan this is, to paths without symbolic links. oarsman-run follows and checks
  * links by itself. For it, a path changes only if it leads into /sys, /proc or /dev, which would cover the volume.
@@ -516,25 +488,27 @@ static char *resolve_container_path(int root_fd, const struct rt_mount *mounts, 
 static int resolve_mount_paths(const struct mount_context *context, const struct mount_plan *plan, struct arena *arena,
                                struct rt_container_config *config, struct err *err)
 {
+    AUTO(path_tree_done) struct path_tree earlier = { .nodes = MAP_INIT };
     struct rt_mount *mounts = arena_alloc(arena, plan->len * sizeof(*mounts));
 
     for (size_t i = 0; mounts && i < plan->len; i++) {
         const char *path = plan->lines[i].destination;
-        AUTO(free) char *resolved = resolve_container_path(context->root_fd, mounts, i, path);
+        AUTO(free) char *resolved = mount_resolve_path(context->root_fd, &earlier, path);
 
         if (!resolved)
             return refuse_mount(path, "too many levels of symbolic links", err);
         if (str_eq(resolved, "/"))
             return refuse_mount(path, "a symbolic link leads to /, and a volume cannot replace the container's root",
                                 err);
-        mounts[i] = *mount_of_line(config, plan, i);
+        mounts[i] = *plan->own[i];
         mounts[i].container_path = arena_strdup(arena, resolved);
+        path_tree_add(&earlier, resolved)->value = &mounts[i];
         if (!mounts[i].container_path)
             mounts = NULL;
     }
     for (size_t i = 0; mounts && context->oarsman_run && i < plan->len; i++)
         if (mount_rank(mounts[i].container_path) <= mount_rank(plan->lines[i].destination))
-            mounts[i].container_path = mount_of_line(config, plan, i)->container_path;
+            mounts[i].container_path = plan->own[i]->container_path;
     config->mounts = mounts;
     return mounts ? 0 : err_set(err, -E2BIG, "the container's configuration is too large");
 }
@@ -543,17 +517,24 @@ static int resolve_mount_paths(const struct mount_context *context, const struct
  * would count as a failed start. After any other, the runtime reports the missing mount point. */
 static int create_managed_mount_points(const struct rt_container_config *config, char *const *paths, struct err *err)
 {
-    for (size_t outer = 0; outer < config->mounts_len; outer++)
-        for (size_t inner = 0; config->mounts[outer].managed && inner < config->mounts_len; inner++) {
-            if (!path_is_below(paths[inner], paths[outer]) || !is_folder(config->mounts[inner].host_path))
-                continue;
-            AUTO(close) int fd = open(config->mounts[outer].host_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-            const int r = fd < 0 ? -errno
-                                 : path_mkdirs_beneath(fd, paths[inner] + strlen(paths[outer]), 0755, NULL, NULL);
+    AUTO(path_tree_done) struct path_tree managed = { .nodes = MAP_INIT };
 
-            if (errno_is_transient(r))
-                return err_errno(err, -r, "create the mount point %s", paths[inner]);
-        }
+    for (size_t i = 0; i < config->mounts_len; i++)
+        if (config->mounts[i].managed)
+            path_tree_add(&managed, paths[i])->value = &config->mounts[i];
+    for (size_t i = 0; i < config->mounts_len; i++) {
+        const struct path_node *above = path_node_above(path_tree_add(&managed, paths[i]));
+
+        if (!above || !is_folder(config->mounts[i].host_path))
+            continue;
+        const struct rt_mount *outer = above->value;
+        const char *relative = paths[i] + strlen(paths[outer - config->mounts]);
+        AUTO(close) int fd = open(outer->host_path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        const int r = fd < 0 ? -errno : path_mkdirs_beneath(fd, relative, 0755, NULL, NULL);
+
+        if (errno_is_transient(r))
+            return err_errno(err, -r, "create the mount point %s", paths[i]);
+    }
     return 0;
 }
 

@@ -31,10 +31,8 @@ struct rt_container_manager *manager_of(struct rt_containers *cs)
 
 /* ---- listing ---- */
 
-static void containers_put(void *user, void *item)
+static const struct rt_container *containers_view(const struct rt_container_manager *s, struct container *c)
 {
-    struct rt_container_manager *s = user;
-    struct container *c = item;
     struct rt_container now = container_show(c);
     const struct json_pair boost = { RT_ANNOTATION_BOOST, json_map_get(&now.annotations, RT_ANNOTATION_BOOST) };
 
@@ -42,8 +40,23 @@ static void containers_put(void *user, void *item)
         now.labels = (struct json_map){ .len = 0 };
         now.annotations = boost.value ? (struct json_map){ &boost, 1 } : now.labels;
     }
+    return rt_container_renew(&c->seen, &now);
+}
+
+static void containers_put(void *user, void *item)
+{
+    struct rt_container_manager *s = user;
+
     s->listed = xgrow(s->listed, &s->listed_cap, s->listed_len + 1, sizeof(*s->listed));
-    s->listed[s->listed_len++] = rt_container_renew(&c->seen, &now);
+    s->listed[s->listed_len++] = containers_view(s, item);
+}
+
+static const struct rt_container *containers_find_by_id(struct rt_containers *cs, const char *id)
+{
+    const struct rt_container_manager *s = manager_of(cs);
+    struct container *c = map_get(&s->objects.by_id, id);
+
+    return c ? containers_view(s, c) : NULL;
 }
 
 static struct rt_container_list containers_list(struct rt_containers *cs, const char *pod_uid)
@@ -154,6 +167,7 @@ static const struct rt_containers_ops ops = {
     .stop = container_stop_call,
     .remove = container_remove_call,
     .list = containers_list,
+    .find = containers_find_by_id,
     .next_pod = containers_next_pod,
     .update_resources = container_update_call,
     .reopen_log = container_reopen_log_call,

@@ -2,7 +2,7 @@
 # Root; mounts in a namespace of its own. The sources of agent/volume are built anew, with the crash points on.
 set(volume ${PROJECT_SOURCE_DIR}/agent/volume)
 oarsman_unit_test(test_volume_mounts SOURCES ${PROJECT_SOURCE_DIR}/base/src/effect.c ${volume}/volume.c
-  ${volume}/kinds.c ${volume}/claim.c ${volume}/contents.c ${volume}/mount.c
+  ${volume}/kinds.c ${volume}/claim.c ${volume}/contents.c ${volume}/mount.c ${volume}/nested_mounts.c
   ${volume}/claim_link.c ${volume}/kubelet_disks.c ${volume}/ownership.c ${volume}/projected_pem.c
   ${volume}/old_content.c ${volume}/unmount.c ${volume}/unmount_content.c
   INCLUDE ${volume} ${volume}/include LINK base_io k8s_types agent_environment agent_decide Threads::Threads)

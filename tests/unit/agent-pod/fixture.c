@@ -129,10 +129,10 @@ void scene_done(void)
 
 void scene_use(const char *format, ...)
 {
-    char json[4096];
+    AUTO(free) char *json = NULL;
     va_list args;
     va_start(args, format);
-    assert_in_range(vsnprintf(json, sizeof(json), format, args), 1, sizeof(json) - 1);
+    assert_true(vasprintf(&json, format, args) > 0);
     va_end(args);
     scene_done();
     scene.arena = arena_new(4 * MIB);

@@ -43,6 +43,11 @@ static const struct {
     { "without a network there is no sandbox", SPEC(TWO), "-network +images", 0, "" },
     { "but that of a host pod", SPEC("'hostNetwork':true," ONE), "-network +images", 0, "sandbox.create" },
 
+    { "four containers are created at a time",
+      SPEC("'containers':[" C("a") "," C("b") "," C("c") "," C("d") "," C("e") "]"), "s0 +images", 0,
+      "container.create a, container.create b, container.create c, container.create d" },
+    { "and then the others", NULL, "s0 a=run b=run c=run d=run", 0, "container.create e" },
+
     { "init containers come first", WITH_INIT(C("i") "," SIDECAR("s")), "s0 +images", 0, "container.create i" },
     { "one by one", NULL, "s0 i=run", 0, "" },
     { "then sidecars", NULL, "s0 i=exit", 1000, "container.create s" },

@@ -652,6 +652,56 @@ FACT(mounts_that_cannot_be_made_so_are_refused)
     }
 }
 
+FACT(a_path_that_linux_cannot_resolve_is_refused)
+{
+    static const struct {
+        const char *field, *before, *after;
+    } cases[] = {
+        { "mountPath", "'volumeMounts':[{'name':'v','mountPath':'/", "'}]" },
+        { "subPath", "'volumeMounts':[{'name':'v','mountPath':'/v','subPath':'", "'}]" },
+        { "terminationMessagePath", "'terminationMessagePath':'/", "'" },
+        { "devicePath", "'volumeDevices':[{'name':'v','devicePath':'/", "'}]" },
+    };
+    AUTO(buf_done) struct buf path = BUF_TEXT;
+
+    for (size_t i = 0; i < 2047; i++)
+        buf_puts(&path, "a/");
+    for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++) {
+        const bool fits = i % 2 == 0;
+        AUTO(free)
+        char *json = xasprintf("{'spec':{'containers':[{'name':'a',%s%s%s%s}]}}", cases[i / 2].before, buf_str(&path),
+                               fits ? "" : "a", cases[i / 2].after);
+        const struct translate_container_in in = container_in(json);
+        struct translate_container_out out;
+        struct err err = ERR_INIT;
+
+        assert_int_equal(translate_container(&in, arena, &out, &err), fits ? 0 : -ENAMETOOLONG);
+        if (fits)
+            continue;
+        assert_true(str_has_prefix(err.msg, cases[i / 2].field));
+        assert_true(str_has_suffix(err.msg, "...\" has 4096 bytes, but Linux accepts at most 4095 in a path"));
+        assert_string_equal(err.reason, "CreateContainerConfigError");
+    }
+}
+
+FACT(arguments_that_expand_beyond_the_limit_are_refused)
+{
+    AUTO(buf_done) struct buf references = BUF_TEXT;
+    struct translate_container_out out;
+    struct err err = ERR_INIT;
+
+    for (size_t i = 0; i < 4096; i++)
+        buf_puts(&references, "$(A)");
+    AUTO(free)
+    char *json =
+        xasprintf("{'spec':{'containers':[{'name':'a','env':[{'name':'A','value':'%4096d'}],'args':['x','%s']}]}}", 1,
+                  buf_str(&references));
+    const struct translate_container_in in = container_in(json);
+
+    assert_int_equal(translate_container(&in, arena, &out, &err), -E2BIG);
+    assert_string_equal(err.msg, "args[1]: with their variables expanded, the arguments are too long");
+}
+
 /* ---- what only some backends read ---- */
 
 FACT(the_port_to_listen_on_is_the_first_of_tcp)

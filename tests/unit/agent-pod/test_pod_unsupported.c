@@ -30,6 +30,20 @@ FACT(each_field_is_named)
     }
 }
 
+FACT(a_pod_with_too_many_containers_is_told_so)
+{
+    AUTO(buf_done) struct buf containers = BUF_TEXT;
+
+    for (size_t i = 1; i < 1000; i++)
+        buf_printf(&containers, "{'name':'c%zu'},", i);
+    scene_use("{'spec':{'containers':[%s{'name':'last'}]}}", buf_str(&containers));
+    assert_null(unsupported_message(scene.pod, NULL, NULL, scene.arena));
+    scene_use("{'spec':{'initContainers':[{'name':'first'}],'containers':[%s{'name':'last'}]}}", buf_str(&containers));
+    assert_true(pod_is_sound(scene.pod));
+    assert_string_equal(unsupported_message(scene.pod, NULL, NULL, scene.arena),
+                        "a pod with more than 1000 containers is not supported by oarsman");
+}
+
 FACT(unknown_fields_are_listed_and_do_not_stop_a_pod)
 {
     scene_use(

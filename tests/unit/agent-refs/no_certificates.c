@@ -15,12 +15,8 @@ void pod_certificates_write_states(const struct pod_certificates *all, const cha
 {
     abort();
 }
-void pod_certificate_new(struct pod_certificates *all, struct list *list, struct k8s_object *pod,
-                         const struct reference *ref)
-{
-    abort();
-}
-struct pod_certificate *pod_certificate_find(const struct list *list, const struct reference *ref)
+struct pod_certificate *pod_certificate_new(struct pod_certificates *all, struct list *list, struct k8s_object *pod,
+                                            const struct reference *ref)
 {
     abort();
 }
@@ -44,12 +40,9 @@ struct trust_bundles *trust_bundles_new(struct k8s_client *client)
 {
     abort();
 }
-void trust_bundle_user_new(struct trust_bundles *all, struct list *users, const struct reference *ref,
-                           void (*changed)(void *context), void *context)
-{
-    abort();
-}
-struct trust_bundle_user *trust_bundle_user_find(const struct list *users, const struct reference *ref)
+struct trust_bundle_user *trust_bundle_user_new(struct trust_bundles *all, struct list *users,
+                                                const struct reference *ref, void (*changed)(void *context),
+                                                void *context)
 {
     abort();
 }

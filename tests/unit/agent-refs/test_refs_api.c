@@ -121,12 +121,6 @@ bool k8s_watch_next(const struct k8s_watch *w, size_t *i, struct k8s_object **re
     return false;
 }
 
-struct token *token_find(const struct list *tokens, const struct reference *ref)
-{
-    (void)tokens, (void)ref;
-    return &server.token;
-}
-
 struct token *token_new(struct list *tokens, struct k8s_client *client, const struct k8s_pod *pod,
                         const struct reference *ref, void (*changed)(void *user), void *user)
 {
@@ -151,16 +145,11 @@ void tokens_free(struct list *tokens)
     (void)tokens;
 }
 
-struct claim *claim_find(const struct list *claims, const struct reference *ref)
+struct claim *claim_new(struct list *claims, struct k8s_client *client, const struct k8s_pod *pod,
+                        const struct reference *ref, void (*changed)(void *user), void *user)
 {
-    (void)claims, (void)ref;
-    return NULL;
-}
-
-void claim_new(struct list *claims, struct k8s_client *client, const struct k8s_pod *pod, const struct reference *ref,
-               void (*changed)(void *user), void *user)
-{
-    (void)claims, (void)client, (void)pod, (void)ref, (void)changed, (void)user;
+    (void)client, (void)pod, (void)ref, (void)changed, (void)user;
+    return (struct claim *)claims;
 }
 
 struct k8s_object *claim_volume(const struct claim *c)

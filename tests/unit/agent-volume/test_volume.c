@@ -55,15 +55,12 @@ FACT(paths_are_where_other_programs_look)
     struct k8s_object *o = pod_with("u1", "{'name':'e','emptyDir':{}},{'name':'s','secret':{'secretName':'x'}},"
                                           "{'name':'h','hostPath':{'path':'/etc'}},{'name':'n','iscsi':{}}");
     const struct volume_request req = request(o);
-    AUTO(volume_paths_done) struct volume_paths paths;
-    volumes_paths(&req, &paths);
-    const char *e = fact_path("pods/u1/volumes/kubernetes.io~empty-dir/e");
-    const char *s = fact_path("pods/u1/volumes/kubernetes.io~secret/s");
-    assert_string_equal(volume_paths_get(&paths, "e"), e);
-    assert_string_equal(volume_paths_get(&paths, "s"), s);
-    assert_string_equal(volume_paths_get(&paths, "h"), "/etc");
-    assert_null(volume_paths_get(&paths, "n"));
-    assert_null(volume_paths_get(&paths, "other"));
+    const char *const expected[] = { fact_path("pods/u1/volumes/kubernetes.io~empty-dir/e"),
+                                     fact_path("pods/u1/volumes/kubernetes.io~secret/s"), "/etc", NULL };
+    for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
+        AUTO(free) char *path = volume_mount_source(&req, &req.pod->spec.volumes.items[i]);
+        assert_true(str_eq(path, expected[i]));
+    }
 }
 
 FACT(an_empty_dir_is_made_once_and_open_to_all)

@@ -22,6 +22,7 @@
 
 struct buf;
 struct k8s_volume;
+struct nested_mounts;
 
 struct volume_brought { /* by a CSI driver, before the volumes are prepared */
     const char *name;   /* of the pod's volume; borrowed */
@@ -49,22 +50,11 @@ struct volume_request {
     struct ownership_refusals *refusals; /* A set-up adds to it. It may be NULL. */
     struct err *errors;                  /* for volumes_prepare(): one for each volume. It may be NULL. */
     char ***old_contents; /* A set-up adds the versions of content that it has replaced. It may be NULL. */
+    const struct nested_mounts *nested_mounts; /* If it is NULL, each set-up finds them anew. */
 };
 
-struct volume_path {
-    const char *name; /* borrowed from the pod */
-    char *host_path;  /* what a container's mount is made from */
-};
-struct volume_paths {
-    struct volume_path *items;
-    size_t len;
-};
-void volume_paths_done(struct volume_paths *p);
-DEFINE_CLEANUP_DONE(struct volume_paths, volume_paths_done)
-const char *volume_paths_get(const struct volume_paths *p, const char *name); /* NULL: none */
-
-/* Where the volumes of a pod are, once prepared; nothing is touched. Pure. */
-void volumes_paths(const struct volume_request *req, struct volume_paths *ret);
+/* Returns the source of the volume's mounts, or NULL if its kind is unknown. The caller frees it. Pure. */
+char *volume_mount_source(const struct volume_request *req, const struct k8s_volume *v);
 
 /*
  * Makes every volume of the pod, or brings its content up to date. What is there already stays.

@@ -57,9 +57,11 @@ bool containers_find(const struct k8s_pod *pod, const char *name, struct contain
 /* How a volume is used: as files, or as a block device (volumeDevices). One that is not is not made. */
 bool pod_mounts_volume(const struct k8s_pod *pod, const char *volume);
 bool pod_has_device(const struct k8s_pod *pod, const char *volume);
-bool pod_uses_volume(const struct k8s_pod *pod, const char *volume); /* in either way */
-bool container_uses_volume(const struct k8s_container *c, const char *volume);
+bool pod_uses_volume(const struct k8s_pod *pod, const char *volume);    /* in either way */
 bool pod_mounts_part_of(const struct k8s_pod *pod, const char *volume); /* subPath */
+/* The volumes of a container's mounts, and then those of its devices. A volume is NULL if the pod lacks it. */
+size_t container_volumes_len(const struct k8s_container *c);
+const struct k8s_volume *container_volume_at(const struct k8s_pod *pod, const struct k8s_container *c, size_t i);
 /* Whether the volume can be on a file system that hangs: the agent does not create its directory, or a container can
  * mount into it. Only a child process may access such a volume (base/isolate.h). */
 bool pod_volume_is_external(const struct k8s_pod *pod, const char *volume);
@@ -76,6 +78,9 @@ struct image_want {
     const char *volume; /* NULL: the container's own */
 };
 bool container_image_at(const struct k8s_pod *pod, const struct k8s_container *c, size_t i, struct image_want *ret);
+/* Those image volumes, each once and in the pod's order. The caller frees the array. */
+const struct k8s_volume **container_image_volumes(const struct k8s_pod *pod, const struct k8s_container *c,
+                                                  size_t *ret_len);
 
 /* Whether a mount is read-only with all that is mounted below it, which every runtime of ours can do. */
 int mount_recursive_readonly(const struct k8s_volume_mount *m, bool *ret, struct err *err);

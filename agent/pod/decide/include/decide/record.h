@@ -210,6 +210,7 @@ struct pod_record {
     size_t conditions_len, conditions_cap;
     struct container_record *containers; /* in the order of containers_at(), then those no longer in the spec */
     size_t containers_len, containers_cap;
+    struct map container_positions; /* by name, counted from 1. A pod with few containers has none. */
     struct pod_live live;
 };
 

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "base/cleanup.h"
+#include "base/map.h"
 #include "k8s/pod.h"
 
 struct k8s_object;
@@ -40,9 +41,13 @@ struct reference {
     const struct k8s_volume_projection *projection; /* of a trust bundle or a pod certificate */
     size_t source_index;                            /* the index of that projection in its volume */
 };
+/* Returns the same text for all references to one object. The caller frees it. */
+char *reference_key(const struct reference *ref);
+
 struct references {
     struct reference *items; /* heap, each object once */
     size_t len, cap;
+    struct map index; /* private: the positions in items, counted from 1 */
 };
 void references_done(struct references *r);
 DEFINE_CLEANUP_DONE(struct references, references_done)
@@ -70,6 +75,8 @@ struct fetched_set { /* what is not there is not in it */
     size_t services_len;
     bool remembered;          /* some are as this node knew them last: what a volume shows is as new */
     size_t cap, services_cap; /* of a set that was filled by the functions below; it holds its objects */
+    struct map index;         /* private: the positions in items, counted from 1. A small set has none. */
+    size_t indexed_len;
 };
 void fetched_add(struct fetched_set *set, const struct reference *ref, struct k8s_object *object);
 void fetched_add_current(struct fetched_set *set, const struct reference *ref, struct k8s_object *object);
@@ -78,6 +85,7 @@ void fetched_done(struct fetched_set *set);
 DEFINE_CLEANUP_DONE(struct fetched_set, fetched_done)
 bool fetched_is_current(const struct fetched_set *set, const struct reference *ref);
 /* NULL: absent. */
+const struct fetched *fetched_find(const struct fetched_set *set, const struct reference *ref);
 const struct k8s_object *fetched_get(const struct fetched_set *set, enum reference_kind kind, const char *name);
 const struct k8s_object *fetched_projection(const struct fetched_set *set, enum reference_kind kind, const char *volume,
                                             size_t source_index);

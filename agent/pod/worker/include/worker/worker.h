@@ -46,9 +46,9 @@ struct worker_checkpoint {       /* checkpoint.c */
     char *error; /* of the last save, as it was logged; NULL if it succeeded */
 };
 
-struct worker_exits {                  /* termination_message.c */
-    const struct rt_container **items; /* the runtime's exited containers, with their termination messages; counted */
-    size_t len, cap;
+struct worker_exits { /* termination_message.c. Both maps have the containers' IDs as keys. */
+    struct map known; /* the runtime's exited containers, with their termination messages; counted */
+    struct map reads; /* of the messages that are not known yet */
 };
 
 struct worker_qos_share { /* qos_cgroups.c: what the pod adds to the cgroup of its QoS class */
@@ -64,6 +64,7 @@ struct pod_worker {
     struct pods *pods;
     struct pod_record *record;
     struct list tasks; /* struct pod_task */
+    struct map stops;  /* container name → the number of tasks that can stop it */
 
     /* The pod as its source has it */
     struct k8s_object *object;  /* with the allocated resources; NULL for an orphan */

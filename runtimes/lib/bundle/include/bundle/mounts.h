@@ -26,6 +26,7 @@ struct mount_line { /* as a specification has it */
 
 struct mount_plan {
     struct mount_line *lines;
+    const struct rt_mount **own; /* for each line, its mount in the configuration, or NULL for a common one */
     size_t len;
     char **paths, **options; /* of the container's own lines */
 };
