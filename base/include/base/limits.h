@@ -193,7 +193,7 @@
 #define LIMIT_CONTAINER_USER_FILE_BYTES (16 * MIB) /* an image's /etc/passwd and /etc/group: creation fails */
 #define LIMIT_CONTAINER_DEVICES         4096       /* of one container: creation fails */
 #define LIMIT_SECCOMP_PROFILE_BYTES     (1 * MIB)  /* a localhost profile: creation fails */
-#define LIMIT_POD_FILE_BYTES            (64 * KIB) /* resolv.conf: the sandbox fails */
+#define LIMIT_POD_FILE_BYTES            (4 * MIB)  /* resolv.conf: the sandbox fails */
 
 #define LIMIT_PLACE_LINKS 40 /* on the way to a mount point, as in the kernel: creation fails */
 

@@ -394,7 +394,7 @@ void sandbox_end(struct rt_operation *o)
 
 #define PAUSE_DEADLINE_MS 10000
 #define SHM_DEFAULT_BYTES (64 * MIB)
-#define FILES_BYTES       (4 * LIMIT_POD_FILE_BYTES) /* resolv.conf twice, while it is written, and hostname */
+#define FILES_BYTES       (256 * KIB) /* for hostname, and for what containers add to resolv.conf */
 #define CGROUP_TIMEOUT_MS 10000
 
 static int create_namespace_file(const char *path, struct err *err)
@@ -466,7 +466,7 @@ void sandbox_resolv_conf(const struct rt_strings *servers, const struct rt_strin
     resolv_conf_line("options", options, out);
 }
 
-static int sandbox_write_files(const struct sandbox *b, const struct rt_sandbox_config *config, struct err *err)
+static int sandbox_mount_files(const struct sandbox *b, const struct rt_sandbox_config *config, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_POD_FILE_BYTES);
     int r;
@@ -480,6 +480,9 @@ static int sandbox_write_files(const struct sandbox *b, const struct rt_sandbox_
     }
     if (buf_too_large(&text))
         return err_set(err, -E2BIG, "resolv.conf is larger than %llu bytes", LIMIT_POD_FILE_BYTES);
+    r = sandbox_mount_tmpfs(b, b->files_path, 0755, FILES_BYTES + text.len, err);
+    if (r < 0)
+        return r;
     effect("sandbox files");
     r = write_pod_file(b, b->resolv_path, &text, err);
     if (r < 0)
@@ -599,9 +602,7 @@ void sandbox_create_files_and_cgroup(struct worker_job *job)
     if (b->record.own_ipc)
         r = sandbox_mount_tmpfs(b, b->shm_path, 01777, config->shm_bytes ? config->shm_bytes : SHM_DEFAULT_BYTES, err);
     if (r == 0)
-        r = sandbox_mount_tmpfs(b, b->files_path, 0755, FILES_BYTES, err);
-    if (r == 0)
-        r = sandbox_write_files(b, config, err);
+        r = sandbox_mount_files(b, config, err);
     if (r == 0)
         r = sandbox_restore_parents(&o->limits, err);
     if (r == 0 && sandbox_has_cgroup(b)) {

@@ -307,6 +307,21 @@ FACT(a_sparse_file_in_a_volume_of_the_image_stays_sparse)
     assert_string_equal(result_of(&c), "16777216\nsmall\nfirst\nmiddle\n");
 }
 
+FACT(a_resolv_conf_of_a_megabyte_is_written)
+{
+    enum { OPTION_BYTES = 1000000 };
+    AUTO(free) char *option = xasprintf("%0*d", OPTION_BYTES, 0);
+    const char *const options[] = { option };
+    struct rt_sandbox_config config = world_pod(&w, "large-resolver");
+
+    config.dns_servers.len = config.dns_searches.len = 0;
+    config.dns_options = (struct rt_strings){ options, 1 };
+    const struct answer pod = world_make_pod(&w, &config);
+    assert_string_equal(pod.message, "");
+    const struct rt_container_config c = script_in(pod.id, "wc -c </etc/resolv.conf");
+    assert_string_equal(result_of(&c), "1000009\n");
+}
+
 FACT(a_pod_without_dns_settings_runs_on_a_node_without_resolv_conf)
 {
     const struct rt_sandbox_config config = world_pod(&w, "no-resolver");
