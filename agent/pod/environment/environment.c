@@ -157,10 +157,37 @@ static int from_secret(struct build *b, const char *prefix, const struct k8s_sec
     return 0;
 }
 
+static char *env_from_key(const struct k8s_env_from_source *from)
+{
+    const struct k8s_config_map_env_source *map = from->config_map_ref;
+    const struct k8s_secret_env_source *secret = from->secret_ref;
+
+    return xasprintf("%d %s/%d %s/%s", map && map->optional.value, map ? str_or(map->name, "") : "",
+                     secret && secret->optional.value, secret ? str_or(secret->name, "") : "",
+                     str_or(from->prefix, ""));
+}
+
+/* Of equal sources, the first decides the order of the variables, and the last their values. The others are skipped,
+ * because a pod can name one large ConfigMap thousands of times. */
 static int add_env_from(struct build *b)
 {
+    const struct k8s_env_from_source *sources = b->container->env_from.items;
+    AUTO(map_done) struct map last = MAP_INIT;
+    AUTO(map_done) struct map seen = MAP_INIT;
+
     for (size_t i = 0; i < b->container->env_from.len; i++) {
-        const struct k8s_env_from_source *from = &b->container->env_from.items[i];
+        AUTO(free) char *key = env_from_key(&sources[i]);
+
+        (void)map_put(&last, key, (void *)(uintptr_t)(i + 1));
+    }
+    for (size_t i = 0; i < b->container->env_from.len; i++) {
+        const struct k8s_env_from_source *from = &sources[i];
+        AUTO(free) char *key = env_from_key(from);
+        const bool is_first = !map_put(&seen, key, b);
+        const bool is_last = (uintptr_t)map_get(&last, key) == i + 1;
+
+        if (!is_first && !is_last)
+            continue;
         if (from->config_map_ref && from_config_map(b, from->prefix, from->config_map_ref) < 0)
             return b->err->code;
         if (from->secret_ref && from_secret(b, from->prefix, from->secret_ref) < 0)

@@ -47,6 +47,18 @@ FACT(later_sources_win)
     env_done(&e);
 }
 
+FACT(the_last_mention_of_a_repeated_source_counts)
+{
+    const char *skipped = NULL;
+    struct env e;
+    build(&e,
+          "'envFrom':[{'configMapRef':{'name':'cm'}},{'secretRef':{'name':'se'}},{'configMapRef':{'name':'cm'}},"
+          "{'secretRef':{'name':'se'}},{'configMapRef':{'name':'cm'}}],",
+          &skipped, NULL);
+    assert_string_equal(env_get(&e, "A"), "from cm");
+    env_done(&e);
+}
+
 FACT(references_see_what_stands_before_them)
 {
     const char *skipped = NULL;
