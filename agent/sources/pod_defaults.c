@@ -94,6 +94,7 @@ static void default_requests(struct k8s_resource_requirements *r, struct arena *
     for (size_t i = 0; i < r->limits.len; i++)
         if (!k8s_resource_list_get(&r->requests, r->limits.items[i].name))
             items[n++] = r->limits.items[i];
+    k8s_resources_sort(items, n);
     r->requests.items = items;
     r->requests.len = n;
 }

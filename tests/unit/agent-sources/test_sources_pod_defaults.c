@@ -103,6 +103,22 @@ FACT(a_limit_is_also_the_request)
         k8s_quantity_value(k8s_resource_list_get(&pod->spec.init_containers.items[0].resources.requests, "cpu")), 2);
 }
 
+FACT(a_request_is_found_among_many_defaulted_ones)
+{
+    AUTO(buf_done) struct buf spec = BUF_TEXT;
+
+    buf_puts(&spec, "'containers':[{'name':'a','image':'i','resources':{'requests':{'memory':'1Mi'},'limits':{");
+    for (size_t i = 0; i < K8S_RESOURCES_UNSORTED_MAX; i++)
+        buf_printf(&spec, "'example.com/r%zu':'1',", i);
+    buf_puts(&spec, "'memory':'1Gi'}}}]");
+    const struct k8s_pod *pod = defaulted(buf_str(&spec));
+    const struct k8s_resource_list *r = &pod->spec.containers.items[0].resources.requests;
+
+    assert_int_equal(r->len, K8S_RESOURCES_UNSORTED_MAX + 1);
+    for (size_t i = 0; i < r->len; i++)
+        assert_ptr_equal(k8s_resource_list_get(r, r->items[i].name), &r->items[i].quantity);
+}
+
 FACT(ports_on_the_hosts_network_are_host_ports)
 {
     const struct k8s_pod *pod =
