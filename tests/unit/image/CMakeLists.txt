@@ -3,6 +3,7 @@ foreach(stem files ref keyring challenge layout manifest mounted platform shared
   oarsman_unit_test(test_${stem} LINK rt_image rt_operation rt_digest base_io base_http base_json
     INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/lib/image)
 endforeach()
+target_link_options(test_keyring PRIVATE -Wl,--wrap=qsort)
 oarsman_unit_test(test_digest LINK rt_digest)
 oarsman_unit_test(test_tar LINK rt_unpack)
 oarsman_unit_test(test_tree LINK rt_layer_tree)

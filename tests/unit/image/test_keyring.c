@@ -151,3 +151,31 @@ FACT(bad_secrets_are_refused_without_being_told)
     assert_string_equal(users(k, "busybox"), "hub");
     assert_string_equal(users(k, "a.b/x"), "");
 }
+
+static size_t sorted_items;
+
+void __real_qsort(void *items, size_t len, size_t size, int (*compare)(const void *, const void *));
+void __wrap_qsort(void *items, size_t len, size_t size, int (*compare)(const void *, const void *));
+
+void __wrap_qsort(void *items, size_t len, size_t size, int (*compare)(const void *, const void *))
+{
+    sorted_items += len;
+    __real_qsort(items, len, size, compare);
+}
+
+FACT(the_credentials_of_many_secrets_are_sorted_once)
+{
+    enum { SECRETS = 100 };
+    AUTO(rt_keyring_free) struct rt_keyring *k = rt_keyring_new();
+
+    sorted_items = 0;
+    for (size_t i = 0; i < SECRETS; i++)
+        assert_int_equal(add(k, "{'auths':{'other.example':{'username':'other'}}}", NULL), 0);
+    assert_int_equal(add(k, "{'auths':{'a.b':{'username':'host'}}}", NULL), 0);
+    assert_string_equal(users(k, "a.b/team/x"), "host");
+    assert_string_equal(users(k, "a.b/x"), "host");
+    assert_int_equal(sorted_items, SECRETS + 1);
+
+    assert_int_equal(add(k, "{'auths':{'a.b/team':{'username':'team'}}}", NULL), 0);
+    assert_string_equal(users(k, "a.b/team/x"), "team host");
+}

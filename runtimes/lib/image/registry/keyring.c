@@ -45,8 +45,9 @@ struct credential {
 
 struct rt_keyring {
     struct arena *arena;
-    struct credential *items; /* most specific first */
+    struct credential *items;
     size_t len, cap;
+    bool is_sorted; /* The most specific credential comes first. */
     struct rt_auth *found;
     size_t found_cap;
     const char *owner; /* The credentials that are added next belong to it. */
@@ -193,8 +194,7 @@ int rt_keyring_add(struct rt_keyring *k, enum rt_keyring_form form, const char *
         k->len = before;
         return rc;
     }
-    if (k->len)
-        qsort(k->items, k->len, sizeof(*k->items), keyring_by_key);
+    k->is_sorted = false;
     return 0;
 }
 
@@ -279,6 +279,9 @@ struct rt_auths rt_keyring_find(struct rt_keyring *k, const char *image)
     size_t n = 0;
     if (!k->len || !split_image(scratch, image, &wanted))
         return (struct rt_auths){ .len = 0 };
+    if (!k->is_sorted)
+        qsort(k->items, k->len, sizeof(*k->items), keyring_by_key);
+    k->is_sorted = true;
     for (size_t i = 0; last_resort && i < k->len; i++)
         last_resort = !is_for_image(&k->items[i], &wanted, false);
     for (size_t i = 0; i < k->len; i++)
