@@ -174,6 +174,8 @@ static int put_value(struct yaml_events *y, size_t line, const struct yaml_node 
         return yaml_fail(y->tree->name, line, y->err, "a key must be a scalar");
     if (y->tree->like_kubectl ? node->kind == YAML_NULL : node->len == 0)
         return yaml_fail(y->tree->name, line, y->err, "a key is missing");
+    if (!yaml_tree_count_key(y->tree, node->len))
+        return yaml_fail(y->tree->name, line, y->err, "aliases as keys expand the document more than a hundredfold");
     return yaml_tree_key(y->tree, line, node->text, node->len, y->err);
 }
 

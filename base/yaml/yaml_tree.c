@@ -36,7 +36,7 @@ void yaml_tree_init(struct yaml_tree *t, const char *name, struct arena *arena)
     t->name = name;
     t->arena = arena;
     t->root = NULL;
-    t->merged = t->merged_bytes = t->source_bytes = t->depth = 0;
+    t->merged = t->key_bytes = t->source_bytes = t->depth = 0;
 }
 
 void yaml_tree_done(struct yaml_tree *t)
@@ -126,15 +126,20 @@ static struct yaml_node *yaml_link(struct yaml_tree *t, struct yaml_node *node, 
     return node;
 }
 
-/* Counts an entry of a merged map, and returns false beyond a limit. Go's parser, too, lets aliases expand a document
- * only a hundredfold. */
-static bool yaml_may_merge(struct yaml_tree *t, const struct yaml_node *entry)
+/* Go's parser, too, lets aliases expand a document only a hundredfold. */
+bool yaml_tree_count_key(struct yaml_tree *t, size_t len)
 {
     enum { ENTRY_BYTES = 8, EXPANSION_MAX = 100, FREE_BYTES = 16 * KIB };
 
+    t->key_bytes += ENTRY_BYTES + len;
+    return t->key_bytes <= FREE_BYTES + EXPANSION_MAX * t->source_bytes;
+}
+
+/* Counts an entry of a merged map, and returns false beyond a limit. */
+static bool yaml_may_merge(struct yaml_tree *t, const struct yaml_node *entry)
+{
     t->merged++;
-    t->merged_bytes += ENTRY_BYTES + strlen(entry->key);
-    return t->merged <= LIMIT_YAML_VALUES && t->merged_bytes <= FREE_BYTES + EXPANSION_MAX * t->source_bytes;
+    return t->merged <= LIMIT_YAML_VALUES && yaml_tree_count_key(t, strlen(entry->key));
 }
 
 /* merged: the value of a merge key. Marks the keys above it that it has, too. */

@@ -33,7 +33,7 @@ struct yaml_tree {
     bool last_counts;       /* of a key that is there twice; else it is an error */
     bool like_kubectl;      /* see yaml_reader_like_kubectl() */
     size_t merged;          /* entries looked at for merge keys */
-    size_t merged_bytes;    /* the same, weighted by the lengths of their keys */
+    size_t key_bytes;       /* see yaml_tree_count_key() */
     size_t source_bytes;    /* of the document */
     size_t depth;
     struct yaml_level levels[LIMIT_JSON_DEPTH];
@@ -43,6 +43,8 @@ void yaml_tree_init(struct yaml_tree *t, const char *name, struct arena *arena);
 void yaml_tree_done(struct yaml_tree *t); /* the arena stays */
 bool yaml_tree_wants_key(const struct yaml_tree *t);
 int yaml_tree_key(struct yaml_tree *t, size_t line, const char *key, size_t len, struct err *err);
+/* Counts a key that is written, merged or named by an alias. Returns false beyond the document's limit. */
+bool yaml_tree_count_key(struct yaml_tree *t, size_t len);
 void yaml_tree_merge_next(struct yaml_tree *t); /* instead of a key */
 /* Adds a copy of value, a scalar or the value of an alias, as the next node. */
 int yaml_tree_add(struct yaml_tree *t, size_t line, const struct yaml_node *value, struct err *err);

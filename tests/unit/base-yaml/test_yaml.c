@@ -112,6 +112,26 @@ FACT(merge_keys_expand_a_document_at_most_a_hundredfold)
     assert_true(str_has_suffix(err.msg, "or expand the document more than a hundredfold"));
 }
 
+static int use_alias_as_key(size_t times, struct err *err)
+{
+    AUTO(buf_done) struct buf yaml = BUF_TEXT;
+    AUTO(buf_done) struct buf json = BUF_TEXT;
+
+    buf_printf(&yaml, "- &a k%010000d\n", 0);
+    for (size_t i = 0; i < times; i++)
+        buf_puts(&yaml, "- {*a : 1}\n");
+    return yaml_to_json("f", yaml.data, yaml.len, &json, err);
+}
+
+FACT(aliases_as_keys_expand_a_document_at_most_a_hundredfold)
+{
+    struct err err = ERR_INIT;
+
+    assert_int_equal(use_alias_as_key(50, &err), 0);
+    assert_int_equal(use_alias_as_key(200, &err), -EINVAL);
+    assert_true(str_has_suffix(err.msg, "aliases as keys expand the document more than a hundredfold"));
+}
+
 FACT(the_last_value_of_a_key_counts_where_that_is_wanted)
 {
     static const struct {
