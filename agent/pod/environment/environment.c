@@ -16,6 +16,10 @@
 
 static const char reason[] = "CreateContainerConfigError";
 
+/* The work for envFrom is the product of its sources and their keys, and an overridden name takes no memory. So the
+ * names have a limit of their own, which is above the 6 MiB that Linux passes to a program. */
+enum { ENV_FROM_MIB = 8, ENV_FROM_BYTES_PER_NAME = 32 };
+
 struct build {
     struct env *env;
     struct env visible; /* env and services: what $(NAME) sees */
@@ -23,6 +27,7 @@ struct build {
     const struct k8s_container *container;
     const struct pod_facts *facts;
     const struct fetched_set *fetched;
+    size_t env_from_bytes;
     struct buf skipped;
     struct err *err;
 };
@@ -94,6 +99,11 @@ static int set_from(struct build *b, const char *prefix, const char *key, const 
 {
     AUTO(free) char *name = xasprintf("%s%s", str_or(prefix, ""), key);
 
+    b->env_from_bytes += ENV_FROM_BYTES_PER_NAME + strlen(name);
+    if (b->env_from_bytes > ENV_FROM_MIB * MIB)
+        return err_set_reason(b->err, -E2BIG, reason,
+                              "envFrom: the names of the variables exceed %d MiB, including the overridden ones",
+                              ENV_FROM_MIB);
     if (is_env_name(name))
         return environment_set(b, name, value, has_nul);
     buf_printf(skipped, "%s%s", skipped->len ? ", " : "", name);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/str.h"
 #include "fact_object.h"
 #include "fixture.h"
 #include "k8s/config_map.h"
@@ -57,6 +58,51 @@ FACT(the_last_mention_of_a_repeated_source_counts)
           &skipped, NULL);
     assert_string_equal(env_get(&e, "A"), "from cm");
     env_done(&e);
+}
+
+/* Each of the sources has the same 100 keys, and the same prefix of 1,000 bytes. */
+static int build_from_sources(size_t sources, size_t config_maps, struct err *err)
+{
+    AUTO(arena_unref) struct arena *own = arena_new(SIZE_MAX);
+    AUTO(fetched_done) struct fetched_set set = { .len = 0 };
+    AUTO(strv_free) char **names = strv_new();
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    const char *skipped = NULL;
+    struct env e;
+
+    buf_puts(&text, "{'data':{");
+    for (size_t i = 0; i < 100; i++)
+        buf_printf(&text, "%s'k%zu':''", i > 0 ? "," : "", i);
+    buf_puts(&text, "}}");
+    AUTO(k8s_object_unref) struct k8s_object *map = fact_object(&k8s_config_map_type, buf_str(&text));
+
+    for (size_t i = 0; i < config_maps; i++) {
+        strv_pushf(&names, "m%zu", i);
+        fetched_add(&set, &(struct reference){ .kind = REFERENCE_CONFIG_MAP, .name = names[i] }, map);
+    }
+    buf_clear(&text);
+    buf_puts(&text, "'envFrom':[");
+    for (size_t i = 0; i < sources; i++)
+        buf_printf(&text, "%s{'prefix':'%01000d','configMapRef':{'name':'%s'}}", i > 0 ? "," : "", 0,
+                   names[i % config_maps]);
+    buf_puts(&text, "],");
+    const struct k8s_pod *pod = pod_with_container(buf_str(&text));
+
+    env_init(&e, own);
+    const int r = env_build(&e, pod, &pod->spec.containers.items[0], &facts, &set, &skipped, err);
+
+    env_done(&e);
+    return r;
+}
+
+FACT(sources_that_override_each_other_cause_bounded_work)
+{
+    struct err err = ERR_INIT;
+
+    assert_int_equal(build_from_sources(100, 2, &err), 0);
+    assert_int_equal(build_from_sources(100, 100, &err), -E2BIG);
+    assert_string_equal(err.msg, "envFrom: the names of the variables exceed 8 MiB, including the overridden ones");
+    assert_string_equal(err.reason, "CreateContainerConfigError");
 }
 
 FACT(references_see_what_stands_before_them)
