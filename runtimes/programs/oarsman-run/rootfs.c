@@ -351,6 +351,19 @@ static int open_mount_point(const struct run_rootfs *f, const struct run_mount *
     return 0;
 }
 
+/* The kernel reports a file on a directory, and the reverse, only as EINVAL. */
+static int explain_attach_error(const struct run_mount *m, int mount_point_fd, int error, struct err *err)
+{
+    const char *source = str_or(m->spec->source, "it");
+    struct stat st;
+
+    if (error != EINVAL || fstat(mount_point_fd, &st) < 0 || S_ISDIR(st.st_mode) == m->directory)
+        return err_errno(err, error, "attach %s", source);
+    if (m->directory)
+        return err_set(err, -ENOTDIR, "the mount point is not a directory, but %s is a directory", source);
+    return err_set(err, -ENOTDIR, "the mount point is a directory, but %s is not a directory", source);
+}
+
 static int attach_mount(struct run_rootfs *f, const struct run_mount *m, struct err *err)
 {
     AUTO(close) int fd = -1;
@@ -359,7 +372,7 @@ static int attach_mount(struct run_rootfs *f, const struct run_mount *m, struct 
         return err->code;
     if (attach_tree(m->tree_fd, fd) < 0) {
         f->has_pinned_namespace = errno == ELOOP;
-        return err_errno(err, errno, "attach %s", str_or(m->spec->source, "it"));
+        return explain_attach_error(m, fd, errno, err);
     }
     return m == f->cgroups_mount ? attach_v1_cgroups(f, m, err) : 0;
 }

@@ -142,6 +142,19 @@ FACT(a_config_map_gets_its_mount_points_in_every_kind_of_container)
     }
 }
 
+FACT(a_mount_point_of_the_wrong_type_is_named)
+{
+    struct rt_container_config file = script_in(w.pod_id, "echo it runs");
+    struct rt_container_config directory = script_in(w.pod_id, "echo it runs");
+
+    if (!uses_oarsman_run())
+        skip();
+    add_mount(&file, (struct rt_mount){ .container_path = "/etc", .host_path = "/etc/passwd", .readonly = true });
+    assert_contains(result_of(&file), "the mount point is a directory, but /etc/passwd is not a directory");
+    add_mount(&directory, (struct rt_mount){ .container_path = "/etc/passwd", .host_path = node_dir("plain") });
+    assert_contains(result_of(&directory), "the mount point is not a directory, but ");
+}
+
 FACT(no_volume_is_mounted_over_the_root)
 {
     static const char *const volumes[] = { "/v" };
