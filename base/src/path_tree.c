@@ -5,7 +5,7 @@
 
 #include "base/mem.h"
 
-static char *node_key(const struct path_node *parent, const char *name, size_t name_len)
+static char *path_node_key(const struct path_node *parent, const char *name, size_t name_len)
 {
     return xasprintf("%p/%.*s", (const void *)parent, (int)name_len, name);
 }
@@ -22,7 +22,7 @@ struct path_node *path_tree_add(struct path_tree *t, const char *path)
 
     while (*name) {
         const size_t name_len = strcspn(name, "/");
-        AUTO(free) char *key = node_key(node, name, name_len);
+        AUTO(free) char *key = path_node_key(node, name, name_len);
         struct path_node *child = map_get(&t->nodes, key);
 
         if (!child) {
@@ -42,7 +42,7 @@ const struct path_node *path_tree_child(const struct path_tree *t, const struct 
 {
     if (!parent)
         return NULL;
-    AUTO(free) char *key = node_key(parent, name, name_len);
+    AUTO(free) char *key = path_node_key(parent, name, name_len);
 
     return map_get(&t->nodes, key);
 }

@@ -78,18 +78,18 @@ static const char *writable_claim_of(const struct k8s_volume *volume)
 /* ---- Sorted names ---- */
 
 /* A missing name sorts first. */
-static int compare_names(const char *a, const char *b)
+static int compare_optional_names(const char *a, const char *b)
 {
     if (!a || !b)
         return !b - !a;
     return strcmp(a, b);
 }
 
-static int compare_entries(const void *a, const void *b)
+static int compare_name_entries(const void *a, const void *b)
 {
     const struct name_entry *x = a;
     const struct name_entry *y = b;
-    const int by_name = compare_names(x->name, y->name);
+    const int by_name = compare_optional_names(x->name, y->name);
 
     if (by_name != 0)
         return by_name;
@@ -98,7 +98,7 @@ static int compare_entries(const void *a, const void *b)
 
 static void name_list_sort(struct name_list *list)
 {
-    qsort(list->items, list->len, sizeof(*list->items), compare_entries);
+    qsort(list->items, list->len, sizeof(*list->items), compare_name_entries);
 }
 
 /* Returns the first entry with this name, or NULL. */
@@ -110,7 +110,7 @@ static const struct name_entry *name_list_find(const struct name_list *list, con
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
 
-        if (compare_names(list->items[middle].name, name) < 0)
+        if (compare_optional_names(list->items[middle].name, name) < 0)
             low = middle + 1;
         else
             high = middle;

@@ -31,8 +31,8 @@ int str_base64_decode(const char *s, size_t len, unsigned char **ret_data, size_
 bool strings_have(const char *const *items, size_t len, const char *s);
 #define STRINGS_HAVE(list, s) strings_have((list).items, (list).len, s) /* for a struct with items and len */
 
-/* A NULL-terminated array of strings, all owned by it. It knows its length, so appending takes constant time. Only these
- * functions may allocate it, free it or change its length. Those that only read accept any NULL-terminated array. */
+/* A NULL-terminated array of strings, all owned by it. It knows its length, so an append takes constant time. Only
+ * its functions may allocate it, free it or change its length. Those that read accept any NULL-terminated array. */
 char **strv_new(void);
 void strv_push(char ***v, const char *s);
 void strv_pushf(char ***v, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
