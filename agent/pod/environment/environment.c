@@ -256,6 +256,15 @@ static int file_key(struct build *b, const struct k8s_file_key_selector *ref, co
                          ref->path);
 }
 
+static bool source_lacks_key(const struct k8s_env_var_source *from)
+{
+    if (from->config_map_key_ref)
+        return !from->config_map_key_ref->key;
+    if (from->secret_key_ref)
+        return !from->secret_key_ref->key;
+    return from->file_key_ref && !from->file_key_ref->key;
+}
+
 /* Of the i-th variable. *ret NULL: it is left out. */
 static int value_from(struct build *b, size_t i, const char **ret, bool *ret_has_nul)
 {
@@ -263,6 +272,8 @@ static int value_from(struct build *b, size_t i, const char **ret, bool *ret_has
     int r = 0;
 
     *ret = NULL;
+    if (source_lacks_key(from))
+        return err_set_reason(b->err, -EINVAL, reason, "env[%zu].valueFrom has no key", i);
     if (from->field_ref)
         r = field_value(b->pod, b->facts, from->field_ref->field_path, false, b->env->arena, ret, b->err);
     else if (from->resource_field_ref)
@@ -289,6 +300,8 @@ static int add_env(struct build *b)
         const struct k8s_env_var *v = &b->container->env.items[i];
         const char *value = NULL;
         bool has_nul = false;
+        if (!v->name)
+            return err_set_reason(b->err, -EINVAL, reason, "env[%zu] has no name", i);
         if (v->value_from && str_empty(v->value)) {
             if (value_from(b, i, &value, &has_nul) < 0)
                 return b->err->code;
