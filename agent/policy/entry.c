@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "stored.h"
 
 enum { NAME_BYTES_MAX = 120, TERM_BYTES = 16 };
 
@@ -116,15 +117,11 @@ static void entry_add_rule(struct policy_entry *entry, const struct k8s_network_
     entry->size.of[POLICY_BYTES] += size.bytes;
 }
 
-struct policy_entry *policy_entry_new(const char *namespace_, const char *name, struct k8s_object *object)
+static void entry_add_policy(struct policy_entry *entry, const struct k8s_network_policy *policy, size_t name_bytes)
 {
-    const struct k8s_network_policy *policy = k8s_object_get(object);
     const struct k8s_label_selector *subjects = &policy->spec.pod_selector;
-    const size_t name_bytes = strnlen(namespace_, NAME_BYTES_MAX) + strnlen(name, NAME_BYTES_MAX);
-    struct policy_entry *entry = NEW(struct policy_entry);
 
-    *entry = (struct policy_entry){ .refs = 1, .object = k8s_object_ref(object), .policy = policy };
-    entry->name = xstrdup(name);
+    entry->policy = policy;
     entry->subject_keys = subjects->match_labels.len + subjects->match_expressions.len;
     if (!entry->subject_keys)
         entry->subject_keys = 1;
@@ -142,6 +139,21 @@ struct policy_entry *policy_entry_new(const char *namespace_, const char *name, 
     }
     if (entry->size.of[POLICY_RULES])
         entry->size.of[POLICY_SELECTORS]++;
+}
+
+struct policy_entry *policy_entry_new(const char *namespace_, const char *name, struct k8s_object *object)
+{
+    const size_t name_bytes = strnlen(namespace_, NAME_BYTES_MAX) + strnlen(name, NAME_BYTES_MAX);
+    struct policy_entry *entry = NEW(struct policy_entry);
+
+    *entry = (struct policy_entry){ .refs = 1, .object = k8s_object_ref(object), .name = xstrdup(name) };
+    entry->decoded = stored_policy_decode(object);
+    if (entry->decoded) {
+        entry_add_policy(entry, k8s_object_get(entry->decoded), name_bytes);
+    } else {
+        entry->has_direction[RT_INGRESS] = true;
+        entry->has_direction[RT_EGRESS] = true;
+    }
     entry->cost = entry->subjects ? policy_size_cost(&entry->size) : UINT64_MAX;
     return entry;
 }
@@ -154,6 +166,7 @@ struct policy_entry *policy_entry_unref(struct policy_entry *entry)
     if (entry->refs)
         return NULL;
     policy_selector_free(entry->subjects);
+    k8s_object_unref(entry->decoded);
     k8s_object_unref(entry->object);
     free(entry->name);
     free(entry);

@@ -13,8 +13,9 @@
 
 struct policy_entry {
     size_t refs;
-    struct k8s_object *object;
-    const struct k8s_network_policy *policy;
+    struct k8s_object *object;               /* a stored_policy */
+    struct k8s_object *decoded;              /* NULL if the policy is too large for that. It then selects all pods. */
+    const struct k8s_network_policy *policy; /* the value of decoded */
     char *name;
     struct policy_selector *subjects; /* NULL if the podSelector alone exceeds a limit */
     size_t subject_keys;

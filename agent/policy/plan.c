@@ -250,13 +250,13 @@ enum policy_pod_state policy_plan_pod_state(const struct policy_plan *plan, cons
 /* ---- Policies ---- */
 
 void policy_plan_set_policy(struct policy_plan *plan, const char *namespace_, const char *name,
-                            struct k8s_object *policy)
+                            struct k8s_object *stored_policy)
 {
     struct policy_namespace *ns = namespace_get(plan, namespace_);
 
     plan->policies -= map_len(&ns->policies);
-    if (policy)
-        policy_entry_unref(map_put(&ns->policies, name, policy_entry_new(namespace_, name, policy)));
+    if (stored_policy)
+        policy_entry_unref(map_put(&ns->policies, name, policy_entry_new(namespace_, name, stored_policy)));
     else
         policy_entry_unref(map_remove(&ns->policies, name));
     plan->policies += map_len(&ns->policies);
@@ -265,6 +265,18 @@ void policy_plan_set_policy(struct policy_plan *plan, const char *namespace_, co
         list_push_back(&plan->governed, &ns->governed);
     policy_namespace_mark_dirty(plan, ns);
     plan->needs_admission = true;
+}
+
+const char *policy_plan_unknown_field(const struct policy_plan *plan, const char *namespace_, const char *name)
+{
+    const struct policy_namespace *ns = map_get(&plan->namespaces, namespace_);
+    const struct policy_entry *entry = map_get(&ns->policies, name);
+
+    if (!entry->decoded)
+        return NULL;
+    const struct json_paths *unknown = k8s_object_unknown(entry->decoded);
+
+    return unknown->len ? unknown->items[0] : NULL;
 }
 
 void policy_plan_mark_listed(struct policy_plan *plan)

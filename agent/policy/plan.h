@@ -8,6 +8,7 @@
 #pragma once
 
 #include "pod.h"
+#include "stored.h"
 
 /* Up to this many policies in the cluster, small namespaces have rules in advance, so that no pod waits for nft. Any
  * other namespace gets its rules with its first pod on this node. */
@@ -25,7 +26,7 @@ struct policy_plan *policy_plan_free(struct policy_plan *plan);     /* NULL */
 
 /* Each of these removes the entry if its last argument is NULL. */
 void policy_plan_set_policy(struct policy_plan *plan, const char *namespace_, const char *name,
-                            struct k8s_object *policy);
+                            struct k8s_object *stored_policy);
 void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struct k8s_object *peer_namespace);
 /* Takes the pod, which stays valid until its key is set again. */
 void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const char *key, struct policy_pod *pod);
@@ -67,6 +68,9 @@ enum policy_pod_state policy_plan_pod_state(const struct policy_plan *plan, cons
 /* Closes the most expensive namespace that is open and not small. Returns false if there is none. */
 bool policy_plan_suspend_largest(struct policy_plan *plan);
 void policy_plan_resume_all(struct policy_plan *plan);
+
+/* Returns the path of a field in the policy that this version does not know, or NULL. The policy must exist. */
+const char *policy_plan_unknown_field(const struct policy_plan *plan, const char *namespace_, const char *name);
 
 /* Returns a namespace with local pods in which some policy allows less than it says, or NULL. */
 const char *policy_plan_oversized(const struct policy_plan *plan);

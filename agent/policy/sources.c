@@ -14,6 +14,7 @@ enum {
 
 static const struct k8s_watch_opts source_opts[POLICY_SOURCE_NR] = {
     [WATCH_POLICIES] = { .kind = K8S_KIND_NETWORK_POLICY,
+                         .type = &stored_policy_type,
                          .snapshot = "network-policies",
                          .relist_after_trouble = true },
     [WATCH_PEER_PODS] = { .kind = K8S_KIND_POD, .type = &peer_pod_type, .snapshot = "peer-pods" },
@@ -32,6 +33,17 @@ static void source_feed_plan(struct policy_source *s, struct k8s_object_id id, s
         policy_plan_set_namespace(s->plan, name, object);
 }
 
+static void log_unknown_field(const struct policy_source *s, struct k8s_object_id id)
+{
+    const char *namespace_ = str_or(id.namespace, "default");
+    const char *name = str_or(id.name, "");
+    const char *field = policy_plan_unknown_field(s->plan, namespace_, name);
+
+    if (field)
+        log_warn("policy", "ignoring an unknown field of a NetworkPolicy", "policy=%s/%s field=" LOG_Q, namespace_,
+                 name, LOG_QUOTE(field));
+}
+
 static void source_on_change(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
                              struct k8s_object *last)
 {
@@ -44,9 +56,8 @@ static void source_on_change(struct k8s_watch *w, struct k8s_object *before, str
         pass_schedule_at(s->pass, clock_boot_ms() + PEER_BATCH_MS);
         return;
     }
-    if (after && k8s_object_unknown(after)->len)
-        log_warn("policy", "ignoring an unknown field of a NetworkPolicy", "policy=%s/%s field=" LOG_Q,
-                 str_or(id.namespace, ""), str_or(id.name, ""), LOG_QUOTE(k8s_object_unknown(after)->items[0]));
+    if (after)
+        log_unknown_field(s, id);
     pass_schedule(s->pass);
 }
 

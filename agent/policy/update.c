@@ -23,6 +23,8 @@ static char *namespace_warning(const struct policy_plan *plan, const struct poli
         return xasprintf("The policies of all namespaces need more than %zu %s, and this namespace's are among the "
                          "largest. They isolate their pods, but allow nothing.",
                          policy_node_limit.of[ns->node_excess], policy_resource_names[ns->node_excess]);
+    if (s->matched_len < s->len && !s->entries[s->len - 1]->decoded)
+        return xstrdup("This policy is too large to read. It isolates all pods of its namespace, and allows nothing.");
     if (s->matched_len < s->len)
         return xasprintf("The podSelectors of this namespace's policies have too many keys or values. The largest "
                          "policies (%zu of %zu) isolate all its pods, and allow nothing.",

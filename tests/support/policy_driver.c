@@ -6,7 +6,6 @@
 
 #include "base/mem.h"
 #include "base/str.h"
-#include "k8s/network_policy.h"
 
 #define DRIVER_METADATA_FIELDS(F)                     \
     F(value, const char *, name, "name", 0)           \
@@ -79,7 +78,7 @@ static struct policy_pod *local_pod_new(struct policy_driver *d, struct k8s_obje
 static const struct json_type *type_of(const struct driver_header *header)
 {
     if (str_eq(header->kind, "NetworkPolicy"))
-        return &k8s_network_policy_type;
+        return &stored_policy_type;
     if (str_eq(header->kind, "Namespace"))
         return &peer_namespace_type;
     if (!str_eq(header->kind, "Pod"))
@@ -104,7 +103,7 @@ int policy_driver_apply(struct policy_driver *d, const char *json, size_t len)
         return -EINVAL;
     if (!header->metadata.deletion_timestamp && k8s_decode(type, json, len, &object, &err) < 0)
         return err.code;
-    if (type == &k8s_network_policy_type)
+    if (type == &stored_policy_type)
         policy_plan_set_policy(d->plan, namespace_, name, object);
     else if (type == &peer_namespace_type)
         policy_plan_set_namespace(d->plan, name, object);

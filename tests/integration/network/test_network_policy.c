@@ -10,7 +10,6 @@
 
 #include "base/loop.h"
 #include "fact_object.h"
-#include "k8s/network_policy.h"
 #include "network/policy.h"
 #include "network/services.h"
 #include "node.h"
@@ -98,7 +97,7 @@ static void set_pod(const struct host *h, const char *app)
 static void set_policy(const char *namespace_, const char *name, const char *spec)
 {
     AUTO(free) char *json = xasprintf("{'metadata':{'name':'%s'},'spec':{%s}}", name, str_or(spec, ""));
-    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&k8s_network_policy_type, json);
+    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&stored_policy_type, json);
 
     policy_plan_set_policy(plan, namespace_, name, spec ? o : NULL);
 }

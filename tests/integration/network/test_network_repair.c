@@ -10,7 +10,6 @@
 #include "base/loop.h"
 #include "fact.h"
 #include "fact_object.h"
-#include "k8s/network_policy.h"
 #include "k8s/pod.h"
 #include "network/policy.h"
 #include "network/services.h"
@@ -103,7 +102,7 @@ static void tear_down(void)
 
 static void set_policy(const char *json)
 {
-    AUTO(k8s_object_unref) struct k8s_object *o = json ? fact_object(&k8s_network_policy_type, json) : NULL;
+    AUTO(k8s_object_unref) struct k8s_object *o = json ? fact_object(&stored_policy_type, json) : NULL;
 
     policy_plan_set_policy(plan, "x", "p", o);
     on_policy_changed(NULL);

@@ -162,6 +162,32 @@ FACT(a_policy_whose_selector_is_too_large_isolates_all_pods_of_its_namespace)
     assert_non_null(strstr(commit(), "10.0.0.1 : goto ingress/x"));
 }
 
+/* The API server stores it, but it needs more memory than the decoder grants to one object. */
+FACT(a_policy_that_is_too_large_to_decode_isolates_only_its_own_namespace)
+{
+    struct buf json = BUF_TEXT;
+
+    buf_puts(&json, "{'kind':'NetworkPolicy','metadata':{'namespace':'x','name':'big'},'spec':{'ingress':[{}");
+    for (int i = 0; i < 750000; i++)
+        buf_puts(&json, ",{}");
+    buf_puts(&json, "]}}");
+    apply(buf_take(&json));
+    add_pod("x", "local");
+    add_tenant("y", RULES, 1);
+    assert_non_null(strstr(commit(), "10.0.0.1 : goto ingress/x"));
+    assert_false(has_rules_of("big"));
+    assert_true(has_rules_of("y"));
+    expect_warnings("x");
+}
+
+FACT(an_unknown_field_of_a_policy_is_named)
+{
+    set_policy("x", "known", RULES, 1);
+    apply(xstrdup("{'kind':'NetworkPolicy','metadata':{'namespace':'x','name':'new'},'spec':{'priority':1}}"));
+    assert_null(policy_plan_unknown_field(driver->plan, "x", "known"));
+    assert_string_equal(policy_plan_unknown_field(driver->plan, "x", "new"), "spec.priority");
+}
+
 FACT(a_large_namespace_has_rules_only_while_it_has_a_pod)
 {
     set_policy("x", "x", RULES, 200);

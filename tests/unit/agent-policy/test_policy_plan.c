@@ -28,7 +28,7 @@ EACH_FACT(set_up, tear_down);
 static void set_policy(const char *ns, const char *spec)
 {
     AUTO(free) char *json = xasprintf("{'metadata':{'name':'p'},'spec':{%s}}", spec);
-    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&k8s_network_policy_type, json);
+    AUTO(k8s_object_unref) struct k8s_object *o = fact_object(&stored_policy_type, json);
 
     policy_plan_set_policy(plan, ns, "p", o);
 }
