@@ -36,6 +36,7 @@ enum {
     INLINE_CIDRS_MAX = 16,
     RANGES_PER_SET = 2048,
     RANGES_PER_WEIGHT = 4,
+    PAIRS_PER_RULE = 8,      /* Real rules have few peers or few ports, and so are not counted by their pairs. */
     UNCACHED_RULES_MAX = 64, /* for requests and replies together */
     CACHE_ENTRIES = 4096,    /* Further connections pass through the rules. */
     /* The longest texts, without the names of the namespace and the policy. */
@@ -51,7 +52,12 @@ static bool has_inline_port(const struct rt_policy_rule_shape *shape)
     return shape->numbered_ports == 1 && !shape->named_ports;
 }
 
-/* A chain's first and last lines count as a rule, and so does a jump to a part. */
+/*
+ * A chain's first and last lines count as a rule, and so does a jump to a part.
+ *
+ * The line of each peer jumps to the lines of all ports. A denied packet that matches all peers passes through each
+ * pair of them, and so may the kernel when it validates the table, so the pairs count too.
+ */
 struct rt_policy_rule_size rt_policy_rule_size(const struct rt_policy_rule_shape *shape)
 {
     struct rt_policy_rule_size size = { .sets = 0 };
@@ -64,12 +70,17 @@ struct rt_policy_rule_size rt_policy_rule_size(const struct rt_policy_rule_shape
             size.sets += (shape->cidrs[i] + RANGES_PER_SET - 1) / RANGES_PER_SET;
     }
     per_view += size.sets;
+    const size_t port_lines = shape->numbered_ports + 2 * shape->named_ports;
+    const size_t rules_for_pairs = per_view * port_lines / PAIRS_PER_RULE;
+
     if (shape->named_ports || shape->numbered_ports > 1)
-        per_view += 1 + shape->numbered_ports + 2 * shape->named_ports;
+        per_view += 1 + port_lines;
     size.rules = 2 * per_view;
     size.bytes = (size.rules + size.sets) * (RULE_BYTES + shape->name_bytes);
     size.bytes += size.bytes / (RULES_PER_PART / 2);
     size.bytes += shape->cidrs[0] * RANGE_V4_BYTES + shape->cidrs[1] * RANGE_V6_BYTES;
+    if (size.rules < rules_for_pairs)
+        size.rules = rules_for_pairs;
     return size;
 }
 

@@ -154,6 +154,32 @@ FACT(an_oversized_policy_isolates_and_allows_nothing_but_leaves_the_others_alone
     assert_null(policy_plan_oversized(driver->plan));
 }
 
+static void set_peers_and_ports(const char *ns, int peers, int ports)
+{
+    struct buf json = BUF_TEXT;
+
+    buf_printf(&json, "{'kind':'NetworkPolicy','metadata':{'namespace':'%s','name':'%s'},", ns, ns);
+    buf_puts(&json, "'spec':{'ingress':[{'from':[");
+    for (int i = 0; i < peers; i++)
+        buf_printf(&json, "%s{'podSelector':{}}", i ? "," : "");
+    buf_puts(&json, "],'ports':[");
+    for (int i = 0; i < ports; i++)
+        buf_printf(&json, "%s{'port':%d}", i ? "," : "", 1000 + i);
+    buf_puts(&json, "]}]}}");
+    apply(buf_take(&json));
+    add_pod(ns, "local");
+}
+
+FACT(a_rule_cannot_lead_a_packet_through_millions_of_pairs_of_peers_and_ports)
+{
+    set_peers_and_ports("x", 2000, 2000);
+    set_peers_and_ports("y", 200, 200);
+    assert_non_null(strstr(commit(), "10.0.0.1 : goto ingress/x"));
+    assert_false(has_rules_of("x"));
+    assert_true(has_rules_of("y"));
+    expect_warnings("x");
+}
+
 FACT(a_policy_whose_selector_is_too_large_isolates_all_pods_of_its_namespace)
 {
     add_tenant("x", SUBJECT_KEYS, 8000);
