@@ -153,6 +153,7 @@ static size_t budget_for_one(size_t share, size_t used_by_others, size_t service
     return unused - reserve < service_max ? unused - reserve : service_max;
 }
 
+/* A Service may keep what it has, also after small ones have taken a part of the reserve. */
 static struct proxy_cost queued_service_budget(const struct queued_service *s)
 {
     static const struct proxy_cost share = { { [COST_FRONTENDS] = LIMIT_NAMESPACE_FRONTENDS,
@@ -161,8 +162,11 @@ static struct proxy_cost queued_service_budget(const struct queued_service *s)
                                                [COST_AFFINITY_SETS] = LIMIT_NAMESPACE_AFFINITY_SETS } };
     struct proxy_cost budget;
 
-    for (enum proxy_cost_kind k = 0; k < COST_NR; k++)
+    for (enum proxy_cost_kind k = 0; k < COST_NR; k++) {
         budget.of[k] = budget_for_one(share.of[k], s->namespace_->used.of[k] - s->cost.of[k], proxy_service_max.of[k]);
+        if (budget.of[k] < s->cost.of[k])
+            budget.of[k] = s->cost.of[k];
+    }
     return budget;
 }
 

@@ -169,6 +169,21 @@ FACT(a_starved_service_gets_what_another_has_freed)
     assert_int_equal(outcome_of("a/s1")->plan.omitted, 0);
 }
 
+FACT(small_services_in_the_reserve_do_not_displace_one_that_is_served)
+{
+    const struct shape sticky = { .ports = 1, .slices = 1, .endpoints = 100, .has_affinity = true };
+    const struct shape small = { .ports = 1, .slices = 1, .endpoints = 10, .has_affinity = true };
+
+    for (int i = 0; i < 40; i++)
+        add_service("a", i, sticky);
+    for (int i = 40; i < 60; i++)
+        add_service("a", i, small);
+    assert_int_equal(outcome_of("a/s0")->plan.omitted, 0);
+    assert_int_equal(outcome_of("a/s59")->plan.omitted, 0);
+    proxy_queue_change_service(&queue, NULL, k8s_object_get(map_get(&objects, "a/s0")));
+    assert_int_equal(outcome_of("a/s0")->plan.omitted, 0);
+}
+
 FACT(only_a_large_namespace_is_spread_over_shards)
 {
     add_service("large", 0, (struct shape){ .ports = 300, .slices = 1, .endpoints = 1000 });
