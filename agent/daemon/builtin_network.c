@@ -57,6 +57,7 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                             .addresses = d->config->cluster_dns,
                                             .resolv_conf = d->config->resolv_conf };
     d->proxy = proxy_new(&(struct proxy_opts){ .client = d->proxy_client,
+                                               .events = d->events,
                                                .network = runtime_stack_network(d->stack),
                                                .node_name = d->facts.name,
                                                .bridge = d->config->bridge_name,

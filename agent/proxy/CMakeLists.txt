@@ -3,4 +3,4 @@ oarsman_component(agent_proxy
   SOURCES endpoints.c health.c plan.c proxy.c queue.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK agent_offline_dns k8s_client
-  LINK_PRIVATE base_httpd base_io rt_network)
+  LINK_PRIVATE agent_events base_httpd base_io rt_network)

@@ -11,6 +11,7 @@
 #include "base/pass.h"
 #include "base/rate_limit.h"
 #include "base/str.h"
+#include "events/events.h"
 #include "health.h"
 #include "k8s/node.h"
 #include "k8s/service_cidr.h"
@@ -27,6 +28,7 @@ enum watched { SERVICES, SLICES, WATCHED_NR };
 
 struct proxy {
     struct k8s_client *client;
+    struct events *events;
     void (*on_failure)(void *user, const char *message);
     void *user;
     char *node_name, *zone;
@@ -88,8 +90,20 @@ static void alternate_dns_bypass(struct proxy *p)
     rt_services_set(p->rules, "name servers", frontends, p->bypasses_dns ? ARRAY_LEN(frontends) : 0);
 }
 
-/* Each namespace gets one line for each kind of omission, however many Services it has. */
-static void log_omitted_rules(const char *service, const struct proxy_plan *plan)
+static void record_omission(const struct proxy *p, const char *service, const char *cause, const char *effect)
+{
+    const size_t namespace_len = strcspn(service, "/");
+    AUTO(free) char *namespace_ = xstrndup(service, namespace_len);
+    const struct k8s_object_reference about = {
+        .api_version = "v1", .kind = "Service", .namespace = namespace_, .name = service + namespace_len + 1
+    };
+
+    events_record(p->events, &about, EVENT_WARNING, "TooManyRules", "On node %s, %s: %s.", p->node_name, cause, effect);
+}
+
+/* Every node reports this, so a namespace gets one line and one event for each kind of omission, however many Services
+ * it has. */
+static void report_omitted_rules(const struct proxy *p, const char *service, const struct proxy_plan *plan)
 {
     static const struct {
         enum proxy_omission omission;
@@ -106,9 +120,11 @@ static void log_omitted_rules(const char *service, const struct proxy_plan *plan
     for (size_t i = 0; i < ARRAY_LEN(effects); i++) {
         if (!(plan->omitted & effects[i].omission))
             continue;
-        if (log_is_news(clock_boot_ms(), "large service %.*s %zu %d", (int)strcspn(service, "/"), service, i,
-                        plan->is_starved))
-            log_warn(mod, message, "service=" LOG_Q " effect=" LOG_Q, LOG_QUOTE(service), LOG_QUOTE(effects[i].effect));
+        if (!log_is_news(clock_boot_ms(), "large service %.*s %zu %d", (int)strcspn(service, "/"), service, i,
+                         plan->is_starved))
+            continue;
+        log_warn(mod, message, "service=" LOG_Q " effect=" LOG_Q, LOG_QUOTE(service), LOG_QUOTE(effects[i].effect));
+        record_omission(p, service, message, effects[i].effect);
     }
 }
 
@@ -116,7 +132,7 @@ static void proxy_on_plan(void *user, const char *service, const struct proxy_pl
 {
     struct proxy *p = user;
 
-    log_omitted_rules(service, plan);
+    report_omitted_rules(p, service, plan);
     rt_services_set(p->rules, service, plan->frontends, plan->len);
     proxy_health_update(&p->health, service, plan);
 }
@@ -371,6 +387,7 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     struct proxy *p = NEW(struct proxy);
 
     *p = (struct proxy){ .client = opts->client, .on_failure = opts->on_failure, .user = opts->user };
+    p->events = opts->events;
     p->node.name = p->node_name = xstrdup(opts->node_name);
     p->dns_config = opts->dns;
     p->dns_config.node_name = p->node_name;

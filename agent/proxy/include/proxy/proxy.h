@@ -4,6 +4,7 @@
 
 #include "offline_dns/offline_dns.h"
 
+struct events;
 struct k8s_client;
 struct k8s_node;
 struct k8s_watch;
@@ -12,6 +13,7 @@ struct rt_network;
 
 struct proxy_opts {
     struct k8s_client *client;  /* borrowed */
+    struct events *events;      /* borrowed */
     struct rt_network *network; /* borrowed */
     const char *node_name;      /* copied, as below */
     const char *bridge;         /* of this node's pods */
