@@ -29,6 +29,8 @@
 
 #define LIMIT_SNAPSHOT_BYTES_PER_S (4 * KIB)   /* the average write rate of one snapshot, to spare flash storage */
 #define LIMIT_SNAPSHOT_BURST_BYTES (512 * KIB) /* written without that limit after a quiet period */
+/* One namespace can fill a file. It must not keep the changes of all others out of it for hours. */
+#define LIMIT_SNAPSHOT_DELAY_MS (15 * INT64_C(60000))
 
 #define WRITE_OVERHEAD_BYTES (16 * KIB) /* an estimate for the journal and the directory */
 #define CHUNK_BYTES          (64 * KIB)
@@ -359,8 +361,11 @@ int64_t snapshot_next_write_ms(int64_t previous_ms, int64_t now_ms, size_t bytes
 {
     const int64_t rate = (int64_t)LIMIT_SNAPSHOT_BYTES_PER_S;
     const int64_t oldest_ms = now_ms - (int64_t)LIMIT_SNAPSHOT_BURST_BYTES * 1000 / rate;
+    const int64_t start_ms = previous_ms > oldest_ms ? previous_ms : oldest_ms;
+    const int64_t next_ms = start_ms + (int64_t)(bytes + WRITE_OVERHEAD_BYTES) * 1000 / rate;
+    const int64_t latest_ms = now_ms + LIMIT_SNAPSHOT_DELAY_MS;
 
-    return (previous_ms > oldest_ms ? previous_ms : oldest_ms) + (int64_t)(bytes + WRITE_OVERHEAD_BYTES) * 1000 / rate;
+    return next_ms < latest_ms ? next_ms : latest_ms;
 }
 
 /* The extra millisecond for each object keeps a large write away from the owner's work on the same change. */

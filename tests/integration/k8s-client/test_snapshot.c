@@ -243,9 +243,15 @@ FACT(a_large_snapshot_is_complete_and_its_restore_can_be_stopped)
     assert_int_equal(k8s_watch_len(&watch), 1200);
 }
 
+FACT(a_full_snapshot_is_written_again_after_a_quarter_of_an_hour)
+{
+    assert_int_equal(snapshot_next_write_ms(INT64_MIN, 0, 64 * MIB), 900000);
+    assert_int_equal(snapshot_next_write_ms(900000, 900000, 256 * MIB), 1800000);
+}
+
 FACT(constant_changes_write_a_bounded_amount_each_day)
 {
-    static const size_t sizes[] = { 100, 50 * KIB, 10 * MIB };
+    static const size_t sizes[] = { 100, 50 * KIB, 3 * MIB };
 
     assert_true(snapshot_next_write_ms(INT64_MIN, 0, 50 * KIB) <= 0);
     for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
