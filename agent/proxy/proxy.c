@@ -159,7 +159,7 @@ static void proxy_on_pass(struct pass *pass)
         p->pause_end_boot_ms = clock_boot_ms() + duration_ms;
     if (p->has_backlog)
         pass_schedule(pass);
-    else
+    if (proxy_queue_has_caught_up(&p->queue))
         rt_services_complete(p->rules);
 }
 
@@ -178,6 +178,12 @@ static void proxy_on_sync(void *user, const struct err *err)
         log_warn(mod, "cannot install the rules of Services, retrying", "error=" LOG_Q, LOG_QUOTE(failure));
     free(TAKE(p->failure, xstrdup(failure)));
     p->on_failure(p->user, failure);
+}
+
+/* The health checks must not wait for a namespace whose Services never stop changing. */
+static void proxy_on_progress(void *user)
+{
+    proxy_on_sync(user, NULL);
 }
 
 void proxy_set_node(struct proxy *p, const struct k8s_node *node)
@@ -399,6 +405,7 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     p->rules = rt_services_new(loop, &(struct rt_services_config){ .table = opts->table,
                                                                    .bridge = opts->bridge,
                                                                    .on_sync = proxy_on_sync,
+                                                                   .on_progress = proxy_on_progress,
                                                                    .on_empty = proxy_on_empty_table,
                                                                    .user = p });
     k8s_watch_init(&p->ranges, proxy_on_range, NULL, proxy_on_ranges_trouble);

@@ -36,6 +36,7 @@ struct queued_service {
     const struct k8s_service_brief *service;
     struct proxy_slices slices;
     struct proxy_cost cost;
+    bool is_initial; /* It counts in proxy_queue.initial. */
 };
 
 /* ---- entries ---- */
@@ -91,6 +92,8 @@ static struct queued_service *queue_touch(struct proxy_queue *q, const char *nam
         s->key = TAKE_PTR(key);
         s->namespace_ = queue_get_namespace(q, str_or(namespace_, ""));
         s->namespace_->services++;
+        s->is_initial = !q->has_run;
+        q->initial += s->is_initial;
         (void)map_put(&q->services, s->key, s);
     }
     queue_mark_changed(q, s);
@@ -226,6 +229,8 @@ static size_t queue_plan_service(struct proxy_queue *q, struct queued_service *s
 
     assign_shards(s, node, &plan);
     fn(user, s->key, &plan);
+    q->initial -= s->is_initial;
+    s->is_initial = false;
     list_remove(&s->node);
     if (has_shrunk && s->state == SERVICE_CHANGED)
         queued_namespace_retry_starved(n);
@@ -241,6 +246,7 @@ static size_t queue_plan_service(struct proxy_queue *q, struct queued_service *s
 
 bool proxy_queue_run(struct proxy_queue *q, const struct proxy_node *node, proxy_plan_fn fn, void *user)
 {
+    q->has_run = true;
     for (size_t work = 0; work < WORK_PER_RUN && !list_empty(&q->with_dirty);) {
         struct queued_namespace *n = list_first(&q->with_dirty, struct queued_namespace, node);
         struct queued_service *s = list_entry(n->dirty.next, struct queued_service, node);
@@ -253,6 +259,11 @@ bool proxy_queue_run(struct proxy_queue *q, const struct proxy_node *node, proxy
             queued_namespace_free(map_remove(&q->namespaces, n->name));
     }
     return !list_empty(&q->with_dirty);
+}
+
+bool proxy_queue_has_caught_up(const struct proxy_queue *q)
+{
+    return q->has_run && !q->initial;
 }
 
 void proxy_queue_init(struct proxy_queue *q)

@@ -20,6 +20,8 @@ struct proxy_queue {        /* Its members are private. */
     struct map services;    /* "namespace/name" → struct queued_service */
     struct map namespaces;  /* name → struct queued_namespace */
     struct list with_dirty; /* namespaces */
+    bool has_run;
+    size_t initial; /* the Services that came before the first run, and have not been planned yet */
 };
 void proxy_queue_init(struct proxy_queue *q);
 void proxy_queue_done(struct proxy_queue *q);
@@ -35,3 +37,5 @@ void proxy_queue_change_all(struct proxy_queue *q);
 typedef void (*proxy_plan_fn)(void *user, const char *service, const struct proxy_plan *plan);
 /* Plans as many Services as suit one callback of the loop. Returns true if more are waiting. */
 bool proxy_queue_run(struct proxy_queue *q, const struct proxy_node *node, proxy_plan_fn fn, void *user);
+/* Returns true once each Service that came before the first run has been planned. Later changes may be waiting. */
+bool proxy_queue_has_caught_up(const struct proxy_queue *q);

@@ -9,6 +9,8 @@ enum { BATCH_ELEMENTS = 2048, BATCH_FRONTENDS = 1024, BATCH_COMMAND_BYTES = 256 
 /* It also ends after this much work, since a frontend has to be compared even if it has not changed. An element counts
  * as one, and a line of rules as several. */
 enum { BATCH_WORK = 32768, WORK_PER_RULE = 8 };
+/* Unused sets and chains are removed when nothing else is left to do, or else after this many changes. */
+enum { CHANGES_PER_CLEANUP = 32 };
 
 struct table_object {
     struct list node; /* in service_table.unused */
@@ -40,6 +42,7 @@ struct table_frontend {
     struct table_objects objects; /* without the common ones */
     uint64_t flows_hash;
     bool was_claimed; /* in this process */
+    bool is_unchecked;
 };
 
 struct claim {
@@ -177,14 +180,21 @@ static void mark_dirty(struct dirty_queue *q, struct table_frontend *f)
     f->queue = q;
 }
 
-static void mark_all_dirty(struct service_table *t)
+static void mark_unchecked(struct service_table *t, struct table_frontend *f)
 {
-    struct dirty_queue *q = table_get_queue(t, NO_TENANT);
+    if (!f->is_unchecked)
+        t->unchecked++;
+    f->is_unchecked = true;
+    if (!f->queue)
+        mark_dirty(table_get_queue(t, NO_TENANT), f);
+}
+
+static void mark_all_unchecked(struct service_table *t)
+{
     struct table_frontend *f;
 
     map_each(f, &t->frontends)
-        if (!f->queue)
-            mark_dirty(q, f);
+        mark_unchecked(t, f);
 }
 
 /* Returns NULL if none is dirty. */
@@ -240,8 +250,7 @@ void service_table_adopt_element(struct service_table *t, const struct service_k
     struct table_frontend *f = table_get_frontend(t, key);
 
     service_elements_add(&f->installed, e);
-    if (!f->queue)
-        mark_dirty(table_get_queue(t, NO_TENANT), f);
+    mark_unchecked(t, f);
 }
 
 /* The order does not depend on history, so all nodes agree on the winner. */
@@ -292,6 +301,9 @@ static void sync_frontend(struct service_table *t, struct table_frontend *f, siz
     struct object_user user = { t, &objects, &ret->commands };
     char text[SERVICE_KEY_TEXT_BYTES];
 
+    if (f->is_unchecked)
+        t->unchecked--;
+    f->is_unchecked = false;
     if (!wanted && !t->complete && !f->was_claimed)
         return;
     if (wanted)
@@ -308,12 +320,24 @@ static void sync_frontend(struct service_table *t, struct table_frontend *f, siz
         table_frontend_free(map_remove(&t->frontends, service_key_format(&f->key, text)));
 }
 
+bool service_table_has_caught_up(const struct service_table *t)
+{
+    return t->complete && !t->unchecked;
+}
+
 bool service_table_next(struct service_table *t, struct service_change *ret)
 {
     size_t count = 0, work = 0;
 
     if (TAKE(t->ranges_dirty, false))
         buf_puts(&ret->commands, buf_str(&t->ranges));
+    /* An unchecked frontend can use any adopted object. */
+    if (t->changes_since_cleanup >= CHANGES_PER_CLEANUP && service_table_has_caught_up(t)) {
+        remove_unused_objects(t, &ret->transaction);
+        if (ret->transaction.len)
+            return true;
+        t->changes_since_cleanup = 0;
+    }
     while (count < BATCH_FRONTENDS && work < BATCH_WORK && ret->transaction.len < BATCH_ELEMENTS &&
            ret->commands.len < BATCH_COMMAND_BYTES) {
         struct table_frontend *f = take_dirty(t);
@@ -323,7 +347,9 @@ bool service_table_next(struct service_table *t, struct service_change *ret)
         sync_frontend(t, f, &work, ret);
         count++;
     }
-    if (!count && t->complete)
+    if (count)
+        t->changes_since_cleanup++;
+    else if (t->complete)
         remove_unused_objects(t, &ret->transaction);
     return count || ret->commands.len || ret->transaction.len;
 }
@@ -436,7 +462,7 @@ void service_table_complete(struct service_table *t)
     if (t->complete)
         return;
     t->complete = true;
-    mark_all_dirty(t);
+    mark_all_unchecked(t);
 }
 
 void service_table_reset(struct service_table *t, struct buf *ret_commands)
@@ -446,7 +472,7 @@ void service_table_reset(struct service_table *t, struct buf *ret_commands)
 
     map_each(f, &t->frontends)
         table_frontend_forget(f);
-    mark_all_dirty(t);
+    mark_all_unchecked(t);
     map_destroy(&t->objects, free);
     list_init(&t->unused);
     buf_printf(ret_commands, "add table inet %s\n", t->config->table);

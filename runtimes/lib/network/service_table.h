@@ -17,6 +17,8 @@ struct service_table {
     struct list unused; /* objects */
     struct buf ranges;  /* the nft commands for them */
     bool ranges_dirty;
+    size_t unchecked;             /* the frontends that have had no turn since the last reset or the completion */
+    size_t changes_since_cleanup; /* of the unused objects */
 };
 void service_table_init(struct service_table *t, const struct rt_services_config *config);
 void service_table_done(struct service_table *t);
@@ -41,3 +43,5 @@ struct service_change {  /* The parts are applied in this order. Any can be empt
 /* Appends a change of bounded size, and assumes that it succeeds. If it does not, the caller resets the table. Returns
  * false if nothing was left to do. */
 bool service_table_next(struct service_table *t, struct service_change *ret);
+/* Returns true once the table is complete and each frontend has had a turn. Later changes may be waiting. */
+bool service_table_has_caught_up(const struct service_table *t);

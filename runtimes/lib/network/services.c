@@ -77,14 +77,23 @@ static void services_drop_change(struct rt_services *s)
     conntrack_flows_done(&s->change.flows);
 }
 
+/* A failure that has been reported ends only with on_sync(). */
+static void services_report_progress(const struct rt_services *s)
+{
+    if (s->config.on_progress && s->retry.failures <= SILENT_FAILURES && service_table_has_caught_up(&s->table))
+        s->config.on_progress(s->config.user);
+}
+
 /* A single failure usually means that someone has changed the table, which the retry repairs. */
 static void services_end_step(struct rt_services *s, const struct err *err)
 {
     services_drop_change(s);
     s->busy = false;
     pass_schedule(&s->pass);
-    if (!err)
+    if (!err) {
+        services_report_progress(s);
         return;
+    }
     s->resync_boot_ms = 0;
     s->retry_boot_ms = clock_boot_ms() + backoff_next_ms(&s->retry, 0);
     if (s->table.complete && s->retry.failures > SILENT_FAILURES)

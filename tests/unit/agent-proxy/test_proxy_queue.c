@@ -184,6 +184,19 @@ FACT(small_services_in_the_reserve_do_not_displace_one_that_is_served)
     assert_int_equal(outcome_of("a/s0")->plan.omitted, 0);
 }
 
+FACT(the_queue_catches_up_while_a_namespace_keeps_changing)
+{
+    for (int i = 0; i < 3; i++)
+        add_service("busy", i, (struct shape){ .ports = 50, .slices = 1, .endpoints = 1000 });
+    for (int i = 0; i < 3; i++) {
+        assert_false(proxy_queue_has_caught_up(&queue));
+        assert_true(proxy_queue_run(&queue, &node, record_outcome, NULL));
+        proxy_queue_change_all(&queue);
+    }
+    assert_true(proxy_queue_has_caught_up(&queue));
+    assert_int_equal(map_len(&outcomes), 3);
+}
+
 FACT(only_a_large_namespace_is_spread_over_shards)
 {
     add_service("large", 0, (struct shape){ .ports = 300, .slices = 1, .endpoints = 1000 });

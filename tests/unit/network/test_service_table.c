@@ -122,6 +122,34 @@ FACT(a_tenant_does_not_wait_for_the_changes_of_another)
     service_table_done(&t);
 }
 
+FACT(the_table_catches_up_and_removes_unused_chains_while_a_tenant_keeps_changing)
+{
+    struct service_change c = { .commands = BUF_TEXT, .transaction = NFT_TRANSACTION_INIT(1, "t") };
+    struct service_table t;
+    int removals = 0;
+
+    service_table_init(&t, &config);
+    service_table_adopt_object(&t, NFT_KIND_CHAIN, "leftover");
+    set_large_service(&t);
+    service_table_complete(&t);
+    assert_false(service_table_has_caught_up(&t));
+    for (int i = 0; i < 200 && removals < 2; i++) {
+        const bool had_caught_up = service_table_has_caught_up(&t);
+        const struct buf *messages = &c.transaction.messages;
+
+        set_large_service(&t);
+        assert_true(service_table_next(&t, &c));
+        if (messages->len && memmem(messages->data, messages->len, "leftover", strlen("leftover"))) {
+            assert_true(had_caught_up);
+            removals++;
+        }
+        buf_done(&c.commands);
+        nft_transaction_done(&c.transaction);
+    }
+    assert_int_equal(removals, 2); /* It is flushed, and then deleted. */
+    service_table_done(&t);
+}
+
 FACT(comparing_unchanged_frontends_takes_several_steps)
 {
     struct service_change c = { .commands = BUF_TEXT, .transaction = NFT_TRANSACTION_INIT(1, "t") };

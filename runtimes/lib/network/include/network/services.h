@@ -66,6 +66,8 @@ struct rt_services_config {
     /* Called on the loop when all changes are in force, or with the error of a repeated failure. Retries go on. It is
      * not called before rt_services_complete(), and must not free the object. */
     void (*on_sync)(void *user, const struct err *err);
+    /* Called while changes keep coming, if all that was set before rt_services_complete() is in force. Optional. */
+    void (*on_progress)(void *user);
     void (*on_empty)(void *user); /* The kernel has no rules of an earlier process that are worth keeping. Optional. */
     void *user;
 };
