@@ -97,7 +97,7 @@ static void sandbox_create_start(struct action *a)
 
     a->task.worker->user_namespace_failed = false;
     a->task.pods->starts.with_users += pod_has_own_users(action_pod(a));
-    a->arena = arena_new(2 * MIB);
+    a->arena = arena_new(2 * TRANSLATE_SANDBOX_BYTES); /* warn_of_dns() translates again. */
     if (path)
         pod_files_read_resolver(action_ports(a)->files, path, sandbox_on_resolver, a);
     else

@@ -217,7 +217,7 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
     if (rate_of(pod, "kubernetes.io/ingress-bandwidth", &config->ingress_bits, err) < 0 ||
         rate_of(pod, "kubernetes.io/egress-bandwidth", &config->egress_bits, err) < 0)
         return -EINVAL;
-    if (ports(pod, arena, config) < 0 || translate_sysctls(pod, arena, config) < 0 || !config->log_directory ||
+    if (ports(pod, arena, config) < 0 || translate_sysctls(pod, arena, config) < 0 || arena_failed(arena) ||
         !config->cgroup_parent)
         return translate_too_large(err, reason);
     return 0;

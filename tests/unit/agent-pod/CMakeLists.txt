@@ -13,4 +13,5 @@ oarsman_unit_test(test_released_records LINK agent_record_codec base_io PkgConfi
 oarsman_unit_test(test_pod_translate LINK agent_pod_fixture agent_translate)
 oarsman_unit_test(test_pod_dns LINK agent_pod_fixture agent_translate)
 oarsman_unit_test(test_pod_virtual_node LINK agent_pod_fixture)
+oarsman_unit_test(test_sandbox_input LINK agent_pod_fixture agent_translate)
 oarsman_unit_test(test_rlimit_policy LINK agent_translate base_json)

@@ -8,6 +8,9 @@
 #include "pod/settings.h"
 #include "pod/volumes.h"
 
+/* An arena of this size holds the sandbox of a pod that fills the API server's 1.5 MiB with labels or DNS options. */
+enum { TRANSLATE_SANDBOX_BYTES = 8 << 20 };
+
 /* config's strings lie in the arena, in the pod or in settings. err->reason FailedCreatePodSandBox. After a failure,
  * config still has the pod's metadata and annotations, which a pull needs. */
 int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod *pod, uint32_t attempt,
