@@ -17,6 +17,7 @@
 #define SEARCHES_MAX     32
 #define SEARCH_CHARS_MAX 2048
 #define SEARCH_NAME_MAX  253
+#define WHITE_SPACE      " \t\r\v\f"
 
 struct lists {
     char **servers, **searches, **options;
@@ -45,12 +46,12 @@ static void merge_duplicates(char ***list, const char *separator)
 static void read_line(struct lists *l, char *line)
 {
     char *save = NULL;
-    const char *word = strtok_r(line, " \t", &save);
+    const char *word = strtok_r(line, WHITE_SPACE, &save);
     if (!word || word[0] == '#' || word[0] == ';')
         return;
     bool search = str_eq(word, "search"), options = str_eq(word, "options");
     if (str_eq(word, "nameserver")) {
-        const char *server = strtok_r(NULL, " \t", &save);
+        const char *server = strtok_r(NULL, WHITE_SPACE, &save);
         if (server)
             strv_push(&l->servers, server);
         return;
@@ -59,7 +60,7 @@ static void read_line(struct lists *l, char *line)
         strv_free(l->searches);
         l->searches = strv_new();
     }
-    for (char *s; (search || options) && (s = strtok_r(NULL, " \t", &save));) {
+    for (char *s; (search || options) && (s = strtok_r(NULL, WHITE_SPACE, &save));) {
         size_t len = strlen(s);
         if (search && s[len - 1] == '.')
             s[len - 1] = '\0';

@@ -71,3 +71,17 @@ FACT(labels_that_do_not_fit_are_an_error)
     add_labels(10000);
     assert_int_equal(translate_sandbox(&settings, &pod, 0, arena, &config, NULL), -E2BIG);
 }
+
+FACT(carriage_returns_in_the_nodes_resolv_conf_are_white_space)
+{
+    struct dns_config dns;
+
+    settings.resolv_conf = "nameserver 192.0.2.1\r\nsearch example.org. \r\noptions rotate\r\n";
+    assert_int_equal(translate_dns(&settings, &pod, input, &dns), 0);
+    assert_int_equal(dns.servers.len, 1);
+    assert_string_equal(dns.servers.items[0], "192.0.2.1");
+    assert_int_equal(dns.searches.len, 1);
+    assert_string_equal(dns.searches.items[0], "example.org");
+    assert_int_equal(dns.options.len, 1);
+    assert_string_equal(dns.options.items[0], "rotate");
+}
