@@ -98,6 +98,18 @@ static int resolver_follow(struct resolver *r, char **at, const char *path, bool
     return type;
 }
 
+/* Opens with O_PATH, which triggers an automount point only together with O_DIRECTORY. Without that, a subPath into
+ * autofs or into a nested NFS export would show the empty directory below the mount. */
+static int open_with_automount(int root_fd, const char *path, int flags, int *ret_fd, struct err *err)
+{
+    const int r = path_open_beneath(root_fd, path, O_PATH | O_DIRECTORY | flags, 0, ret_fd, err);
+
+    if (r != -ENOTDIR)
+        return r;
+    err_clear(err);
+    return path_open_beneath(root_fd, path, O_PATH | flags, 0, ret_fd, err);
+}
+
 /* Returns true if the path consists of plain names, and none of those that exist is a symbolic link. This takes linear
  * time, while the resolver opens each of a path's directories from the volume's root. */
 static bool is_plain_path(int root_fd, const char *path)
@@ -110,10 +122,11 @@ static bool is_plain_path(int root_fd, const char *path)
         if (!path_is_name(*name))
             return false;
     for (char **name = names; *name; name++) {
-        const int next = openat(fd >= 0 ? fd : root_fd, *name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+        int next = -1;
+        const int r = open_with_automount(fd >= 0 ? fd : root_fd, *name, O_NOFOLLOW, &next, NULL);
 
-        if (next < 0)
-            return errno == ENOENT;
+        if (r < 0)
+            return r == -ENOENT;
         cleanup_close(&fd);
         fd = next;
         if (fstat(fd, &st) < 0 || S_ISLNK(st.st_mode))
@@ -183,14 +196,14 @@ static int make_missing(int root_fd, const char *path, struct err *err)
 
 static int open_part(int root_fd, const char *path, int *ret_fd, struct err *err)
 {
-    const int r = path_open_beneath(root_fd, path, O_PATH, 0, ret_fd, err);
+    const int r = open_with_automount(root_fd, path, 0, ret_fd, err);
 
     if (r != -ENOENT)
         return r;
     err_clear(err);
     if (make_missing(root_fd, path, err) < 0)
         return err->code;
-    return path_open_beneath(root_fd, path, O_PATH, 0, ret_fd, err);
+    return open_with_automount(root_fd, path, 0, ret_fd, err);
 }
 
 /* What a mount is put on: a folder on a folder, a file on all else. */

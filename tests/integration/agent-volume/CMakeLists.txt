@@ -8,6 +8,7 @@ oarsman_unit_test(test_volume_mounts SOURCES ${PROJECT_SOURCE_DIR}/base/src/effe
   INCLUDE ${volume} ${volume}/include LINK base_io k8s_types agent_environment agent_decide Threads::Threads)
 target_compile_definitions(test_volume_mounts PRIVATE OARSMAN_CRASH_POINTS)
 oarsman_unit_test(test_volume_parts INCLUDE ${volume} LINK agent_volume base_io Threads::Threads)
+target_link_options(test_volume_parts PRIVATE -Wl,--wrap=path_open_beneath)
 oarsman_unit_test(test_volume_disk INCLUDE ${volume} LINK agent_volume)
 target_link_options(test_volume_disk PRIVATE -Wl,--wrap=statx,--wrap=stat64)
 oarsman_unit_test(test_volume_claims INCLUDE ${volume} LINK agent_volume)

@@ -304,6 +304,51 @@ FACT(a_volume_belongs_to_the_group_and_no_link_is_followed)
     assert_true(st.st_gid == 0 && (st.st_mode & 07777) == 0600);
 }
 
+/* The volume's directory "auto" behaves like an automount point: O_PATH triggers it only together with O_DIRECTORY. */
+static bool is_automount_armed;
+
+int real_open(int root_fd, const char *path, int flags, mode_t mode, int *ret_fd,
+              struct err *err) __asm__("__real_path_open_beneath");
+int automounting_open(int root_fd, const char *path, int flags, mode_t mode, int *ret_fd,
+                      struct err *err) __asm__("__wrap_path_open_beneath");
+
+int automounting_open(int root_fd, const char *path, int flags, mode_t mode, int *ret_fd, struct err *err)
+{
+    if (is_automount_armed && (str_has_prefix(path, "auto/") || (str_eq(path, "auto") && (flags & O_DIRECTORY)))) {
+        AUTO(free) char *point = in_volume("auto");
+
+        is_automount_armed = false;
+        assert_int_equal(mount(secret, point, NULL, MS_BIND, NULL), 0);
+    }
+    return real_open(root_fd, path, flags, mode, ret_fd, err);
+}
+
+static void add_automount_point(void)
+{
+    AUTO(free) char *point = in_volume("auto");
+
+    assert_int_equal(mkdir(point, 0755), 0);
+    is_automount_armed = true;
+}
+
+FACT(a_sub_path_triggers_an_automount_point)
+{
+    add_automount_point();
+    expect_mount("auto", 0);
+    assert_true(same(target, secret));
+}
+
+FACT(an_absolute_link_behind_an_automount_point_is_followed)
+{
+    AUTO(free) char *link = xasprintf("%s/link", secret);
+    AUTO(free) char *file = in_volume("auto/file");
+
+    assert_int_equal(symlink(file, link), 0);
+    add_automount_point();
+    expect_mount("auto/link", 0);
+    assert_true(same(target, file));
+}
+
 FACT(a_root_as_it_should_be_stands_for_all_below_it)
 {
     AUTO(free) char *file = in_volume("f");
