@@ -566,7 +566,11 @@ static int64_t total_of_pod(const struct k8s_pod *pod, const struct total *total
         return pod_request_given(pod, name, of_containers);
     if (group_only)
         return pod_limit(pod, name);
-    return sum(declared_limits_given(pod, name, of_containers), amount(&pod->spec.overhead, name));
+    const int64_t declared = declared_limits_given(pod, name, of_containers);
+
+    if (declared == 0) /* Zero means no limit, and the overhead does not make it one. */
+        return 0;
+    return sum(declared, amount(&pod->spec.overhead, name));
 }
 
 /* group_only leaves out what the pod's cgroup does not know. The result is sorted by name. */
