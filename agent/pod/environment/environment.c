@@ -62,7 +62,7 @@ int env_set(struct env *e, const char *name, const char *value, struct err *err)
     const char *copy = arena_strdup(e->arena, value);
     const char *key = v ? v->name : arena_strdup(e->arena, name);
 
-    if (!copy || !key || e->len >= LIMIT_ENV_VARS)
+    if (!copy || !key || (!v && e->len >= LIMIT_ENV_VARS))
         return err_set_reason(err, -E2BIG, reason, "the environment is too large");
     if (!v) {
         e->items = xgrow(e->items, &e->cap, e->len + 1, sizeof(*e->items));

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/limits.h"
 #include "base/str.h"
 #include "fact_object.h"
 #include "fixture.h"
@@ -216,6 +217,23 @@ FACT(an_environment_has_a_limit)
     assert_int_equal(env_set(&e, "B", big, &err), -E2BIG);
     assert_string_equal(err.reason, "CreateContainerConfigError");
     assert_null(env_get(&e, "B"));
+    env_done(&e);
+}
+
+FACT(a_full_environment_accepts_a_new_value_but_no_new_name)
+{
+    AUTO(arena_unref) struct arena *large = arena_new(16 * MIB);
+    struct env e;
+
+    env_init(&e, large);
+    for (size_t i = 0; i < LIMIT_ENV_VARS; i++) {
+        AUTO(free) char *name = xasprintf("V%zu", i);
+
+        assert_int_equal(env_set(&e, name, "old", NULL), 0);
+    }
+    assert_int_equal(env_set(&e, "V0", "new", NULL), 0);
+    assert_string_equal(env_get(&e, "V0"), "new");
+    assert_int_equal(env_set(&e, "OTHER", "new", NULL), -E2BIG);
     env_done(&e);
 }
 
