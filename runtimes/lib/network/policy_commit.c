@@ -13,6 +13,7 @@
  * Only steps 2 and 3 need nft. They avoid "add element", for which nft reads every interval set of the machine.
  */
 #include "policy_commit.h"
+#include <assert.h>
 
 #include "base/mem.h"
 #include "base/str.h"
@@ -203,6 +204,7 @@ static void mark_once_per_step(struct element_writer *w, struct policy_step *ste
 {
     char address[2 * POLICY_KEY_BYTES + 1];
 
+    assert(step);
     if (step != w->step) {
         map_done(&w->marked);
         w->marked = (struct map)MAP_INIT;
