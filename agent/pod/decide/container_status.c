@@ -292,6 +292,25 @@ static const struct rt_container *idle_state(const struct container_status_in *i
     return last;
 }
 
+/* The status repeats the spec's mounts. If the pod then outgrew etcd's limit, no status would be accepted, and the pod
+ * could not even be deleted. */
+static bool mounts_fit_in_status(const struct k8s_pod *pod)
+{
+    enum { ENTRY_BYTES = 16, MOUNTS_BYTES_MAX = 128 * KIB };
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_container *c = containers_at(pod, i).spec;
+
+        for (size_t k = 0; k < c->volume_mounts.len; k++) {
+            const struct k8s_volume_mount *m = &c->volume_mounts.items[k];
+
+            bytes += ENTRY_BYTES + strlen(str_or(m->name, "")) + strlen(str_or(m->mount_path, ""));
+        }
+    }
+    return bytes <= MOUNTS_BYTES_MAX;
+}
+
 static bool add_mounts(const struct container_status_in *in, const struct container_ref *c,
                        struct k8s_container_status *s)
 {
@@ -323,9 +342,10 @@ static bool container_status_fill(const struct container_status_in *in, const st
     const struct rt_container *i = rec->current;
     const char *image = i->state == RT_CONTAINER_NONE ? rec->previous->image : i->image;
     uint32_t count = i->state == RT_CONTAINER_NONE ? rec->next_attempt : i->attempt;
+    image = str_or(image, str_or(c->spec->image, ""));
     *s = (struct k8s_container_status){
         .name = c->spec->name,
-        .image = str_or(arena_strdup(in->arena, str_empty(image) ? c->spec->image : image), ""),
+        .image = str_or(arena_strndup(in->arena, image, strnlen(image, 2 * LIMIT_IMAGE_REF_BYTES)), ""),
         .image_id = str_or(arena_strdup(in->arena, str_or(rec->image_ref, i->image_id)), ""),
         .restart_count = (int32_t)count,
         .ready = c->kind != CONTAINER_EPHEMERAL && container_is_ready(c, rec),
@@ -350,7 +370,7 @@ static bool container_status_fill(const struct container_status_in *in, const st
         s->allocated_resources_status.items = in->seen->devices[c->index].items;
         s->allocated_resources_status.len = in->seen->devices[c->index].len;
     }
-    return fits && add_mounts(in, c, s);
+    return fits;
 }
 
 static int container_status_by_name(const void *a, const void *b)
@@ -421,6 +441,7 @@ bool container_statuses(const struct container_status_in *in, struct k8s_pod_sta
 {
     const struct k8s_pod_spec *spec = &in->pod->spec;
     const bool may_restart_all = restart_all_may_be(in->pod);
+    const bool shows_mounts = mounts_fit_in_status(in->pod);
     size_t all = containers_len(in->pod);
     struct k8s_container_status *s = arena_alloc(in->arena, (all + 1) * sizeof(*s));
     if (!s)
@@ -432,6 +453,8 @@ bool container_statuses(const struct container_status_in *in, struct k8s_pod_sta
         struct container_record copy;
         if (!container_status_fill(in, &c, record_to_show(in->pod, &c, rec ? rec : &none, may_restart_all, &copy),
                                    &s[i]))
+            return false;
+        if (shows_mounts && !add_mounts(in, &c, &s[i]))
             return false;
     }
     if (in->r->verdict == VERDICT_REJECTED)

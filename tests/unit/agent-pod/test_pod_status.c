@@ -595,3 +595,16 @@ FACT(a_back_off_ends_in_the_status_even_if_the_container_waits_for_its_turn)
     assert_int_equal(wake_ms, 9000);
     assert_null(strstr(scene_status(11000), "CrashLoopBackOff"));
 }
+
+FACT(a_status_does_not_repeat_a_huge_spec)
+{
+    scene_use(
+        "{'spec':{'containers':[{'name':'a','image':'i','volumeMounts':[{'name':'v','mountPath':'/%0100000d'}]}]}}", 0);
+    scene_see("s0", 0);
+    assert_non_null(strstr(scene_status(0), "volumeMounts"));
+    scene_use(
+        "{'spec':{'containers':[{'name':'a','image':'%0200000d','volumeMounts':[{'name':'v','mountPath':'/%0200000d'}]}]}}",
+        0, 0);
+    scene_see("s0", 0);
+    assert_true(strlen(scene_status(0)) < 10000);
+}
