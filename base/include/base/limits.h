@@ -31,15 +31,15 @@
 #define LIMIT_JSON_BYTES         (16 * MIB) /* one document */
 #define LIMIT_JSON_DEPTH         64         /* nested objects and lists */
 #define LIMIT_JSON_LIST          1000000    /* elements of one list or map; an API object of 1.5 MiB has fewer */
-#define LIMIT_JSON_SCRATCH_BYTES (32 * MIB) /* elements of lists that are not complete yet */
-#define LIMIT_JSON_ARENA_BYTES   (32 * MIB)
-#define LIMIT_JSON_UNKNOWN_PATHS 64 /* unknown fields whose paths are kept: further ones are only counted */
+#define LIMIT_JSON_SCRATCH_BYTES (64 * MIB) /* elements of lists that are not complete yet */
+#define LIMIT_JSON_ARENA_BYTES   (64 * MIB) /* A pod of 1.5 MiB in etcd can need 36 MiB, and 48 of scratch. */
+#define LIMIT_JSON_UNKNOWN_PATHS 64         /* unknown fields whose paths are kept: further ones are only counted */
 
 /* protobuf: decoding fails with the name of the field */
 #define LIMIT_PROTOBUF_DEPTH 32 /* nested messages */
 
 /* k8s-api client */
-#define LIMIT_K8S_OBJECT_BYTES (8 * MIB)   /* one API object: etcd's own limit is 1.5 MiB */
+#define LIMIT_K8S_OBJECT_BYTES (10 * MIB)  /* one API object: etcd's 1.5 MiB can become 9 as JSON */
 #define LIMIT_K8S_LIST_BYTES   (256 * MIB) /* one list answer, decoded item by item */
 #define LIMIT_KUBECONFIG_BYTES (1 * MIB)
 

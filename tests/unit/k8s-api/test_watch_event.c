@@ -89,3 +89,31 @@ FACT(bad_streams_are_refused)
         assert_int_equal(got.n, 0);
     }
 }
+
+/* etcd holds 1.5 MiB of protobuf. An empty record takes two bytes there, and Go's JSON has six for a "<". */
+FACT(the_pods_that_expand_the_most_do_not_end_a_watch)
+{
+    static const struct {
+        const char *before, *repeated, *after;
+        size_t count;
+    } cases[] = {
+        { "\"volumes\":[{\"projected\":{\"sources\":[", "{},", "{}]}}]", 3 * MIB / 4 },
+        { "\"containers\":[{\"args\":[\"", "\\u003c", "\"]}]", 3 * MIB / 2 },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(buf_done) struct buf text = BUF_INIT(16 * MIB);
+        struct got got = { .n = 0 };
+        struct k8s_watch_decoder *d = k8s_watch_decoder_new(&k8s_pod_type, take, &got);
+        struct err err = ERR_INIT;
+
+        buf_printf(&text, "{\"type\":\"ADDED\",\"object\":{\"spec\":{%s", cases[i].before);
+        for (size_t k = 0; k < cases[i].count; k++)
+            buf_puts(&text, cases[i].repeated);
+        buf_printf(&text, "%s}}}\n", cases[i].after);
+        (void)k8s_watch_decoder_feed(d, text.data, text.len, &err);
+        k8s_watch_decoder_free(d);
+        assert_string_equal(err.msg, "");
+        assert_int_equal(got.n, 1);
+        drop(&got);
+    }
+}
