@@ -92,6 +92,8 @@ struct json_decoder {
     void *each_element;       /* the element under construction */
     void *parser;             /* yajl */
     size_t fed_bytes;
+    size_t open_token_bytes; /* of the pieces since the last one in which a token has ended */
+    struct buf held;         /* pieces that have been fed, but not parsed yet */
 
     int status; /* 0, or the failure */
     struct err err;

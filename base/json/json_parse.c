@@ -11,50 +11,58 @@
 #include "base/mem.h"
 #include "json_decoder.h"
 
+static struct json_decoder *end_token(void *ctx)
+{
+    struct json_decoder *d = ctx;
+
+    d->open_token_bytes = 0;
+    return d;
+}
+
 static int on_null(void *ctx)
 {
-    return decoder_null((struct json_decoder *)ctx) == 0;
+    return decoder_null(end_token(ctx)) == 0;
 }
 
 static int on_bool(void *ctx, int value)
 {
     struct json_token t = { .kind = JSON_TOKEN_BOOL, .text = value ? "true" : "false", .len = value ? 4 : 5 };
 
-    return decoder_scalar((struct json_decoder *)ctx, &t) == 0;
+    return decoder_scalar(end_token(ctx), &t) == 0;
 }
 
 static int on_number(void *ctx, const char *text, size_t len)
 {
     struct json_token t = { .kind = JSON_TOKEN_NUMBER, .text = text, .len = len };
 
-    return decoder_scalar((struct json_decoder *)ctx, &t) == 0;
+    return decoder_scalar(end_token(ctx), &t) == 0;
 }
 
 static int on_string(void *ctx, const unsigned char *text, size_t len)
 {
     struct json_token t = { .kind = JSON_TOKEN_STRING, .text = (const char *)text, .len = len };
 
-    return decoder_scalar((struct json_decoder *)ctx, &t) == 0;
+    return decoder_scalar(end_token(ctx), &t) == 0;
 }
 
 static int on_begin_object(void *ctx)
 {
-    return decoder_begin_object((struct json_decoder *)ctx) == 0;
+    return decoder_begin_object(end_token(ctx)) == 0;
 }
 
 static int on_key(void *ctx, const unsigned char *key, size_t len)
 {
-    return decoder_key((struct json_decoder *)ctx, (const char *)key, len) == 0;
+    return decoder_key(end_token(ctx), (const char *)key, len) == 0;
 }
 
 static int on_begin_list(void *ctx)
 {
-    return decoder_begin_list((struct json_decoder *)ctx) == 0;
+    return decoder_begin_list(end_token(ctx)) == 0;
 }
 
 static int on_end(void *ctx)
 {
-    return decoder_end((struct json_decoder *)ctx) == 0;
+    return decoder_end(end_token(ctx)) == 0;
 }
 
 static const yajl_callbacks callbacks = {
@@ -80,6 +88,7 @@ struct json_decoder *json_decoder_new(const struct json_type *type, const struct
         d->opts = *opts;
     if (!d->opts.max_bytes)
         d->opts.max_bytes = LIMIT_JSON_BYTES;
+    buf_init(&d->held, d->opts.max_bytes);
     d->arena = d->home_arena = arena;
     d->root = (char *)(d + 1);
     memset(d->root, 0, type->size);
@@ -98,6 +107,7 @@ struct json_decoder *json_decoder_free(struct json_decoder *d)
     if (!d)
         return NULL;
     decoder_done(d);
+    buf_done(&d->held);
     yajl_free((yajl_handle)d->parser);
     free(d);
     return NULL;
@@ -123,17 +133,44 @@ static int json_parse_answer(struct json_decoder *d, struct err *err)
     return d->status;
 }
 
-int json_decoder_feed(struct json_decoder *d, const char *data, size_t len, struct err *err)
+/* The data ends where the fed bytes end. */
+static void parse_piece(struct json_decoder *d, const char *data, size_t len)
 {
     yajl_handle parser = (yajl_handle)d->parser;
 
+    d->open_token_bytes += len;
+    if (yajl_parse(parser, (const unsigned char *)data, len) == yajl_status_error)
+        (void)syntax_error(d, d->fed_bytes - len + yajl_get_bytes_consumed(parser));
+}
+
+static void parse_held(struct json_decoder *d)
+{
+    if (d->held.len > 0)
+        parse_piece(d, d->held.data, d->held.len);
+    buf_done(&d->held);
+    buf_init(&d->held, d->opts.max_bytes);
+}
+
+/* For each piece, yajl reads an unfinished token again from its start. So the pieces of a long token are joined until
+ * they are as long as what it has, which keeps the work linear. */
+int json_decoder_feed(struct json_decoder *d, const char *data, size_t len, struct err *err)
+{
+    enum { SHORT_TOKEN_BYTES = 4 * KIB };
+
     if (d->status)
         return json_parse_answer(d, err);
-    if (len > d->opts.max_bytes || d->fed_bytes > d->opts.max_bytes - len)
+    if (len > d->opts.max_bytes || d->fed_bytes > d->opts.max_bytes - len) {
         (void)decoder_fail(d, -E2BIG, "larger than %zu bytes", d->opts.max_bytes);
-    else if (yajl_parse(parser, (const unsigned char *)data, len) == yajl_status_error)
-        (void)syntax_error(d, d->fed_bytes + yajl_get_bytes_consumed(parser));
+        return json_parse_answer(d, err);
+    }
     d->fed_bytes += len;
+    if (d->open_token_bytes <= SHORT_TOKEN_BYTES) {
+        parse_piece(d, data, len);
+        return json_parse_answer(d, err);
+    }
+    buf_add(&d->held, data, len);
+    if (d->held.len >= d->open_token_bytes)
+        parse_held(d);
     return json_parse_answer(d, err);
 }
 
@@ -141,6 +178,8 @@ int json_decoder_finish(struct json_decoder *d, void *ret_struct, struct err *er
 {
     yajl_handle parser = (yajl_handle)d->parser;
 
+    if (!d->status)
+        parse_held(d);
     if (d->status)
         return json_parse_answer(d, err);
     if (yajl_complete_parse(parser) == yajl_status_error)

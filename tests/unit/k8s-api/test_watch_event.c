@@ -117,3 +117,27 @@ FACT(the_pods_that_expand_the_most_do_not_end_a_watch)
         drop(&got);
     }
 }
+
+/* If each piece made the parser read the string again, this would take hours. */
+FACT(a_long_string_can_arrive_in_small_pieces)
+{
+    enum { STRING_BYTES = 8 * MIB, PIECE_BYTES = 16 };
+    AUTO(buf_done) struct buf text = BUF_INIT(16 * MIB);
+    struct got got = { .n = 0 };
+    struct k8s_watch_decoder *d = k8s_watch_decoder_new(&k8s_pod_type, take, &got);
+
+    buf_printf(&text, "{\"type\":\"ADDED\",\"object\":{\"spec\":{\"hostname\":\"%0*d\",\"nodeName\":\"n\"}}}\n",
+               STRING_BYTES, 0);
+    for (size_t at = 0; at < text.len; at += PIECE_BYTES) {
+        const size_t len = text.len - at < PIECE_BYTES ? text.len - at : PIECE_BYTES;
+
+        assert_int_equal(k8s_watch_decoder_feed(d, text.data + at, len, NULL), 0);
+    }
+    k8s_watch_decoder_free(d);
+    assert_int_equal(got.n, 1);
+    const struct k8s_pod *pod = K8S_OBJECT_AS(got.objects[0], k8s_pod);
+
+    assert_int_equal(strlen(pod->spec.hostname), STRING_BYTES);
+    assert_string_equal(pod->spec.node_name, "n");
+    drop(&got);
+}
