@@ -158,6 +158,9 @@ static void hold(struct held *h, const struct reference *ref)
 /* A source that the API server has dropped would otherwise leave the pod without its files, and without a hint. */
 static void report_empty_projections(const struct refs_api *r, const struct k8s_pod *pod)
 {
+    enum { EVENTS_MAX = 8 }; /* A pod can have hundreds of thousands of them. */
+    size_t events = 0;
+
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         const struct k8s_projected_volume_source *projected = pod->spec.volumes.items[i].projected;
 
@@ -173,6 +176,9 @@ static void report_empty_projections(const struct refs_api *r, const struct k8s_
                 "server removes podCertificate and clusterTrustBundle sources if it lacks those features.",
                 i, k);
             r->events.warning(r->events.user, pod, "EmptyProjection", message);
+            events++;
+            if (events == EVENTS_MAX)
+                return;
         }
     }
 }

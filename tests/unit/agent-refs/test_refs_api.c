@@ -302,6 +302,28 @@ FACT(a_pull_secret_that_cannot_be_read_is_left_out)
     assert_int_equal(set.len, 0);
 }
 
+static void count_warning(void *user, const struct k8s_pod *about, const char *reason, const char *message)
+{
+    (void)about, (void)message;
+    assert_string_equal(reason, "EmptyProjection");
+    ++*(size_t *)user;
+}
+
+FACT(only_the_first_empty_projections_get_an_event)
+{
+    size_t warnings = 0;
+
+    refs_api_free(refs);
+    refs = refs_api_new(
+        NULL, &(struct refs_events){ .changed = on_changed, .warning = count_warning, .user = &warnings }, NULL);
+    port = refs_api_port(refs);
+    k8s_object_unref(pod);
+    pod = fact_object(&k8s_pod_type, "{'metadata':{'uid':'u'},'spec':{'volumes':[{'name':'v','projected':{'sources':"
+                                     "[{},{},{},{},{},{},{},{},{},{},{},{}]}}]}}");
+    (void)port->ops->known(port, pod);
+    assert_int_equal(warnings, 8);
+}
+
 FACT(an_unresponsive_server_is_an_error_after_ten_seconds)
 {
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
