@@ -273,13 +273,17 @@ FACT(many_empty_strings_are_fine)
 
 FACT(unfinished_lists_are_limited)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(8 * MIB);
+    AUTO(buf_done) struct buf text = BUF_INIT(16 * MIB);
+    AUTO(arena_unref) struct arena *roomy = arena_new(SIZE_MAX);
     struct err err = ERR_INIT;
-    buf_puts(&text, "{\"byName\":{\"\":{}");
+    buf_puts(&text, "{\"shelves\":[");
+    for (int i = 0; i < 700000; i++)
+        buf_puts(&text, "{\"label\":\"a\"},");
+    buf_puts(&text, "{\"label\":\"a\",\"ports\":[{}");
     for (int i = 1; i < 900000; i++)
-        buf_puts(&text, ",\"\":{}");
-    buf_puts(&text, "}}");
-    assert_int_equal(json_decode(&shop_type, text.data, text.len, NULL, arena, &shop, &err), -E2BIG);
+        buf_puts(&text, ",{}");
+    buf_puts(&text, "]}]}");
+    assert_int_equal(json_decode(&shop_type, text.data, text.len, NULL, roomy, &shop, &err), -E2BIG);
     assert_non_null(strstr(err.msg, "object needs too much memory"));
 }
 
