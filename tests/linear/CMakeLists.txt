@@ -1,6 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-# The test links copies of the product's libraries that count their operations. A sanitizer would only slow it down.
+set(components agent_pod agent_pod_io agent_refs agent_volume_manager agent_probe agent_check agent_events agent_devices
+  rt_oci rt_cri agent_proxy agent_offline_dns agent_routes policy_driver)
+set(fuzz ${PROJECT_SOURCE_DIR}/tests/fuzz)
+set(sim ${PROJECT_SOURCE_DIR}/tests/sim)
+set(sources test_linear.c counter.c counter_libc.c fill.c fake_api.c fake_isolate.c fake_node.c fake_runtime.c
+  subject_network.c subject_pod.c)
+set(includes ${sim} ${fuzz}/agent-proxy ${fuzz}/agent-routes ${PROJECT_SOURCE_DIR}/agent
+  ${PROJECT_SOURCE_DIR}/runtimes/backends $<TARGET_PROPERTY:rt_cri,INCLUDE_DIRECTORIES>)
+
+# The test links copies of the product's libraries that count their operations. A sanitizer would only slow it down,
+# so that build has just a target for the linters.
 if(OARSMAN_SANITIZE)
+  add_library(linear_sources OBJECT EXCLUDE_FROM_ALL ${sources})
+  target_include_directories(linear_sources PRIVATE ${includes})
+  target_link_libraries(linear_sources PRIVATE rt_fake ${components} oarsman_flags)
   return()
 endif()
 
@@ -36,22 +49,14 @@ function(add_counted_copy target)
   endforeach()
 endfunction()
 
-set(components agent_pod agent_pod_io agent_refs agent_volume_manager agent_probe agent_check agent_events agent_devices
-  rt_oci rt_cri agent_proxy agent_offline_dns agent_routes policy_driver)
 foreach(component ${components})
   add_counted_copy(${component})
 endforeach()
 get_property(counted DIRECTORY PROPERTY COUNTED)
 
-set(fuzz ${PROJECT_SOURCE_DIR}/tests/fuzz)
-set(sim ${PROJECT_SOURCE_DIR}/tests/sim)
-add_executable(test_linear test_linear.c counter.c counter_libc.c fill.c
-  fake_api.c fake_isolate.c fake_node.c fake_runtime.c subject_network.c subject_pod.c
-  ${fuzz}/agent-proxy/services_driver.c ${fuzz}/agent-routes/routes_driver.c
+add_executable(test_linear ${sources} ${fuzz}/agent-proxy/services_driver.c ${fuzz}/agent-routes/routes_driver.c
   ${sim}/clock_sim.c ${sim}/loop_sim.c ${sim}/worker_sim.c)
-target_include_directories(test_linear PRIVATE ${sim} ${fuzz}/agent-proxy ${fuzz}/agent-routes
-  ${PROJECT_SOURCE_DIR}/agent ${PROJECT_SOURCE_DIR}/runtimes/backends
-  $<TARGET_PROPERTY:rt_cri,INCLUDE_DIRECTORIES>)
+target_include_directories(test_linear PRIVATE ${includes})
 # The linker takes each function from the first library that has it. The originals bring the system's libraries.
 target_link_libraries(test_linear PRIVATE -Wl,--start-group $<TARGET_FILE:rt_fake> ${counted} -Wl,--end-group
   rt_fake ${components} oarsman_flags)

@@ -18,10 +18,10 @@ static const char *const objects[K8S_KIND_NR] = {
     [K8S_KIND_RUNTIME_CLASS] = "{'metadata':{'name':'n'},'handler':''}",
     [K8S_KIND_TOKEN_REQUEST] = "{'status':{'token':'token'}}",
     [K8S_KIND_PERSISTENT_VOLUME_CLAIM] =
-        "{'metadata':{'name':'n','uid':'claim','ownerReferences':[{'uid':'uid','controller':true}]},"
-        "'spec':{'volumeName':'n'},'status':{'phase':'Bound'}}",
-    [K8S_KIND_PERSISTENT_VOLUME] = "{'metadata':{'name':'n','annotations':{'pv.beta.kubernetes.io/gid':'7'}},"
-                                   "'spec':{'claimRef':{'uid':'claim'},'local':{'path':'/proc'}}}",
+        ("{'metadata':{'name':'n','uid':'claim','ownerReferences':[{'uid':'uid','controller':true}]},"
+         "'spec':{'volumeName':'n'},'status':{'phase':'Bound'}}"),
+    [K8S_KIND_PERSISTENT_VOLUME] = ("{'metadata':{'name':'n','annotations':{'pv.beta.kubernetes.io/gid':'7'}},"
+                                    "'spec':{'claimRef':{'uid':'claim'},'local':{'path':'/proc'}}}"),
 };
 
 struct response {

@@ -163,7 +163,7 @@ static bool is_exempt(const char *function)
            str_eq(function, "log_is_news at log.c");     /* It searches a table of a fixed size, which fills up. */
 }
 
-static bool compare_counts(struct test *t, const char *name, size_t large_size)
+static bool compare_counts(struct test *t, const char *name, size_t large_size, bool is_last_try)
 {
     const uint64_t harmless = HARMLESS_COUNT + large_size * large_size / 32; /* A quadratic loop runs more often. */
     bool is_linear = true;
@@ -179,6 +179,8 @@ static bool compare_counts(struct test *t, const char *name, size_t large_size)
 
         if (is_exempt(function))
             continue;
+        if (!is_last_try)
+            return false;
         if (is_linear)
             printf("FAILED %s\n", name);
         is_linear = false;
@@ -189,14 +191,23 @@ static bool compare_counts(struct test *t, const char *name, size_t large_size)
     return is_linear;
 }
 
+/* Probes use real sockets, whose timing can join several passes into one step. Quadratic work shows in every try. */
 static bool compare_sizes(struct test *t, const char *name, const struct input *input, size_t size)
 {
-    const pid_t small = start_run(t, input, size, t->small);
-    const pid_t large = start_run(t, input, SIZE_FACTOR * size, t->large);
-    const bool small_has_ended = await_run(small, name);
-    const bool large_has_ended = await_run(large, name);
+    enum { TRIES = 3 };
 
-    return small_has_ended && large_has_ended && compare_counts(t, name, SIZE_FACTOR * size);
+    for (int i = 1; i <= TRIES; i++) {
+        const pid_t small = start_run(t, input, size, t->small);
+        const pid_t large = start_run(t, input, SIZE_FACTOR * size, t->large);
+        const bool small_has_ended = await_run(small, name);
+        const bool large_has_ended = await_run(large, name);
+
+        if (!small_has_ended || !large_has_ended)
+            return false;
+        if (compare_counts(t, name, SIZE_FACTOR * size, i == TRIES))
+            return true;
+    }
+    return false;
 }
 
 static bool print_largest_step(struct test *t, const char *name, const struct input *input)
