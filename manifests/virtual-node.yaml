@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# An oarsman node that runs as a pod: see docs/virtual-node.md. The pod is privileged, so it is root on its host.
+# An oarsman node that runs as a pod: see docs/start/virtual-node.md. The pod is privileged, so it is root on its host.
 #
 # For another node, repeat each object that has "oarsman-0" in its name, with another name. Do not raise
 # "replicas": the pods of one StatefulSet share a service account, which may act as only one node.

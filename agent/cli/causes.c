@@ -71,7 +71,7 @@ static const struct cause conditions[] = {
       "kubectl apply -f manifests/cluster/network-policies.yaml" },
     { "NetworkPolicyUnavailable", "kernel module", "it cannot enforce NetworkPolicies",
       "install the module, and restart the agent" },
-    { "NetworkPolicyUnavailable", NULL, "it cannot enforce all NetworkPolicies", "see docs/network-policies.md" },
+    { "NetworkPolicyUnavailable", NULL, "it cannot enforce all NetworkPolicies", "see docs/network/network-policies.md" },
     { "NetworkUnavailable", NULL, "its network has not been set up",
       "check the cluster's network plugin or cloud controller, which sets it up" },
 };
@@ -79,7 +79,7 @@ static const struct cause conditions[] = {
 /* Problems between the node and its cluster; the last row is for all others. */
 static const struct cause reaching[] = {
     { "", "no tunnel to ", "kubectl logs, exec and port-forward fail through one server",
-      "check that it runs, and that this node can reach the address that it advertises; see docs/api-servers.md" },
+      "check that it runs, and that this node can reach the address that it advertises; see docs/install/api-servers.md" },
     { "", "API server discovery: ", "the node does not learn of new API servers",
       "let nodes get the Endpoints default/kubernetes, or set apiServer.addresses instead" },
     { "", "loopback port ", "local programs cannot reach the API servers through apiServer.localPorts",
@@ -97,7 +97,7 @@ static const struct cause reaching[] = {
       "kubectl apply -f manifests/cluster/services.yaml" },
     { "", "permission to watch Nodes", "pods cannot reach the pods of other nodes",
       "kubectl apply -f manifests/cluster/services.yaml" },
-    { "", "pod routes: ", "pods on other nodes may be unreachable", "see docs/routing.md" },
+    { "", "pod routes: ", "pods on other nodes may be unreachable", "see docs/network/routing.md" },
     { "", NULL, "the API server cannot be reached",
       "check its address in the kubeconfig, routes, firewalls and proxies" },
 };

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Two admission policies with which the API server (1.36 or newer) changes pods when they are created. docs/joining.md and
-# docs/scheduling.md explain when to use them.
+# Two admission policies with which the API server (1.36 or newer) changes pods when they are created. docs/install/joining.md and
+# docs/workloads/scheduling.md explain when to use them.
 #
 # A pod with the label oarsman.dev/wasm=true gets the RuntimeClass "oarsman-wasm", and by it the selector and the
 # tolerations that bring it to a node which runs WebAssembly.

@@ -47,7 +47,7 @@ roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsma
 subjects: [{ apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:bootstrappers" }]
 ---
 # "oarsman join" reads two ConfigMaps: cluster-info, which the controller manager signs for each token, and how nodes are
-# configured. "Clusters without kubeadm" in docs/joining.md explains how to create them.
+# configured. "Clusters without kubeadm" in docs/install/joining.md explains how to create them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: { name: "oarsman:cluster-info", namespace: kube-public }

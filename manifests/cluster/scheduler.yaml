@@ -77,7 +77,7 @@ data:
         nodeCacheCapable: true # names of nodes are sent, not nodes: 7 kB a pod instead of 4 MB
         httpTimeout: 200ms
         ignorable: true
-  # Every field is optional; see docs/scheduling.md.
+  # Every field is optional; see docs/workloads/scheduling.md.
   hooks.yaml: |
     weights: { start: 3, diverse: 2, calm: 1, cheap: 1, near: 1 }
 ---

@@ -12,6 +12,7 @@ from unittest import mock
 
 import c_linters
 import jobs
+import links
 import script_linters
 import tree
 import words
@@ -123,6 +124,28 @@ class Words(unittest.TestCase):
         ]:
             with self.subTest(line):
                 self.assertEqual(bool(words.findings_in(path, line, exempt)), is_rejected)
+
+
+class Links(unittest.TestCase):
+    def test_anchors(self):
+        text = "# The `play` command\n```\n# a comment\n```\n## Limits\n## Limits\n"
+        self.assertEqual(links.anchors_in(text), {"the-play-command", "limits", "limits-1"})
+
+    def test_targets(self):
+        for path, text, expected in [
+            ("docs/a/b.md", "[x](../c.md#d) [y](#e)", [(1, "docs/c.md", "d"), (1, "docs/a/b.md", "e")]),
+            ("a.md", "[x](https://example.com/a.md) `f[0](b)`", []),
+            ("a.c", '\n"see docs/a/b.md"', [(2, "docs/a/b.md", "")]),
+            ("a.c", "Spec: containerd, docs/hosts.md", []),
+        ]:
+            with self.subTest(text):
+                self.assertEqual(links.targets_in(path, text), expected)
+
+    def test_missing_page_and_heading(self):
+        page = str(pathlib.Path(__file__).with_name("README.md"))
+        self.assertIsNone(links.problem_with(page, "linters"))
+        self.assertIn("no heading", links.problem_with(page, "absent"))
+        self.assertIn("does not exist", links.problem_with(page + "x", ""))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_config_help.c - the help and the tables in docs/settings.md come from the one table of settings.
+ * test_config_help.c - the help and the tables in docs/reference/settings.md come from the one table of settings.
  * After a change of the table, copy the rows that this test names into the page, below the heading that fits.
  */
 #include "setting.h"
@@ -12,7 +12,7 @@
 #include "base/file.h"
 #include "fact.h"
 
-static const char page[] = "../docs/settings.md";
+static const char page[] = "../docs/reference/settings.md";
 static const char begin[] = "<!-- settings: begin (oarsman help settings) -->";
 static const char end[] = "<!-- settings: end -->";
 
@@ -24,7 +24,7 @@ static unsigned print_missing_rows(const char *rows, const char *other, const ch
     for (char **line = lines; *line; line++) {
         AUTO(free) char *row = xasprintf("\n%s\n", *line);
         if (**line == '|' && !strstr(other, row)) {
-            print_error("docs/settings.md %s:%s", problem, row);
+            print_error("docs/reference/settings.md %s:%s", problem, row);
             missing++;
         }
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* routes.h - connects the built-in bridge to the pods of other nodes, in place of flanneld. See docs/routing.md. */
+/* routes.h - connects the built-in bridge to the pods of other nodes, in place of flanneld. See docs/network/routing.md. */
 #pragma once
 
 #include <stdint.h>
