@@ -13,6 +13,7 @@ from unittest import mock
 import c_linters
 import jobs
 import links
+import names
 import script_linters
 import tree
 import words
@@ -146,6 +147,24 @@ class Links(unittest.TestCase):
         self.assertIsNone(links.problem_with(page, "linters"))
         self.assertIn("no heading", links.problem_with(page, "absent"))
         self.assertIn("does not exist", links.problem_with(page + "x", ""))
+
+
+class Names(unittest.TestCase):
+    PAGE = "`oarsman.dev/node`\n`node.oarsman.dev/runtime-HANDLER`, such as `node.oarsman.dev/runtime-crun`"
+    SOURCE = '"tolerate oarsman.dev/node."\n"node.oarsman.dev/runtime-"\nnode.oarsman.dev/runtime-wasm: "true"'
+
+    def test_placeholder_covers_the_prefix_and_each_name(self):
+        self.assertEqual(names.findings_in(self.PAGE, {"a.c": self.SOURCE}), [])
+
+    def test_name_that_the_page_lacks(self):
+        for name in ["oarsman.dev/node-pool", "wasm.oarsman.dev/node", "node.oarsman.dev/runtime"]:
+            with self.subTest(name):
+                self.assertEqual(names.findings_in(self.PAGE, {"a.c": self.SOURCE, "b.c": f'\n"{name}"'}),
+                                 [f"b.c:2: add {name} to {names.PAGE}"])
+
+    def test_name_that_the_product_lacks(self):
+        self.assertEqual(names.findings_in(self.PAGE + "\n`oarsman.dev/old`", {"a.c": self.SOURCE}),
+                         [f"{names.PAGE}:3: the product does not use oarsman.dev/old"])
 
 
 if __name__ == "__main__":
