@@ -5,3 +5,6 @@ foreach(part ${parts})
   get_filename_component(folder ${part} DIRECTORY)
   add_subdirectory(${folder})
 endforeach()
+
+add_test(NAME bench_chart COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_chart.py)
+set_tests_properties(bench_chart PROPERTIES LABELS unit TIMEOUT 60)
