@@ -103,19 +103,14 @@ endfunction()
 # test_<stem>.c, named for the source file it tests. No root, no network.
 function(oarsman_unit_test name)
   cmake_parse_arguments(A "" "" "SOURCES;LINK;INCLUDE" ${ARGN})
-  set(target ${name})
-  if(TARGET ${name}) # two components may have a file of the same stem
-    get_filename_component(folder ${CMAKE_CURRENT_SOURCE_DIR} NAME)
-    set(target ${name}_${folder})
-  endif()
-  add_executable(${target} ${name}.c ${A_SOURCES})
+  add_executable(${name} ${name}.c ${A_SOURCES})
   # The code under test keeps the flags of the build. Optimizing the test itself takes longer than running it.
   set_property(SOURCE ${name}.c APPEND PROPERTY COMPILE_OPTIONS -O0 -U_FORTIFY_SOURCE)
-  target_include_directories(${target} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${A_INCLUDE})
-  target_link_libraries(${target} PRIVATE ${A_LINK} fact oarsman_flags)
-  set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-  add_test(NAME ${target} COMMAND ${OARSMAN_TEST_WRAPPER} $<TARGET_FILE:${target}> WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests)
-  set_tests_properties(${target} PROPERTIES LABELS unit TIMEOUT $<IF:$<BOOL:${OARSMAN_SANITIZE}>,240,60>)
+  target_include_directories(${name} PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${A_INCLUDE})
+  target_link_libraries(${name} PRIVATE ${A_LINK} fact oarsman_flags)
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  add_test(NAME ${name} COMMAND ${OARSMAN_TEST_WRAPPER} $<TARGET_FILE:${name}> WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests)
+  set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT $<IF:$<BOOL:${OARSMAN_SANITIZE}>,240,60>)
 endfunction()
 
 # oarsman_fuzzer(fuzz_<parser> LINK … TARGETS file … [INCLUDE private-dir …] [SOURCES extra …]): a fuzzer, whose corpus is

@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
+add_subdirectory(virtual_node)
+
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 oarsman_component(agent_join_parsers
   SOURCES join/token.c join/target.c join/settings.c

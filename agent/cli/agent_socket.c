@@ -17,7 +17,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "streams/websocket.h"
+#include "base/websocket.h"
 
 enum { ANSWER_S = 5 };
 

@@ -5,7 +5,7 @@ oarsman_component(agent_config
   LINK agent_config_thresholds base_io base_yaml k8s_types
   LINK_PRIVATE rt_image_names)
 
-# This part is pure, so that the decisions of agent/eviction can link it.
+# This part is pure, so that the decisions of agent/node/eviction can link it.
 oarsman_component(agent_config_thresholds
   SOURCES thresholds.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include

@@ -1,4 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
+add_subdirectory(leftovers)
+add_subdirectory(pod_wiring)
+
 oarsman_component(agent_daemon
   SOURCES daemon.c certificates.c k3s.c machine.c pod_cidrs.c find_pods.c iptables.c memory.c metrics.c builtin_network.c pinning.c serve.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include

@@ -5,6 +5,6 @@ target_include_directories(agent_pod_headers INTERFACE ${CMAKE_CURRENT_SOURCE_DI
 target_link_libraries(agent_pod_headers INTERFACE agent_decide agent_environment rt_contract rt_image_names)
 
 # Each directory uses only those before it. The first four are pure.
-foreach(part decide environment record translate worker action manager io)
+foreach(part decide environment record translate worker action manager logs io probe)
   add_subdirectory(${part})
 endforeach()

@@ -5,7 +5,7 @@ set(fuzz ${PROJECT_SOURCE_DIR}/tests/fuzz)
 set(sim ${PROJECT_SOURCE_DIR}/tests/sim)
 set(sources test_linear.c counter.c counter_libc.c fill.c fake_api.c fake_isolate.c fake_node.c fake_runtime.c
   subject_network.c subject_pod.c)
-set(includes ${sim} ${fuzz}/agent-proxy ${fuzz}/agent-routes ${PROJECT_SOURCE_DIR}/agent
+set(includes ${sim} ${fuzz}/agent-proxy ${fuzz}/agent-routes ${PROJECT_SOURCE_DIR}/agent/network
   ${PROJECT_SOURCE_DIR}/runtimes/backends $<TARGET_PROPERTY:rt_cri,INCLUDE_DIRECTORIES>)
 
 # The test links copies of the product's libraries that count their operations. A sanitizer would only slow it down,

@@ -88,7 +88,7 @@ def check_includes(path, lines):
             breach(path, number, 'an include may not use "../"')
         if str(path).startswith("agent/pod/decide/") and IMPURE.search(line):
             breach(path, number, "decide/ is pure: it may not include " + line.split('"')[1])
-        if re.search(r"/image/(registry|store)/", str(path)) and re.match(r'#include "(pull/|registry/|store/|images\.h)', line):
+        if re.match(r"runtimes/lib/image/(registry|store)/", str(path)) and re.match(r'#include "(pull/|registry/|store/|images\.h)', line):
             breach(path, number, "only the pull and images.c may include " + line.split('"')[1])
 
 

@@ -27,16 +27,16 @@ oarsman_sim(sim_crash sim_world)
 oarsman_sim(sim_random sim_world)
 add_subdirectory(csi)
 oarsman_sim(sim_token sim_story) # which stands in for the client of the API server
-target_sources(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs/token.c ${PROJECT_SOURCE_DIR}/k8s-api/client/token.c
+target_sources(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/sources/refs/token.c ${PROJECT_SOURCE_DIR}/k8s-api/client/token.c
   ${PROJECT_SOURCE_DIR}/k8s-api/client/backoff.c)
-target_include_directories(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs
+target_include_directories(sim_token PRIVATE ${PROJECT_SOURCE_DIR}/agent/sources/refs
   $<TARGET_PROPERTY:k8s_client,INTERFACE_INCLUDE_DIRECTORIES>)
 # certificates_server.c stands in for the client of the API server. base_sim precedes base_io, which supplies only files.
 oarsman_sim(sim_certificates "agent_refs;agent_pki;base_sim;agent_environment;fact")
 target_sources(sim_certificates PRIVATE certificates_server.c)
-target_include_directories(sim_certificates PRIVATE ${PROJECT_SOURCE_DIR}/agent/refs)
+target_include_directories(sim_certificates PRIVATE ${PROJECT_SOURCE_DIR}/agent/sources/refs)
 oarsman_sim(sim_eviction sim_story) # which stands in for measure.c, the Node and the event recorder
-set(eviction ${PROJECT_SOURCE_DIR}/agent/eviction)
+set(eviction ${PROJECT_SOURCE_DIR}/agent/node/eviction)
 target_sources(sim_eviction PRIVATE ${eviction}/eviction.c ${eviction}/scan.c ${eviction}/victims.c)
 target_include_directories(sim_eviction PRIVATE ${eviction} $<TARGET_PROPERTY:agent_eviction,INCLUDE_DIRECTORIES>)
 target_link_libraries(sim_eviction PRIVATE agent_eviction_decide)
@@ -62,12 +62,12 @@ function(oarsman_writer_sim name)
   endforeach()
 endfunction()
 oarsman_writer_sim(sim_write_node COMPONENTS agent_node LINK rt_fake agent_config_thresholds base_sim
-  SOURCES node/labels.c node/lease.c node/node.c node/publish.c node/resources.c node/status.c node/version.c
-          events/events.c)
+  SOURCES node/status/labels.c node/status/lease.c node/status/node.c node/status/publish.c node/status/resources.c
+          node/status/status.c node/status/version.c cluster/events/events.c)
 oarsman_writer_sim(sim_write_mirror COMPONENTS agent_static agent_pod_io LINK agent_decide agent_environment
-  SOURCES static/mirrors.c static/static_pod.c pod/io/cluster.c events/events.c)
-oarsman_writer_sim(sim_write_csi_node COMPONENTS agent_csi SOURCES csi/node_info.c)
-oarsman_writer_sim(sim_write_token COMPONENTS agent_refs SOURCES refs/accounts.c refs/token.c)
+  SOURCES sources/static/mirrors.c sources/static/static_pod.c pod/io/cluster.c cluster/events/events.c)
+oarsman_writer_sim(sim_write_csi_node COMPONENTS agent_csi SOURCES storage/csi/node_info.c)
+oarsman_writer_sim(sim_write_token COMPONENTS agent_refs SOURCES sources/refs/accounts.c sources/refs/token.c)
 oarsman_writer_sim(sim_write_hooks COMPONENTS k8s_client LINK hooks SOURCES ../scheduler-hooks/labeller.c)
 add_subdirectory(devices)
 

@@ -160,7 +160,7 @@ void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn do
     a->uid = xstrdup(uid);
 }
 
-/* The simulations that link agent/devices replace these functions. */
+/* The simulations that link agent/resources/devices replace these functions. */
 #define NO_DEVICES __attribute__((weak))
 
 NO_DEVICES enum devices_result pod_devices_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,

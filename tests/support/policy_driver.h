@@ -3,7 +3,7 @@
 #pragma once
 
 #include "plan.h"
-#include "policy_commit.h"
+#include "policy/commit.h"
 
 #define POLICY_DRIVER_TABLE "t"
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# A folder that has a CMakeLists.txt of its own takes part.
-file(GLOB parts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
-foreach(part ${parts})
-  get_filename_component(folder ${part} DIRECTORY)
-  add_subdirectory(${folder})
+# The directories mirror the source tree. Each one that has a CMakeLists.txt takes part.
+file(GLOB_RECURSE lists CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */CMakeLists.txt)
+foreach(list ${lists})
+  get_filename_component(directory ${list} DIRECTORY)
+  add_subdirectory(${directory})
 endforeach()

@@ -6,7 +6,7 @@
  *   create the marker ─▶ wait ─▶ remove the links and the marker ─▶ retain or remove the directory
  *
  * The marker (logs/deleted_logs.h) is created before the pod's record is removed. A directory that has neither is found
- * by agent/leftovers, which is also how a release without grace periods removes all of it.
+ * by agent/daemon/leftovers, which is also how a release without grace periods removes all of it.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -345,7 +345,7 @@ int log_grace_load(struct pod_log_grace *port, struct err *err)
     }
     if (map_len(&g->dirs) && g->settings->links_dir)
         (void)path_each(g->settings->links_dir, grace_load_link, &(struct link_search){ g, &cause }, &cause);
-    return err_if_transient(err, &cause); /* agent/leftovers reports a directory that stays unreadable. */
+    return err_if_transient(err, &cause); /* agent/daemon/leftovers reports a directory that stays unreadable. */
 }
 
 /* ---- Lifetime ---- */

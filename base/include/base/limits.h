@@ -147,12 +147,12 @@
 #define LIMIT_GRPC_RESPONSE_BYTES (16 * MIB)  /* one message of a server that is asked: ResourceExhausted beyond */
 #define LIMIT_GRPC_TCP_BYTES      (4 * MIB)   /* likewise over TCP, where the server is a pod */
 
-/* plugins of the node (agent/plugins, agent/csi) */
+/* plugins of the node (agent/machine/plugins, agent/storage/csi) */
 #define LIMIT_PLUGINS              256 /* sockets in plugins_registry: further ones are left out, with a warning */
 #define LIMIT_PLUGIN_SUBDIRS_DEPTH 8   /* Deeper subdirectories are not scanned. */
 #define LIMIT_CSI_DATA_BYTES       (64 * KIB) /* vol_data.json of a volume: it cannot be taken away beyond */
 
-/* the Container Runtime Interface (agent/cri) */
+/* the Container Runtime Interface (agent/server/cri) */
 #define LIMIT_CRI_EXEC_BYTES (4 * MIB) /* each output of a command of ExecSync: the rest is dropped */
 
 /* the scheduler's hooks */

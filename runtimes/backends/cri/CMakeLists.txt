@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The CRI server in agent/cri uses these messages too.
+# The CRI server in agent/server/cri uses these messages too.
 oarsman_component(rt_cri_api
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/api/include
   SOURCES api/messages.c

@@ -3,14 +3,17 @@ pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
 pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
 
 oarsman_component(rt_network
-  SOURCES bridge.c bridge_allocator.c bridge_elements.c bridge_firewall.c bridge_host.c bridge_link.c bridge_masquerade.c bridge_pod.c
-          bridge_flows.c bridge_range.c bridge_rules.c bridge_settings.c bridge_unlink.c
-          cni.c cni_collect.c cni_format.c cni_host.c cni_host_local.c cni_netns.c
-          cni_records.c cni_release.c cni_status.c cni_watch.c conntrack.c netlink.c network.c nft.c routes.c
-          nfnetlink.c nft_transaction.c nft_watch.c service_elements.c service_rules.c service_table.c services.c util_chains.c
-          netlink_route.c netlink_route_monitor.c overlay.c dns_redirect.c
-          policy.c policy_commit.c policy_namespace.c policy_queue.c policy_ranges.c policy_rules.c policy_steps.c
-          policy_table.c
+  SOURCES network.c
+          bridge/allocator.c bridge/bridge.c bridge/elements.c bridge/firewall.c bridge/flows.c bridge/host.c
+          bridge/link.c bridge/masquerade.c bridge/pod.c bridge/range.c bridge/rules.c bridge/settings.c bridge/unlink.c
+          cni/cni.c cni/collect.c cni/format.c cni/host.c cni/host_local.c cni/netns.c cni/records.c cni/release.c
+          cni/status.c cni/watch.c
+          kernel/conntrack.c kernel/netlink.c kernel/netlink_route.c kernel/netlink_route_monitor.c kernel/nfnetlink.c
+          kernel/nft.c kernel/nft_transaction.c kernel/nft_watch.c kernel/util_chains.c
+          policy/commit.c policy/namespace.c policy/policy.c policy/queue.c policy/ranges.c policy/rules.c
+          policy/steps.c policy/table.c
+          routes/overlay.c routes/routes.c
+          services/dns_redirect.c services/elements.c services/rules.c services/services.c services/table.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK rt_operation base base_io base_json
   LINK_PRIVATE PkgConfig::MNL PkgConfig::NETTLE base_state_file)

@@ -12,9 +12,9 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "bridge.h"
-#include "cni.h"
-#include "cni_records.h"
+#include "bridge/bridge.h"
+#include "cni/cni.h"
+#include "cni/records.h"
 #include "network_internal.h"
 #include "network_record.h"
 

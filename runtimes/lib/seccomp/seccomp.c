@@ -34,7 +34,7 @@
  *   filter cannot see; without it they would have no network.
  * - personality() is limited to the harmless values.
  *
- * The calls are those of containerd's and moby's defaults: tests/unit/seccomp/allowed.txt.
+ * The calls are those of containerd's and moby's defaults: tests/unit/runtimes/lib/seccomp/allowed.txt.
  */
 struct seccomp_arg {
     enum { SECCOMP_ARG_NONE, SECCOMP_ARG_EQ, SECCOMP_ARG_MASKED_EQ } op;

@@ -16,8 +16,8 @@
 #include "base/str.h"
 #include "fuzz.h"
 #include "plan_private.h"
+#include "policy/namespace.h"
 #include "policy_driver.h"
-#include "policy_namespace.h"
 
 #define BYSTANDER "bystander"
 

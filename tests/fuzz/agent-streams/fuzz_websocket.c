@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/websocket.h"
 #include "fuzz.h"
-#include "streams/websocket.h"
 
 struct endpoint {
     struct websocket *websocket;

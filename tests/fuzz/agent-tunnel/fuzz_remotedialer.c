@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/websocket.h"
 #include "fuzz.h"
 #include "input.h"
 #include "multiplexer.h"
 #include "remotedialer.h"
-#include "streams/websocket.h"
 
 enum { TARGET_PORT = 10250, PEERS_MAX = 4, STEPS_MAX = 64, FLOODS_MAX = 2, FLOOD_BYTES = 600 << 10 };
 

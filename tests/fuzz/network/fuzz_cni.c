@@ -13,7 +13,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "cni.h"
+#include "cni/cni.h"
 #include "fuzz.h"
 #include "input.h"
 

@@ -5,5 +5,5 @@ oarsman_fuzzer(fuzz_run_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/../../../runt
   TARGETS runtimes/programs/oarsman-run/config.c runtimes/lib/init/oci_config.c)
 oarsman_fuzzer(fuzz_container_output SOURCES ${PROJECT_SOURCE_DIR}/runtimes/programs/oarsman-run/log.c
   LINK agent_logs rt_init rt_bundle rt_cgroup base_io base_json base
-  INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/programs/oarsman-run ${PROJECT_SOURCE_DIR}/agent/logs
+  INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/programs/oarsman-run ${PROJECT_SOURCE_DIR}/agent/pod/logs
   TARGETS runtimes/programs/oarsman-run/log.c)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Root; mounts in a namespace of its own. The sources of agent/volume are built anew, with the crash points on.
-set(volume ${PROJECT_SOURCE_DIR}/agent/volume)
+# Root; mounts in a namespace of its own. The sources of agent/storage/builtin are built anew, with the crash points on.
+set(volume ${PROJECT_SOURCE_DIR}/agent/storage/builtin)
 oarsman_unit_test(test_volume_mounts SOURCES ${PROJECT_SOURCE_DIR}/base/src/effect.c ${volume}/volume.c
   ${volume}/kinds.c ${volume}/claim.c ${volume}/contents.c ${volume}/mount.c ${volume}/nested_mounts.c
   ${volume}/claim_link.c ${volume}/kubelet_disks.c ${volume}/ownership.c ${volume}/projected_pem.c
@@ -12,8 +12,8 @@ target_link_options(test_volume_parts PRIVATE -Wl,--wrap=path_open_beneath)
 oarsman_unit_test(test_volume_disk INCLUDE ${volume} LINK agent_volume)
 target_link_options(test_volume_disk PRIVATE -Wl,--wrap=statx,--wrap=stat64)
 oarsman_unit_test(test_volume_claims INCLUDE ${volume} LINK agent_volume)
-# The test replaces agent/csi.
-set(manager ${PROJECT_SOURCE_DIR}/agent/volume_manager)
+# The test replaces agent/storage/csi.
+set(manager ${PROJECT_SOURCE_DIR}/agent/storage/manager)
 oarsman_unit_test(test_volume_manager SOURCES ${manager}/access.c ${manager}/expiry.c ${manager}/manager.c
   ${manager}/programs.c ${manager}/repair.c ${manager}/set_up.c
   INCLUDE ${volume} $<TARGET_PROPERTY:agent_volume_manager,INCLUDE_DIRECTORIES>

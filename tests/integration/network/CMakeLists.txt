@@ -17,12 +17,12 @@ oarsman_unit_test(test_network_crash SOURCES node.c ${network_sources}
 target_compile_definitions(test_network_crash PRIVATE OARSMAN_CRASH_POINTS)
 set_tests_properties(test_network_crash PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 
-oarsman_unit_test(test_network_policy SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/policy LINK agent_policy rt_network)
+oarsman_unit_test(test_network_policy SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/network/policy LINK agent_policy rt_network)
 set_tests_properties(test_network_policy PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 
-oarsman_unit_test(test_network_repair SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/policy ${PROJECT_SOURCE_DIR}/runtimes/lib/network
+oarsman_unit_test(test_network_repair SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/network/policy ${PROJECT_SOURCE_DIR}/runtimes/lib/network
   LINK agent_policy rt_network)
 set_tests_properties(test_network_repair PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 
-oarsman_unit_test(test_network_health SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/proxy LINK agent_proxy rt_network)
+oarsman_unit_test(test_network_health SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/network/services LINK agent_proxy rt_network)
 set_tests_properties(test_network_health PROPERTIES LABELS integration TIMEOUT 120 SKIP_RETURN_CODE 77)

@@ -14,7 +14,7 @@
 #include "base/loop.h"
 #include "base/worker.h"
 #include "fact.h"
-#include "netlink.h"
+#include "kernel/netlink.h"
 #include "network/services.h"
 #include "node.h"
 

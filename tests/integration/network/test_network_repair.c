@@ -11,10 +11,10 @@
 #include "fact.h"
 #include "fact_object.h"
 #include "k8s/pod.h"
+#include "kernel/nft.h"
+#include "kernel/nft_transaction.h"
 #include "network/policy.h"
 #include "network/services.h"
-#include "nft.h"
-#include "nft_transaction.h"
 #include "node.h"
 #include "plan.h"
 

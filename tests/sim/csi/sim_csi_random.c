@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sim_csi_random.c - runs agent/csi through random histories of pods and faults, and checks its invariants.
+ * sim_csi_random.c - runs agent/storage/csi through random histories of pods and faults, and checks its invariants.
  *
  * A run has three phases. Pods come and go under faults. Then the faults stop, and every pod that can run must start.
  * Then all pods are deleted, and nothing may be left.

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* world.h - the node, driver and cluster around agent/csi. The model computes its own paths. */
+/* world.h - the node, driver and cluster around agent/storage/csi. The model computes its own paths. */
 #pragma once
 
 #include "base/list.h"

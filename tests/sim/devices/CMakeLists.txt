@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# All of agent/devices but its sockets. peers.c replaces gRPC, the API client and the state files.
-set(devices ${PROJECT_SOURCE_DIR}/agent/devices)
+# All of agent/resources/devices but its sockets. peers.c replaces gRPC, the API client and the state files.
+set(devices ${PROJECT_SOURCE_DIR}/agent/resources/devices)
 add_library(sim_devices_world OBJECT bed.c peers.c ${PROJECT_SOURCE_DIR}/base/src/work.c ${devices}/allocate.c
   ${devices}/checkpoint.c ${devices}/container.c ${devices}/devices.c ${devices}/dra_driver.c ${devices}/endpoint.c
   ${devices}/prepare.c)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * bed.h - a world with the real agent/devices, two device plugins, two DRA drivers and a scheduler.
+ * bed.h - a world with the real agent/resources/devices, two device plugins, two DRA drivers and a scheduler.
  *
  * It checks these invariants:
  * - A container starts only with the devices that it requests, allocated or prepared since the boot.

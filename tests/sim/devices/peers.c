@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * peers.c - the plugins, the drivers, the API server's claims and the disk, behind the functions that agent/devices
- * calls. A request that the agent has abandoned can still take effect.
+ * peers.c - the plugins, the drivers, the API server's claims and the disk, behind the functions that
+ * agent/resources/devices calls. A request that the agent has abandoned can still take effect.
  */
 #include <errno.h>
 

@@ -10,7 +10,7 @@ oarsman_unit_test(test_log_json LINK base_io PkgConfig::YAJL INCLUDE ${PROJECT_S
 oarsman_unit_test(test_state_file LINK base_state_file)
 
 # The crash points are off in ordinary builds: this test brings its own effect.c, with them on.
-oarsman_unit_test(test_effect SOURCES ../../../base/src/effect.c LINK base_io)
+oarsman_unit_test(test_effect SOURCES ${PROJECT_SOURCE_DIR}/base/src/effect.c LINK base_io)
 target_compile_definitions(test_effect PRIVATE OARSMAN_CRASH_POINTS)
 
 oarsman_unit_test(test_http_proxy LINK base_http INCLUDE ${PROJECT_SOURCE_DIR}/base/http)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* devices.h - a pod's devices, from device plugins and resource claims. agent/devices provides them. d may be NULL. */
+/* devices.h - a pod's devices, from device plugins and resource claims.
+ * agent/resources/devices provides them. d may be NULL. */
 #pragma once
 
 #include "decide/observed.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pinning.h - the interface between the pods and the CPU, memory and topology managers (agent/pinning). */
+/* pinning.h - the interface between the pods and the CPU, memory and topology managers (agent/resources/pinning). */
 #pragma once
 
 #include "decide/admission.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* probes.h - probes and lifecycle hooks. agent/probe provides them. */
+/* probes.h - probes and lifecycle hooks. agent/pod/probe provides them. */
 #pragma once
 
 #include "decide/health.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* refs.h - the objects that a pod refers to, such as ConfigMaps, tokens and claims. agent/refs provides them. */
+/* refs.h - the objects that a pod refers to, such as ConfigMaps, tokens and claims.
+ * agent/sources/refs provides them. */
 #pragma once
 
 #include "decide/observed.h"

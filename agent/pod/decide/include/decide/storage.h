@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* storage.h - the local storage limits in a pod's spec. agent/eviction enforces them. Pure. */
+/* storage.h - the local storage limits in a pod's spec. agent/node/eviction enforces them. Pure. */
 #pragma once
 
 #include "decide/containers.h"

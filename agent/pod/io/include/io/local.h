@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* local.h - the providers that use the node's disk, which agent/runner creates. Each borrows its arguments until it is
+/* local.h - the providers that use the node's disk, which agent/daemon/pod_wiring creates.
+ * Each borrows its arguments until it is
  * freed. The free functions accept NULL. */
 #pragma once
 

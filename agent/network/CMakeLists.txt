@@ -1,0 +1,4 @@
+# SPDX-License-Identifier: Apache-2.0
+foreach(part offline_dns policy routes services)
+  add_subdirectory(${part})
+endforeach()

@@ -1,7 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
-oarsman_component(agent_tunnel
-  SOURCES multiplexer.c remotedialer.c tunnel.c
-  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK base_io
-  LINK_PRIVATE agent_streams base_http k8s_client PkgConfig::GNUTLS)

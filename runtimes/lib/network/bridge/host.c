@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "bridge/host.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <net/if.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/effect.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "base/presence.h"
+#include "base/proc.h"
+#include "base/str.h"
+#include "services/rules.h"
+
+#define IPV4_FORWARDING "/proc/sys/net/ipv4/ip_forward"
+#define IPV6_CONF       "/proc/sys/net/ipv6/conf"
+#define IPV6_FORWARDING IPV6_CONF "/all/forwarding"
+#define BRIDGE_NF_CALL  "/proc/sys/net/bridge/bridge-nf-call-"
+/* Interface names follow, each with a space after it. */
+#define ALIAS_PREFIX "oarsman: IPv6 forwarding was off; accept_ra was 2 on: "
+
+enum { HOST_COMMAND_DEADLINE_MS = 5000 };
+
+/* Returns the first character of the value, or -errno. */
+static int read_sysctl_digit(const char *path, struct err *err)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(16);
+    const int r = file_read(AT_FDCWD, path, &text, err);
+
+    return r < 0 ? r : buf_str(&text)[0];
+}
+
+static bool host_command_succeeds(const char *const *argv)
+{
+    struct proc_exit exit = { 0 };
+
+    return proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, HOST_COMMAND_DEADLINE_MS, NULL, NULL, &exit,
+                    NULL) == 0 &&
+           exit.code == 0;
+}
+
+/* ---- IPv6 settings of an interface ---- */
+
+bool bridge_host_has_ipv6(void)
+{
+    return path_presence(IPV6_CONF, NULL) != PATH_ABSENT;
+}
+
+int bridge_host_set_ipv6(const char *link, const char *name, const char *value, struct err *err)
+{
+    AUTO(free) char *path = xasprintf(IPV6_CONF "/%s/%s", link, name);
+    const int r = file_write_value(AT_FDCWD, path, value, NULL);
+
+    return r < 0 && r != -ENOENT ? err_errno(err, -r, "write %s", path) : 0;
+}
+
+/* Returns 1 or 0, which is also the result for an interface that has gone, or -errno. */
+static int ipv6_setting_is(const char *link, const char *name, char digit, struct err *err)
+{
+    AUTO(free) char *path = xasprintf(IPV6_CONF "/%s/%s", link, name);
+    const int r = read_sysctl_digit(path, NULL);
+
+    return r < 0 && r != -ENOENT ? err_errno(err, -r, "read %s", path) : r == digit;
+}
+
+/*
+ * ---- forwarding ----
+ *
+ * When IPv6 forwarding is turned on, the kernel deletes the default routes from router advertisements and ignores new
+ * advertisements, except on interfaces with accept_ra=2. Without forwarding, 1 and 2 mean the same.
+ */
+
+struct accept_ra_walk {
+    char alias[NETLINK_ALIAS_BYTES];
+    struct err *err;
+};
+
+static int record_accept_ra(int dirfd, const char *link, void *user)
+{
+    struct accept_ra_walk *walk = user;
+    const size_t len = strlen(walk->alias);
+    const int r = ipv6_setting_is(link, "accept_ra", '2', walk->err);
+
+    (void)dirfd;
+    if (r > 0) /* An interface whose name does not fit is restored to 1. */
+        (void)snprintf(walk->alias + len, sizeof(walk->alias) - len, "%s ", link);
+    return r < 0 ? r : 0;
+}
+
+static int raise_accept_ra(int dirfd, const char *link, void *user)
+{
+    const struct accept_ra_walk *walk = user;
+    int r = ipv6_setting_is(link, "accept_ra", '1', walk->err);
+
+    (void)dirfd;
+    if (r > 0)
+        r = ipv6_setting_is(link, "forwarding", '0', walk->err);
+    return r > 0 ? bridge_host_set_ipv6(link, "accept_ra", "2", walk->err) : r;
+}
+
+static int restore_accept_ra(int dirfd, const char *link, void *user)
+{
+    const struct accept_ra_walk *walk = user;
+    AUTO(free) char *word = xasprintf(" %s ", link);
+    const bool is_original = strstr(walk->alias + strlen(ALIAS_PREFIX) - 1, word);
+    const int r = is_original ? 0 : ipv6_setting_is(link, "accept_ra", '2', walk->err);
+
+    (void)dirfd;
+    return r > 0 ? bridge_host_set_ipv6(link, "accept_ra", "1", walk->err) : r;
+}
+
+bool bridge_host_enabled_ipv6(const struct netlink_link *bridge)
+{
+    return str_has_prefix(bridge->alias, ALIAS_PREFIX);
+}
+
+struct bridge_survey {
+    bool has_foreign, enabled_ipv4;
+    char alias[NETLINK_ALIAS_BYTES]; /* It is empty unless one of our bridges has turned IPv6 forwarding on. */
+};
+
+static void survey_bridge(void *user, const struct netlink_link *bridge)
+{
+    struct bridge_survey *survey = user;
+
+    survey->has_foreign |= bridge->group == 0;
+    survey->enabled_ipv4 |= bridge->group == BRIDGE_GROUP_OF_HOST;
+    if (bridge_host_enabled_ipv6(bridge))
+        memcpy(survey->alias, bridge->alias, sizeof(survey->alias));
+}
+
+int bridge_host_choose_group(struct netlink *nl, uint32_t *ret, struct err *err)
+{
+    struct bridge_survey others = { 0 };
+    const int forwarding = read_sysctl_digit(IPV4_FORWARDING, err);
+
+    if (forwarding < 0 || netlink_each_bridge(nl, survey_bridge, &others, err) < 0)
+        return err->code;
+    *ret = forwarding == '0' || others.enabled_ipv4 ? BRIDGE_GROUP_OF_HOST : BRIDGE_GROUP_OF_ROUTER;
+    return 0;
+}
+
+bool bridge_host_forwarding_is_off(bool ipv6)
+{
+    return read_sysctl_digit(ipv6 ? IPV6_FORWARDING : IPV4_FORWARDING, NULL) == '0';
+}
+
+int bridge_host_forward_ipv4(struct err *err)
+{
+    const int forwarding = read_sysctl_digit(IPV4_FORWARDING, err);
+
+    if (forwarding != '0')
+        return forwarding < 0 ? forwarding : 0;
+    effect("ip_forward");
+    return file_write_value(AT_FDCWD, IPV4_FORWARDING, "1", err);
+}
+
+/* The settings are read before the aliases. If another worker has already changed them, its alias is therefore seen. */
+int bridge_host_forward_ipv6(struct netlink *nl, const struct netlink_link *bridge, struct err *err)
+{
+    struct accept_ra_walk walk = { ALIAS_PREFIX, err };
+    struct bridge_survey all = { 0 };
+    const int forwarding = read_sysctl_digit(IPV6_FORWARDING, err);
+    const bool is_off = forwarding == '0';
+
+    if (forwarding < 0 || (is_off && path_each(IPV6_CONF, record_accept_ra, &walk, err) < 0) ||
+        netlink_each_bridge(nl, survey_bridge, &all, err) < 0)
+        return err->code;
+    if ((is_off || all.alias[0]) && bridge_group_is_ours(bridge->group) &&
+        netlink_set_alias(nl, bridge->index, all.alias[0] ? all.alias : walk.alias, err) < 0)
+        return err->code;
+    if (!is_off)
+        return 0;
+    effect("IPv6 forwarding");
+    const int r = path_each(IPV6_CONF, raise_accept_ra, &walk, err);
+    return r < 0 ? r : file_write_value(AT_FDCWD, IPV6_FORWARDING, "1", err);
+}
+
+int bridge_host_restore_forwarding(struct netlink *nl, const struct netlink_link *deleted, struct err *err)
+{
+    struct accept_ra_walk walk = { .err = err };
+    struct bridge_survey others = { 0 };
+    int r = netlink_each_bridge(nl, survey_bridge, &others, err);
+
+    if (r < 0 || others.has_foreign)
+        return r;
+    if (deleted->group == BRIDGE_GROUP_OF_HOST && !others.enabled_ipv4) {
+        effect("ip_forward back");
+        r = file_write_value(AT_FDCWD, IPV4_FORWARDING, "0", err);
+    }
+    if (r < 0 || !bridge_host_enabled_ipv6(deleted) || others.alias[0])
+        return r;
+    effect("IPv6 forwarding back");
+    memcpy(walk.alias, deleted->alias, sizeof(walk.alias));
+    r = file_write_value(AT_FDCWD, IPV6_FORWARDING, "0", err);
+    return r < 0 ? r : path_each(IPV6_CONF, restore_accept_ra, &walk, err);
+}
+
+/* ---- br_netfilter ---- */
+
+bool bridge_host_has_netfilter(void)
+{
+    return path_presence(BRIDGE_NF_CALL "iptables", NULL) != PATH_ABSENT;
+}
+
+/* A newly loaded module filters all bridges, which could cut off virtual machines. Ours has its own switch. */
+void bridge_host_load_netfilter(void)
+{
+    static const char *const all_bridges[] = { BRIDGE_NF_CALL "iptables", BRIDGE_NF_CALL "ip6tables",
+                                               BRIDGE_NF_CALL "arptables" };
+
+    if (bridge_host_has_netfilter())
+        return;
+    effect("modprobe");
+    if (!host_command_succeeds((const char *const[]){ "modprobe", "br_netfilter", NULL }))
+        return;
+    for (size_t i = 0; i < ARRAY_LEN(all_bridges); i++)
+        (void)file_write_value(AT_FDCWD, all_bridges[i], "0", NULL); /* A failure leaves the kernel's default. */
+}
+
+/*
+ * ---- Docker ----
+ *
+ * Docker evaluates the chain DOCKER-USER first and preserves it across restarts. The chain is edited with iptables,
+ * which Docker itself needs, so the rule lands in the same backend as Docker's rules.
+ */
+
+/* The bridge's name follows each match. It keeps the rules of two agents apart. */
+#define TRANSIT_MATCH                                                                               \
+    "-m conntrack --ctstate DNAT -m connmark --mark " SERVICE_TRANSIT_MARK "/" SERVICE_TRANSIT_MARK \
+    " -m comment --comment"
+
+static const struct docker_rule {
+    const char *match;
+    bool ipv6, is_for_services;
+} docker_rules[] = { { "-i", false, false }, { "-o", false, false }, { TRANSIT_MATCH, false, true },
+                     { "-i", true, false },  { "-o", true, false },  { TRANSIT_MATCH, true, true } };
+
+static bool docker_rule_run(const struct docker_rule *rule, const char *verb, const char *bridge)
+{
+    AUTO(free)
+    char *command =
+        xasprintf("%s --wait %s DOCKER-USER -j ACCEPT %s", rule->ipv6 ? "ip6tables" : "iptables", verb, rule->match);
+    AUTO(strv_free) char **argv = strv_split(command, ' ');
+
+    strv_push(&argv, bridge);
+    effect("iptables");
+    return host_command_succeeds((const char *const *)argv);
+}
+
+bool docker_bridge_exists(void)
+{
+    return if_nametoindex("docker0") != 0;
+}
+
+void docker_admit_bridge(const char *bridge, bool ipv6, bool serves)
+{
+    for (size_t i = 0; i < ARRAY_LEN(docker_rules) && docker_bridge_exists(); i++)
+        if ((ipv6 || !docker_rules[i].ipv6) && (serves || !docker_rules[i].is_for_services) &&
+            !docker_rule_run(&docker_rules[i], "-C", bridge))
+            (void)docker_rule_run(&docker_rules[i], "-I", bridge);
+}
+
+void docker_forget_bridge(const char *bridge)
+{
+    for (size_t i = 0; i < ARRAY_LEN(docker_rules) && docker_bridge_exists(); i++)
+        (void)docker_rule_run(&docker_rules[i], "-D", bridge);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * link.h - the netlink part of the bridge mode, as worker jobs: the bridge itself, a pod's
+ * pair of interfaces, its address and routes.
+ */
+#pragma once
+
+#include "base/worker.h"
+#include "bridge/range.h"
+
+struct bridge_link { /* filled by the owner, who keeps it and its strings until done */
+    struct worker_job job;
+    const char *bridge;
+    unsigned mtu;                       /* 0: 1500, or that of the link with the address host, if it is less */
+    bool finds_mtu;                     /* mtu is 0 at first, and the job sets it. */
+    const char *host;                   /* NULL: not known */
+    uint64_t ingress_bits, egress_bits; /* as in struct rt_network_pod */
+    unsigned route_mtu;                 /* of the default routes; 0: that of the interface */
+    struct bridge_ranges ranges;
+    bool serves;      /* The node runs the built-in proxy. */
+    bool filters;     /* Bridged packets pass the inet hooks. */
+    bool prepare;     /* check and complete the bridge even if it is there; the job sets it if it is missing */
+    bool checks;      /* The job also sets prepare if the bridge is damaged. */
+    bool strays;      /* pods with addresses of an older range live on: the bridge keeps its own there */
+    const char *name; /* of the pod's interface outside; NULL: only the bridge */
+    const char *netns_path;
+    struct bridge_addresses addresses;
+    bool enabled_forwarding[BRIDGE_FAMILIES]; /* a result of prepare: forwarding was off before our bridges */
+    struct err err;                           /* code 0: done */
+};
+
+#define BRIDGE_LINK_NAME_BYTES 16
+void bridge_link_name(const char *sandbox_id, char out[BRIDGE_LINK_NAME_BYTES]); /* pure */
+void bridge_link_submit(struct bridge_link *l, struct loop *loop, worker_fn done);

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * overlay.c - one VXLAN link for each IP family.
+ *
+ * The links have flannel's names, which firewall rules and network managers' exceptions refer to. Unlike flannel's,
+ * they are not bound to an interface, so the node's address may be on lo, and they survive the interface's removal.
+ */
+#include "routes/overlay.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/if.h>
+#include <linux/rtnetlink.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <libmnl/libmnl.h>
+
+#include "base/effect.h"
+#include "base/mem.h"
+#include "base/str.h"
+
+enum { ETHERNET_MTU = 1500 };
+
+static const struct {
+    const char *prefix;
+    uint16_t local_attribute;
+    unsigned overhead; /* IP, UDP, VXLAN and Ethernet headers */
+    unsigned min_mtu;
+} tunnel_families[RT_ROUTE_FAMILY_NR] = {
+    [RT_ROUTE_IPV4] = { "flannel.", IFLA_VXLAN_LOCAL, 50, 68 },
+    [RT_ROUTE_IPV6] = { "flannel-v6.", IFLA_VXLAN_LOCAL6, 70, 1280 },
+};
+
+/* The group is set by the request that creates the link, so no link is ever without its owner's mark. */
+static uint32_t owner_group(const char *bridge)
+{
+    return (uint32_t)'V' << 24 | (uint32_t)(str_hash(bridge, strlen(bridge)) & 0xffffff);
+}
+
+struct link_dump {
+    uint32_t group;
+    struct overlay_links found;
+};
+
+static int collect_link(const struct nlmsghdr *h, void *user)
+{
+    struct link_dump *dump = user;
+    const struct ifinfomsg *m = mnl_nlmsg_get_payload(h);
+    const struct netlink_attrs attrs = netlink_attrs_of(h, sizeof(*m));
+    const struct netlink_attrs vxlan = netlink_attrs_get(netlink_attrs_get(attrs, IFLA_LINKINFO), IFLA_INFO_DATA);
+    const char *name = netlink_attrs_string(attrs, IFLA_IFNAME);
+
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
+        struct overlay_link *link = &dump->found.own[f];
+        if (!str_has_prefix(name, tunnel_families[f].prefix))
+            continue;
+        const bool is_own = netlink_attrs_number(attrs, IFLA_GROUP) == dump->group;
+        (void)snprintf(is_own ? link->name : dump->found.foreign, RT_LINK_NAME_BYTES, "%s", name);
+        if (!is_own)
+            continue;
+        link->index = (uint32_t)m->ifi_index;
+        link->is_up = m->ifi_flags & IFF_UP;
+        link->mtu = netlink_attrs_number(attrs, IFLA_MTU);
+        link->tunnel = (struct rt_tunnel){ .local = netlink_attrs_address(vxlan, tunnel_families[f].local_attribute),
+                                           .mac = netlink_attrs_mac(attrs, IFLA_ADDRESS),
+                                           .vni = netlink_attrs_number(vxlan, IFLA_VXLAN_ID),
+                                           .port = ntohs((uint16_t)netlink_attrs_number(vxlan, IFLA_VXLAN_PORT)) };
+    }
+    return MNL_CB_OK;
+}
+
+int overlay_links_list(struct netlink *nl, const char *bridge, struct overlay_links *ret, struct err *err)
+{
+    const struct ifinfomsg m = { .ifi_family = AF_UNSPEC };
+    struct link_dump dump;
+    int r = -EINTR;
+
+    for (int i = 0; r == -EINTR && i < NETLINK_DUMP_TRIES; i++) {
+        struct nlmsghdr *h = netlink_begin(nl, RTM_GETLINK, NLM_F_DUMP, &m, sizeof(m));
+        struct nlattr *info = mnl_attr_nest_start(h, IFLA_LINKINFO);
+        mnl_attr_put_strz(h, IFLA_INFO_KIND, "vxlan"); /* The kernel ignores this filter until the module is loaded. */
+        mnl_attr_nest_end(h, info);
+        dump = (struct link_dump){ .group = owner_group(bridge) };
+        r = netlink_talk(nl, h, collect_link, &dump);
+    }
+    *ret = dump.found;
+    return r < 0 ? err_errno(err, -r, "list VXLAN links") : 0;
+}
+
+static int create_link(struct netlink *nl, const char *bridge, const struct rt_tunnel *t, struct overlay_link *ret,
+                       struct err *err)
+{
+    const enum rt_route_family f = rt_route_family_of(t->local.len);
+    const struct ifinfomsg m = { .ifi_family = AF_UNSPEC };
+    int index = 0;
+
+    *ret = (struct overlay_link){ .tunnel = *t };
+    if (snprintf(ret->name, sizeof(ret->name), "%s%u", tunnel_families[f].prefix, t->vni) >= (int)sizeof(ret->name))
+        return err_set(err, -ENAMETOOLONG, "VNI %u is too long for the name of a link", t->vni);
+    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, &m, sizeof(m));
+    mnl_attr_put_strz(h, IFLA_IFNAME, ret->name);
+    mnl_attr_put_u32(h, IFLA_GROUP, owner_group(bridge));
+    mnl_attr_put(h, IFLA_ADDRESS, sizeof(t->mac), &t->mac);
+    struct nlattr *info = mnl_attr_nest_start(h, IFLA_LINKINFO);
+    mnl_attr_put_strz(h, IFLA_INFO_KIND, "vxlan");
+    struct nlattr *data = mnl_attr_nest_start(h, IFLA_INFO_DATA);
+    mnl_attr_put_u32(h, IFLA_VXLAN_ID, t->vni);
+    mnl_attr_put(h, tunnel_families[f].local_attribute, t->local.len, t->local.bytes);
+    mnl_attr_put_u16(h, IFLA_VXLAN_PORT, htons(t->port));
+    mnl_attr_put_u8(h, IFLA_VXLAN_LEARNING, 0);
+    mnl_attr_nest_end(h, data);
+    mnl_attr_nest_end(h, info);
+    effect("tunnel link");
+    int r = netlink_talk(nl, h, NULL, NULL);
+    if (r == -EOPNOTSUPP)
+        return err_set(err, r, "create %s: the kernel has no VXLAN support (module vxlan)", ret->name);
+    if (r < 0)
+        return err_errno(err, -r, "create %s with VNI %u on UDP port %u", ret->name, t->vni, t->port);
+    r = netlink_index(nl, ret->name, &index, err);
+    ret->index = (uint32_t)index;
+    return r;
+}
+
+/* Anyone who can reach the UDP port could otherwise announce a default router. */
+static int ignore_router_advertisements(const char *link, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("/proc/sys/net/ipv6/conf/%s/accept_ra", link);
+    AUTO(close) int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+    if (fd < 0 && errno == ENOENT) /* The link has no IPv6. */
+        return 0;
+    return fd < 0 || write(fd, "0", 1) < 0 ? err_errno(err, errno, "write %s", path) : 0;
+}
+
+static int bring_up(struct netlink *nl, const struct overlay_link *link, unsigned mtu, struct err *err)
+{
+    const struct ifinfomsg m = { .ifi_index = (int)link->index, .ifi_flags = IFF_UP, .ifi_change = IFF_UP };
+    int r = ignore_router_advertisements(link->name, err);
+
+    if (r < 0)
+        return r;
+    struct nlmsghdr *h = netlink_begin(nl, RTM_SETLINK, 0, &m, sizeof(m));
+    mnl_attr_put_u32(h, IFLA_MTU, mtu);
+    effect("tunnel up");
+    r = netlink_talk(nl, h, NULL, NULL);
+    return r < 0 ? err_errno(err, -r, "bring %s up on UDP port %u", link->name, link->tunnel.port) : 0;
+}
+
+static int send_address(struct netlink *nl, uint16_t type, uint32_t link, const struct ip_address *a,
+                        unsigned prefix_len)
+{
+    const struct ifaddrmsg m = { .ifa_family = netlink_address_family(a),
+                                 .ifa_prefixlen = (uint8_t)prefix_len,
+                                 .ifa_flags = a->len == 4 ? 0 : IFA_F_NODAD,
+                                 .ifa_index = link };
+    struct nlmsghdr *h = netlink_begin(nl, type, type == RTM_NEWADDR ? NLM_F_CREATE : 0, &m, sizeof(m));
+
+    mnl_attr_put(h, IFA_LOCAL, a->len, a->bytes);
+    effect("tunnel address");
+    return netlink_talk(nl, h, NULL, NULL);
+}
+
+/* The node's own packets get this address as their source, so that the replies come back through the tunnel. */
+static int set_only_address(struct netlink *nl, const struct overlay_link *link, const struct ip_address *address,
+                            struct err *err)
+{
+    AUTO(local_addresses_done) struct local_addresses all = { .len = 0 };
+    int r = local_addresses_list(netlink_address_family(address), &all, err);
+    bool exists = false;
+
+    if (r < 0)
+        return r;
+    for (size_t i = 0; r == 0 && i < all.len; i++) {
+        const struct ip_address found = ip_address_from_bytes(all.items[i].bytes, address->len);
+        if (all.items[i].interface_index != link->index)
+            continue;
+        if (ip_address_compare(&found, address) == 0)
+            exists = true;
+        else
+            r = send_address(nl, RTM_DELADDR, link->index, &found, all.items[i].prefix_len);
+    }
+    if (r == 0 && !exists)
+        r = send_address(nl, RTM_NEWADDR, link->index, address, 8u * address->len);
+    return r < 0 ? err_errno(err, -r, "set the address of %s to %s", link->name, IP_ADDRESS_TEXT(address)) : 0;
+}
+
+static unsigned tunnel_mtu(struct netlink *nl, const struct ip_address *local, unsigned max_mtu)
+{
+    const enum rt_route_family f = rt_route_family_of(local->len);
+    const unsigned overhead = tunnel_families[f].overhead, min_mtu = tunnel_families[f].min_mtu;
+    unsigned mtu = netlink_mtu_at(nl, IP_ADDRESS_TEXT(local), UINT16_MAX);
+
+    if (mtu == UINT16_MAX) /* The address is on lo. */
+        mtu = ETHERNET_MTU;
+    if (max_mtu && mtu > max_mtu + overhead)
+        mtu = max_mtu + overhead;
+    return mtu > min_mtu + overhead ? mtu - overhead : min_mtu;
+}
+
+static bool link_matches(const struct overlay_link *link, const struct rt_tunnel *t)
+{
+    return link->tunnel.vni == t->vni && link->tunnel.port == t->port &&
+           ip_address_compare(&link->tunnel.local, &t->local) == 0 &&
+           memcmp(&link->tunnel.mac, &t->mac, sizeof(t->mac)) == 0;
+}
+
+static int delete_own_link(struct netlink *nl, const struct overlay_link *link, struct err *err)
+{
+    if (!link->index)
+        return 0;
+    effect("tunnel removal");
+    return netlink_delete_link(nl, link->name, err);
+}
+
+int rt_tunnel_set(const char *bridge, const struct rt_tunnel *tunnel, unsigned *ret_mtu, struct err *err)
+{
+    AUTO(netlink_close) struct netlink *nl = NULL;
+    struct overlay_links links;
+    struct overlay_link *link = &links.own[rt_route_family_of(tunnel->local.len)];
+
+    if (netlink_open(&nl, err) < 0 || overlay_links_list(nl, bridge, &links, err) < 0)
+        return err->code;
+    if (!link_matches(link, tunnel) &&
+        (delete_own_link(nl, link, err) < 0 || create_link(nl, bridge, tunnel, link, err) < 0))
+        return err->code;
+    const unsigned mtu = tunnel_mtu(nl, &tunnel->local, tunnel->max_mtu);
+    if (set_only_address(nl, link, &tunnel->address, err) < 0 ||
+        ((!link->is_up || link->mtu != mtu) && bring_up(nl, link, mtu, err) < 0))
+        return err->code;
+    *ret_mtu = mtu;
+    return 0;
+}
+
+int rt_tunnel_remove(const char *bridge, enum rt_route_family family, struct err *err)
+{
+    AUTO(netlink_close) struct netlink *nl = NULL;
+    struct overlay_links links;
+    int r = netlink_open(&nl, err);
+
+    if (r == 0)
+        r = overlay_links_list(nl, bridge, &links, err);
+    return r != 0 ? r : delete_own_link(nl, &links.own[family], err);
+}

@@ -1,6 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-# Certificates made on the spot, as the kubelet API's tests make them.
-pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
-foreach(stem certificate k3s pki rotation)
-  oarsman_unit_test(test_${stem} SOURCES ../agent-server/pki.c INCLUDE ../agent-server ${PROJECT_SOURCE_DIR}/agent/pki LINK agent_pki PkgConfig::GNUTLS)
-endforeach()

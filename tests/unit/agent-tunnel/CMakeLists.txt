@@ -1,2 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_unit_test(test_multiplexer INCLUDE ${PROJECT_SOURCE_DIR}/agent/tunnel LINK agent_tunnel agent_streams)

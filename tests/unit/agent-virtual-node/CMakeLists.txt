@@ -1,2 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_unit_test(test_virtual_node LINK agent_virtual_node INCLUDE ${PROJECT_SOURCE_DIR}/agent/virtual_node)

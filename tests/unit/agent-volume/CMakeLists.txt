@@ -1,6 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-foreach(stem projected_pem volume volume_contents volume_payload volume_task)
-  oarsman_unit_test(test_${stem} LINK agent_volume INCLUDE ${PROJECT_SOURCE_DIR}/agent/volume)
-endforeach()
-oarsman_unit_test(test_programs SOURCES ${PROJECT_SOURCE_DIR}/agent/volume_manager/programs.c LINK base_io agent_volume agent_pod_headers
-  INCLUDE ${PROJECT_SOURCE_DIR}/agent/volume ${PROJECT_SOURCE_DIR}/agent/volume_manager)

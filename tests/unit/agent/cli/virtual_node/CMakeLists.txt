@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+oarsman_unit_test(test_virtual_node LINK agent_virtual_node INCLUDE ${PROJECT_SOURCE_DIR}/agent/cli/virtual_node)

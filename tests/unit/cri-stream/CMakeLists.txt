@@ -1,2 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_unit_test(test_cri_stream INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/backends/cri LINK rt_cri_stream rt_operation)
