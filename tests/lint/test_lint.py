@@ -51,9 +51,19 @@ class NewFiles(InScratchDirectory):
         git("init")
         base = self.commit("old.c")
         self.commit("new.c")
+        regrouped = self.commit("newer.c")
         git("mv", "old.c", "moved.c")
         git("mv", "new.c", "renamed.c")
-        self.assertEqual(tree.added_since(base), ["renamed.c"])
+        self.assertEqual(tree.added_since(base, regrouped), ["newer.c", "renamed.c"])
+
+    def test_a_rewritten_old_file_stays_old_when_it_is_regrouped(self):
+        git("init")
+        base = self.commit("old.c")
+        write("old.c", "rewritten\n" * 20)
+        git("commit", "-am", "rewrite")
+        git("mv", "old.c", "moved.c")
+        regrouped = self.commit("new.c")
+        self.assertEqual(tree.added_since(base, regrouped), ["new.c"])
 
     def test_a_missing_base_commit_is_an_error(self):
         git("init")

@@ -10,8 +10,12 @@ from jobs import LintError, run_command
 
 LINTED_SINCE = "f569de0a4be4c70a09fcbae26dcce70a287a53b5"
 WORDS_SINCE = "a8190a4ebfe272c2603a34fb78ff0a36f6d61072"
+# This commit moved most files, and changed next to nothing in them. Git recognizes a file across that one commit,
+# even if it has changed too much since the two commits above.
+REGROUPED = "7c427682c7a1d05e28f9c0bbd298da3b63ff6f57"
 DATA = re.compile(r"^tests/(.*/)?(data|corpus|golden)/(?!generate/)")
 # These files predate both commits. They had changed too much before they moved for git to recognize them.
+# Both tables have the paths from before REGROUPED.
 MOVED_OLD_FILES = {
     "agent/image_gc/image_collector.c", "agent/image_gc/image_collector.h", "agent/machine/addresses.c",
     "agent/machine/energy.c", "agent/machine/facts.c", "agent/machine/usage.c",
@@ -37,17 +41,40 @@ def git_paths(*arguments: str) -> list[str]:
     return [path for path in paths if os.path.isfile(path) and not os.path.islink(path) and not DATA.match(path)]
 
 
-def added_since(commit: str) -> list[str]:
-    """A renamed new file stays new. A moved old file stays old, unless half of it is rewritten."""
+def require_commit(commit: str) -> None:
     try:
         run_command(["git", "cat-file", "-e", f"{commit}^{{commit}}"])
     except LintError as error:
         raise LintError(f"the commit {commit[:8]} defines which files are new, but it is not in this repository; "
                         f'in a shallow clone, run "git fetch --unshallow" ({error})') from error
-    added = git_paths("diff", "-z", "--name-only", "--diff-filter=A", "--find-renames=50%", "-l0", commit, "--")
+
+
+@functools.cache
+def changes_between(*commits: str) -> tuple[set[str], dict[str, str]]:
+    """Returns the added paths, and the new path of each renamed one. A single commit is compared with the checkout."""
+    command = ["git", "diff", "-z", "--name-status", "--diff-filter=AR", "--find-renames=50%", "-l0", *commits, "--"]
+    fields = iter(run_command(command).split("\0")[:-1])
+    added = set()
+    renamed = {}
+    for status in fields:
+        path = next(fields)
+        if status == "A":
+            added.add(path)
+        else:
+            renamed[path] = next(fields)
+    return added, renamed
+
+
+def added_since(commit: str, regrouped: str) -> list[str]:
+    """A renamed new file stays new. A moved old file stays old, unless half of it is rewritten."""
+    require_commit(commit)
+    require_commit(regrouped)
     old = set(run_command(["git", "ls-tree", "-z", "-r", "--name-only", commit]).split("\0"))
-    return [path for path in added if path not in MOVED_OLD_FILES
-            and not any(re.sub(now, before, path) in old for now, before in MOVED_DIRECTORIES)]
+    new = {path for path in changes_between(commit, f"{regrouped}^")[0] - MOVED_OLD_FILES
+           if not any(re.sub(now, before, path) in old for now, before in MOVED_DIRECTORIES)}
+    for added, renamed in changes_between(f"{regrouped}^", regrouped), changes_between(regrouped):
+        new = {renamed.get(path, path) for path in new} | added
+    return [path for path in git_paths("ls-files", "-z") if path in new]
 
 
 @functools.cache
@@ -73,8 +100,8 @@ def nearest(path: str, name: str) -> str:
 
 class Tree:
     def __init__(self) -> None:
-        self.new = added_since(LINTED_SINCE)
-        self.new_for_words = added_since(WORDS_SINCE)
+        self.new = added_since(LINTED_SINCE, REGROUPED)
+        self.new_for_words = added_since(WORDS_SINCE, REGROUPED)
         self.files = git_paths("ls-files", "-z")
 
     def below(self, directory: str) -> list[str]:
