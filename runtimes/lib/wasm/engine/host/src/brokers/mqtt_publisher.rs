@@ -54,8 +54,16 @@ impl Publisher {
 
     /// No pings are sent, so a connection expires after its keep-alive interval. A readable one has been closed.
     fn reuse(&self, (mut connection, since): (Connection, Instant)) -> Option<Connection> {
-        let expired = (1..=since.elapsed().as_secs()).contains(&self.options.keep_alive_s.into());
-        (!expired && connection.fill_buf().now_or_never().is_none()).then_some(connection)
+        let keep_alive_s = u64::from(self.options.keep_alive_s);
+        let has_keep_alive = keep_alive_s > 0;
+        if has_keep_alive && since.elapsed().as_secs() >= keep_alive_s {
+            return None;
+        }
+        let is_readable = connection.fill_buf().now_or_never().is_some();
+        if is_readable {
+            return None;
+        }
+        Some(connection)
     }
 
     async fn publish(&self, topic: String, payload: Vec<u8>, qos: QoS) -> Result<()> {
