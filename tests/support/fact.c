@@ -132,6 +132,26 @@ static void forget_texts(void)
     }
 }
 
+/* ---- skips ---- */
+
+static const struct fact *running;
+
+const char *fact_running_name(void)
+{
+    return running ? running->name : program_invocation_short_name;
+}
+
+void fact_print_skip(const char *name, const char *format, ...)
+{
+    char reason[512];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(reason, sizeof(reason), format, args);
+    va_end(args);
+    (void)printf("SKIP: %s: %s\n", name, reason);
+    (void)fflush(stdout);
+}
+
 /* ---- the run ---- */
 
 static int call(void (*function)(void))
@@ -148,6 +168,7 @@ static void run(void **state)
 
 static int before_each(void **state)
 {
+    running = *state;
     folder_is_for_all = folder[0];
     return call(((const struct fact *)*state)->setup);
 }
@@ -158,6 +179,7 @@ static int after_each(void **state)
     forget_texts();
     if (!folder_is_for_all)
         remove_folder();
+    running = NULL;
     return 0;
 }
 

@@ -52,6 +52,21 @@ const char *fact_file(const char *name, const char *content);
 /* The file there says this. */
 void fact_file_says(const char *name, const char *content);
 
+/*
+ * Whatever is not checked must be skipped with one of these macros, which take a printf format. Each prints the line
+ * "SKIP: CASE: REASON". In CI, that line fails the test unless tests/expected-skips.toml lists it.
+ *
+ * SKIP() ends the running fact. SKIP_PART() reports that the fact omits some of its checks, and returns.
+ * SKIP_PROGRAM() ends the program with exit code 77, and uses the program's name as the case.
+ */
+#define SKIP(...) (fact_print_skip(fact_running_name(), __VA_ARGS__), skip())
+#define SKIP_PART(...) fact_print_skip(fact_running_name(), __VA_ARGS__)
+#define SKIP_PROGRAM(...) (fact_print_skip(program_invocation_short_name, __VA_ARGS__), exit(77))
+
+/* The name of the running fact, or of the program while no fact runs. */
+const char *fact_running_name(void);
+void fact_print_skip(const char *name, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 #define FACT(fact_name)                                       \
     static void fact_name(void);                              \
     FACT_ADD_(__LINE__, .name = #fact_name, .run = fact_name) \
