@@ -85,7 +85,7 @@ static void clear_on_event(struct pod_cluster *port, const struct k8s_pod *pod, 
 {
     AUTO(free) char *text = xasprintf("pod %s: %s", pod->metadata.name, str_or(e->message, ""));
 
-    if (e->word == WORD_FAILED_KILL)
+    if (e->reason_id == REASON_FAILED_KILL)
         clear_failed(container_of(port, struct clear, port), text);
 }
 

@@ -397,7 +397,7 @@ static int open_runner(struct daemon *d, struct err *err)
 
     if (runner_new(d->loop, &opts, &d->runner, err) < 0)
         return err->code;
-    refs_api_keep(d->refs, d->runner->ports.store, d->config->keep_secrets);
+    refs_api_keep(d->refs, d->runner->providers.store, d->config->keep_secrets);
     daemon_collect_leftovers(d);
     return 0;
 }

@@ -35,7 +35,7 @@ void daemon_collect_leftovers(struct daemon *d)
                                          .network = runtime_stack_network(d->stack),
                                          .pods = d->runner->pods,
                                          .links_dir = d->runner->settings.links_dir,
-                                         .log_grace = d->runner->ports.log_grace,
+                                         .log_grace = d->runner->providers.log_grace,
                                          .warn = { .fn = on_leftover_failed } };
 
     d->leftovers = leftovers_new(d->loop, &opts);

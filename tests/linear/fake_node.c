@@ -25,7 +25,7 @@ enum { START_MS = 3000, RESTART_MS = 500, DELETION_MS = 5000 };
 
 static struct {
     struct pod_settings settings;
-    struct pod_ports ports;
+    struct pod_providers providers;
     struct pod_cluster cluster;
     struct pod_cluster *api_cluster; /* It computes the patches and the events. */
     struct pods *pods;
@@ -170,16 +170,16 @@ static void init_ports(struct loop *loop)
 
     node.cluster.ops = &cluster_ops;
     node.api_cluster = cluster_api_port(cluster_api_new(NULL, events, NULL, NULL));
-    node.ports = (struct pod_ports){ .loop = loop,
-                                     .runtime = runtime,
-                                     .cluster = &node.cluster,
-                                     .refs = refs_api_port(refs),
-                                     .volumes = pod_volumes_new(loop, &node.settings, NULL),
-                                     .files = pod_files_new(loop),
-                                     .probes = probes_new(loop, checks, &node.cluster),
-                                     .hooks = hooks_new(loop, checks, &node.cluster) };
-    must(pod_store_new(loop, "/records", &node.ports.store, &err), &err);
-    refs_api_keep(refs, node.ports.store, true);
+    node.providers = (struct pod_providers){ .loop = loop,
+                                             .runtime = runtime,
+                                             .cluster = &node.cluster,
+                                             .refs = refs_api_port(refs),
+                                             .volumes = pod_volumes_new(loop, &node.settings, NULL),
+                                             .files = pod_files_new(loop),
+                                             .probes = probes_new(loop, checks, &node.cluster),
+                                             .hooks = hooks_new(loop, checks, &node.cluster) };
+    must(pod_store_new(loop, "/records", &node.providers.store, &err), &err);
+    refs_api_keep(refs, node.providers.store, true);
 }
 
 /* The earlier manager is only stopped, because the ports may still have its callbacks. */
@@ -189,7 +189,7 @@ static void start_manager(void)
 
     if (node.pods)
         pods_stop(node.pods);
-    must(pods_new(&node.settings, &node.ports, &node.pods, &err), &err);
+    must(pods_new(&node.settings, &node.providers, &node.pods, &err), &err);
     counter_end_step();
     pods_set(node.pods, node.pod);
     pods_sources_ready(node.pods);

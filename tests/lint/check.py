@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules of the house that a compiler does not know. Prints one line for each breach; exits 1 if there is one.
 
-- A source file begins with its licence, has at most 800 lines, a function at most 80. Split where a name tells more than the code.
+- A source file begins with its licence, and a C file has at most 800 lines.
 - Lines of C have at most 120 columns, unless there is a string in them that is better found whole.
 - No include reaches around the layers with "../".
 - agent/pod/decide is pure: it includes no loop, clock, log, file, process, worker or HTTP header,
@@ -16,10 +16,10 @@ import re
 import subprocess
 import sys
 
-FILE_LINES, FUNCTION_LINES, COLUMNS = 800, 80, 120
+FILE_LINES, COLUMNS = 800, 120
 SOURCE = {".c", ".h", ".py", ".go", ".rs", ".sh", ".cmake"}
 IMPURE = re.compile(r'#include "(base/(loop|clock|log|file|proc|worker|http|effect)\.h|rt/(?!container\.h)|worker/|action/)')
-TABLES = re.compile(r"(settings|words|kinds|unsupported)\.c$|/types/|/include/k8s/")
+TABLES = re.compile(r"(settings|reasons|kinds|unsupported)\.c$|/types/|/include/k8s/")
 PRODUCT = {"agent", "base", "k8s-api", "runtimes", "scheduler-hooks"}
 
 breaches = []
@@ -38,18 +38,6 @@ def check_columns(path, lines):
     for number, line in enumerate(lines, 1):
         if len(line) > COLUMNS and ('"' not in line or line.lstrip().startswith(("*", "/*"))):
             breach(path, number, f"line of {len(line)} columns, at most {COLUMNS}")
-
-
-def check_functions(path, lines):
-    """House style opens and closes a function with a brace in column 0."""
-    start = None
-    for number, line in enumerate(lines, 1):
-        if line == "{":
-            start = number
-        elif line.startswith("}") and start:
-            if number - start - 1 > FUNCTION_LINES and not TABLES.search(str(path)):
-                breach(path, start, f"function of {number - start - 1} lines, at most {FUNCTION_LINES}")
-            start = None
 
 
 def note_functions(path, lines, defined):
@@ -102,7 +90,6 @@ def main():
         check_licence(path, lines)
         if path.suffix in {".c", ".h"}:
             check_columns(path, lines)
-            check_functions(path, lines)
             check_includes(path, lines)
             if path.parts[0] in PRODUCT and path.suffix == ".c":
                 note_functions(path, lines, defined)

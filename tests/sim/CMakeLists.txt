@@ -6,7 +6,7 @@ oarsman_component(base_sim
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK base)
 oarsman_component(sim_world
-  SOURCES fault.c oracle.c oracle_health.c oracle_run.c oracle_told.c world.c world_api.c world_ports.c
+  SOURCES fault.c oracle.c oracle_health.c oracle_run.c oracle_told.c world.c world_api.c world_providers.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK agent_pod agent_probe rt_fake base_sim)
 oarsman_component(sim_story SOURCES story.c PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR} LINK sim_world fact)

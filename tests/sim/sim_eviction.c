@@ -53,7 +53,7 @@ static struct machine {
 
 static int64_t memory_of(const struct load *pod)
 {
-    struct rt_containers *containers = world.ports.runtime->containers;
+    struct rt_containers *containers = world.providers.runtime->containers;
     const struct rt_container_list list = containers->ops->list(containers, pod->uid);
 
     return list.len && list.items[0]->state == RT_CONTAINER_RUNNING ? pod->memory : 0;

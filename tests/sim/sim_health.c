@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Probes and hooks, to the tenth of a second. What a container answers stands in the command (world_ports.c). */
+/* Probes and hooks, to the tenth of a second. What a container answers stands in the command (world_providers.c). */
 #include "base/mem.h"
 #include "base/str.h"
 #include "story.h"

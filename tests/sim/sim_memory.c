@@ -66,7 +66,7 @@ static void resize_memory(const char *uid, int64_t request_bytes, int64_t limit_
 
 static const struct rt_sandbox *sandbox_of(const char *uid)
 {
-    struct rt_sandboxes *sandboxes = world.ports.runtime->sandboxes;
+    struct rt_sandboxes *sandboxes = world.providers.runtime->sandboxes;
     const struct rt_sandbox_list list = sandboxes->ops->list(sandboxes, uid);
 
     assert_int_equal(list.len, 1);
@@ -75,7 +75,7 @@ static const struct rt_sandbox *sandbox_of(const char *uid)
 
 static struct rt_resources container_resources(const char *uid)
 {
-    struct rt_containers *containers = world.ports.runtime->containers;
+    struct rt_containers *containers = world.providers.runtime->containers;
     const struct rt_container_list list = containers->ops->list(containers, uid);
 
     assert_int_equal(list.len, 1);

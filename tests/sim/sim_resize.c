@@ -217,7 +217,7 @@ FACT(a_shrink_below_the_usage_of_the_pods_cgroup_releases_nothing_until_it_is_ap
 {
     static struct pod_meter meter = { .working_set = measure_pod };
     const char *uid = pod_of_1_cpu("p", ""), *other = pod_of_1_cpu("other", "");
-    world.ports.meter = &meter;
+    world.providers.meter = &meter;
     pod_working_set = 48 * MIB;
     set_requests_and_limits(uid, 3, 64 * MIB);
     set_requests_and_limits(uid, 1, 32 * MIB);
@@ -327,7 +327,7 @@ FACT(an_agent_that_starts_weighs_the_groups_of_pods_that_run)
     const char *uid = burstable_pod("p", "server:1", "2");
     sim_run_for(world.loop, 2000);
     world_kill_agent(&world);
-    struct rt_sandboxes *s = world.ports.runtime->sandboxes;
+    struct rt_sandboxes *s = world.providers.runtime->sandboxes;
     const struct rt_resources other = { .cpu_shares = 1024 }; /* as an agent that knew nothing of it has left them */
     (void)s->ops->update_parent(s, "/kubepods/burstable", &other, &(struct rt_call){ .done = ignore_answer });
     sim_run_for(world.loop, 1000);

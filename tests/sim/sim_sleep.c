@@ -25,7 +25,7 @@ static struct sleeper {
 
 static const struct rt_sandbox *sandbox_of_pod(void)
 {
-    struct rt_sandboxes *sandboxes = world.ports.runtime->sandboxes;
+    struct rt_sandboxes *sandboxes = world.providers.runtime->sandboxes;
     const struct rt_sandbox_list list = sandboxes->ops->list(sandboxes, str_or(pod.uid, ""));
 
     return list.len ? list.items : NULL;
@@ -88,7 +88,7 @@ static void begin_world(uint64_t seed)
     world_init(&world, seed);
     rt_fake_script(world.fake, "server:1", &(struct rt_fake_script){ .present = true });
     world.extension = &extension;
-    world.ports.meter = &meter;
+    world.providers.meter = &meter;
     world.settings.allows_sleep = true;
     world_start_agent(&world);
 }

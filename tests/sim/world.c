@@ -162,11 +162,11 @@ void world_start_agent(struct world *w)
     loop_timer_stop(&w->reborn);
     w->probes = probes_new(w->loop, &w->checks, &w->cluster);
     w->hooks = hooks_new(w->loop, &w->checks, &w->cluster);
-    w->ports.probes = w->probes;
-    w->ports.hooks = w->hooks;
+    w->providers.probes = w->probes;
+    w->providers.hooks = w->hooks;
     if (w->extension)
         w->extension->start();
-    if (pods_new(&w->settings, &w->ports, &w->pods, &err) < 0) {
+    if (pods_new(&w->settings, &w->providers, &w->pods, &err) < 0) {
         (void)fprintf(stderr, "pods_new: %s\n", err.msg);
         abort();
     }
@@ -264,13 +264,13 @@ void world_init(struct world *w, uint64_t seed)
                   &(struct rt_fake_watcher){ .fate = on_fate, .killed = on_killed, .fact = on_fact, .user = w });
     sim_after_step(w->loop, after_step, w);
     loop_timer_init(&w->reborn, w->loop, "next agent", on_reborn);
-    w->ports = (struct pod_ports){ .loop = w->loop,
-                                   .runtime = rt_fake_runtime(w->fake),
-                                   .cluster = &w->cluster,
-                                   .refs = &w->refs,
-                                   .volumes = &w->volumes,
-                                   .files = &w->files,
-                                   .store = &w->store };
+    w->providers = (struct pod_providers){ .loop = w->loop,
+                                           .runtime = rt_fake_runtime(w->fake),
+                                           .cluster = &w->cluster,
+                                           .refs = &w->refs,
+                                           .volumes = &w->volumes,
+                                           .files = &w->files,
+                                           .store = &w->store };
     init_settings(w);
 }
 

@@ -22,7 +22,7 @@
 #include "probe/probes.h"
 #include "sim.h"
 
-/* These stand in for agent/pod/io (world_ports.c). */
+/* These stand in for agent/pod/io (world_providers.c). */
 struct pod_volumes {
     char none;
 };
@@ -50,7 +50,7 @@ struct world {
     struct loop *loop;
     struct rt_fake *fake;
     struct pods *pods; /* NULL: the agent is dead */
-    struct pod_ports ports;
+    struct pod_providers providers;
     struct pod_settings settings;
 
     struct pod_cluster cluster;

@@ -416,9 +416,9 @@ static struct world *world_of_cluster(struct pod_cluster *c)
 static void on_event(struct pod_cluster *c, const struct k8s_pod *pod, const struct pod_event *e)
 {
     struct world *w = world_of_cluster(c);
-    strv_pushf(&w->events, "%s/%s %s %s", pod->metadata.name, str_or(e->container, ""), word_reason(e->word),
+    strv_pushf(&w->events, "%s/%s %s %s", pod->metadata.name, str_or(e->container, ""), reason_name(e->reason_id),
                e->message);
-    if (e->word == WORD_PREEMPTED)
+    if (e->reason_id == REASON_PREEMPTED)
         oracle_evicts(w->oracle, pod->metadata.uid, 30 * 1000);
 }
 

@@ -42,7 +42,7 @@ void world_hear_all(struct world *w);     /* a list: the agent knows everything 
 void world_forget_watch(struct world *w); /* the connection is broken */
 void world_free_objects(struct world *w);
 
-/* world_ports.c */
+/* world_providers.c */
 extern const struct pod_refs_ops world_refs_ops;
 void world_lose_unsynced(struct world *w);
 void world_free_disk(struct world *w);

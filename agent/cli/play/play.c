@@ -100,7 +100,7 @@ static void play_on_event(struct pod_cluster *port, const struct k8s_pod *pod, c
         return;
     if (report_event(&p->reporter, pod, e) && !p->stopping)
         stop_all(p, EXIT_REFUSED);
-    for (size_t i = 0; i < pod->spec.containers.len && e->word == WORD_PULL_FAILED; i++) {
+    for (size_t i = 0; i < pod->spec.containers.len && e->reason_id == REASON_PULL_FAILED; i++) {
         const struct k8s_container *c = &pod->spec.containers.items[i];
         if (str_eq(c->name, e->container) && runtime_stack_has_image(p->stack, c->image))
             terminal_note(
@@ -119,7 +119,7 @@ static void on_refused(struct pod_cluster *port, const struct k8s_pod *pod, cons
 /* The cause may be the machine's load, which passes: the agent tries again. */
 static bool is_create_error(const struct k8s_container_status *c)
 {
-    return c->state.waiting && str_eq(c->state.waiting->reason, word_reason(WORD_CREATE_ERROR));
+    return c->state.waiting && str_eq(c->state.waiting->reason, reason_name(REASON_CREATE_ERROR));
 }
 
 static void play_on_patience(struct loop_timer *t)

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/action.h"
-#include "decide/words.h"
+#include "decide/reasons.h"
 #include "k8s/pod.h"
 #include "logs/log_stream.h"
 #include "pod/pods.h"
@@ -50,14 +50,14 @@ static bool reporter_count_failure(struct reporter *r, const struct k8s_pod *pod
 /* Returns true for routine events, and for those that the container's state reports in more detail. */
 static bool is_noise(const struct pod_event *e)
 {
-    switch (e->word) {
-    case WORD_CREATED:
-    case WORD_STARTED:
-    case WORD_PRESENT:
-    case WORD_BACKOFF_EVENT:
-    case WORD_PULL_BACKOFF_EVENT:
+    switch (e->reason_id) {
+    case REASON_CREATED:
+    case REASON_STARTED:
+    case REASON_PRESENT:
+    case REASON_BACKOFF_EVENT:
+    case REASON_PULL_BACKOFF_EVENT:
         return true;
-    case WORD_FAILED: /* "Error: ErrImagePull" was reported with its cause */
+    case REASON_FAILED: /* "Error: ErrImagePull" was reported with its cause */
         return !strchr(str_or(e->message, "") + strcspn(str_or(e->message, ""), " ") + 1, ' ') &&
                !strpbrk(str_or(e->message, ""), "./\"");
     default:
@@ -70,19 +70,20 @@ bool report_event(struct reporter *r, const struct k8s_pod *pod, const struct po
     const char *message = str_or(e->message, "");
     AUTO(free)
     char *line = xasprintf("%s%s%s: %s: %s", pod->metadata.name, e->container ? "/" : "", str_or(e->container, ""),
-                           word_reason(e->word), message);
+                           reason_name(e->reason_id), message);
 
     /* Probes often fail while a program is starting. */
-    if (is_noise(e) || (e->word == WORD_PROBE_FAILED && !reporter_count_failure(r, pod, str_or(e->container, ""))))
+    if (is_noise(e) ||
+        (e->reason_id == REASON_PROBE_FAILED && !reporter_count_failure(r, pod, str_or(e->container, ""))))
         return false;
-    if (word_text(e->word)->warning) {
+    if (reason_info(e->reason_id)->warning) {
         free(r->failure);
         r->failure = xstrdup(message);
     }
     if (is_new_message(r, line))
         terminal_note("%s", line);
-    return (e->word == WORD_MOUNT_FAILED || e->word == WORD_SANDBOX_FAILED) &&
-           reporter_count_failure(r, pod, word_reason(e->word));
+    return (e->reason_id == REASON_MOUNT_FAILED || e->reason_id == REASON_SANDBOX_FAILED) &&
+           reporter_count_failure(r, pod, reason_name(e->reason_id));
 }
 
 /* ---- containers ---- */
@@ -106,8 +107,8 @@ static const struct k8s_container_state_terminated *container_last_termination(c
 bool report_container(struct reporter *r, const struct k8s_pod *pod, const struct k8s_container_status *c)
 {
     /* These reasons are transient. */
-    const char *const transient[] = { word_reason(WORD_CONTAINER_CREATING), word_reason(WORD_POD_INITIALIZING),
-                                      word_reason(WORD_CRASH_LOOP), word_reason(WORD_RUN_ERROR) };
+    const char *const transient[] = { reason_name(REASON_CONTAINER_CREATING), reason_name(REASON_POD_INITIALIZING),
+                                      reason_name(REASON_CRASH_LOOP), reason_name(REASON_RUN_ERROR) };
     const struct k8s_container_state_waiting *waiting = c->state.waiting;
     const struct k8s_container_state_terminated *end = container_last_termination(c);
     const char *policy = str_or(pod->spec.restart_policy, "Always");
@@ -133,8 +134,8 @@ bool report_container(struct reporter *r, const struct k8s_pod *pod, const struc
             return false;
     AUTO(free)
     char *line = xasprintf("%s/%s: %s: %s", pod->metadata.name, c->name, waiting->reason, str_or(waiting->message, ""));
-    bool pull = str_eq(waiting->reason, word_reason(WORD_ERR_IMAGE_PULL)) ||
-                str_eq(waiting->reason, word_reason(WORD_PULL_BACKOFF));
+    bool pull = str_eq(waiting->reason, reason_name(REASON_ERR_IMAGE_PULL)) ||
+                str_eq(waiting->reason, reason_name(REASON_PULL_BACKOFF));
     if (!(pull && r->failure) && is_new_message(r, line))
         terminal_note("%s", line);
     return true;

@@ -177,7 +177,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
     r->checks = checks_new(loop, o->runtime->containers);
     if (o->config->pod_sleep)
         checks_mark_probes(r->checks);
-    r->ports = (struct pod_ports){
+    r->providers = (struct pod_providers){
         .loop = loop,
         .runtime = o->runtime,
         .cluster = o->cluster,
@@ -185,7 +185,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .refs = o->refs,
         .volumes = pod_volumes_new(loop, &r->settings, o->csi),
         .files = pod_files_new(loop),
-        .log_grace = o->log_grace_ms ? log_grace_new(&r->ports, &r->settings, o->log_grace_ms) : NULL,
+        .log_grace = o->log_grace_ms ? log_grace_new(&r->providers, &r->settings, o->log_grace_ms) : NULL,
         .log_retention = log_retention_new(loop, &r->settings, o->config),
         .meter = &r->meter,
         .probes = probes_new(loop, r->checks, o->cluster),
@@ -195,13 +195,13 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .network_policy = o->network_policy,
     };
     if (err->code < 0 || fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
-        pod_store_new(loop, o->record_dir, &r->ports.store, err) < 0)
+        pod_store_new(loop, o->record_dir, &r->providers.store, err) < 0)
         return err->code;
-    if (r->ports.log_grace && log_grace_load(r->ports.log_grace, err) < 0)
+    if (r->providers.log_grace && log_grace_load(r->providers.log_grace, err) < 0)
         return err->code;
-    if (pods_new(&r->settings, &r->ports, &r->pods, err) < 0)
+    if (pods_new(&r->settings, &r->providers, &r->pods, err) < 0)
         return err->code;
-    pod_volumes_on_damage(r->ports.volumes, on_volume_damaged, r->pods);
+    pod_volumes_on_damage(r->providers.volumes, on_volume_damaged, r->pods);
     r->eviction = eviction_new(loop, r->pods, &r->settings, o->runtime, o->cgroups, o->config);
     *ret = TAKE_PTR(r);
     return 0;
@@ -211,16 +211,16 @@ struct runner *runner_free(struct runner *r)
 {
     if (!r)
         return NULL;
-    log_grace_stop(r->ports.log_grace);
+    log_grace_stop(r->providers.log_grace);
     eviction_free(r->eviction);
-    log_retention_free(TAKE_PTR(r->ports.log_retention));
-    pod_volumes_free(r->ports.volumes);
-    pod_files_free(r->ports.files);
-    pod_store_free(r->ports.store);
-    probes_free(r->ports.probes);
-    hooks_free(r->ports.hooks);
+    log_retention_free(TAKE_PTR(r->providers.log_retention));
+    pod_volumes_free(r->providers.volumes);
+    pod_files_free(r->providers.files);
+    pod_store_free(r->providers.store);
+    probes_free(r->providers.probes);
+    hooks_free(r->providers.hooks);
     checks_free(r->checks);
-    log_grace_free(TAKE_PTR(r->ports.log_grace));
+    log_grace_free(TAKE_PTR(r->providers.log_grace));
     pods_free(r->pods);
     free(r->settings.crashes.items);
     free(r->seccomp_dir);

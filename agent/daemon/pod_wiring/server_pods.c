@@ -142,9 +142,9 @@ static void explain_missing_log(const struct server_container *c, const struct k
 {
     const char *reason = s && s->state.waiting ? s->state.waiting->reason : NULL;
 
-    if (str_eq(reason, word_reason(WORD_ERR_IMAGE_PULL)))
+    if (str_eq(reason, reason_name(REASON_ERR_IMAGE_PULL)))
         reason = "image can't be pulled";
-    else if (str_eq(reason, word_reason(WORD_PULL_BACKOFF)))
+    else if (str_eq(reason, reason_name(REASON_PULL_BACKOFF)))
         reason = "trying and failing to pull image";
     if (reason)
         err_set(err, -EINVAL, "container \"%s\" in pod \"%s\" is waiting to start: %s", c->container, c->pod, reason);
@@ -187,7 +187,7 @@ static void answer_probes(void *user, struct buf *out)
 {
     const struct runner *r = user;
 
-    probes_metrics(r->ports.probes, out);
+    probes_metrics(r->providers.probes, out);
 }
 
 /* Of all pods with a sandbox: without it nothing is mounted. */
@@ -260,7 +260,7 @@ static int answer_find_target(void *user, const struct server_container *c, stru
     else if (!id)
         err_set(err, -EINVAL, "pod not found (\"%s_%s\")", c->pod, c->namespace_);
     *ret = (struct server_target){
-        .containers = r->ports.runtime->containers, .id = id, .pod = view.name, .uid = view.uid, .tty = tty
+        .containers = r->providers.runtime->containers, .id = id, .pod = view.name, .uid = view.uid, .tty = tty
     };
     return id ? 0 : SERVER_BAD_REQUEST;
 }

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/subject.h"
-#include "decide/note.h"
+#include "decide/update.h"
 #include "worker/events.h"
 
 static const struct action_kind *const kinds[ACT_NR] = {
@@ -109,7 +109,7 @@ static void count_user_namespace_failure(const struct action *a)
         w->pods->starts.with_users_failed++;
 }
 
-static void record_action_result(struct action *a, const struct pod_result *result)
+static void apply_action_result(struct action *a, const struct pod_result *result)
 {
     struct pod_worker *w = a->task.worker;
     const struct now now = clock_now();
@@ -119,7 +119,7 @@ static void record_action_result(struct action *a, const struct pod_result *resu
 
     if (result->code)
         count_user_namespace_failure(a);
-    note_end(w->record, worker_pod(w), result, &w->pods->settings->policy, &now, &events);
+    record_action_result(w->record, worker_pod(w), result, &w->pods->settings->policy, &now, &events);
     worker_send_events(w, &events);
     pod_events_done(&events);
     log_debug("pod", result->code ? "action failed" : "action done", "pod=%s/%s action=%s container=%s error=" LOG_Q,
@@ -139,7 +139,7 @@ void action_end_with(struct action *a, const struct err *err, struct pod_result 
     }
     action_count_operation(a, err);
     if (a->task.worker)
-        record_action_result(a, &result);
+        apply_action_result(a, &result);
     pod_task_free(&a->task);
 }
 

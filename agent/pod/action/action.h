@@ -56,9 +56,9 @@ static inline const struct k8s_pod *action_pod(const struct action *a)
     return a->task.object ? K8S_OBJECT_AS(a->task.object, k8s_pod) : NULL;
 }
 
-static inline const struct pod_ports *action_ports(const struct action *a)
+static inline const struct pod_providers *action_ports(const struct action *a)
 {
-    return a->task.pods->ports;
+    return a->task.pods->providers;
 }
 
 /* Returns the record of the action's container, or NULL if it has none or is detached. */

@@ -17,14 +17,14 @@ enum { FORGET_RETRY_MAX_MS = 60000 };
 
 static void directory_remove_start(struct action *a)
 {
-    const struct pod_ports *ports = action_ports(a);
+    const struct pod_providers *providers = action_ports(a);
     const struct pod_worker *w = a->task.worker;
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
 
-    ports->refs->ops->release(ports->refs, w->record->uid); /* as in the kubelet's SyncTerminatedPod */
-    pod_store_remove_refs(ports->store, w->record->uid);
+    providers->refs->ops->release(providers->refs, w->record->uid); /* as in the kubelet's SyncTerminatedPod */
+    pod_store_remove_refs(providers->store, w->record->uid);
     effect("pod directory remove");
-    pod_files_remove_tree(ports->files, path_of_pod_directory(w, arena), action_on_result, a);
+    pod_files_remove_tree(providers->files, path_of_pod_directory(w, arena), action_on_result, a);
 }
 
 const struct action_kind action_directory_remove = { .size = sizeof(struct action), .start = directory_remove_start };
@@ -63,7 +63,7 @@ static void forget_on_logs_removed(void *user, const struct err *err)
                  w->record->name, LOG_QUOTE(err->msg));
     if (w) {
         effect("pod forget");
-        pod_store_remove(w->pods->ports->store, w->record->uid);
+        pod_store_remove(w->pods->providers->store, w->record->uid);
         worker_free(w);
     }
     pod_task_free(task);
@@ -72,7 +72,7 @@ static void forget_on_logs_removed(void *user, const struct err *err)
 static void forget_remove_logs(struct forget_action *f)
 {
     const struct pod_worker *w = f->base.task.worker;
-    const struct pod_ports *ports = w->pods->ports;
+    const struct pod_providers *providers = w->pods->providers;
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
     bool failed = false;
 
@@ -84,17 +84,17 @@ static void forget_remove_logs(struct forget_action *f)
     }
     if (failed && pod_task_retry(&f->base.task, &f->retry, FORGET_RETRY_MAX_MS))
         return;
-    if (ports->log_retention)
-        ports->log_retention->add(ports->log_retention, path_of_log_directory(w, arena), clock_wall_ns(),
-                                  forget_on_logs_removed, f);
+    if (providers->log_retention)
+        providers->log_retention->add(providers->log_retention, path_of_log_directory(w, arena), clock_wall_ns(),
+                                      forget_on_logs_removed, f);
     else
-        pod_files_remove_tree(ports->files, path_of_log_directory(w, arena), forget_on_logs_removed, f);
+        pod_files_remove_tree(providers->files, path_of_log_directory(w, arena), forget_on_logs_removed, f);
 }
 
 static bool forget_begin_grace_period(struct forget_action *f)
 {
     const struct pod_worker *w = f->base.task.worker;
-    struct pod_log_grace *grace = w->pods->ports->log_grace;
+    struct pod_log_grace *grace = w->pods->providers->log_grace;
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     AUTO(strv_free) char **links = strv_new();
 

@@ -155,7 +155,7 @@ static int gather_current_state(struct create_action *c)
 
     /* A new sandbox runs its init containers first, so the plan must decide again. */
     if (!sandbox || sandbox->state != RT_SANDBOX_READY || !str_eq(sandbox->id, a->planned.id) || !rec || !facts)
-        return err_set_reason(&c->base.err, -EAGAIN, word_reason(WORD_CREATE_ERROR), "the pod sandbox is not ready");
+        return err_set_reason(&c->base.err, -EAGAIN, reason_name(REASON_CREATE_ERROR), "the pod sandbox is not ready");
     *facts = in->settings->facts;
     facts->pod_ips = in->settings->policy.host_ips;
     facts->pod_ips_len = in->pod->spec.host_network ? in->settings->policy.host_ips_len
@@ -185,7 +185,7 @@ static int translate_config(struct create_action *c)
     in.fetched = &set;
     if (translate_container(&in, a->arena, &c->out, &a->err) < 0)
         return a->err.code;
-    worker_event_lines(a->task.worker, WORD_ENV_NAMES, c->out.skipped);
+    worker_event_lines(a->task.worker, REASON_ENV_NAMES, c->out.skipped);
     worker_configure_pinning(a->task.worker, in.pod, &in.ref, a->arena, &c->out.config);
     worker_configure_boost(a->task.worker, in.pod, &in.ref, a->arena, &c->out.config);
     return STEP_DONE;
@@ -293,7 +293,7 @@ static void create_on_created(void *user, const struct err *err, const void *res
     const struct rt_container *created = err ? NULL : result;
 
     if (w && created && created->warning && is_new_warning(w->record, created))
-        worker_event(w, WORD_VOLUME_ACCESS, created->warning);
+        worker_event(w, REASON_VOLUME_ACCESS, created->warning);
     if (w && !err && c->dropped_run) {
         /* A link that stays is collected at the agent's next start. */
         (void)container_log_unlink(w, c->dropped_run->name, c->dropped_run, &c->base.err);
@@ -333,7 +333,7 @@ static void create_resume(void *user, const struct err *err)
         r = steps[c->next_step++](c);
     if (r == STEP_PENDING)
         return;
-    (void)err_reason_default(&a->err, word_reason(WORD_CONFIG_ERROR));
+    (void)err_reason_default(&a->err, reason_name(REASON_CONFIG_ERROR));
     action_end(a, &a->err);
 }
 
@@ -366,7 +366,7 @@ static void create_start(struct action *a)
     if (containers_find(in->pod, a->planned.container, &in->ref))
         c->env_files = arena_alloc(a->arena, (in->ref.spec->env.len + 1) * sizeof(*c->env_files));
     if (!c->env_files)
-        (void)translate_too_large(&err, word_reason(WORD_CONFIG_ERROR));
+        (void)translate_too_large(&err, reason_name(REASON_CONFIG_ERROR));
     else if (translate_wants_hosts(&in->ref))
         in->hosts_path = arena_printf(a->arena, "%s/etc-hosts", path_of_pod_directory(w, a->arena));
     create_resume(c, err.code ? &err : NULL);

@@ -51,16 +51,16 @@ void container_log_link(struct pod_worker *w, const char *id)
     struct log_link *l = pod_task_new(w, sizeof(*l), log_link_release);
 
     l->id = xstrdup(id);
-    loop_timer_init(&l->retry, w->pods->ports->loop, "retry of a log link", on_log_link_retry);
+    loop_timer_init(&l->retry, w->pods->providers->loop, "retry of a log link", on_log_link_retry);
     log_link_try(l);
 }
 
-void container_log_links_repair(struct pod_worker *w, const struct pod_observed *seen)
+void container_log_links_repair(struct pod_worker *w, const struct pod_observed *observed)
 {
-    struct pod_files *files = w->pods->ports->files;
+    struct pod_files *files = w->pods->providers->files;
 
-    for (size_t i = 0; i < seen->containers_len; i++) {
-        const struct rt_container *c = seen->containers[i];
+    for (size_t i = 0; i < observed->containers_len; i++) {
+        const struct rt_container *c = observed->containers[i];
         AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
         const char *link = c->id && c->started_wall_ns && c->log_path ? path_of_log_link(w, c->name, c->id, arena)
                                                                       : NULL;
@@ -88,7 +88,7 @@ void container_files_remove(const struct pod_worker *w, const struct rt_containe
     const bool keeps_old_logs = !s->policy.disk_is_short && !(w->object && storage_is_limited(worker_pod(w)));
 
     if (run->log_path)
-        pod_files_prune_logs(w->pods->ports->files, run->log_path, keeps_old_logs ? s->old_logs_bytes : 0);
+        pod_files_prune_logs(w->pods->providers->files, run->log_path, keeps_old_logs ? s->old_logs_bytes : 0);
     /* A file that stays is removed with the pod's directory. */
     (void)pod_files_unlink(path_of_termination_log(w, run->name, run->attempt, arena), NULL);
 }

@@ -43,9 +43,9 @@ static void on_post_start_ended(void *user, const struct err *err)
         start_action_end(a, NULL);
         return;
     }
-    action_report_hook_failure(a, WORD_POST_START_FAILED, err);
-    worker_container_event(a->task.worker, a->planned.container, WORD_KILLING_POST_START, NULL);
-    (void)err_set_reason(&a->err, err->code, word_reason(WORD_POST_START_ERROR), "%s", err->msg);
+    action_report_hook_failure(a, REASON_POST_START_FAILED, err);
+    worker_container_event(a->task.worker, a->planned.container, REASON_KILLING_POST_START, NULL);
+    (void)err_set_reason(&a->err, err->code, reason_name(REASON_POST_START_ERROR), "%s", err->msg);
     graceful_stop_begin(&s->stop, spec_grace_ms(action_pod(a)));
 }
 
@@ -72,7 +72,7 @@ static void start_on_started(void *user, const struct err *err, const void *resu
         container_log_link(a->task.worker, a->planned.id);
     s->has_sent_event = has_started;
     if (has_started && a->task.worker)
-        worker_container_event(a->task.worker, a->planned.container, WORD_STARTED, NULL);
+        worker_container_event(a->task.worker, a->planned.container, REASON_STARTED, NULL);
     if (!has_started || !lifecycle || !lifecycle->post_start) {
         start_action_end(a, failure);
         return;

@@ -52,11 +52,11 @@ void action_run_hook(struct action *a, const struct k8s_lifecycle_handler *handl
 }
 
 /* The hook's output may contain secrets, so it is not part of the event. */
-void action_report_hook_failure(struct action *a, enum word word, const struct err *err)
+void action_report_hook_failure(struct action *a, enum pod_reason reason_id, const struct err *err)
 {
     log_warn("pod", "hook failed", "container=%s error=" LOG_Q, a->planned.container, LOG_QUOTE(err->msg));
     if (a->task.worker)
-        worker_container_event(a->task.worker, a->planned.container, word, NULL);
+        worker_container_event(a->task.worker, a->planned.container, reason_id, NULL);
 }
 
 /* ---- The graceful stop ---- */
@@ -108,7 +108,7 @@ static void on_pre_stop_ended(void *user, const struct err *err)
     s->hook_is_running = false;
     loop_timer_stop(&s->hook_deadline);
     if (err && (err->code != -ECANCELED || s->step == STOP_STEP_ENDED))
-        action_report_hook_failure(s->action, WORD_PRE_STOP_FAILED, err);
+        action_report_hook_failure(s->action, REASON_PRE_STOP_FAILED, err);
     if (s->step == STOP_STEP_HOOK)
         continue_after_hook(s, s->deadline_boot_ms - clock_boot_ms());
     else if (s->step == STOP_STEP_ENDED)

@@ -9,7 +9,7 @@ const struct k8s_lifecycle *action_lifecycle(const struct action *a);
 /* Runs a handler of that lifecycle. hooks_cancel() with the same user cancels it. */
 void action_run_hook(struct action *a, const struct k8s_lifecycle_handler *handler, pod_done_fn done, void *user);
 /* Logs the failure of a hook, and sends this event. */
-void action_report_hook_failure(struct action *a, enum word word, const struct err *err);
+void action_report_hook_failure(struct action *a, enum pod_reason reason_id, const struct err *err);
 
 struct graceful_stop {
     struct action *action;

@@ -36,7 +36,7 @@ static void on_progress_event(struct loop_timer *t)
 
     if (!w || !worker_pod(w) || !containers_find(worker_pod(w), container, &ref))
         return;
-    pod_events_add(&events, container, container_traits(ref.kind)->list, WORD_PULLING,
+    pod_events_add(&events, container, container_traits(ref.kind)->list, REASON_PULLING,
                    action_wanted_image(&p->base).image);
     struct pod_event *e = &events.items[0];
 
@@ -60,7 +60,7 @@ static void on_image_pulled(void *user, const struct err *err, const void *resul
     struct pull_action *p = user;
 
     if (err && err->code != -ECANCELED && p->base.task.worker && !str_empty(p->lookup.missing_secrets))
-        worker_event(p->base.task.worker, WORD_PULL_SECRETS, p->lookup.missing_secrets);
+        worker_event(p->base.task.worker, REASON_PULL_SECRETS, p->lookup.missing_secrets);
     action_end_with_image(&p->base, err, err ? NULL : result);
 }
 

@@ -59,9 +59,9 @@ static void warn_of_dns(struct action *a, const struct pod_settings *settings)
 
     if (translate_dns(settings, action_pod(a), a->arena, &dns) < 0)
         return;
-    worker_event_lines(w, WORD_DNS_CONFIG, dns.warnings);
+    worker_event_lines(w, REASON_DNS_CONFIG, dns.warnings);
     if (dns.no_cluster && action_ports(a)->cluster->ops->status) /* Without a cluster, there is no cluster DNS. */
-        worker_event(w, WORD_NO_CLUSTER_DNS, arena_printf(a->arena, "%s_%s(%s)", r->name, r->namespace_, r->uid));
+        worker_event(w, REASON_NO_CLUSTER_DNS, arena_printf(a->arena, "%s_%s(%s)", r->name, r->namespace_, r->uid));
 }
 
 /* resolv_conf is the content of the node's file, or NULL if it has none. */

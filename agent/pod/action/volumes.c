@@ -76,7 +76,7 @@ static void on_ownership_warning(struct loop_timer *t)
     if (left_ms > 0) /* A disk was checked or formatted first. */
         loop_timer_start(t, left_ms);
     else
-        worker_event(a->task.worker, WORD_OWNERSHIP_SLOW, pod_volume_to_own(action_pod(a)));
+        worker_event(a->task.worker, REASON_OWNERSHIP_SLOW, pod_volume_to_own(action_pod(a)));
 }
 
 static void on_volumes_prepared(void *user, const struct err *err)

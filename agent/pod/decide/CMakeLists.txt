@@ -2,8 +2,12 @@
 # The decisions. What this target links is what it may use: no loop, no clock, no log, no file.
 oarsman_component(agent_decide
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  SOURCES admission.c app_armor.c container_status.c memory.c note.c note_seen.c plan.c record.c resize.c resources.c
-          situation.c status.c storage.c unknown_fields.c words.c network_pods.c pull_progress.c
-          admit.c boost.c containers.c oom.c plan_stop.c run_stop.c status_shown.c status_sync.c
-          ledger.c preemption.c quarantine.c sleep.c virtual_node.c volume_readiness.c
+  SOURCES container_state.c reasons.c record.c
+          spec/app_armor.c spec/containers.c spec/memory.c spec/resources.c spec/storage.c
+          admission/admission.c admission/ledger.c admission/network_pods.c admission/node_selector.c
+          admission/preemption.c admission/unknown_fields.c admission/unsupported.c admission/virtual_node.c
+          update/action.c update/observed.c update/oom.c
+          plan/boost.c plan/plan.c plan/resize.c plan/run_stop.c plan/sleep.c plan/stop.c plan/volume_readiness.c
+          status/container_status.c status/pull_progress.c status/quarantine.c status/shown.c status/status.c
+          status/sync.c
   LINK base base_json k8s_types k8s_writer rt_contract)

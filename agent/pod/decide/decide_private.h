@@ -3,10 +3,10 @@
 #pragma once
 
 #include "decide/backoff.h"
-#include "decide/note.h"
 #include "decide/plan.h"
 #include "decide/run_stop.h"
 #include "decide/status.h"
+#include "decide/update.h"
 #include "k8s/pod_status.h"
 #include "rt/container.h"
 
@@ -16,7 +16,7 @@ enum { EXIT_CODE_KILLED = 137 };   /* This is also used if the exit was not obse
 enum { EXIT_CODE_REBOOTED = 255 }; /* containerd's code for a container that was killed by a reboot */
 
 /* Returns the sandbox in which containers can be started, or NULL. pod may be NULL. */
-const struct seen_sandbox *sandbox_usable(const struct k8s_pod *pod, const struct pod_observed *seen);
+const struct observed_sandbox *sandbox_usable(const struct k8s_pod *pod, const struct pod_observed *observed);
 /* Returns true if no more containers of the pod will be started. pod may be NULL. */
 bool pod_ends(const struct k8s_pod *pod, const struct pod_record *r);
 /* Returns true if the current run has ended and the container will not be restarted while the pod is wanted. */
@@ -25,17 +25,17 @@ bool container_is_done(const struct k8s_pod *pod, const struct container_ref *c,
 bool container_is_changed(const struct container_ref *c, const struct container_record *rec);
 
 /* Returns true if a container of the pod can trigger RestartAllContainers. */
-bool restart_all_may_be(const struct k8s_pod *pod);
+bool pod_may_restart_all(const struct k8s_pod *pod);
 /* These two are in resize.c. The first requests a resize if a container runs with resources that differ from its
  * allocation. The second records the result of a resize. */
-void resize_see(struct pod_record *r, const struct k8s_pod *pod);
-void resize_end(struct pod_record *r, const struct k8s_pod *pod, const struct pod_result *result,
-                const struct pod_policy *policy, const struct now *now, struct pod_events *events);
+void resize_record_need(struct pod_record *r, const struct k8s_pod *pod);
+void resize_record_result(struct pod_record *r, const struct k8s_pod *pod, const struct pod_result *result,
+                          const struct pod_policy *policy, const struct now *now, struct pod_events *events);
 
 /* Returns true if any part of the pod is running or may be about to run. */
-bool pod_is_alive(const struct pod_record *r, const struct pod_observed *seen);
+bool pod_is_alive(const struct pod_record *r, const struct pod_observed *observed);
 bool lane_is_busy(const struct pod_record *r); /* Checks all of the pod's lanes except the API lane. */
-struct container_record *record_of(const struct pod_record *r, size_t i, const char *name);
+struct container_record *container_record_at(const struct pod_record *r, size_t i, const char *name);
 /* Returns the time at which a failed pull changes from ErrImagePull to ImagePullBackOff, or 0 for never. */
 int64_t pull_backoff_shown_boot_ns(const struct container_record *c);
 /* Formats "name_namespace(uid)", the form in which messages name a pod. Returns out. */
@@ -46,7 +46,7 @@ int64_t restart_all_due_boot_ns(const struct pod_record *r);
 /* ---- run_stop.c ---- */
 
 /* Returns the reason why a created or running container must not go on although its pod does, or RUN_STOP_NONE. */
-enum run_stop run_stop_cause(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen,
+enum run_stop run_stop_cause(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *observed,
                              const struct container_record *rec);
 /* Records the present cause for a running container, unless its stop has begun for a reason of at least that weight. */
 void run_stop_record(struct container_record *rec, enum run_stop why, const struct now *now);
@@ -63,7 +63,7 @@ const struct k8s_pod_condition *condition_find(const struct k8s_pod_status *s, c
 struct container_status_in {
     const struct k8s_pod *pod;
     const struct pod_record *r;
-    const struct pod_observed *seen;
+    const struct pod_observed *observed;
     const struct pod_policy *policy;
     const struct now *now;
     bool over;            /* The reported phase is terminal. */

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "decide/action.h"
-#include "decide/words.h"
+#include "decide/reasons.h"
 
 static const char *const phase_names[PHASE_NR] = {
     [PHASE_PENDING] = "Pending",
@@ -121,8 +121,8 @@ struct pod_record *pod_record_free(struct pod_record *r)
 
 bool pod_record_is_remnant(const struct pod_record *r, bool from_before)
 {
-    bool was_displaced = r->stop == STOP_EVICTED && (str_eq(r->verdict_reason, word_reason(WORD_TERMINATED)) ||
-                                                     str_eq(r->verdict_reason, word_reason(WORD_PREEMPTED)));
+    bool was_displaced = r->stop == STOP_EVICTED && (str_eq(r->verdict_reason, reason_name(REASON_TERMINATED)) ||
+                                                     str_eq(r->verdict_reason, reason_name(REASON_PREEMPTED)));
     return r->stop == STOP_REMOVED || (from_before && (was_displaced || r->verdict == VERDICT_REJECTED));
 }
 
@@ -220,20 +220,20 @@ enum pod_lane act_lane(enum pod_act act)
     return acts[act].lane;
 }
 
-void pod_events_add(struct pod_events *e, const char *container, const char *kind_list, enum word word, ...)
+void pod_events_add(struct pod_events *e, const char *container, const char *kind_list, enum pod_reason reason_id, ...)
 {
     if (!e)
         return;
     va_list ap;
-    va_start(ap, word);
-    const char *message = word_vmessage(word, e->arena, ap);
+    va_start(ap, reason_id);
+    const char *message = reason_vmessage(reason_id, e->arena, ap);
     va_end(ap);
     e->items = xgrow(e->items, &e->cap, e->len + 1, sizeof(*e->items));
     e->items[e->len++] = (struct pod_event){
-        .word = word,
+        .reason_id = reason_id,
         .container = container,
         .kind_list = kind_list,
-        .message = message ? message : word_text(word)->format,
+        .message = message ? message : reason_info(reason_id)->format,
     };
 }
 

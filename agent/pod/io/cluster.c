@@ -16,7 +16,7 @@
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/mem.h"
-#include "decide/words.h"
+#include "decide/reasons.h"
 #include "events/events.h"
 #include "k8s/patch.h"
 #include "k8s/rest.h"
@@ -157,12 +157,12 @@ static void event(struct pod_cluster *port, const struct k8s_pod *pod, const str
     const struct k8s_object_reference about = reference_to(pod, field);
 
     struct events *events = container_of(port, struct cluster_api, port)->events;
-    const char *type = word_text(e->word)->warning ? EVENT_WARNING : EVENT_NORMAL;
+    const char *type = reason_info(e->reason_id)->warning ? EVENT_WARNING : EVENT_NORMAL;
 
     if (e->earlier)
-        events_tell_more(events, &about, type, word_reason(e->word), e->earlier, e->message);
+        events_tell_more(events, &about, type, reason_name(e->reason_id), e->earlier, e->message);
     else
-        events_record_annotated(events, &about, e->annotations, type, word_reason(e->word), e->message);
+        events_record_annotated(events, &about, e->annotations, type, reason_name(e->reason_id), e->message);
 }
 
 static void cluster_refused(struct pod_cluster *port, const struct k8s_pod *pod, const char *reason,

@@ -25,7 +25,7 @@
 #include "base/work.h"
 #include "io/local.h"
 #include "logs/deleted_logs.h"
-#include "pod/ports.h"
+#include "pod/providers.h"
 
 enum { GRACE_PODS_MAX = 5000 };  /* Further pods get no grace period. */
 enum { GRACE_REMOVALS_MAX = 2 }; /* Pods that are starting need the same workers. */
@@ -33,7 +33,7 @@ enum { GRACE_RETRY_MS = 1000 };
 
 struct log_grace {
     struct pod_log_grace port;
-    const struct pod_ports *ports;
+    const struct pod_providers *providers;
     const struct pod_settings *settings;
     int64_t period_ms;
     struct map dirs; /* path → struct grace_dir */
@@ -175,14 +175,14 @@ static int grace_run_unlink(void *request, struct err *err)
 static void grace_on_unlinked(void *user, const struct err *err)
 {
     struct grace_dir *d = user;
-    const struct pod_ports *ports = d->owner->ports;
+    const struct pod_providers *providers = d->owner->providers;
 
     if (err && errno_is_transient(err->code))
         grace_on_removed(d, err);
-    else if (ports->log_retention)
-        ports->log_retention->add(ports->log_retention, d->path, d->deleted_wall_ns, grace_on_removed, d);
+    else if (providers->log_retention)
+        providers->log_retention->add(providers->log_retention, d->path, d->deleted_wall_ns, grace_on_removed, d);
     else
-        pod_files_remove_tree(ports->files, d->path, grace_on_removed, d);
+        pod_files_remove_tree(providers->files, d->path, grace_on_removed, d);
 }
 
 static void grace_remove(struct grace_dir *d)
@@ -252,7 +252,7 @@ static struct grace_dir *grace_dir_new(struct log_grace *g, const char *path, in
                              .marker = xasprintf("%s/" DELETED_LOGS_MARKER, path),
                              .links = strv_new(),
                              .deleted_wall_ns = deleted_wall_ns };
-    loop_timer_init(&d->timer, g->ports->loop, "grace period of logs", grace_on_timer);
+    loop_timer_init(&d->timer, g->providers->loop, "grace period of logs", grace_on_timer);
     (void)map_put(&g->dirs, d->path, d);
     return d;
 }
@@ -350,14 +350,14 @@ int log_grace_load(struct pod_log_grace *port, struct err *err)
 
 /* ---- Lifetime ---- */
 
-struct pod_log_grace *log_grace_new(const struct pod_ports *ports, const struct pod_settings *settings,
+struct pod_log_grace *log_grace_new(const struct pod_providers *providers, const struct pod_settings *settings,
                                     int64_t period_ms)
 {
     struct log_grace *g = NEW(struct log_grace);
 
     *g = (struct log_grace){
         .port = { .begin = grace_begin, .has = grace_has, .end = grace_end, .reclaim = grace_reclaim },
-        .ports = ports,
+        .providers = providers,
         .settings = settings,
         .period_ms = period_ms,
     };
@@ -385,7 +385,7 @@ void log_grace_free(struct pod_log_grace *port)
         return;
     struct log_grace *g = container_of(port, struct log_grace, port);
 
-    worker_drain(g->ports->loop);
+    worker_drain(g->providers->loop);
     map_destroy(&g->dirs, grace_dir_free);
     free(g);
 }

@@ -45,7 +45,7 @@ static void on_reopened(void *user, const struct err *err, const void *result)
 
     (void)result;
     if (r->task.worker && err) {
-        pod_files_restore_log(p->ports->files, r->run->log_path, rotation_end, r);
+        pod_files_restore_log(p->providers->files, r->run->log_path, rotation_end, r);
         return;
     }
     if (r->task.worker && p->settings->log_check_ms > FLOOD_CHECK_MS)
@@ -56,7 +56,7 @@ static void on_reopened(void *user, const struct err *err, const void *result)
 static void rotation_reopen(void *user, const struct err *err)
 {
     struct rotation *r = user;
-    struct rt_containers *containers = r->task.pods->ports->runtime->containers;
+    struct rt_containers *containers = r->task.pods->providers->runtime->containers;
 
     if (err || !r->task.worker || !containers->ops->reopen_log)
         pod_task_free(&r->task);
@@ -77,7 +77,7 @@ static void on_rotated(void *user, const struct err *err)
     }
     AUTO(free) char *dir = xstrndup(r->run->log_path, (size_t)(slash - r->run->log_path));
 
-    pod_files_write(w->pods->ports->files, NULL, 0, dir, rotation_reopen, r);
+    pod_files_write(w->pods->providers->files, NULL, 0, dir, rotation_reopen, r);
 }
 
 /* A compression can take longer than the interval of the checks. */
@@ -105,7 +105,7 @@ static void rotate_pod(struct pod_worker *w)
         struct rotation *r = pod_task_new(w, sizeof(*r), rotation_release);
 
         r->run = rt_container_ref(c);
-        pod_files_rotate(w->pods->ports->files, c->log_path, s->log_max_bytes, s->log_max_files, on_rotated, r);
+        pod_files_rotate(w->pods->providers->files, c->log_path, s->log_max_bytes, s->log_max_files, on_rotated, r);
     }
 }
 
@@ -128,7 +128,7 @@ static void on_log_check(struct loop_timer *t)
 
 void log_rotation_start(struct pods *p)
 {
-    loop_timer_init(&p->log_check, p->ports->loop, "log rotation", on_log_check);
+    loop_timer_init(&p->log_check, p->providers->loop, "log rotation", on_log_check);
     if (p->settings->log_check_ms > 0)
         loop_timer_start(&p->log_check, p->settings->log_check_ms);
 }

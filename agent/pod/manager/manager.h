@@ -25,8 +25,19 @@ void worker_admit(struct pod_worker *w, const struct now *now, struct arena *are
 void worker_admit_resize(struct pod_worker *w, const struct now *now, struct arena *arena, struct pod_events *events);
 /* Returns true if the pod has its devices. An admitted pod may have to wait for them after a reboot. */
 bool worker_has_devices(struct pod_worker *w, struct arena *arena);
+
+/* ---- accounting.c ---- */
+
 /* Updates what the pod counts for in the admission of others and in the QoS cgroups, at the end of its pass. */
 void worker_account_resources(struct pod_worker *w);
+/* Returns what the other pods hold, as it counts for the admission or the resize of this one. */
+struct pod_ledger worker_ledger(struct pod_worker *w, const struct now *now, struct arena *arena);
+/* Returns the node's allocatable resources without those of device plugins, which the device manager checks: it waits
+ * for an absent plugin. with_devices includes those whose plugin is present. */
+const struct k8s_resource_list *pods_allocatable(const struct pods *p, bool with_devices, struct arena *arena);
+/* A pod that waits for its admission or its resize reserves what it has requested, so that no later pod takes it. */
+void worker_reserve_resources(struct pod_worker *w);
+void worker_release_reservation(struct pod_worker *w);
 
 /* ---- recover.c ---- */
 

@@ -9,10 +9,10 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/subject.h"
-#include "decide/note.h"
 #include "decide/oom.h"
 #include "decide/resize.h"
 #include "decide/sleep.h"
+#include "decide/update.h"
 #include "manager.h"
 #include "worker/events.h"
 #include "worker/observe.h"
@@ -118,7 +118,7 @@ void pods_set(struct pods *p, struct k8s_object *object)
         w = worker_new(p, r);
     }
     if (!w->in_source)
-        note_source_is_back(w->record);
+        record_source_restored(w->record);
     w->in_source = true;
     w->is_removed = false;
     worker_set_name(w, str_or(pod->metadata.namespace, "default"), pod->metadata.name);
@@ -126,7 +126,7 @@ void pods_set(struct pods *p, struct k8s_object *object)
     bool spec_same = known && known->metadata.generation == pod->metadata.generation && known->metadata.generation > 0;
     if (!spec_same || known->metadata.deletion_timestamp.has != pod->metadata.deletion_timestamp.has)
         w->checkpoint.object_is_dirty = true; /* A change of the status alone needs no save. */
-    if (known && p->ports->network_policy && !maps_are_equal(&known->metadata.labels, &pod->metadata.labels))
+    if (known && p->providers->network_policy && !maps_are_equal(&known->metadata.labels, &pod->metadata.labels))
         w->checkpoint.object_is_dirty = true; /* After a restart, the stored labels select its policies. */
     if (known && !str_eq(json_map_get(&known->metadata.annotations, SLEEP_ANNOTATION),
                          json_map_get(&pod->metadata.annotations, SLEEP_ANNOTATION))) {
@@ -177,10 +177,10 @@ void pods_sources_ready(struct pods *p)
 
 void pods_settings_changed(struct pods *p)
 {
-    if (p->ports->log_grace && p->settings->policy.disk_is_short)
-        p->ports->log_grace->reclaim(p->ports->log_grace);
-    if (p->ports->log_retention && p->settings->policy.disk_is_short)
-        p->ports->log_retention->reclaim(p->ports->log_retention);
+    if (p->providers->log_grace && p->settings->policy.disk_is_short)
+        p->providers->log_grace->reclaim(p->providers->log_grace);
+    if (p->providers->log_retention && p->settings->policy.disk_is_short)
+        p->providers->log_retention->reclaim(p->providers->log_retention);
     pods_wake_active(p);
     qos_cgroups_update(p);
 }
@@ -214,9 +214,9 @@ int pods_evict(struct pods *p, const char *uid, const char *reason, const char *
     if (!w)
         return -ENOENT;
     struct now now = clock_now();
-    if (w->record->stop == STOP_NONE && str_eq(reason, word_reason(WORD_EVICTED)))
-        worker_event_annotated(w, WORD_EVICTED, message, annotations);
-    note_eviction(w->record, reason, message, grace_ms, &now);
+    if (w->record->stop == STOP_NONE && str_eq(reason, reason_name(REASON_EVICTED)))
+        worker_event_annotated(w, REASON_EVICTED, message, annotations);
+    record_eviction(w->record, reason, message, grace_ms, &now);
     worker_dirty(w);
     return 0;
 }
@@ -234,7 +234,7 @@ static void pods_on_probed(void *user, const char *uid, const char *container, u
                            enum probe_verdict verdict)
 {
     struct pod_worker *w = worker_get(user, uid);
-    if (w && note_probe(w->record, container, attempt, kind, verdict))
+    if (w && record_probe_result(w->record, container, attempt, kind, verdict))
         worker_dirty(w);
 }
 
@@ -268,7 +268,7 @@ static void report_log_error(struct pod_worker *w, const struct rt_event *event)
     AUTO(free) char *message = xasprintf("write %s: %s", str_or(c ? c->log_path : NULL, "the log"), event->message);
     log_warn("pod", "container output was lost", "pod=%s/%s error=" LOG_Q, w->record->namespace_, w->record->name,
              LOG_QUOTE(message));
-    worker_event(w, WORD_LOG_ERROR, message);
+    worker_event(w, REASON_LOG_ERROR, message);
 }
 
 /* A remote runtime can report a pod late: after an outage, or if it has finished a request of the previous agent. */
@@ -283,24 +283,25 @@ static void pods_on_event(void *user, const struct rt_event *event)
     else if (w && event->kind == RT_EVENT_LOG_ERROR)
         report_log_error(w, event);
     else if (w && (event->kind == RT_EVENT_COMPILING || event->kind == RT_EVENT_SETTING_IGNORED))
-        worker_event(w, event->kind == RT_EVENT_COMPILING ? WORD_COMPILING : WORD_IGNORED, event->message);
+        worker_event(w, event->kind == RT_EVENT_COMPILING ? REASON_COMPILING : REASON_IGNORED, event->message);
     else if (w)
         worker_dirty(w);
 }
 
 /* ---- Lifetime ---- */
 
-int pods_new(const struct pod_settings *settings, const struct pod_ports *ports, struct pods **ret, struct err *err)
+int pods_new(const struct pod_settings *settings, const struct pod_providers *providers, struct pods **ret,
+             struct err *err)
 {
     struct pods *p = NEW(struct pods);
     p->settings = settings;
-    p->ports = ports;
+    p->providers = providers;
     list_init(&p->dirty);
     list_init(&p->waiting);
     list_init(&p->detached_tasks);
-    loop_defer_init(&p->round, ports->loop, "pods", pods_on_round);
-    loop_timer_init(&p->first_list, ports->loop, "first list of pods", on_first_list_overdue);
-    if (ports->cluster->ops->status)
+    loop_defer_init(&p->round, providers->loop, "pods", pods_on_round);
+    loop_timer_init(&p->first_list, providers->loop, "first list of pods", on_first_list_overdue);
+    if (providers->cluster->ops->status)
         loop_timer_start(&p->first_list, FIRST_LIST_WAIT_MS);
     qos_cgroups_init(p);
     const int r = pods_load(p, err);
@@ -308,10 +309,10 @@ int pods_new(const struct pod_settings *settings, const struct pod_ports *ports,
         pods_free(p);
         return r;
     }
-    ports->runtime->set_events(ports->runtime, pods_on_event, p);
-    probes_listen(ports->probes, pods_on_probed, p);
+    providers->runtime->set_events(providers->runtime, pods_on_event, p);
+    probes_listen(providers->probes, pods_on_probed, p);
     if (settings->allows_sleep)
-        probes_on_probing(ports->probes, pods_on_probing);
+        probes_on_probing(providers->probes, pods_on_probing);
     pods_adopt_running(p);
     pods_listen_to_allocators(p, &(struct pod_devices_listener){ pods_liveness, pods_on_devices, p });
     log_rotation_start(p);
@@ -325,7 +326,7 @@ void pods_stop(struct pods *p)
     if (p->is_stopped)
         return; /* The providers may have been freed since. */
     p->is_stopped = true;
-    probes_listen(p->ports->probes, NULL, NULL);
+    probes_listen(p->providers->probes, NULL, NULL);
     pods_listen_to_allocators(p, NULL);
     for (size_t i = 0; (w = worker_next(p, &i));)
         worker_detach_tasks(w);

@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/subject.h"
-#include "decide/note.h"
+#include "decide/update.h"
 #include "manager.h"
 #include "pod/recover.h"
 
@@ -24,7 +24,7 @@ struct quarantined_pod {
     struct k8s_object *object; /* as its source has it */
     struct arena *arena;       /* of the status */
     struct k8s_pod shown;      /* the object with the status of the quarantine */
-    enum word cause;
+    enum pod_reason cause;
     struct loop_timer step;
     bool is_removed; /* from its source */
     bool has_stopped;
@@ -64,7 +64,7 @@ bool worker_is_quarantined(const struct pod_worker *w)
 
 bool worker_is_abandoned(const struct pod_worker *w)
 {
-    struct rt_containers *containers = w->pods->ports->runtime->containers;
+    struct rt_containers *containers = w->pods->providers->runtime->containers;
 
     if (!w->is_removed || !worker_is_quarantined(w))
         return false;
@@ -159,18 +159,18 @@ static void quarantine_on_step(struct loop_timer *t)
 
 static struct quarantined_pod *quarantine_new(struct pods *p, const struct k8s_pod *pod)
 {
-    const enum word cause = quarantine_cause(count_crashes(p, pod->metadata.uid));
-    const struct word_text *text = word_text(cause);
+    const enum pod_reason cause = quarantine_cause(count_crashes(p, pod->metadata.uid));
+    const struct reason_info *text = reason_info(cause);
     struct quarantined_pod *q = NEW(struct quarantined_pod);
 
     q->pods = p;
     q->cause = cause;
-    loop_timer_init(&q->step, p->ports->loop, "quarantined pod", quarantine_on_step);
+    loop_timer_init(&q->step, p->providers->loop, "quarantined pod", quarantine_on_step);
     (void)map_put(&p->quarantined, pod->metadata.uid, q);
     pods_adopt(p, pod->metadata.uid, pod->metadata.namespace, pod->metadata.name);
     log_error("pod", "quarantined", "pod=%s/%s reason=" LOG_Q, pod->metadata.namespace, pod->metadata.name,
               LOG_QUOTE(text->format));
-    p->ports->cluster->ops->refused(p->ports->cluster, pod, text->reason, text->format);
+    p->providers->cluster->ops->refused(p->providers->cluster, pod, text->reason, text->format);
     return q;
 }
 

@@ -46,7 +46,7 @@ static void reclaim_all_logs(struct pod_worker *w)
         reclaim_log_link(w, &w->record->containers[i], w->record->containers[i].previous);
     }
     w->pods->log_removals++;
-    pod_files_remove_tree(w->pods->ports->files, path_of_log_directory(w, arena), reclaim_on_logs_removed,
+    pod_files_remove_tree(w->pods->providers->files, path_of_log_directory(w, arena), reclaim_on_logs_removed,
                           pod_task_new(w, sizeof(struct pod_task), NULL));
 }
 
@@ -58,7 +58,7 @@ static void reclaim_old_logs(const struct pod_worker *w, const struct container_
     AUTO(free)
     char *path = xasprintf("%s/%s/%u.log", path_of_log_directory(w, arena), c->name, c->previous->attempt - 1);
 
-    pod_files_prune_logs(w->pods->ports->files, path, 0);
+    pod_files_prune_logs(w->pods->providers->files, path, 0);
 }
 
 static bool worker_has_finished(const struct pod_worker *w)
@@ -99,7 +99,7 @@ bool pods_are_freeing_disk(const struct pods *p)
     for (size_t i = 0; (w = worker_next_active(p, &i));)
         if (record_is_freeing_disk(w->record))
             return true;
-    return p->log_removals > 0 || (p->ports->log_grace && p->ports->log_grace->removals > 0);
+    return p->log_removals > 0 || (p->providers->log_grace && p->providers->log_grace->removals > 0);
 }
 
 /* ---- Images ---- */

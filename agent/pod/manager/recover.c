@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/subject.h"
-#include "decide/note.h"
+#include "decide/update.h"
 #include "manager.h"
 #include "record/codec.h"
 #include "worker/network_policy.h"
@@ -56,12 +56,12 @@ static void load_one(void *user, const char *uid, const char *pod_json, const ch
     if (load->r < 0)
         return;
     if (record_json && level != QUARANTINE_PERMANENT)
-        load->r = pods_read_record(load->p->ports->store, uid, record_json, &record, load->err);
+        load->r = pods_read_record(load->p->providers->store, uid, record_json, &record, load->err);
     if (load->r < 0)
         return;
     if (pod_json && level == QUARANTINE_NONE &&
         k8s_decode(&k8s_pod_type, pod_json, strlen(pod_json), &object, load->err) < 0)
-        load->r = pod_store_set_aside(load->p->ports->store, uid, POD_STORE_OBJECT, load->err);
+        load->r = pod_store_set_aside(load->p->providers->store, uid, POD_STORE_OBJECT, load->err);
     struct pod_worker *w = record ? worker_new(load->p, record) : worker_new_unknown(load->p, uid, NULL, NULL);
     w->object = object;
     w->checkpoint.hash = record ? pod_record_hash(record) : 0;
@@ -73,7 +73,7 @@ static void load_one(void *user, const char *uid, const char *pod_json, const ch
 int pods_load(struct pods *p, struct err *err)
 {
     struct load load = { .p = p, .err = err };
-    const int r = pod_store_load(p->ports->store, load_one, &load, err);
+    const int r = pod_store_load(p->providers->store, load_one, &load, err);
 
     return r < 0 ? r : load.r;
 }
@@ -82,7 +82,7 @@ int pods_load(struct pods *p, struct err *err)
 
 void pods_adopt_running(struct pods *p)
 {
-    const struct rt_runtime *rt = p->ports->runtime;
+    const struct rt_runtime *rt = p->providers->runtime;
     struct rt_sandbox_list sandboxes = rt->sandboxes->ops->list(rt->sandboxes, NULL);
     const char *uid;
     for (size_t i = 0; i < sandboxes.len; i++) {
@@ -144,5 +144,5 @@ void pods_adopt_users(struct pods *p, const char *uid, const struct rt_ids *user
 {
     struct pod_worker *w = worker_get(p, uid);
     if (w && users->len && !w->record->users.len)
-        note_users(w->record, users);
+        record_user_namespace(w->record, users);
 }

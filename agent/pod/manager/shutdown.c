@@ -43,7 +43,7 @@ static bool group_has_ended(const struct pods *p)
 
 static void terminate_group(struct pods *p)
 {
-    const struct word_text *terminated = word_text(WORD_TERMINATED);
+    const struct reason_info *terminated = reason_info(REASON_TERMINATED);
     const int64_t grace_ms = p->shutdown.groups[p->shutdown.group].grace_ms;
     const struct pod_worker *w;
     p->shutdown.deadline_boot_ms = clock_boot_ms() + grace_ms;
@@ -80,7 +80,7 @@ void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, si
     p->shutdown.groups_len = len;
     p->shutdown.done = done;
     p->shutdown.user = user;
-    loop_timer_init(&p->shutdown.poll, p->ports->loop, "shutdown", shutdown_on_timer);
+    loop_timer_init(&p->shutdown.poll, p->providers->loop, "shutdown", shutdown_on_timer);
     terminate_group(p);
     loop_timer_start(&p->shutdown.poll, SHUTDOWN_POLL_MS);
 }

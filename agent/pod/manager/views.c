@@ -16,7 +16,7 @@ static struct pod_view view_of(const struct pod_worker *w)
     struct k8s_object *object = w->desired ? w->desired : w->object;
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
     const bool is_evicted = w->record->stop == STOP_EVICTED &&
-                            str_eq(w->record->verdict_reason, word_reason(WORD_EVICTED));
+                            str_eq(w->record->verdict_reason, reason_name(REASON_EVICTED));
     /* The phase changes with the status, and none is computed before the API server has listed the pod. */
     const bool has_ended = is_evicted || phase_is_terminal(w->record->phase);
     return (struct pod_view){

@@ -82,7 +82,7 @@ static void hook_answered(void *user, enum check_answer answer, const char *text
         return;
     }
     if (answer == CHECK_WARNING) {
-        const struct pod_event event = { .word = WORD_HOOK_FALLBACK, .message = text };
+        const struct pod_event event = { .reason_id = REASON_HOOK_FALLBACK, .message = text };
         h->all->cluster->ops->event(h->all->cluster, K8S_OBJECT_AS(h->pod, k8s_pod), &event);
     } else if (answer != CHECK_GOOD) {
         buf_puts(&name, exec ? "Exec lifecycle hook ([" : "HTTP lifecycle hook (");

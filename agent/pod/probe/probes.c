@@ -167,7 +167,7 @@ static struct probe *probe_free(struct probe *p)
 }
 
 /* word: with the kind of the probe in front, then detail, unless that is NULL, then text. */
-static void probe_event(struct probe *p, enum word word, const char *detail, const char *text)
+static void probe_event(struct probe *p, enum pod_reason reason_id, const char *detail, const char *text)
 {
     struct pod_cluster *cluster = p->pod->all->cluster;
     const struct k8s_pod *pod = K8S_OBJECT_AS(p->pod->object, k8s_pod);
@@ -178,10 +178,11 @@ static void probe_event(struct probe *p, enum word word, const char *detail, con
     if (!containers_find(pod, p->target.spec->name, &c))
         return;
     if (detail)
-        pod_events_add(&events, c.spec->name, container_traits(c.kind)->list, word, kind_names[p->target.kind], detail,
-                       text);
+        pod_events_add(&events, c.spec->name, container_traits(c.kind)->list, reason_id, kind_names[p->target.kind],
+                       detail, text);
     else
-        pod_events_add(&events, c.spec->name, container_traits(c.kind)->list, word, kind_names[p->target.kind], text);
+        pod_events_add(&events, c.spec->name, container_traits(c.kind)->list, reason_id, kind_names[p->target.kind],
+                       text);
     for (size_t i = 0; i < events.len; i++)
         cluster->ops->event(cluster, pod, &events.items[i]);
     pod_events_done(&events);
@@ -204,11 +205,11 @@ static void probe_record(struct probe *p, enum check_answer answer, const char *
 {
     p->results[answer >= CHECK_BROKEN ? RESULT_UNKNOWN : answer == CHECK_BAD ? RESULT_FAILED : RESULT_SUCCESSFUL]++;
     if (answer == CHECK_WARNING)
-        probe_event(p, WORD_PROBE_WARNING, NULL, text);
+        probe_event(p, REASON_PROBE_WARNING, NULL, text);
     else if (answer == CHECK_BAD)
-        probe_event(p, WORD_PROBE_FAILED, NULL, text);
+        probe_event(p, REASON_PROBE_FAILED, NULL, text);
     else if (answer >= CHECK_BROKEN)
-        probe_event(p, WORD_PROBE_ERRORED, answer == CHECK_BROKEN ? "failure" : "unknown", text);
+        probe_event(p, REASON_PROBE_ERRORED, answer == CHECK_BROKEN ? "failure" : "unknown", text);
     if (answer < CHECK_BROKEN)
         probe_judge(p, answer != CHECK_BAD);
 }

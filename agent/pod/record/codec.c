@@ -108,14 +108,14 @@ static const char *const run_stop_words[RUN_STOP_NR] = {
     NULL, "pod", "hook", "unsupervised", "probe", "image", "resize", "sandbox", "restartAll", "replaced",
 };
 
-static int word_index(const char *const *words, size_t len, const char *word)
+static int word_index(const char *const *words, size_t len, const char *reason_id)
 {
     for (size_t i = 0; i < len; i++)
-        if (str_eq(words[i], word))
+        if (str_eq(words[i], reason_id))
             return (int)i;
     return 0;
 }
-#define WORD_INDEX(words, word) word_index(words, ARRAY_LEN(words), word)
+#define REASON_INDEX(words, reason_id) word_index(words, ARRAY_LEN(words), reason_id)
 
 /* ---- writing ---- */
 
@@ -249,7 +249,7 @@ static const struct rt_container *run_from_file(const struct record_file_run *fr
 static enum run_stop run_stop_from_file(const struct record_container *from)
 {
     const char *failed = probe_words[PROBE_FAILED];
-    const enum run_stop stop = (enum run_stop)WORD_INDEX(run_stop_words, from->stop);
+    const enum run_stop stop = (enum run_stop)REASON_INDEX(run_stop_words, from->stop);
 
     if (stop != RUN_STOP_NONE)
         return stop;
@@ -263,7 +263,7 @@ static void containers_from_file(struct pod_record *r, const struct record_file 
     for (size_t i = 0; i < file->containers.len; i++) {
         const struct record_container *from = &file->containers.items[i];
         struct container_record *c =
-            pod_record_add_container(r, from->name, (enum container_kind)WORD_INDEX(kind_words, from->kind));
+            pod_record_add_container(r, from->name, (enum container_kind)REASON_INDEX(kind_words, from->kind));
         if (from->current)
             record_run(&c->current, run_from_file(from->current, from->name, from->legacy_image));
         if (from->previous)
@@ -280,9 +280,9 @@ static void containers_from_file(struct pod_record *r, const struct record_file 
         if (from->applied)
             c->applied = (struct run_resources){ true, from->applied->cpu_request, from->applied->cpu_limit,
                                                  from->applied->memory_request, from->applied->memory_limit };
-        c->health.probes[PROBE_STARTUP] = (enum probe_verdict)WORD_INDEX(probe_words, from->startup);
-        c->health.probes[PROBE_READINESS] = (enum probe_verdict)WORD_INDEX(probe_words, from->readiness);
-        c->health.probes[PROBE_LIVENESS] = (enum probe_verdict)WORD_INDEX(probe_words, from->liveness);
+        c->health.probes[PROBE_STARTUP] = (enum probe_verdict)REASON_INDEX(probe_words, from->startup);
+        c->health.probes[PROBE_READINESS] = (enum probe_verdict)REASON_INDEX(probe_words, from->readiness);
+        c->health.probes[PROBE_LIVENESS] = (enum probe_verdict)REASON_INDEX(probe_words, from->liveness);
     }
 }
 
@@ -301,7 +301,7 @@ static void conditions_from_file(struct pod_record *r, const struct record_file 
 
 static void record_from_file(struct pod_record *r, const struct record_file *file)
 {
-    r->verdict = (enum pod_verdict)WORD_INDEX(verdict_words, file->verdict);
+    r->verdict = (enum pod_verdict)REASON_INDEX(verdict_words, file->verdict);
     r->verdict_reason = xstrdup(file->verdict_reason);
     r->verdict_message = xstrdup(file->verdict_message);
     r->start_wall_ns = file->start_wall_ns;
@@ -314,7 +314,7 @@ static void record_from_file(struct pod_record *r, const struct record_file *fil
     r->had_sandbox = file->had_sandbox;
     r->may_have_volumes = file->may_have_volumes;
     r->may_have_directory = file->may_have_directory;
-    r->stop = (enum stop_reason)WORD_INDEX(stop_words, file->stop);
+    r->stop = (enum stop_reason)REASON_INDEX(stop_words, file->stop);
     r->stop_wall_ns = file->stop_wall_ns;
     r->stop_grace_ms = file->stop_grace_ms;
     r->phase = phase_from_name(file->phase);

@@ -46,11 +46,11 @@ static void merge_duplicates(char ***list, const char *separator)
 static void read_line(struct lists *l, char *line)
 {
     char *save = NULL;
-    const char *word = strtok_r(line, WHITE_SPACE, &save);
-    if (!word || word[0] == '#' || word[0] == ';')
+    const char *reason_id = strtok_r(line, WHITE_SPACE, &save);
+    if (!reason_id || reason_id[0] == '#' || reason_id[0] == ';')
         return;
-    bool search = str_eq(word, "search"), options = str_eq(word, "options");
-    if (str_eq(word, "nameserver")) {
+    bool search = str_eq(reason_id, "search"), options = str_eq(reason_id, "options");
+    if (str_eq(reason_id, "nameserver")) {
         const char *server = strtok_r(NULL, WHITE_SPACE, &save);
         if (server)
             strv_push(&l->servers, server);
@@ -297,7 +297,7 @@ int translate_names(const struct pod_settings *settings, const struct k8s_pod *p
         return 0;
     const char *fqdn = arena_printf(arena, "%s.%s", ret->hostname, ret->domain);
     if (fqdn && strlen(fqdn) > FQDN_MAX)
-        return err_set_reason(err, -EINVAL, word_reason(WORD_SANDBOX_FAILED),
+        return err_set_reason(err, -EINVAL, reason_name(REASON_SANDBOX_FAILED),
                               "failed to construct FQDN from pod hostname and cluster domain, FQDN %s "
                               "is too long (%d characters is the max, %zu characters requested)",
                               fqdn, FQDN_MAX, strlen(fqdn));

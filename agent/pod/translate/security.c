@@ -45,7 +45,7 @@ bool translate_needs_image_user(const struct k8s_pod *pod, const struct containe
     return must_not_be_root(pod, c) && !run_as_user(pod, c).has;
 }
 
-#define REFUSE(err, ...) err_set_reason(err, -EPERM, word_reason(WORD_CONFIG_ERROR), __VA_ARGS__)
+#define REFUSE(err, ...) err_set_reason(err, -EPERM, reason_name(REASON_CONFIG_ERROR), __VA_ARGS__)
 
 static int check_non_root(const struct translate_container_in *in, struct err *err)
 {

@@ -154,7 +154,7 @@ static int rate_of(const struct k8s_pod *pod, const char *annotation, uint64_t *
         wrong = "resource is unreasonably large (> 1Pbit)";
     else
         *ret_bits = (uint64_t)k8s_quantity_value(&q);
-    return wrong ? err_set_reason(err, -EINVAL, word_reason(WORD_SANDBOX_FAILED),
+    return wrong ? err_set_reason(err, -EINVAL, reason_name(REASON_SANDBOX_FAILED),
                                   "reading pod bandwidth annotations: %s: \"%.64s\": %s", annotation, text, wrong)
                  : 0;
 }
@@ -180,7 +180,7 @@ static bool has_privileged_container(const struct k8s_pod *pod)
 int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod *pod, uint32_t attempt,
                       struct arena *arena, struct rt_sandbox_config *config, struct err *err)
 {
-    const char *reason = word_reason(WORD_SANDBOX_FAILED);
+    const char *reason = reason_name(REASON_SANDBOX_FAILED);
     struct pod_names names;
     struct dns_config dns;
     const char *group = translate_qos_cgroup(settings, pod_qos(pod), arena);
@@ -226,7 +226,7 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
 int translate_handler(const struct k8s_pod *pod, const struct fetched_set *set, const struct rt_runtime *runtime,
                       const char **ret, struct err *err)
 {
-    const char *reason = word_reason(WORD_SANDBOX_FAILED), *name = pod->spec.runtime_class_name;
+    const char *reason = reason_name(REASON_SANDBOX_FAILED), *name = pod->spec.runtime_class_name;
     const struct k8s_runtime_class *class =
         K8S_OBJECT_AS(fetched_get(set, REFERENCE_RUNTIME_CLASS, name), k8s_runtime_class);
     const char *handler = class ? str_or(class->handler, "") : "";
@@ -258,7 +258,7 @@ static int expand(const struct env *env, const char *field, const char *const *i
     const char **out = arena_alloc(env->arena, (len + 1) * sizeof(*out));
 
     if (!out)
-        return translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
+        return translate_too_large(err, reason_name(REASON_CONFIG_ERROR));
     for (size_t i = 0; i < len; i++) {
         out[i] = env_expand(env, items[i], env->arena);
         if (!out[i])
@@ -281,7 +281,7 @@ static int environment(const struct translate_container_in *in, struct env *env,
     struct json_pair *envs = arena_alloc(env->arena, (plugged->len + env->len + 1) * sizeof(*envs));
     size_t len = 0;
     if (!envs)
-        return translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
+        return translate_too_large(err, reason_name(REASON_CONFIG_ERROR));
     for (size_t i = 0; i < plugged->len; i++)
         if (!env_get(env, plugged->items[i].key)) /* the pod's own counts */
             envs[len++] = plugged->items[i];
@@ -305,14 +305,14 @@ static int clean_pod_path(const char *field, const char *path, struct arena *are
         return err_set(err, -ENAMETOOLONG, "%s \"%.64s...\" has %zu bytes, but Linux accepts at most %d in a path",
                        field, clean, strlen(clean), LIMIT_PATH_BYTES - 1);
     *ret = arena_strdup(arena, clean);
-    return *ret ? 0 : translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
+    return *ret ? 0 : translate_too_large(err, reason_name(REASON_CONFIG_ERROR));
 }
 
-static enum rt_mount_propagation propagation_of(const char *word)
+static enum rt_mount_propagation propagation_of(const char *reason_id)
 {
-    if (str_eq(word, "Bidirectional"))
+    if (str_eq(reason_id, "Bidirectional"))
         return RT_PROPAGATION_BIDIRECTIONAL;
-    return str_eq(word, "HostToContainer") ? RT_PROPAGATION_HOST_TO_CONTAINER : RT_PROPAGATION_PRIVATE;
+    return str_eq(reason_id, "HostToContainer") ? RT_PROPAGATION_HOST_TO_CONTAINER : RT_PROPAGATION_PRIVATE;
 }
 
 /* What the cluster's objects and images say, no container may change, whether or not it asks for that; nor what a claim
@@ -335,14 +335,14 @@ static const struct k8s_volume *volume_named(const struct k8s_pod *pod, const ch
 static int denied_by(const struct k8s_volume_mount *m, unsigned *ret, struct err *err)
 {
     static const struct {
-        const char *word;
+        const char *reason_id;
         unsigned bit;
     } options[] = { { "noexec", RT_MOUNT_NOEXEC }, { "nodev", RT_MOUNT_NODEV }, { "nosuid", RT_MOUNT_NOSUID } };
     *ret = 0;
     for (size_t i = 0; i < m->bind_mount_options.len; i++) {
         unsigned bit = 0;
         for (size_t k = 0; k < ARRAY_LEN(options); k++)
-            bit |= str_eq(m->bind_mount_options.items[i], options[k].word) ? options[k].bit : 0;
+            bit |= str_eq(m->bind_mount_options.items[i], options[k].reason_id) ? options[k].bit : 0;
         if (!bit)
             return err_set(
                 err, -EINVAL,
@@ -400,7 +400,7 @@ static int translate_mount(const struct translate_container_in *in, const struct
     const bool external = pod_volume_is_external(in->pod, m->name);
     const char *path = pod_volume_path(in->settings->root_dir, in->pod, m->name, arena), *part, *mount_path;
     if (!path)
-        return err_set_reason(err, -ENOENT, word_reason(WORD_CONFIG_ERROR),
+        return err_set_reason(err, -ENOENT, reason_name(REASON_CONFIG_ERROR),
                               "cannot find volume \"%s\" to mount into container \"%s\"", str_or(m->name, ""),
                               in->ref.spec->name);
     if (mount_recursive_readonly(m, &deep, err) < 0 || denied_by(m, &denied, err) < 0 ||
@@ -464,7 +464,7 @@ static int translate_mounts(const struct translate_container_in *in, const struc
     size_t len = 0;
     out->parts = arena_alloc(env->arena, (c->volume_mounts.len + 1) * sizeof(*out->parts));
     if (!items || !out->parts)
-        return translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
+        return translate_too_large(err, reason_name(REASON_CONFIG_ERROR));
     AUTO(map_done) struct map image_ids = MAP_INIT;
 
     find_image_ids(in, &image_ids);
@@ -494,7 +494,7 @@ static int translate_devices(const struct translate_container_in *in, const stru
     size_t len = c->volume_devices.len;
     struct rt_device *items = arena_alloc(env->arena, (len + in->plugged.devices_len + 1) * sizeof(*items));
     if (!items)
-        return translate_too_large(err, word_reason(WORD_CONFIG_ERROR));
+        return translate_too_large(err, reason_name(REASON_CONFIG_ERROR));
     for (size_t i = 0; i < c->volume_devices.len; i++) {
         const struct k8s_volume_device *d = &c->volume_devices.items[i];
         const char *path = pod_volume_path(in->settings->root_dir, in->pod, d->name, env->arena);
@@ -638,7 +638,7 @@ int translate_container(const struct translate_container_in *in, struct arena *a
     if (r == 0)
         r = translate_devices(in, &env, ret, &ours);
     if (r < 0) {
-        (void)err_reason_default(&ours, word_reason(WORD_CONFIG_ERROR));
+        (void)err_reason_default(&ours, reason_name(REASON_CONFIG_ERROR));
         err_copy(err, &ours);
     }
     return r;

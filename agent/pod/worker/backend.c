@@ -7,7 +7,7 @@
 const char *worker_handler(const struct pod_worker *w, struct arena *arena)
 {
     const struct k8s_pod *pod = worker_pod(w);
-    struct pod_refs *refs = w->pods->ports->refs;
+    struct pod_refs *refs = w->pods->providers->refs;
     AUTO(references_done) struct references class = { .len = 0 };
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
     struct err ignored = ERR_INIT;
@@ -21,7 +21,7 @@ const char *worker_handler(const struct pod_worker *w, struct arena *arena)
         return NULL;
     references_of_sandbox(&class, pod);
     if (refs->ops->get(refs, w->object, &class, &set, &ignored) == 0)
-        (void)translate_handler(pod, &set, w->pods->ports->runtime, &handler, &ignored);
+        (void)translate_handler(pod, &set, w->pods->providers->runtime, &handler, &ignored);
     return arena_strdup(arena, handler);
 }
 
@@ -60,7 +60,7 @@ static void worker_end_backoffs(struct pod_worker *w)
 
 struct rt_health worker_update_backend(struct pod_worker *w, struct arena *arena)
 {
-    struct rt_runtime *runtime = w->pods->ports->runtime;
+    struct rt_runtime *runtime = w->pods->providers->runtime;
     struct rt_runtime *owner = rt_backend_of(runtime, w->record->uid, NULL);
     struct rt_runtime *backend = owner ? owner : rt_backend_of(runtime, NULL, str_or(worker_handler(w, arena), ""));
     struct rt_health health = backend->health(backend);

@@ -38,12 +38,12 @@ void worker_configure_boost(struct pod_worker *w, const struct k8s_pod *pod, con
 {
     struct err err = ERR_INIT;
 
-    if (config->resources.cpu_quota_us <= 0 || !w->pods->ports->runtime->containers->ops->update_resources)
+    if (config->resources.cpu_quota_us <= 0 || !w->pods->providers->runtime->containers->ops->update_resources)
         return;
     const int64_t duration_ms = boost_duration_ms(pod, c, w->pods->settings->max_boost_ms, &err);
 
     if (duration_ms < 0)
-        worker_container_event(w, c->spec->name, WORD_BOOST_REFUSED, err.msg);
+        worker_container_event(w, c->spec->name, REASON_BOOST_REFUSED, err.msg);
     if (duration_ms <= 0)
         return;
     json_map_set(&config->annotations, RT_ANNOTATION_BOOST, "true", arena);
@@ -68,19 +68,19 @@ static void boost_end_update(void *user, const struct err *err, const void *resu
 static void boost_handle_failure(struct boost_update *u, const struct err *err)
 {
     struct pod_worker *w = u->task.worker;
-    struct rt_containers *containers = w->pods->ports->runtime->containers;
+    struct rt_containers *containers = w->pods->providers->runtime->containers;
     struct worker_boost *boost = &w->boost;
 
     boost->retry_boot_ns = clock_boot_ns() + BOOST_RETRY_S * NS_PER_S;
     if (!u->container)
         boost->pod_quota_us = 0;
     if (++boost->failures == 2) /* A single failure is normal if the container has just exited. */
-        worker_container_event(w, u->container, WORD_BOOST_FAILED, err->msg);
+        worker_container_event(w, u->container, REASON_BOOST_FAILED, err->msg);
     if (!u->container || boost->failures < BOOST_FAILURES_MAX) {
         boost_end_update(u, NULL, NULL);
         return;
     }
-    worker_container_event(w, u->container, WORD_KILLING_BOOSTED, u->container);
+    worker_container_event(w, u->container, REASON_KILLING_BOOSTED, u->container);
     effect("container stop");
     (void)containers->ops->stop(containers, u->id, 0, &(struct rt_call){ .done = boost_end_update, .user = u });
 }
@@ -97,14 +97,14 @@ static void boost_on_updated(void *user, const struct err *err, const void *resu
     if (w) {
         w->boost.failures = 0;
         if (u->container)
-            worker_container_event(w, u->container, WORD_BOOST_ENDED, w->boost.cause);
+            worker_container_event(w, u->container, REASON_BOOST_ENDED, w->boost.cause);
     }
     boost_end_update(u, NULL, result);
 }
 
 static void boost_start_step(struct pod_worker *w, const struct boost_step *step, const char *sandbox_id)
 {
-    const struct rt_runtime *rt = w->pods->ports->runtime;
+    const struct rt_runtime *rt = w->pods->providers->runtime;
     struct boost_update *u = pod_task_new(w, sizeof(*u), boost_update_release);
     const struct rt_call done = { .done = boost_on_updated, .user = u };
 
@@ -127,12 +127,12 @@ static bool boost_was_granted(const struct rt_container *run)
     return json_map_get(&run->annotations, RT_ANNOTATION_BOOST) != NULL;
 }
 
-int64_t worker_reconcile_boost(struct pod_worker *w, const struct pod_observed *seen, const struct now *now)
+int64_t worker_reconcile_boost(struct pod_worker *w, const struct pod_observed *observed, const struct now *now)
 {
     struct worker_boost *boost = &w->boost;
 
-    for (size_t i = 0; i < seen->containers_len && !boost->is_used; i++)
-        boost->is_used = boost_was_granted(seen->containers[i]);
+    for (size_t i = 0; i < observed->containers_len && !boost->is_used; i++)
+        boost->is_used = boost_was_granted(observed->containers[i]);
     if (!boost->is_used || boost->in_flight || !w->object || w->record->live.in_flight[LANE_RESIZE] != ACT_NONE)
         return 0;
     if (w->backend.is_unreachable)

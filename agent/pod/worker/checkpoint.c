@@ -3,8 +3,8 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/str.h"
-#include "decide/note.h"
 #include "decide/run_stop.h"
+#include "decide/update.h"
 #include "record/codec.h"
 #include "worker/events.h"
 #include "worker/report.h"
@@ -27,7 +27,7 @@ static void log_result(struct pod_worker *w, const struct err *err)
         log_error("pod", "cannot save the pod record, retrying", "pod=%s/%s error=" LOG_Q, r->namespace_, r->name,
                   LOG_QUOTE(err->msg));
         if (!r->live.on_disk) /* The pod cannot start without its record. */
-            worker_event(w, WORD_DATA_FOLDERS, err->msg);
+            worker_event(w, REASON_DATA_DIRECTORIES, err->msg);
     } else if (!err && w->checkpoint.error) {
         log_info("pod", "saved the pod record after earlier failures", "pod=%s/%s", r->namespace_, r->name);
     }
@@ -44,7 +44,7 @@ static void on_saved(void *user, const struct err *err)
 
         w->checkpoint.in_flight = false;
         r->live.save_failures = err ? r->live.save_failures + 1 : 0;
-        note_save_end(r, err);
+        record_save_result(r, err);
         log_result(w, err);
         if (err) {
             w->checkpoint.hash = 0;
@@ -95,8 +95,8 @@ static void start_save(struct pod_worker *w, uint64_t hash, bool syncs)
     request->verdict = w->record->verdict;
     request->users = w->record->users;
     if (syncs)
-        note_sync_begin(w->record);
-    (syncs ? pod_store_save_synced : pod_store_save)(w->pods->ports->store, w->record->uid,
+        record_sync_start(w->record);
+    (syncs ? pod_store_save_synced : pod_store_save)(w->pods->providers->store, w->record->uid,
                                                      object.len ? buf_str(&object) : NULL, buf_str(&record), on_saved,
                                                      request);
 }

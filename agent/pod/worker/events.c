@@ -7,14 +7,14 @@
 
 void worker_send_events(struct pod_worker *w, const struct pod_events *events)
 {
-    struct pod_cluster *cluster = w->pods->ports->cluster;
+    struct pod_cluster *cluster = w->pods->providers->cluster;
     const struct k8s_pod *pod = worker_pod(w);
 
     for (size_t i = 0; pod && i < events->len; i++)
         cluster->ops->event(cluster, pod, &events->items[i]);
 }
 
-static void send_event(struct pod_worker *w, const char *container, enum word word, const char *detail,
+static void send_event(struct pod_worker *w, const char *container, enum pod_reason reason_id, const char *detail,
                        const struct json_map *annotations)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
@@ -22,7 +22,7 @@ static void send_event(struct pod_worker *w, const char *container, enum word wo
     struct container_ref c;
     const bool is_known = container && w->object && containers_find(worker_pod(w), container, &c);
 
-    pod_events_add(&events, is_known ? container : NULL, is_known ? container_traits(c.kind)->list : NULL, word,
+    pod_events_add(&events, is_known ? container : NULL, is_known ? container_traits(c.kind)->list : NULL, reason_id,
                    detail);
     if (events.len)
         events.items[0].annotations = annotations;
@@ -30,29 +30,29 @@ static void send_event(struct pod_worker *w, const char *container, enum word wo
     pod_events_done(&events);
 }
 
-void worker_event(struct pod_worker *w, enum word word, const char *detail)
+void worker_event(struct pod_worker *w, enum pod_reason reason_id, const char *detail)
 {
-    send_event(w, NULL, word, detail, NULL);
+    send_event(w, NULL, reason_id, detail, NULL);
 }
 
-void worker_event_annotated(struct pod_worker *w, enum word word, const char *detail,
+void worker_event_annotated(struct pod_worker *w, enum pod_reason reason_id, const char *detail,
                             const struct json_map *annotations)
 {
-    send_event(w, NULL, word, detail, annotations);
+    send_event(w, NULL, reason_id, detail, annotations);
 }
 
-void worker_container_event(struct pod_worker *w, const char *container, enum word word, const char *detail)
+void worker_container_event(struct pod_worker *w, const char *container, enum pod_reason reason_id, const char *detail)
 {
-    send_event(w, container, word, detail, NULL);
+    send_event(w, container, reason_id, detail, NULL);
 }
 
-void worker_event_lines(struct pod_worker *w, enum word word, const char *lines)
+void worker_event_lines(struct pod_worker *w, enum pod_reason reason_id, const char *lines)
 {
     AUTO(strv_free) char **each = strv_split(str_or(lines, ""), '\n');
 
     for (size_t i = 0; each[i]; i++)
         if (each[i][0])
-            worker_event(w, word, each[i]);
+            worker_event(w, reason_id, each[i]);
 }
 
 bool worker_warning_is_new(uint64_t *last, const char *message)

@@ -8,7 +8,7 @@
 
 void worker_report_network(const struct pod_worker *w)
 {
-    struct pod_network_policy *policy = w->pods->ports->network_policy;
+    struct pod_network_policy *policy = w->pods->providers->network_policy;
 
     if (policy && !(w->object && worker_pod(w)->spec.host_network))
         policy->set_pod(policy, w->record->uid, w->desired ? w->desired : w->object, worker_newest_sandbox(w));
@@ -16,7 +16,7 @@ void worker_report_network(const struct pod_worker *w)
 
 void worker_forget_network(const struct pod_worker *w)
 {
-    struct pod_network_policy *policy = w->pods->is_stopped ? NULL : w->pods->ports->network_policy;
+    struct pod_network_policy *policy = w->pods->is_stopped ? NULL : w->pods->providers->network_policy;
 
     if (policy)
         policy->set_pod(policy, w->record->uid, NULL, NULL);
@@ -42,18 +42,19 @@ static bool is_before_first_start(const struct pod_record *r, const char *sandbo
     return has_created;
 }
 
-bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *seen)
+bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *observed)
 {
-    struct pod_network_policy *policy = w->pods->ports->network_policy;
+    struct pod_network_policy *policy = w->pods->providers->network_policy;
     const char *warning = NULL;
 
-    if (!policy || !w->object || !seen->sandboxes_len || !is_before_first_start(w->record, seen->sandboxes[0].id))
+    if (!policy || !w->object || !observed->sandboxes_len ||
+        !is_before_first_start(w->record, observed->sandboxes[0].id))
         return false;
     const int64_t arrival_boot_ns = pod_is_static(worker_pod(w)) ? 0 : w->admission.arrival_boot_ns;
 
     if (policy->may_start(policy, w->record->uid, arrival_boot_ns, &warning))
         return false;
     if (worker_warning_is_new(&w->warnings.network_policy, warning))
-        worker_event(w, WORD_NETWORK_POLICY_FAILED, warning);
+        worker_event(w, REASON_NETWORK_POLICY_FAILED, warning);
     return true;
 }

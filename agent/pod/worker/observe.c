@@ -16,14 +16,14 @@
 
 struct rt_container_list worker_containers(const struct pod_worker *w)
 {
-    struct rt_containers *containers = w->pods->ports->runtime->containers;
+    struct rt_containers *containers = w->pods->providers->runtime->containers;
 
     return containers->ops->list(containers, w->record->uid);
 }
 
 const struct rt_container *worker_find_container(const struct pod_worker *w, const char *id)
 {
-    struct rt_containers *containers = w->pods->ports->runtime->containers;
+    struct rt_containers *containers = w->pods->providers->runtime->containers;
 
     return id ? containers->ops->find(containers, id) : NULL;
 }
@@ -48,7 +48,7 @@ static const struct rt_container *observe_container(struct pod_worker *w, const 
 }
 
 /* Returns false if the state of some container is not known yet. */
-static bool observe_containers(struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
+static bool observe_containers(struct pod_worker *w, struct pod_observed *observed, struct arena *arena)
 {
     const struct rt_container_list list = worker_containers(w);
     const struct rt_container **items = arena_alloc(arena, (list.len + 1) * sizeof(*items));
@@ -59,9 +59,9 @@ static bool observe_containers(struct pod_worker *w, struct pod_observed *seen, 
         const struct rt_container *c = observe_container(w, list.items[i], &all_known);
 
         if (c)
-            items[seen->containers_len++] = c;
+            items[observed->containers_len++] = c;
     }
-    seen->containers = items;
+    observed->containers = items;
     return all_known;
 }
 
@@ -70,7 +70,7 @@ static bool observe_containers(struct pod_worker *w, struct pod_observed *seen, 
 /* The newest comes first. */
 static struct rt_sandbox_list list_sandboxes(const struct pod_worker *w)
 {
-    struct rt_sandboxes *sandboxes = w->pods->ports->runtime->sandboxes;
+    struct rt_sandboxes *sandboxes = w->pods->providers->runtime->sandboxes;
 
     return sandboxes->ops->list(sandboxes, w->record->uid);
 }
@@ -91,42 +91,42 @@ size_t worker_addresses(const struct pod_worker *w, const struct rt_sandbox *s, 
 }
 
 /* Returns false if the arena is full. */
-static bool observe_sandboxes(const struct pod_worker *w, struct pod_observed *seen, struct arena *arena)
+static bool observe_sandboxes(const struct pod_worker *w, struct pod_observed *observed, struct arena *arena)
 {
     const struct rt_sandbox_list list = list_sandboxes(w);
     const bool is_creating = w->record->live.in_flight[LANE_SANDBOX] == ACT_SANDBOX_CREATE;
-    struct seen_sandbox *items = arena_alloc(arena, (list.len + 1) * sizeof(*items));
+    struct observed_sandbox *items = arena_alloc(arena, (list.len + 1) * sizeof(*items));
 
     for (size_t i = 0; items && i < list.len; i++) {
         const struct rt_sandbox *s = &list.items[i];
 
         if (is_creating && s->attempt >= w->record->next_sandbox_attempt)
             continue;
-        struct seen_sandbox *item = &items[seen->sandboxes_len++];
+        struct observed_sandbox *item = &items[observed->sandboxes_len++];
 
-        *item = (struct seen_sandbox){ .id = s->id,
-                                       .attempt = s->attempt,
-                                       .ready = s->state == RT_SANDBOX_READY,
-                                       .resources = arena_copy(arena, &s->resources, sizeof(s->resources)) };
+        *item = (struct observed_sandbox){ .id = s->id,
+                                           .attempt = s->attempt,
+                                           .ready = s->state == RT_SANDBOX_READY,
+                                           .resources = arena_copy(arena, &s->resources, sizeof(s->resources)) };
         item->ips_len = worker_addresses(w, s, arena, &item->ips);
     }
-    seen->sandboxes = items;
+    observed->sandboxes = items;
     return items;
 }
 
 /* ---- The whole pod ---- */
 
 /* A pod that has ended has released its devices. Its status keeps their last health, which may explain a failure. */
-static const struct seen_devices *observe_devices(const struct pod_worker *w, struct arena *arena)
+static const struct observed_devices *observe_devices(const struct pod_worker *w, struct arena *arena)
 {
     const struct k8s_pod *pod = worker_pod(w);
 
     if (!w->has_ended && !phase_is_terminal(w->record->phase))
-        return pod_devices_seen(w->pods->ports->devices, pod, arena);
+        return pod_devices_seen(w->pods->providers->devices, pod, arena);
     const struct k8s_pod_status *last = w->status.latest.status ? w->status.latest.status : &pod->status;
-    struct seen_devices *seen = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*seen));
+    struct observed_devices *observed = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*observed));
 
-    for (size_t i = 0; seen && i < last->container_statuses.len; i++) {
+    for (size_t i = 0; observed && i < last->container_statuses.len; i++) {
         const struct k8s_container_status *s = &last->container_statuses.items[i];
         struct container_ref c;
         void *copy; /* The next status frees the last one. */
@@ -135,28 +135,29 @@ static const struct seen_devices *observe_devices(const struct pod_worker *w, st
             json_copy(&k8s_container_status_type, s, 0, arena, &copy) < 0)
             continue;
         s = copy;
-        seen[c.index] = (struct seen_devices){ s->allocated_resources_status.items, s->allocated_resources_status.len };
+        observed[c.index] =
+            (struct observed_devices){ s->allocated_resources_status.items, s->allocated_resources_status.len };
     }
-    return seen;
+    return observed;
 }
 
 struct pod_observed worker_observe(struct pod_worker *w, struct arena *arena)
 {
     const struct pods *p = w->pods;
     const struct rt_health health = worker_update_backend(w, arena);
-    struct pod_observed seen = {
+    struct pod_observed observed = {
         .devices = w->object ? observe_devices(w, arena) : NULL,
         .sources_ready = p->sources_ready || w->is_removed,
         .in_source = w->in_source,
         .orphan_grace_ms = w->orphan_grace_ms,
-        .has_api = p->ports->cluster->ops->status,
+        .has_api = p->providers->cluster->ops->status,
         .network_ready = health.network_ready,
         .network_message = arena_strdup(arena, health.network_message),
     };
-    const bool containers_known = observe_containers(w, &seen, arena);
-    const bool sandboxes_known = observe_sandboxes(w, &seen, arena);
+    const bool containers_known = observe_containers(w, &observed, arena);
+    const bool sandboxes_known = observe_sandboxes(w, &observed, arena);
 
-    seen.listed = containers_known && sandboxes_known && !health.lists_are_stale &&
-                  !pod_waits_for_source(worker_pod(w), &seen, loop_timer_running(&p->first_list));
-    return seen;
+    observed.listed = containers_known && sandboxes_known && !health.lists_are_stale &&
+                      !pod_waits_for_source(worker_pod(w), &observed, loop_timer_running(&p->first_list));
+    return observed;
 }

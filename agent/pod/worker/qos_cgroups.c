@@ -71,7 +71,7 @@ void qos_cgroups_update(struct pods *p)
     static const struct rt_resources nothing;
     if (p->is_stopped) /* The runtime may have been freed. */
         return;
-    struct rt_sandboxes *sandboxes = p->ports->runtime->sandboxes;
+    struct rt_sandboxes *sandboxes = p->providers->runtime->sandboxes;
     if (p->qos_cgroups.in_flight || !sandboxes->ops->update_parent)
         return;
     struct qos_groups wanted = qos_groups(p->qos_cgroups.burstable_milli, &p->settings->all_pods);
@@ -111,5 +111,5 @@ void pods_on_protected(struct pods *p, pods_protected_fn fn, void *user)
 
 void qos_cgroups_init(struct pods *p)
 {
-    loop_timer_init(&p->qos_cgroups.retry, p->ports->loop, "QoS cgroups", on_qos_cgroup_retry);
+    loop_timer_init(&p->qos_cgroups.retry, p->providers->loop, "QoS cgroups", on_qos_cgroup_retry);
 }

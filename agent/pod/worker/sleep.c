@@ -48,13 +48,13 @@ static void sleep_refuse(struct pod_worker *w, const char *cause)
 {
     worker_need_sleep(w)->after_ms = 0;
     if (worker_warning_is_new(&w->sleep->warning, cause))
-        worker_event(w, WORD_SLEEP_REFUSED, cause);
+        worker_event(w, REASON_SLEEP_REFUSED, cause);
 }
 
 /* Returns false if the pod's RuntimeClass is not known yet. */
-static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *seen)
+static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *observed)
 {
-    const struct pod_ports *ports = w->pods->ports;
+    const struct pod_providers *providers = w->pods->providers;
     const struct k8s_pod *pod = worker_pod(w);
     AUTO(references_done) struct references wanted = { .len = 0 };
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
@@ -63,14 +63,16 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
 
     if (!str_empty(pod->spec.runtime_class_name)) {
         references_of_sandbox(&wanted, pod);
-        if (seen->refs < REFS_CLASS || (ports->refs->ops->get(ports->refs, w->object, &wanted, &set, &err) < 0 &&
-                                        !json_map_get(&pod->metadata.annotations, SLEEP_ANNOTATION)))
+        if (observed->refs < REFS_CLASS ||
+            (providers->refs->ops->get(providers->refs, w->object, &wanted, &set, &err) < 0 &&
+             !json_map_get(&pod->metadata.annotations, SLEEP_ANNOTATION)))
             return false;
         err_clear(&err);
         class = fetched_get(&set, REFERENCE_RUNTIME_CLASS, pod->spec.runtime_class_name);
     }
     const int64_t after_ms = sleep_after_ms(&pod->metadata, class ? k8s_object_metadata(class) : NULL, &err);
-    const bool is_wasm = class && pod->spec.containers.len == 1 && translate_prefers_wasm(pod, &set, ports->runtime);
+    const bool is_wasm = class && pod->spec.containers.len == 1 &&
+                         translate_prefers_wasm(pod, &set, providers->runtime);
 
     if (after_ms == 0) {
         if (w->sleep) {
@@ -79,7 +81,7 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
         }
     } else if (after_ms < 0) {
         sleep_refuse(w, err.msg);
-    } else if (!w->backend.runtime->sandboxes->ops->sleep || !ports->meter) {
+    } else if (!w->backend.runtime->sandboxes->ops->sleep || !providers->meter) {
         sleep_refuse(w, "its container runtime does not support it");
     } else if (w->pods->settings->allows_sleep) {
         worker_need_sleep(w)->after_ms = after_ms;
@@ -94,7 +96,7 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
 
 static uint64_t sleep_read_cpu(const struct pod_worker *w)
 {
-    struct pod_meter *meter = w->pods->ports->meter;
+    struct pod_meter *meter = w->pods->providers->meter;
     const struct rt_sandbox *sandbox = w->sleep->after_ms ? worker_newest_sandbox(w) : NULL;
 
     return sandbox ? meter->cpu_time(meter, sandbox) : 0;
@@ -150,7 +152,7 @@ static void sleep_end_step(struct pod_worker *w, const struct err *err, const st
     if (err->code == -EBUSY && act == SLEEP_FREEZE) {
         sleep_log_awake(w, err->msg);
         if (++s->busy_freezes == BUSY_FREEZES_REPORTED)
-            worker_event(w, WORD_SLEEP_FAILED, err->msg);
+            worker_event(w, REASON_SLEEP_FAILED, err->msg);
         return;
     }
     sleep_note_failure(&s->history, clock_boot_ns());
@@ -159,7 +161,7 @@ static void sleep_end_step(struct pod_worker *w, const struct err *err, const st
     else if (err->code == -ENOTSUP)
         sleep_refuse(w, err->msg);
     else if (!w->has_ended && worker_warning_is_new(&s->warning, err->msg))
-        worker_event(w, WORD_SLEEP_FAILED, err->msg);
+        worker_event(w, REASON_SLEEP_FAILED, err->msg);
 }
 
 static void sleep_on_step_done(void *user, const struct err *err, const void *result)
@@ -192,14 +194,14 @@ static void sleep_start_step(struct pod_worker *w, enum sleep_act act, const cha
 }
 
 /* What a restarted agent does not know yet is no reason to wake a pod. A failing probe must reach its threshold. */
-static bool worker_must_be_awake(const struct pod_worker *w, const struct pod_observed *seen)
+static bool worker_must_be_awake(const struct pod_worker *w, const struct pod_observed *observed)
 {
     return !w->pods->settings->allows_sleep || (w->sleep_request_is_read && !w->sleep->after_ms) || w->sessions > 0 ||
-           w->boost.in_flight || probes_are_failing(w->pods->ports->probes, w->record->uid) ||
-           (seen->listed && !sleep_pod_is_settled(worker_pod(w), w->record, seen));
+           w->boost.in_flight || probes_are_failing(w->pods->providers->probes, w->record->uid) ||
+           (observed->listed && !sleep_pod_is_settled(worker_pod(w), w->record, observed));
 }
 
-int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *seen, const struct now *now)
+int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *observed, const struct now *now)
 {
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
     const char *id = sandbox && sandbox->state == RT_SANDBOX_READY ? sandbox->id : NULL;
@@ -208,13 +210,13 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
     if (!id) /* The next sandbox may have another backend. */
         w->sleep_request_is_read = false;
     else if (w->object && !w->sleep_request_is_read)
-        w->sleep_request_is_read = sleep_read_request(w, seen);
+        w->sleep_request_is_read = sleep_read_request(w, observed);
     if (!w->sleep && !is_asleep)
         return 0;
     struct worker_sleep *s = worker_need_sleep(w);
     const struct sleep_input in = {
-        .after_ms = seen->listed && w->sleep_request_is_read ? s->after_ms : 0,
-        .must_be_awake = !id || worker_must_be_awake(w, seen),
+        .after_ms = observed->listed && w->sleep_request_is_read ? s->after_ms : 0,
+        .must_be_awake = !id || worker_must_be_awake(w, observed),
         .in_flight = s->in_flight,
         .now_boot_ns = now->boot_ns,
     };
@@ -234,7 +236,7 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
 void worker_pause_probes(const struct pod_worker *w)
 {
     if (w->sleep)
-        probes_pause(w->pods->ports->probes, w->record->uid, w->sleep->pauses_probes);
+        probes_pause(w->pods->providers->probes, w->record->uid, w->sleep->pauses_probes);
 }
 
 int64_t worker_asleep_since(const struct pod_worker *w)

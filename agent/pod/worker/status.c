@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "decide/note.h"
+#include "decide/update.h"
 #include "worker/events.h"
 #include "worker/report.h"
 #include "worker/task.h"
@@ -37,11 +37,11 @@ struct metric pods_start_seconds = METRIC_HISTOGRAM("", start_bounds),
 /* ---- Computing ---- */
 
 /* A final status is neither computed nor stored a second time. */
-static bool object_has_final_status(struct pod_worker *w, const struct pod_observed *seen)
+static bool object_has_final_status(struct pod_worker *w, const struct pod_observed *observed)
 {
     const bool was_delivered = w->record->live.status_delivered;
 
-    if (!status_sync_check_final(&w->status, worker_pod(w), w->record, seen))
+    if (!status_sync_check_final(&w->status, worker_pod(w), w->record, observed))
         return false;
     loop_timer_stop(&w->status_verification);
     /* The deletion of the object waits for the status, and this pass has already made its plan. */
@@ -64,29 +64,29 @@ static void on_phase_changed(struct pod_worker *w, enum pod_phase before, const 
     if (phase_is_terminal(before) || !phase_is_terminal(r->phase))
         return;
     pods_wake_waiting(w->pods);
-    if (str_eq(r->reason, word_reason(WORD_SANDBOX_LOST)))
-        worker_event(w, WORD_SANDBOX_LOST, NULL);
+    if (str_eq(r->reason, reason_name(REASON_SANDBOX_LOST)))
+        worker_event(w, REASON_SANDBOX_LOST, NULL);
 }
 
 /* Until its source has listed the pod, a stored object may be older than the status that was already reported. */
-bool worker_status_compute(struct pod_worker *w, const struct pod_observed *seen, const struct now *now)
+bool worker_status_compute(struct pod_worker *w, const struct pod_observed *observed, const struct now *now)
 {
     const struct pod_policy *policy = &w->pods->settings->policy;
     const struct k8s_pod *pod = worker_pod(w);
     const enum pod_phase before = w->record->phase;
 
-    if (!pod || !w->in_source || w->record->verdict == VERDICT_NONE || !seen->listed ||
-        pod_status_stands_until(pod, w->record, policy, now) > now->boot_ns || object_has_final_status(w, seen))
+    if (!pod || !w->in_source || w->record->verdict == VERDICT_NONE || !observed->listed ||
+        pod_status_stands_until(pod, w->record, policy, now) > now->boot_ns || object_has_final_status(w, observed))
         return false;
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
-    const struct k8s_pod_status *status = pod_status(pod, w->record, seen, policy, now, arena);
+    const struct k8s_pod_status *status = pod_status(pod, w->record, observed, policy, now, arena);
     const int r = status ? status_sync_set(&w->status, w->record, status, now, arena) : -E2BIG;
 
     if (r < 0)
         log_error("pod", "status is too large", "pod=%s/%s", w->record->namespace_, w->record->name);
     if (r <= 0)
         return false;
-    note_status(w->record, status);
+    record_status(w->record, status);
     if (w->record->phase != before)
         on_phase_changed(w, before, now);
     return true;
@@ -107,7 +107,7 @@ static void status_request_release(struct pod_task *task)
 /* A static pod's object never shows a status: only its mirror pod does. */
 static bool needs_verification(struct pod_worker *w)
 {
-    struct pod_cluster *cluster = w->pods->ports->cluster;
+    struct pod_cluster *cluster = w->pods->providers->cluster;
 
     return status_sync_is_unverified(&w->status) && worker_cluster(w) == cluster && cluster->ops->status;
 }
@@ -181,7 +181,7 @@ static void on_verification_due(struct loop_timer *t)
 
 void worker_status_init(struct pod_worker *w)
 {
-    loop_timer_init(&w->status_verification, w->pods->ports->loop, "pod status", on_verification_due);
+    loop_timer_init(&w->status_verification, w->pods->providers->loop, "pod status", on_verification_due);
 }
 
 void worker_status_done(struct pod_worker *w)

@@ -65,7 +65,7 @@ static void on_message_file(void *user, const char *text)
     struct message_read *m = user;
 
     if (text && !*text && m->task.worker && falls_back_to_log(worker_pod(m->task.worker), m->container))
-        pod_files_read_log(m->task.pods->ports->files, m->container->log_path, TERMINATION_LOG_LINES,
+        pod_files_read_log(m->task.pods->providers->files, m->container->log_path, TERMINATION_LOG_LINES,
                            TERMINATION_LOG_BYTES, on_message, m);
     else
         on_message(m, text);
@@ -75,7 +75,7 @@ static void read_message_file(struct message_read *m)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
 
-    pod_files_read_tail(m->task.pods->ports->files,
+    pod_files_read_tail(m->task.pods->providers->files,
                         path_of_termination_log(m->task.worker, m->container->name, m->container->attempt, arena),
                         TERMINATION_FILE_BYTES, on_message_file, m);
 }
@@ -98,7 +98,7 @@ static void start_message_read(struct pod_worker *w, const struct rt_container *
 
     m->container = rt_container_ref(c);
     (void)map_put(&w->exits.reads, c->id, m);
-    loop_timer_init(&m->retry, w->pods->ports->loop, "retry of a termination message", on_read_retry);
+    loop_timer_init(&m->retry, w->pods->providers->loop, "retry of a termination message", on_read_retry);
     read_message_file(m);
 }
 

@@ -165,7 +165,7 @@ struct pod_worker *worker_new(struct pods *p, struct pod_record *record)
     list_init(&w->tasks);
     list_init(&w->dirty);
     list_init(&w->waiting);
-    loop_timer_init(&w->wake, p->ports->loop, "pod", on_wake);
+    loop_timer_init(&w->wake, p->providers->loop, "pod", on_wake);
     worker_status_init(w);
     (void)map_put(&p->workers, record->uid, w);
     name_link(w);
@@ -180,8 +180,8 @@ void worker_free(struct pod_worker *w)
 
     worker_detach_tasks(w);
     if (w->has_probes && !p->is_stopped)
-        probes_set(p->ports->probes, w->object, NULL, 0);
-    p->ports->refs->ops->release(p->ports->refs, record->uid);
+        probes_set(p->providers->probes, w->object, NULL, 0);
+    p->providers->refs->ops->release(p->providers->refs, record->uid);
     if (!p->is_stopped)
         pods_liveness_changed(p);
     worker_forget_network(w);

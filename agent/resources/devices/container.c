@@ -217,8 +217,8 @@ static struct k8s_resource_status claim_status(const struct devices *d, const st
                                          { all, len } };
 }
 
-static struct seen_devices container_devices_status(const struct devices *d, const struct k8s_pod *pod,
-                                                    const struct k8s_container *c, struct arena *arena)
+static struct observed_devices container_devices_status(const struct devices *d, const struct k8s_pod *pod,
+                                                        const struct k8s_container *c, struct arena *arena)
 {
     const size_t max = c->resources.limits.len + c->resources.claims.len;
     struct k8s_resource_status *all = arena_alloc(arena, (max + 1) * sizeof(*all));
@@ -237,15 +237,15 @@ static struct seen_devices container_devices_status(const struct devices *d, con
                 len += all[len].resources.len > 0;
             }
     }
-    return (struct seen_devices){ all, len };
+    return (struct observed_devices){ all, len };
 }
 
 /* The result borrows from the records, which change only in callbacks of this component. */
-const struct seen_devices *pod_devices_seen(const struct devices *d, const struct k8s_pod *pod, struct arena *arena)
+const struct observed_devices *pod_devices_seen(const struct devices *d, const struct k8s_pod *pod, struct arena *arena)
 {
     if (!d || map_len(&d->allocations) + map_len(&d->claims) == 0)
         return NULL;
-    struct seen_devices *seen = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*seen));
+    struct observed_devices *seen = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*seen));
     for (size_t i = 0; seen && i < pod->spec.containers.len; i++)
         seen[i] = container_devices_status(d, pod, &pod->spec.containers.items[i], arena);
     return seen;

@@ -6,24 +6,30 @@
 
 enum { DEVICE_POLL_MS = 250 };
 
-static enum pinning_result pinning_commit(struct pinning *p, struct pinned_pod *entry, const struct pod_assignment *a)
+static struct admission_result pinning_commit(struct pinning *p, struct pinned_pod *entry,
+                                              const struct pod_assignment *a)
 {
-    entry->refusal = (struct refusal){ NULL, NULL };
+    entry->refusal = admission_admitted();
     entry->assignment = json_replace(&entry->arena, &pod_assignment_type, a);
     entry->revision = ++p->revision;
     entry->is_ready = false;
     (void)ledger_charge(&p->ledger, a); /* It was planned with this ledger. */
     pass_schedule(&p->pass);
-    return PINNING_GRANTED;
+    return admission_admitted();
 }
 
-static enum pinning_result pinning_refuse(const struct pinning *p, struct pinned_pod *entry, const struct err *err)
+static struct admission_result pinning_refuse(const struct pinning *p, struct pinned_pod *entry, const struct err *err)
 {
     arena_unref(entry->arena);
     entry->arena = arena_new(SIZE_MAX);
-    entry->refusal = (struct refusal){ err->reason, arena_strdup(entry->arena, err->msg) };
+    entry->refusal = admission_rejected(err->reason, arena_strdup(entry->arena, err->msg));
     entry->revision = p->revision;
-    return PINNING_REFUSED;
+    return entry->refusal;
+}
+
+static struct admission_result pinning_wait(const char *why)
+{
+    return (struct admission_result){ .outcome = ADMISSION_WAITS_FOR_ALLOCATION, .message = why };
 }
 
 /* The scheduler counts the resources of a force-deleted pod as free, although its containers may still run. */
@@ -47,28 +53,30 @@ static bool fits_after_terminations(const struct pinning *p, const struct k8s_po
            ASSIGN_OK;
 }
 
-static enum pinning_result assign_new_pod(struct pinning *p, struct pinned_pod *entry, const struct k8s_pod *pod,
-                                          struct arena *arena, const char **why)
+static struct admission_result assign_new_pod(struct pinning *p, struct pinned_pod *entry, const struct k8s_pod *pod,
+                                              struct arena *arena)
 {
     const int64_t began_ns = clock_boot_ns();
     struct device_pools devices = { .len = 0 };
     struct pod_assignment assignment;
     struct err err = ERR_INIT;
 
-    if (p->policy.topology != TOPOLOGY_NONE && !p->opts.devices(p->opts.user, pod, arena, &devices, why))
-        return PINNING_AWAITED;
-    const enum assign_failure failure = assign_pod(&p->ledger, pod, &devices, arena, &assignment, &err);
-    if (failure && fits_after_terminations(p, pod, &devices, arena)) {
-        *why = "a terminating pod still has the CPUs, memory or devices";
-        return PINNING_AWAITED;
+    if (p->policy.topology != TOPOLOGY_NONE) {
+        const char *why = NULL;
+
+        if (!p->opts.devices(p->opts.user, pod, arena, &devices, &why))
+            return pinning_wait(why);
     }
+    const enum assign_failure failure = assign_pod(&p->ledger, pod, &devices, arena, &assignment, &err);
+    if (failure && fits_after_terminations(p, pod, &devices, arena))
+        return pinning_wait("a terminating pod still has the CPUs, memory or devices");
     pinning_count_admission(p, &assignment, failure, clock_boot_ns() - began_ns);
     return failure ? pinning_refuse(p, entry, &err) : pinning_commit(p, entry, &assignment);
 }
 
 /* The pod was admitted under another policy or topology. It cannot be rejected, so any alignment is accepted. */
-static enum pinning_result assign_admitted_pod(struct pinning *p, struct pinned_pod *entry, const struct k8s_pod *pod,
-                                               struct arena *arena)
+static struct admission_result assign_admitted_pod(struct pinning *p, struct pinned_pod *entry,
+                                                   const struct k8s_pod *pod, struct arena *arena)
 {
     struct pinning_policy policy = p->policy;
     struct ledger ledger = p->ledger;
@@ -87,34 +95,34 @@ static enum pinning_result assign_admitted_pod(struct pinning *p, struct pinned_
     return pinning_commit(p, entry, &assignment);
 }
 
-enum pinning_result pinning_request(struct pod_pinning *port, const struct k8s_pod *pod, bool is_admitted,
-                                    struct arena *arena, struct refusal *ret)
+struct admission_result pinning_request(struct pod_pinning *port, const struct k8s_pod *pod, bool is_admitted,
+                                        struct arena *arena)
 {
     struct pinning *p = pinning_of(port);
     struct pinned_pod *entry = map_get(&p->pods, pod->metadata.uid);
 
-    *ret = (struct refusal){ NULL, NULL };
     if (entry && entry->assignment)
-        return PINNING_GRANTED;
+        return admission_admitted();
     if (!assignment_is_needed(&p->policy, pod)) {
         if (!is_admitted)
             pinning_count_admission(p, NULL, ASSIGN_OK, 0);
-        return PINNING_GRANTED;
+        return admission_admitted();
     }
     AUTO(arena_unref) struct arena *scratch = arena_new(SIZE_MAX);
-    enum pinning_result result = PINNING_REFUSED;
+    struct admission_result result;
 
     pinning_release_ended(p);
     entry = pinned_pod_add(p, pod->metadata.uid);
     if (!is_admitted)
-        result = assign_new_pod(p, entry, pod, scratch, &ret->message);
+        result = assign_new_pod(p, entry, pod, scratch);
     else if (!entry->refusal.message || entry->revision != p->revision)
         result = assign_admitted_pod(p, entry, pod, scratch);
-    if (result == PINNING_AWAITED)
+    else
+        result = entry->refusal; /* Nothing has changed since the last attempt. */
+
+    if (admission_is_pending(&result))
         pass_set_deadline(&p->pass, &entry->retry_deadline, DEVICE_POLL_MS);
-    if (result == PINNING_REFUSED)
-        *ret = entry->refusal;
-    ret->message = arena_strdup(arena, ret->message);
+    result.message = arena_strdup(arena, result.message);
     return result;
 }
 

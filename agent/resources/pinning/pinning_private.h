@@ -17,7 +17,7 @@ struct pinned_pod {
     struct arena *arena;
     const struct pod_assignment *assignment; /* NULL: the pod waits, or has been refused. */
     uint64_t revision;                       /* of the assignment or the refusal */
-    struct refusal refusal;                  /* The message is in the arena. */
+    struct admission_result refusal;         /* The message is in the arena. */
     uint64_t previous_nodes;                 /* of an assignment that no longer fitted */
     int64_t retry_deadline;
     bool is_ready;  /* The checkpoint is written, and all other containers have left its CPUs. */
@@ -65,8 +65,8 @@ void pinning_release_ended(struct pinning *p);
 
 /* ---- admit.c ---- */
 
-enum pinning_result pinning_request(struct pod_pinning *port, const struct k8s_pod *pod, bool is_admitted,
-                                    struct arena *arena, struct refusal *ret);
+struct admission_result pinning_request(struct pod_pinning *port, const struct k8s_pod *pod, bool is_admitted,
+                                        struct arena *arena);
 const char *pinning_resize_refusal(struct pod_pinning *port, const struct k8s_pod *from, const struct k8s_pod *to);
 
 /* ---- enforce.c ---- */

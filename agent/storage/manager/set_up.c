@@ -16,6 +16,7 @@
 #include "base/subject.h"
 #include "csi/csi.h"
 #include "decide/containers.h"
+#include "decide/node_selector.h"
 #include "decide/resources.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/token_request.h"

@@ -6,10 +6,10 @@
 #include "base/limits.h"
 #include "base/str.h"
 #include "decide/admission.h"
-#include "decide/note.h"
 #include "decide/plan.h"
 #include "decide/status.h"
 #include "decide/unsupported.h"
+#include "decide/update.h"
 #include "k8s/object.h"
 #include "translate/translate.h"
 
@@ -64,11 +64,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct pod_ledger ledger = { .entries = &other, .len = 1 };
     struct pod_events events = { .arena = arena };
     struct now now = { .wall_ns = 1, .boot_ns = 1 };
-    struct refusal refusal;
-    bool refused = admission_answer(pod, &node, &ledger, arena, &refusal) != ADMISSION_ADMITS;
-    note_verdict(r, refused ? "Refused" : NULL, NULL);
-    note_unsupported(r, unsupported_message(pod, k8s_object_unknown(o), NULL, arena));
-    note_seen(r, pod, &seen, &policy, &now, &events);
+    bool refused = admission_check_node(pod, &node, &ledger, arena).outcome != ADMISSION_ADMITTED;
+    record_admission(r, refused ? "Refused" : NULL, NULL);
+    record_unsupported(r, unsupported_message(pod, k8s_object_unknown(o), NULL, arena));
+    record_observed_state(r, pod, &seen, &policy, &now, &events);
     pod_plan(pod, r, &seen, &policy, &now, &plan);
     (void)pod_status(pod, r, &seen, &policy, &now, arena);
     translate(pod, arena);

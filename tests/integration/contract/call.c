@@ -37,7 +37,7 @@ static void copy_image(struct outcome *o, const struct rt_image *image)
 
 static void copy_sandbox(struct outcome *o, const struct rt_sandbox *s)
 {
-    struct seen_sandbox *to = &o->sandbox;
+    struct observed_sandbox *to = &o->sandbox;
     to->found = true;
     COPY(to->id, s->id);
     COPY(to->ip, s->ips.len > 0 ? s->ips.items[0] : NULL);

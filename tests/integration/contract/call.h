@@ -9,7 +9,7 @@ struct seen_image {
     char id[128];
     uint64_t size_bytes;
 };
-struct seen_sandbox {
+struct observed_sandbox {
     bool found;
     char id[128], ip[64], label[64], annotation[64];
     enum rt_sandbox_state state;
@@ -40,7 +40,7 @@ struct outcome {
     size_t listed;
     const char *wanted; /* in a list */
     struct seen_image image;
-    struct seen_sandbox sandbox;
+    struct observed_sandbox sandbox;
     struct seen_container container;
     struct rt_container_stats stats;
     struct rt_streams streams;

@@ -21,7 +21,7 @@
 #define CLIENT     CLIENT_OF(C->runtime, runtime)
 
 static struct contract *C;
-static struct seen_sandbox sandbox;
+static struct observed_sandbox sandbox;
 
 static struct outcome good(struct outcome o)
 {
@@ -393,7 +393,7 @@ FACT(the_pods_of_another_client_are_neither_seen_nor_touched)
 
 FACT(removing_an_old_sandbox_keeps_the_cgroup_of_the_new_one)
 {
-    const struct seen_sandbox old = sandbox;
+    const struct observed_sandbox old = sandbox;
 
     (void)good(container_create(C, old.id, "a", 0, IGNORES_TERM)); /* It holds the name that running() needs. */
     sandbox = good(sandbox_create(C, CONTRACT_POD, 1)).sandbox;

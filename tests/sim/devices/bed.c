@@ -184,7 +184,7 @@ static void on_step(void)
 static void on_resources_changed(void *user)
 {
     const struct device_resource *all;
-    const size_t len = devices_resources(bed.world.ports.devices, &all);
+    const size_t len = devices_resources(bed.world.providers.devices, &all);
 
     (void)user;
     for (size_t i = 0; i < len && !bed.world.dying; i++)
@@ -204,7 +204,7 @@ static void on_start(void)
                                        .changed = on_resources_changed };
 
     (void)snprintf(bed.checkpoint_path, sizeof(bed.checkpoint_path), "/devices-%u.json", ++bed.world.serial);
-    if (devices_new(bed.world.loop, &opts, &bed.world.ports.devices, NULL) < 0)
+    if (devices_new(bed.world.loop, &opts, &bed.world.providers.devices, NULL) < 0)
         abort();
     on_resources_changed(NULL);
     peers_on_agent_start();
@@ -212,7 +212,7 @@ static void on_start(void)
 
 static void on_kill(void)
 {
-    bed.world.ports.devices = devices_free(bed.world.ports.devices);
+    bed.world.providers.devices = devices_free(bed.world.providers.devices);
     bed.checkpoint_path[0] = '\0';
     peers_on_agent_kill();
 }
@@ -235,10 +235,10 @@ void bed_init(uint64_t seed)
     bed = (struct bed){ .pods_len = 0 };
     world_init(w, seed);
     w->extension = &extension;
-    fake_ops = w->ports.runtime->containers->ops;
+    fake_ops = w->providers.runtime->containers->ops;
     watched_ops = *fake_ops;
     watched_ops.create = watch_create;
-    w->ports.runtime->containers->ops = &watched_ops;
+    w->providers.runtime->containers->ops = &watched_ops;
     rt_fake_script(w->fake, "server:1", &(struct rt_fake_script){ .present = true, .stop_ms = 300 });
     rt_fake_script(w->fake, "deaf:1", &(struct rt_fake_script){ .present = true, .ignores_stop = true });
     rt_fake_script(w->fake, "job:1", &(struct rt_fake_script){ .present = true, .exits = true, .run_ms = 900 });

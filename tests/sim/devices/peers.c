@@ -19,7 +19,7 @@ enum { METHOD, PEER, DEVICE }; /* the indexes of answer.numbers */
 
 static void plugin_register_soon(struct bed_plugin *p)
 {
-    if (p->up && bed.world.ports.devices)
+    if (p->up && bed.world.providers.devices)
         loop_timer_start(&p->registration, (int64_t)sim_random(sim_chance(10) ? 20000 : 300));
 }
 
@@ -29,7 +29,7 @@ static void plugin_on_registration(struct loop_timer *t)
 
     if (p->up && !p->registering) {
         p->registering = true;
-        endpoint_register(bed.world.ports.devices, "/plugins", (struct grpc_call *)(void *)p,
+        endpoint_register(bed.world.providers.devices, "/plugins", (struct grpc_call *)(void *)p,
                           &(struct register_request){ "v1beta1", p->variable, p->resource });
     } else {
         plugin_register_soon(p);
@@ -223,7 +223,7 @@ static void driver_respond(struct answer *a, struct grpc_client_call *call, cons
 static void driver_on_registration(struct loop_timer *t)
 {
     struct bed_driver *v = container_of(t, struct bed_driver, registration);
-    const struct plugin_handler handler = devices_plugin_handler(bed.world.ports.devices);
+    const struct plugin_handler handler = devices_plugin_handler(bed.world.providers.devices);
 
     if (TAKE(v->registered, v->up))
         handler.removed(handler.user, &v->plugin);
@@ -244,7 +244,7 @@ void driver_set_up(struct bed_driver *v, bool up)
 {
     driver_crash(v);
     v->up = up;
-    if (bed.world.ports.devices)
+    if (bed.world.providers.devices)
         loop_timer_start(&v->registration, (int64_t)sim_random(sim_chance(10) ? 20000 : 300));
 }
 

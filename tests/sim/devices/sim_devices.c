@@ -89,7 +89,7 @@ FACT(register_waits_for_a_plugin_that_listens_late)
     plugin_set_up(gpu, false);
     run_s(30);
     gpu->up = gpu->deaf = gpu->registering = true;
-    endpoint_register(w->ports.devices, "/plugins", (struct grpc_call *)(void *)gpu,
+    endpoint_register(w->providers.devices, "/plugins", (struct grpc_call *)(void *)gpu,
                       &(struct register_request){ "v1beta1", gpu->variable, gpu->resource });
     run_s(2);
     assert_true(gpu->registering);
@@ -103,7 +103,7 @@ FACT(a_plugin_in_the_registry_is_dialled_until_it_responds)
 {
     static const char *const versions[] = { "v1beta1" };
     const struct plugin plugin = { "DevicePlugin", gpu->resource, gpu->variable, versions, 1 };
-    const struct plugin_handler handler = devices_registry_handler(w->ports.devices);
+    const struct plugin_handler handler = devices_registry_handler(w->providers.devices);
 
     plugin_set_up(gpu, false);
     run_s(30);
@@ -121,7 +121,7 @@ FACT(a_plugin_that_restarts_with_another_resource_name_loses_the_old_one)
 {
     plugin_break_stream(gpu);
     run_s(1);
-    endpoint_register(w->ports.devices, "/plugins", (struct grpc_call *)(void *)gpu,
+    endpoint_register(w->providers.devices, "/plugins", (struct grpc_call *)(void *)gpu,
                       &(struct register_request){ "v1beta1", gpu->variable, "example.org/renamed" });
     run_s(5);
     assert_int_equal(gpu->shown.allocatable, 0);
@@ -297,7 +297,7 @@ FACT(a_driver_that_leaves_soon_after_the_start_has_its_full_time_to_return)
     world_kill_agent(w);
     world_start_agent(w);
     run_s(25);
-    const struct plugin_handler handler = devices_plugin_handler(w->ports.devices);
+    const struct plugin_handler handler = devices_plugin_handler(w->providers.devices);
     handler.removed(handler.user, &driver->plugin);
     bed.deleted_slices[0] = '\0';
     run_s(10);
@@ -308,7 +308,7 @@ FACT(the_older_instance_of_a_driver_is_called_if_the_newer_one_has_crashed)
 {
     static const char *const versions[] = { "v1.DRAPlugin" };
     const struct plugin newer = { "DRAPlugin", driver->plugin.name, "crashed0", versions, 1 };
-    const struct plugin_handler handler = devices_plugin_handler(w->ports.devices);
+    const struct plugin_handler handler = devices_plugin_handler(w->providers.devices);
 
     run_s(10);
     bed.deleted_slices[0] = '\0';

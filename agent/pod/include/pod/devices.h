@@ -50,7 +50,8 @@ struct pod_device_parts {
 int pod_devices_of(const struct devices *d, const struct k8s_pod *pod, const struct k8s_container *container,
                    struct arena *arena, struct pod_device_parts *ret, struct err *err);
 /* Returns the devices of each main container for its status, in the arena. */
-const struct seen_devices *pod_devices_seen(const struct devices *d, const struct k8s_pod *pod, struct arena *arena);
+const struct observed_devices *pod_devices_seen(const struct devices *d, const struct k8s_pod *pod,
+                                                struct arena *arena);
 /* Calls PreStartContainer where a plugin requires it. Returns 1 if done() will be called, 0 if no call is needed, or an
  * error. pod and container must stay alive until done(). */
 int pod_devices_pre_start(struct devices *d, const struct k8s_pod *pod, const struct k8s_container *container,

@@ -5,12 +5,6 @@
 #include "decide/admission.h"
 #include "pod/devices.h"
 
-enum pinning_result {
-    PINNING_GRANTED, /* The pod has its assignment, or needs none. */
-    PINNING_AWAITED, /* It waits for a device plugin, or for the resources of a pod that is being stopped. */
-    PINNING_REFUSED,
-};
-
 struct pod_pinning {
     const struct pod_pinning_ops *ops;
 };
@@ -19,9 +13,10 @@ struct pod_pinning_ops {
     void (*listen)(struct pod_pinning *p, const struct pod_devices_listener *listener);
     void (*changed)(struct pod_pinning *p); /* The liveness of a pod has changed. */
     /* Requests the pod's assignment, which lasts until the pod has ended. A pod that is already admitted never waits,
-     * and runs in the shared pool while it is refused. ret->message is NULL or in the arena. */
-    enum pinning_result (*request)(struct pod_pinning *p, const struct k8s_pod *pod, bool is_admitted,
-                                   struct arena *arena, struct refusal *ret);
+     * and runs in the shared pool while it is rejected. A new pod may wait for a device plugin, or for the resources
+     * of a pod that is being stopped. */
+    struct admission_result (*request)(struct pod_pinning *p, const struct k8s_pod *pod, bool is_admitted,
+                                       struct arena *arena);
     bool (*has_exclusive_cpus)(struct pod_pinning *p, const char *uid);
     /* Sets the cpuset of a new container. The strings are in the arena. */
     void (*fill_cpuset)(struct pod_pinning *p, const char *uid, const char *container, struct arena *arena,

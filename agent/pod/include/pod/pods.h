@@ -11,7 +11,7 @@
  */
 #pragma once
 
-#include "pod/ports.h"
+#include "pod/providers.h"
 #include "pod/settings.h"
 
 struct pods;
@@ -25,7 +25,8 @@ extern struct metric pods_sleeps, pods_wakeups;
 /* ---- Lifetime ---- */
 
 /* Reads the store, which blocks, and the runtime's lists. settings and ports are borrowed until pods_free(). */
-int pods_new(const struct pod_settings *settings, const struct pod_ports *ports, struct pods **ret, struct err *err);
+int pods_new(const struct pod_settings *settings, const struct pod_providers *providers, struct pods **ret,
+             struct err *err);
 /* Starts nothing more, and drops all results. It must precede freeing the providers, which may run the event loop. */
 void pods_stop(struct pods *p);
 /* The containers keep running. The runtime and the providers must have been freed, or have dropped their operations. */

@@ -51,9 +51,9 @@ struct pod_record *fixture_record(const struct k8s_pod *pod)
     struct pod_record *r = pod_record_new(pod->metadata.uid, pod->metadata.namespace, pod->metadata.name);
     struct pod_observed seen = fixture_seen(NULL, 0, NULL, 0);
     struct now now = fixture_now(0);
-    note_verdict(r, NULL, NULL);
+    record_admission(r, NULL, NULL);
     r->live.on_disk = true;
-    note_seen(r, pod, &seen, &fixture_policy, &now, NULL);
+    record_observed_state(r, pod, &seen, &fixture_policy, &now, NULL);
     return r;
 }
 
@@ -75,7 +75,7 @@ static const struct rt_container *const *kept(const struct rt_container *contain
     return first;
 }
 
-struct pod_observed fixture_seen(const struct seen_sandbox *sandboxes, size_t sandboxes_len,
+struct pod_observed fixture_seen(const struct observed_sandbox *sandboxes, size_t sandboxes_len,
                                  const struct rt_container *containers, size_t containers_len)
 {
     return (struct pod_observed){ .listed = true,
@@ -198,7 +198,7 @@ static void know(const char *word)
     for (size_t i = 0; i < r->containers_len && str_eq(word + 1, "images"); i++)
         r->containers[i].live.image = *word == '+' ? IMAGE_PRESENT : IMAGE_ABSENT;
     if (str_eq(word, "-volumes"))
-        note_volume_readiness(r, scene.pod, &(struct pod_result){ .act = ACT_VOLUMES_TEARDOWN });
+        record_volume_readiness(r, scene.pod, &(struct pod_result){ .act = ACT_VOLUMES_TEARDOWN });
     r->live.saved = r->live.saved || str_eq(word, "+saved");
 }
 
@@ -209,7 +209,7 @@ void scene_see(const char *words, int64_t now_ms)
     struct rt_container runs[16];
     size_t len = 0;
     struct now now = fixture_now(now_ms);
-    scene.sandbox = (struct seen_sandbox){ .ips = ips, .ips_len = 2 };
+    scene.sandbox = (struct observed_sandbox){ .ips = ips, .ips_len = 2 };
     for (char **w = all; *w; w++)
         if (strchr(*w, '='))
             runs[len++] = run_of(*w);
@@ -224,7 +224,7 @@ void scene_see(const char *words, int64_t now_ms)
                       : says(all, "-objects") ? REFS_CLASS
                       : says(all, "-tokens")  ? REFS_OBJECTS
                                               : REFS_ALL;
-    note_seen(scene.record, scene.pod, &scene.seen, &fixture_policy, &now, NULL);
+    record_observed_state(scene.record, scene.pod, &scene.seen, &fixture_policy, &now, NULL);
     for (char **w = all; *w; w++)
         know(*w);
 }
@@ -240,20 +240,20 @@ void scene_begin(int64_t now_ms)
     AUTO(pod_plan_done) struct pod_plan plan;
     pod_plan(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, &plan);
     for (size_t i = 0; i < plan.len; i++)
-        note_begin(scene.record, scene.pod, &plan.actions[i], &fixture_policy, &now, NULL);
+        record_action_start(scene.record, scene.pod, &plan.actions[i], &fixture_policy, &now, NULL);
 }
 
 void scene_end(struct pod_result result, int64_t now_ms)
 {
     struct now now = fixture_now(now_ms);
-    note_end(scene.record, scene.pod, &result, &fixture_policy, &now, NULL);
+    record_action_result(scene.record, scene.pod, &result, &fixture_policy, &now, NULL);
 }
 
 const char *scene_status(int64_t now_ms)
 {
     struct now now = fixture_now(now_ms);
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
-    note_seen(scene.record, scene.pod, &scene.seen, &fixture_policy, &now, NULL);
+    record_observed_state(scene.record, scene.pod, &scene.seen, &fixture_policy, &now, NULL);
     const struct k8s_pod_status *s =
         pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena);
     assert_int_equal(json_encode(&k8s_pod_status_type, s, &out), 0);

@@ -3,9 +3,9 @@
  * which they are looked at. */
 #pragma once
 
-#include "decide/note.h"
 #include "decide/plan.h"
 #include "decide/status.h"
+#include "decide/update.h"
 #include "decide/volume_readiness.h"
 #include "fact.h"
 #include "k8s/object.h"
@@ -23,7 +23,7 @@ extern int64_t fixture_clock_off_ms; /* what somebody has set the wall clock to;
 struct pod_record *fixture_record(const struct k8s_pod *pod);
 /* Everything listed, in the source, with a server and a network. Containers are
  * copied. */
-struct pod_observed fixture_seen(const struct seen_sandbox *sandboxes, size_t sandboxes_len,
+struct pod_observed fixture_seen(const struct observed_sandbox *sandboxes, size_t sandboxes_len,
                                  const struct rt_container *containers, size_t containers_len);
 /* "image.check a, sandbox.create": the actions of a plan in order, and nothing
  * else. In a static buffer. */
@@ -42,7 +42,7 @@ extern struct scene {
     struct pod_observed seen;
     struct arena *arena;
     struct k8s_object *object;
-    struct seen_sandbox sandbox;
+    struct observed_sandbox sandbox;
 } scene;
 void scene_setup(void);
 void scene_done(void);

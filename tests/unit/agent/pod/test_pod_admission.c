@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/admission.h"
 
+#include "decide/node_selector.h"
 #include "fixture.h"
 
 static const struct json_pair label_items[] = { { "disk", "ssd" }, { "kubernetes.io/os", "linux" }, { "rank", "5" } };
@@ -30,8 +31,8 @@ static void check(const struct rule *rules, size_t len, struct ledger_entry *oth
     const struct pod_ledger ledger = { .allocatable = &allocatable, .entries = others, .len = others_len };
     for (size_t i = 0; i < len; i++) {
         scene_use("{%s}", rules[i].spec);
-        struct refusal refusal = { NULL, NULL };
-        bool refused = admission_answer(scene.pod, &node, &ledger, scene.arena, &refusal) == ADMISSION_REFUSES;
+        const struct admission_result refusal = admission_check_node(scene.pod, &node, &ledger, scene.arena);
+        bool refused = refusal.outcome == ADMISSION_REJECTED;
         if (refused != (rules[i].reason != NULL) || !str_eq(refusal.reason, rules[i].reason) ||
             (rules[i].message && !str_eq(refusal.message, rules[i].message)))
             fail_msg("%s: %s: %s", rules[i].spec, str_or(refusal.reason, "admitted"), str_or(refusal.message, ""));
@@ -236,10 +237,10 @@ FACT(taints_that_drive_pods_away_must_be_tolerated)
     check(without, 1, NULL, 0);
 }
 
-static enum admission_answer answer_to(const char *spec, struct refusal *ret)
+static struct admission_result answer_to(const char *spec)
 {
     scene_use("%s", spec);
-    return admission_answer(scene.pod, &node, &(struct pod_ledger){ .allocatable = &allocatable }, scene.arena, ret);
+    return admission_check_node(scene.pod, &node, &(struct pod_ledger){ .allocatable = &allocatable }, scene.arena);
 }
 
 FACT(labels_and_taints_that_may_be_old_are_read_anew_before_they_refuse)
@@ -247,17 +248,16 @@ FACT(labels_and_taints_that_may_be_old_are_read_anew_before_they_refuse)
     static const char no_label[] = "{'spec':{'nodeSelector':{'gpu':'yes'}}}";
     static const char elsewhere[] = "{'spec':{'nodeName':'n2','nodeSelector':{'gpu':'yes'}}}";
     static const struct k8s_taint taint = { .key = "level", .effect = "NoExecute" };
-    struct refusal refusal;
     node.may_be_old = true;
-    assert_int_equal(answer_to(no_label, &refusal), ADMISSION_ASKS_AGAIN);
-    assert_int_equal(answer_to(elsewhere, &refusal), ADMISSION_REFUSES); /* whatever the labels are */
-    assert_string_equal(refusal.reason, "NodeAffinity");
+    assert_int_equal(answer_to(no_label).outcome, ADMISSION_NEEDS_FRESH_NODE);
+    assert_int_equal(answer_to(elsewhere).outcome, ADMISSION_REJECTED); /* whatever the labels are */
+    assert_string_equal(answer_to(elsewhere).reason, "NodeAffinity");
     node.taints = &taint;
     node.taints_len = 1;
-    assert_int_equal(answer_to("{'spec':{}}", &refusal), ADMISSION_ASKS_AGAIN);
+    assert_int_equal(answer_to("{'spec':{}}").outcome, ADMISSION_NEEDS_FRESH_NODE);
     node.may_be_old = false;
-    assert_int_equal(answer_to(no_label, &refusal), ADMISSION_REFUSES);
-    assert_string_equal(refusal.reason, "NodeAffinity");
+    assert_int_equal(answer_to(no_label).outcome, ADMISSION_REJECTED);
+    assert_string_equal(answer_to(no_label).reason, "NodeAffinity");
 }
 
 FACT(the_first_rule_in_order_gives_the_reason)
@@ -270,4 +270,26 @@ FACT(the_first_rule_in_order_gives_the_reason)
         { "'spec':{'nodeName':'n2','hostNetwork':true,'hostUsers':false}", "NodeName", NULL },
     };
     check(rules, ARRAY_LEN(rules), NULL, 0);
+}
+
+FACT(a_pod_that_has_run_or_is_being_deleted_skips_the_checks)
+{
+    static const struct {
+        const char *pod;
+        bool is_checked;
+    } cases[] = {
+        { "{'spec':{}}", true },
+        { "{'status':{'phase':'Pending'}}", true },
+        { "{'status':{'phase':'Running'}}", false },
+        { "{'status':{'phase':'Succeeded'}}", false },
+        { "{'status':{'phase':'Failed'}}", false },
+        { "{'metadata':{'deletionTimestamp':'2026-01-01T00:00:30Z'}}", false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(k8s_object_unref) struct k8s_object *pod = fixture_pod(cases[i].pod);
+
+        if (admission_is_needed(POD(pod)) != cases[i].is_checked)
+            fail_msg("%s", cases[i].pod);
+    }
 }

@@ -36,11 +36,11 @@ static const char *health(void)
 FACT(startup_comes_first_then_readiness_counts)
 {
     assert_string_equal(health(), "1 ");
-    assert_true(note_probe(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
+    assert_true(record_probe_result(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
     assert_string_equal(health(), "2 3 started");
-    assert_true(note_probe(scene.record, "a", 0, PROBE_READINESS, PROBE_PASSED));
+    assert_true(record_probe_result(scene.record, "a", 0, PROBE_READINESS, PROBE_PASSED));
     assert_string_equal(health(), "2 3 started ready");
-    assert_true(note_probe(scene.record, "a", 0, PROBE_READINESS, PROBE_FAILED));
+    assert_true(record_probe_result(scene.record, "a", 0, PROBE_READINESS, PROBE_FAILED));
     assert_string_equal(health(), "2 3 started");
 }
 
@@ -63,20 +63,20 @@ FACT(no_probe_kills_a_container_while_the_one_behind_it_is_pulled_or_runs_its_ho
 
 FACT(a_verdict_changes_something_once_and_for_its_own_run_alone)
 {
-    assert_true(note_probe(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
-    assert_false(note_probe(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
+    assert_true(record_probe_result(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
+    assert_false(record_probe_result(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
     runs(1);
     assert_string_equal(health(), "1 ");
-    assert_false(note_probe(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
-    assert_false(note_probe(scene.record, "b", 0, PROBE_STARTUP, PROBE_PASSED));
+    assert_false(record_probe_result(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED));
+    assert_false(record_probe_result(scene.record, "b", 0, PROBE_STARTUP, PROBE_PASSED));
     assert_string_equal(health(), "1 ");
 }
 
 FACT(a_pod_that_is_stopped_is_asked_for_its_readiness_alone)
 {
-    (void)note_probe(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED);
-    (void)note_probe(scene.record, "a", 0, PROBE_READINESS, PROBE_PASSED);
+    (void)record_probe_result(scene.record, "a", 0, PROBE_STARTUP, PROBE_PASSED);
+    (void)record_probe_result(scene.record, "a", 0, PROBE_READINESS, PROBE_PASSED);
     struct now now = fixture_now(0);
-    note_eviction(scene.record, "Evicted", "", 1000, &now);
+    record_eviction(scene.record, "Evicted", "", 1000, &now);
     assert_string_equal(health(), "2 started ready");
 }

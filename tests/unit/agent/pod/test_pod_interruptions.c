@@ -100,7 +100,7 @@ static void stop_between(const char *before, const char *container, const char *
 static void fail_liveness_probe(const char *state, const char *container)
 {
     scene_see(state, 400);
-    assert_true(note_probe(scene.record, container, 0, PROBE_LIVENESS, PROBE_FAILED));
+    assert_true(record_probe_result(scene.record, container, 0, PROBE_LIVENESS, PROBE_FAILED));
 }
 
 FACT(a_worker_that_is_stopped_for_a_new_sandbox_runs_again)
@@ -135,7 +135,7 @@ FACT(an_interrupted_job_does_not_succeed_in_a_node_shutdown)
     scene_use(POD_SPEC("OnFailure", "", CONTAINER("a", "")));
     scene_see("s0 a=run", 400);
     stop_between("s0! a=run", "a", "s0! a=exit");
-    note_eviction(scene.record, "Terminated", "Why.", 30000, &now);
+    record_eviction(scene.record, "Terminated", "Why.", 30000, &now);
     scene_see("s0! a=exit", 1000);
     scene_tells(1000, "'phase':'Failed' & 'reason':'Terminated'");
 }

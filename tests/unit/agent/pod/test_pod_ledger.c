@@ -54,9 +54,9 @@ static struct made make_member(const struct member *m)
     const struct now stopped = fixture_now(NOW_MS - 100 * 1000);
 
     if (m->state != NEW && m->state != RESERVED)
-        note_verdict(x.record, NULL, NULL);
+        record_admission(x.record, NULL, NULL);
     if (m->ends_in_s)
-        note_stop(x.record, STOP_DELETED, (int64_t)(100 + m->ends_in_s) * 1000, &stopped);
+        record_stop(x.record, STOP_DELETED, (int64_t)(100 + m->ends_in_s) * 1000, &stopped);
     x.record->phase = m->state == ENDED ? PHASE_FAILED : PHASE_NONE;
     x.record->resizing = m->applied_milli || m->applied_bytes;
     x.record->applied_memory_request = m->applied_bytes;
@@ -78,16 +78,22 @@ static void made_done(struct made *x)
 
 static void describe_decision(const struct pod_ledger *l, const struct k8s_pod *pod, struct buf *out)
 {
-    static const char *const names[] = { [ADMISSION_ADMITS] = "admits",
-                                         [ADMISSION_PREEMPTS] = "preempts",
-                                         [ADMISSION_QUEUES] = "queues",
-                                         [ADMISSION_AWAITS_END] = "waits" };
-    struct refusal refusal;
-    const enum admission_answer answer =
-        admission_answer(pod, &(struct admission_node){ .name = "n" }, l, scene.arena, &refusal);
-    const char *obstacle = answer == ADMISSION_PREEMPTS ? preemption_choose(l, pod, scene.arena) : NULL;
+    static const char *const names[] = { [ADMISSION_ADMITTED] = "admits",
+                                         [ADMISSION_NEEDS_PREEMPTION] = "preempts",
+                                         [ADMISSION_QUEUED] = "queues",
+                                         [ADMISSION_WAITS_FOR_TERMINATION] = "waits" };
+    const struct admission_result result =
+        admission_check_node(pod, &(struct admission_node){ .name = "n" }, l, scene.arena);
+    const char *obstacle = NULL;
 
-    buf_puts(out, obstacle ? strchr(obstacle, '[') : answer == ADMISSION_REFUSES ? refusal.reason : names[answer]);
+    if (result.outcome == ADMISSION_NEEDS_PREEMPTION)
+        obstacle = preemption_choose(l, pod, scene.arena);
+    if (obstacle)
+        buf_puts(out, strchr(obstacle, '['));
+    else if (result.outcome == ADMISSION_REJECTED)
+        buf_puts(out, result.reason);
+    else
+        buf_puts(out, names[result.outcome]);
     for (size_t i = 0; i < l->len; i++)
         if (l->entries[i].is_victim)
             buf_printf(out, " %zu", i);

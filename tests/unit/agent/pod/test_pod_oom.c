@@ -31,9 +31,9 @@ static const char *oom_event_at(struct rt_container run, int64_t ms)
     const char *message = "";
 
     scene.seen = fixture_seen(NULL, 0, &run, 1);
-    note_seen(scene.record, scene.pod, &scene.seen, &fixture_policy, &now, &events);
+    record_observed_state(scene.record, scene.pod, &scene.seen, &fixture_policy, &now, &events);
     for (size_t i = 0; i < events.len; i++)
-        if (strstr(word_reason(events.items[i].word), "OOMKilled"))
+        if (strstr(reason_name(events.items[i].reason_id), "OOMKilled"))
             message = events.items[i].message;
     pod_events_done(&events);
     return message;

@@ -388,7 +388,7 @@ FACT(an_unhealthy_container_is_stopped_and_comes_again_whatever_its_exit_code)
                   "[{'name':'a','image':'i',%s},{'name':'b','image':'i'}]}}",
                   cases[i].policy, cases[i].probes);
         expect("s0 a=run b=run", 0, "");
-        assert_true(note_probe(scene.record, "a", 0, cases[i].kind, PROBE_FAILED));
+        assert_true(record_probe_result(scene.record, "a", 0, cases[i].kind, PROBE_FAILED));
         expect("s0 a=run b=run +saved", 0, "container.stop a");
         scene_begin(0);
         assert_int_equal(scene.record->containers[0].live.in_flight_stop_ms, cases[i].grace_ms);
@@ -447,7 +447,7 @@ FACT(without_a_grace_there_is_no_time_for_a_hook_but_a_second_when_the_end_is_as
     expect("s0 a=run +saved", 0, "container.stop a");
     scene_begin(0);
     assert_int_equal(scene.record->containers[0].live.in_flight_stop_ms, 0);
-    note_stop(scene.record, STOP_EVICTED, 0, &(struct now){ .wall_ns = fixture_now(0).wall_ns });
+    record_stop(scene.record, STOP_EVICTED, 0, &(struct now){ .wall_ns = fixture_now(0).wall_ns });
     scene.record->containers[0].live.in_flight = ACT_NONE;
     expect("s0 a=run", 0, "container.stop a");
     scene_begin(0);
@@ -485,7 +485,7 @@ FACT(stages_in_which_nothing_is_done)
     use_without_remains(SPEC(ONE));
     expect("?", 0, "");
     assert_int_equal(pod_stage(scene.pod, scene.record, &scene.seen), STAGE_UNKNOWN);
-    note_unsupported(scene.record, "spec.x is not supported");
+    record_unsupported(scene.record, "spec.x is not supported");
     expect("", 0, "");
     assert_int_equal(pod_stage(scene.pod, scene.record, &scene.seen), STAGE_WAITING);
     scene.record->verdict = VERDICT_REJECTED;

@@ -32,7 +32,7 @@ FACT(the_status_changes_only_where_the_quarantine_makes_it_untrue)
     AUTO(k8s_object_unref) struct k8s_object *finished = fixture_pod("{'status':{'phase':'Succeeded'}}");
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     const struct now now = fixture_now(0);
-    const struct k8s_pod_status *s = quarantine_status(POD(running), WORD_QUARANTINED, false, &now, arena);
+    const struct k8s_pod_status *s = quarantine_status(POD(running), REASON_QUARANTINED, false, &now, arena);
 
     assert_string_equal(s->phase, "Running");
     assert_string_equal(s->reason, "Quarantined");
@@ -40,13 +40,13 @@ FACT(the_status_changes_only_where_the_quarantine_makes_it_untrue)
     assert_string_equal(fixture_condition(s, "x")->status, "True");
     assert_non_null(s->container_statuses.items[0].state.running);
 
-    s = quarantine_status(POD(running), WORD_QUARANTINED, true, &now, arena);
+    s = quarantine_status(POD(running), REASON_QUARANTINED, true, &now, arena);
     assert_string_equal(s->phase, "Failed");
     assert_int_equal(s->init_container_statuses.items[0].state.terminated->exit_code, 0);
     assert_int_equal(s->container_statuses.items[0].state.terminated->exit_code, 137);
     assert_false(s->container_statuses.items[0].ready);
 
-    s = quarantine_status(POD(finished), WORD_QUARANTINED, true, &now, arena);
+    s = quarantine_status(POD(finished), REASON_QUARANTINED, true, &now, arena);
     assert_string_equal(s->phase, "Succeeded");
     assert_null(s->reason);
 }

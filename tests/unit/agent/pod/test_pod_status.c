@@ -138,8 +138,8 @@ FACT(a_terminal_phase_waits_until_nothing_runs)
 {
     struct now now = fixture_now(0);
     scene_see("s0 a=run b=exit", 0);
-    note_eviction(scene.record, "Preempted", "For another pod.", 30000, &now);
-    note_eviction(scene.record, "Interrupted", "Sooner.", 0, &now); /* asks for haste alone */
+    record_eviction(scene.record, "Preempted", "For another pod.", 30000, &now);
+    record_eviction(scene.record, "Interrupted", "Sooner.", 0, &now); /* asks for haste alone */
     assert_int_equal(scene.record->stop_grace_ms, 0);
     scene_tells(0, "'phase':'Running'");
     assert_null(condition("DisruptionTarget", 0));
@@ -157,7 +157,7 @@ FACT(a_disruption_by_the_control_plane_stays_until_the_node_reports_its_own)
     scene_use("{'status':{'conditions':[{'type':'DisruptionTarget','status':'True','reason':'EvictionByEvictionAPI'}]},"
               "'spec':{" ONE "}}");
     scene_see("s0 a=run", 0);
-    note_eviction(scene.record, "Evicted", "It has exceeded its storage limit.", 30000, &now);
+    record_eviction(scene.record, "Evicted", "It has exceeded its storage limit.", 30000, &now);
     scene_tells(0, "'phase':'Running' & 'reason':'EvictionByEvictionAPI'");
     scene_see("s0 a=exit:137", 0);
     scene_tells(0, "'phase':'Failed' & 'reason':'EvictionByEvictionAPI'");
@@ -178,7 +178,7 @@ FACT(a_node_shutdown_fails_only_a_pod_that_does_not_exit_with_0)
     for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
         const struct now now = fixture_now(0);
         scene_use("{'spec':{'containers':[{'name':'a','image':'i'},{'name':'b','image':'i'}]}}");
-        note_eviction(scene.record, endings[i].reason, "Why.", 30000, &now);
+        record_eviction(scene.record, endings[i].reason, "Why.", 30000, &now);
         scene_see(endings[i].seen, 0);
         scene_tells(0, endings[i].status);
     }
@@ -203,7 +203,7 @@ FACT(who_never_came_because_the_pod_ended_before_is_not_lost)
         struct now now = fixture_now(stopped ? 900 : 1100);
         scene_use("{'spec':{'initContainers':[{'name':'i','image':'i'}]," ONE "}}");
         scene_see("i=exit", 2000); /* at 1000 */
-        note_stop(scene.record, STOP_DEADLINE, 1000, &now);
+        record_stop(scene.record, STOP_DEADLINE, 1000, &now);
         scene_tells(2000, stopped ? "'waiting':{'reason':'PodInitializing'}" : "'exitCode':137");
     }
 }
@@ -212,7 +212,7 @@ FACT(a_pod_that_ends_before_its_first_init_container_shows_that_one_as_killed)
 {
     struct now now = fixture_now(900);
     scene_use("{'spec':{'initContainers':[{'name':'i','image':'i'},{'name':'j','image':'i'}]," ONE "}}");
-    note_stop(scene.record, STOP_DEADLINE, 1000, &now);
+    record_stop(scene.record, STOP_DEADLINE, 1000, &now);
     scene_tells(2000, "'name':'i','state':{'terminated':{'exitCode':137 & 'name':'j','state':{'waiting' & "
                       "'name':'a','state':{'waiting'");
 }
@@ -289,17 +289,17 @@ FACT(a_container_waits_with_the_first_reason_that_holds)
                 "'reason':'ImagePullBackOff','message':'Back-off pulling image \\'i\\': ErrImagePull: not found'");
     backoff_fail(&live->create, BACKOFF_STEP, &fixture_policy, &now, "CreateContainerConfigError", "no such thing");
     scene_tells(0, "'waiting':{'reason':'CreateContainerConfigError','message':'no such thing'}");
-    note_unsupported(scene.record, "spec.x is not supported by oarsman");
+    record_unsupported(scene.record, "spec.x is not supported by oarsman");
     scene_tells(0, "'message':'spec.x is not supported by oarsman'");
 }
 
 FACT(a_pod_whose_job_the_node_does_is_ready_without_running)
 {
     scene_see("", 0);
-    note_replaced(scene.record, "x is not run here");
+    record_replaced(scene.record, "x is not run here");
     scene_tells(0, "'phase':'Pending' & 'type':'Ready','status':'True' & 'type':'ContainersReady','status':'False' & "
                    "'waiting':{'reason':'ReplacedByNode','message':'x is not run here'}");
-    note_unsupported(scene.record, NULL);
+    record_unsupported(scene.record, NULL);
     scene_tells(0, "'type':'Ready','status':'False'");
 }
 
@@ -319,7 +319,7 @@ FACT(a_count_that_was_told_outlives_the_record)
     struct now now = fixture_now(1500);
     scene_use("{'spec':{" ONE "}}");
     scene_see("s0 a.1=made a=exit:7", 1000);
-    note_stop(scene.record, STOP_REMOVED, 1000, &now);
+    record_stop(scene.record, STOP_REMOVED, 1000, &now);
     scene_see("", 2000);
     AUTO(free) char *reported = xstrdup(scene_status(2000));
     scene_use("{'spec':{" ONE "},'status':%s}", reported);
@@ -377,10 +377,11 @@ FACT(resources_are_told_as_the_runtime_has_them_and_not_as_they_are_wished)
 
 FACT(a_resize_is_told_while_it_waits_and_while_it_is_under_way)
 {
-    note_resize_waits(scene.record, scene.pod, &(struct refusal){ "OutOfcpu", "too much" }, NULL);
+    record_resize_pending(scene.record, scene.pod,
+                          &(struct admission_result){ ADMISSION_REJECTED, "OutOfcpu", "too much" }, NULL);
     assert_string_equal(condition("PodResizePending", 0)->reason, "Deferred");
     assert_string_equal(condition("PodResizePending", 0)->message, "too much");
-    note_resize(scene.record, scene.pod, scene.pod, NULL);
+    record_resize(scene.record, scene.pod, scene.pod, NULL);
     assert_null(condition("PodResizePending", 0));
     assert_string_equal(condition("PodResizeInProgress", 0)->status, "True");
     assert_null(condition("PodResizeInProgress", 0)->reason);
@@ -388,7 +389,7 @@ FACT(a_resize_is_told_while_it_waits_and_while_it_is_under_way)
 
 FACT(a_host_pod_has_the_addresses_of_the_node)
 {
-    static const struct seen_sandbox host = { .id = "s0", .ready = true };
+    static const struct observed_sandbox host = { .id = "s0", .ready = true };
     scene_use("{'spec':{'hostNetwork':true," ONE "}}");
     scene.seen = fixture_seen(&host, 1, NULL, 0);
     scene_tells(0, "'podIP':'10.0.0.1'");
@@ -406,7 +407,7 @@ FACT(a_sandbox_that_is_there_before_the_volumes_is_not_told_of)
     scene.record->live.volumes_ready = true;
     scene_tells(0, "'podIP':");
     assert_string_equal(condition(type, 0)->status, "True");
-    note_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
+    record_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
     scene.record->live.volumes_ready = false; /* the agent has been restarted */
     assert_string_equal(condition(type, 0)->status, "True");
 }
@@ -436,7 +437,7 @@ FACT(conditions_of_a_life)
             !str_eq(c->message, reported[i].message) || c->last_transition_time.unix_ns != now.wall_ns ||
             c->observed_generation != 3)
             fail_msg("%s", reported[i].type);
-        note_status(scene.record, s);
+        record_status(scene.record, s);
     }
 }
 
@@ -534,7 +535,7 @@ FACT(the_same_facts_give_the_same_status)
 {
     struct now now = fixture_now(1000);
     scene_see("s0 a=run", 1000);
-    note_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
+    record_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
     const char *status = scene_status(1000);
     assert_string_equal(scene_status(90000), status);
 }
@@ -545,7 +546,7 @@ FACT(a_pod_stays_initialized_if_its_sidecar_exits_before_a_main_container_runs)
 
     scene_use("{" SIDECAR "}");
     scene_see("s0 s=run", 500);
-    note_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
+    record_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
     scene_see("s0 s=exit:1", 1000);
     assert_string_equal(condition("Initialized", 1000)->status, "True");
 }
@@ -557,7 +558,7 @@ FACT(main_containers_are_lost_if_the_last_sidecar_had_started_before_the_deletio
 
     scene_use("{" SIDECAR "}");
     scene_see("s0 s=run", 500);
-    note_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
+    record_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
     scene.pod = POD(deleted);
     scene_see("s0 s=run", 1000);
     scene_see("s0 s=exit", 2000);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/virtual_node.h"
 
-#include "decide/note.h"
 #include "decide/status.h"
+#include "decide/update.h"
 #include "fixture.h"
 
 EACH_FACT(scene_setup, scene_done);
@@ -54,6 +54,6 @@ FACT(a_skipped_pod_has_no_address_that_a_service_could_use)
 
     scene_use("{'spec':{'hostNetwork':true,'containers':[{'name':'a'}]}}");
     assert_string_equal(pod_status(scene.pod, scene.record, &seen, &policy, &now, scene.arena)->pod_ip, "10.1.0.2");
-    note_replaced(scene.record, "x is not run here");
+    record_replaced(scene.record, "x is not run here");
     assert_null(pod_status(scene.pod, scene.record, &seen, &policy, &now, scene.arena)->pod_ip);
 }

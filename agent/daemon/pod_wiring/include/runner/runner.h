@@ -17,8 +17,8 @@ struct buf;
 
 struct runner {
     struct pods *pods;
-    struct pod_settings settings; /* filled by whoever knows the node; then pods_settings_changed() */
-    struct pod_ports ports;       /* what the pods stand on */
+    struct pod_settings settings;   /* filled by whoever knows the node; then pods_settings_changed() */
+    struct pod_providers providers; /* what the pods stand on */
     struct eviction *eviction;
     /* private */
     struct csi *csi;
@@ -38,7 +38,7 @@ struct runner_opts {
     struct rt_runtime *runtime;
     struct node_cgroups *cgroups;
     struct pod_cluster *cluster;
-    struct pod_cluster *mirrors; /* as in struct pod_ports */
+    struct pod_cluster *mirrors; /* as in struct pod_providers */
     struct pod_refs *refs;
     struct csi *csi;                           /* NULL: there are no storage drivers */
     struct devices *devices;                   /* NULL: none */

@@ -4,9 +4,10 @@
 
 #include "worker/worker.h"
 
-/* note_begin() must have recorded the action. Its result goes to note_end(), and triggers the next pass. */
+/* record_action_start() must have recorded the action. Its result goes to record_action_result(),
+ * and triggers the next pass. */
 void action_start(struct pod_worker *w, const struct pod_action *planned);
 /* The pod will start no more containers. Cancels the pulls, mounts and hooks that only serve a start. */
 void actions_cancel(struct pod_worker *w);
 /* Creates the log links that are missing because an agent was killed right after a container's start. */
-void container_log_links_repair(struct pod_worker *w, const struct pod_observed *seen);
+void container_log_links_repair(struct pod_worker *w, const struct pod_observed *observed);

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
-#include "decide/words.h"
+#include "decide/reasons.h"
 
 enum pod_act {
     ACT_NONE,
@@ -67,7 +67,7 @@ struct pod_action {
 };
 
 struct pod_event { /* about the pod, or one of its containers */
-    enum word word;
+    enum pod_reason reason_id;
     const char *container;              /* NULL: the pod */
     const char *kind_list;              /* "containers", "initContainers": for the fieldPath */
     const char *message;                /* in the arena */
@@ -80,7 +80,7 @@ struct pod_events {
     size_t len, cap;
     struct arena *arena; /* borrowed */
 };
-void pod_events_add(struct pod_events *e, const char *container, const char *kind_list, enum word word, ...);
+void pod_events_add(struct pod_events *e, const char *container, const char *kind_list, enum pod_reason reason_id, ...);
 void pod_events_done(struct pod_events *e);
 
 /* How an action ended. */

@@ -3,7 +3,7 @@
  * health.h - whether a container is started and ready, from what its probes and its postStart hook have said.
  *
  * Whoever probes counts answers against the thresholds of the probe and reports a verdict when it changes
- * (note_probe(), note.h): only then is the pod reconciled. Verdicts are facts about one run. They are remembered
+ * (record_probe_result()): only then is the pod reconciled. Verdicts are facts about one run. They are remembered
  * with the record, so that a new agent neither takes a pod's readiness away nor asks startup probes again.
  *
  *   startup    until it has passed, the container is not started, and the other two are not asked; failed: killed

@@ -10,7 +10,7 @@
 
 #include "decide/record.h"
 
-struct seen_sandbox {
+struct observed_sandbox {
     const char *id;
     uint32_t attempt;
     bool ready;
@@ -28,21 +28,21 @@ enum refs_known {
     REFS_ALL,     /* tokens, which come last: volumes can be completed */
 };
 
-struct seen_devices { /* of a container, as its status shows them */
+struct observed_devices { /* of a container, as its status shows them */
     const struct k8s_resource_status *items;
     size_t len;
 };
 
 struct pod_observed {
     bool listed; /* the runtime has shown everything it has: before that, absence means nothing */
-    const struct seen_sandbox *sandboxes; /* by attempt, newest first */
+    const struct observed_sandbox *sandboxes; /* by attempt, newest first */
     size_t sandboxes_len;
     const struct rt_container *const *containers; /* by name, then newest first */
     size_t containers_len;
-    const struct seen_devices *devices; /* of spec.containers, in their order; NULL: none has any */
-    bool awaits_devices;                /* Neither a sandbox nor a container may be created yet. */
-    bool awaits_cpusets;                /* No container may be started yet. */
-    bool awaits_network_policy;         /* likewise */
+    const struct observed_devices *devices; /* of spec.containers, in their order; NULL: none has any */
+    bool awaits_devices;                    /* Neither a sandbox nor a container may be created yet. */
+    bool awaits_cpusets;                    /* No container may be started yet. */
+    bool awaits_network_policy;             /* likewise */
     bool has_claims;    /* A resource claim may be prepared for the pod, so its phase must not become terminal. */
     bool sources_ready; /* every source that could have it has listed all that it has: before that it is no orphan */
     bool in_source;     /* a source lists the pod */

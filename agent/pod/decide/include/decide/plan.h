@@ -23,12 +23,12 @@ enum pod_stage {
     STAGE_NR,
 };
 const char *stage_name(enum pod_stage stage);
-enum pod_stage pod_stage(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen);
+enum pod_stage pod_stage(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *observed);
 /* Returns true if ACT_VOLUMES_REFRESH rewrites this volume. */
 bool pod_refreshes_volume(const struct k8s_pod *pod, const struct pod_record *r, const struct k8s_volume *v);
 /* Returns true if nothing may be done for a stored pod before its source has listed it. awaits_api: the agent has just
  * started, and still waits for the API server's first list. */
-bool pod_waits_for_source(const struct k8s_pod *pod, const struct pod_observed *seen, bool awaits_api);
+bool pod_waits_for_source(const struct k8s_pod *pod, const struct pod_observed *observed, bool awaits_api);
 /* Returns true if the run's log stays when its container is removed. */
 bool pod_keeps_log(const struct pod_record *r, const struct rt_container *run, const struct pod_policy *policy);
 
@@ -46,5 +46,5 @@ DEFINE_CLEANUP_DONE(struct pod_plan, pod_plan_done)
 /*
  * pod: NULL for an orphan, whose object is unknown. ret_plan: filled, the caller ends it. Pure.
  */
-void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen,
+void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *observed,
               const struct pod_policy *policy, const struct now *now, struct pod_plan *ret_plan);

@@ -4,7 +4,7 @@
 
 #include "base/crash_log.h"
 #include "decide/observed.h"
-#include "decide/words.h"
+#include "decide/reasons.h"
 
 enum quarantine {
     QUARANTINE_NONE,
@@ -13,10 +13,10 @@ enum quarantine {
 };
 
 enum quarantine quarantine_of(struct crash_counts counts);
-enum word quarantine_cause(struct crash_counts counts);
+enum pod_reason quarantine_cause(struct crash_counts counts);
 /*
  * Returns the object's status, marked as quarantined and not ready, or NULL if the arena is full. If the pod has been
  * stopped, the status is final. It reads nothing of the spec, which is the likely cause of the crashes.
  */
-const struct k8s_pod_status *quarantine_status(const struct k8s_pod *pod, enum word cause, bool has_stopped,
+const struct k8s_pod_status *quarantine_status(const struct k8s_pod *pod, enum pod_reason cause, bool has_stopped,
                                                const struct now *now, struct arena *arena);

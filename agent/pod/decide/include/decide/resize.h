@@ -6,7 +6,7 @@
  *   allocated  what the node has granted: everybody but admission sees the pod with these, and the disk keeps it so
  *   in force   what the runtime says that a container and the pod's group have
  *
- * Resources that fit are allocated at once (note_resize()), else they wait as Deferred or Infeasible. What was
+ * Resources that fit are allocated at once (record_resize()), else they wait as Deferred or Infeasible. What was
  * allocated is brought into force in an order in which no group is ever smaller than what lies in it. Pure.
  */
 #pragma once

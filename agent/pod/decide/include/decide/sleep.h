@@ -19,7 +19,7 @@
 /* Returns the requested idle time, 0 if there is none, or an error. The RuntimeClass may be NULL. */
 int64_t sleep_after_ms(const struct k8s_object_meta *pod, const struct k8s_object_meta *class, struct err *err);
 /* Returns true if the pod is Ready, and the agent has nothing to do in its containers. */
-bool sleep_pod_is_settled(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen);
+bool sleep_pod_is_settled(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *observed);
 
 struct sleep_history {       /* All zero at first. */
     int64_t active_boot_ns;  /* the start of the idle time; 0: it starts with the next sample */

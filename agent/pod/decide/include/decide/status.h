@@ -9,10 +9,11 @@
 /* The message of a pod that was evicted for node pressure starts with this text. */
 #define STATUS_NODE_PRESSURE_PREFIX "The node was low on resource: "
 
-/* The whole status, in the arena and borrowed from pod and record; the record must be fresh (note_seen). Conditions of
- * others are kept as the object has them. NULL when the arena is full. */
+/* The whole status, in the arena and borrowed from pod and record; the record must be fresh
+ * (record_observed_state()). Conditions of others are kept as the object has them.
+ * NULL when the arena is full. */
 struct k8s_pod_status *pod_status(const struct k8s_pod *pod, const struct pod_record *r,
-                                  const struct pod_observed *seen, const struct pod_policy *policy,
+                                  const struct pod_observed *observed, const struct pod_policy *policy,
                                   const struct now *now, struct arena *arena);
 /* PodScheduled, Initialized, Ready …: those that the agent sets. */
 bool condition_is_ours(const char *type);
@@ -32,7 +33,7 @@ uint64_t pod_status_summary_hash(const struct k8s_pod_status *s);
 /* Returns a hash of the agent's own fields. It leaves out the transition times, which follow those in the object. */
 uint64_t pod_status_own_hash(const struct k8s_pod_status *s, struct arena *arena);
 /* Returns whether the object shows a terminal status to which this node has nothing to add. */
-bool pod_status_is_final(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *seen);
+bool pod_status_is_final(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *observed);
 /* How long b may wait for what comes next, when a was reported; 0: it says something that somebody waits for. */
 int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_status *a,
                                const struct k8s_pod_status *b);

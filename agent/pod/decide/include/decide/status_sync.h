@@ -43,7 +43,7 @@ void status_sync_done(struct status_sync *s);
 
 /* Sets and returns is_final. No status needs to be computed while it is true. */
 bool status_sync_check_final(struct status_sync *s, const struct k8s_pod *pod, struct pod_record *r,
-                             const struct pod_observed *seen);
+                             const struct pod_observed *observed);
 /* Copies a newly computed status. Returns 1 if it differs from the latest one, 0 if not, or -E2BIG. */
 int status_sync_set(struct status_sync *s, struct pod_record *r, const struct k8s_pod_status *status,
                     const struct now *now, struct arena *scratch);

@@ -3,7 +3,7 @@
  * unsupported.h - what a pod may ask for that this agent does not do yet.
  *
  * Such a pod is not failed (a controller would replace it for ever): it waits with CreateContainerConfigError and
- * a message that names the field. One row a field: whoever builds the thing deletes the row. Pure.
+ * a message that names the field. Pure.
  */
 #pragma once
 

@@ -28,4 +28,4 @@ bool container_has_volumes(const struct k8s_pod *pod, const struct pod_record *r
 /* Returns true if every volume that any container uses is ready. */
 bool pod_has_all_volumes(const struct k8s_pod *pod, const struct pod_record *r);
 /* Records the result of a prepare or a teardown. pod may be NULL. */
-void note_volume_readiness(struct pod_record *r, const struct k8s_pod *pod, const struct pod_result *result);
+void record_volume_readiness(struct pod_record *r, const struct k8s_pod *pod, const struct pod_result *result);

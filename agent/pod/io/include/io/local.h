@@ -34,8 +34,8 @@ struct pod_log_retention *log_retention_new(struct loop *loop, const struct pod_
                                             const struct config *config);
 void log_retention_free(struct pod_log_retention *port);
 
-struct pod_ports;
-struct pod_log_grace *log_grace_new(const struct pod_ports *ports, const struct pod_settings *settings,
+struct pod_providers;
+struct pod_log_grace *log_grace_new(const struct pod_providers *providers, const struct pod_settings *settings,
                                     int64_t period_ms);
 /* Resumes the grace periods of an earlier agent, except those of pods that have containers again. It blocks. */
 int log_grace_load(struct pod_log_grace *port, struct err *err);

@@ -8,4 +8,4 @@
 void worker_configure_boost(struct pod_worker *w, const struct k8s_pod *pod, const struct container_ref *c,
                             struct arena *arena, struct rt_container_config *config);
 /* Starts the next change of a quota. Returns the boot time at which it needs another pass, or 0. */
-int64_t worker_reconcile_boost(struct pod_worker *w, const struct pod_observed *seen, const struct now *now);
+int64_t worker_reconcile_boost(struct pod_worker *w, const struct pod_observed *observed, const struct now *now);

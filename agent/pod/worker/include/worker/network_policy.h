@@ -6,4 +6,4 @@
 
 void worker_report_network(const struct pod_worker *w);
 void worker_forget_network(const struct pod_worker *w);
-bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *seen);
+bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *observed);

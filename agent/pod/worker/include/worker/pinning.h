@@ -9,8 +9,8 @@
 void pods_listen_to_allocators(struct pods *p, const struct pod_devices_listener *listener);
 void pods_liveness_changed(struct pods *p);
 
-enum pinning_result worker_request_pinning(struct pod_worker *w, struct arena *arena, struct refusal *ret);
-void worker_observe_pinning(struct pod_worker *w, struct pod_observed *seen, struct arena *arena);
+struct admission_result worker_request_pinning(struct pod_worker *w, struct arena *arena);
+void worker_observe_pinning(struct pod_worker *w, struct pod_observed *observed, struct arena *arena);
 struct compute_facts worker_compute_facts(const struct pod_worker *w);
 /* Sets the cpuset and the CPU quota of a new container. */
 void worker_configure_pinning(const struct pod_worker *w, const struct k8s_pod *pod, const struct container_ref *c,

@@ -13,7 +13,7 @@
 void worker_status_init(struct pod_worker *w);
 void worker_status_done(struct pod_worker *w);
 /* Computes the status. Returns true if it has changed, which also changes the record. */
-bool worker_status_compute(struct pod_worker *w, const struct pod_observed *seen, const struct now *now);
+bool worker_status_compute(struct pod_worker *w, const struct pod_observed *observed, const struct now *now);
 /* Sends the status if it is due. It must follow worker_checkpoint_save(). */
 void worker_status_send(struct pod_worker *w, const struct now *now);
 /* The worker has a new version of the object. */

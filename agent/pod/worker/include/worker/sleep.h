@@ -5,7 +5,7 @@
 #include "worker/worker.h"
 
 /* Starts the next step. Returns the boot time at which it needs another pass, or 0. */
-int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *seen, const struct now *now);
+int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *observed, const struct now *now);
 void worker_pause_probes(const struct pod_worker *w); /* as that step demands; it follows probes_set() */
 void worker_note_probing(struct pod_worker *w, bool is_probing);
 int64_t worker_asleep_since(const struct pod_worker *w); /* in boot time; 0 if the pod is awake */

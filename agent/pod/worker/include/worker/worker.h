@@ -135,7 +135,7 @@ struct pods_shutdown { /* manager/shutdown.c */
 
 struct pods {
     const struct pod_settings *settings;
-    const struct pod_ports *ports;
+    const struct pod_providers *providers;
     struct map workers; /* by UID */
     /* A node can have thousands of finished pods. Whatever runs for each pod or event uses one of these indexes. */
     struct map active;      /* by UID: the pods that were not finished at their last pass */
@@ -194,7 +194,7 @@ static inline const struct k8s_pod *worker_pod(const struct pod_worker *w)
 /* Returns the receiver of the pod's status and deletion. */
 static inline struct pod_cluster *pods_cluster_of(const struct pods *p, const struct k8s_pod *pod)
 {
-    return p->ports->mirrors && pod && pod_is_static(pod) ? p->ports->mirrors : p->ports->cluster;
+    return p->providers->mirrors && pod && pod_is_static(pod) ? p->providers->mirrors : p->providers->cluster;
 }
 
 static inline struct pod_cluster *worker_cluster(const struct pod_worker *w)

@@ -2,7 +2,7 @@
 /*
  * mirrors.h - the copies of static pods in the API server.
  *
- * It sends a static pod's status to its mirror (pod/ports.h, struct pod_ports). It creates a mirror again that is
+ * It sends a static pod's status to its mirror (see pod/providers.h). It creates a mirror again that is
  * missing, is being deleted or was made from another text, and deletes one whose pod has gone.
  */
 #pragma once

@@ -3,7 +3,7 @@
 
 #include "base/cleanup.h"
 #include "decide/action.h"
-#include "decide/words.h"
+#include "decide/reasons.h"
 #include "fact.h"
 #include "k8s/pod.h"
 
@@ -18,7 +18,9 @@ static void check_reported(int fd, const char *expected)
 FACT(first_failures_of_a_probe_are_not_reported)
 {
     const struct k8s_pod pod = { .metadata = { .name = "web", .uid = "u" } };
-    const struct pod_event failed = { .word = WORD_PROBE_FAILED, .container = "c", .message = "connection refused" };
+    const struct pod_event failed = { .reason_id = REASON_PROBE_FAILED,
+                                      .container = "c",
+                                      .message = "connection refused" };
     struct reporter reporter = { .failure = NULL };
     AUTO(fclose) FILE *reported = tmpfile();
     int stderr_fd = dup(STDERR_FILENO);

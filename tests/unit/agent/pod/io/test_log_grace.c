@@ -7,12 +7,12 @@
 #include "base/mem.h"
 #include "fact.h"
 #include "logs/deleted_logs.h"
-#include "pod/ports.h"
+#include "pod/providers.h"
 
 enum { HOUR_MS = 3600 * 1000 };
 
 struct agent {
-    struct pod_ports ports;
+    struct pod_providers providers;
     struct pod_settings settings;
     struct pod_log_grace *grace;
 };
@@ -22,18 +22,18 @@ static void agent_start(struct agent *a)
     struct err err = ERR_INIT;
 
     *a = (struct agent){ .settings = { .root_dir = fact_folder(), .logs_dir = fact_folder() } };
-    assert_int_equal(loop_new(&a->ports.loop, &err), 0);
-    a->ports.files = pod_files_new(a->ports.loop);
-    a->grace = log_grace_new(&a->ports, &a->settings, HOUR_MS);
+    assert_int_equal(loop_new(&a->providers.loop, &err), 0);
+    a->providers.files = pod_files_new(a->providers.loop);
+    a->grace = log_grace_new(&a->providers, &a->settings, HOUR_MS);
     assert_int_equal(log_grace_load(a->grace, &err), 0);
 }
 
 static void agent_stop(struct agent *a)
 {
     log_grace_stop(a->grace);
-    pod_files_free(a->ports.files);
+    pod_files_free(a->providers.files);
     log_grace_free(a->grace);
-    loop_free(a->ports.loop);
+    loop_free(a->providers.loop);
 }
 
 static void on_done(void *user, const struct err *err)
@@ -63,8 +63,8 @@ FACT(a_pod_that_is_forgotten_twice_keeps_its_logs)
 
     (void)fact_file("ns_job_1/" DELETED_LOGS_MARKER, "");
     agent_start(&a);
-    assert_true(a.grace->begin(a.grace, fact_path("ns_job_1"), (char *[]){ NULL }, on_done, a.ports.loop));
-    loop_run(a.ports.loop);
+    assert_true(a.grace->begin(a.grace, fact_path("ns_job_1"), (char *[]){ NULL }, on_done, a.providers.loop));
+    loop_run(a.providers.loop);
     assert_true(path_exists(fact_path("ns_job_1/" DELETED_LOGS_MARKER)));
     agent_stop(&a);
 }
@@ -84,7 +84,7 @@ FACT(disk_pressure_removes_all_logs_but_only_two_at_a_time)
     a.grace->reclaim(a.grace);
     while (a.grace->removals) {
         assert_in_range(a.grace->removals, 1, 2);
-        (void)loop_once(a.ports.loop, 100);
+        (void)loop_once(a.providers.loop, 100);
     }
     for (int i = 0; i < PODS; i++)
         assert_false(path_exists(fact_path("ns_job_%d", i)));

@@ -59,7 +59,7 @@ void check_cancel(struct check *c)
 static void on_event(struct pod_cluster *c, const struct k8s_pod *pod, const struct pod_event *event)
 {
     (void)c, (void)pod;
-    (void)snprintf(w.event, sizeof(w.event), "%s: %s", word_reason(event->word), event->message);
+    (void)snprintf(w.event, sizeof(w.event), "%s: %s", reason_name(event->reason_id), event->message);
 }
 
 static void on_done(void *user, const struct err *err)

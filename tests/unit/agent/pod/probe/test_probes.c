@@ -71,7 +71,7 @@ void check_cancel(struct check *c)
 static void on_event(struct pod_cluster *c, const struct k8s_pod *pod, const struct pod_event *event)
 {
     (void)c, (void)pod;
-    buf_printf(&w.story, "%s/%s %s: %s; ", event->kind_list, event->container, word_reason(event->word),
+    buf_printf(&w.story, "%s/%s %s: %s; ", event->kind_list, event->container, reason_name(event->reason_id),
                event->message);
 }
 

@@ -168,13 +168,12 @@ static void bed_tear_down(void)
 }
 EACH_FACT(bed_set_up, bed_tear_down);
 
-static enum pinning_result bed_request(size_t pod, const char *containers, bool is_admitted)
+static enum admission_outcome bed_request(size_t pod, const char *containers, bool is_admitted)
 {
     AUTO(k8s_object_unref) struct k8s_object *object = scenario_pod(uids[pod], containers);
-    struct refusal refusal;
 
     bed.is_woken[pod] = false;
-    return pinning_request(&bed.pinning->port, K8S_OBJECT_AS(object, k8s_pod), is_admitted, bed.arena, &refusal);
+    return pinning_request(&bed.pinning->port, K8S_OBJECT_AS(object, k8s_pod), is_admitted, bed.arena).outcome;
 }
 
 static void bed_create(size_t pod, enum rt_container_state state)
@@ -187,7 +186,7 @@ static void bed_create(size_t pod, enum rt_container_state state)
 
 static void bed_pin(size_t pod, const char *containers, enum rt_container_state state)
 {
-    assert_int_equal(bed_request(pod, containers, false), PINNING_GRANTED);
+    assert_int_equal(bed_request(pod, containers, false), ADMISSION_ADMITTED);
     bed_create(pod, state);
     bed_await_checkpoint();
 }
@@ -272,12 +271,12 @@ FACT(a_container_that_cannot_be_moved_is_reported_and_retried)
 FACT(a_new_pod_waits_only_for_pods_that_are_being_stopped)
 {
     bed_pin(POD_A, "m3", RT_CONTAINER_RUNNING);
-    assert_int_equal(bed_request(POD_B, "m1", false), PINNING_REFUSED);
+    assert_int_equal(bed_request(POD_B, "m1", false), ADMISSION_REJECTED);
     bed.liveness[POD_A] = POD_UNCERTAIN;
-    assert_int_equal(bed_request(POD_B, "m4", false), PINNING_REFUSED);
-    assert_int_equal(bed_request(POD_B, "m1", false), PINNING_AWAITED);
+    assert_int_equal(bed_request(POD_B, "m4", false), ADMISSION_REJECTED);
+    assert_int_equal(bed_request(POD_B, "m1", false), ADMISSION_WAITS_FOR_ALLOCATION);
     bed.liveness[POD_A] = POD_ENDED;
-    assert_int_equal(bed_request(POD_B, "m1", false), PINNING_GRANTED);
+    assert_int_equal(bed_request(POD_B, "m1", false), ADMISSION_ADMITTED);
 }
 
 FACT(a_pod_that_loses_a_cpu_shares_until_there_is_another)
@@ -287,10 +286,10 @@ FACT(a_pod_that_loses_a_cpu_shares_until_there_is_another)
     (void)fact_file("sys/cpu/online", "0,2-3\n");
     UNTIL(bed_runs_on(POD_A, "0"));
     assert_true(bed_runs_on(POD_B, "2-3"));
-    assert_int_equal(bed_request(POD_A, "m1", true), PINNING_REFUSED);
+    assert_int_equal(bed_request(POD_A, "m1", true), ADMISSION_REJECTED);
     bed.liveness[POD_B] = POD_ENDED;
     UNTIL(bed.is_woken[POD_A]);
-    assert_int_equal(bed_request(POD_A, "m1", true), PINNING_GRANTED);
+    assert_int_equal(bed_request(POD_A, "m1", true), ADMISSION_ADMITTED);
     UNTIL(bed_runs_on(POD_A, "2"));
 }
 
@@ -303,7 +302,7 @@ FACT(a_restart_keeps_the_assignments_that_still_fit)
     bed_restart(STATIC " --reserved-cpus=1"); /* The backup replaces the damaged file. */
     assert_string_equal(pinning_find(bed.pinning, "b", "c0")->cpus, "2-3");
     assert_null(pinning_find(bed.pinning, "a", "c0"));
-    assert_int_equal(bed_request(POD_A, "m1", true), PINNING_GRANTED);
+    assert_int_equal(bed_request(POD_A, "m1", true), ADMISSION_ADMITTED);
     UNTIL(bed_runs_on(POD_A, "0"));
 }
 
@@ -322,7 +321,7 @@ FACT(a_displaced_pod_stays_near_its_memory_and_the_reserved_cpu_does_not_move)
     UNTIL(bed_runs_on(POD_B, "0-1,3"));
     bed_await_checkpoint();
     bed_restart(flags); /* The pod has no assignment in this checkpoint. */
-    assert_int_equal(bed_request(POD_B, "m1", true), PINNING_GRANTED);
+    assert_int_equal(bed_request(POD_B, "m1", true), ADMISSION_ADMITTED);
     assert_string_equal(pinning_find(bed.pinning, "b", "c0")->cpus, "3");
     assert_int_equal(pinning_find(bed.pinning, "b", "c0")->memory_nodes, NODE_BIT(2));
     UNTIL(bed_runs_on(POD_B, "3"));
@@ -342,7 +341,7 @@ FACT(a_displaced_pod_stays_on_its_node_under_the_cpu_policy_alone)
 {
     bed_pin_on_second_node();
     bed_restart("--cpu-manager-policy=static --reserved-cpus=0,2");
-    assert_int_equal(bed_request(POD_B, "m1", true), PINNING_GRANTED);
+    assert_int_equal(bed_request(POD_B, "m1", true), ADMISSION_ADMITTED);
     assert_string_equal(pinning_find(bed.pinning, "b", "c0")->cpus, "3");
 }
 
@@ -350,7 +349,7 @@ FACT(a_running_pod_stays_on_its_node_when_a_second_policy_is_enabled)
 {
     bed_pin_on_second_node();
     bed_restart(STATIC MEMORY);
-    assert_int_equal(bed_request(POD_B, "m1", true), PINNING_GRANTED);
+    assert_int_equal(bed_request(POD_B, "m1", true), ADMISSION_ADMITTED);
     assert_string_equal(pinning_find(bed.pinning, "b", "c0")->cpus, "2");
     assert_int_equal(pinning_find(bed.pinning, "b", "c0")->memory_nodes, NODE_BIT(2));
 }
@@ -368,7 +367,7 @@ FACT(memory_is_confined_at_the_next_start_and_disabled_policies_are_undone)
 {
     bed_pin(POD_A, "m2/2", RT_CONTAINER_RUNNING);
     bed_restart(STATIC MEMORY);
-    assert_int_equal(bed_request(POD_A, "m2/2", true), PINNING_GRANTED);
+    assert_int_equal(bed_request(POD_A, "m2/2", true), ADMISSION_ADMITTED);
     bed_await_checkpoint();
     assert_null(bed.containers[POD_A]->resources.cpuset_mems);
     bed_create(POD_A, RT_CONTAINER_RUNNING);

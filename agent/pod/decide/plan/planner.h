@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* planner.h - the state of one call of pod_plan(), which plan.c and plan_stop.c share. */
+#pragma once
+
+#include "decide_private.h"
+
+/* The progress of a container that later containers wait for. */
+enum progress { PROGRESS_NONE, PROGRESS_BEING_MADE, PROGRESS_PAST /* started, or it was tried and failed */ };
+
+/* What the runtime lists for one container, and what the plan has for it so far. */
+struct planned_container {
+    const struct rt_container *current;    /* the listed run with the attempt of the record's current one, or NULL */
+    const struct rt_container *superseded; /* a running one that is not the record's current run, or NULL */
+    bool is_running;                       /* in any attempt */
+    bool has_action;
+};
+
+struct planner {
+    const struct k8s_pod *pod;
+    const struct pod_record *r;
+    const struct pod_observed *observed;
+    const struct pod_policy *policy;
+    const struct now *now;
+    const struct observed_sandbox *sandbox; /* where containers are started; NULL: none */
+    bool wants_sandbox;
+    bool initialized;     /* a main container has run in this sandbox */
+    enum progress before; /* the least progress of the containers before the current one */
+    struct pod_plan *plan;
+    struct planned_container *containers; /* one for each container of the record */
+    struct map pulled_images;             /* the set of those that are being pulled, or are planned to be */
+    size_t creations;                     /* in flight or planned */
+    const char *last_running;             /* the last main container or sidecar of the spec that runs, or NULL */
+};
+
+/* ---- plan.c ---- */
+
+struct planned_container *planner_container(const struct planner *p, const struct container_record *c);
+void planner_add(struct planner *p, struct pod_action action);
+void planner_wake_at(struct planner *p, int64_t boot_ns);
+/* Says why nothing is done. Only the first call counts. c is NULL for the pod as a whole. */
+void planner_wait(struct planner *p, const struct container_record *c, const char *what);
+/* Returns true if the back-off is over. Otherwise the pod is planned again at its end. */
+bool planner_may_try(struct planner *p, const struct retry *retry);
+
+/* ---- plan_stop.c ---- */
+
+/* Sets last_running. */
+void planner_find_last_running(struct planner *p);
+/* Stops the containers of a pod that ends. */
+void plan_stopping(struct planner *p);
+/* Stops the current run of a container of a pod that goes on, for its recorded reason. */
+void plan_stop_current(struct planner *p, const struct container_ref *c, const struct container_record *rec,
+                       const struct rt_container *run);
+/* Stops a run now, or shortens the grace period of its stop. */
+void plan_stop_container(struct planner *p, const struct container_record *c, const struct rt_container *observed,
+                         int64_t grace_ms);
