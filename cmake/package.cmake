@@ -52,7 +52,7 @@ foreach(program ${programs})
   target_link_options(${program} PRIVATE -Wl,--dependency-file=package/${program}.inputs)
 endforeach()
 add_custom_target(package_notices
-  COMMAND ${PROJECT_SOURCE_DIR}/release/notices --sysroot=${OARSMAN_SYSROOT}${CMAKE_SYSROOT} ${CMAKE_BINARY_DIR} ${programs}
+  COMMAND ${PROJECT_SOURCE_DIR}/release/notices --sysroot=${OARSMAN_SYSROOT} ${CMAKE_BINARY_DIR} ${programs}
   DEPENDS ${programs})
 install(FILES ${made}/THIRD-PARTY-NOTICES ${made}/sbom.cdx.json DESTINATION share/doc/oarsman OPTIONAL)
 
@@ -88,10 +88,7 @@ set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 
 set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_NAME oarsman)
 set(CPACK_COMPONENT_UNSPECIFIED_DESCRIPTION "Kubernetes node agent that runs pods as containers and WebAssembly")
-set(OARSMAN_DEPENDS "" CACHE STRING "package dependencies; if empty, a native build derives them from the libraries")
-if(OARSMAN_DEPENDS)
-  set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_DEPENDS "${OARSMAN_DEPENDS}")
-elseif(NOT OARSMAN_SYSROOT) # A static release depends on nothing.
+if(NOT OARSMAN_SYSROOT) # A static release depends on nothing.
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_SHLIBDEPS ON)
   set(CPACK_DEBIAN_UNSPECIFIED_PACKAGE_DEPENDS "nftables")
 endif()
