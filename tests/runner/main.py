@@ -16,7 +16,8 @@ import sys
 import tempfile
 import time
 import tomllib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
 
 import crashes
 import results
@@ -65,16 +66,44 @@ def parse_arguments() -> argparse.Namespace:
     return arguments
 
 
-def registered_tests(plan: Plan, build: pathlib.Path) -> list[Test]:
+def list_build(directory: str) -> list[dict[str, Any]]:
     """ctest lists the command of a test only after its program has been built."""
-    return plan.tests(
-        {
-            suffix: json.loads(
-                subprocess.check_output(["ctest", "--test-dir", f"{build}{suffix}", "--show-only=json-v1"])
-            )["tests"]
-            for suffix in plan.builds()
-        }
-    )
+    done = subprocess.run(["ctest", "--test-dir", directory, "--show-only=json-v1"], capture_output=True, check=False)
+    if done.returncode:
+        raise PlanError(f"ctest cannot list the tests of {directory}:\n{done.stderr.decode(errors='replace')}")
+    return list(json.loads(done.stdout)["tests"])
+
+
+def registered_tests(plan: Plan, build: pathlib.Path, suffixes: Iterable[str] | None = None) -> list[Test]:
+    return plan.tests({suffix: list_build(f"{build}{suffix}") for suffix in suffixes or plan.builds()})
+
+
+def configure_and_list(plan: Plan, arguments: argparse.Namespace) -> list[Test]:
+    """Configures only the build directories in which the words can name a test, and returns all their tests."""
+    build = arguments.root / arguments.build
+    listings: dict[str, list[dict[str, Any]]] = {}
+    tests: list[Test] = []
+    # A test's name may be found in a directory that exists already, so those are read first.
+    for suffix in sorted(plan.builds(), key=lambda suffix: not pathlib.Path(f"{build}{suffix}/build.ninja").exists()):
+        if not plan.may_select_from(suffix, arguments.words, tests):
+            continue
+        for step in plan.steps:
+            if step.configures == suffix:
+                prepare(step.command, arguments.root)
+        listings[suffix] = list_build(f"{build}{suffix}")
+        tests = plan.tests(listings)
+    return tests
+
+
+def prepare(command: Sequence[str], root: pathlib.Path) -> None:
+    """The command may install packages, so it keeps the terminal for sudo. It reports its own errors."""
+    if subprocess.run(command, cwd=root, stdout=sys.stderr, check=False).returncode:
+        raise PlanError(f'"{" ".join(command)}" failed')
+
+
+def install_requirements(plan: Plan, tests: Sequence[Test], root: pathlib.Path) -> None:
+    if names := plan.requirements_for(tests):
+        prepare(["./dev", "require", *names], root)
 
 
 @contextlib.contextmanager
@@ -153,6 +182,7 @@ def possible_steps(plan: Plan, tests: Sequence[Test], root: pathlib.Path) -> lis
 
 
 def build_only(plan: Plan, tests: Sequence[Test], arguments: argparse.Namespace) -> int:
+    install_requirements(plan, tests, arguments.root)
     steps = possible_steps(plan, tests, arguments.root)
     builder = Builder(arguments.root, arguments.build, lambda: False)
     builder.announce(steps)
@@ -181,7 +211,9 @@ def build_and_run(
     if executor.interrupted:
         return
 
-    registered = registered_tests(plan, root / arguments.build)
+    # The hashes of a release run depend on the scripts of all tests.
+    suffixes = plan.builds() if run.journal else {test.kind.build for test in pending}
+    registered = registered_tests(plan, root / arguments.build, suffixes)
     names, runnable = {test.name for test in pending}, []
     for test in (test for test in registered if test.name in names):
         if missing := sorted(builder.failed.intersection(test.needs)):
@@ -221,7 +253,7 @@ def main() -> int:
     started, arguments = time.monotonic(), parse_arguments()
     build = arguments.root / arguments.build
     plan = Plan(tomllib.loads(arguments.plan.read_text()))
-    registered = registered_tests(plan, build)
+    registered = configure_and_list(plan, arguments)
     tests = select(select(registered, arguments.words), arguments.only or ["*"])
     if arguments.list:
         print("".join(f"{test.tier:<9}{test.kind.name:<17}{test.name}\n" for test in tests), end="")
@@ -247,6 +279,7 @@ def main() -> int:
     if len(pending) < len(tests):
         say(f"resuming: {len(tests) - len(pending)} of {len(tests)} tests have a result for these sources")
 
+    install_requirements(plan, pending, arguments.root)
     with control_plane_pool() as pool:
         executor = Executor(build / "test-logs", crash_monitor(pending), pool, fill=journal is not None)
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):

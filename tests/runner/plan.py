@@ -22,6 +22,7 @@ PROPERTIES = {
     "REQUIRED_FILES",
 }
 DEFAULT_TIMEOUT_S = 600
+NARROW_STEP_TESTS_MAX = 10
 
 
 class PlanError(Exception):
@@ -39,6 +40,9 @@ class Step:
     minutes: int
     built: str = ""
     wasm: bool = False
+    requires: list[str] = dataclasses.field(default_factory=list)
+    configures: str | None = None
+    divisible: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -50,6 +54,7 @@ class Kind:
     tier: str
     needs: list[str]
     slow_needs: list[str] = dataclasses.field(default_factory=list)
+    requires: list[str] = dataclasses.field(default_factory=list)
     build: str = ""
     suffix: str = ""
     cores: float = 1
@@ -63,6 +68,7 @@ class Rule:
     names: list[str]
     tier: str = ""
     needs: list[str] = dataclasses.field(default_factory=list)
+    requires: list[str] = dataclasses.field(default_factory=list)
     cores: float = 0
     crashes: list[str] = dataclasses.field(default_factory=list)
 
@@ -82,6 +88,7 @@ class Test:
     kind: Kind
     tier: str
     needs: list[str]
+    requires: list[str]
     cores: float
     crashes: list[str]
     command: list[str]
@@ -97,9 +104,38 @@ class Test:
         """A word is a tier, a kind, or a pattern for test names."""
         return word in (self.tier, self.kind.name) or matches(self.name, [word])
 
+    def has_own_program(self) -> bool:
+        """Returns whether the test runs a compiled program that has its name, and is therefore a build target."""
+        return any(word.endswith(f"{self.kind.build}/tests/{self.name}") for word in self.command)
+
 
 def matches(name: str, patterns: Iterable[str]) -> bool:
     return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
+
+
+def rule_from_labels(name: str, labels: Iterable[str]) -> Rule:
+    """A label such as "tier=ci" or "needs=guests" lets a test declare what a rule of the plan would."""
+    values = collections.defaultdict(list)
+    for label in labels:
+        key, is_setting, value = label.partition("=")
+        if not is_setting:
+            continue
+        if key not in ("tier", "needs", "cores", "crashes"):
+            raise PlanError(f'the test {name} has the unknown label "{label}"')
+        values[key].append(value)
+    try:
+        cores = float(values["cores"][0]) if values["cores"] else 0
+    except ValueError as error:
+        raise PlanError(f"the cores of the test {name} are not a number") from error
+    return Rule([name], tier="".join(values["tier"]), needs=values["needs"], cores=cores, crashes=values["crashes"])
+
+
+def narrow_step(step: Step, users: Sequence[Test]) -> Step:
+    """Replaces the target of a divisible step with the programs of the tests that need it, if they are only a few."""
+    if not step.divisible or len(users) > NARROW_STEP_TESTS_MAX or not all(test.has_own_program() for test in users):
+        return step
+    names = [test.name for test in users]
+    return dataclasses.replace(step, title=", ".join(names), command=[*step.command[:-1], *names], built="")
 
 
 class Plan:
@@ -113,14 +149,29 @@ class Plan:
             raise PlanError(f"the test plan is malformed: {error}") from error
         users: list[Kind | Rule] = [*self.kinds, *self.rules]
         for user in users:
-            if user.tier and user.tier not in TIERS:
-                raise PlanError(f'the test plan names the unknown tier "{user.tier}"')
-            for need in {*user.needs, *getattr(user, "slow_needs", [])} - {step.name for step in self.steps}:
-                raise PlanError(f'the test plan names the unknown step "{need}"')
+            self._check_references(user, "the test plan")
+
+    def _check_references(self, user: Kind | Rule, source: str) -> None:
+        if user.tier and user.tier not in TIERS:
+            raise PlanError(f'{source} names the unknown tier "{user.tier}"')
+        for need in {*user.needs, *getattr(user, "slow_needs", [])} - {step.name for step in self.steps}:
+            raise PlanError(f'{source} names the unknown step "{need}"')
 
     def builds(self) -> list[str]:
-        """Returns the suffixes of the build directories that have tests."""
-        return sorted({kind.build for kind in self.kinds})
+        """Returns the suffixes of the build directories that have tests, in the order of the kinds."""
+        return list(dict.fromkeys(kind.build for kind in self.kinds))
+
+    def may_select_from(self, build: str, words: Sequence[str], found: Sequence[Test]) -> bool:
+        """Decides whether the words can name a test of this build directory, given the tests of those read so far."""
+        kinds = {kind.name: kind for kind in self.kinds}
+        names = {test.name for test in found}
+        for word in words:
+            if word in kinds and word not in TIERS:
+                if kinds[word].build == build:
+                    return True
+            elif word in TIERS or word not in names:
+                return True
+        return False
 
     def tests(self, registered: Mapping[str, Sequence[Mapping[str, Any]]]) -> list[Test]:
         """Joins the plan with ctest's listing of each build directory, in the order of the kinds."""
@@ -146,7 +197,9 @@ class Plan:
 
     def _test(self, entry: Mapping[str, Any], properties: Mapping[str, Any], kind: Kind) -> Test:
         name = entry["name"] + kind.suffix
-        rules = [rule for rule in self.rules if matches(name, rule.names)]
+        declared = rule_from_labels(name, properties["LABELS"])
+        self._check_references(declared, f"the test {name}")
+        rules = [declared, *(rule for rule in self.rules if matches(name, rule.names))]
         tier = next((rule.tier for rule in rules if rule.tier), kind.tier)
         slow_needs = [] if tier == "quick" else kind.slow_needs
         return Test(
@@ -154,6 +207,7 @@ class Plan:
             kind=kind,
             tier=tier,
             needs=[*kind.needs, *slow_needs, *(need for rule in rules for need in rule.needs)],
+            requires=[*kind.requires, *(requirement for rule in rules for requirement in rule.requires)],
             cores=next((rule.cores for rule in rules if rule.cores), kind.cores),
             crashes=[crash for rule in rules for crash in rule.crashes],
             command=entry.get("command", []),
@@ -175,9 +229,23 @@ class Plan:
             if not any(matches(test.name, [pattern]) for test in tests)
         ] + [word for scope in self.scopes for word in scope.tests if not any(test.is_named(word) for test in tests)]
 
-    def steps_for(self, tests: Iterable[Test]) -> list[Step]:
-        needed = {need for test in tests for need in test.needs}
-        return [step for step in self.steps if step.name in needed]
+    def steps_for(self, tests: Sequence[Test]) -> list[Step]:
+        steps = []
+        for step in self.steps:
+            if users := [test for test in tests if step.name in test.needs]:
+                steps.append(narrow_step(step, users))
+        return steps
+
+    def requirements_for(self, tests: Sequence[Test]) -> list[str]:
+        """Returns the arguments of "./dev require" for these tests and their steps."""
+        names = {name for test in tests for name in test.requires}
+        for step in self.steps_for(tests):
+            names.update(step.requires)
+            if step.lane == "go":
+                names.add("go")
+            if step.wasm:
+                names.add("rust")
+        return sorted(names)
 
 
 def select(tests: Sequence[Test], words: Sequence[str]) -> list[Test]:

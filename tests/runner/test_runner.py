@@ -28,6 +28,13 @@ lane = "a"
 minutes = 7
 built = "{build}/../tool-built"
 
+[step.packaged]
+title = "the tool that needs packages"
+command = ["test", "-e", "required"]
+lane = "go"
+minutes = 1
+requires = ["compilers"]
+
 [step.broken]
 title = "the broken tool"
 command = ["false"]
@@ -64,11 +71,25 @@ names = ["unbuilt"]
 needs = ["broken"]
 
 [[tests]]
+names = ["emulated"]
+needs = ["packaged"]
+requires = ["emulators"]
+
+[[tests]]
 names = ["traps"]
 crashes = ["oarsman-probe SIGSEGV"]
 """
 FAILS_ONCE = "test -e once || { touch once; exit 1; }"
 CRASH = "(ulimit -c 0; ./oarsman-probe -c 'kill -SEGV $$'); "
+
+
+def write_program(path, text):
+    path.write_text(f"#!/bin/sh\n{text}\n")
+    path.chmod(0o755)
+
+
+def real_plan():
+    return plan.Plan(tomllib.loads((main.HERE / "plan.toml").read_text()))
 
 
 class Runner(unittest.TestCase):
@@ -179,6 +200,77 @@ class Runner(unittest.TestCase):
         self.expect(
             1, "long", "7 min  the tool", "did not run: unbuilt (the build of broken failed)", "1 passed, 1 failed"
         )
+
+    def test_only_what_the_selected_tests_require_is_installed(self):
+        write_program(self.root / "dev", 'echo "$@" >>required')
+        self.register("small", "unit", "true")
+        self.register("emulated", "long", "true")
+        self.expect(0, "small", "1 passed")
+        self.expect(0, "--list emulated", "emulated")
+        self.expect(0, "--help", "usage:")
+        self.assertFalse((self.root / "required").exists())
+        self.expect(0, "emulated", "1 passed")
+        self.expect(0, "emulated --build-only")
+        self.assertEqual((self.root / "required").read_text(), "require compilers emulators go\n" * 2)
+        write_program(self.root / "dev", "exit 1")
+        self.expect(1, "emulated", '"./dev require compilers emulators go" failed')
+
+    def test_only_the_build_directories_of_the_selected_tests_are_configured(self):
+        other = self.root / "build-other"
+        with (self.root / "plan.toml").open("a") as file:
+            file.write('[kind.other]\nlabels = ["unit"]\nbuild = "-other"\ntier = "ci"\nneeds = []\n')
+            file.write('[step.configure]\ntitle = ""\nlane = "a"\nminutes = 1\nconfigures = "-other"\n')
+            file.write('command = ["mkdir", "build-other"]\n')
+        self.register("small", "unit", "true")
+        self.expect(0, "small", "1 passed")
+        self.expect(0, "unit", "1 passed")
+        self.assertFalse(other.exists())
+        for word in ("quick", "sm*"):
+            self.expect(0, word, "1 passed")
+            shutil.rmtree(other)
+
+    def register_scripts(self, headers):
+        """Registers scripts with these headers as tests/cluster/behaviour does, and returns the tests by name."""
+        directory = self.root / "behaviour"
+        directory.mkdir(exist_ok=True)
+        for name, header in headers.items():
+            write_program(directory / name, header)
+        (self.work / "CTestTestfile.cmake").write_text(
+            f"set(behaviour_directory {directory})\nset(behaviour_agent agent)\n"
+            f"include({main.ROOT}/tests/cluster/behaviour/register.cmake)\n"
+        )
+        return {test.name: test for test in main.registered_tests(real_plan(), self.work, [""])}
+
+    def test_a_behaviour_test_is_one_file(self):
+        tests = self.register_scripts({
+            "plain": "",
+            "lib-shared.sh": "",
+            "own": '# test: VARIANT only\noarsman_only_test "a reason"',
+            "full": '# test: TIER ci NEEDS nri k3s TIMEOUT 9 CORES 2 LOCK compiler SERIAL CRASHES "a SIGABRT"\n'
+            "# test: VARIANT short ARGUMENTS 1 2 ENVIRONMENT PODS=3\n# oracle: NEEDS runc",
+        })
+        names = ["cluster_plain", "cluster_own_only", "cluster_full", "cluster_full_short"]
+        self.assertCountEqual(tests, [*names, "oracle_plain", "oracle_full"])
+        plain, full, short = tests["cluster_plain"], tests["cluster_full"], tests["cluster_full_short"]
+        self.assertEqual((plain.tier, plain.needs, plain.timeout_s), ("quick", plain.kind.needs, 400))
+        self.assertEqual((full.tier, set(full.needs[-2:]), full.timeout_s, full.cores), ("ci", {"nri", "k3s"}, 9, 2))
+        self.assertEqual((full.locks, full.serial, full.crashes), ({"compiler"}, True, ["a SIGABRT"]))
+        self.assertEqual((short.tier, short.serial, short.command[1:]), ("quick", False, ["1", "2"]))
+        self.assertEqual(short.environment, {"OARSMAN": "agent", "PODS": "3"})
+        oracle = tests["oracle_full"]
+        self.assertLessEqual({"nri", "k3s", "runc"}, set(oracle.needs))
+        self.assertEqual((oracle.tier, oracle.serial), ("release", True))
+
+    def test_a_mistake_in_the_header_of_a_behaviour_test_is_an_error(self):
+        for header, message in (
+            ("TIER nightly", 'cluster_wrong names the unknown tier "nightly"'),
+            ("NEEDS magic", 'cluster_wrong names the unknown step "magic"'),
+            ("CORES many", "not a number"),
+            ("TIER ci TIMOUT 9", "ctest cannot list the tests"),
+            ("TIER", "ctest cannot list the tests"),
+        ):
+            with self.subTest(header), self.assertRaisesRegex(plan.PlanError, message):
+                self.register_scripts({"wrong": f"# test: {header}"})
 
     def test_build_only_runs_no_test(self):
         self.register("marks", "long", "touch ran")
@@ -309,12 +401,75 @@ class Runner(unittest.TestCase):
         self.expect(1, f"release --import {exported}", f"{exported}:3: not a complete test result")
         self.expect(1, "release --status", "did not run: a")
 
-    def test_every_pattern_of_the_real_plan_matches_a_test(self):
-        real = plan.Plan(tomllib.loads((main.HERE / "plan.toml").read_text()))
-        unused = real.unused_patterns(main.registered_tests(real, BUILD))
+
+class RealPlan(unittest.TestCase):
+    """Checks the project's own plan and ./dev. The package manager is a fake one that has nothing installed."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.plan = real_plan()
+        cls.tests = main.registered_tests(cls.plan, BUILD)
+
+    def setUp(self):
+        self.bin = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ("bash", "dirname", "readlink", "nproc", "grep", "id", "env"):
+            (self.bin / name).symlink_to(shutil.which(name))
+        write_program(self.bin / "dpkg-query", "exit 1")
+        write_program(self.bin / "apt-get", f'echo "$@" >>{self.bin}/installed')
+        (self.bin / "installed").touch()
+
+    def require(self, names):
+        return subprocess.run(
+            [main.ROOT / "dev", "require", *names],
+            env={"PATH": str(self.bin), "HOME": str(self.bin)},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+
+    def requirements(self, word):
+        return set(self.plan.requirements_for(plan.select(self.tests, [word])))
+
+    def packages(self, word):
+        (self.bin / "installed").write_text("")
+        done = self.require(self.requirements(word) - {"go", "rust"})
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return set((self.bin / "installed").read_text().split())
+
+    def test_every_pattern_matches_a_test(self):
+        unused = self.plan.unused_patterns(self.tests)
         if not (BUILD / "bin/oarsman-wasm").exists():
             unused = [pattern for pattern in unused if "wasm" not in pattern]
         self.assertEqual(unused, [])
+
+    def test_a_unit_test_needs_only_its_own_program(self):
+        self.assertEqual(self.requirements("test_buf") | self.requirements("unit") | self.requirements("sim"), set())
+        for word, target in (("test_buf", "test_buf"), ("test_lint", "tests/unit/all"), ("unit", "tests/unit/all")):
+            steps = self.plan.steps_for(plan.select(self.tests, [word]))
+            self.assertEqual([step.command for step in steps], [["./dev", "build", "--sanitize", target]])
+
+    def test_each_tier_gets_its_packages(self):
+        self.assertEqual(self.requirements("quick"), {"go", "nftables", "node"})
+        self.assertLessEqual({"go", "rust"}, self.requirements("ci"))
+        node = {"conmon", "crun", "runc", "nftables", "docker-registry", "busybox-static"}
+        slower = node | {"wasi-libc", "podman", "npm", "mmdebstrap", "patchelf"}
+        heavy = {"mariadb-server-core", "qemu-system-x86", "qemu-system-arm", "rpm", "bash-static"}
+        for tier, expected in (("quick", node), ("ci", slower), ("release", slower | heavy)):
+            self.assertEqual(self.packages(tier) & (slower | heavy), expected, tier)
+
+    def test_every_test_that_needs_root_gets_the_packages_of_a_node(self):
+        self.assertEqual([test.name for test in self.tests if test.kind.root and "node" not in test.requires], [])
+
+    def test_an_unknown_requirement_is_an_error(self):
+        done = self.require(["magic"])
+        self.assertEqual((done.returncode, done.stderr), (1, 'dev: unknown requirement "magic"\n'))
+
+    def test_without_apt_the_packages_are_only_named(self):
+        (self.bin / "dpkg-query").unlink()
+        (self.bin / "apt-get").unlink()
+        done = self.require(["node"])
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("these Debian packages: conmon", done.stderr)
 
 
 if __name__ == "__main__":

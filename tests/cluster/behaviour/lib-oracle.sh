@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2154 # lib.sh sources this file and sets the variables.
 #
 # With OARSMAN_NODE=kubelet a test runs against the real kubelet and containerd. These functions mark what is not the same there.
-# Each takes a reason, which goes into the test's result. ../oracle/run compares that result with the committed record.
+# Each takes a reason, which goes into the test's result. ../oracle/run compares that result with the script's header.
 
 is_kubelet() { [[ $node_kind == kubelet ]]; } # This is for the set-up. A different expectation needs one of the marks below.
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The behaviour tests against the real kubelet, the comparisons with it, and a test of the checks that all of them use.
+# The comparisons with the real kubelet, and a test of the checks that all behaviour tests use.
+# ../behaviour/register.cmake registers the runs of the behaviour tests against the kubelet.
 set(agent OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 
 add_test(NAME cluster_checks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test-checks)
@@ -7,17 +8,6 @@ set_tests_properties(cluster_checks PROPERTIES LABELS cluster TIMEOUT 400 SKIP_R
 
 add_test(NAME cluster_oracle-record COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --check)
 set_tests_properties(cluster_oracle-record PROPERTIES LABELS cluster TIMEOUT 60)
-
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS record)
-file(READ record record)
-string(REGEX MATCHALL "\n[a-z0-9-]+: (passed|not yet run)" entries "${record}")
-foreach(entry ${entries})
-  string(REGEX MATCH "[a-z0-9-]+" name "${entry}")
-  add_test(NAME oracle_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${name})
-  set_tests_properties(oracle_${name} PROPERTIES LABELS oracle TIMEOUT 1200 SKIP_RETURN_CODE 77
-    REQUIRED_FILES ${PROJECT_SOURCE_DIR}/tests/cluster/behaviour/${name})
-endforeach()
-set_tests_properties(oracle_hugepages PROPERTIES RUN_SERIAL ON)
 
 add_test(NAME parity_status COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../parity/parity)
 add_test(NAME parity_evictions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../parity/evictions)
