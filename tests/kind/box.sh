@@ -5,7 +5,7 @@
 
 # shellcheck source=../machine/machine.sh
 source "$tests/machine/machine.sh"
-[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
+require_root
 
 engine() { podman --root "$S/engine" --runroot "$S/engine-run" --runtime runc "$@"; }
 box=box # the one that commands go to; this is the name of the first one

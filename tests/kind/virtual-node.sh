@@ -47,7 +47,7 @@ remove_machine() {
 }
 
 start_machine() { # Starts Docker, and sets $S. $S/checkout is like a checkout after "./dev image".
-	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
+	require_root
 	S=$("$kind" up engine)
 	trap remove_machine EXIT
 	trap 'exit 130' INT TERM

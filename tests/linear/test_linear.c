@@ -2,6 +2,7 @@
 /*
  * test_linear.c - fails if some work of the agent grows faster than the object that causes it. See README.md.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <stdio.h>
@@ -299,7 +300,7 @@ int main(int argc, char **argv)
         return EXIT_FAILURE;
     }
     if (unshare(CLONE_NEWNET) < 0) { /* Generated probes name hosts. */
-        perror("skipped, because this test needs root: unshare");
+        (void)printf("SKIP: test_linear: needs root to create a network namespace: %s\n", strerror(errno));
         return SKIPPED;
     }
     t.size = size;

@@ -7,6 +7,8 @@
 machine=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=../support/processes.sh
 source "$machine/../support/processes.sh"
+# shellcheck source=../support/skip.sh
+source "$machine/../support/skip.sh"
 # shellcheck source=../systemd/uml.sh
 source "$machine/../systemd/uml.sh"
 address=10.77.0.2
@@ -15,7 +17,7 @@ machine_layout=(-smp "${NODE_CPUS:-1}") # A test may replace these options for Q
 # machine_begin PACKAGES SUITE : starts a test cluster in $S, and sets $disk to the directory of the machine's image.
 # The cluster and the machine are removed on exit.
 machine_begin() {
-	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
+	require_root
 	disk=$("$machine/build-image" "$1" "$2")
 	S=$("$tests/cluster/cluster" up --nodes "n1 box")
 	trap machine_end EXIT

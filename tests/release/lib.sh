@@ -7,7 +7,7 @@ checkout=${here%/tests/*}
 # shellcheck source-path=SCRIPTDIR source=../cluster/behaviour/lib-checks.sh
 source "$here/../cluster/behaviour/lib-checks.sh"
 
-[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
+require_root
 if [[ -z ${RELEASE_TEST_DIRECTORY-} ]]; then
 	S=$(mktemp -d /var/tmp/oarsman-release.XXXXXX)
 	trap 'rmdir "$S"' EXIT

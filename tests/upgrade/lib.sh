@@ -7,7 +7,7 @@ upgrade=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=../cluster/behaviour/lib.sh
 source "$upgrade/../cluster/behaviour/lib.sh"
 
-[[ $EUID -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
+require_root
 
 csi_driver=test.csi.oarsman.dev
 dra_driver=claims.example.org

@@ -7,6 +7,9 @@
 # an empty string or with "!=". The checks here demand that the command succeeds. Each returns a status and explains a mismatch on
 # standard error: put "must" or "eventually" in front of it. A PATTERN is a shell pattern.
 
+# shellcheck source-path=SCRIPTDIR source=../../support/skip.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../../support/skip.sh"
+
 facts=0
 broken_facts=0
 fact_is_broken=

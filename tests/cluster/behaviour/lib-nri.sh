@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2154 # lib.sh sets the variables.
 # Controls the test plugin, ../containerd/nri-plugin. Source this after lib.sh. A PLUGIN is written NODE-INDEX-NAME.
 
-[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
+require_root
 nri_plugin=$("$tests/cluster/build-controlplane" --nri)/nri-plugin
 
 plugin_start() { # plugin_start PLUGIN [OPTION...] : n1 has the usual socket in its private /run/nri; n2 has $S/n2.sock

@@ -22,7 +22,7 @@ oracle_report_pass() {
 oarsman_only_test() { # oarsman_only_test REASON : the whole test is about oarsman; call it before "begin"
 	is_kubelet || return 0
 	printf '%s: not applicable: %s\n' "${0##*/}" "$1" | oracle_report
-	exit 77
+	skip_test "not applicable to the kubelet: $1"
 }
 
 # if oarsman_only REASON; then ...; fi : facts or checks that are about oarsman alone

@@ -3,7 +3,7 @@
 # The tests of pinning source this after lib.sh. They give the last CPU away, and reserve the rest.
 
 all=$(</sys/devices/system/cpu/online)
-[[ $all =~ ^0-([0-9]+)$ ]] || { echo "skipped: needs at least two consecutive CPUs"; exit 77; }
+[[ $all =~ ^0-([0-9]+)$ ]] || skip_test "needs at least two consecutive CPUs"
 last=${BASH_REMATCH[1]} rest=0
 ((last == 1)) || rest=0-$((last - 1))
 

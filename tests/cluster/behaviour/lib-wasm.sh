@@ -4,8 +4,8 @@
 
 # shellcheck disable=SC2120 # The flags for the agent are optional.
 begin_wasm() { # as begin; the guests are there, and the runtime classes are there
-	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
-	[[ -x $(dirname "$(realpath "$OARSMAN")")/oarsman-wasm ]] || { echo "skipped: this build has no oarsman-wasm"; exit 77; }
+	require_root
+	[[ -x $(dirname "$(realpath "$OARSMAN")")/oarsman-wasm ]] || skip_test "this build has no oarsman-wasm"
 	guests=$("$tests/wasm/build-guests" --check all) || exit 1
 	# A component with an interpreter can take longer than the default limit to compile while other tests run.
 	[[ ${OARSMAN_OWN-} == *wasm:* ]] || export OARSMAN_OWN=$'wasm: {compileTimeout: 10m}\n'${OARSMAN_OWN-}

@@ -191,7 +191,7 @@ reboot() {
 }
 
 begin() { # a cluster, a registry with images, the agent as node n1
-	[[ $(id -u) -eq 0 ]] || { echo "skipped: needs root"; exit 77; }
+	require_root
 	S=$("$tests/cluster/cluster" up --nodes "n1 n2")
 	node_dir=$S/$node_kind-n1
 	agent_log=$node_dir/$agent_name.log

@@ -34,10 +34,8 @@ static struct err last_error;
 
 static void enter_namespace(void)
 {
-    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
-        (void)fprintf(stderr, "skipped: needs root\n");
-        exit(77);
-    }
+    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+        SKIP_PROGRAM("needs root");
 }
 ALL_FACTS(enter_namespace, NULL);
 

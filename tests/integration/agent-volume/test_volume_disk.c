@@ -55,8 +55,7 @@ static void setup_all(void)
     if (geteuid() == 0 && unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
         access("/dev/loop-control", W_OK) == 0)
         return;
-    (void)fprintf(stderr, "skipped: needs root, mounts and loop devices\n");
-    exit(77);
+    SKIP_PROGRAM("needs root, mounts and loop devices");
 }
 
 static void attach(void)

@@ -32,10 +32,8 @@ static struct volume_result results[VOLUMES_MAX];
 
 static void enter(void)
 {
-    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
-        (void)fprintf(stderr, "needs root\n");
-        exit(77);
-    }
+    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+        SKIP_PROGRAM("needs root");
     AUTO(free) char *search = xasprintf("%s:%s", fact_folder(), getenv("PATH"));
     assert_int_equal(file_write_atomic(AT_FDCWD, fact_path("mount.nfs"), mount_nfs, strlen(mount_nfs), 0755, 0, NULL),
                      0);

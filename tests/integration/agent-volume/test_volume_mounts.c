@@ -43,10 +43,8 @@ static struct volume_request req;
 
 static void setup_all(void)
 {
-    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
-        (void)fprintf(stderr, "skipped: needs root, and a mount namespace of its own\n");
-        exit(77);
-    }
+    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+        SKIP_PROGRAM("needs root, and a mount namespace of its own");
     pod = fact_object(&k8s_pod_type, pod_json);
     cm = fact_object(&k8s_config_map_type, "{\"metadata\":{\"name\":\"cm\"},\"data\":{\"k\":\"one\",\"old\":\"x\"}}");
     cm2 = fact_object(&k8s_config_map_type, "{\"metadata\":{\"name\":\"cm\"},\"data\":{\"k\":\"two\",\"new\":\"x\"}}");

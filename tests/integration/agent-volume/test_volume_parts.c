@@ -24,10 +24,8 @@ static char *volume, *target, *secret;
 
 static void enter(void)
 {
-    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
-        (void)fprintf(stderr, "needs root\n");
-        exit(77);
-    }
+    if (geteuid() != 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+        SKIP_PROGRAM("needs root");
 }
 ALL_FACTS(enter, NULL);
 

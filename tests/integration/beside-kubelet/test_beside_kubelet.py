@@ -10,6 +10,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
+from testkit.system import require_root, unittest_main
+
 OARSMAN = str(Path(sys.argv.pop(1)).resolve())
 UID = "0a1b2c3d-0000-4000-8000-000000000001"
 ISOLATED = ["--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -130,7 +133,5 @@ class BesideKubelet(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if os.geteuid() != 0:
-        print("skipped: it needs root")
-        sys.exit(77)
-    unittest.main()
+    require_root()
+    unittest_main()

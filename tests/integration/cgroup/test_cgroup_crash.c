@@ -70,10 +70,8 @@ static void remove_prefix(const struct rt_cgroups *c)
 
 static void prepare(void)
 {
-    if (geteuid() != 0) {
-        (void)fprintf(stderr, "needs root: it makes control groups\n");
-        exit(77);
-    }
+    if (geteuid() != 0)
+        SKIP_PROGRAM("needs root: it makes control groups");
     (void)snprintf(prefix, sizeof(prefix), "/oarsman-test-%d", (int)getpid());
     (void)snprintf(records, sizeof(records), "%s", fact_path("records"));
 }

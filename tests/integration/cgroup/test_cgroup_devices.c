@@ -17,8 +17,10 @@ static void set_up(void)
     AUTO(free) char *mount = NULL;
 
     assert_int_equal(cgroup_files_mount("/proc/self/mounts", "cgroup2", NULL, &mount, NULL), 0);
-    if (geteuid() != 0 || !mount)
-        skip();
+    if (geteuid() != 0)
+        SKIP("needs root");
+    if (!mount)
+        SKIP("needs a cgroup2 mount");
     dir = xasprintf("%s/oarsman-test-devices-%d", mount, (int)getpid());
     assert_int_equal(mkdir(dir, 0755), 0);
 }

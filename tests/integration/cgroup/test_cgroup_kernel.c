@@ -22,10 +22,8 @@ static void setup(void)
 {
     struct rt_cgroups_config config = { .prefix = prefix, .record_dir = records };
     struct err err = ERR_INIT;
-    if (geteuid() != 0) {
-        (void)fprintf(stderr, "needs root: it makes control groups\n");
-        exit(77);
-    }
+    if (geteuid() != 0)
+        SKIP_PROGRAM("needs root: it makes control groups");
     (void)snprintf(prefix, sizeof(prefix), "/oarsman-test-%d", (int)getpid());
     (void)snprintf(records, sizeof(records), "%s", fact_path("records"));
     if (rt_cgroups_open(&config, &cgroups, &err) < 0)
@@ -66,12 +64,9 @@ static void put(unsigned controller, const char *path, const char *file, const c
     assert_int_equal(file_write_value(AT_FDCWD, full, value, NULL), 0);
 }
 
-static bool only_version_1(void)
+static bool is_version_1(void)
 {
-    if (rt_cgroups_version(cgroups) == 1)
-        return true;
-    print_message("    this machine has version 2: file names of version 1 are not looked at\n");
-    return false;
+    return rt_cgroups_version(cgroups) == 1;
 }
 
 /* libcgroup passes over some; a runtime makes groups in all. */
@@ -98,7 +93,7 @@ FACT(limits_reach_the_kernel)
     struct err err = ERR_INIT;
     if (rt_cgroup_make(cgroups, POD, &limits, &err) < 0)
         fail_msg("%s", err.msg);
-    if (only_version_1()) {
+    if (is_version_1()) {
         assert_value(CGROUP_CPU, POD, "cpu.shares", "512\n");
         assert_value(CGROUP_CPU, POD, "cpu.cfs_quota_us", "50000\n");
         assert_value(CGROUP_MEMORY, POD, "memory.limit_in_bytes", "67108864\n");
@@ -106,10 +101,12 @@ FACT(limits_reach_the_kernel)
     }
     limits = (struct rt_resources){ .cpu_quota_us = -1, .memory_bytes = 32 << 20, .pids = -1 };
     assert_int_equal(rt_cgroup_update(cgroups, POD, &limits, &err), 0);
-    if (only_version_1()) {
+    if (is_version_1()) {
         assert_value(CGROUP_CPU, POD, "cpu.shares", "512\n"); /* 0: left as it was */
         assert_value(CGROUP_CPU, POD, "cpu.cfs_quota_us", "-1\n");
         assert_value(CGROUP_PIDS, POD, "pids.max", "max\n");
+    } else {
+        SKIP_PART("needs cgroup v1 to read the limits back");
     }
     assert_int_equal(rt_cgroup_make(cgroups, POD, NULL, &err), 0); /* again */
     assert_int_equal(rt_cgroup_remove(cgroups, POD, 1000, &err), 0);
@@ -125,12 +122,15 @@ FACT(a_container_cannot_be_swapped_out_whatever_its_limit_becomes)
     struct err err = ERR_INIT;
     if (rt_cgroup_make_container(cgroups, POD, &before, RT_CGROUP_WEIGHTS_CURVED, &err) < 0)
         fail_msg("%s", err.msg);
+    const bool can_read_back = is_version_1() && rt_cgroup_counts_swap(cgroups, POD);
+    if (!can_read_back)
+        SKIP_PART("needs cgroup v1 with swap accounting to read the limits back");
     for (size_t i = 0; i < ARRAY_LEN(limits_bytes); i++) {
         const struct rt_resources limits = { .memory_bytes = limits_bytes[i] };
         AUTO(free) char *value = xasprintf("%lld\n", (long long)limits_bytes[i]);
         if (rt_cgroup_update_container(cgroups, POD, &before, &limits, RT_CGROUP_WEIGHTS_CURVED, &err) < 0)
             fail_msg("%s", err.msg);
-        if (only_version_1() && limits_bytes[i] > 0 && rt_cgroup_counts_swap(cgroups, POD)) {
+        if (can_read_back && limits_bytes[i] > 0) {
             assert_value(CGROUP_MEMORY, POD, "memory.limit_in_bytes", value);
             assert_value(CGROUP_MEMORY, POD, "memory.memsw.limit_in_bytes", value);
         }
@@ -162,8 +162,8 @@ FACT(a_quota_may_exceed_that_of_the_root)
     AUTO(free) char *root = cgroup_path_in(cgroups, cgroup_hierarchy_of(cgroups, CGROUP_CPU), "", "cpu.cfs_quota_us");
     struct err err = ERR_INIT;
     assert_int_equal(rt_cgroup_make(cgroups, POD, &small, &err), 0);
-    if (!only_version_1())
-        return;
+    if (!is_version_1())
+        SKIP("needs cgroup v1");
     assert_int_equal(file_write_value(AT_FDCWD, root, "100000", &err), 0);
     assert_int_equal(rt_cgroup_update(cgroups, POD, &large, &err), 0);
     assert_value(CGROUP_CPU, POD, "cpu.cfs_quota_us", "-1");
@@ -217,10 +217,12 @@ FACT(a_quota_falls_below_those_of_groups_in_which_nothing_lives)
     pid_t pid = run_in(alive, wait_for_ever);
     assert_int_equal(wait_for_pids(alive, 1), 1);
     quota.cpu_quota_us = 20000;
-    if (only_version_1()) {
+    if (is_version_1()) {
         assert_int_equal(rt_cgroup_update(cgroups, POD, &quota, &err), -EINVAL);
         assert_value(CGROUP_CPU, POD "/alive", "cpu.cfs_quota_us", "30000");
         assert_value(CGROUP_CPU, POD "/ended", "cpu.cfs_quota_us", "-1");
+    } else {
+        SKIP_PART("needs cgroup v1, which refuses a quota below that of a child");
     }
     assert_int_equal(kill(pid, SIGKILL), 0);
     assert_int_equal(waitpid(pid, NULL, 0), pid);
@@ -307,7 +309,7 @@ FACT(later_cpusets_get_their_cpus_and_memory_nodes_without_a_write)
     while (h < cgroups->items + cgroups->len && !str_eq(h->name, "cpuset"))
         h++;
     if (h == cgroups->items + cgroups->len)
-        skip();
+        SKIP("needs the cpuset hierarchy of cgroup v1");
     assert_int_equal(rt_cgroup_make(cgroups, POD "/c", NULL, NULL), 0);
     assert_int_equal(rt_cgroup_make_rest(cgroups, POD "/c", NULL, 0, false, NULL), 0);
     AUTO(free) char *later = cgroup_path_in(cgroups, h, "/kubepods/burstable/podY/c", NULL);
@@ -363,8 +365,8 @@ FACT(a_frozen_group_is_thawed_to_die)
 {
     struct err err = ERR_INIT;
     int status;
-    if (!only_version_1())
-        return;
+    if (!is_version_1())
+        SKIP("needs cgroup v1");
     assert_int_equal(rt_cgroup_make(cgroups, POD, NULL, NULL), 0);
     pid_t victim = run_in(POD, be_stubborn);
     assert_int_equal(wait_for_pids(POD, 2), 2);

@@ -416,27 +416,24 @@ FACT(resources_stats_and_logs_are_answered)
     struct rt_resources r = { .cpu_shares = 512, .memory_bytes = 64 << 20 };
     struct outcome o = { .c = C };
     struct rt_call call = call_nothing(&o);
-    if (cs->ops->update_resources) {
-        (void)cs->ops->update_resources(cs, c.id, &r, &call);
-        outcome_wait(C, &o);
-        assert_good(&o);
-        assert_int_equal(seen(c.id).resources.memory_bytes, r.memory_bytes);
-        assert_int_equal(seen(c.id).resources.cpu_shares, r.cpu_shares);
-    }
-    if (cs->ops->reopen_log) {
-        o = (struct outcome){ .c = C };
-        (void)cs->ops->reopen_log(cs, c.id, &call);
-        outcome_wait(C, &o);
-        assert_good(&o);
-    }
-    if (cs->ops->stats) {
-        o = (struct outcome){ .c = C };
-        call = call_stats(&o);
-        (void)cs->ops->stats(cs, c.id, &call);
-        outcome_wait(C, &o);
-        assert_good(&o);
-        assert_true(o.stats.memory_usage_bytes > 0);
-    }
+    assert_non_null(cs->ops->update_resources);
+    (void)cs->ops->update_resources(cs, c.id, &r, &call);
+    outcome_wait(C, &o);
+    assert_good(&o);
+    assert_int_equal(seen(c.id).resources.memory_bytes, r.memory_bytes);
+    assert_int_equal(seen(c.id).resources.cpu_shares, r.cpu_shares);
+    assert_non_null(cs->ops->reopen_log);
+    o = (struct outcome){ .c = C };
+    (void)cs->ops->reopen_log(cs, c.id, &call);
+    outcome_wait(C, &o);
+    assert_good(&o);
+    assert_non_null(cs->ops->stats);
+    o = (struct outcome){ .c = C };
+    call = call_stats(&o);
+    (void)cs->ops->stats(cs, c.id, &call);
+    outcome_wait(C, &o);
+    assert_good(&o);
+    assert_true(o.stats.memory_usage_bytes > 0);
 }
 
 FACT(the_group_around_those_of_pods_can_be_changed)
@@ -509,10 +506,7 @@ static void run_a_command(const char *id, bool tty)
 
 FACT(a_command_runs_in_a_container)
 {
-    if (!C->runtime->containers->ops->exec) {
-        print_message("    this backend cannot\n");
-        return;
-    }
+    assert_non_null(C->runtime->containers->ops->exec);
     struct seen_container c = running("a", ENDS_ON_TERM);
     run_a_command(c.id, false);
     for (int i = 0; i < 20; i++) /* one that ends at once has its last words in a terminal, too */
@@ -523,8 +517,7 @@ FACT(a_terminal_has_the_size_that_it_was_given_last)
 {
     struct outcome o;
     char text[64];
-    if (!C->runtime->containers->ops->exec)
-        return;
+    assert_non_null(C->runtime->containers->ops->exec);
     struct seen_container c = running("a", ENDS_ON_TERM);
     begin_command(&o, c.id, "for i in $(seq 400); do stty size 2>&1 | grep '44 99' && break; sleep 0.05; done", true);
     if (o.streams.terminal_fd >= 0) {
@@ -533,9 +526,11 @@ FACT(a_terminal_has_the_size_that_it_was_given_last)
     }
     bool terminal = o.streams.terminal_fd >= 0;
     read_output(&o, text, sizeof(text) - 1);
-    assert_true(!terminal || strstr(text, "44 99"));
     for (int i = 0; o.exec_calls == 0 && i < 1000; i++)
         turn(C, 10);
+    if (!terminal)
+        SKIP("this backend gives no terminal to resize");
+    assert_non_null(strstr(text, "44 99"));
 }
 
 FACT(a_command_is_run_to_its_end)

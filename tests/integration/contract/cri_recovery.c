@@ -195,7 +195,7 @@ FACT(an_exit_is_found_without_lists)
     const struct seen_container c = running("a");
 
     if (CLIENT->monitor.lacks_events)
-        skip();
+        SKIP("this CRI runtime sends no container events");
     WAIT_UNTIL(!CLIENT->monitor.is_polling);
     loop_timer_stop(&CLIENT->monitor.tick);
     signal_process(c.pid, SIGKILL);

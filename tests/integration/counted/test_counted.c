@@ -32,10 +32,8 @@ static int run_shell(const char *script)
 
 static void prepare(void)
 {
-    if (geteuid() != 0 || run_shell("command -v mkfs.ext4 >/dev/null") != 0) {
-        print_message("needs root and mkfs.ext4\n");
-        exit(77);
-    }
+    if (geteuid() != 0 || run_shell("command -v mkfs.ext4 >/dev/null") != 0)
+        SKIP_PROGRAM("needs root and mkfs.ext4");
     assert_int_equal(unshare(CLONE_NEWNS), 0);
     assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
 }
@@ -107,8 +105,7 @@ FACT(project_quotas_are_used_where_available)
 {
     if (!mount_disk(true)) {
         assert_true(kernel_lacks_quotas());
-        print_message("    this kernel has no project quotas\n");
-        return;
+        SKIP("this kernel has no project quotas");
     }
     assert_int_equal(path_mkdirs(fact_path("disk/a/upper"), 0700, NULL), 0);
     path_count(fact_path("disk/a")); /* The directory is not empty. */

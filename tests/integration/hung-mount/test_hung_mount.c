@@ -34,8 +34,7 @@ static void setup_all(void)
     if (geteuid() == 0 && unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
         path_exists("/dev/fuse"))
         return;
-    (void)fprintf(stderr, "skipped: needs root, a mount namespace and FUSE\n");
-    exit(77);
+    SKIP_PROGRAM("needs root, a mount namespace and FUSE");
 }
 
 static void server_on_exit(struct proc *p, const struct proc_exit *exit)

@@ -10,6 +10,7 @@ import hashlib
 import io
 import json
 import os
+import pathlib
 import random
 import shutil
 import socket
@@ -22,6 +23,9 @@ import tempfile
 import time
 import unittest
 import urllib.parse
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from testkit.system import skip, unittest_main
 
 UNPACK = None
 FORMATS = ("directory", "erofs")
@@ -446,13 +450,12 @@ class Confinement(Layers):
 def main():
     global UNPACK
     if os.geteuid() != 0 or not shutil.which("fsck.erofs"):
-        print("skipped: this test needs root and fsck.erofs")
-        sys.exit(77)
+        skip("needs root and fsck.erofs")
     if "LAYER_FORMATS_UNSHARED" not in os.environ:
         os.environ["LAYER_FORMATS_UNSHARED"] = "1"
         os.execvp("unshare", ["unshare", "--mount", sys.executable, *sys.argv])
     UNPACK = os.path.realpath(sys.argv[1])
-    unittest.main(argv=[sys.argv[0], "-v", *sys.argv[2:]])
+    unittest_main(argv=[sys.argv[0], "-v", *sys.argv[2:]])
 
 
 if __name__ == "__main__":

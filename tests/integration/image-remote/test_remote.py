@@ -18,7 +18,6 @@ import subprocess
 import sys
 import threading
 import time
-import unittest
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.realpath(__file__))
@@ -27,6 +26,7 @@ import mkimage
 import test_images
 from mkimage import Image, Layer
 from remote_case import MIB, Case
+from testkit.system import skip, unittest_main, wait_for
 
 DOWN = "127.0.0.1:9"  # Nothing listens here in the test's namespace.
 EC_KEY = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
@@ -34,14 +34,6 @@ EC_KEY = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
 
 def basic(user):
     return "Basic " + base64.b64encode(user.encode()).decode()
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + 30
-    while not condition():
-        if time.monotonic() > deadline:
-            raise TimeoutError("the condition did not come true")
-        time.sleep(0.01)
 
 
 def targets(registry, part=""):
@@ -697,7 +689,7 @@ class Downloads(Case):
         self.origin.faults[self.large] = counting
         process, (reader,) = self.start_fetch(self.origin.image, [self.large])
         while len(reader.received) < 24 * MIB:
-            wait_until(lambda: sent[0] - len(reader.received) >= 2.5 * MIB)
+            wait_for(lambda: sent[0] - len(reader.received) >= 2.5 * MIB, "the download to get ahead", 30, 0.01)
             time.sleep(0.005)
             reader.read(MIB // 4)
         self.assertEqual(reader.digest(), self.large)
@@ -878,10 +870,9 @@ def main():
         sys.exit(__doc__)
     test_images.TOOL, test_images.UNPACK, Case.fetch_tool = (os.path.realpath(path) for path in sys.argv[1:4])
     if os.geteuid() != 0 or not shutil.which("docker-registry"):
-        print("SKIP: root and docker-registry are needed")
-        sys.exit(test_images.SKIPPED)
+        skip("needs root and docker-registry")
     test_images.isolate()
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2, warnings="ignore")
+    unittest_main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2, warnings="ignore")
 
 
 if __name__ == "__main__":

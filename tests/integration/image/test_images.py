@@ -33,8 +33,8 @@ sys.path[:0] = [HERE, SUPPORT]
 import mkimage  # noqa: E402
 from faulty_registry import FaultyRegistry  # noqa: E402
 from mkimage import Blobs, Image, Index, Layer  # noqa: E402
+from testkit.system import skip, unittest_main, wait_for  # noqa: E402
 
-SKIPPED = 77
 MODULE = b"\0asm\1\0\0\0"
 TOOL = UNPACK = None
 
@@ -54,8 +54,7 @@ def isolate():
     libc = ctypes.CDLL(None, use_errno=True)
     new_mounts, new_network, private = 0x20000, 0x40000000, 0x44000
     if libc.unshare(new_mounts | new_network) or libc.mount(None, b"/", None, private, None):
-        print(f"SKIP: no namespaces of our own: {os.strerror(ctypes.get_errno())}")
-        sys.exit(SKIPPED)
+        skip(f"cannot create namespaces: {os.strerror(ctypes.get_errno())}")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
@@ -117,20 +116,13 @@ class Case(unittest.TestCase):
                                  text=True).stdout.strip()
         self.addCleanup(subprocess.run, [program, "remove", folder], check=True)
         if "--bearer" in options:
-            self.wait_for("127.0.0.1", int(port) + 1)
+            wait_for(lambda: self.is_listening(int(port) + 1), "the token server", 10, 0.02)
         return address
 
     @staticmethod
-    def wait_for(host, port):
-        deadline = time.monotonic() + 10
-        while True:
-            try:
-                socket.create_connection((host, port)).close()
-                return
-            except OSError:
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(0.02)
+    def is_listening(port):
+        with socket.socket() as client:
+            return client.connect_ex(("127.0.0.1", port)) == 0
 
     def faulty(self, thing, name="x"):
         blobs = Blobs()
@@ -170,10 +162,8 @@ class Case(unittest.TestCase):
         return shown
 
     def wait_until(self, fact):
-        deadline = time.monotonic() + 30
-        while not fact():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.01)
+        """Returns None, so that a registry's handler can chain its response with "or"."""
+        wait_for(fact, "the condition", 30, 0.01)
 
     def target(self):
         """Returns a new directory that is unmounted at the end of the test."""
@@ -332,9 +322,7 @@ class Honest(Case):
         self.assertIsNone(note())  # who closes in order waits for the disk
         write_note(this_boot)
         with subprocess.Popen(self.command("wait"), stdout=subprocess.DEVNULL) as running:
-            deadline = time.monotonic() + 10
-            while note() and time.monotonic() < deadline:
-                time.sleep(0.05)
+            wait_for(lambda: not note(), "the removal of the note", 10)
             self.assertIsNone(running.poll())
             self.assertIsNone(note())
             running.kill()
@@ -484,11 +472,9 @@ class Refused(Case):
         folder = os.path.join(self.dir, "layer")
         os.mkdir(folder)
         with subprocess.Popen([UNPACK], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, cwd=folder) as helper:
-            deadline = time.monotonic() + 5
             with open(UNPACK, "rb") as program:
                 filtered = "0" if b"__asan_init" in program.read() else "2"  # sanitizers make calls of their own
-            while self.status(helper.pid)["NoNewPrivs"] != "1" and time.monotonic() < deadline:
-                time.sleep(0.01)
+            wait_for(lambda: self.status(helper.pid)["NoNewPrivs"] == "1", "no_new_privs", 5, 0.01)
             time.sleep(0.1)
             status = self.status(helper.pid)
             kept = sum(1 << bit for bit in (0, 1, 3, 4, 31))  # chown, dac_override, fowner, fsetid, setfcap
@@ -1411,16 +1397,14 @@ def main():
         sys.exit(__doc__)
     TOOL, UNPACK = (os.path.realpath(path) for path in sys.argv[1:3])
     if os.geteuid() != 0 or not shutil.which("docker-registry"):
-        print("SKIP: root and docker-registry are needed")
-        sys.exit(SKIPPED)
+        skip("needs root and docker-registry")
     isolate()
     if os.environ.get("OARSMAN_TEST_LAYER_FORMAT"):
         with tempfile.TemporaryDirectory(dir="/var/tmp") as store:
             trial = subprocess.run([TOOL, UNPACK, store, "ls"], capture_output=True, text=True, check=False).stdout
         if "this kernel" in trial or "/dev/loop-control" in trial:
-            print(f"SKIP: {trial}")
-            sys.exit(SKIPPED)
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, warnings="ignore")
+            skip(trial)
+    unittest_main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2, warnings="ignore")
 
 
 if __name__ == "__main__":

@@ -26,6 +26,7 @@ import uuid
 sys.path.insert(0, os.path.dirname(os.path.realpath(__file__)))
 import test_images
 from test_images import Image, Layer, images
+from testkit.system import skip_case
 
 FORMATS = ("erofs", "erofs-loop", "directory")
 MIB = 1 << 20
@@ -329,6 +330,8 @@ class Formats(Case):
                 13,
             ):  # It has "directio".
                 self.assertLess(cached_bytes(layer), 2 * MIB)
+            else:
+                skip_case("the page cache of a layer file", "this kernel cannot mount EROFS from a file with directio")
             process.kill()
 
         def check(name):

@@ -23,6 +23,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "fact.h"
 
 static void must(bool ok, const char *what)
 {
@@ -51,10 +52,8 @@ char *node_output(const char *command)
 
 void node_enter(void)
 {
-    if (geteuid() != 0) {
-        (void)fprintf(stderr, "needs root: it makes network namespaces\n");
-        exit(77);
-    }
+    if (geteuid() != 0)
+        SKIP_PROGRAM("needs root: it makes network namespaces");
     (void)signal(SIGPIPE, SIG_IGN);
     must(unshare(CLONE_NEWNET | CLONE_NEWNS) == 0, "unshare");
     must(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0, "private mounts");

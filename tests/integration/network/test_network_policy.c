@@ -59,7 +59,7 @@ static void enter(void)
                      0);
     rt_services_enable_forwarding(network);
     if (rt_network_filter_bridged(network) == -ENOTSUP)
-        exit(77);
+        SKIP_PROGRAM("needs the kernel module br_netfilter");
     for (size_t i = 0; i < PODS; i++) {
         const struct rt_network_pod pod = { .sandbox_id = hosts[i].name, .netns_path = node_add_netns(hosts[i].name) };
         const struct node_result result = node_attach(loop, network, &pod);

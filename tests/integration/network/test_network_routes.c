@@ -48,7 +48,7 @@ static int set_tunnel(const char *local, const char *address, uint32_t vni)
     const int r = rt_tunnel_set(BRIDGE, &t, &mtu, &err);
 
     if (r == -EOPNOTSUPP)
-        skip();
+        SKIP("this kernel has no VXLAN");
     return r < 0 ? r : (int)mtu;
 }
 

@@ -90,7 +90,7 @@ FACT(a_container_starts_after_the_supervisor_cgroup_was_killed)
         killed = killed || file_write_value(AT_FDCWD, path, "1", NULL) == 0;
     }
     if (!killed)
-        skip();
+        SKIP("needs cgroup.kill of cgroup v2");
     const struct answer a = world_run(&w, &c);
     assert_int_equal(a.code, 0);
     AUTO(free) char *text = world_log_text(a.log_path);

@@ -260,8 +260,8 @@ FACT(shared_memory_is_executable_and_a_memory_volume_has_no_restrictions)
         w.pod_id,
         "grep ' /dev/shm ' /proc/mounts | grep -c noexec; grep ' /v ' /proc/mounts | grep -cE 'nosuid|nodev'");
 
-    if (str_eq(getenv("OARSMAN_TEST_RUNTIME"), "crun")) /* crun 1.8 clears no flag of a source by itself */
-        skip();
+    if (str_eq(getenv("OARSMAN_TEST_RUNTIME"), "crun"))
+        SKIP("crun does not clear the mount flags of a source");
     assert_int_equal(mount("memory", node_dir("memory"), "tmpfs", MS_NOSUID | MS_NODEV, NULL), 0);
     add_mount(&c,
               (struct rt_mount){ .container_path = "/v", .host_path = node_path("memory"), .allowed = RT_MOUNT_DATA });

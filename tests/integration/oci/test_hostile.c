@@ -56,7 +56,7 @@ FACT(the_runtime_cannot_be_overwritten)
 
     assert_int_equal(path_each(dir, try_to_write, &tried, NULL), 0);
     if (!tried)
-        skip(); /* runc: runs from a copy of itself */
+        SKIP("this runtime runs from a copy of itself");
 }
 
 /* Runs it as far as it gets; what it said. */

@@ -26,7 +26,7 @@ FACT(a_container_and_its_execs_have_a_session_keyring_of_their_own)
     const char *const pods[] = { w.pod_id, userns_pod };
 
     if (!path_exists("/proc/keys"))
-        skip();
+        SKIP("this kernel has no keyrings");
     for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
         struct rt_container_config c = script_in(pods[i], "awk '{print $1, $9}' /proc/keys; echo end; exec sleep 1000");
 
@@ -59,7 +59,7 @@ FACT(a_created_container_has_its_final_privileges)
     struct rt_container_config c = script_in(w.pod_id, "true");
 
     if (!uses_oarsman_run())
-        skip();
+        SKIP("only oarsman-run does this");
     c.security.drop_capabilities = (struct rt_strings){ COMMAND("ALL") };
     c.security.no_new_privs = true;
     AUTO(free) char *path = xasprintf("/proc/%lld/status", (long long)created(&c).pid);
@@ -75,7 +75,7 @@ FACT(a_seccomp_profile_may_forbid_what_oarsman_run_has_finished_with)
     struct rt_container_config c = script_in(w.pod_id, "echo it runs");
 
     if (!uses_oarsman_run())
-        skip();
+        SKIP("only oarsman-run does this");
     c.security.no_new_privs = true;
     c.security.seccomp = RT_SECCOMP_LOCALHOST;
     c.security.seccomp_localhost_path =
@@ -148,7 +148,7 @@ FACT(a_mount_point_of_the_wrong_type_is_named)
     struct rt_container_config directory = script_in(w.pod_id, "echo it runs");
 
     if (!uses_oarsman_run())
-        skip();
+        SKIP("only oarsman-run does this");
     add_mount(&file, (struct rt_mount){ .container_path = "/etc", .host_path = "/etc/passwd", .readonly = true });
     assert_contains(result_of(&file), "the mount point is a directory, but /etc/passwd is not a directory");
     add_mount(&directory, (struct rt_mount){ .container_path = "/etc/passwd", .host_path = node_dir("plain") });
@@ -182,7 +182,7 @@ FACT(the_terminal_of_an_exec_is_not_what_the_container_has_mounted_there)
     struct rt_container_config c = script_in(w.pod_id, "exec sleep 1000");
 
     if (!uses_oarsman_run())
-        skip();
+        SKIP("only oarsman-run does this");
     add_capability(&c, "SYS_ADMIN");
     const struct answer a = started(&c);
     assert_contains(exec_result_with_terminal(a.id, "tty"), "/dev/pts/");
@@ -258,8 +258,8 @@ FACT(no_container_runs_without_a_profile_that_the_kernel_refuses)
     struct rt_container_config c = script_in(w.pod_id, "echo it runs");
 
     begin_fake_app_armor("true");
-    if (!uses_oarsman_run()) /* crun makes its own test for AppArmor, which the fake does not pass. */
-        skip();
+    if (!uses_oarsman_run())
+        SKIP("crun makes its own test for AppArmor, which the fake does not pass");
     c.security.app_armor = RT_APP_ARMOR_LOCALHOST;
     c.security.app_armor_profile = "not-loaded";
     assert_contains(result_of(&c), "failed: AppArmor profile not-loaded");

@@ -52,7 +52,7 @@ static void assert_trace(const char *expected)
 static void require_oarsman_run(void)
 {
     if (!uses_oarsman_run())
-        skip();
+        SKIP("only oarsman-run does this");
 }
 
 FACT(each_stage_runs_in_its_namespaces)

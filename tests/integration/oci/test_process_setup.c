@@ -77,7 +77,7 @@ FACT(a_working_directory_that_is_closed_to_root_is_entered_as_the_user)
     AUTO(free) char *options = xasprintf("fd=%d,rootmode=40000,user_id=0,group_id=0,allow_other", fd);
 
     if (fd < 0)
-        skip();
+        SKIP("this kernel has no FUSE");
     assert_int_equal(mount("home", home, "fuse", 0, options), 0);
     const pid_t server = fork();
     if (server == 0)
@@ -100,8 +100,8 @@ FACT(a_program_is_found_with_the_capabilities_of_the_container)
 {
     struct rt_container_config c = script_in(w.pod_id, "");
 
-    if (str_eq(getenv("OARSMAN_TEST_RUNTIME"), "crun")) /* crun checks access with the real IDs only. */
-        skip();
+    if (str_eq(getenv("OARSMAN_TEST_RUNTIME"), "crun"))
+        SKIP("crun checks access with the real IDs only");
     (void)node_dir("entry/bin");
     AUTO(buf_done) struct buf program = BUF_INIT(16 * MIB);
     assert_int_equal(file_read(AT_FDCWD, "/bin/busybox", &program, NULL), 0);
@@ -259,7 +259,7 @@ FACT(a_memory_limit_that_is_too_low_to_start_is_named)
     struct rt_container_config c = script_in(w.pod_id, "echo it runs");
 
     if (!uses_oarsman_run())
-        skip();
+        SKIP("only oarsman-run does this");
     c.resources.memory_bytes = 16 * KIB;
     assert_contains(result_of(&c), "memory");
 }
@@ -271,7 +271,7 @@ FACT(the_processors_of_the_agent_are_not_inherited)
 
     assert_int_equal(sched_getaffinity(0, sizeof(all), &all), 0);
     if (CPU_COUNT(&all) < 2)
-        skip();
+        SKIP("needs two CPUs");
     CPU_ZERO(&one);
     CPU_SET(sched_getcpu(), &one);
     assert_int_equal(sched_setaffinity(0, sizeof(one), &one), 0);
@@ -314,8 +314,10 @@ FACT(an_exec_can_follow_the_first_process_into_a_child_cgroup)
     AUTO(free) char *dir = xasprintf("%s%s/pods/ordinary/%s", mount, w.groups_prefix, a.id);
     AUTO(free) char *procs = xasprintf("%s/cgroup.procs", dir), *child = xasprintf("%s/init.scope", dir);
     AUTO(free) char *child_procs = xasprintf("%s/cgroup.procs", child), *pid = xasprintf("%lld", (long long)a.pid);
-    if (!uses_oarsman_run() || !path_exists(procs))
-        skip();
+    if (!uses_oarsman_run())
+        SKIP("only oarsman-run does this");
+    if (!path_exists(procs))
+        SKIP("needs a cgroup2 mount");
     assert_int_equal(mkdir(child, 0755), 0);
     assert_int_equal(file_write_value(AT_FDCWD, child_procs, pid, NULL), 0);
     assert_int_equal(init_cgroup_open(NULL, procs, NULL, &cgroup, &err), 0);

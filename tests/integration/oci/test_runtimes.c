@@ -211,7 +211,7 @@ static int exists_under_mount(void *path)
 FACT(no_runtime_leaves_directories_hidden_under_the_cgroup2_mount)
 {
     if (!path_exists("/sys/fs/cgroup/unified"))
-        skip();
+        SKIP("needs the hybrid cgroup layout");
     for (size_t i = 0; i < ARRAY_LEN(runtimes); i++) {
         struct world w;
         struct answer pod = begin(&w, runtimes[i]);

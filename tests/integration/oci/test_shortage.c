@@ -187,7 +187,7 @@ static bool kernel_keeps_exit_codes(void)
 static void exit_while_full(bool inodes)
 {
     if (uses_conmon() && !kernel_keeps_exit_codes())
-        skip();
+        SKIP("with conmon, the exit code needs Linux 6.15");
     use_own_run_dir();
     const struct answer a = start_waiting("exit 7");
     fill(w.run_dir, inodes);
@@ -213,7 +213,7 @@ FACT(lost_output_is_reported_once)
     size_t reports = 0;
 
     if (uses_conmon())
-        skip();
+        SKIP("only oarsman-run does this");
     assert_int_equal(path_mkdirs(w.log_dir, 0755, NULL), 0);
     assert_int_equal(mount("test", w.log_dir, "tmpfs", 0, "size=64k"), 0);
     const struct answer a = start_waiting("i=0; while [ $i -lt 2000 ]; do echo line $((i += 1)); done; exit 7");

@@ -22,7 +22,6 @@
 #include "base/worker.h"
 #include "sandbox/run_dir.h"
 
-#define SKIP    77
 #define WAIT_MS 20000
 
 static _Noreturn void give_up(const char *what, const struct err *err)
@@ -40,19 +39,22 @@ static void must(int r, const char *what, const struct err *err)
         give_up(what, err);
 }
 
+/* A benchmark links this file too, so it cannot use SKIP_PROGRAM() of fact.h. */
+static _Noreturn void skip_program(const char *needed)
+{
+    (void)printf("SKIP: %s: needs %s\n", program_invocation_short_name, needed);
+    exit(77);
+}
+
 void world_need(void)
 {
     static const char *const programs[] = { "/bin/busybox", "/usr/bin/conmon" };
 
-    if (geteuid() != 0) {
-        (void)printf("SKIP: needs root\n");
-        exit(SKIP);
-    }
+    if (geteuid() != 0)
+        skip_program("root");
     for (size_t i = 0; i < ARRAY_LEN(programs); i++) {
-        if (access(programs[i], X_OK) < 0) {
-            (void)printf("SKIP: needs %s\n", programs[i]);
-            exit(SKIP);
-        }
+        if (access(programs[i], X_OK) < 0)
+            skip_program(programs[i]);
     }
 }
 

@@ -19,8 +19,10 @@ import subprocess
 import sys
 import tempfile
 import threading
-import time
 import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from testkit.system import skip, unittest_main, wait_for
 
 DRIVER, RESPONDER = sys.argv[1:3]
 V4, V6, NOT_A_SERVICE = "10.96.0.10", "fd00:96::a", "10.96.0.99"
@@ -160,13 +162,7 @@ class OfflineDns(unittest.TestCase):
         self.addCleanup(self.agent.terminate)
         with self.agent.stdin as objects:
             objects.write("\n".join(map(json.dumps, OBJECTS)))
-        self.eventually(lambda: "pods-dns" in sh("nft list tables") and dig(self.pod, V4, WEB, 1))
-
-    def eventually(self, condition):
-        deadline = time.monotonic() + 30
-        while not condition():
-            self.assertLess(time.monotonic(), deadline)
-            time.sleep(0.05)
+        wait_for(lambda: "pods-dns" in sh("nft list tables") and dig(self.pod, V4, WEB, 1), "the first answer")
 
     def responder(self):
         return int(sh(f"pgrep -P {self.agent.pid}"))
@@ -212,7 +208,7 @@ class OfflineDns(unittest.TestCase):
         self.assertEqual(self.agent.wait(), 0)
         self.assertEqual(dig([], V4, query), ["NOERROR", "192.0.2.1"])
         self.start()
-        self.eventually(lambda: dig([], V4, query, 1) == ANSWERS[WEB])
+        wait_for(lambda: dig([], V4, query, 1) == ANSWERS[WEB], "an answer on the node")
 
     def test_the_responder_is_unprivileged_is_restarted_and_ends_with_a_killed_agent(self):
         status = pathlib.Path(f"/proc/{self.responder()}/status").read_text()
@@ -220,15 +216,15 @@ class OfflineDns(unittest.TestCase):
         if b"__asan_init" not in pathlib.Path(RESPONDER).read_bytes():
             self.assertIn("Seccomp:\t2", status)
         os.kill(self.responder(), signal.SIGKILL)
-        self.eventually(lambda: dig(self.pod, V4, WEB, 1) == ANSWERS[WEB])
+        wait_for(lambda: dig(self.pod, V4, WEB, 1) == ANSWERS[WEB], "an answer in the pod")
         self.agent.kill()
-        self.eventually(lambda: not sh("nft list tables; ss -Hlntu6"))
+        wait_for(lambda: not sh("nft list tables; ss -Hlntu6"), "the end of the responder")
 
     def test_a_silent_resolver_fails_only_other_names_and_a_new_one_is_used(self):
         with socket.socket(type=socket.SOCK_DGRAM) as silent:
             silent.bind(("127.0.0.2", 53))
             self.resolv_conf.write_text("nameserver 127.0.0.2\n")
-            self.eventually(lambda: dig(self.pod, V4, "example.test", 8) == ["SERVFAIL"])
+            wait_for(lambda: dig(self.pod, V4, "example.test", 8) == ["SERVFAIL"], "SERVFAIL")
             self.assertEqual(dig(self.pod, V4, WEB), ANSWERS[WEB])
 
     def test_other_names_go_to_a_dns_pod_first(self):
@@ -251,6 +247,5 @@ class OfflineDns(unittest.TestCase):
 
 if __name__ == "__main__":
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
-        print("skipped: needs root")
-        sys.exit(77)
-    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
+        skip("needs root")
+    unittest_main(argv=[sys.argv[0], *sys.argv[3:]])

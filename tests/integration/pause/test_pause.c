@@ -14,10 +14,8 @@ static struct buf output, status;
 
 static void setup_all(void)
 {
-    if (geteuid() != 0) {
-        (void)fprintf(stderr, "skipped: needs root\n");
-        exit(77);
-    }
+    if (geteuid() != 0)
+        SKIP_PROGRAM("needs root");
     assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0), 0);
 }
 

@@ -11,7 +11,6 @@ import os
 import shutil
 import subprocess
 import sys
-import unittest
 
 HERE = os.path.dirname(os.path.realpath(__file__))
 SUPPORT = os.path.join(HERE, "../../support")
@@ -20,6 +19,7 @@ sys.dont_write_bytecode = True
 import mkimage  # noqa: E402
 import test_images  # noqa: E402
 from mkimage import Image, Layer  # noqa: E402
+from testkit.system import skip, unittest_main  # noqa: E402
 
 CHOOSER = None
 MODULE, COMPONENT = b"\0asm\1\0\0\0", b"\0asm\x0d\0\1\0"
@@ -300,10 +300,9 @@ def main():
         sys.exit(__doc__)
     test_images.TOOL, test_images.UNPACK, CHOOSER = (os.path.realpath(path) for path in sys.argv[1:4])
     if os.geteuid() != 0 or not shutil.which("docker-registry"):
-        print("SKIP: root and docker-registry are needed")
-        sys.exit(test_images.SKIPPED)
+        skip("needs root and docker-registry")
     test_images.isolate()
-    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2, warnings="ignore")
+    unittest_main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2, warnings="ignore")
 
 
 if __name__ == "__main__":

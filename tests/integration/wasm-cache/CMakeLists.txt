@@ -7,7 +7,7 @@ set(private ${PROJECT_SOURCE_DIR}/runtimes/lib/wasm/cache)
 
 add_library(wasm_cache_world STATIC world.c)
 target_include_directories(wasm_cache_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/runtimes/lib/wasm/include)
-target_link_libraries(wasm_cache_world PUBLIC rt_cgroup base_io PRIVATE oarsman_flags)
+target_link_libraries(wasm_cache_world PUBLIC rt_cgroup base_io fact PRIVATE oarsman_flags)
 target_compile_definitions(wasm_cache_world PRIVATE COMPILE="$<TARGET_FILE:oarsman-wasm-compile>")
 add_dependencies(wasm_cache_world oarsman-wasm-compile)
 

@@ -3,8 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,13 +10,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "fact.h"
 
 #define PATIENCE_MS 60000
 
@@ -26,8 +23,7 @@ void world_need(void)
 {
     if (geteuid() == 0)
         return;
-    (void)fprintf(stderr, "needs root: it makes control groups, and the compiler becomes nobody\n");
-    exit(77);
+    SKIP_PROGRAM("needs root: it makes control groups, and the compiler becomes nobody");
 }
 
 static void must(int rc, const struct err *err)

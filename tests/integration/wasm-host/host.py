@@ -18,8 +18,10 @@ import tempfile
 import time
 import unittest
 
-SKIPPED = 77
 HERE = os.path.dirname(os.path.realpath(__file__))
+sys.path.append(os.path.join(HERE, "../../support"))
+from testkit import system  # noqa: E402
+
 BUILD_GUESTS = os.path.join(HERE, "../../wasm/build-guests")
 GROUPS = "/sys/fs/cgroup"
 A = "dev.oarsman.wasm."  # annotations of a bundle
@@ -32,14 +34,7 @@ GUESTS = GROUP = None
 
 def wait_for(fact, what="it", seconds=10.0):
     """Until fact() is true, which is returned."""
-    deadline = time.monotonic() + seconds
-    while True:
-        value = fact()
-        if value:
-            return value
-        if time.monotonic() > deadline:
-            raise AssertionError(f"{what} has not come about in {seconds} s")
-        time.sleep(0.005)
+    return system.wait_for(fact, what, seconds, pause_s=0.005)
 
 
 def read(path):
@@ -58,11 +53,6 @@ def write(path, text, mode=None, owner=None):
 
 
 # ---- the world ----
-
-
-def skip(why):
-    print(f"SKIP: {why}")
-    sys.exit(SKIPPED)
 
 
 def remove_groups(name):
@@ -97,8 +87,7 @@ def outside():
 def prepare():
     """To be called first. Returns inside."""
     global GUESTS, GROUP
-    if os.geteuid() != 0:
-        skip("root is needed")
+    system.require_root()
     if "OARSMAN_WASM_TEST" not in os.environ:
         outside()
     GROUP = os.environ["OARSMAN_WASM_TEST"]

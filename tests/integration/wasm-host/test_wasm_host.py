@@ -10,11 +10,11 @@ need npm as well). Leaves nothing behind.
 import importlib
 import os
 import sys
-import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.realpath(__file__)))
 import host  # noqa: E402
+from testkit.system import unittest_main  # noqa: E402
 
 
 def main():
@@ -24,9 +24,10 @@ def main():
     host.prepare()
     part = importlib.import_module(sys.argv[4])
     host.guests(*part.GUESTS)
-    program = unittest.main(module=part, argv=[sys.argv[0], *sys.argv[5:]], verbosity=2, warnings="ignore", exit=False)
-    host.forget_modules()
-    sys.exit(not program.result.wasSuccessful())
+    try:
+        unittest_main(module=part, argv=[sys.argv[0], *sys.argv[5:]], verbosity=2, warnings="ignore")
+    finally:
+        host.forget_modules()
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The code that the Python test harnesses share.
 
-system      runs programs, waits for conditions and reads /proc
+system      runs programs, waits for conditions, reports skips and reads /proc
 api         has the clients of the API server, the kubelet API and etcd
 cluster     starts and removes a control plane, its registry and its nodes
 network     creates network namespaces, and runs kube-proxy in one

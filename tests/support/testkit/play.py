@@ -9,12 +9,11 @@ import signal
 import subprocess
 import sys
 import tempfile
-import unittest
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from .api import Object
-from .system import TESTS, Argument, HarnessError, T, require_root, run, wait_for
+from .system import TESTS, Argument, HarnessError, T, require_root, run, unittest_main, wait_for
 
 TIMEOUT_S = 60
 
@@ -89,4 +88,4 @@ def run_tests(program: Argument) -> None:
         test = [sys.executable, "-B", sys.argv[0], str(program), *sys.argv[1:]]
         os.execvp("unshare", ["unshare", "--net", "--mount", *test])
     run("ip", "link", "set", "lo", "up")
-    unittest.main(verbosity=2)
+    unittest_main(verbosity=2)

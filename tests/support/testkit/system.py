@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs programs, waits for conditions and reads /proc."""
+"""Runs programs, waits for conditions, reports skips and reads /proc."""
 
 import contextlib
 import os
@@ -9,8 +9,9 @@ import signal
 import subprocess
 import sys
 import time
+import unittest
 from collections.abc import Callable, Mapping
-from typing import TypeVar
+from typing import Any, NoReturn, TypeVar
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 TIME_SCALE = int(os.environ.get("OARSMAN_TIME_SCALE") or 1)  # It multiplies the time limits on a busy machine.
@@ -23,9 +24,23 @@ class HarnessError(Exception):
     """A program or a request has failed, or a wait has timed out."""
 
 
-def skip(reason: str) -> None:
-    print(f"skipped: {reason}")
+def skip_case(case: str, reason: str) -> None:
+    """Reports that the test omits a case. In CI, the line fails the test unless tests/expected-skips.toml lists it."""
+    print(f"SKIP: {case}: {' '.join(reason.split())}", flush=True)
+
+
+def skip(reason: str) -> NoReturn:
+    """Ends the test with exit code 77, and uses the program's name as the case."""
+    skip_case(os.path.basename(sys.argv[0]), reason)
     sys.exit(77)
+
+
+def unittest_main(**options: Any) -> NoReturn:
+    """Replaces unittest.main(), and reports each case or subtest that unittest has skipped."""
+    result = unittest.main(exit=False, **options).result
+    for case, reason in result.skipped:
+        skip_case(case.id().removeprefix("__main__."), reason)
+    sys.exit(not result.wasSuccessful())
 
 
 def require_root() -> None:

@@ -189,7 +189,7 @@ FACT(removal_refuses_dangerous_paths)
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_true(WIFEXITED(status));
     if (WEXITSTATUS(status) == NO_ROOT_OF_ITS_OWN)
-        skip();
+        SKIP("needs root or user namespaces");
     assert_int_equal(WEXITSTATUS(status), REFUSED_ALL); /* else the number of the case, from 1 */
 }
 
@@ -280,7 +280,7 @@ FACT(mounts_in_a_tree_keep_their_contents)
         assert_int_equal(waitpid(pid, &status, 0), pid);
         assert_true(WIFEXITED(status));
         if (WEXITSTATUS(status) == MOUNT_NO_NAMESPACE)
-            skip();
+            SKIP("needs root or user namespaces");
         assert_int_equal(WEXITSTATUS(status), MOUNT_OK);
         assert_int_equal(path_mkdirs(fact_path("tree/mnt"), 0755, NULL), 0);
     }

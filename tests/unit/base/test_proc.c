@@ -214,7 +214,7 @@ FACT(a_child_has_the_named_descriptors_and_no_other)
     struct proc_spec spec = { .path = "/bin/bash", .argv = (const char *const[]){ "bash", "-c", count, NULL } };
     assert_true(clutter >= 0);
     if (access(spec.path, X_OK) < 0)
-        skip();
+        SKIP("needs /bin/bash");
     assert_string_equal(output_of(&spec), "0 1 2 3 "); /* 3 is the listing's own */
     assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
     spec.fds = (const struct proc_fd[]){ { fds[0], 40 }, { fds[1], 7 } };
@@ -361,7 +361,7 @@ FACT(rights_are_given_up)
     struct proc_spec spec =
         SHELL_SPEC("id -u; id -g; id -G; grep -E 'Cap|NoNew' /proc/self/status | cut -f2 | sort -u");
     if (geteuid() != 0)
-        skip();
+        SKIP("needs root");
     spec.set_ids = true;
     spec.uid = 65534;
     spec.gid = 65533;
@@ -405,7 +405,7 @@ FACT(another_process_s_view_can_be_made_and_entered)
     const char *before = view("/proc/self/ns/net", "/proc/self/ns/mnt");
     int fds[2] = { -1, -1 }, result = 0;
     if (geteuid() != 0)
-        skip();
+        SKIP("needs root");
     assert_int_equal(proc_call(make_namespaces, fds, &result, NULL), 0);
     assert_true(result > 0 && result != getpid());
     assert_string_equal(view("/proc/self/ns/net", "/proc/self/ns/mnt"), before); /* ours have not changed */
@@ -447,7 +447,7 @@ FACT(a_user_namespace_has_the_ids_it_was_made_with)
     struct err err = ERR_INIT;
     int result = 0;
     if (geteuid() != 0)
-        skip();
+        SKIP("needs root");
     if (proc_user_ns(131072, 65536, &j.user_fd, &err) < 0)
         fail_msg("%s", err.msg);
     assert_int_equal(proc_call(join_user_ns, &j, &result, NULL), 0);

@@ -129,7 +129,7 @@ FACT(the_wildcard_address_of_ipv4_also_accepts_ipv6)
     AUTO(close) int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
     open_httpd(4);
     if (fd < 0 || bind(fd, (struct sockaddr *)&loopback, sizeof(loopback)) < 0)
-        skip(); /* This machine has no IPv6. */
+        SKIP("this machine has no IPv6 loopback address");
     loopback.sin6_port = htons(httpd_port(httpd, 0));
     assert_int_equal(connect(fd, (struct sockaddr *)&loopback, sizeof(loopback)), 0);
     assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);

@@ -229,7 +229,7 @@ FACT(a_client_cannot_choose_a_finite_field_key_exchange)
 {
     assert_true(system_allows_group(GNUTLS_GROUP_X25519));
     if (!system_allows_group(GNUTLS_GROUP_FFDHE8192))
-        skip(); /* The machine's policy for GnuTLS forbids it anyway. */
+        SKIP("this machine's policy for GnuTLS already forbids finite-field groups");
     struct client *c = client_connect("127.0.0.2", "NORMAL:-GROUP-ALL:+GROUP-FFDHE8192");
 
     assert_true(gnutls_error_is_fatal(client_handshake(c)));

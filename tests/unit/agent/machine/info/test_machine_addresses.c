@@ -52,6 +52,7 @@ FACT(an_unspecified_node_ip_means_the_default_route)
 FACT(without_node_ip_it_is_the_address_that_the_server_sees)
 {
     struct ifaddrs *all = NULL;
+    size_t checked = 0;
     assert_int_equal(getifaddrs(&all), 0);
     for (const struct ifaddrs *i = all; i; i = i->ifa_next) {
         const struct sockaddr_in *a = (const void *)i->ifa_addr;
@@ -63,8 +64,11 @@ FACT(without_node_ip_it_is_the_address_that_the_server_sees)
         struct err err = ERR_INIT;
         assert_int_equal(machine_addresses(NULL, server, &got, &err), 0);
         assert_string_equal(got[0], text);
+        checked++;
     }
     freeifaddrs(all);
+    if (checked == 0)
+        SKIP("this machine has no IPv4 address but those of loopback");
 }
 
 FACT(the_address_of_an_interface_is_no_virtual_ip_and_may_be_on_lo)

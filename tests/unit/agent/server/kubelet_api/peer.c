@@ -61,10 +61,14 @@ static bool connect_to(struct peer *p)
     struct sockaddr_in at = { .sin_family = AF_INET,
                               .sin_port = htons(p->port),
                               .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    struct sockaddr_in6 at6 = { .sin6_family = AF_INET6,
+                                .sin6_port = htons(p->port),
+                                .sin6_addr = IN6ADDR_LOOPBACK_INIT };
+    const struct sockaddr *address = p->ipv6 ? (struct sockaddr *)&at6 : (struct sockaddr *)&at;
 
-    p->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    p->fd = socket(address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     const int on = 1;
-    return p->fd >= 0 && connect(p->fd, (struct sockaddr *)&at, sizeof(at)) == 0 &&
+    return p->fd >= 0 && connect(p->fd, address, p->ipv6 ? sizeof(at6) : sizeof(at)) == 0 &&
            setsockopt(p->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) == 0;
 }
 

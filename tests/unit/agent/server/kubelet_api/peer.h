@@ -17,6 +17,7 @@
 struct peer {
     uint16_t port;
     const char *path;           /* of a unix socket instead. NULL: none */
+    bool ipv6;                  /* to ::1 instead of 127.0.0.1 */
     bool plain;                 /* no TLS */
     const struct pki_pair *who; /* NULL: no certificate */
     const char *priorities;     /* in GnuTLS's words; NULL: its own */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_server_listeners.c - the routes and the authentication of the plain port and the local socket. */
+#include <netinet/in.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 
@@ -115,15 +116,27 @@ FACT(a_port_in_use_is_named)
     assert_string_equal(err.msg, want);
 }
 
+static bool has_ipv6_loopback(void)
+{
+    const struct sockaddr_in6 loopback = { .sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT };
+    AUTO(close) int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    return fd >= 0 && bind(fd, (const struct sockaddr *)&loopback, sizeof(loopback)) == 0;
+}
+
 FACT(ipv6_is_served_too)
 {
     struct err err = ERR_INIT;
     struct server *second = NULL;
     const struct server_opts o = { .plain_address = "::1", .deps = &f.deps };
-    if (server_new(f.loop, &o, &second, &err) < 0) {
-        print_message("skipped: this machine has no IPv6 loopback (%s)\n", err.msg);
-        return;
-    }
-    assert_true(server_port(second, SERVER_PLAIN) > 0);
+    if (!has_ipv6_loopback())
+        SKIP("this machine has no IPv6 loopback address");
+    if (server_new(f.loop, &o, &second, &err) < 0)
+        fail_msg("%s", err.msg);
+    struct peer p = { .port = server_port(second, SERVER_PLAIN), .ipv6 = true, .plain = true, .fd = -1 };
+    p.request = xasprintf("GET /healthz HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n");
+    peer_start_thread(&p);
+    DRIVE(f.loop, p.done);
+    assert_int_equal(peer_status(&p), 200);
+    peer_done(&p);
     server_free(second);
 }

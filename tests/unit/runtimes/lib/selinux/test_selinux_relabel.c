@@ -35,8 +35,10 @@ static bool has_label(const char *name)
 
 static void create_volume(void)
 {
-    if (setxattr(fact_file("probe", ""), "security.selinux", LABEL, sizeof(LABEL), 0) < 0 || unshare(CLONE_NEWNS) < 0)
-        skip();
+    if (unshare(CLONE_NEWNS) < 0)
+        SKIP("needs root");
+    if (setxattr(fact_file("probe", ""), "security.selinux", LABEL, sizeof(LABEL), 0) < 0)
+        SKIP("this file system does not take the label: %s", strerror(errno));
     assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
     fact_file("volume/a/b/file", "");
     fact_file("volume/c/file", "");

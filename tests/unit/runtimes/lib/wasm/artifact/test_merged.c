@@ -150,10 +150,8 @@ FACT(opaque_directories_hide_their_namesakes)
         { "opaque/sub/old", NULL },
         { "opaque/../bin/deep/program", "l2/bin/deep/program" }, /* beside it everything is as it was */
     };
-    if (!tree_has_opaque()) {
-        print_message("no directory can be marked opaque here: that takes root\n");
-        skip();
-    }
+    if (!tree_has_opaque())
+        SKIP("needs root to mark a directory as opaque");
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         check(&cases[i]);
 }
