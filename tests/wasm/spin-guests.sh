@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154 # build-guests sources this file and sets the variables.
 #
-# The group "spin" of build-guests. Each directory in guests/spin is a crate or a C program, and is cached under its own hash.
+# The group "spin" of build-guests. Each directory in guests/spin is a C program or a crate of one workspace, and is
+# cached under its own hash.
 
 spin_target=wasm32-unknown-unknown
 # Small code is cheap to build, and cheap for the engine to compile in every test.
@@ -13,15 +14,15 @@ spin_hash() { # spin_hash DIRECTORY
 		printf '%s\n' "$rust_version" "$spin_target" "${spin_profile[@]}"
 		cat -- "$guests"/tools/{component.mjs,package-lock.json}
 		declare -f spin_compile
-		[[ ! -f $1/main.c ]] || declare -f spin_compile_c
+		if [[ -f $1/main.c ]]; then declare -f spin_compile_c; else cat -- "$guests"/spin/Cargo.{toml,lock}; fi
 	} | sha256sum | cut -c 1-16
 }
 
 spin_compile() { # spin_compile NAME OUT
-	local crate=$work/crate-$1 target=$root/tools-spin-target rust npm adapter
+	local crate=$work/spin/$1 target=$root/tools-spin-target rust npm adapter
 	rust=$(rust_tools)
 	# Cargo compares modification times. The copy is newer than whatever another checkout has built under this name.
-	cp -r -- "$guests/spin/$1" "$crate"
+	[[ -d $work/spin ]] || cp -r -- "$guests/spin" "$work/spin"
 	rm -f -- "$target/$spin_target"/release/*.wasm
 	quietly env -C "$crate" RUSTC="$rust/rustc" "${spin_profile[@]}" \
 		cargo build --release --locked --target "$spin_target" --target-dir "$target"
@@ -76,8 +77,8 @@ spin_main() { # spin_main [all | NAME...]
 	dir=$root/links-spin-$(spin_hash "$guests/spin")
 	mkdir -p "$dir"
 	for name in "${names[@]}"; do
-		[[ -f $guests/spin/$name/Cargo.lock || -f $guests/spin/$name/main.c ]] ||
-			die "$guests/spin/$name has neither a Cargo.lock nor a main.c"
+		[[ -f $guests/spin/$name/Cargo.toml || -f $guests/spin/$name/main.c ]] ||
+			die "$guests/spin/$name has neither a Cargo.toml nor a main.c"
 		entry=$root/spin-$name-$(spin_hash "$guests/spin/$name")
 		[[ -d $entry ]] || spin_build "$name" "$entry"
 		touch -- "$entry" "$dir"
