@@ -64,8 +64,8 @@ class Rule:
                    for pattern, text in texts)
 
 
-RULES = [Rule(name, **fields)
-         for name, fields in tomllib.loads(pathlib.Path(__file__).with_name("accepted.toml").read_text()).items()]
+TABLES = tomllib.loads(pathlib.Path(__file__).with_name("accepted.toml").read_text())
+RULES = [Rule(name, **fields) for name, fields in TABLES.items() if name != "fixed"]  # ../parity reads "fixed".
 
 
 def compare(kubelet: dict[str, str], oarsman: dict[str, str], situation: Situation) -> list[Difference]:
