@@ -40,48 +40,51 @@ static int read_authorities(const char *path, char **ret, struct err *err)
     return 0;
 }
 
-static int make_self_signed(struct daemon *d, struct certificate *ret, struct err *err)
+static int load_self_signed(struct daemon *d, struct certificate *ret, struct err *err)
 {
     AUTO(free) char *dir = config_cert_dir(d->config);
 
-    return certificate_self_signed(dir, d->facts.name, (const char *const *)d->facts.ips,
-                                   k8s_client_wall_ns(d->client) / NS_PER_S, ret, err);
+    return certificate_self_signed(dir, d->machine.facts.name, (const char *const *)d->machine.facts.ips,
+                                   k8s_client_wall_ns(d->cluster.client) / NS_PER_S, ret, err);
 }
 
 int daemon_read_certificates(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
-    struct trust *t = &d->trust;
+    struct daemon_certificates *t = &d->cluster.certificates;
 
     if (!c->enable_server)
         return 0;
     if (!str_empty(c->client_ca_file)) {
-        t->client_ca_seen = file_stamp(c->client_ca_file);
+        t->client_ca_stamp = file_stamp(c->client_ca_file);
         if (read_authorities(c->client_ca_file, &t->client_ca, err) < 0)
             return err->code;
     }
-    if (str_empty(c->tls_cert_file))
-        return make_self_signed(d, &t->certificate, err) < 0 ? err->code : 0;
-    t->cert_seen = file_stamp(c->tls_cert_file);
-    t->key_seen = file_stamp(c->tls_private_key_file);
+    if (str_empty(c->tls_cert_file)) {
+        if (load_self_signed(d, &t->certificate, err) < 0)
+            return err->code;
+        return 0;
+    }
+    t->cert_stamp = file_stamp(c->tls_cert_file);
+    t->key_stamp = file_stamp(c->tls_private_key_file);
     return certificate_load(c->tls_cert_file, c->tls_private_key_file, &t->certificate, err);
 }
 
-/* Has the file changed since the last call? */
-static bool certificates_changed(const char *path, struct file_stamp *seen)
+/* Returns whether the file has changed since the last call. */
+static bool refresh_file_stamp(const char *path, struct file_stamp *stamp)
 {
-    struct file_stamp now = str_empty(path) ? *seen : file_stamp(path);
-    bool differs = !file_stamp_eq(&now, seen);
+    struct file_stamp now = str_empty(path) ? *stamp : file_stamp(path);
+    bool differs = !file_stamp_eq(&now, stamp);
 
-    *seen = now;
+    *stamp = now;
     return differs;
 }
 
-/* After a transient error, *seen is reset, so that the next check reads the file again. */
-static void report_change(const char *what, const char *path, struct file_stamp *seen, int r, const struct err *err)
+/* After a transient error, *stamp is reset, so that the next check reads the file again. */
+static void report_change(const char *what, const char *path, struct file_stamp *stamp, int r, const struct err *err)
 {
     if (errno_is_transient(r))
-        *seen = (struct file_stamp){ 0 };
+        *stamp = (struct file_stamp){ 0 };
     if (r < 0)
         log_warn(mod, "cannot reload a changed file; the previous one stays in use", "what=%s error=" LOG_Q, what,
                  LOG_QUOTE(err->msg));
@@ -89,24 +92,26 @@ static void report_change(const char *what, const char *path, struct file_stamp 
         log_info(mod, "reloaded a changed file", "what=%s path=" LOG_Q, what, LOG_QUOTE(path));
 }
 
-/* The self-signed one: renewed in time, and when the clock that it was made by was wrong. */
+/* Renews the self-signed certificate before it expires, and if the clock was wrong when it was created. */
 static void check_self_signed(struct daemon *d)
 {
-    struct trust *t = &d->trust;
+    struct daemon_certificates *t = &d->cluster.certificates;
     AUTO(free) char *dir = config_cert_dir(d->config);
     AUTO(certificate_done) struct certificate fresh = { 0 };
     struct err err = ERR_INIT;
     int64_t now_ms = clock_boot_ms();
 
-    if (t->own_checked_ms && now_ms - t->own_checked_ms < CHECK_MS)
+    if (t->self_signed_checked_ms && now_ms - t->self_signed_checked_ms < CHECK_MS)
         return;
-    const bool first = !TAKE(t->own_checked_ms, now_ms);
-    int r = make_self_signed(d, &fresh, &err);
-    /* While the disk is full, each check creates another pair. */
-    if (r == 0 ? str_eq(fresh.cert, t->certificate.cert) : r == CERTIFICATE_NOT_STORED && !first)
+    const bool first = t->self_signed_checked_ms == 0;
+    t->self_signed_checked_ms = now_ms;
+    int r = load_self_signed(d, &fresh, &err);
+    if (r == 0 && str_eq(fresh.cert, t->certificate.cert))
+        return;
+    if (r == CERTIFICATE_NOT_STORED && !first) /* While the disk is full, each check creates another pair. */
         return;
     if (r >= 0)
-        r = server_set_certificate(d->server, fresh.cert, fresh.key, &err);
+        r = server_set_certificate(d->server.kubelet_api, fresh.cert, fresh.key, &err);
     if (r < 0) {
         log_warn(mod, "the serving certificate cannot be renewed", "error=" LOG_Q, LOG_QUOTE(err.msg));
         return;
@@ -120,17 +125,17 @@ void daemon_check_certificates(void *user)
 {
     struct daemon *d = user;
     const struct config *c = d->config;
-    struct trust *t = &d->trust;
+    struct daemon_certificates *t = &d->cluster.certificates;
 
-    if (!d->server) /* it is being created */
+    if (!d->server.kubelet_api) /* it is being created */
         return;
-    if (certificates_changed(c->client_ca_file, &t->client_ca_seen)) {
+    if (refresh_file_stamp(c->client_ca_file, &t->client_ca_stamp)) {
         AUTO(free) char *pem = NULL;
         struct err err = ERR_INIT;
         int r = read_authorities(c->client_ca_file, &pem, &err);
         if (r == 0)
-            r = server_set_client_ca(d->server, pem, &err);
-        report_change("clientCAFile", c->client_ca_file, &t->client_ca_seen, r, &err);
+            r = server_set_client_ca(d->server.kubelet_api, pem, &err);
+        report_change("clientCAFile", c->client_ca_file, &t->client_ca_stamp, r, &err);
     }
     if (t->issued)
         return;
@@ -138,24 +143,25 @@ void daemon_check_certificates(void *user)
         check_self_signed(d);
         return;
     }
-    bool cert = certificates_changed(c->tls_cert_file, &t->cert_seen),
-         key = certificates_changed(c->tls_private_key_file, &t->key_seen);
-    if (cert || key) {
+    const bool cert_changed = refresh_file_stamp(c->tls_cert_file, &t->cert_stamp);
+    const bool key_changed = refresh_file_stamp(c->tls_private_key_file, &t->key_stamp);
+    if (cert_changed || key_changed) {
         AUTO(certificate_done) struct certificate fresh = { 0 };
         struct err err = ERR_INIT;
         int r = certificate_load(c->tls_cert_file, c->tls_private_key_file, &fresh, &err);
         if (r == 0)
-            r = server_set_certificate(d->server, fresh.cert, fresh.key, &err);
-        report_change("tlsCertFile", c->tls_cert_file, &t->cert_seen, r, &err);
+            r = server_set_certificate(d->server.kubelet_api, fresh.cert, fresh.key, &err);
+        report_change("tlsCertFile", c->tls_cert_file, &t->cert_stamp, r, &err);
     }
 }
 
-/* ---- certificates that the cluster signs; file names are the kubelet's, so that each can take over from the other
- * ---- */
+/* ---- certificates that the cluster signs ----
+ *
+ * The file names are the kubelet's, so that each program can take over from the other. */
 
-/* An identity that has expired and cannot be replaced keeps no pod from running: the agent starts, and uses a new one
- * as soon as there is one. Without any there is no node. */
-static int no_bootstrap(const struct config *c, struct err *err)
+/* An expired identity that cannot be replaced must not keep pods from running: the agent starts, and uses a new one as
+ * soon as there is one. Without any identity the start fails. */
+static int handle_unusable_bootstrap_kubeconfig(const struct config *c, struct err *err)
 {
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
 
@@ -184,7 +190,7 @@ static int daemon_has_identity(const struct daemon *d, const char *path, struct 
 {
     const int64_t now_s = clock_wall_ns() / NS_PER_S;
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
-    int r = pki_is_bootstrapped(d->config->kubeconfig, d->facts.name, err);
+    int r = pki_is_bootstrapped(d->config->kubeconfig, d->machine.facts.name, err);
 
     if (r <= 0)
         return r;
@@ -193,8 +199,10 @@ static int daemon_has_identity(const struct daemon *d, const char *path, struct 
     AUTO(free) char *expired = k8s_access_expired(access, now_s);
     if (!expired || !d->config->rotate_certificates)
         return !expired;
-    r = pki_check_stored_identity(NULL, path, d->facts.name, now_s, err);
-    return r < 0 ? r : r == PKI_STORED_ISSUED;
+    r = pki_check_stored_identity(NULL, path, d->machine.facts.name, now_s, err);
+    if (r < 0)
+        return r;
+    return r == PKI_STORED_ISSUED;
 }
 
 static void daemon_rotate_identity(struct daemon *d);
@@ -205,14 +213,18 @@ static void on_bootstrapped(void *user, const struct err *failure)
     struct k8s_access *access = NULL;
     struct err err = ERR_INIT;
 
-    if (failure || k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, &err) < 0) {
+    if (!failure) {
+        if (k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, &err) < 0)
+            failure = &err;
+    }
+    if (failure) {
         log_error(mod, "cannot create the kubeconfig: the agent exits, and retries at its next start", "error=" LOG_Q,
-                  LOG_QUOTE(failure ? failure->msg : err.msg));
+                  LOG_QUOTE(failure->msg));
         loop_stop(d->loop);
         return;
     }
-    d->trust.bootstrap = pki_bootstrapper_free(d->trust.bootstrap);
-    k8s_client_resume(d->client, access);
+    d->cluster.certificates.bootstrap = pki_bootstrapper_free(d->cluster.certificates.bootstrap);
+    k8s_client_resume(d->cluster.client, access);
     daemon_rotate_identity(d);
 }
 
@@ -222,7 +234,7 @@ static int daemon_bootstrap(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
     AUTO(free) char *path = client_certificate_path(c), *records = instance_records_dir(c);
-    AUTO(free) char *range = daemon_range_path(d);
+    AUTO(free) char *pod_cidrs = daemon_pod_cidrs_path(d);
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
 
     pki_store_mend(path);
@@ -231,26 +243,28 @@ static int daemon_bootstrap(struct daemon *d, struct err *err)
     if (str_empty(c->bootstrap_kubeconfig) || str_empty(c->kubeconfig))
         return 0;
     const int has_identity = daemon_has_identity(d, path, err);
-    if (has_identity != 0)
-        return has_identity < 0 ? has_identity : 0;
+    if (has_identity < 0)
+        return has_identity;
+    if (has_identity)
+        return 0;
     if (k8s_kubeconfig_load(c->bootstrap_kubeconfig, NULL, &access, err) < 0)
-        return no_bootstrap(c, err);
+        return handle_unusable_bootstrap_kubeconfig(c, err);
     if (pod_store_forget_objects(records, err) < 0) /* the pods that are known may be another cluster's */
         return err->code;
-    (void)unlink(range);
+    (void)unlink(pod_cidrs);
     const struct pki_bootstrap_opts opts = { .credentials = TAKE_PTR(access),
                                              .kubeconfig = c->kubeconfig,
                                              .pem_path = path,
-                                             .node_name = d->facts.name,
+                                             .node_name = d->machine.facts.name,
                                              .done = on_bootstrapped,
                                              .user = d };
-    return pki_bootstrapper_new(d->loop, &opts, &d->trust.bootstrap, err);
+    return pki_bootstrapper_new(d->loop, &opts, &d->cluster.certificates.bootstrap, err);
 }
 
-/* Sets trust.identity_path. With rotateCertificates, a certificate issued earlier replaces that of access. */
+/* Sets identity_path. With rotateCertificates, a certificate issued earlier replaces that of access. */
 static int daemon_choose_identity(struct daemon *d, struct k8s_access *access, struct err *ret_err)
 {
-    struct trust *t = &d->trust;
+    struct daemon_certificates *t = &d->cluster.certificates;
     struct err err = ERR_INIT;
 
     t->identity_path = xstrdup(k8s_access_identity_file(access));
@@ -266,8 +280,8 @@ static int daemon_choose_identity(struct daemon *d, struct k8s_access *access, s
     const bool has_certificate = k8s_access_get_certificate(access, &configured, &err) == 0;
     if (err_if_transient(ret_err, &err) < 0)
         return err.code;
-    const int stored = pki_check_stored_identity(has_certificate ? &configured : NULL, t->identity_path, d->facts.name,
-                                                 clock_wall_ns() / NS_PER_S, ret_err);
+    const int stored = pki_check_stored_identity(has_certificate ? &configured : NULL, t->identity_path,
+                                                 d->machine.facts.name, clock_wall_ns() / NS_PER_S, ret_err);
 
     if (stored < 0)
         return stored;
@@ -278,7 +292,9 @@ static int daemon_choose_identity(struct daemon *d, struct k8s_access *access, s
     }
     t->renew_identity_at_once = k8s_access_embeds_certificate(access);
     t->identity_is_copy = stored != PKI_STORED_NONE;
-    if (stored == PKI_STORED_STALE && pki_copy_identity(&configured, t->identity_path, &err) < 0)
+    if (stored != PKI_STORED_STALE)
+        return 0;
+    if (pki_copy_identity(&configured, t->identity_path, &err) < 0)
         log_warn(mod, "the kubeconfig's client certificate cannot be stored", "error=" LOG_Q, LOG_QUOTE(err.msg));
     return 0;
 }
@@ -286,19 +302,20 @@ static int daemon_choose_identity(struct daemon *d, struct k8s_access *access, s
 int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, struct err *err)
 {
     const struct config *c = d->config;
-    struct trust *t = &d->trust;
+    struct daemon_certificates *t = &d->cluster.certificates;
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
 
-    if (daemon_bootstrap(d, err) < 0 ||
-        k8s_kubeconfig_load(t->bootstrap ? c->bootstrap_kubeconfig : c->kubeconfig, NULL, &access, err) < 0)
+    if (daemon_bootstrap(d, err) < 0)
+        return err->code;
+    if (k8s_kubeconfig_load(t->bootstrap ? c->bootstrap_kubeconfig : c->kubeconfig, NULL, &access, err) < 0)
         return err->code;
     if (t->bootstrap)
         t->identity_path = client_certificate_path(c);
     else if (daemon_choose_identity(d, access, err) < 0)
         return err->code;
-    d->client = k8s_client_new(d->loop, TAKE_PTR(access), opts);
+    d->cluster.client = k8s_client_new(d->loop, TAKE_PTR(access), opts);
     if (t->bootstrap)
-        k8s_client_suspend(d->client, "the cluster has not issued this node's client certificate yet");
+        k8s_client_suspend(d->cluster.client, "the cluster has not issued this node's client certificate yet");
     return 0;
 }
 
@@ -306,9 +323,9 @@ static void use_issued_identity(struct daemon *d)
 {
     struct err err = ERR_INIT;
 
-    if (k8s_client_use_identity_file(d->client, d->trust.identity_path, &err) < 0)
+    if (k8s_client_use_identity_file(d->cluster.client, d->cluster.certificates.identity_path, &err) < 0)
         log_warn(mod, "the rotated client certificate cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
-    d->trust.identity_needs_retry = errno_is_transient(err.code);
+    d->cluster.certificates.identity_needs_retry = errno_is_transient(err.code);
 }
 
 /* The kubeconfig's credentials stay in use until the cluster has issued a certificate. From then on the client checks
@@ -318,7 +335,7 @@ static void on_client_certificate(void *user, const struct certificate *c)
     struct daemon *d = user;
 
     (void)c;
-    if (!d->trust.identity_is_copy || pki_has_renewed(d->trust.client))
+    if (!d->cluster.certificates.identity_is_copy || pki_has_renewed(d->cluster.certificates.client))
         use_issued_identity(d);
 }
 
@@ -328,34 +345,35 @@ static void on_serving_certificate(void *user, const struct certificate *c)
     struct err err = ERR_INIT;
     int64_t from_s;
 
-    if (!certificate_life(c->cert, &from_s, &d->trust.issued_until_s))
-        d->trust.issued_until_s = 0;
-    d->trust.issued = server_set_certificate(d->server, c->cert, c->key, &err) == 0;
-    if (!d->trust.issued)
+    if (!certificate_life(c->cert, &from_s, &d->cluster.certificates.issued_until_s))
+        d->cluster.certificates.issued_until_s = 0;
+    d->cluster.certificates.issued = server_set_certificate(d->server.kubelet_api, c->cert, c->key, &err) == 0;
+    if (!d->cluster.certificates.issued)
         log_warn(mod, "the serving certificate from the cluster cannot be used", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 
 static struct pki *renew(struct daemon *d, enum pki_use use, const char *path,
                          void (*usable)(void *user, const struct certificate *c))
 {
-    char **addresses = d->cloud_names ? d->cloud_names : d->facts.ips;
+    char **addresses = d->node.cloud_names ? d->node.cloud_names : d->machine.facts.ips;
 
-    return pki_new(&(struct pki_opts){ .client = d->client,
-                                       .subject = { .use = use,
-                                                    .node_name = d->facts.name,
-                                                    .addresses = (const char *const *)addresses,
-                                                    .k3s_program = k3s_program(d->config->k3s_url) },
-                                       .path = path,
-                                       .renew_at_once = use == PKI_CLIENT && d->trust.renew_identity_at_once,
-                                       .sends_no_request = use == PKI_SERVING && d->awaits_cloud_addresses,
-                                       .send_to_k3s = daemon_send_to_k3s,
-                                       .usable = usable,
-                                       .user = d });
+    return pki_new(
+        &(struct pki_opts){ .client = d->cluster.client,
+                            .subject = { .use = use,
+                                         .node_name = d->machine.facts.name,
+                                         .addresses = (const char *const *)addresses,
+                                         .k3s_program = k3s_program(d->config->k3s_url) },
+                            .path = path,
+                            .renew_at_once = use == PKI_CLIENT && d->cluster.certificates.renew_identity_at_once,
+                            .sends_no_request = use == PKI_SERVING && d->node.awaits_cloud_addresses,
+                            .send_to_k3s = daemon_send_to_k3s,
+                            .usable = usable,
+                            .user = d });
 }
 
 static void daemon_rotate_identity(struct daemon *d)
 {
-    struct trust *t = &d->trust;
+    struct daemon_certificates *t = &d->cluster.certificates;
 
     if (d->config->rotate_certificates && t->identity_path && !t->bootstrap)
         t->client = renew(d, PKI_CLIENT, t->identity_path, on_client_certificate);
@@ -364,19 +382,19 @@ static void daemon_rotate_identity(struct daemon *d)
 /* Reports each problem once. */
 static void check_node_identity(struct loop_timer *timer)
 {
-    struct daemon *d = container_of(timer, struct daemon, trust.check);
-    struct trust *t = &d->trust;
-    int64_t ahead_s = (clock_wall_ns() - k8s_client_wall_ns(d->client)) / NS_PER_S;
+    struct daemon *d = container_of(timer, struct daemon, cluster.certificates.check);
+    struct daemon_certificates *t = &d->cluster.certificates;
+    int64_t ahead_s = (clock_wall_ns() - k8s_client_wall_ns(d->cluster.client)) / NS_PER_S;
 
     if (t->identity_needs_retry)
         use_issued_identity(d);
-    char *expired = k8s_client_expired(d->client);
+    char *expired = k8s_client_expired(d->cluster.client);
     if (expired && !str_empty(d->config->bootstrap_kubeconfig) &&
         path_presence(d->config->bootstrap_kubeconfig, NULL) == PATH_PRESENT) {
         log_error(mod, "the client certificate has expired: the agent exits, and its next start requests another",
                   "identity=" LOG_Q " with=" LOG_Q, LOG_QUOTE(expired), LOG_QUOTE(d->config->bootstrap_kubeconfig));
         free(expired);
-        loop_stop(d->loop); /* pods run on */
+        loop_stop(d->loop); /* The pods keep running. */
         return;
     }
     if (expired && !str_eq(expired, t->expired))
@@ -384,7 +402,8 @@ static void check_node_identity(struct loop_timer *timer)
                   LOG_QUOTE(expired));
     free(t->expired);
     t->expired = expired;
-    ahead_s = llabs(ahead_s) > CLOCK_OFF_S ? ahead_s : 0;
+    if (llabs(ahead_s) <= CLOCK_OFF_S)
+        ahead_s = 0;
     if (ahead_s && llabs(ahead_s - t->ahead_s) > CLOCK_OFF_S)
         log_warn(mod, "this machine's clock differs from the API server's", "ahead_s=%lld", (long long)ahead_s);
     else if (!ahead_s && t->ahead_s)
@@ -401,20 +420,20 @@ static void renew_serving(struct daemon *d)
     AUTO(free) char *path = pki_store_path(dir, PKI_SERVING);
 
     (void)pki_store_check(path, NULL); /* Without the file, another certificate is requested. */
-    pki_free(d->trust.serving);
-    d->trust.serving = renew(d, PKI_SERVING, path, on_serving_certificate);
+    pki_free(d->cluster.certificates.serving);
+    d->cluster.certificates.serving = renew(d, PKI_SERVING, path, on_serving_certificate);
 }
 
 /* The old certificate stays in use until the cluster has signed the new one. */
 void daemon_renew_addresses(struct daemon *d)
 {
-    d->trust.own_checked_ms = 0; /* the next connection checks it */
+    d->cluster.certificates.self_signed_checked_ms = 0; /* the next connection checks it */
     renew_serving(d);
 }
 
 void daemon_renew_certificates(struct daemon *d)
 {
-    struct trust *t = &d->trust;
+    struct daemon_certificates *t = &d->cluster.certificates;
 
     loop_timer_init(&t->check, d->loop, "identity", check_node_identity);
     loop_timer_start(&t->check, FIRST_CHECK_MS);

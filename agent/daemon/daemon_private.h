@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* daemon_private.h - the state of the daemon. Private to daemon/. */
+/* daemon_private.h - the state of the daemon, with one struct for each group of agent/, and its functions. */
 #pragma once
 
 #include "api_servers/api_servers.h"
@@ -34,152 +34,265 @@
 #include "static/mirrors.h"
 #include "static/static_pods.h"
 
-/* The kubelet API's certificate and trusted clients, and the state of the files that they were read from. */
-struct trust {
-    struct certificate certificate;
-    struct file_stamp cert_seen, key_seen;
-    char *client_ca; /* NULL: clients cannot authenticate by certificate */
-    struct file_stamp client_ca_seen;
-    char *identity_path;                /* the file with the client certificate and its key; NULL: there is none */
+/* The components of agent/machine. See machine.c. */
+struct daemon_machine {
+    struct machine_facts facts;         /* The node's name, addresses and capacity, as last measured. */
+    bool reported_measure_error;        /* The current failure to measure them is in the log. */
+    struct loop_fd address_changes;     /* A netlink subscription. */
+    struct loop_timer address_debounce; /* Delays the measurement after a change of an address. */
+    struct runtime_stack *runtime;      /* The container runtime with its images, cgroups and pod network. */
+    struct write_retry plugin_dirs;     /* Creates the plugins' directories, and retries while the disk refuses. */
+    struct plugin_handler plugin_handlers[3]; /* One for each type of plugin that can register. */
+    struct plugins *plugins;                  /* Discovers the plugins' sockets. */
+    struct pods_unit *pods_unit;              /* NULL if the pods are in no systemd unit. */
+    struct loop_timer qos_refresh;            /* Periodically rewrites the limits of the QoS cgroups. */
+    struct oom_watcher *oom_watcher;          /* NULL if the kernel's log cannot be read. */
+    struct health *health;                    /* Detects that the agent is blocked. */
+};
+
+/* The node's client certificate, the kubelet API's serving certificate and its client CA. See certificates.c. */
+struct daemon_certificates {
+    char *identity_path;                /* The file with the client certificate and its key, or NULL. */
     bool identity_is_copy;              /* At the start, that file got a copy of the kubeconfig's certificate. */
     bool identity_needs_retry;          /* The client could not read the issued certificate. */
     bool renew_identity_at_once;        /* The kubeconfig embeds the certificate that is in use. */
-    struct pki_bootstrapper *bootstrap; /* NULL: the node has an identity */
-    struct pki *client, *serving;       /* NULL: not renewed here */
-    bool issued;                        /* the server uses a certificate that the cluster has signed */
-    int64_t issued_until_s;             /* how long that is valid */
-    int64_t own_checked_ms;             /* when the self-signed certificate was checked */
-    struct loop_timer check;            /* of the identity and the clock */
-    char *expired;                      /* the reported message about an expired identity; NULL: it is valid */
-    int64_t ahead_s;                    /* how far our clock is ahead of the cluster's, as it was reported */
+    struct pki_bootstrapper *bootstrap; /* NULL once the node has an identity. */
+    struct pki *client, *serving;       /* Each rotates a certificate. NULL if the agent does not rotate it. */
+
+    struct certificate certificate;          /* The serving certificate from tlsCertFile, or the self-signed one. */
+    struct file_stamp cert_stamp, key_stamp; /* The state of its files at the last check. */
+    int64_t self_signed_checked_ms;          /* When the self-signed certificate was last checked; 0 forces a check. */
+    bool issued;                             /* The server uses a certificate that the cluster has signed. */
+    int64_t issued_until_s;                  /* When that certificate expires. */
+
+    char *client_ca;                   /* NULL if clients cannot authenticate by certificate. */
+    struct file_stamp client_ca_stamp; /* The state of its file at the last check. */
+
+    struct loop_timer check; /* Periodically checks the client certificate and the clock. */
+    char *expired;           /* The logged message about an expired client certificate, or NULL. */
+    int64_t ahead_s;         /* How far this clock is ahead of the API server's; 0 if they agree. */
 };
 
-/* ---- memory.c ---- */
-struct daemon_memory {
-    struct loop_timer trim;
-    bool trim_again;
-    bool holds_start; /* the code that the start has run is still mapped */
+/* The components of agent/cluster. See cluster.c. */
+struct daemon_cluster {
+    char *server_url;          /* The node's address is the one that reaches this URL. NULL if it is not known. */
+    struct k8s_client *client; /* The API client with the node's identity. */
+    struct k8s_client *proxy_client, *policy_client; /* They differ from client only on k3s and RKE2. */
+    struct daemon_k3s *k3s;                          /* NULL in other clusters. */
+    struct api_servers *api_servers;                 /* Fails over between API servers. May be NULL. */
+    struct events *events;                           /* The event recorder. */
+    struct daemon_certificates certificates;
 };
+
+/* The components of agent/pod. See pod.c. */
+struct daemon_pod {
+    struct cluster_api *cluster_api; /* Sends the pods' statuses, events and deletions to the API server. */
+    struct runner *runner;           /* The pod manager with its providers and settings, and eviction. */
+    struct leftovers *leftovers;     /* Removes what the pods of an earlier boot have left on disk. */
+};
+
+/* The components of agent/network. See network.c and pod_cidrs.c. */
+struct daemon_network {
+    char *pod_cidrs;                    /* The spec.podCIDRs that the bridge uses, separated by commas, or NULL. */
+    uint64_t skipped_cni_config_hash;   /* The hash of the logged error in a CNI configuration, or 0. */
+    bool reported_spoofable_addresses;  /* The log says that pods can use each other's addresses. */
+    struct rt_util_chains *util_chains; /* NULL while the agent maintains no iptables chains. */
+    struct policy_agent *policy;        /* NULL if the agent does not enforce NetworkPolicies. */
+    struct proxy *proxy;                /* NULL if another program implements Services. */
+    char *dns_program;                  /* The path of oarsman-dns, which the proxy borrows. */
+    struct routes *routes;              /* NULL if another program routes to other nodes. */
+};
+
+/* The components of agent/storage. See storage.c. */
+struct daemon_storage {
+    struct csi *csi; /* The CSI drivers and their volumes. */
+};
+
+/* The components of agent/resources. See resources.c. */
+struct daemon_resources {
+    struct devices *devices; /* Device plugins and resource claims. */
+    struct pinning *pinning; /* The CPU, memory and topology managers. May be NULL. */
+};
+
+/* The components of agent/sources. See sources.c. */
+struct daemon_sources {
+    struct k8s_watch pod_watch;         /* The API server's pods that are bound to this node. */
+    bool api_pods_ready;                /* The first list of that watch is complete. */
+    struct static_pods *static_pods;    /* The pods from manifests. */
+    bool static_pods_ready;             /* All manifests have been read once. */
+    struct http_header *static_headers; /* The headers of requests for staticPodURL. */
+    struct mirrors *mirrors;            /* The mirror pods of the static pods. */
+    struct accounts *accounts;          /* Service accounts and their tokens, for credential providers. */
+    struct credentials *credentials;    /* Registry credentials. */
+    struct refs_api *refs;              /* The objects that pods refer to, such as ConfigMaps and Secrets. */
+};
+
+/* The components of agent/node. See node.c. */
+struct daemon_node {
+    struct node *status;             /* Maintains the Node object and its Lease. */
+    struct image_gc *image_gc;       /* Removes unused images. */
+    bool awaits_cloud_addresses;     /* The node has a cloud provider, and has not read its Node yet. */
+    char **cloud_ips, **cloud_names; /* From the Node. NULL until a cloud controller has given it an IP address. */
+    struct arena *labels, *spec, *allocatable; /* Copies of the Node's parts, which the pods' settings borrow. */
+};
+
+/* The components of agent/server. See server.c. */
+struct daemon_server {
+    struct server *kubelet_api;      /* It also serves /healthz and the local socket. */
+    struct webhook *webhook;         /* Authenticates and authorizes its requests through the API server. */
+    struct write_retry local_socket; /* Creates the local socket, and retries while the disk refuses. */
+    struct pods_api *pods_api;       /* Serves the Pods API socket. */
+};
+
+/* See memory.c. */
+struct daemon_memory {
+    struct loop_timer trim; /* Returns free pages to the kernel. */
+    bool needs_second_trim; /* More memory becomes free when the pods' watches have ended. */
+    bool maps_startup_code; /* The code that only the start needed is still locked in memory. */
+};
+
+/* See shutdown.c. */
+struct daemon_shutdown {
+    struct loop_signal sigterm, sigint;
+    bool has_begun;                     /* One of those signals has arrived. */
+    struct proc system_state;           /* Queries whether the machine is shutting down. */
+    struct pods_shutdown_group *groups; /* The pods' grace periods, by priority. */
+    size_t groups_len;                  /* 0 if the pods keep running. */
+    int64_t pods_ended_ms;              /* When the last pod had ended. */
+    struct loop_timer last_status;      /* Polls until the node's last status is stored. */
+};
+
+struct daemon {
+    const struct config *config;
+    struct loop *loop;
+    struct daemon_memory memory;
+    struct daemon_shutdown shutdown;
+
+    struct daemon_machine machine;
+    struct daemon_cluster cluster;
+    struct daemon_pod pod;
+    struct daemon_network network;
+    struct daemon_storage storage;
+    struct daemon_resources resources;
+    struct daemon_sources sources;
+    struct daemon_node node;
+    struct daemon_server server;
+};
+
+/* daemon.c has the order of the functions that are steps of the start. A parameter "user" is the daemon. */
+
+/* ---- machine.c ---- */
+int daemon_measure_machine(struct daemon *d, struct err *err);
+int daemon_open_runtime(struct daemon *d, struct err *err);
+int daemon_create_plugin_dirs(struct daemon *d, struct err *err);
+/* Starts to register CSI drivers, device plugins and DRA drivers. */
+void daemon_discover_plugins(struct daemon *d);
+/* Sets the agent's oom_score_adj and the limits of the reserved cgroups, and follows the limits of all pods. */
+int daemon_apply_node_limits(struct daemon *d, struct err *err);
+void daemon_start_nri(struct daemon *d);
+void daemon_preload_images(struct daemon *d);
+/* Logs the settings that have no effect on this machine, and a missing address. */
+void daemon_warn_about_machine(struct daemon *d);
+int daemon_open_health(struct daemon *d, struct err *err);
+/* Starts to measure again after each change of an address, and to report OOM kills. */
+void daemon_watch_machine(struct daemon *d);
+/* Measures the machine again and applies the changes. */
+void daemon_refresh_machine(void *user);
+/* Copies the machine's addresses and capacity into the settings of the pods and the network. */
+void daemon_apply_facts(struct daemon *d);
+
+/* ---- cluster.c ---- */
+int daemon_read_server_url(struct daemon *d, struct err *err);
+int daemon_open_cluster(struct daemon *d, struct err *err);
+/* Lets the client's watches store their objects on disk, for a start without the API server. */
+void daemon_enable_snapshots(const struct daemon *d, struct k8s_client *client);
+
+/* ---- certificates.c ---- */
+/* Creates the API client. If --kubeconfig has no identity, it is suspended until --bootstrap-kubeconfig has got one. */
+int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, struct err *err);
+/* Reads the kubelet API's certificates, before anything on the machine is changed. */
+int daemon_read_certificates(struct daemon *d, struct err *err);
+/* Starts to renew the certificates that the cluster signs. */
+void daemon_renew_certificates(struct daemon *d);
+/* The node's addresses have changed: renews the serving certificate, which names them. */
+void daemon_renew_addresses(struct daemon *d);
+/* Reloads the certificates whose files have changed. */
+void daemon_check_certificates(void *user);
+
+/* ---- k3s.c ---- */
+/* Sets proxy_client and policy_client, in every kind of cluster. */
+int daemon_open_k3s(struct daemon *d, const struct k8s_client_opts *opts, struct err *err);
+int daemon_send_to_k3s(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
+                       struct err *err);
+void daemon_flush_k3s(struct daemon *d);
+
+/* ---- pod.c ---- */
+void daemon_open_pod_reporting(struct daemon *d);
+int daemon_open_pods(struct daemon *d, struct err *err);
+/* Starts to remove what an earlier boot has left. */
+void daemon_collect_leftovers(struct daemon *d);
+/* An object or a volume that the pod refers to has changed. */
+void daemon_on_refs_changed(void *user, const char *uid);
+
+/* ---- network.c ---- */
+int daemon_open_policy(struct daemon *d, struct err *err);
+void daemon_start_policy(struct daemon *d);
+void daemon_open_proxy_and_routes(struct daemon *d);
+void daemon_report_skipped_cni_config(struct daemon *d);
+void daemon_on_network_changed(void *user);
+/* Starts to maintain the iptables chains, once. It is called when the node is known to be part of a cluster, because
+ * only the cluster's pods use them and nothing removes them. */
+void daemon_maintain_util_chains(struct daemon *d);
+void daemon_restore_util_chains(struct daemon *d);
+
+/* ---- pod_cidrs.c ---- */
+/* Returns the path of the file with the last spec.podCIDRs. The caller frees it. */
+char *daemon_pod_cidrs_path(const struct daemon *d);
+/* Gives the bridge its stored CIDRs, and reserves the recorded pods' addresses. Call it before any pod starts. */
+int daemon_restore_pod_addresses(struct daemon *d, struct err *err);
+void daemon_use_pod_cidrs(struct daemon *d, const struct k8s_node *node);
+
+/* ---- storage.c ---- */
+void daemon_open_csi(struct daemon *d);
+
+/* ---- resources.c ---- */
+int daemon_open_pinning(struct daemon *d, struct err *err);
+int daemon_open_devices(struct daemon *d, struct err *err);
+
+/* ---- sources.c ---- */
+/* Creates the clients for mirror pods, registry credentials and the objects that pods refer to. */
+int daemon_open_sources(struct daemon *d, struct err *err);
+/* Starts to feed pods from the API server and from manifests to the pod manager. */
+void daemon_start_pod_sources(struct daemon *d);
+/* Starts the watch of the API server's pods, unless their statuses would have the wrong hostIP. */
+void daemon_watch_pods(struct daemon *d);
+
+/* ---- node.c ---- */
+int daemon_check_node_resources(struct daemon *d, struct err *err);
+void daemon_open_node(struct daemon *d);
+/* Returns the node's reference for events, in which the UID is the node name. */
+struct k8s_object_reference daemon_node_reference(const struct daemon *d);
+/* Something that the node's status reports has changed: volumes, devices or the NetworkPolicy condition. */
+void daemon_on_node_outdated(void *user);
+
+/* ---- server.c ---- */
+int daemon_open_kubelet_api(struct daemon *d, struct err *err);
+int daemon_open_pods_api(struct daemon *d, struct err *err);
+int daemon_open_local_socket(struct daemon *d, struct err *err);
+
+/* ---- metrics.c ---- */
+/* Writes the page /metrics, except for the volumes' statistics. */
+void daemon_put_metrics(void *user, struct buf *out);
+
+/* ---- memory.c ---- */
 void daemon_memory_init(struct daemon_memory *m, struct loop *loop);
-void daemon_memory_used(
-    struct daemon_memory *m); /* by pods: what is free again is returned when they have calmed down */
+/* Pods have used memory. Free pages are returned to the kernel a few seconds after the last call. */
+void daemon_memory_used(struct daemon_memory *m);
 /* Returns the size of all allocated blocks. Unlike the resident size, it excludes freed and quarantined memory. */
 size_t daemon_heap_bytes(void);
 /* In a build with AddressSanitizer, ends the process with a report if a block is unreachable. _exit() skips that. */
 void daemon_check_leaks(void);
 
-struct daemon {
-    const struct config *config;
-    struct machine_facts facts;
-    char *server_url;                /* the node's address is the one that reaches it; NULL: not known */
-    bool unmeasurable;               /* it was reported that the machine cannot be measured */
-    char **cloud_ips, **cloud_names; /* from the Node; NULL until a cloud controller has given it an IP address */
-    bool awaits_cloud_addresses;     /* The node has a cloud provider, and has not read its Node yet. */
-    struct loop_fd addresses;
-    struct loop_timer addresses_settle;
-    struct loop *loop;
-    struct loop_signal terminate, interrupt;
-    struct k8s_client *client;
-    struct k8s_client *proxy_client, *policy_client; /* They differ from client only on k3s. */
-    struct daemon_k3s *k3s;
-    struct api_servers *api_servers; /* may be NULL */
-    struct events *events;
-    struct cluster_api *cluster;
-    struct mirrors *mirrors;
-    struct static_pods *static_pods;
-    struct http_header *static_headers; /* of requests for them */
-    bool static_ready, listed;          /* the sources that are complete */
-    struct accounts *accounts;
-    struct credentials *credentials;
-    struct refs_api *refs;
-    struct runtime_stack *stack;
-    char *range;                      /* the last spec.podCIDR that the network was given; NULL: none */
-    uint64_t skipped_cni_config_hash; /* of the last error that was logged; 0: there is none */
-    bool reported_trusting;           /* that pods can use each other's addresses */
-    struct rt_util_chains *util_chains;
-    struct devices *devices;
-    struct pinning *pinning;     /* may be NULL */
-    struct policy_agent *policy; /* NULL: the agent does not enforce NetworkPolicies. */
-    struct runner *runner;
-    struct leftovers *leftovers;
-    struct node *node;
-    struct image_gc *image_gc;
-    struct csi *csi;
-    struct plugin_handler plugin_handlers[3];
-    struct plugins *plugins;
-    struct write_retry plugin_dirs;
-    struct k8s_watch pod_watch;
-    struct proxy *proxy; /* NULL: another program implements Services */
-    char *dns_program;
-    struct routes *routes;                          /* NULL: another program routes to other nodes */
-    struct arena *labels, *node_spec, *allocatable; /* hold the copies that pods' settings borrow from */
-    struct trust trust;
-    struct webhook *webhook;
-    struct server *server;
-    struct pods_api *pods_api;
-    struct write_retry local_socket;
-    struct health *health;
-    struct daemon_memory memory;
-    bool terminating;
-    struct oom_watcher *oom_watcher; /* NULL: the kernel's log cannot be read */
-    struct pods_unit *pods_unit;     /* NULL: the pods are in no systemd unit */
-    struct loop_timer qos_refresh;
-    struct proc system_state; /* machine.c */
-    struct pods_shutdown_group *shutdown_groups;
-    size_t shutdown_groups_len; /* 0: pods run on */
-    struct loop_timer last_status;
-    int64_t pods_shut_down_ms;
-};
-
-/* Ends the loop. If the machine shuts down and pods have time for that, it ends them first. */
-void daemon_terminate(struct daemon *d);
-/* Reads the kubelet API's certificates, before anything of the machine is changed. */
-int daemon_read_certificates(struct daemon *d, struct err *err);
-/* Creates the API client. If --kubeconfig has no identity, it is suspended until --bootstrap-kubeconfig has got one. */
-int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, struct err *err);
-/* Of the file with the last spec.podCIDRs. Caller owns. */
-char *daemon_range_path(const struct daemon *d);
-/* Gives the bridge its stored ranges, and reserves the recorded pods' addresses. Call it before any pod starts. */
-int daemon_restore_pod_addresses(struct daemon *d, struct err *err);
-void daemon_use_pod_cidrs(struct daemon *d, const struct k8s_node *node);
-/* Starts to renew the certificates that the cluster signs. */
-void daemon_renew_certificates(struct daemon *d);
-/* The node's addresses have changed: renews the serving certificate, which names them. */
-void daemon_renew_addresses(struct daemon *d);
-/* Copies the facts into the settings of pods and network. */
-void daemon_apply_facts(struct daemon *d);
-/* Takes over the addresses that a cloud controller has given the Node. pods_settings_changed() must follow. */
-void daemon_apply_cloud_addresses(struct daemon *d, const struct k8s_node *node);
-/* The agent's own place when memory is short, and the limits of the groups that something is reserved for. */
-int daemon_protect_machine(struct daemon *d, struct err *err);
-/* Measures the machine again and applies changes. user: the daemon. */
-void daemon_measure_machine(void *user);
-/* Starts to measure again after each change of an address, and to report system-wide OOM kills. */
-void daemon_watch_machine(struct daemon *d);
-/* Reads certificates again if their files have changed. user: the daemon. */
-void daemon_check_certificates(void *user);
-/* builtin_network.c */
-int daemon_open_policy(struct daemon *d, struct err *err);
-void daemon_open_proxy_and_routes(struct daemon *d);
-void daemon_enable_snapshots(const struct daemon *d, struct k8s_client *client);
-/* k3s.c. The first function sets proxy_client and policy_client in every kind of cluster. */
-int daemon_open_k3s(struct daemon *d, const struct k8s_client_opts *opts, struct err *err);
-int daemon_send_to_k3s(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
-                       struct err *err);
-void daemon_flush_k3s(struct daemon *d);
-/* pinning.c */
-int daemon_open_pinning(struct daemon *d, struct err *err);
-uint64_t daemon_numa_affinity(void *user, const char *pod_uid, const char *container);
-
-/* metrics.c: the page /metrics, but for volumes. user: the daemon. */
-void daemon_put_metrics(void *user, struct buf *out);
-int daemon_serve(struct daemon *d, struct err *err);
-/* Starts to maintain the iptables chains, once. It is called when the node is known to be part of a cluster, because
- * only the cluster's pods use them and nothing removes them. */
-void daemon_maintain_util_chains(struct daemon *d);
-/* Starts to collect what an earlier boot has left. */
-void daemon_collect_leftovers(struct daemon *d);
-/* Starts to feed pods from the API server and from manifests. */
-void daemon_find_pods(struct daemon *d);
-/* Starts the watch of the API server's pods, unless their statuses would have the wrong hostIP. */
-void daemon_watch_pods(struct daemon *d);
+/* ---- shutdown.c ---- */
+/* SIGTERM and SIGINT stop the loop. If the machine shuts down and pods have a grace period, they end first. */
+int daemon_handle_stop_signals(struct daemon *d, struct err *err);

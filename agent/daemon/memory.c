@@ -36,8 +36,10 @@ static int lock_object_code(struct dl_phdr_info *object, size_t size, void *rese
 
         if (h->p_type != PT_LOAD || (h->p_flags & PF_W))
             continue;
-        if (*(const bool *)reset && munlock(from, len) == 0)
-            (void)madvise(from, len, MADV_DONTNEED);
+        if (*(const bool *)reset) {
+            if (munlock(from, len) == 0)
+                (void)madvise(from, len, MADV_DONTNEED);
+        }
         if (mlock2(from, len, MLOCK_ONFAULT) < 0)
             return errno;
     }
@@ -67,10 +69,14 @@ static void on_trim(struct loop_timer *t)
     struct daemon_memory *m = container_of(t, struct daemon_memory, trim);
 
     (void)malloc_trim(0);
-    if (TAKE(m->holds_start, false))
+    if (m->maps_startup_code) {
+        m->maps_startup_code = false;
         lock_code_in_memory(true);
-    if (TAKE(m->trim_again, false))
+    }
+    if (m->needs_second_trim) {
+        m->needs_second_trim = false;
         loop_timer_start(t, K8S_INTEREST_LINGER_MS);
+    }
 }
 
 void daemon_memory_init(struct daemon_memory *m, struct loop *loop)
@@ -79,7 +85,7 @@ void daemon_memory_init(struct daemon_memory *m, struct loop *loop)
     (void)mallopt(M_ARENA_MAX, MALLOC_ARENAS_MAX);
     (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
     lock_code_in_memory(false);
-    *m = (struct daemon_memory){ .holds_start = true };
+    *m = (struct daemon_memory){ .maps_startup_code = true };
     loop_timer_init(&m->trim, loop, "trim", on_trim);
     loop_timer_start(&m->trim, TRIM_AFTER_MS);
 }
@@ -87,7 +93,7 @@ void daemon_memory_init(struct daemon_memory *m, struct loop *loop)
 void daemon_memory_used(struct daemon_memory *m)
 {
     loop_timer_start(&m->trim, TRIM_AFTER_MS);
-    m->trim_again = true;
+    m->needs_second_trim = true;
 }
 
 size_t daemon_heap_bytes(void)

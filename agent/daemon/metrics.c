@@ -26,12 +26,12 @@
 #include "pod/pods.h"
 #include "volume/volume.h"
 
-/* ---- kept where things happen ---- */
+/* ---- metrics that the components update ---- */
 
 static const struct {
     struct metric *metric;
     const char *name, *help;
-} kept[] = {
+} recorded_metrics[] = {
     { &rt_calls, "kubelet_runtime_operations_total", "Number of container runtime operations." },
     { &rt_call_errors, "kubelet_runtime_operations_errors_total", "Number of failed runtime operations." },
     { &rt_call_seconds, "kubelet_runtime_operations_duration_seconds", "Duration of runtime operations." },
@@ -70,12 +70,12 @@ static void expect_rows(void)
         metric_expect(&pods_work_seconds, work[i]);
 }
 
-/* ---- counted now ---- */
+/* ---- metrics that are computed for each scrape ---- */
 
 static void put_running_containers(const struct daemon *d, struct buf *out)
 {
     static const char *const states[RT_CONTAINER_STATE_NR] = { "unknown", "created", "running", "exited" };
-    struct rt_containers *containers = runtime_stack_runtime(d->stack)->containers;
+    struct rt_containers *containers = runtime_stack_runtime(d->machine.runtime)->containers;
     const struct rt_container_list list = containers->ops->list(containers, NULL);
     size_t of[RT_CONTAINER_STATE_NR] = { 0 };
 
@@ -94,7 +94,7 @@ static void put_sleep_metrics(const struct daemon *d, struct buf *out)
     size_t sleeping = 0;
 
     metric_head(out, "oarsman_pod_asleep", "gauge", "A pod that is asleep. The value is always 1.");
-    for (size_t i = 0; pods_next_active(d->runner->pods, &i, &view);) {
+    for (size_t i = 0; pods_next_active(d->pod.runner->pods, &i, &view);) {
         if (!view.asleep_boot_ns)
             continue;
         metric_series(out, "oarsman_pod_asleep", "namespace", str_or(view.namespace_, ""), "pod", str_or(view.name, ""),
@@ -114,39 +114,45 @@ static void put_sleep_metrics(const struct daemon *d, struct buf *out)
 
 struct plugin_count {
     char name[64];
-    size_t wanted, there;
+    size_t desired, actual;
 };
 
-static void count_volume(struct plugin_count *items, size_t *len, const struct k8s_volume *v, bool there)
+static void count_volume(struct plugin_count *items, size_t *len, const struct k8s_volume *v, bool is_set_up)
 {
     const char *name = volume_plugin(v);
     size_t i = 0;
 
     while (i < *len && !str_eq(items[i].name, name))
         i++;
-    if (i == *len)
-        (void)snprintf(items[(*len)++].name, sizeof(items->name), "%s", name);
-    items[i].wanted++;
-    items[i].there += there;
+    if (i == *len) {
+        (void)snprintf(items[i].name, sizeof(items->name), "%s", name);
+        (*len)++;
+    }
+    items[i].desired++;
+    if (is_set_up)
+        items[i].actual++;
 }
 
 static void put_volume_counts(const struct daemon *d, struct buf *out)
 {
-    struct plugin_count plugins[32] = { { .wanted = 0 } }; /* there are ten */
+    struct plugin_count plugins[32] = { { .desired = 0 } }; /* there are ten */
     size_t len = 0;
     struct pod_view view;
 
-    for (size_t i = 0; pods_next_active(d->runner->pods, &i, &view);)
-        for (size_t k = 0; view.pod && k < view.pod->spec.volumes.len && len < ARRAY_LEN(plugins); k++)
+    for (size_t i = 0; pods_next_active(d->pod.runner->pods, &i, &view);) {
+        if (!view.pod)
+            continue;
+        for (size_t k = 0; k < view.pod->spec.volumes.len && len < ARRAY_LEN(plugins); k++)
             count_volume(plugins, &len, &view.pod->spec.volumes.items[k], view.sandbox_id);
+    }
     metric_head(out, "volume_manager_total_volumes", "gauge", "Number of desired and actual pod volumes.");
     for (size_t i = 0; i < len; i++) {
         metric_series(out, "volume_manager_total_volumes", "plugin_name", plugins[i].name, "state",
                       "desired_state_of_world");
-        buf_printf(out, " %zu\n", plugins[i].wanted);
+        buf_printf(out, " %zu\n", plugins[i].desired);
         metric_series(out, "volume_manager_total_volumes", "plugin_name", plugins[i].name, "state",
                       "actual_state_of_world");
-        buf_printf(out, " %zu\n", plugins[i].there);
+        buf_printf(out, " %zu\n", plugins[i].actual);
     }
 }
 
@@ -154,34 +160,36 @@ static double seconds_left(const struct daemon *d, const char *pem)
 {
     int64_t from_s, until_s;
 
-    return certificate_life(pem, &from_s, &until_s) ? (double)(until_s - k8s_client_wall_ns(d->client) / NS_PER_S)
-                                                    : INFINITY;
+    return certificate_life(pem, &from_s, &until_s)
+               ? (double)(until_s - k8s_client_wall_ns(d->cluster.client) / NS_PER_S)
+               : INFINITY;
 }
 
-/* INFINITY: nobody has to see to it. */
+/* The result is INFINITY for a certificate that is absent or self-signed. */
 static void certificates_left(const struct daemon *d, double *ret_client, double *ret_serving)
 {
-    const struct trust *t = &d->trust;
+    const struct daemon_certificates *t = &d->cluster.certificates;
     AUTO(buf_done) struct buf pem = BUF_INIT(LIMIT_CERTIFICATE_BYTES);
 
     *ret_client = *ret_serving = INFINITY;
     if (t->identity_path && file_read(AT_FDCWD, t->identity_path, &pem, NULL) == 0)
         *ret_client = seconds_left(d, buf_str(&pem));
     if (t->issued)
-        *ret_serving = (double)(t->issued_until_s - k8s_client_wall_ns(d->client) / NS_PER_S);
+        *ret_serving = (double)(t->issued_until_s - k8s_client_wall_ns(d->cluster.client) / NS_PER_S);
     else if (!str_empty(d->config->tls_cert_file) && t->certificate.cert)
         *ret_serving = seconds_left(d, t->certificate.cert);
 }
 
 static void put_version(const struct daemon *d, struct buf *out)
 {
-    AUTO(free) char *platform = xasprintf("linux/%s", d->facts.architecture);
+    AUTO(free) char *platform = xasprintf("linux/%s", d->machine.facts.architecture);
 
     metric_head(out, "kubelet_node_name", "gauge", "The node's name. The value is always 1.");
-    metric_series(out, "kubelet_node_name", "node", d->facts.name);
+    metric_series(out, "kubelet_node_name", "node", d->machine.facts.name);
     buf_puts(out, " 1\n");
     metric_head(out, "kubernetes_build_info", "gauge", "The version of Kubernetes. The value is always 1.");
-    metric_series(out, "kubernetes_build_info", "git_version", node_kubernetes_version(d->node), "platform", platform);
+    metric_series(out, "kubernetes_build_info", "git_version", node_kubernetes_version(d->node.status), "platform",
+                  platform);
     buf_puts(out, " 1\n");
     metric_head(out, "oarsman_build_info", "gauge", "The version of oarsman. The value is always 1.");
     metric_series(out, "oarsman_build_info", "version", build_version);
@@ -203,8 +211,8 @@ static void put_longest_callbacks(const struct daemon *d, struct buf *out)
 void daemon_put_metrics(void *user, struct buf *out)
 {
     struct daemon *d = user;
-    const struct pods_starts starts = pods_starts(d->runner->pods);
-    const struct runtime_stack_compilations wasm = runtime_stack_compilations(d->stack);
+    const struct pods_starts starts = pods_starts(d->pod.runner->pods);
+    const struct runtime_stack_compilations wasm = runtime_stack_compilations(d->machine.runtime);
     AUTO(fclose) FILE *statm = fopen("/proc/self/statm", "re");
     double client_s, serving_s;
     unsigned long size = 0, resident = 0;
@@ -216,14 +224,16 @@ void daemon_put_metrics(void *user, struct buf *out)
         size = resident = 0;
     (void)getrusage(RUSAGE_SELF, &used);
     certificates_left(d, &client_s, &serving_s);
-    for (size_t i = 0; pods_next_active(d->runner->pods, &i, &view);)
-        running_pods += view.sandbox_id != NULL;
+    for (size_t i = 0; pods_next_active(d->pod.runner->pods, &i, &view);) {
+        if (view.sandbox_id)
+            running_pods++;
+    }
     const struct {
         const char *name, *type, *help;
         double value;
     } metrics[] = {
         { "kubelet_running_pods", "gauge", "Pods that have a sandbox.", (double)running_pods },
-        { "kubelet_desired_pods", "gauge", "Pods known to this node.", (double)pods_len(d->runner->pods) },
+        { "kubelet_desired_pods", "gauge", "Pods known to this node.", (double)pods_len(d->pod.runner->pods) },
         { "kubelet_started_containers_total", "counter", "Containers that were started.",
           (double)(starts.good + starts.failed) },
         { "kubelet_started_containers_errors_total", "counter", "Containers that failed to start.",
@@ -237,8 +247,9 @@ void daemon_put_metrics(void *user, struct buf *out)
           client_s },
         { "kubelet_certificate_manager_server_ttl_seconds", "gauge", "Seconds until the serving certificate expires.",
           serving_s },
-        { "oarsman_node_ready", "gauge", "Whether the node is Ready, as last computed.", node_ready(d->node) },
-        { "oarsman_events_dropped_total", "counter", "Events that were not sent.", (double)events_dropped(d->events) },
+        { "oarsman_node_ready", "gauge", "Whether the node is Ready, as last computed.", node_ready(d->node.status) },
+        { "oarsman_events_dropped_total", "counter", "Events that were not sent.",
+          (double)events_dropped(d->cluster.events) },
         { "oarsman_heap_allocated_bytes", "gauge", "Heap memory that the agent has allocated and not freed.",
           (double)daemon_heap_bytes() },
         { "oarsman_wasm_cache_hits_total", "counter", "Hits in the compiled module cache.", (double)wasm.hits },
@@ -263,11 +274,11 @@ void daemon_put_metrics(void *user, struct buf *out)
     put_volume_counts(d, out);
     if (d->config->pod_sleep)
         put_sleep_metrics(d, out);
-    eviction_metrics(d->runner->eviction, out);
-    pinning_write_metrics(d->pinning, out);
-    api_servers_write_metrics(d->api_servers, out);
-    refs_api_write_metrics(d->refs, out);
+    eviction_metrics(d->pod.runner->eviction, out);
+    pinning_write_metrics(d->resources.pinning, out);
+    api_servers_write_metrics(d->cluster.api_servers, out);
+    refs_api_write_metrics(d->sources.refs, out);
     expect_rows();
-    for (size_t i = 0; i < ARRAY_LEN(kept); i++)
-        metric_write(kept[i].metric, kept[i].name, kept[i].help, out);
+    for (size_t i = 0; i < ARRAY_LEN(recorded_metrics); i++)
+        metric_write(recorded_metrics[i].metric, recorded_metrics[i].name, recorded_metrics[i].help, out);
 }

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * daemon.h - `oarsman agent`: everything put together, and the loop run.
- */
+/* daemon.h - `oarsman agent`: creates all components and runs the event loop. */
 #pragma once
 
 #include <stdbool.h>

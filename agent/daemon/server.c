@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* serve.c - what the agent serves: the kubelet API, /healthz and the local socket. */
+/* server.c - sets up agent/server: the kubelet API, /healthz, the local socket and the Pods API. */
 #include <stdlib.h>
 
 #include "base/cleanup.h"
@@ -26,21 +26,24 @@ static void list_usage(void *user, struct arena *arena, struct server_usage *ret
     const struct daemon *d = user;
 
     *ret = (struct server_usage){
-        .pods = node_cgroups_list_usage(runtime_stack_cgroups(d->stack), runtime_stack_runtime(d->stack), arena),
-        .node_name = arena_strdup(arena, d->facts.name),
+        .pods = node_cgroups_list_usage(runtime_stack_cgroups(d->machine.runtime),
+                                        runtime_stack_runtime(d->machine.runtime), arena),
+        .node_name = arena_strdup(arena, d->machine.facts.name),
         .config = d->config,
-        .cpus = d->facts.cpus,
-        .memory_bytes = d->facts.memory_bytes,
-        .swap_bytes = d->facts.swap_bytes,
+        .cpus = d->machine.facts.cpus,
+        .memory_bytes = d->machine.facts.memory_bytes,
+        .swap_bytes = d->machine.facts.swap_bytes,
     };
 }
 
 static bool put_node(void *user, struct buf *out)
 {
     const struct daemon *d = user;
-    const struct k8s_node *node = node_latest_object(d->node);
+    const struct k8s_node *node = node_latest_object(d->node.status);
 
-    return node && json_encode(&k8s_node_type, node, out) == 0;
+    if (!node)
+        return false;
+    return json_encode(&k8s_node_type, node, out) == 0;
 }
 
 /* The problems between this node and its cluster, one a line. */
@@ -48,29 +51,29 @@ static void serve_trouble(struct server *s, struct httpd_request *r)
 {
     const struct daemon *d = server_deps(s)->user;
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_CONFIG_BYTES);
-    const char *trouble = str_or(k8s_client_trouble(d->client), proxy_trouble(d->proxy));
+    const char *trouble = str_or(k8s_client_trouble(d->cluster.client), proxy_trouble(d->network.proxy));
 
     if (trouble)
         buf_printf(&out, "%s\n", trouble);
-    api_servers_trouble(d->api_servers, &out);
-    routes_trouble(d->routes, &out);
-    if (d->trust.ahead_s)
-        buf_printf(&out, "this machine's clock is %lld s %s the API server's\n", llabs(d->trust.ahead_s),
-                   d->trust.ahead_s > 0 ? "ahead of" : "behind");
+    api_servers_trouble(d->cluster.api_servers, &out);
+    routes_trouble(d->network.routes, &out);
+    if (d->cluster.certificates.ahead_s)
+        buf_printf(&out, "this machine's clock is %lld s %s the API server's\n", llabs(d->cluster.certificates.ahead_s),
+                   d->cluster.certificates.ahead_s > 0 ? "ahead of" : "behind");
     httpd_answer_text(r, 200, "%s", buf_str(&out));
 }
 
 /* The stored Ready condition may be that of the previous agent, so it supplies only the message. */
 static const char *reason_not_ready(const struct daemon *d)
 {
-    const struct k8s_node *node = node_latest_object(d->node);
-    const char *trouble = k8s_client_trouble(d->client);
+    const struct k8s_node *node = node_latest_object(d->node.status);
+    const char *trouble = k8s_client_trouble(d->cluster.client);
 
     if (trouble)
         return trouble;
-    if (!node || !d->listed)
+    if (!node || !d->sources.api_pods_ready)
         return "waiting for the API server";
-    if (node_ready(d->node))
+    if (node_ready(d->node.status))
         return NULL;
     for (size_t i = 0; i < node->status.conditions.len; i++) {
         const struct k8s_node_condition *c = &node->status.conditions.items[i];
@@ -86,7 +89,7 @@ static void serve_status(struct server *s, struct httpd_request *r)
     const struct daemon *d = server_deps(s)->user;
     const char *reason = reason_not_ready(d);
 
-    httpd_answer_text(r, 200, "version: %s\nnode:    %s\nready:   %s%s\n", build_version, d->facts.name,
+    httpd_answer_text(r, 200, "version: %s\nnode:    %s\nready:   %s%s\n", build_version, d->machine.facts.name,
                       reason ? "no: " : "yes", str_or(reason, ""));
 }
 
@@ -94,16 +97,16 @@ static void serve_status(struct server *s, struct httpd_request *r)
 static void serve_backends(struct server *s, struct httpd_request *r)
 {
     const struct daemon *d = server_deps(s)->user;
-    struct rt_runtime *runtime = runtime_stack_runtime(d->stack), *backend;
+    struct rt_runtime *runtime = runtime_stack_runtime(d->machine.runtime), *backend;
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_CONFIG_BYTES);
 
     for (size_t i = 1; (backend = rt_backend_at(runtime, i)); i++) {
         const struct rt_health health = backend->health(backend);
 
-        if (!health.runtime_ready || !health.network_ready)
-            buf_printf(
-                &out, "%s\n",
-                str_or(health.runtime_ready ? health.network_message : health.runtime_message, "it is not ready"));
+        if (health.runtime_ready && health.network_ready)
+            continue;
+        const char *message = health.runtime_ready ? health.network_message : health.runtime_message;
+        buf_printf(&out, "%s\n", str_or(message, "it is not ready"));
     }
     httpd_answer_text(r, 200, "%s", buf_str(&out));
 }
@@ -119,7 +122,7 @@ static void serve_configz(struct server *s, struct httpd_request *r)
     httpd_answer(r, 200, "application/json", buf_str(&out), out.len);
 }
 
-#define FOR_PEOPLE                                                                                             \
+#define DEBUG_PAGE_WARNING                                                                                     \
     "Warning: This endpoint is not meant to be machine parseable, has no formatting compatibility guarantees " \
     "and is for debugging purposes only.\n"
 
@@ -128,7 +131,7 @@ static void serve_flagz(struct server *s, struct httpd_request *r)
     const struct daemon *d = server_deps(s)->user;
     AUTO(buf_done) struct buf out = BUF_TEXT;
 
-    buf_puts(&out, "\nkubelet flagz\n" FOR_PEOPLE "\n");
+    buf_puts(&out, "\nkubelet flagz\n" DEBUG_PAGE_WARNING "\n");
     config_print_values(d->config, &out);
     httpd_answer_text(r, 200, "%s", buf_str(&out));
 }
@@ -140,7 +143,7 @@ static void serve_statusz(struct server *s, struct httpd_request *r)
     char started[K8S_TIME_TEXT_BYTES];
 
     buf_printf(&out,
-               "\nkubelet statusz\n" FOR_PEOPLE "\nStarted: %s\nUp: %lld hr %02lld min %02lld sec\n"
+               "\nkubelet statusz\n" DEBUG_PAGE_WARNING "\nStarted: %s\nUp: %lld hr %02lld min %02lld sec\n"
                "Binary version: " KUBERNETES_VERSION "+%s\nPaths:",
                k8s_time_print(started_ns, 0, started), (long long)up_s / 3600, (long long)up_s / 60 % 60,
                (long long)up_s % 60, build_version_metadata);
@@ -148,9 +151,9 @@ static void serve_statusz(struct server *s, struct httpd_request *r)
     httpd_answer_text(r, 200, "%s\n", buf_str(&out));
 }
 
-/* ---- a sandbox is stopped from outside: oarsman cri asks for it ---- */
+/* ---- StopPodSandbox, which "oarsman cri" forwards ---- */
 
-static void serve_on_answer_unwanted(void *user)
+static void serve_on_request_ended(void *user)
 {
     *(struct httpd_request **)user = NULL;
 }
@@ -162,7 +165,10 @@ static void serve_on_sandbox_stopped(void *user, const struct err *err, const vo
     (void)result;
     if (*r) {
         httpd_request_on_end(*r, NULL, NULL);
-        httpd_answer_text(*r, err ? 500 : 200, "%s", err ? err->msg : "");
+        if (err)
+            httpd_answer_text(*r, 500, "%s", err->msg);
+        else
+            httpd_answer_text(*r, 200, "%s", "");
     }
     free(r);
 }
@@ -174,8 +180,8 @@ static void serve_stop_sandbox(struct server *s, struct httpd_request *request)
     struct httpd_request **r = NEW(struct httpd_request *);
 
     *r = request;
-    httpd_request_on_end(request, serve_on_answer_unwanted, r);
-    runtime_end_sandbox(runtime_stack_runtime(d->stack), id, false,
+    httpd_request_on_end(request, serve_on_request_ended, r);
+    runtime_end_sandbox(runtime_stack_runtime(d->machine.runtime), id, false,
                         &(struct rt_call){ .done = serve_on_sandbox_stopped, .user = r });
 }
 
@@ -189,52 +195,29 @@ static const struct server_route own_routes[] = {
     { "GET", "/statusz", ON_TLS_IF_DEBUGGING | ON_LOCAL, "statusz", NULL, serve_statusz },
 };
 
-/* ---- health ---- */
+/* ---- start ---- */
 
 static const char *serve_stall(void *user)
 {
     const struct daemon *d = user;
 
-    return health_stall(d->health);
-}
-
-static void serve_on_stall(void *user, const char *stall)
-{
-    const struct daemon *d = user;
-    AUTO(free) char *message = stall ? xasprintf(HEALTH_NOT_READY_PREFIX "%s", stall) : NULL;
-
-    node_set_stall(d->node, message);
-}
-
-static int start_health(struct daemon *d, struct err *err)
-{
-    const struct health_opts opts = {
-        .stall_timeout_ms = d->config->stall_timeout_ms,
-        .changed = serve_on_stall,
-        .user = d,
-        .plain_listener_fd = server_listener_fd(d->server, SERVER_PLAIN),
-        .kubeconfig = d->config->kubeconfig,
-        .identity_file = d->trust.identity_path,
-        .node_name = d->facts.name,
-    };
-
-    return health_new(d->loop, &opts, &d->health, err);
+    return health_stall(d->machine.health);
 }
 
 static int open_local_socket(struct write_retry *retry, struct err *err)
 {
-    const struct daemon *d = container_of(retry, struct daemon, local_socket);
+    const struct daemon *d = container_of(retry, struct daemon, server.local_socket);
     AUTO(free) char *path = xasprintf("%s/oarsman.sock", d->config->run_dir);
 
-    return server_listen_local(d->server, path, err);
+    return server_listen_local(d->server.kubelet_api, path, err);
 }
 
-int daemon_serve(struct daemon *d, struct err *err)
+int daemon_open_kubelet_api(struct daemon *d, struct err *err)
 {
     const struct config *c = d->config;
     AUTO(free) char *priorities = config_tls_priorities(c);
     const struct server_deps deps = {
-        .pods = runner_server_pods(d->runner),
+        .pods = runner_server_pods(d->pod.runner),
         .user = d,
         .metrics = daemon_put_metrics,
         .usage = list_usage,
@@ -243,21 +226,21 @@ int daemon_serve(struct daemon *d, struct err *err)
         .refresh = daemon_check_certificates,
     };
 
-    d->webhook = webhook_new(d->client, d->facts.name, c->webhook_authn);
+    d->server.webhook = webhook_new(d->cluster.client, d->machine.facts.name, c->webhook_authn);
     const struct server_opts opts = {
         .address = c->enable_server ? c->address : NULL,
         .port = (uint16_t)c->port,
-        .cert_pem = d->trust.certificate.cert,
-        .key_pem = d->trust.certificate.key,
+        .cert_pem = d->cluster.certificates.certificate.cert,
+        .key_pem = d->cluster.certificates.certificate.key,
         .priorities = priorities,
         .no_debugging = !c->debugging_handlers,
         .stream_idle_ms = c->stream_idle_ms ? c->stream_idle_ms : INT32_MAX,
         .system_logs = c->system_logs ? "/var/log" : NULL,
         .plain_address = c->healthz_port ? c->healthz_bind_address : NULL,
         .plain_port = (uint16_t)c->healthz_port,
-        .client_ca_pem = d->trust.client_ca,
+        .client_ca_pem = d->cluster.certificates.client_ca,
         .auth = &webhook_auth_ops,
-        .auth_user = d->webhook,
+        .auth_user = d->server.webhook,
         .token_ttl_ms = c->authn_cache_ttl_ms,
         .allow_ttl_ms = c->authz_allow_ttl_ms,
         .deny_ttl_ms = c->authz_deny_ttl_ms,
@@ -266,8 +249,16 @@ int daemon_serve(struct daemon *d, struct err *err)
         .routes = own_routes,
         .routes_len = ARRAY_LEN(own_routes),
     };
-    if (server_new(d->loop, &opts, &d->server, err) < 0 || start_health(d, err) < 0 ||
-        pods_api_new(d->loop, c->root_dir, d->runner->pods, &d->pods_api, err) < 0)
-        return err->code;
-    return write_retry_start(&d->local_socket, d->loop, "local socket", open_local_socket, err);
+
+    return server_new(d->loop, &opts, &d->server.kubelet_api, err);
+}
+
+int daemon_open_pods_api(struct daemon *d, struct err *err)
+{
+    return pods_api_new(d->loop, d->config->root_dir, d->pod.runner->pods, &d->server.pods_api, err);
+}
+
+int daemon_open_local_socket(struct daemon *d, struct err *err)
+{
+    return write_retry_start(&d->server.local_socket, d->loop, "local socket", open_local_socket, err);
 }

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* network.c - sets up agent/network: NetworkPolicies, Services and routes. See also pod_cidrs.c. */
+#include <errno.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/str.h"
+#include "daemon_private.h"
+#include "network/services.h"
+#include "network/util_chains.h"
+#include "policy/policy.h"
+#include "runtime/programs.h"
+
+static const char mod[] = "agent";
+
+/* ---- the pod network ---- */
+
+void daemon_report_skipped_cni_config(struct daemon *d)
+{
+    const char *error = rt_network_skipped_config(runtime_stack_network(d->machine.runtime));
+    const uint64_t hash = *error ? str_hash(error, strlen(error)) : 0;
+
+    if (hash && hash != d->network.skipped_cni_config_hash)
+        log_warn(mod, "the first CNI configuration is invalid, so new pods get the network of a later file",
+                 "error=" LOG_Q, LOG_QUOTE(error));
+    d->network.skipped_cni_config_hash = hash;
+}
+
+void daemon_on_network_changed(void *user)
+{
+    struct daemon *d = user;
+
+    daemon_report_skipped_cni_config(d);
+    if (rt_network_is_trusting(runtime_stack_network(d->machine.runtime)) && !d->network.reported_spoofable_addresses) {
+        d->network.reported_spoofable_addresses = true;
+        log_warn(mod, "pods can use each other's addresses: this kernel has no NF_TABLES_BRIDGE", "bridge=%s",
+                 d->config->bridge_name);
+    }
+    node_status_soon(d->node.status);
+    pods_settings_changed(d->pod.runner->pods);
+}
+
+/* ---- NetworkPolicies ---- */
+
+static void daemon_wake_pod(void *user, const char *uid)
+{
+    struct daemon *d = user;
+
+    if (d->pod.runner)
+        pods_wake(d->pod.runner->pods, uid);
+}
+
+/* With external Services the node runs the cluster's network DaemonSets, and leaves policies to them. */
+int daemon_open_policy(struct daemon *d, struct err *err)
+{
+    const struct policy_agent_opts opts = { .client = d->cluster.policy_client,
+                                            .events = d->cluster.events,
+                                            .network = runtime_stack_network(d->machine.runtime),
+                                            .node_name = d->machine.facts.name,
+                                            .state_dir = d->config->state_dir,
+                                            .wake_pod = daemon_wake_pod,
+                                            .condition_changed = daemon_on_node_outdated,
+                                            .user = d };
+
+    if (!str_eq(d->config->network_services, "builtin"))
+        return policy_agent_uninstall(opts.network, opts.state_dir, err);
+    return policy_agent_new(&opts, &d->network.policy, err);
+}
+
+void daemon_start_policy(struct daemon *d)
+{
+    if (d->network.policy)
+        policy_agent_start(d->network.policy);
+}
+
+/* ---- Services and routes ---- */
+
+static void on_proxy_failure(void *user, const char *message)
+{
+    struct daemon *d = user;
+    node_set_proxy_failure(d->node.status, message);
+}
+
+void daemon_open_proxy_and_routes(struct daemon *d)
+{
+    if (!str_eq(d->config->network_services, "builtin"))
+        return;
+    AUTO(free) char *table = xasprintf("%s" RT_SERVICES_TABLE, d->config->bridge_name);
+    d->network.dns_program = runtime_program("oarsman-dns");
+    const struct offline_dns_config dns = { .program = d->network.dns_program,
+                                            .bridge = d->config->bridge_name,
+                                            .domain = d->config->cluster_domain,
+                                            .addresses = d->config->cluster_dns,
+                                            .resolv_conf = d->config->resolv_conf };
+    d->network.proxy = proxy_new(&(struct proxy_opts){ .client = d->cluster.proxy_client,
+                                                       .events = d->cluster.events,
+                                                       .network = runtime_stack_network(d->machine.runtime),
+                                                       .node_name = d->machine.facts.name,
+                                                       .bridge = d->config->bridge_name,
+                                                       .table = table,
+                                                       .dns = dns,
+                                                       .on_failure = on_proxy_failure,
+                                                       .user = d });
+    refs_api_share_services(d->sources.refs, proxy_service_watch(d->network.proxy));
+    d->network.routes =
+        routes_new(&(struct routes_opts){ .client = d->cluster.client,
+                                          .watch_client = d->cluster.proxy_client,
+                                          .network = runtime_stack_network(d->machine.runtime),
+                                          .node_name = d->machine.facts.name,
+                                          .bridge = d->config->bridge_name,
+                                          .mtu = (unsigned)d->config->bridge_mtu,
+                                          .non_masquerade_cidrs = d->config->bridge_non_masquerade_cidrs,
+                                          .overlay_mode = d->config->overlay_mode,
+                                          .overlay_port = (uint16_t)d->config->overlay_port });
+}
+
+/* ---- makeIPTablesUtilChains ---- */
+
+static void daemon_on_util_chains(void *user, const char *program, const struct err *err)
+{
+    (void)user;
+    if (!err)
+        log_info(mod, "the iptables chains for other programs exist", "program=%s", program);
+    else if (err->code == -ENOENT)
+        log_info(mod, "KUBE-IPTABLES-HINT is not created, because the program is not installed", "program=%s", program);
+    else
+        log_warn(mod, "cannot create the iptables chains for other programs, retrying", "error=" LOG_Q,
+                 LOG_QUOTE(err->msg));
+}
+
+void daemon_maintain_util_chains(struct daemon *d)
+{
+    if (d->network.util_chains)
+        return;
+    if (!d->config->make_iptables_util_chains || !str_eq(d->config->network_mode, "cni"))
+        return;
+    d->network.util_chains =
+        rt_util_chains_new(d->loop, &(struct rt_util_chains_opts){ .changed = daemon_on_util_chains });
+}
+
+/* After a reboot, recorded pods start without the API server. */
+void daemon_restore_util_chains(struct daemon *d)
+{
+    if (pods_len(d->pod.runner->pods) > 0)
+        daemon_maintain_util_chains(d);
+}
