@@ -11,6 +11,7 @@ import unittest
 from unittest import mock
 
 import c_linters
+import groups
 import jobs
 import links
 import names
@@ -175,6 +176,39 @@ class Names(unittest.TestCase):
     def test_name_that_the_product_lacks(self):
         self.assertEqual(names.findings_in(self.PAGE + "\n`oarsman.dev/old`", {"a.c": self.SOURCE}),
                          [f"{names.PAGE}:3: the product does not use oarsman.dev/old"])
+
+
+class Groups(unittest.TestCase):
+    FILES = {
+        "agent/CMakeLists.txt": "foreach(group pod node)\nendforeach()\n",
+        "agent/pod/CMakeLists.txt": "add_library(agent_pod_headers INTERFACE)\n",
+        "agent/node/status/CMakeLists.txt": "oarsman_component(agent_node SOURCES a.c LINK base agent_pod_headers)\n",
+        "agent/node/eviction/CMakeLists.txt": "oarsman_component(agent_eviction LINK_PRIVATE agent_node)\n",
+    }
+
+    def test_links_to_the_same_and_to_earlier_groups(self):
+        self.assertEqual(groups.findings_in(self.FILES), [])
+
+    def test_link_to_a_later_group(self):
+        path = "agent/pod/io/CMakeLists.txt"
+        for command in ["oarsman_component(io SOURCES a.c # (a comment)\n  LINK_PRIVATE base agent_node)",
+                        "oarsman_program(io LINK agent_node)", "target_link_libraries(io PRIVATE agent_node)"]:
+            with self.subTest(command):
+                self.assertEqual(groups.findings_in({**self.FILES, path: f"# A comment.\n{command}\n"}),
+                                 [f"{path}:2: io may not link agent_node, because the group node comes after pod "
+                                  "in agent/CMakeLists.txt"])
+
+    def test_link_in_a_comment(self):
+        commented = {"agent/pod/io/CMakeLists.txt": "oarsman_component(io LINK base # not agent_node\n)\n"}
+        self.assertEqual(groups.findings_in({**self.FILES, **commented}), [])
+
+    def test_group_that_the_list_lacks(self):
+        self.assertEqual(groups.findings_in({**self.FILES, "agent/extra/CMakeLists.txt": ""}),
+                         ["agent/CMakeLists.txt:1: the list of groups lacks extra"])
+
+    def test_missing_list(self):
+        self.assertEqual(groups.findings_in({**self.FILES, "agent/CMakeLists.txt": "add_subdirectory(pod)\n"}),
+                         ["agent/CMakeLists.txt:1: expected the order of the groups, as foreach(group ...)"])
 
 
 if __name__ == "__main__":
