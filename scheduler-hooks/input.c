@@ -193,7 +193,8 @@ static int load_yaml_object(struct loading *l, const struct yaml_node *root, str
             world_node(l->world, node->metadata.name, node);
         return r;
     }
-    if (!(kind && str_eq(kind->text, "Pod")) && (l->world || !template))
+    const bool is_pod = kind && str_eq(kind->text, "Pod");
+    if (!is_pod && (l->world || !template))
         return 0;
     r = object_decode(l, template && !l->world ? template : root, &hook_pod_type, &value, err);
     if (r == 0 && l->world)

@@ -81,7 +81,10 @@ static bool read_amount(const char *text, size_t len, double *ret)
 bool hook_item_next(const char **rest, struct hook_item *ret)
 {
     const char *s = *rest;
-    if (!s || !*(s += strspn(s, ", ")))
+    if (!s)
+        return false;
+    s += strspn(s, ", ");
+    if (!*s)
         return false;
     size_t len = strcspn(s, ", "), name_len = strcspn(s, "=, ");
     *ret = (struct hook_item){ .name = str_hash(s, name_len), .amount = 1 };
@@ -118,8 +121,11 @@ int prioritize(struct world *w, const char *body, size_t len, int64_t now_ms, st
     const struct place **places = memory;
     size_t known = 0;
     world_assume_no_more(w, &q.pod); /* The scheduler is retrying this pod. */
-    for (size_t i = 0; i < q.names.len; i++)
-        known += (places[known] = world_place(w, q.names.items[i].value)) != NULL;
+    for (size_t i = 0; i < q.names.len; i++) {
+        places[known] = world_place(w, q.names.items[i].value);
+        if (places[known])
+            known++;
+    }
     hooks_score(&w->hooks, &q.pod, places, known, scores);
 
     const struct place *likely = NULL; /* where the scheduler will most likely put the pod; NULL: all hooks abstain */
@@ -168,9 +174,11 @@ static bool plan_tolerates(const struct hook_pod *pod, const struct k8s_taint *t
 {
     for (size_t i = 0; i < pod->spec.tolerations.len; i++) {
         const struct k8s_toleration *t = &pod->spec.tolerations.items[i];
-        if ((str_empty(t->effect) || str_eq(t->effect, taint->effect)) &&
-            (str_empty(t->key) || str_eq(t->key, taint->key)) &&
-            (str_eq(t->operator, "Exists") || str_eq(str_or(t->value, ""), str_or(taint->value, ""))))
+        if (!str_empty(t->effect) && !str_eq(t->effect, taint->effect))
+            continue;
+        if (!str_empty(t->key) && !str_eq(t->key, taint->key))
+            continue;
+        if (str_eq(t->operator, "Exists") || str_eq(str_or(t->value, ""), str_or(taint->value, "")))
             return true;
     }
     return str_eq(taint->effect, "PreferNoSchedule");
@@ -212,7 +220,8 @@ const struct place *plan_best(const struct world *w, const struct hook_pod *pod)
     int64_t best_cpu = 0;
     place_use_add(&needs, pod, 1);
     for (size_t i = 0; world_next(w, &i, &places[len]);)
-        len += plan_allows(pod, &needs, places[len]);
+        if (plan_allows(pod, &needs, places[len]))
+            len++;
     hooks_score(&w->hooks, pod, places, len, scores);
     for (size_t i = 0; i < len; i++) {
         int64_t cpu = plan_node_free_cpu(places[i]);

@@ -84,17 +84,24 @@ static bool oid_is(const struct der *oid, const char *bytes)
 /* Go also accepts "*" and "&" in a PrintableString, and reads a T61String as Latin-1. */
 static bool string_type_allows(unsigned tag, unsigned c)
 {
-    const bool digit = c >= '0' && c <= '9', letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+    const bool digit = c >= '0' && c <= '9';
+    const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
 
     switch (tag) {
     case DER_NUMERIC_STRING:
         return digit || c == ' ';
     case DER_PRINTABLE_STRING:
-        return digit || letter || (c != 0 && strchr(" '()+,-./:=?*&", (int)c));
+        if (digit || letter)
+            return true;
+        return c != 0 && strchr(" '()+,-./:=?*&", (int)c);
     case DER_IA5_STRING:
         return c < 0x80;
     case DER_BMP_STRING: /* no surrogates and no noncharacters */
-        return c < 0xd800 || (c > 0xdfff && c < 0xfdd0) || (c > 0xfdef && c < 0xfffe);
+        if (c >= 0xd800 && c <= 0xdfff)
+            return false;
+        if (c >= 0xfdd0 && c <= 0xfdef)
+            return false;
+        return c < 0xfffe;
     default:
         return true;
     }
@@ -153,8 +160,13 @@ static bool subject_add_attribute(struct certificate_subject *s, struct der *set
     AUTO(buf_done) struct buf text = BUF_TEXT;
     struct der attribute, type, value;
 
-    if (!der_expect(set, DER_SEQUENCE, &attribute) || !der_expect(&attribute, DER_OID, &type) || !oid_is_valid(&type) ||
-        !der_next(&attribute, &value) || !string_decode(value, &text))
+    if (!der_expect(set, DER_SEQUENCE, &attribute))
+        return false;
+    if (!der_expect(&attribute, DER_OID, &type) || !oid_is_valid(&type))
+        return false;
+    if (!der_next(&attribute, &value))
+        return false;
+    if (!string_decode(value, &text))
         return false;
     if (oid_is(&type, OID_COMMON_NAME))
         free(TAKE(s->common_name, xstrdup(buf_str(&text))));

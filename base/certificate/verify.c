@@ -49,11 +49,13 @@ static int verify_times(gnutls_x509_crt_t crt, const char *authority, int64_t no
 
     if (!early && now_s <= until_s)
         return 0;
+    AUTO(free) char *owner = authority[0] ? xasprintf("of authority \"%s\" ", authority) : xstrdup("");
+    const char *relation = early ? "before" : "after";
+    const char *limit = print_time(early ? from_s : until_s, then);
+    const char *hint = early ? " (is this machine's clock right?)" : "";
     return err_set(err, -EKEYREJECTED,
-                   "x509: certificate %s%s%shas expired or is not yet valid: current time %s is %s %s%s",
-                   authority[0] ? "of authority \"" : "", authority, authority[0] ? "\" " : "", print_time(now_s, now),
-                   early ? "before" : "after", print_time(early ? from_s : until_s, then),
-                   early ? " (is this machine's clock right?)" : "");
+                   "x509: certificate %shas expired or is not yet valid: current time %s is %s %s%s", owner,
+                   print_time(now_s, now), relation, limit, hint);
 }
 
 /* Writes the certificate's IP or DNS subject alternative names, as in "a, b". */
@@ -70,7 +72,9 @@ static void certificate_names(gnutls_x509_crt_t crt, bool addresses, struct buf 
         if (kind != (addresses ? GNUTLS_SAN_IPADDRESS : GNUTLS_SAN_DNSNAME))
             continue;
         name[len] = '\0';
-        const char *one = addresses ? inet_ntop(len == 4 ? AF_INET : AF_INET6, name, text, sizeof(text)) : (char *)name;
+        const char *one = (char *)name;
+        if (addresses)
+            one = inet_ntop(len == 4 ? AF_INET : AF_INET6, name, text, sizeof(text));
         buf_printf(out, "%s%s", out->len ? ", " : "", str_or(one, "?"));
     }
 }

@@ -144,13 +144,17 @@ void grpc_send(struct grpc_call *c, const void *message)
 {
     if (c->responded)
         return;
-    if (c->sent > c->body.len / 2)
-        buf_consume(&c->body, TAKE(c->sent, 0));
+    if (c->sent > c->body.len / 2) {
+        buf_consume(&c->body, c->sent);
+        c->sent = 0;
+    }
     grpc_frame_write(c->method->response, message, &c->body);
-    if (TAKE(c->is_streaming, true))
+    if (c->is_streaming) {
         (void)nghttp2_session_resume_data(c->connection->session, c->stream); /* It fails unless the stream waits. */
-    else
+    } else {
+        c->is_streaming = true;
         grpc_call_submit_body(c);
+    }
     loop_defer_start(&c->connection->flush);
 }
 
@@ -207,7 +211,10 @@ void grpc_call_receive(struct grpc_call *c, const void *data, size_t len)
 {
     if (c->responded)
         return;
-    if (c->connection->held_bytes + len > LIMIT_GRPC_HELD_BYTES || buf_receive(&c->body, data, len) < 0) {
+    int r = -E2BIG;
+    if (c->connection->held_bytes + len <= LIMIT_GRPC_HELD_BYTES)
+        r = buf_receive(&c->body, data, len);
+    if (r < 0) {
         grpc_call_drop_request(c);
         grpc_call_send_error(c, GRPC_RESOURCE_EXHAUSTED, "the request is too large");
     } else {
@@ -246,11 +253,12 @@ void grpc_call_complete(struct grpc_call *c)
         r = protobuf_decode(c->method->request, message, len, c->arena, request, &err);
     grpc_call_drop_request(c);
     if (r < 0) {
-        grpc_call_send_error(c,
-                             r == -ENOTSUP ? GRPC_UNIMPLEMENTED
-                             : r == -E2BIG ? GRPC_RESOURCE_EXHAUSTED
-                                           : GRPC_INTERNAL,
-                             err.msg);
+        enum grpc_code code = GRPC_INTERNAL;
+        if (r == -ENOTSUP)
+            code = GRPC_UNIMPLEMENTED;
+        else if (r == -E2BIG)
+            code = GRPC_RESOURCE_EXHAUSTED;
+        grpc_call_send_error(c, code, err.msg);
         return;
     }
     if (c->timeout_ms)

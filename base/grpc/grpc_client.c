@@ -47,7 +47,11 @@ static void grpc_exchange_end(struct grpc_exchange *x, const struct grpc_status 
 /* Maps a decoding error to the status code that grpc-go reports. */
 static enum grpc_code grpc_code_of(int error)
 {
-    return error == -E2BIG ? GRPC_RESOURCE_EXHAUSTED : error == -ENOTSUP ? GRPC_UNIMPLEMENTED : GRPC_INTERNAL;
+    if (error == -E2BIG)
+        return GRPC_RESOURCE_EXHAUSTED;
+    if (error == -ENOTSUP)
+        return GRPC_UNIMPLEMENTED;
+    return GRPC_INTERNAL;
 }
 
 static int grpc_exchange_deliver(struct grpc_exchange *x, const char *data, size_t len, struct err *err)
@@ -74,8 +78,10 @@ static enum http_data grpc_exchange_on_data(struct http_call *call, const void *
 
     if (r < 0)
         err_set(&err, r, "the response exceeds the maximum message size");
-    while (r >= 0 && (r = grpc_frame_first(x->received.data, x->received.len, &message, &message_len, &err)) > 0 &&
-           x->call->on_message) {
+    while (r >= 0) {
+        r = grpc_frame_first(x->received.data, x->received.len, &message, &message_len, &err);
+        if (r <= 0 || !x->call->on_message)
+            break;
         r = grpc_exchange_deliver(x, message, message_len, &err);
         if (!x->call) {
             grpc_exchange_free(x);
@@ -101,8 +107,10 @@ static void grpc_exchange_decode_response(struct grpc_exchange *x)
 
     if (r == 0)
         r = protobuf_decode(x->response_type, message, len, arena, response, &err);
-    grpc_exchange_end(x, &(struct grpc_status){ .code = r < 0 ? grpc_code_of(r) : GRPC_OK, .message = err.msg },
-                      r < 0 ? NULL : response);
+    if (r < 0)
+        grpc_exchange_end(x, &(struct grpc_status){ .code = grpc_code_of(r), .message = err.msg }, NULL);
+    else
+        grpc_exchange_end(x, &(struct grpc_status){ .code = GRPC_OK, .message = err.msg }, response);
 }
 
 static void grpc_exchange_read_status(struct grpc_exchange *x)
@@ -125,17 +133,27 @@ static void grpc_exchange_read_status(struct grpc_exchange *x)
 
 static char *grpc_connection_error_text(const struct grpc_exchange *x, const struct err *err)
 {
-    const char *why = err->code == -ENOENT         ? "no such file or directory"
-                      : err->code == -ECONNREFUSED ? "connection refused"
-                      : err->code == -EACCES       ? "permission denied"
-                                                   : NULL;
+    const char *why = NULL;
 
-    if (why)
-        return xasprintf("connection error: desc = \"transport: Error while dialing: dial %s: connect: %s\"",
-                         x->endpoint, why);
-    return err->code == -ETIMEDOUT    ? xstrdup("context deadline exceeded")
-           : err->code == -ECONNRESET ? xstrdup("error reading from server: EOF")
-                                      : xasprintf("connection error: desc = \"%s\"", err->msg);
+    switch (err->code) {
+    case -ETIMEDOUT:
+        return xstrdup("context deadline exceeded");
+    case -ECONNRESET:
+        return xstrdup("error reading from server: EOF");
+    case -ENOENT:
+        why = "no such file or directory";
+        break;
+    case -ECONNREFUSED:
+        why = "connection refused";
+        break;
+    case -EACCES:
+        why = "permission denied";
+        break;
+    default:
+        return xasprintf("connection error: desc = \"%s\"", err->msg);
+    }
+    return xasprintf("connection error: desc = \"transport: Error while dialing: dial %s: connect: %s\"", x->endpoint,
+                     why);
 }
 
 static void grpc_exchange_on_done(struct http_call *call, const struct err *err)

@@ -77,8 +77,8 @@ static int grpc_on_frame(nghttp2_session *session, const nghttp2_frame *frame, v
     struct grpc_call *call = nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
 
     (void)user;
-    if (call && (frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA) &&
-        frame->hd.flags & NGHTTP2_FLAG_END_STREAM)
+    const bool is_request_frame = frame->hd.type == NGHTTP2_HEADERS || frame->hd.type == NGHTTP2_DATA;
+    if (call && is_request_frame && frame->hd.flags & NGHTTP2_FLAG_END_STREAM)
         grpc_call_complete(call);
     return 0;
 }
@@ -102,7 +102,9 @@ static bool grpc_connection_read(struct grpc_connection *c)
 
     if (n < 0)
         return errno == EAGAIN || errno == EINTR;
-    return n > 0 && nghttp2_session_mem_recv(c->session, data, (size_t)n) == n;
+    if (n <= 0)
+        return false;
+    return nghttp2_session_mem_recv(c->session, data, (size_t)n) == n;
 }
 
 /* ---- sending ---- */
@@ -114,8 +116,12 @@ static bool grpc_connection_flush(struct grpc_connection *c)
     ssize_t n = 1;
 
     while (n > 0 || c->out.len) {
-        while (c->out.len < OUT_BYTES && (n = nghttp2_session_mem_send(c->session, &data)) > 0)
+        while (c->out.len < OUT_BYTES) {
+            n = nghttp2_session_mem_send(c->session, &data);
+            if (n <= 0)
+                break;
             buf_add(&c->out, data, (size_t)n);
+        }
         if (n < 0)
             return false;
         if (!c->out.len)
@@ -159,12 +165,14 @@ static void grpc_connection_on_ready(struct loop_fd *f, int events)
 {
     struct grpc_connection *c = container_of(f, struct grpc_connection, source);
 
-    if (events & (LOOP_READ | LOOP_HANGUP) && !grpc_connection_read(c)) {
-        struct grpc_server *s = c->server;
-        (void)grpc_connection_flush(c); /* After a protocol error, this sends the reason to the client. */
-        grpc_connection_end(c);
-        grpc_server_watch(s);
-        return;
+    if (events & (LOOP_READ | LOOP_HANGUP)) {
+        if (!grpc_connection_read(c)) {
+            struct grpc_server *s = c->server;
+            (void)grpc_connection_flush(c); /* After a protocol error, this sends the reason to the client. */
+            grpc_connection_end(c);
+            grpc_server_watch(s);
+            return;
+        }
     }
     grpc_connection_advance(c);
 }
@@ -192,7 +200,9 @@ static nghttp2_session *grpc_session_new(struct grpc_connection *c)
     nghttp2_option *option;
     nghttp2_session *session = NULL;
 
-    if (nghttp2_session_callbacks_new(&callbacks) != 0 || nghttp2_option_new(&option) != 0)
+    if (nghttp2_session_callbacks_new(&callbacks) != 0)
+        out_of_memory();
+    if (nghttp2_option_new(&option) != 0)
         out_of_memory();
     /* grpc-go before 1.57 sends the socket's path as :authority, which HTTP forbids and Go's server accepts. */
     nghttp2_option_set_no_http_messaging(option, 1);
@@ -201,8 +211,9 @@ static nghttp2_session *grpc_session_new(struct grpc_connection *c)
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, grpc_on_data);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, grpc_on_frame);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, grpc_on_stream_close);
-    if (nghttp2_session_server_new2(&session, callbacks, c, option) != 0 ||
-        nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings, ARRAY_LEN(settings)) != 0)
+    if (nghttp2_session_server_new2(&session, callbacks, c, option) != 0)
+        out_of_memory();
+    if (nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, settings, ARRAY_LEN(settings)) != 0)
         out_of_memory();
     nghttp2_session_callbacks_del(callbacks);
     nghttp2_option_del(option);

@@ -77,12 +77,17 @@ static int grpc_server_bind(struct grpc_server *s, const char *path, struct err 
         return err_set(err, -ENAMETOOLONG, "%s: too long for a socket", path);
     memcpy(address.sun_path, path, strlen(path) + 1);
     s->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (s->fd < 0)
+        return err_errno(err, errno, "cannot serve on %s", path);
     /* The socket of a killed predecessor is removed first. */
-    if (s->fd < 0 || (unlink(path) < 0 && errno == EROFS) ||
-        bind(s->fd, (struct sockaddr *)&address, sizeof(address)) < 0)
+    if (unlink(path) < 0 && errno == EROFS)
+        return err_errno(err, errno, "cannot serve on %s", path);
+    if (bind(s->fd, (struct sockaddr *)&address, sizeof(address)) < 0)
         return err_errno(err, errno, "cannot serve on %s", path);
     s->path = xstrdup(path);
-    if (chmod(path, 0600) < 0 || listen(s->fd, GRPC_BACKLOG) < 0)
+    if (chmod(path, 0600) < 0)
+        return err_errno(err, errno, "cannot serve on %s", path);
+    if (listen(s->fd, GRPC_BACKLOG) < 0)
         return err_errno(err, errno, "cannot serve on %s", path);
     return 0;
 }
@@ -96,8 +101,10 @@ int grpc_server_new(struct loop *loop, const struct grpc_server_opts *opts, int 
     list_init(&s->connections);
     loop_fd_init(&s->source, loop, "grpc accept", grpc_server_on_connect);
     loop_timer_init(&s->pause, loop, "grpc accept", grpc_server_on_pause);
-    if (fd < 0 && grpc_server_bind(s, path, err) < 0)
-        return err->code;
+    if (fd < 0) {
+        if (grpc_server_bind(s, path, err) < 0)
+            return err->code;
+    }
     grpc_server_watch(s);
     *ret = TAKE_PTR(s);
     return 0;

@@ -39,9 +39,11 @@ static bool proxy_range_contains(struct cidr range, const struct target *t)
 {
     const unsigned mapped_bits = 8 * sizeof(ipv4_mapped_prefix);
 
-    if (range.prefix_len >= mapped_bits && proxy_unmap(range.address, range.address_len) == 4) {
-        range.address_len = 4;
-        range.prefix_len -= mapped_bits;
+    if (range.prefix_len >= mapped_bits) {
+        if (proxy_unmap(range.address, range.address_len) == 4) {
+            range.address_len = 4;
+            range.prefix_len -= mapped_bits;
+        }
     }
     return cidr_contains(&range, t->address, t->address_len);
 }
@@ -94,7 +96,9 @@ static bool matches_rule(const struct target *t, char *rule)
     if (str_has_prefix(rule, "*."))
         rule++;
     AUTO(free) char *suffix = xasprintf("%s%s", rule[0] == '.' ? "" : ".", rule);
-    return same_port && rule[0] && (str_has_suffix(t->host, suffix) || str_eq(t->host, rule));
+    if (!same_port || !rule[0])
+        return false;
+    return str_has_suffix(t->host, suffix) || str_eq(t->host, rule);
 }
 
 static const char *proxy_getenv(const char *upper, const char *lower)
@@ -123,18 +127,22 @@ static bool target_read(const char *text, struct target *ret)
 
     if (!url)
         abort();
-    bool good = !curl_url_set(url, CURLUPART_URL, text, 0) && !curl_url_get(url, CURLUPART_SCHEME, &ret->scheme, 0) &&
-                !curl_url_get(url, CURLUPART_HOST, &host, 0) &&
-                !curl_url_get(url, CURLUPART_PORT, &ret->port, CURLU_DEFAULT_PORT);
-    if (good) {
-        bool brackets = host[0] == '[';
-        ret->host = xstrndup(host + brackets, strcspn(host + brackets, "]"));
+    CURLUcode code = curl_url_set(url, CURLUPART_URL, text, 0);
+    if (code == CURLUE_OK)
+        code = curl_url_get(url, CURLUPART_SCHEME, &ret->scheme, 0);
+    if (code == CURLUE_OK)
+        code = curl_url_get(url, CURLUPART_HOST, &host, 0);
+    if (code == CURLUE_OK)
+        code = curl_url_get(url, CURLUPART_PORT, &ret->port, CURLU_DEFAULT_PORT);
+    if (code == CURLUE_OK) {
+        const char *bare = host[0] == '[' ? host + 1 : host;
+        ret->host = xstrndup(bare, strcspn(bare, "]"));
         to_lower(ret->host);
         ret->address_len = proxy_ip(ret->host, ret->address);
     }
     curl_free(host);
     curl_url_cleanup(url);
-    return good;
+    return code == CURLUE_OK;
 }
 
 char *http_proxy_for(const char *url)

@@ -45,9 +45,15 @@ static int ca_collection_add_file(struct ca_collection *c, int dirfd, const char
 {
     AUTO(buf_done) struct buf text = BUF_INIT(BUNDLE_BYTES);
     int r = file_read(dirfd, path, &text, NULL);
-    const char *begin, *end = buf_str(&text);
+    const char *end = buf_str(&text);
 
-    while (r == 0 && (begin = strstr(end, "-----BEGIN ")) && (end = strstr(begin, "-----END "))) {
+    while (r == 0) {
+        const char *begin = strstr(end, "-----BEGIN ");
+        if (!begin)
+            break;
+        end = strstr(begin, "-----END ");
+        if (!end)
+            break;
         end += strcspn(end, "\r\n");
         AUTO(free) char *pem = xasprintf("%.*s\n", (int)(end - begin), begin);
         if (!map_put(&c->seen, pem, c) && is_valid_certificate(pem))

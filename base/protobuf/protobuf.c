@@ -97,12 +97,20 @@ static bool protobuf_read_field(struct cursor *c, struct raw_field *ret)
     ret->wire = key & 7;
     if (ret->wire == WIRE_VARINT)
         return read_varint(c, &ret->value);
-    if (ret->wire == WIRE_64)
+    switch (ret->wire) {
+    case WIRE_64:
         len = 8;
-    else if (ret->wire == WIRE_32)
+        break;
+    case WIRE_32:
         len = 4;
-    else if (ret->wire != WIRE_BYTES || !read_varint(c, &len))
+        break;
+    case WIRE_BYTES:
+        if (!read_varint(c, &len))
+            return false;
+        break;
+    default:
         return false;
+    }
     if (len > (size_t)(c->end - c->at))
         return false;
     ret->payload = (struct cursor){ c->at, c->at + len };
@@ -141,7 +149,8 @@ static size_t count_elements(const struct protobuf_field *f, const struct raw_fi
     if (!is_packed(f, raw))
         return 1;
     for (const unsigned char *at = raw->payload.at; at < raw->payload.end; at++)
-        len += !(*at & 0x80);
+        if (!(*at & 0x80)) /* the last byte of a varint */
+            len++;
     return len;
 }
 
@@ -294,9 +303,12 @@ int protobuf_decode(const struct protobuf_type *type, const void *data, size_t l
     struct reader r = { .arena = arena, .err = &why };
     void *record = arena_alloc(arena, type->size);
 
-    if (!record)
+    int result = -E2BIG;
+    if (record)
+        result = read_message(&r, type, all, record);
+    else
         (void)protobuf_fail_too_large(&r);
-    if (!record || read_message(&r, type, all, record) < 0) {
+    if (result < 0) {
         err_copy(err, &why);
         return err_wrap(err, "%s", type->name);
     }
@@ -351,7 +363,9 @@ static void write_value(const struct protobuf_type *type, const void *value, str
     char length[10];
 
     if (type->shape == PROTOBUF_STRING) {
-        write_bytes(out, text ? text : "", text ? strlen(text) : 0);
+        if (!text)
+            text = "";
+        write_bytes(out, text, strlen(text));
     } else if (type->shape == PROTOBUF_BYTES) {
         write_bytes(out, bytes->data, bytes->len);
     } else if (type->shape != PROTOBUF_MESSAGE) {

@@ -220,7 +220,9 @@ int spdy_headers_read(struct spdy_headers *h, const void *block, size_t len, cha
     if (!take_u32(&c, &count))
         return err_set(err, -EINVAL, "the header block is truncated");
     for (; count > 0; count--) {
-        if (!spdy_take_string(&c, &name, &name_len) || !spdy_take_string(&c, &value, &value_len))
+        if (!spdy_take_string(&c, &name, &name_len))
+            return err_set(err, -EINVAL, "the header block is truncated");
+        if (!spdy_take_string(&c, &value, &value_len))
             return err_set(err, -EINVAL, "the header block is truncated");
         if (!add_values(&headers, &headers_len, name, name_len, value, value_len))
             return err_set(err, -E2BIG, "more than %d headers", LIMIT_STREAM_HEADERS);
@@ -252,7 +254,9 @@ int spdy_headers_write(struct spdy_headers *h, const char *const *headers, struc
 
 const char *spdy_header(char *const *headers, const char *name)
 {
-    for (; headers && *headers; headers += 2)
+    if (!headers)
+        return NULL;
+    for (; *headers; headers += 2)
         if (!strcasecmp(headers[0], name))
             return headers[1];
     return NULL;

@@ -52,6 +52,7 @@ bool cidr_contains(const struct cidr *range, const unsigned char *address, size_
 {
     const unsigned bytes = range->prefix_len / 8, bits = range->prefix_len % 8;
 
-    return address_len == range->address_len && memcmp(address, range->address, bytes) == 0 &&
-           (bits == 0 || (address[bytes] ^ range->address[bytes]) >> (8 - bits) == 0);
+    if (address_len != range->address_len || memcmp(address, range->address, bytes) != 0)
+        return false;
+    return bits == 0 || (address[bytes] ^ range->address[bytes]) >> (8 - bits) == 0;
 }

@@ -24,11 +24,13 @@ static bool is_empty(int fd)
     DIR *d = dir_fd < 0 ? NULL : fdopendir(dir_fd);
     int names = 0;
 
-    while (d && names < 3 && readdir(d))
-        names++; /* "." and ".." are always there */
-    if (d)
-        (void)closedir(d);
-    return d && names < 3;
+    if (!d)
+        return false;
+    for (; names < 3; names++) /* "." and ".." are always there */
+        if (!readdir(d))
+            break;
+    (void)closedir(d);
+    return names < 3;
 }
 
 /* Fails if the file system has no project quota accounting. */
@@ -45,8 +47,11 @@ void path_count(const char *path)
     struct dqblk use;
     struct stat st;
 
-    if (fd < 0 || fstat(fd, &st) < 0 || st.st_ino >= OWN_PROJECT_BIT || project_use(fd, 0, &use) < 0 ||
-        ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || x.fsx_projid != 0 || !is_empty(fd))
+    if (fd < 0 || fstat(fd, &st) < 0 || st.st_ino >= OWN_PROJECT_BIT)
+        return;
+    if (project_use(fd, 0, &use) < 0)
+        return;
+    if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || x.fsx_projid != 0 || !is_empty(fd))
         return;
     x.fsx_projid = OWN_PROJECT_BIT | (uint32_t)st.st_ino;
     x.fsx_xflags |= FS_XFLAG_PROJINHERIT;
@@ -58,8 +63,9 @@ bool directory_counted(int fd, int64_t *ret_bytes, int64_t *ret_files)
     struct fsxattr x;
     struct dqblk use;
 
-    if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || !(x.fsx_projid & OWN_PROJECT_BIT) ||
-        project_use(fd, x.fsx_projid, &use) < 0)
+    if (ioctl(fd, FS_IOC_FSGETXATTR, &x) < 0 || !(x.fsx_projid & OWN_PROJECT_BIT))
+        return false;
+    if (project_use(fd, x.fsx_projid, &use) < 0)
         return false;
     *ret_bytes = (int64_t)use.dqb_curspace;
     *ret_files = (int64_t)use.dqb_curinodes;

@@ -27,11 +27,16 @@ int cpuset_parse(const char *text, struct cpuset *ret)
 {
     struct cpuset set = CPUSET_EMPTY;
 
-    for (const char *p = text; p && *p && strcmp(p, "\n") != 0;) {
+    if (!text)
+        text = "";
+    for (const char *p = text; *p && strcmp(p, "\n") != 0;) {
         unsigned first = 0;
 
-        if (p != text && *p++ != ',')
-            return -EINVAL;
+        if (p != text) {
+            if (*p != ',')
+                return -EINVAL;
+            p++;
+        }
         int r = cpuset_parse_id(&p, &first);
         unsigned last = first;
         if (r == 0 && *p == '-') {

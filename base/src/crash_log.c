@@ -75,7 +75,10 @@ void crash_log_prepare_thread(void)
     static _Thread_local bool is_prepared;
     stack_t stack;
 
-    if (!crash_state.pid || TAKE(is_prepared, true) || sigaltstack(NULL, &stack) < 0 || !(stack.ss_flags & SS_DISABLE))
+    if (!crash_state.pid || is_prepared)
+        return;
+    is_prepared = true;
+    if (sigaltstack(NULL, &stack) < 0 || !(stack.ss_flags & SS_DISABLE))
         return;
     stack = (stack_t){
         .ss_sp = mmap(NULL, SIGNAL_STACK_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0),

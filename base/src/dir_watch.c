@@ -80,7 +80,8 @@ void dir_watch_wait(struct dir_watch *w, int64_t max_ms)
     struct err err = ERR_INIT;
 
     w->scanning = false;
-    if (w->errnum && !TAKE(w->warned, true)) {
+    if (w->errnum && !w->warned) {
+        w->warned = true;
         (void)err_errno(&err, w->errnum, "inotify");
         log_warn(w->kind->name, "cannot watch a directory, polling instead", "dir=" LOG_Q " error=" LOG_Q,
                  LOG_QUOTE(w->dir), LOG_QUOTE(err.msg));

@@ -51,7 +51,8 @@ int duration_parse(const char *text, int64_t *ret_ns)
     uint64_t total_ns = 0;
     int r = 0;
 
-    text += negative || text[0] == '+';
+    if (negative || text[0] == '+')
+        text++;
     if (strcmp(text, "0") == 0)
         text = "0s";
     if (!*text)
@@ -60,7 +61,8 @@ int duration_parse(const char *text, int64_t *ret_ns)
         r = add_part(&text, &total_ns);
     if (r < 0)
         return r;
-    if (total_ns > (uint64_t)INT64_MAX + negative)
+    const uint64_t max_ns = negative ? (uint64_t)INT64_MAX + 1 : INT64_MAX;
+    if (total_ns > max_ns)
         return -ERANGE;
     *ret_ns = (int64_t)(negative ? 0 - total_ns : total_ns);
     return 0;

@@ -29,7 +29,9 @@ static bool host_port_parse_with_default(const char *text, uint64_t port, struct
     if (colon && str_to_u64(colon + 1, UINT16_MAX, &port) < 0)
         return false;
     *ret = (struct host_port){ .port = (uint16_t)port };
-    return port && host_port_set_host(ret, text, colon ? (size_t)(colon - text) : strlen(text));
+    if (!port)
+        return false;
+    return host_port_set_host(ret, text, colon ? (size_t)(colon - text) : strlen(text));
 }
 
 bool host_port_parse(const char *text, struct host_port *ret)
@@ -43,12 +45,15 @@ const char *host_port_from_url(const char *url, struct host_port *ret)
 
     if (!is_https && !str_has_prefix(url, "http://"))
         return NULL;
-    const char *start = url + strlen("http://") + is_https, *path = start + strcspn(start, "/");
+    const char *start = url + strlen(is_https ? "https://" : "http://");
+    const char *path = start + strcspn(start, "/");
     AUTO(free) char *authority = xstrndup(start, (size_t)(path - start));
     for (const char *c = path; *c; c++)
         if (!isgraph((unsigned char)*c))
             return NULL;
-    return host_port_parse_with_default(authority, is_https ? 443 : 80, ret) ? path : NULL;
+    if (!host_port_parse_with_default(authority, is_https ? 443 : 80, ret))
+        return NULL;
+    return path;
 }
 
 struct host_port host_port_from_ip(const struct ip_address *ip, uint16_t port)
@@ -61,7 +66,7 @@ struct host_port host_port_from_ip(const struct ip_address *ip, uint16_t port)
 
 struct ip_address host_port_ip(const struct host_port *h)
 {
-    const char *start = h->host + (h->host[0] == '[');
+    const char *start = h->host[0] == '[' ? h->host + 1 : h->host;
     AUTO(free) char *bare = xstrndup(start, strcspn(start, "]"));
 
     return ip_address_parse(bare);

@@ -20,7 +20,9 @@ struct ip_address ip_address_parse(const char *text)
     unsigned char bytes[16] = { 0 };
     size_t len = 0;
 
-    for (; text && *text && len < sizeof(trimmed) - 1; text++) {
+    if (!text)
+        text = "";
+    for (; *text && len < sizeof(trimmed) - 1; text++) {
         const bool starts_field = len == 0 || trimmed[len - 1] == '.' || trimmed[len - 1] == ':';
 
         if (!starts_field || *text != '0' || !isxdigit((unsigned char)text[1]))

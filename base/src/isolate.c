@@ -121,7 +121,8 @@ size_t isolated_stuck_len(struct loop *loop)
     size_t len = 0;
 
     list_each(c, &loop->isolated, struct isolated_child, node)
-        len += is_stuck(c, now_ms);
+        if (is_stuck(c, now_ms))
+            len++;
     return len;
 }
 
@@ -138,8 +139,10 @@ static int check_share_of_stuck(struct loop *loop, const char *path, int64_t now
     list_each(c, &loop->isolated, struct isolated_child, node) {
         if (!is_stuck(c, now_ms))
             continue;
-        of_subject += c->subject == subject;
-        of_tenant += c->tenant == tenant;
+        if (c->subject == subject)
+            of_subject++;
+        if (c->tenant == tenant)
+            of_tenant++;
     }
     if (of_subject >= STUCK_PER_SUBJECT)
         return err_set(err, -ETIMEDOUT, "%s: %d processes for this pod are already blocked on hung mounts", path,
@@ -159,8 +162,9 @@ int isolated_check_path(struct loop *loop, const char *path, struct err *err)
     struct isolated_child *c;
 
     list_each(c, &loop->isolated, struct isolated_child, node) {
-        if (!is_stuck(c, now_ms) || str_empty(c->path) || !path_is_within(path, c->path) ||
-            (c->mounts && c->mounts != hash_mounts_above(c->path)))
+        if (!is_stuck(c, now_ms) || str_empty(c->path) || !path_is_within(path, c->path))
+            continue;
+        if (c->mounts && c->mounts != hash_mounts_above(c->path))
             continue;
         first_ms = c->stuck_from_ms < first_ms ? c->stuck_from_ms : first_ms;
         last_ms = c->stuck_from_ms > last_ms ? c->stuck_from_ms : last_ms;
@@ -212,7 +216,8 @@ static char *follow_links(const char *path)
     const char *rest = pending;
     char target[LIMIT_PATH_BYTES];
 
-    for (unsigned links = 0; *(rest += strspn(rest, "/"));) {
+    unsigned links = 0;
+    for (rest += strspn(rest, "/"); *rest; rest += strspn(rest, "/")) {
         const size_t name_len = strcspn(rest, "/");
         AUTO(free) char *joined = xasprintf("%s/%.*s", resolved, (int)name_len, rest);
         AUTO(free) char *next = path_clean(joined);
@@ -221,7 +226,9 @@ static char *follow_links(const char *path)
         if (!may_access(next))
             return NULL;
         const ssize_t len = readlink(next, target, sizeof(target));
-        if (len <= 0 || ++links > LINKS_MAX) {
+        if (len > 0)
+            links++;
+        if (len <= 0 || links > LINKS_MAX) {
             free(resolved);
             resolved = TAKE_PTR(next);
             continue;
@@ -272,8 +279,15 @@ static int drop_inheritance(pid_t parent, struct err *err)
     (void)prctl(PR_SET_NAME, "oarsman-path", 0, 0, 0);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0 || getppid() != parent)
         _exit(EXIT_FAILURE);
-    if (syscall(SYS_close_range, 0, ~0u, 0) < 0 || chdir("/") < 0 || open("/dev/null", O_RDWR) != STDIN_FILENO ||
-        dup2(STDIN_FILENO, STDOUT_FILENO) < 0 || dup2(STDIN_FILENO, STDERR_FILENO) < 0)
+    if (syscall(SYS_close_range, 0, ~0u, 0) < 0)
+        return err_errno(err, errno, "set up a child process");
+    if (chdir("/") < 0)
+        return err_errno(err, errno, "set up a child process");
+    if (open("/dev/null", O_RDWR) != STDIN_FILENO)
+        return err_errno(err, errno, "set up a child process");
+    if (dup2(STDIN_FILENO, STDOUT_FILENO) < 0)
+        return err_errno(err, errno, "set up a child process");
+    if (dup2(STDIN_FILENO, STDERR_FILENO) < 0)
         return err_errno(err, errno, "set up a child process");
     return 0;
 }
@@ -427,8 +441,8 @@ static int isolated_spawn(struct isolated_child *c, isolated_run_fn run)
     c->pidfd = (int)syscall(SYS_pidfd_open, c->pid, 0);
     r = c->pidfd < 0 ? -errno : loop_fd_start(&c->exit, c->pidfd, LOOP_READ);
     (void)kill(c->pid, r < 0 ? SIGKILL : SIGUSR1);
-    while (r < 0 && waitpid(c->pid, NULL, 0) < 0 && errno == EINTR)
-        ;
+    if (r < 0)
+        (void)TEMP_FAILURE_RETRY(waitpid(c->pid, NULL, 0));
     return r;
 }
 

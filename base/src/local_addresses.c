@@ -28,8 +28,8 @@ static void add_address(const char *payload, size_t len, struct local_addresses 
         memcpy(&attribute, payload + at, sizeof(attribute));
         if (attribute.rta_len < sizeof(attribute) || attribute.rta_len > len - at)
             return;
-        if (attribute.rta_len == RTA_LENGTH(bytes) &&
-            (attribute.rta_type == IFA_LOCAL || (attribute.rta_type == IFA_ADDRESS && !found)))
+        const bool is_preferred = attribute.rta_type == IFA_LOCAL || (attribute.rta_type == IFA_ADDRESS && !found);
+        if (attribute.rta_len == RTA_LENGTH(bytes) && is_preferred)
             found = payload + at + RTA_LENGTH(0);
     }
     if (!found)
@@ -79,7 +79,9 @@ static int dump_addresses(int family, struct local_addresses *ret)
     char datagram[DATAGRAM_BYTES];
     int r = 0;
 
-    if (fd < 0 || send(fd, &request, sizeof(request), 0) < 0)
+    if (fd < 0)
+        return -errno;
+    if (send(fd, &request, sizeof(request), 0) < 0)
         return -errno;
     while (r == 0) {
         const ssize_t n = recv(fd, datagram, sizeof(datagram), 0);

@@ -81,9 +81,12 @@ static size_t line_append_escape(struct json_line *l, const char *s, size_t len)
 /* Appends the rest of a string whose opening quote is already in the line. */
 static void line_finish_string(struct json_line *l, const char *value, size_t len, bool has_escapes)
 {
-    for (size_t at = 0; at < len && !l->full;)
-        at += has_escapes && value[at] == '\\' && at + 1 < len ? line_append_escape(l, value + at, len - at)
-                                                               : line_append_character(l, value + at, len - at);
+    for (size_t at = 0; at < len && !l->full;) {
+        if (has_escapes && value[at] == '\\' && at + 1 < len)
+            at += line_append_escape(l, value + at, len - at);
+        else
+            at += line_append_character(l, value + at, len - at);
+    }
     if (!line_append(l, "\"", 1))
         line_append_reserved(l, CUT_STRING_END);
 }
@@ -162,7 +165,7 @@ static const char *line_append_field(struct json_line *l, const char *s)
         s += key_len + 1;
     }
     const bool quoted = *s == '"';
-    const char *value = s + quoted;
+    const char *value = quoted ? s + 1 : s;
     const size_t len = quoted ? quoted_length(value) : unquoted_length(value);
 
     if (strcmp(name, "pod") == 0 || strcmp(name, "node") == 0)

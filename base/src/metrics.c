@@ -16,10 +16,13 @@ static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
 static size_t labels_len(const struct metric *m)
 {
-    size_t len = *m->labels != '\0';
+    size_t len = 1;
 
+    if (*m->labels == '\0')
+        return 0;
     for (const char *c = m->labels; *c; c++)
-        len += *c == ',';
+        if (*c == ',')
+            len++;
     return len;
 }
 
@@ -61,7 +64,8 @@ void metric_record(struct metric *m, double value, const char *const *values)
     if (m->bounds) {
         size_t len = bounds_len(m);
         for (size_t i = 0; i < len; i++)
-            row->buckets[i] += value <= m->bounds[i].upper;
+            if (value <= m->bounds[i].upper)
+                row->buckets[i]++;
         row->buckets[len]++;
     }
     (void)pthread_mutex_unlock(&mutex);
@@ -129,7 +133,9 @@ static void write_labels(const struct metric *m, const struct metric_row *row, c
         size_t len = strcspn(name, ",");
         buf_putc(out, open);
         write_label(out, name, len, str_or(row->values[i], ""));
-        name += len + (name[len] == ',');
+        name += len;
+        if (*name == ',')
+            name++;
     }
     if (bound) {
         buf_putc(out, open);

@@ -62,7 +62,10 @@ void pass_set_deadline(struct pass *p, int64_t *deadline, int64_t delay_ms)
 
 bool pass_is_due(struct pass *p, int64_t *deadline)
 {
-    return !pass_is_before(p, *deadline) && TAKE(*deadline, 0);
+    if (pass_is_before(p, *deadline) || *deadline == 0)
+        return false;
+    *deadline = 0;
+    return true;
 }
 
 bool pass_retry_later(struct pass *p, struct pass_retry *r, char *message, int64_t first_ms, int64_t max_ms)

@@ -13,8 +13,8 @@ char *path_clean(const char *path)
     for (const char *at = path + strspn(path, "/"); *at; at += name_len, at += strspn(at, "/")) {
         name_len = strcspn(at, "/");
         if (name_len == 2 && at[0] == '.' && at[1] == '.') {
-            while (len > 0 && ret[--len] != '/')
-                ;
+            const char *slash = memrchr(ret, '/', len);
+            len = slash ? (size_t)(slash - ret) : 0;
         } else if (name_len != 1 || at[0] != '.') {
             ret[len++] = '/';
             memcpy(ret + len, at, name_len);

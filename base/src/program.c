@@ -80,8 +80,10 @@ int program_find(const char *name, const char *const *more_dirs, char **ret_path
     for (size_t i = 0; entries[i]; i++)
         if (entries[i][0] == '/') /* Empty and relative entries would depend on the working directory. */
             strv_push(&dirs, entries[i]);
-    for (; more_dirs && *more_dirs; more_dirs++)
-        strv_push(&dirs, *more_dirs);
+    if (more_dirs) {
+        for (; *more_dirs; more_dirs++)
+            strv_push(&dirs, *more_dirs);
+    }
     const int r = program_find_in((const char *const *)dirs, name, ret_path, err);
     return r == -ENOENT ? err_set(err, r, "%s: not found in PATH (%s)", name, program_search_path()) : r;
 }

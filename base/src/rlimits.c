@@ -85,8 +85,9 @@ int rlimits_add_text(struct rlimits *limits, const char *name, const char *value
 
     if (resource < 0)
         return resource;
-    if (rlimits_parse_value(soft_text, &soft, err) < 0 ||
-        rlimits_parse_value(colon ? colon + 1 : value, &hard, err) < 0)
+    if (rlimits_parse_value(soft_text, &soft, err) < 0)
+        return err_wrap(err, "%s", names[resource]);
+    if (rlimits_parse_value(colon ? colon + 1 : value, &hard, err) < 0)
         return err_wrap(err, "%s", names[resource]);
     return rlimits_add(limits, resource, soft, hard, err);
 }

@@ -83,12 +83,15 @@ static int visit_directory_entries(struct tree_cursor *w, const char *name, stru
         const struct dirent *entry = readdir(directory);
         if (!entry)
             break;
-        if (!str_eq(entry->d_name, ".") && !str_eq(entry->d_name, "..") &&
-            visit_tree_entry(w, directory_fd, parent, entry->d_name, err) < 0)
+        if (!str_eq(entry->d_name, ".") && !str_eq(entry->d_name, "..")) {
+            if (visit_tree_entry(w, directory_fd, parent, entry->d_name, err) < 0)
+                return err->code;
+        }
+    }
+    if (errno != 0) {
+        if (handle_open_error(w, errno, name, err) < 0)
             return err->code;
     }
-    if (errno != 0 && handle_open_error(w, errno, name, err) < 0)
-        return err->code;
     if (w->pending_len == pending_before)
         return 0;
     cleanup_close(&w->fd);
@@ -130,7 +133,9 @@ int tree_walk(int root_fd, const struct tree_visitor *visitor, struct err *err)
         const struct pending_directory next = w.pending[--w.pending_len];
         AUTO(free) char *name = next.name;
 
-        if (return_to_parent(&w, &next, err) < 0 || visit_directory_entries(&w, name, err) < 0)
+        if (return_to_parent(&w, &next, err) < 0)
+            return err->code;
+        if (visit_directory_entries(&w, name, err) < 0)
             return err->code;
     }
     return 0;

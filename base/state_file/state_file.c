@@ -49,21 +49,31 @@ static bool move_damaged(const char *from, const char *path, unsigned flags)
 
     if (flags & STATE_FILE_READ_ONLY)
         return false;
-    return (!(flags & STATE_FILE_CACHE) && rename(from, damaged) == 0) || remove(from) == 0;
+    if (!(flags & STATE_FILE_CACHE)) {
+        if (rename(from, damaged) == 0)
+            return true;
+    }
+    return remove(from) == 0;
 }
 
 static void report_damage(const char *path, bool moved, const char *action, const char *reason)
 {
-    if (moved || is_first_report(path))
-        log_warn("state", "a file is damaged", "path=" LOG_Q " action=" LOG_Q " error=" LOG_Q, LOG_QUOTE(path),
-                 LOG_QUOTE(action), LOG_QUOTE(reason));
+    if (!moved) {
+        if (!is_first_report(path))
+            return;
+    }
+    log_warn("state", "a file is damaged", "path=" LOG_Q " action=" LOG_Q " error=" LOG_Q, LOG_QUOTE(path),
+             LOG_QUOTE(action), LOG_QUOTE(reason));
 }
 
 void state_file_set_aside(const char *path, unsigned flags, const char *reason)
 {
     const bool moved = move_damaged(path, path, flags);
+    const char *action = "ignored";
 
-    report_damage(path, moved, !moved ? "ignored" : flags & STATE_FILE_CACHE ? "deleted" : "set aside", reason);
+    if (moved)
+        action = flags & STATE_FILE_CACHE ? "deleted" : "set aside";
+    report_damage(path, moved, action, reason);
 }
 
 /* ---- the backup ---- */
@@ -83,9 +93,15 @@ static bool overwrite_backup(const char *backup, const void *data, size_t len)
     AUTO(close) int fd = open(backup, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0600);
     struct stat st;
 
-    return fd >= 0 && fstat(fd, &st) == 0 && st.st_mode == (S_IFREG | 0600) && st.st_nlink == 1 &&
-           st.st_uid == geteuid() && write(fd, data, len) == (ssize_t)len &&
-           ((size_t)st.st_size <= len || ftruncate(fd, (off_t)len) == 0);
+    if (fd < 0 || fstat(fd, &st) != 0)
+        return false;
+    if (st.st_mode != (S_IFREG | 0600) || st.st_nlink != 1 || st.st_uid != geteuid())
+        return false;
+    if (write(fd, data, len) != (ssize_t)len)
+        return false;
+    if ((size_t)st.st_size <= len)
+        return true;
+    return ftruncate(fd, (off_t)len) == 0;
 }
 
 /* The backup is missing or out of date after a kill, and after a run of a release that wrote none. */
@@ -123,7 +139,9 @@ static int refuse_newer_version(const struct state_file *file, const struct buf 
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
     struct state_file_head head;
 
-    if (!file->version || json_decode(&state_file_head_type, buf_str(text), text->len, NULL, arena, &head, NULL) < 0 ||
+    if (!file->version)
+        return 0;
+    if (json_decode(&state_file_head_type, buf_str(text), text->len, NULL, arena, &head, NULL) < 0 ||
         head.version <= file->version)
         return 0;
     return err_set(err, -ENOTSUP, "it has version %lld, only %lld is known: a newer oarsman has written it",
@@ -142,7 +160,9 @@ static int read_and_parse(const struct state_file *file, const char *path, struc
     r = file->parse(file->user, buf_str(text), text->len, why);
     if (r >= 0)
         return 0;
-    if (r == -ENOTSUP || r == -ENOMEM || refuse_newer_version(file, text, why) < 0)
+    if (r == -ENOTSUP || r == -ENOMEM)
+        return err_wrap(why, "%s", path);
+    if (refuse_newer_version(file, text, why) < 0)
         return err_wrap(why, "%s", path);
     return STATE_FILE_DAMAGED;
 }
@@ -192,11 +212,18 @@ int state_file_save(const char *path, const void *data, size_t len, int write_fl
     struct err own = ERR_INIT;
     int r = file_write_atomic(AT_FDCWD, path, data, len, 0600, write_flags, &own);
 
-    if (state_file_disk_refuses(r) && unlink(backup) == 0) /* The file needs the space more than its backup does. */
-        r = file_write_atomic(AT_FDCWD, path, data, len, 0600, write_flags, &own);
-    /* A file that must survive a power failure gets an atomic backup, which cannot mix old and new blocks. */
-    if (r == 0 && ((write_flags & FILE_SYNC) || !overwrite_backup(backup, data, len)))
-        state_file_write_backup(path, data, len);
+    if (state_file_disk_refuses(r)) { /* The file needs the space more than its backup does. */
+        if (unlink(backup) == 0)
+            r = file_write_atomic(AT_FDCWD, path, data, len, 0600, write_flags, &own);
+    }
+    if (r == 0) {
+        bool has_backup = false;
+        /* A file that must survive a power failure gets an atomic backup, which cannot mix old and new blocks. */
+        if (!(write_flags & FILE_SYNC))
+            has_backup = overwrite_backup(backup, data, len);
+        if (!has_backup)
+            state_file_write_backup(path, data, len);
+    }
     if (r < 0 && err)
         err_copy(err, &own);
     return r;

@@ -69,9 +69,14 @@ bool outage_admit(struct outage *o, struct outage_wait *w)
 {
     if (o->ongoing && !loop_timer_running(&o->timer))
         outage_set_probe(o, w);
-    if (!o->ongoing || o->probe == w || (w->is_heartbeat && !o->affects_heartbeat))
+    if (!o->ongoing || o->probe == w)
         return true;
-    (w->is_heartbeat ? list_push_front : list_push_back)(&o->waiting, &w->node);
+    if (w->is_heartbeat && !o->affects_heartbeat)
+        return true;
+    if (w->is_heartbeat)
+        list_push_front(&o->waiting, &w->node);
+    else
+        list_push_back(&o->waiting, &w->node);
     return false;
 }
 
@@ -84,12 +89,16 @@ void outage_leave(struct outage *o, struct outage_wait *w)
 
 void outage_note_failure(struct outage *o, const struct outage_wait *w, bool had_connection, const struct err *err)
 {
-    o->affects_heartbeat |= w->is_heartbeat && !had_connection;
-    if (o->ongoing ? o->probe != w : had_connection)
-        return;
-    if (TAKE(o->ongoing, true)) {
+    if (w->is_heartbeat && !had_connection)
+        o->affects_heartbeat = true;
+    if (o->ongoing) {
+        if (o->probe != w) /* During an outage, only the probe's result counts. */
+            return;
         o->attempts++;
     } else {
+        if (had_connection) /* Only a failure to connect begins an outage. */
+            return;
+        o->ongoing = true;
         o->attempts = 0;
         o->began_ms = o->probed_ms = clock_boot_ms();
         cluster_pacing.renewed_ms = 0; /* The other nodes may not be writing either. */
@@ -101,8 +110,9 @@ void outage_note_failure(struct outage *o, const struct outage_wait *w, bool had
 
 void outage_end(struct outage *o)
 {
-    if (!TAKE(o->ongoing, false))
+    if (!o->ongoing)
         return;
+    o->ongoing = false;
     o->affects_heartbeat = false;
     o->ended++;
     o->ended_ms = clock_boot_ms();

@@ -26,7 +26,9 @@ bool pacing_note_renewal(struct pacing *p, uint64_t version, int64_t now_ms)
         p->writes[p->samples++ % ARRAY_LEN(p->writes)] = (version - p->version) * RENEWAL_MS / (uint64_t)elapsed_ms;
     }
     p->renewed_ms = now_ms;
-    return version < TAKE(p->version, version);
+    const bool went_back = version < p->version;
+    p->version = version;
+    return went_back;
 }
 
 int64_t pacing_scale_ms(const struct pacing *p, int64_t ms)

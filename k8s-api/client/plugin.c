@@ -70,8 +70,9 @@ static int parse_exec_credential(const struct plugin *p, struct arena *arena, co
 {
     AUTO(buf_done) struct buf json = BUF_INIT(2 * LIMIT_KUBECONFIG_BYTES);
     struct exec_credential c;
-    if (yaml_to_json("stdout", p->proc.out.data, p->proc.out.len, &json, NULL) != 0 ||
-        json_decode(&exec_credential_type, buf_str(&json), json.len, NULL, arena, &c, NULL) < 0)
+    if (yaml_to_json("stdout", p->proc.out.data, p->proc.out.len, &json, NULL) != 0)
+        return err_set(err, -EBADMSG, "decoding stdout: not an ExecCredential");
+    if (json_decode(&exec_credential_type, buf_str(&json), json.len, NULL, arena, &c, NULL) < 0)
         return err_set(err, -EBADMSG, "decoding stdout: not an ExecCredential");
     if (!str_eq(c.kind, "ExecCredential"))
         return err_set(err, -EBADMSG, "decoding stdout: expected kind ExecCredential, got \"%s\"", str_or(c.kind, ""));

@@ -135,7 +135,11 @@ static int sync_snapshot_dir(struct snapshot_job *job)
 {
     AUTO(close) int fd = open(job->snapshot->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    return fd < 0 || fsync(fd) < 0 ? err_errno(&job->err, errno, "sync the directory") : 0;
+    if (fd < 0)
+        return err_errno(&job->err, errno, "sync the directory");
+    if (fsync(fd) < 0)
+        return err_errno(&job->err, errno, "sync the directory");
+    return 0;
 }
 
 /* file_write_atomic() would need the whole text in memory. */
@@ -143,12 +147,20 @@ static int run_snapshot_save(struct snapshot_job *job)
 {
     const struct snapshot *s = job->snapshot;
 
-    if (path_mkdirs_parent(s->path, 0700, &job->err) < 0 || path_unlink(s->temporary, &job->err) < 0)
+    if (path_mkdirs_parent(s->path, 0700, &job->err) < 0)
+        return job->err.code;
+    if (path_unlink(s->temporary, &job->err) < 0)
         return job->err.code;
     AUTO(close) int fd = open(s->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     int r = fd < 0 ? err_errno(&job->err, errno, "create") : write_objects(job, fd);
-    if (r == 0 && (fsync(fd) < 0 || rename(s->temporary, s->path) < 0))
-        r = err_errno(&job->err, errno, "replace");
+    if (r == 0) {
+        if (fsync(fd) < 0)
+            r = err_errno(&job->err, errno, "replace");
+    }
+    if (r == 0) {
+        if (rename(s->temporary, s->path) < 0)
+            r = err_errno(&job->err, errno, "replace");
+    }
     if (r < 0)
         (void)unlink(s->temporary);
     return r < 0 ? r : sync_snapshot_dir(job);
@@ -191,7 +203,9 @@ static int parse_snapshot(void *user, const char *text, size_t len, struct err *
     if (!snapshot_sources_match(source, job->source))
         return err_set(err, -ENOTSUP, "it is from another cluster or query");
     AUTO(k8s_list_decoder_free) struct k8s_list_decoder *d = k8s_list_decoder_new(job->type, job_take_object, job);
-    if (k8s_list_decoder_feed(d, text, len, err) < 0 || k8s_list_decoder_finish(d, &list, err) < 0)
+    if (k8s_list_decoder_feed(d, text, len, err) < 0)
+        return err->code;
+    if (k8s_list_decoder_finish(d, &list, err) < 0)
         return err->code;
     job->found = true;
     return 0;
@@ -269,9 +283,11 @@ static void job_on_done(struct worker_job *worker)
     struct snapshot_job *next = list_first(&s->jobs, struct snapshot_job, node);
     if (next)
         worker_submit(s->client->loop, WORKER_DISK, &next->worker, job_on_worker, job_on_done);
-    if (job->err.code && log_is_news(clock_boot_ms(), "snapshot %s %d", s->path, job->err.code))
-        log_warn("state", job->run == run_snapshot_load ? "cannot read a snapshot" : "cannot update a snapshot",
-                 "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(s->path), LOG_QUOTE(job->err.msg));
+    if (job->err.code) {
+        if (log_is_news(clock_boot_ms(), "snapshot %s %d", s->path, job->err.code))
+            log_warn("state", job->run == run_snapshot_load ? "cannot read a snapshot" : "cannot update a snapshot",
+                     "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(s->path), LOG_QUOTE(job->err.msg));
+    }
     job->done(job);
 }
 
@@ -343,8 +359,12 @@ void snapshot_restore_in(struct snapshot *s, int64_t delay_ms)
 /* An empty file needs no block, so this works in a full run directory. Each change retries a failure. */
 static void mark_listed(struct snapshot *s)
 {
-    s->marked = s->marked || (path_mkdirs_parent(s->marker, 0700, NULL) == 0 &&
-                              file_write_atomic(AT_FDCWD, s->marker, "", 0, 0600, 0, NULL) == 0);
+    if (s->marked)
+        return;
+    if (path_mkdirs_parent(s->marker, 0700, NULL) != 0)
+        return;
+    if (file_write_atomic(AT_FDCWD, s->marker, "", 0, 0600, 0, NULL) == 0)
+        s->marked = true;
 }
 
 void snapshot_supersede(struct snapshot *s)
@@ -377,7 +397,9 @@ static void save_in(struct snapshot *s, int64_t delay_ms)
 
 static void log_omitted_objects(const struct snapshot *s, const struct snapshot_omissions *omissions)
 {
-    if (!omissions->largest || !log_is_news(clock_boot_ms(), "snapshot share %s", s->path))
+    if (!omissions->largest)
+        return;
+    if (!log_is_news(clock_boot_ms(), "snapshot share %s", s->path))
         return;
     const struct k8s_object_id id = k8s_object_id(omissions->largest);
     AUTO(free) char *name = xasprintf("%s/%s", str_or(id.namespace, ""), str_or(id.name, ""));
@@ -401,8 +423,9 @@ static void save_changes(struct snapshot *s)
 {
     struct k8s_object *object;
 
-    if (!TAKE(s->dirty, false))
+    if (!s->dirty)
         return;
+    s->dirty = false;
     mark_listed(s);
     struct snapshot_job *job = job_new(s, run_snapshot_save, on_snapshot_saved);
     job->objects = xcalloc(map_len(s->owner.objects) + 1, sizeof(struct k8s_object *));
@@ -413,8 +436,10 @@ static void save_changes(struct snapshot *s)
 
 void snapshot_start_saving(struct snapshot *s)
 {
-    if (s && TAKE(s->state, SNAPSHOT_SAVING) != SNAPSHOT_SAVING)
-        save_in(s, SETTLE_MS);
+    if (!s || s->state == SNAPSHOT_SAVING)
+        return;
+    s->state = SNAPSHOT_SAVING;
+    save_in(s, SETTLE_MS);
 }
 
 static const struct json_field *find_embedded_field(const struct json_type *type, const char *key)
@@ -445,7 +470,9 @@ void snapshot_changed(struct snapshot *s, const struct k8s_object *before, const
     if (!s || s->state != SNAPSHOT_SAVING)
         return;
     mark_listed(s);
-    if (!s->dirty && (!before || !after || hash_without_version(before) != hash_without_version(after)))
+    if (s->dirty)
+        return;
+    if (!before || !after || hash_without_version(before) != hash_without_version(after))
         save_in(s, SETTLE_MS);
 }
 

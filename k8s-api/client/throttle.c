@@ -37,8 +37,10 @@ static bool throttle_enter_for_subject(struct throttle_wait *w)
     struct throttle *t = w->throttle;
     const int64_t now_ms = clock_boot_ms();
 
-    if (fair_queue_is_idle(&t->reservations) && rate_limit_try(&t->rate, now_ms))
-        return true;
+    if (fair_queue_is_idle(&t->reservations)) {
+        if (rate_limit_try(&t->rate, now_ms))
+            return true;
+    }
     w->slot = THROTTLE_AWAITS_SLOT;
     fair_queue_push(&t->reservations, w->subject, &w->node);
     loop_timer_start(w->timer, *w->deadline_ms - now_ms + 1);

@@ -8,10 +8,20 @@ static bool label_requirement_holds(const struct k8s_label_selector_requirement 
     const char *value = r->key ? json_sorted_map_get(labels, r->key) : NULL;
     bool listed = false;
 
-    for (size_t i = 0; value && i < r->values.len; i++)
-        listed = listed || str_eq(r->values.items[i], value);
-    return (str_eq(r->operator, "In") && listed) || (str_eq(r->operator, "NotIn") && !listed) ||
-           (str_eq(r->operator, "Exists") && value) || (str_eq(r->operator, "DoesNotExist") && !value);
+    if (value) {
+        for (size_t i = 0; i < r->values.len; i++)
+            if (str_eq(r->values.items[i], value))
+                listed = true;
+    }
+    if (str_eq(r->operator, "In"))
+        return listed;
+    if (str_eq(r->operator, "NotIn"))
+        return !listed;
+    if (str_eq(r->operator, "Exists"))
+        return value != NULL;
+    if (str_eq(r->operator, "DoesNotExist"))
+        return value == NULL;
+    return false;
 }
 
 bool k8s_label_selector_matches(const struct k8s_label_selector *selector, const struct json_map *labels)

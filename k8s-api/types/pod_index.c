@@ -80,8 +80,10 @@ static const char *writable_claim_of(const struct k8s_volume *volume)
 /* A missing name sorts first. */
 static int compare_optional_names(const char *a, const char *b)
 {
-    if (!a || !b)
-        return !b - !a;
+    if (!a)
+        return b ? -1 : 0;
+    if (!b)
+        return 1;
     return strcmp(a, b);
 }
 

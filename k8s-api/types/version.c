@@ -13,7 +13,9 @@ static int leading_minor(const char *text)
 {
     int minor = 0, digits = 0;
 
-    for (; text && text[digits] >= '0' && text[digits] <= '9'; digits++) {
+    if (!text)
+        return -1;
+    for (; text[digits] >= '0' && text[digits] <= '9'; digits++) {
         if (digits == MINOR_DIGITS_MAX)
             return -1;
         minor = minor * 10 + (text[digits] - '0');

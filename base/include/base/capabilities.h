@@ -18,7 +18,9 @@
 static inline int capabilities_limit_bounding_set(uint64_t keep)
 {
     for (unsigned cap = 0; cap < 64; cap++) {
-        if (keep >> cap & 1 || prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0)
+        if (keep >> cap & 1)
+            continue;
+        if (prctl(PR_CAPBSET_DROP, cap, 0, 0, 0) == 0)
             continue;
         /* EINVAL marks the end of the kernel's list, which has had CAP_CHECKPOINT_RESTORE since Linux 5.9. */
         return errno == EINVAL && cap > CAP_CHECKPOINT_RESTORE ? 0 : -1;

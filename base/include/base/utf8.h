@@ -11,15 +11,25 @@
 /* Returns the length of the character at s, or 0 if it is truncated, overlong, a surrogate or too large. len > 0. */
 static inline size_t utf8_length(const unsigned char *s, size_t len)
 {
-    size_t n = s[0] < 0x80 ? 1 : s[0] < 0xC2 ? 0 : s[0] < 0xE0 ? 2 : s[0] < 0xF0 ? 3 : s[0] < 0xF5 ? 4 : 0;
+    size_t n = 0;
 
+    if (s[0] < 0x80)
+        n = 1;
+    else if (s[0] >= 0xC2 && s[0] < 0xE0)
+        n = 2;
+    else if (s[0] >= 0xE0 && s[0] < 0xF0)
+        n = 3;
+    else if (s[0] >= 0xF0 && s[0] < 0xF5)
+        n = 4;
     if (n == 0 || n > len)
         return 0;
     for (size_t i = 1; i < n; i++)
         if ((s[i] & 0xC0) != 0x80)
             return 0;
-    if ((s[0] == 0xE0 && s[1] < 0xA0) || (s[0] == 0xED && s[1] > 0x9F) || (s[0] == 0xF0 && s[1] < 0x90) ||
-        (s[0] == 0xF4 && s[1] > 0x8F))
+    const bool is_overlong = (s[0] == 0xE0 && s[1] < 0xA0) || (s[0] == 0xF0 && s[1] < 0x90);
+    const bool is_surrogate = s[0] == 0xED && s[1] > 0x9F;
+    const bool is_too_large = s[0] == 0xF4 && s[1] > 0x8F;
+    if (is_overlong || is_surrogate || is_too_large)
         return 0;
     return n;
 }
