@@ -111,7 +111,8 @@ bool preload_is_loaded(const struct image_set *images, const char *stamp, char *
             if (!str_eq(pin_stamp(pin), stamp) || !name_is_available(images, pin, stamps))
                 continue;
             AUTO(free) char *count = xstrndup(pin, strcspn(pin, " "));
-            found += str_to_u64(count, UINT64_MAX, &expected) == 0;
+            if (str_to_u64(count, UINT64_MAX, &expected) == 0)
+                found++;
         }
     return found > 0 && found >= expected;
 }
@@ -141,7 +142,8 @@ static void on_pins_written(void *user, const struct err *err)
 
     if (err)
         log_warn("image", "cannot record which images are preloaded", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    if (--p->writes == 0)
+    p->writes--;
+    if (p->writes == 0)
         preload_advance(p);
 }
 
@@ -249,7 +251,9 @@ static void preload_advance(struct preload *p)
                              &(struct rt_call){ .done = on_archive_loaded, .user = p });
         return;
     }
-    if (p->next++ == len)
+    const bool has_loaded_last = p->next == len;
+    p->next++;
+    if (has_loaded_last)
         remove_stale_pins(p);
     if (!p->writes)
         end_pass(p);

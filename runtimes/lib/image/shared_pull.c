@@ -126,8 +126,13 @@ static void shared_pull_key_add(struct buf *b, const struct rt_auth *auths, size
 static char *shared_pull_key_of(const char *text, const struct rt_pull_request *req)
 {
     struct buf b = BUF_TEXT;
-    buf_printf(&b, "%s\n%s%s%s", text, req->wasm_first ? "wasm" : "", req->for_files ? "files" : "",
-               req->for_pod ? "pod" : "");
+    buf_printf(&b, "%s\n", text);
+    if (req->wasm_first)
+        buf_puts(&b, "wasm");
+    if (req->for_files)
+        buf_puts(&b, "files");
+    if (req->for_pod)
+        buf_puts(&b, "pod");
     shared_pull_key_add(&b, req->auths.items, req->auths.len);
     shared_pull_key_add(&b, req->auths.others, req->auths.others_len);
     return buf_take(&b);
@@ -211,14 +216,15 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
             .progress_timeout_ms = (int64_t)m->limits.progress_timeout_ms,
             .warn = m->warn,
         };
-        for (char **host = m->plain_http; host && *host; host++)
-            registry.plain_http = registry.plain_http || str_eq(*host, ref.domain);
+        if (strv_has(m->plain_http, ref.domain))
+            registry.plain_http = true;
         AUTO(strv_free) char **tags = strv_new();
         if (!ref.digest[0])
             strv_push(&tags, text);
+        const char *document = ref.digest[0] ? ref.digest : ref.tag;
         const struct pull_opts opts = {
             .registry = registry_new(&registry),
-            .document = ref.digest[0] ? ref.digest : ref.tag,
+            .document = document,
             .tags = tags,
             .name = name,
             .for_files = req->for_files,
@@ -235,7 +241,9 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
 static void pull_file(struct image_op *o, const struct rt_pull_request *req, const char *path)
 {
     struct images *m = o->images;
-    if (image_op_refused_file(o) || image_op_refused(o))
+    if (image_op_refused_file(o))
+        return;
+    if (image_op_refused(o))
         return;
     AUTO(strv_free) char **tags = strv_new();
     strv_push(&tags, req->image);

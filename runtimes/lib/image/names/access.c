@@ -38,7 +38,7 @@ static size_t name_length(const char *image)
 int rt_access_pattern_check(const char *pattern, struct err *err)
 {
     const bool is_prefix = str_has_suffix(pattern, "/*");
-    const size_t len = strlen(pattern) - is_prefix;
+    const size_t len = is_prefix ? strlen(pattern) - 1 : strlen(pattern);
     struct rt_image_ref ref;
 
     if (strpbrk(pattern, " \t\r\n"))
@@ -57,7 +57,9 @@ static bool is_allowlisted(const char *const *patterns, const char *image)
 {
     const size_t len = name_length(image);
 
-    for (; patterns && *patterns; patterns++) {
+    if (!patterns)
+        return false;
+    for (; *patterns; patterns++) {
         const size_t pattern_len = strlen(*patterns);
 
         if (rt_access_pattern_check(*patterns, NULL) < 0)
@@ -127,8 +129,9 @@ static bool has_grant(const struct rt_strings *grants, const char *repository, c
     for (size_t i = 0; i < grants->len; i++) {
         const char *grant = str_or(grants->items[i], "");
 
-        if ((!repository || (strncmp(grant, repository, len) == 0 && grant[len] == ' ')) &&
-            (!principal || str_eq(principal_of(grant), principal)))
+        if (repository && (strncmp(grant, repository, len) != 0 || grant[len] != ' '))
+            continue;
+        if (!principal || str_eq(principal_of(grant), principal))
             return true;
     }
     return false;
@@ -138,8 +141,8 @@ static bool has_grant(const struct rt_strings *grants, const char *repository, c
 static const char *repository_of(const char *image, char ret[RT_IMAGE_REF_TEXT_MAX])
 {
     const size_t hex_len = strspn(image, "0123456789abcdef");
-    const bool is_id = str_has_prefix(image, "sha256:") || str_has_prefix(image, "sha512:") ||
-                       (hex_len >= 12 && !image[hex_len]);
+    const bool is_bare_id = hex_len >= 12 && !image[hex_len];
+    const bool is_id = is_bare_id || str_has_prefix(image, "sha256:") || str_has_prefix(image, "sha512:");
     struct rt_image_ref ref;
 
     if (is_id || rt_image_ref_local(image) || rt_image_ref_parse(image, &ref, NULL) < 0)
@@ -230,13 +233,15 @@ char **rt_access_grants_merge(const struct rt_image *stored, const struct rt_ima
 
     if (stored && !stored->grants.len)
         add_preloaded_names(&grants, stored, &added->grants);
-    for (size_t i = 0; stored && i < stored->grants.len; i++) {
-        const char *grant = str_or(stored->grants.items[i], "");
-        AUTO(free) char *repository = xstrndup(grant, strcspn(grant, " "));
+    if (stored) {
+        for (size_t i = 0; i < stored->grants.len; i++) {
+            const char *grant = str_or(stored->grants.items[i], "");
+            AUTO(free) char *repository = xstrndup(grant, strcspn(grant, " "));
 
-        /* As with the kubelet, an image stops being preloaded when a pod pulls it. */
-        if (!str_eq(principal_of(grant), PRELOADED) || !has_grant(&added->grants, repository, NULL))
-            add_grant(&grants, grant);
+            /* As with the kubelet, an image stops being preloaded when a pod pulls it. */
+            if (!str_eq(principal_of(grant), PRELOADED) || !has_grant(&added->grants, repository, NULL))
+                add_grant(&grants, grant);
+        }
     }
     for (size_t i = 0; i < added->grants.len; i++)
         add_grant(&grants, added->grants.items[i]);

@@ -78,8 +78,10 @@ void pull_layer_open_root(struct pull_layer *l)
 static void stop_fetching(struct pull_layer *l)
 {
     fetch_cancel(&l->fetch);
-    if (TAKE(l->fetching, false))
-        l->pull->opts.slots->reading--;
+    if (!l->fetching)
+        return;
+    l->fetching = false;
+    l->pull->opts.slots->reading--;
 }
 
 static void set_received(struct pull_layer *l, uint64_t bytes)
@@ -287,9 +289,12 @@ void pull_layer_start(struct pull_layer *l)
     l->copying = twin != NULL;
     l->state = LAYER_RUNNING;
     l->pull->opts.slots->running++;
-    if (l->chain)
+    int rc = 0;
+    if (l->chain) {
         store_layer_making(s, l->chain);
-    if (l->chain && start_unpacker_on_pipe(l, twin, &sink_fd, &l->unpack_err) < 0) {
+        rc = start_unpacker_on_pipe(l, twin, &sink_fd, &l->unpack_err);
+    }
+    if (rc < 0) {
         (void)err_wrap(&l->unpack_err, "failed to extract layer");
         settle(l);
     } else if (twin) {

@@ -16,7 +16,11 @@
 
 struct pull_slots pull_slots_for(long cpus)
 {
-    const long reading = cpus < READING_MIN ? READING_MIN : cpus > READING_MAX ? READING_MAX : cpus;
+    long reading = cpus;
+    if (reading < READING_MIN)
+        reading = READING_MIN;
+    if (reading > READING_MAX)
+        reading = READING_MAX;
     return (struct pull_slots){ .reading_max = (unsigned)reading, .running_max = RUNNING_MAX };
 }
 

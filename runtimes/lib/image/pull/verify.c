@@ -38,8 +38,10 @@ struct verification {
 /* A verifier may be a script whose child hangs. While the group has members, its ID cannot be reused. */
 static void kill_process_group(struct verification *v)
 {
-    if (v->process_group > 0)
-        (void)kill(-TAKE(v->process_group, 0), SIGKILL);
+    if (v->process_group <= 0)
+        return;
+    (void)kill(-v->process_group, SIGKILL);
+    v->process_group = 0;
 }
 
 struct verification *verification_cancel(struct verification *v)

@@ -59,15 +59,23 @@ bool download_range_is_valid(const char *content_range, uint64_t first, int64_t 
     if (!content_range || strncasecmp(content_range, "bytes ", strlen("bytes ")) != 0)
         return false;
     const char *s = content_range + strlen("bytes ");
-    if (!download_read_number(&s, &got_first) || got_first != first || *s++ != '-')
+    if (!download_read_number(&s, &got_first) || got_first != first || *s != '-')
         return false;
-    if ((*s != '/' && !download_read_number(&s, &last)) || last < first || *s++ != '/')
+    s++;
+    if (*s != '/') {
+        if (!download_read_number(&s, &last))
+            return false;
+    }
+    if (last < first || *s != '/')
         return false;
+    s++;
     if (size_bytes >= 0 && last >= (uint64_t)size_bytes)
         return false;
     if (str_eq(s, "*"))
         return true;
-    return download_read_number(&s, &total) && !*s && last < total && (size_bytes < 0 || total == (uint64_t)size_bytes);
+    if (!download_read_number(&s, &total) || *s || last >= total)
+        return false;
+    return size_bytes < 0 || total == (uint64_t)size_bytes;
 }
 
 static int download_check_response(struct download_part *p, struct err *err)
@@ -80,8 +88,8 @@ static int download_check_response(struct download_part *p, struct err *err)
     free(d->location);
     d->location = xstrdup(registry_get_location(&p->get));
     /* Some hosts send a range with status 200. */
-    d->supports_ranges = http_call_status(&p->get.call) == 206 ||
-                         (p->ranged && p->first > 0 && download_range_is_valid(range, p->first, size));
+    const bool has_valid_range = p->ranged && p->first > 0 && download_range_is_valid(range, p->first, size);
+    d->supports_ranges = http_call_status(&p->get.call) == 206 || has_valid_range;
     d->flowing_from = p->offset;
     d->flowing_since_ms = clock_boot_ms();
     if (d->supports_ranges) {
@@ -149,12 +157,14 @@ static void download_consider_split(struct download_part *p)
     struct download *d = p->download;
     if (p->offset - d->flowing_from < PIECE)
         return;
-    const int64_t now_ms = clock_boot_ms(), took_ms = now_ms - TAKE(d->flowing_since_ms, now_ms);
+    const int64_t now_ms = clock_boot_ms(), took_ms = now_ms - d->flowing_since_ms;
     const uint64_t end = p->offset / DOWNLOAD_CHUNK_BYTES * DOWNLOAD_CHUNK_BYTES + PIECE;
     d->flowing_from = p->offset;
+    d->flowing_since_ms = now_ms;
     if (!d->supports_ranges || d->rejects_ranges || d->failed_splits >= SPLITS_MAX || d->opts.size_bytes < 0 ||
-        download_rest(d, p->offset) < SPLIT_MIN + PIECE / 2 || took_ms < FAST_PIECE_MS ||
-        !ingest_reserve(d->opts.ingest, end + PIECE))
+        download_rest(d, p->offset) < SPLIT_MIN + PIECE / 2 || took_ms < FAST_PIECE_MS)
+        return;
+    if (!ingest_reserve(d->opts.ingest, end + PIECE))
         return;
     p->cut = true;
     p->end = d->assigned = end;
@@ -219,13 +229,19 @@ static void download_on_response_end(struct registry_get *g, const struct err *f
     if (progressed)
         p->failures = 0;
     /* A failure after the last byte does not matter. */
-    if (!err.code || p->offset == p->end || (size > 0 && p->offset == (uint64_t)size) || (size == 0 && !failed)) {
+    const bool has_last_byte = p->offset == p->end || (size > 0 && p->offset == (uint64_t)size);
+    const bool is_empty_blob = size == 0 && !failed;
+    if (!err.code || has_last_byte || is_empty_blob) {
         d->complete |= p->end == OPEN_END;
         download_part_stop(p);
     } else if (partial && progressed) { /* The host limits the length of a range. */
         loop_timer_start(&p->retry, 0);
-    } else if (!download_part_may_retry(p, &err) || !registry_pause(&g->call, &p->failures, &p->retry)) {
-        download_part_fail(p, &err);
+    } else {
+        bool will_retry = download_part_may_retry(p, &err);
+        if (will_retry)
+            will_retry = registry_pause(&g->call, &p->failures, &p->retry);
+        if (!will_retry)
+            download_part_fail(p, &err);
     }
 }
 
@@ -265,7 +281,8 @@ static void download_part_start(struct download_part *p, uint64_t end)
     struct download *d = p->download;
     p->active = true;
     p->failures = 0;
-    p->offset = TAKE(d->assigned, end);
+    p->offset = d->assigned;
+    d->assigned = end;
     p->end = end;
     registry_get_init(&p->get, d->opts.registry, download_on_data, download_on_response_end, 0);
     download_part_send(p);
@@ -277,8 +294,10 @@ static void download_start_pieces(struct download *d)
 {
     for (size_t i = 0; i < ARRAY_LEN(d->parts) && d->supports_ranges; i++) {
         const uint64_t rest = download_rest(d, d->assigned), end = d->assigned + (rest < PIECE ? rest : PIECE);
-        if (!d->parts[i].active && rest > 0 && ingest_reserve(d->opts.ingest, end))
-            download_part_start(&d->parts[i], end);
+        if (!d->parts[i].active && rest > 0) {
+            if (ingest_reserve(d->opts.ingest, end))
+                download_part_start(&d->parts[i], end);
+        }
     }
 }
 
@@ -294,7 +313,8 @@ static void download_advance(struct loop_defer *defer)
 {
     struct download *d = container_of(defer, struct download, advance);
     const bool all_arrived = d->opts.size_bytes > 0 && ingest_bytes(d->opts.ingest) == (uint64_t)d->opts.size_bytes;
-    if (d->err.code || (download_is_idle(d) && (d->complete || all_arrived))) {
+    const bool is_finished = download_is_idle(d) && (d->complete || all_arrived);
+    if (d->err.code || is_finished) {
         const struct err err = d->err;
         d->opts.on_done(d->opts.user, err.code ? &err : NULL);
         return;
@@ -314,8 +334,9 @@ void download_on_space(struct download *d)
         loop_defer_start(&d->advance);
     /* A paused stream resumes only when it can run for a while. */
     for (size_t i = 0; i < ARRAY_LEN(d->parts) && !ingest_has_backlog(d->opts.ingest); i++) {
-        if (!TAKE(d->parts[i].paused, false))
+        if (!d->parts[i].paused)
             continue;
+        d->parts[i].paused = false;
         d->flowing_since_ms = clock_boot_ms();
         http_call_resume(&d->parts[i].get.call);
     }

@@ -52,7 +52,8 @@ void download_account_close(struct download_account *a)
 {
     struct download_budget *b = TAKE_PTR(a->budget);
     b->chunks_granted -= a->chunks;
-    b->readers_ahead -= a->reads_ahead;
+    if (a->reads_ahead)
+        b->readers_ahead--;
     b->accounts--;
     download_budget_release_if_unused(b);
 }
@@ -60,7 +61,10 @@ void download_account_close(struct download_account *a)
 bool download_account_grow(struct download_account *a, size_t chunks)
 {
     struct download_budget *b = a->budget;
-    b->readers_ahead += !TAKE(a->reads_ahead, true);
+    if (!a->reads_ahead) {
+        a->reads_ahead = true;
+        b->readers_ahead++;
+    }
     if (chunks <= a->chunks)
         return true;
     const size_t granted = b->chunks_granted + (chunks - a->chunks);

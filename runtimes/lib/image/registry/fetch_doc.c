@@ -81,9 +81,14 @@ static void doc_on_get_done(struct registry_get *g, const struct err *failed)
     struct err err = ERR_INIT;
     if (!failed && registry_get_digest(g)) {
         doc_use_digest(d, registry_get_digest(g));
-    } else if (failed || doc_take_response(d, &err) < 0) {
-        registry_record_failure(d->registry, d->source, registry_host_name(d->registry, d->host),
-                                failed ? failed : &err);
+        return;
+    }
+    if (!failed) {
+        if (doc_take_response(d, &err) < 0)
+            failed = &err;
+    }
+    if (failed) {
+        registry_record_failure(d->registry, d->source, registry_host_name(d->registry, d->host), failed);
         d->host++;
         doc_try_host(d);
     } else {
@@ -133,7 +138,11 @@ static void read_done(void *user, const struct err *err)
         d->read = NULL;
         buf_done(&d->data);
         d->data = TAKE(r->data, (struct buf)BUF_INIT(0));
-        d->on_done(d, err ? err : doc_verify(d, &wrong) < 0 ? &wrong : NULL);
+        if (!err) {
+            if (doc_verify(d, &wrong) < 0)
+                err = &wrong;
+        }
+        d->on_done(d, err);
     }
     buf_done(&r->data);
 }

@@ -9,11 +9,18 @@
 #include "base/mem.h"
 #include "base/worker.h"
 
+enum file_source_state {
+    FILE_SOURCE_IDLE,      /* It is delivering a chunk, or has ended. */
+    FILE_SOURCE_READING,   /* A worker reads the next chunk. */
+    FILE_SOURCE_WAITING,   /* The ingest has no space for the chunk. */
+    FILE_SOURCE_ABANDONED, /* The owner has freed it during a read. The end of the job releases the memory. */
+};
+
 struct file_source {
     struct file_source_opts opts; /* The source owns its dir_fd. */
     char *path;
     uint64_t offset;
-    bool reading, waiting, freed;
+    enum file_source_state state;
 
     /* While it is reading, the job owns these fields. */
     struct worker_job job;
@@ -44,8 +51,10 @@ static int file_source_open(struct file_source *s)
 static void file_source_run(struct worker_job *job)
 {
     struct file_source *s = container_of(job, struct file_source, job);
-    if (s->fd < 0 && file_source_open(s) < 0)
-        return;
+    if (s->fd < 0) {
+        if (file_source_open(s) < 0)
+            return;
+    }
     const ssize_t n = read(s->fd, s->data, sizeof(s->data));
     if (n < 0)
         (void)err_errno(&s->err, errno, "read %s", s->path);
@@ -56,7 +65,7 @@ static void file_source_job_done(struct worker_job *job);
 
 static void file_source_read(struct file_source *s)
 {
-    s->reading = true;
+    s->state = FILE_SOURCE_READING;
     worker_submit(s->opts.loop, WORKER_DISK, &s->job, file_source_run, file_source_job_done);
 }
 
@@ -64,7 +73,7 @@ static void file_source_deliver(struct file_source *s)
 {
     struct err err = s->err;
     const int rc = err.code ? err.code : ingest_put(s->opts.ingest, s->offset, s->data, s->len, &err);
-    s->waiting = rc == INGEST_FULL;
+    s->state = rc == INGEST_FULL ? FILE_SOURCE_WAITING : FILE_SOURCE_IDLE;
     if (rc < 0 || s->len == 0) {
         s->opts.on_done(s->opts.user, rc < 0 ? &err : NULL);
     } else if (rc == INGEST_TAKEN) {
@@ -77,8 +86,9 @@ static void file_source_deliver(struct file_source *s)
 static void file_source_job_done(struct worker_job *job)
 {
     struct file_source *s = container_of(job, struct file_source, job);
-    s->reading = false;
-    if (s->freed)
+    const bool is_abandoned = s->state == FILE_SOURCE_ABANDONED;
+    s->state = FILE_SOURCE_IDLE;
+    if (is_abandoned)
         (void)file_source_free(s);
     else
         file_source_deliver(s);
@@ -86,7 +96,7 @@ static void file_source_job_done(struct worker_job *job)
 
 void file_source_on_space(struct file_source *s)
 {
-    if (s->waiting)
+    if (s->state == FILE_SOURCE_WAITING)
         file_source_deliver(s);
 }
 
@@ -107,13 +117,15 @@ int file_source_start(const struct file_source_opts *opts, struct file_source **
 
 struct file_source *file_source_free(struct file_source *s)
 {
-    if (s && s->reading) {
-        s->freed = true;
-    } else if (s) {
-        cleanup_close(&s->fd);
-        cleanup_close(&s->opts.dir_fd);
-        free(s->path);
-        free(s);
+    if (!s)
+        return NULL;
+    if (s->state == FILE_SOURCE_READING || s->state == FILE_SOURCE_ABANDONED) {
+        s->state = FILE_SOURCE_ABANDONED;
+        return NULL;
     }
+    cleanup_close(&s->fd);
+    cleanup_close(&s->opts.dir_fd);
+    free(s->path);
+    free(s);
     return NULL;
 }

@@ -91,8 +91,10 @@ static void ingest_run_job(struct worker_job *job)
     struct ingest *in = container_of(job, struct ingest, job);
     for (uint64_t offset = in->hashed; offset < in->job_end;) {
         const struct iovec span = ingest_span(in, offset, in->job_end);
-        if (in->path && file_write_all(in->fd, span.iov_base, span.iov_len, &in->job_err) < 0)
-            return;
+        if (in->path) {
+            if (file_write_all(in->fd, span.iov_base, span.iov_len, &in->job_err) < 0)
+                return;
+        }
         digest_add(in->hash, span.iov_base, span.iov_len);
         offset += span.iov_len;
     }
@@ -132,14 +134,17 @@ static void ingest_write_pipe(struct ingest *in, uint64_t end)
 
 static void ingest_send(struct ingest *in, uint64_t end, bool writable)
 {
-    if (!in->path && !in->reader_is_gone && in->sent < end && (writable || !in->pipe_is_full))
+    const bool can_write = writable || !in->pipe_is_full;
+    if (!in->path && !in->reader_is_gone && in->sent < end && can_write)
         ingest_write_pipe(in, end);
     if (in->path || in->reader_is_gone)
         in->sent = end;
     const bool full = in->sent < end;
-    const int rc = full == in->pipe_is_full ? 0 : loop_fd_start(&in->pipe, in->fd, full ? LOOP_WRITE : 0);
-    if (rc < 0)
-        (void)err_errno(&in->err, -rc, "wait for the unpacker");
+    if (full != in->pipe_is_full) {
+        const int rc = loop_fd_start(&in->pipe, in->fd, full ? LOOP_WRITE : 0);
+        if (rc < 0)
+            (void)err_errno(&in->err, -rc, "wait for the unpacker");
+    }
     in->pipe_is_full = full;
 }
 
@@ -183,7 +188,8 @@ static void ingest_step(struct ingest *in, bool writable)
     }
     ingest_send(in, in->err.code ? in->sent : end, writable);
     const bool moved = ingest_release(in);
-    if (!in->working && (in->err.code || (in->finishing && in->sent == in->bytes)))
+    const bool has_sent_all = in->finishing && in->sent == in->bytes;
+    if (!in->working && (in->err.code || has_sent_all))
         ingest_end(in);
     else if (moved && !in->finishing)
         in->opts.on_space(in->opts.user);

@@ -17,7 +17,9 @@ static int hosts_find_directory(const struct hosts_query *q, char **ret, struct 
     const char *colon = strrchr(q->domain, ':');
     AUTO(free) char *escaped = colon ? xasprintf("%.*s_%s_", (int)(colon - q->domain), q->domain, colon + 1) : NULL;
     const char *const names[] = { escaped, q->domain, "_default" };
-    for (char *const *root = q->hosts_dirs; root && *root; root++) {
+    if (!q->hosts_dirs)
+        return 0;
+    for (char *const *root = q->hosts_dirs; *root; root++) {
         for (size_t i = escaped ? 0 : 1; i < ARRAY_LEN(names); i++) {
             AUTO(free) char *path = xasprintf("%s/%s", *root, names[i]);
             const int rc = path_presence(path, err);

@@ -127,7 +127,8 @@ static int hosts_read_client(struct hosts_parser *p, const struct toml_value *v)
     p->has_tls_key = true;
     for (const struct toml_value *item = hosts_first_item(v); item; item = hosts_next_item(v, item)) {
         const bool pair = item->type == TOML_ARRAY && item->first && item->first->next && !item->first->next->next;
-        const struct toml_value *cert = pair ? item->first : item, *key = pair ? cert->next : item;
+        const struct toml_value *cert = pair ? item->first : item;
+        const struct toml_value *key = pair ? cert->next : item;
         const char *cert_path = hosts_file_path(p, cert);
         if (!cert_path || key->type != TOML_STRING)
             return hosts_fail(p, item, "\"client\" must be a path, or an array of paths or [certificate, key] pairs");
@@ -262,10 +263,12 @@ static const char *hosts_api_path(const struct hosts_parser *p, const char *text
     size_t depth = 0;
     AUTO(free) const char **stack = xcalloc(strv_len(parts) + 1, sizeof(*stack));
     for (char **part = parts; *part; part++) {
-        if (str_eq(*part, ".."))
-            depth -= depth > 0;
-        else if (**part && !str_eq(*part, "."))
+        if (str_eq(*part, "..")) {
+            if (depth > 0)
+                depth--;
+        } else if (**part && !str_eq(*part, ".")) {
             stack[depth++] = *part;
+        }
     }
     for (size_t i = 0; i < depth; i++)
         buf_printf(&path, "/%s", stack[i]);
@@ -281,7 +284,11 @@ static int hosts_set_url(struct hosts_parser *p, const struct toml_value *v, con
     const bool plain = strncasecmp(url, "http://", 7) == 0, tls = strncasecmp(url, "https://", 8) == 0;
     if (!plain && !tls && strstr(url, "://"))
         return hosts_fail(p, v, "the URL must begin with https:// or http://");
-    const char *host = url + (plain ? 7 : tls ? 8 : 0);
+    const char *host = url;
+    if (plain)
+        host += strlen("http://");
+    else if (tls)
+        host += strlen("https://");
     const char *path = host + strcspn(host, "/?#"), *at = memrchr(host, '@', (size_t)(path - host));
     const size_t path_len = strcspn(path, "?#");
     host = at ? at + 1 : host;
@@ -326,7 +333,9 @@ static int hosts_read_mirrors(struct hosts_parser *p, const struct toml_value *m
             return hosts_fail(p, v, "a host must be a table, such as [host.\"https://mirror.example\"]");
         if (p->hosts->len == LIMIT_HOSTS - 1)
             return hosts_fail(p, v, "the file has more than %d host tables", LIMIT_HOSTS - 1);
-        if (hosts_read_table(p, v, false) < 0 || hosts_set_url(p, v, v->key) < 0)
+        if (hosts_read_table(p, v, false) < 0)
+            return -EINVAL;
+        if (hosts_set_url(p, v, v->key) < 0)
             return -EINVAL;
     }
     return 0;
@@ -344,8 +353,10 @@ int hosts_parse(const char *directory, const char *text, size_t len, const char 
     if (toml_parse(file_name, text, len, arena, &root, err) < 0)
         return -EINVAL;
     for (const struct toml_value *v = root->first; v; v = v->next) {
-        if (hosts_key_is(v, "host") && hosts_read_mirrors(&p, v) < 0)
-            return -EINVAL;
+        if (hosts_key_is(v, "host")) {
+            if (hosts_read_mirrors(&p, v) < 0)
+                return -EINVAL;
+        }
         if (hosts_key_is(v, "server"))
             server = v;
     }

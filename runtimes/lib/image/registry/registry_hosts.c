@@ -150,8 +150,10 @@ void registry_prepare_retry(struct registry *r)
             has_new_credential = true;
         }
     }
-    for (size_t i = 0; !has_new_credential && i < r->hosts_len; i++)
-        r->hosts[i].patient = r->hosts[i].slow;
+    if (!has_new_credential) {
+        for (size_t i = 0; i < r->hosts_len; i++)
+            r->hosts[i].patient = r->hosts[i].slow;
+    }
     r->accepted_auth = NULL;
     list_destroy(&r->failures, struct registry_failure, node, registry_failure_free);
 }
@@ -182,13 +184,17 @@ static void registry_choose_auths(struct registry *r, struct registry_host *h)
     /* In an image's name, any other first component would be read as a repository on Docker Hub. */
     const bool nameable = strpbrk(h->entry->host, ".:") || str_eq(h->entry->host, "localhost");
     size_t len = 0;
-    for (size_t i = 0; h->entry->is_mirror && nameable && i < all->others_len; i++)
-        if (all->others[i].key && rt_keyring_matches(all->others[i].key, name))
-            chosen[len++] = all->others[i];
+    if (h->entry->is_mirror && nameable) {
+        for (size_t i = 0; i < all->others_len; i++)
+            if (all->others[i].key && rt_keyring_matches(all->others[i].key, name))
+                chosen[len++] = all->others[i];
+    }
     for (size_t i = 0; i < all->len; i++)
         chosen[len++] = all->items[i];
     h->own.auths = chosen;
-    h->own.auths_len = len + (h->entry->is_mirror || len == 0);
+    h->own.auths_len = len;
+    if (h->entry->is_mirror || len == 0)
+        h->own.auths_len++; /* the anonymous attempt */
 }
 
 static int registry_add_host(struct registry *r, const struct hosts_entry *e, struct err *err)
@@ -219,8 +225,10 @@ static void registry_on_loaded(void *user, const struct err *failed)
     r->hosts = arena_alloc(r->arena, (l->hosts.len + 1) * sizeof(*r->hosts));
     if (failed)
         err_copy(&r->load_err, failed);
-    for (size_t i = 0; r->warn && i < l->hosts.warnings_len; i++)
-        r->warn(l->hosts.warnings[i]);
+    if (r->warn) {
+        for (size_t i = 0; i < l->hosts.warnings_len; i++)
+            r->warn(l->hosts.warnings[i]);
+    }
     for (size_t i = 0; !r->load_err.code && i < l->hosts.len; i++)
         (void)registry_add_host(r, l->hosts.items[i], &r->load_err);
     if (r->load_err.code) {
@@ -265,7 +273,9 @@ static bool registry_names_tag(const char *path)
 
 static size_t registry_find_host(const struct registry *r, const char *path, size_t from)
 {
-    for (size_t i = from; !r->load_err.code && i < r->hosts_len; i++)
+    if (r->load_err.code)
+        return SIZE_MAX;
+    for (size_t i = from; i < r->hosts_len; i++)
         if (r->hosts[i].entry->can_pull && (r->hosts[i].entry->can_resolve || !registry_names_tag(path)))
             return i;
     return SIZE_MAX;
@@ -303,7 +313,8 @@ void registry_record_failure(struct registry *r, const char *path, const char *s
     list_push_back(&r->failures, &f->node);
     /* Corrupt content needs the administrator's attention if another source may save the pull. Otherwise the pull's
      * error reports it. */
-    if (err->code == -EBADMSG && r->warn && (r->hosts_len > 1 || str_eq(source, r->content_dir))) {
+    const bool has_other_source = r->hosts_len > 1 || str_eq(source, r->content_dir);
+    if (err->code == -EBADMSG && r->warn && has_other_source) {
         AUTO(free) char *message = xasprintf("%s has wrong content for %s: %s", source, r->text, err->msg);
         r->warn(message);
     }

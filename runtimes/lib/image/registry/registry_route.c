@@ -127,7 +127,9 @@ static bool registry_may_use_plain_http(const struct registry_host *h, int code)
     if (!h->may_fall_back || code == -EACCES)
         return false;
     /* Without a port, HTTP goes to another port than HTTPS. With a port, the handshake may be what has timed out. */
-    return !unreachable || (!h->entry->implicit && (!has_port || code == -ETIMEDOUT));
+    if (!unreachable)
+        return true;
+    return !h->entry->implicit && (!has_port || code == -ETIMEDOUT);
 }
 
 bool registry_route_next(const struct registry_login *l, struct registry_route *route, int code)
@@ -136,14 +138,21 @@ bool registry_route_next(const struct registry_login *l, struct registry_route *
     const bool own = l == &h->own;
     const bool handshake_failed = code == -EPROTO || code == -ECONNRESET || code == -EACCES;
     if (l->responded) { /* A concurrent request may have found the right route. */
-        const struct registry_route tried = TAKE(*route, l->route);
+        const struct registry_route tried = *route;
+        *route = l->route;
         return tried.plain_http != route->plain_http || tried.system_cas != route->system_cas ||
                tried.client != route->client;
     }
     if (route->plain_http || code == -E2BIG)
         return false;
-    if (code == -EKEYREJECTED)
-        return !(own && h->entry->ca_exclusive) && !TAKE(route->system_cas, true);
+    if (code == -EKEYREJECTED) {
+        if (own && h->entry->ca_exclusive)
+            return false;
+        if (route->system_cas)
+            return false;
+        route->system_cas = true;
+        return true;
+    }
     if (own && handshake_failed && route->client + 1 < h->entry->clients_len) {
         route->client++;
         return true;

@@ -53,8 +53,13 @@ static bool toml_at_line_end(const struct toml_parser *p)
 
 static bool toml_take_newline(struct toml_parser *p)
 {
-    const bool found = toml_take(p, "\r\n") || toml_take(p, "\n") || toml_take(p, "\r");
-    p->line += found;
+    bool found = toml_take(p, "\r\n");
+    if (!found)
+        found = toml_take(p, "\n");
+    if (!found)
+        found = toml_take(p, "\r");
+    if (found)
+        p->line++;
     return found;
 }
 
@@ -81,10 +86,13 @@ static void toml_skip_blank_lines(struct toml_parser *p)
 
 static int toml_expected(const struct toml_parser *p, const char *expected)
 {
-    const char *found = toml_peek(p) >= 0x80  ? ", but found a non-ASCII character such as a typographic quote or space"
-                        : p->at == p->end     ? ", but the file ends"
-                        : toml_at_line_end(p) ? ", but the line ends"
-                                              : "";
+    const char *found = "";
+    if (toml_peek(p) >= 0x80)
+        found = ", but found a non-ASCII character such as a typographic quote or space";
+    else if (p->at == p->end)
+        found = ", but the file ends";
+    else if (toml_at_line_end(p))
+        found = ", but the line ends";
     AUTO(free) char *message = xasprintf("expected %s%s", expected, found);
     return toml_fail(p, message);
 }
@@ -100,13 +108,20 @@ static int toml_read_code_point(struct toml_parser *p, unsigned digits)
             return toml_expected(p, "a hexadecimal digit");
         code = code << 4 | (uint32_t)(isdigit(c) ? c - '0' : tolower(c) - 'a' + 10);
     }
-    if (code == 0 || code > 0x10FFFF || (code >= 0xD800 && code <= 0xDFFF))
+    const bool is_surrogate = code >= 0xD800 && code <= 0xDFFF;
+    if (code == 0 || code > 0x10FFFF || is_surrogate)
         return toml_fail(p, "the escape sequence is not a valid character");
     static const unsigned char lead[] = { 0x00, 0xC0, 0xE0, 0xF0 };
-    unsigned more = (unsigned)(code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+    unsigned more = 0; /* the number of continuation bytes */
+    if (code >= 0x10000)
+        more = 3;
+    else if (code >= 0x800)
+        more = 2;
+    else if (code >= 0x80)
+        more = 1;
     buf_putc(&p->text, (char)(lead[more] | code >> 6 * more));
-    while (more-- > 0)
-        buf_putc(&p->text, (char)(0x80 | (code >> 6 * more & 0x3F)));
+    for (unsigned i = more; i > 0; i--)
+        buf_putc(&p->text, (char)(0x80 | (code >> 6 * (i - 1) & 0x3F)));
     return 0;
 }
 
@@ -122,7 +137,9 @@ static int toml_read_escape(struct toml_parser *p, bool multiline)
     }
     if (c == 'x' || c == 'u' || c == 'U') {
         p->at++;
-        return toml_read_code_point(p, c == 'x' ? 2 : c == 'u' ? 4 : 8);
+        if (c == 'x')
+            return toml_read_code_point(p, 2);
+        return toml_read_code_point(p, c == 'u' ? 4 : 8);
     }
     toml_skip_spaces(p);
     if (!multiline || !toml_at_line_end(p))
@@ -141,21 +158,32 @@ static int toml_keep_text(struct toml_parser *p, const char *text, size_t len, c
 static int toml_read_string(struct toml_parser *p, bool is_key, const char **ret)
 {
     const bool basic = *p->at == '"';
-    const char *quote = basic ? "\"" : "'", *triple = basic ? "\"\"\"" : "'''";
-    const bool multiline = !is_key && toml_take(p, triple);
+    const char *quote = basic ? "\"" : "'";
+    const char *triple = basic ? "\"\"\"" : "'''";
+    bool multiline = false;
+    if (!is_key)
+        multiline = toml_take(p, triple);
     const unsigned first_line = p->line;
     buf_clear(&p->text);
-    (void)(multiline ? toml_take_newline(p) : toml_take(p, quote));
+    if (multiline)
+        (void)toml_take_newline(p);
+    else
+        (void)toml_take(p, quote);
     while (!toml_take(p, multiline ? triple : quote)) {
         const int c = toml_peek(p);
-        if (multiline && toml_take_newline(p)) {
-            buf_putc(&p->text, '\n');
-        } else if (toml_at_line_end(p)) {
+        if (multiline) {
+            if (toml_take_newline(p)) {
+                buf_putc(&p->text, '\n');
+                continue;
+            }
+        }
+        if (toml_at_line_end(p)) {
             p->line = first_line;
             return toml_fail(p, "the string has no closing quote");
         } else if ((c < ' ' && c != '\t') || c == 0x7F) {
             return toml_fail(p, "the string contains a control character");
-        } else if (basic && toml_take(p, "\\")) {
+        } else if (basic && c == '\\') {
+            p->at++;
             if (toml_read_escape(p, multiline) < 0)
                 return -EINVAL;
         } else {
@@ -163,8 +191,13 @@ static int toml_read_string(struct toml_parser *p, bool is_key, const char **ret
         }
     }
     /* Up to two quotes directly before the closing three belong to the string. */
-    for (int i = 0; multiline && i < 2 && toml_take(p, quote); i++)
-        buf_puts(&p->text, quote);
+    if (multiline) {
+        for (int i = 0; i < 2; i++) {
+            if (!toml_take(p, quote))
+                break;
+            buf_puts(&p->text, quote);
+        }
+    }
     return toml_keep_text(p, buf_str(&p->text), p->text.len, ret);
 }
 
@@ -212,7 +245,9 @@ static int toml_read_key(struct toml_parser *p, struct toml_value **table, enum 
         if (!toml_take(p, "."))
             return 0;
         struct toml_value *v = toml_find(*table, *ret);
-        if (v && (v->origin == TOML_INLINE || (origin == TOML_DOTTED_KEY && v->origin == TOML_HEADER)))
+        if (v && v->origin == TOML_INLINE)
+            return toml_fail_key(p, v);
+        if (v && v->origin == TOML_HEADER && origin == TOML_DOTTED_KEY)
             return toml_fail_key(p, v);
         v = v ? v : toml_append(p, *table, *ret, origin);
         if (!v)
@@ -245,7 +280,8 @@ static int toml_read_members(struct toml_parser *p, struct toml_value *v)
 {
     const bool array = v->type == TOML_ARRAY;
     const char *closing = array ? "]" : "}";
-    if (++p->depth > LIMIT_TOML_DEPTH)
+    p->depth++;
+    if (p->depth > LIMIT_TOML_DEPTH)
         return toml_fail(p, "the values are nested too deeply");
     toml_skip_blank_lines(p);
     while (!toml_take(p, closing)) {
@@ -265,8 +301,11 @@ static int toml_read_members(struct toml_parser *p, struct toml_value *v)
 static bool toml_take_number_or_date(struct toml_parser *p)
 {
     const char *begin = p->at;
-    (void)(toml_take(p, "+") || toml_take(p, "-"));
-    if (toml_take(p, "inf") || toml_take(p, "nan"))
+    if (!toml_take(p, "+"))
+        (void)toml_take(p, "-");
+    if (toml_take(p, "inf"))
+        return true;
+    if (toml_take(p, "nan"))
         return true;
     if (!isdigit(toml_peek(p))) {
         p->at = begin;
@@ -294,7 +333,11 @@ static int toml_read_value(struct toml_parser *p, struct toml_value *v)
         return toml_read_members(p, v);
     }
     v->boolean = toml_take(p, "true");
-    if (v->boolean || toml_take(p, "false"))
+    if (v->boolean) {
+        v->type = TOML_BOOLEAN;
+        return 0;
+    }
+    if (toml_take(p, "false"))
         v->type = TOML_BOOLEAN;
     else if (toml_take_number_or_date(p))
         v->type = TOML_NUMBER_OR_DATE;
@@ -329,7 +372,9 @@ static int toml_read_header(struct toml_parser *p, struct toml_value *parent, st
 static int toml_read_document(struct toml_parser *p, struct toml_value *root)
 {
     struct toml_value *table = root;
-    if (toml_take(p, "\xFF\xFE") || toml_take(p, "\xFE\xFF") || memchr(p->at, '\0', (size_t)(p->end - p->at)))
+    if (toml_take(p, "\xFF\xFE"))
+        return toml_fail(p, "the file is UTF-16 or binary; save it as UTF-8");
+    if (toml_take(p, "\xFE\xFF") || memchr(p->at, '\0', (size_t)(p->end - p->at)))
         return toml_fail(p, "the file is UTF-16 or binary; save it as UTF-8");
     (void)toml_take(p, "\xEF\xBB\xBF");
     for (toml_skip_blank_lines(p); p->at < p->end; toml_skip_blank_lines(p)) {

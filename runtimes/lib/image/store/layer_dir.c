@@ -75,7 +75,9 @@ static int adopt_erofs(const char *temp_dir, const char *fs, uint64_t *bytes, st
     }
     if (rc < 0)
         return rc;
-    if ((rmdir(fs) < 0 && errno != ENOENT) || rename(file, fs) < 0)
+    if (rmdir(fs) < 0 && errno != ENOENT)
+        return err_errno(err, errno, "rename %s to %s", file, fs);
+    if (rename(file, fs) < 0)
         return err_errno(err, errno, "rename %s to %s", file, fs);
     *bytes = (uint64_t)file_bytes;
     return 0;

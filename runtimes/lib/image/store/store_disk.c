@@ -61,7 +61,11 @@ bool store_is_index(int root_fd, int index_fd)
 static bool sync_file(int root_fd, const char *name)
 {
     AUTO(close) int fd = openat(root_fd, name, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    return fd >= 0 && fsync(fd) == 0 && fsync(root_fd) == 0;
+    if (fd < 0)
+        return false;
+    if (fsync(fd) != 0)
+        return false;
+    return fsync(root_fd) == 0;
 }
 
 static void sync_backup(int root_fd)
@@ -80,9 +84,10 @@ static bool may_skip_sync(int root_fd)
 int store_write_index(const char *root, int root_fd, const struct buf *text, bool sync_follows, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/index.json", root);
-    if (sync_follows && may_skip_sync(root_fd) &&
-        file_write_atomic(AT_FDCWD, path, text->data, text->len, 0600, 0, NULL) == 0)
-        return 0;
+    if (sync_follows && may_skip_sync(root_fd)) {
+        if (file_write_atomic(AT_FDCWD, path, text->data, text->len, 0600, 0, NULL) == 0)
+            return 0;
+    }
     const int rc = state_file_save(path, text->data, text->len, FILE_SYNC, err);
     if (rc < 0)
         return rc;
@@ -93,7 +98,9 @@ int store_write_index(const char *root, int root_fd, const struct buf *text, boo
 struct image_record store_record_for_index(const struct image_record *r)
 {
     struct image_record stored = *r;
-    for (size_t i = 0; !stored.unsynced_boot && i < r->layers.len; i++)
+    if (stored.unsynced_boot)
+        return stored;
+    for (size_t i = 0; i < r->layers.len; i++)
         if (r->layers.items[i].is_erofs)
             stored.unsynced_boot = EROFS_BOOT;
     return stored;
@@ -175,14 +182,20 @@ static int read_index(const char *root, int root_fd, struct arena *arena, struct
 
 bool store_record_lost(const struct image_record *r)
 {
-    bool intact = (!r->unsynced_boot || str_eq(r->unsynced_boot, clock_boot_id())) && digest_check(r->id, NULL) == 0 &&
-                  digest_check(r->config_digest, NULL) == 0 &&
-                  (!r->manifest_digest || digest_check(r->manifest_digest, NULL) == 0);
-    for (size_t i = 0; intact && i < r->layers.len; i++) {
+    if (r->unsynced_boot && !str_eq(r->unsynced_boot, clock_boot_id()))
+        return true;
+    if (digest_check(r->id, NULL) != 0 || digest_check(r->config_digest, NULL) != 0)
+        return true;
+    if (r->manifest_digest && digest_check(r->manifest_digest, NULL) != 0)
+        return true;
+    for (size_t i = 0; i < r->layers.len; i++) {
         const struct image_layer_record *l = &r->layers.items[i];
-        intact = (!l->digest || digest_check(l->digest, NULL) == 0) && (!l->chain || digest_check(l->chain, NULL) == 0);
+        if (l->digest && digest_check(l->digest, NULL) != 0)
+            return true;
+        if (l->chain && digest_check(l->chain, NULL) != 0)
+            return true;
     }
-    return !intact;
+    return false;
 }
 
 struct blob_reading {
@@ -252,14 +265,21 @@ static int read_image(const char *root, const struct image_record *r, unsigned f
     err_clear(err); /* An image with a bad disk block is pulled again, but a shortage says nothing about any image. */
     if (rc != 0)
         return 0;
-    /* Earlier releases read keys exactly, so they may have stored an image with an invalid value under "user". */
-    if (!r->artifact_type && manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL) < 0 &&
-        json_decode(&image_spec_type, buf_str(&config), config.len, NULL, arena, &spec, NULL) < 0)
-        return 0;
-    if (r->manifest_digest &&
-        (manifest_decode(buf_str(&document), document.len, arena, &manifest, NULL) < 0 || manifest_is_index(&manifest)))
-        return 0;
-    *ret = snapshot_new(root, r, r->manifest_digest ? &manifest : NULL, r->artifact_type ? NULL : &spec);
+    if (!r->artifact_type) {
+        rc = manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL);
+        /* Earlier releases read keys exactly, so they may have stored an image with an invalid value under "user". */
+        if (rc < 0)
+            rc = json_decode(&image_spec_type, buf_str(&config), config.len, NULL, arena, &spec, NULL);
+        if (rc < 0)
+            return 0;
+    }
+    if (r->manifest_digest) {
+        if (manifest_decode(buf_str(&document), document.len, arena, &manifest, NULL) < 0 ||
+            manifest_is_index(&manifest))
+            return 0;
+    }
+    const struct image_spec *image_spec = r->artifact_type ? NULL : &spec;
+    *ret = snapshot_new(root, r, r->manifest_digest ? &manifest : NULL, image_spec);
     return 0;
 }
 
@@ -279,11 +299,14 @@ int store_read_images(const char *root, int root_fd, bool read_only, struct imag
         set.items = xcalloc(index.images.len + 1, sizeof(struct snapshot *));
         for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
             rc = read_image(root, &index.images.items[i], flags, &set.items[set.len], err);
-            hidden = hidden || (!set.items[set.len] && !store_record_lost(&index.images.items[i]));
-            set.len += set.items[set.len] != NULL;
+            if (set.items[set.len])
+                set.len++;
+            else if (!store_record_lost(&index.images.items[i]))
+                hidden = true;
         }
         /* A missing image may have been removed during the read. There is a newer index in that case. */
-        if (rc == 0 && (set.len == index.images.len || tries == READ_TRIES_MAX || store_is_index(root_fd, fd))) {
+        const bool is_final = set.len == index.images.len || tries == READ_TRIES_MAX;
+        if (rc == 0 && (is_final || store_is_index(root_fd, fd))) {
             *hides = *hides || hidden;
             *ret_set = set;
             *ret_fd = TAKE_FD(fd);
@@ -303,9 +326,12 @@ static const char *text_to_find(const char *layer)
     const char *at = layer + strlen(layer);
     if (!strpbrk(layer, " \t\n\\:,#"))
         return layer;
-    for (int slashes = 0; at > layer; at--)
-        if (at[-1] == '/' && ++slashes == 2)
+    for (int slashes = 0; at > layer; at--) {
+        if (at[-1] == '/')
+            slashes++;
+        if (slashes == 2)
             break;
+    }
     return at;
 }
 
@@ -313,15 +339,21 @@ static const char *text_to_find(const char *layer)
 static bool field_names_layer(const char *field, const char *layer)
 {
     const char *find = text_to_find(layer);
-    for (const char *s = field; (s = strstr(s, find)); s++)
-        if ((s == field || strchr("/=:+", s[-1])) && (!s[strlen(find)] || strchr(":,", s[strlen(find)])))
+    for (const char *s = field; (s = strstr(s, find)); s++) {
+        const char next = s[strlen(find)];
+        const bool begins_name = s == field || strchr("/=:+", s[-1]);
+        const bool ends_name = !next || strchr(":,", next);
+        if (begins_name && ends_name)
             return true;
+    }
     return false;
 }
 
 bool mounted_layer_in(const struct mount_table *mounts, const char *layer)
 {
-    for (size_t i = 0; layer && i < mounts->len; i++) {
+    if (!layer)
+        return false;
+    for (size_t i = 0; i < mounts->len; i++) {
         const struct mount_entry *m = &mounts->entries[i];
         if (field_names_layer(m->options, layer) || field_names_layer(m->source, layer) ||
             field_names_layer(m->root, layer) || field_names_layer(m->point, layer))
@@ -334,7 +366,9 @@ bool mounted_layer_in(const struct mount_table *mounts, const char *layer)
  * the mount source. */
 bool mounted_top_in(const struct mount_table *mounts, const char *layer)
 {
-    for (size_t i = 0; layer && i < mounts->len; i++) {
+    if (!layer)
+        return false;
+    for (size_t i = 0; i < mounts->len; i++) {
         const struct mount_entry *m = &mounts->entries[i];
         const char *lower = str_eq(m->type, "overlay") ? strstr(m->options, "lowerdir") : NULL;
         if (!lower)
@@ -386,7 +420,9 @@ static void mark_index_referenced(struct collection *c, const char *digest, unsi
                                                    : track_transient_error(c, file_read(AT_FDCWD, path, &data, NULL));
     if (errno_is_transient(rc))
         mark_referenced(c, TAKE_PTR(path));
-    if (rc < 0 || manifest_decode(buf_str(&data), data.len, arena, &index, NULL) < 0 || !manifest_is_index(&index))
+    if (rc < 0)
+        return;
+    if (manifest_decode(buf_str(&data), data.len, arena, &index, NULL) < 0 || !manifest_is_index(&index))
         return;
     mark_referenced(c, TAKE_PTR(path));
     for (size_t i = 0; i < index.manifests.len; i++)
@@ -427,13 +463,21 @@ static void collect_in_place(struct collection *c, const char *path, const char 
 {
     AUTO(free) char *gone = xasprintf("%s/rm", path);
     /* An EROFS layer is a single file. Unlinking it needs no free block. */
-    if (c->layers && unlink(fs) < 0 && rename(fs, gone) < 0 && track_transient_error(c, -errno) != -ENOENT) {
-        c->left = true;
-        return;
+    if (c->layers) {
+        int rc = unlink(fs);
+        if (rc < 0)
+            rc = rename(fs, gone);
+        if (rc < 0)
+            rc = track_transient_error(c, -errno);
+        if (rc < 0 && rc != -ENOENT) {
+            c->left = true;
+            return;
+        }
     }
     if (unlink(path) == 0)
         return;
-    c->left = c->left || (!c->layers && errno != EISDIR && errno != ENOENT);
+    if (!c->layers && errno != EISDIR && errno != ENOENT)
+        c->left = true;
     if (!c->quick)
         (void)track_transient_error(c, path_remove_tree(path, NULL));
 }
@@ -449,18 +493,25 @@ static int collect_one(int dirfd, const char *name, void *user)
         return 0;
     /* Lock before reading the mounts. A process that mounts a layer holds its lock until mountinfo shows it. */
     int rc = track_transient_error(c, file_hold(c->layers ? fs : path, true, &fd));
-    c->left = c->left || (rc < 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -EBUSY);
+    if (rc < 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -EBUSY)
+        c->left = true;
     if (rc < 0 && !(c->layers && rc == -ENOENT)) /* An incomplete layer can be removed. */
         return 0;
-    if (c->layers && !c->mounts.text && mount_table_read(&c->mounts, NULL) < 0)
-        c->incomplete = c->left = true;
+    if (c->layers && !c->mounts.text) {
+        if (mount_table_read(&c->mounts, NULL) < 0)
+            c->incomplete = c->left = true;
+    }
     if (c->layers && (!c->mounts.text || mounted_layer_in(&c->mounts, fs)))
         return 0;
     /* The rename hides the entry from other processes atomically, so it can be deleted later without the lock. */
     AUTO(free) char *target = c->scratch ? xasprintf("%s/gone-%u", c->scratch, ++c->serial) : NULL;
     c->found = true;
     effect("image.collect");
-    if (!target || rename(path, target) < 0)
+    if (!target) {
+        collect_in_place(c, path, fs);
+        return 0;
+    }
+    if (rename(path, target) < 0)
         collect_in_place(c, path, fs);
     return 0;
 }
@@ -501,5 +552,6 @@ struct collect_result store_collect_run(const char *root, int root_fd, const cha
         (void)track_transient_error(&c, path_each(scratch, discard_gone, &c, NULL));
     map_done(&c.referenced);
     mount_table_done(&c.mounts);
-    return (struct collect_result){ .needs_another = c.incomplete || (quick && c.found), .swept = rc == 0 && !c.left };
+    const bool needs_another = c.incomplete || (quick && c.found);
+    return (struct collect_result){ .needs_another = needs_another, .swept = rc == 0 && !c.left };
 }

@@ -139,7 +139,11 @@ void store_format_probe(struct store *s)
 int store_format_set(struct store *s, enum rt_layer_format wanted, struct err *err)
 {
     const bool loop = wanted == RT_LAYERS_EROFS_LOOP, erofs = loop || wanted == RT_LAYERS_EROFS;
-    const enum layer_mount_method method = loop ? LAYER_MOUNT_LOOP : erofs ? LAYER_MOUNT_FILE_ONLY : LAYER_MOUNT_FILE;
+    enum layer_mount_method method = LAYER_MOUNT_FILE;
+    if (loop)
+        method = LAYER_MOUNT_LOOP;
+    else if (erofs)
+        method = LAYER_MOUNT_FILE_ONLY;
     /* Each file takes whole pages in an EROFS layer, so larger pages would multiply the size of most images. */
     const bool has_large_pages = sysconf(_SC_PAGESIZE) > 4096;
     s->format = (struct store_format){ .chosen = erofs ? LAYER_FORMAT_EROFS : LAYER_FORMAT_DIRECTORY,

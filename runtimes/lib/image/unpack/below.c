@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
+#include <stdbool.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
@@ -39,14 +40,17 @@ int below_lookup(const struct below *b, const char *path, int *ret_fd, struct er
         if (fd < 0 && errno == ENOENT)
             continue;
         /* After ENOTDIR or ELOOP, a file, whiteout or symlink on the path hides the layers further down. */
-        if (fd < 0 && (errno == ENOTDIR || errno == ELOOP || errno == ENAMETOOLONG))
+        const bool is_hidden = errno == ENOTDIR || errno == ELOOP || errno == ENAMETOOLONG;
+        if (fd < 0 && is_hidden)
             return BELOW_NOTHING;
         if (fd < 0 || fstat(fd, &st) < 0)
             return err_errno(err, errno, "look up '%.200s' in the lower layers", path);
         if (S_ISCHR(st.st_mode) && st.st_rdev == 0)
             return BELOW_NOTHING;
         *ret_fd = TAKE_FD(fd);
-        return S_ISDIR(st.st_mode) ? BELOW_DIRECTORY : S_ISLNK(st.st_mode) ? BELOW_SYMLINK : BELOW_OTHER;
+        if (S_ISDIR(st.st_mode))
+            return BELOW_DIRECTORY;
+        return S_ISLNK(st.st_mode) ? BELOW_SYMLINK : BELOW_OTHER;
     }
     return BELOW_NOTHING;
 }
@@ -63,8 +67,12 @@ int below_receive(int socket_fd, struct below *ret, struct err *err)
         ssize_t n = recvmsg(socket_fd, &message, MSG_CMSG_CLOEXEC);
         if (n < 0 && errno == EINTR)
             continue;
-        if (n <= 0 || message.msg_flags & MSG_CTRUNC)
-            return err_errno(err, n < 0 ? errno : n ? EMFILE : EPIPE, "receive the lower layers");
+        if (n < 0)
+            return err_errno(err, errno, "receive the lower layers");
+        if (n == 0)
+            return err_errno(err, EPIPE, "receive the lower layers");
+        if (message.msg_flags & MSG_CTRUNC)
+            return err_errno(err, EMFILE, "receive the lower layers");
         const struct cmsghdr *c = CMSG_FIRSTHDR(&message);
         if (!c || c->cmsg_level != SOL_SOCKET || c->cmsg_type != SCM_RIGHTS)
             continue;

@@ -22,11 +22,14 @@ const struct unpack_limits unpack_limits_default = {
 
 int unpack_limits_set(struct unpack_limits *limits, const char *name, const char *value, struct err *err)
 {
-    uint64_t *limit = str_eq(name, "--max-bytes")     ? &limits->bytes
-                      : str_eq(name, "--max-entries") ? &limits->entries
-                      : str_eq(name, "--min-free")    ? &limits->min_free_bytes
-                                                      : NULL;
-    if (!limit)
+    uint64_t *limit;
+    if (str_eq(name, "--max-bytes"))
+        limit = &limits->bytes;
+    else if (str_eq(name, "--max-entries"))
+        limit = &limits->entries;
+    else if (str_eq(name, "--min-free"))
+        limit = &limits->min_free_bytes;
+    else
         return 0;
     if (str_to_u64(value, INT64_MAX, limit) < 0)
         return err_set(err, -EINVAL, "%s: '%s' is not a number", name, value);

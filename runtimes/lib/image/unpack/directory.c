@@ -61,7 +61,9 @@ int directory_init(struct directory *d, int root_fd, uint64_t min_free_bytes, st
     /* New files must not inherit a group or an ACL from the store, because their attributes are set only if needed. */
     (void)fremovexattr(root_fd, XATTR_DEFAULT_ACL);
     (void)fremovexattr(root_fd, XATTR_ACCESS_ACL);
-    if (fchown(root_fd, d->uid, d->gid) < 0 || fchmod(root_fd, DIRECTORY_MODE) < 0 || fstat(root_fd, &st) < 0)
+    if (fchown(root_fd, d->uid, d->gid) < 0)
+        return err_errno(err, errno, "prepare the layer's directory");
+    if (fchmod(root_fd, DIRECTORY_MODE) < 0 || fstat(root_fd, &st) < 0)
         return err_errno(err, errno, "prepare the layer's directory");
     d->now = st.st_ctim;
     return 0;
@@ -108,7 +110,10 @@ int directory_add_directory(struct directory *d, const struct entry *e, struct e
     if (!e->path[0])
         return 0;
     int dir_fd = open_parent(d, e->path);
-    if ((dir_fd < 0 || mkdirat(dir_fd, entry_base_name(e->path), DIRECTORY_MODE) < 0) && !is_name_conflict(errno))
+    int rc = dir_fd;
+    if (rc >= 0)
+        rc = mkdirat(dir_fd, entry_base_name(e->path), DIRECTORY_MODE);
+    if (rc < 0 && !is_name_conflict(errno))
         return err_errno(err, errno, "mkdir");
     return disk_budget_take(&d->disk, DISK_INODE_BYTES, err);
 }
@@ -136,10 +141,14 @@ int directory_create_file(struct directory *d, struct entry *e, int *ret_fd, str
 int directory_finish_file(const struct directory *d, const struct entry *e, int fd, struct err *err)
 {
     const struct timespec times[2] = { e->mtime, e->mtime };
-    if ((e->uid != d->uid || e->gid != d->gid) && fchown(fd, e->uid, e->gid) < 0)
-        return err_errno(err, errno, "set its owner");
-    if (e->mode & ~0777u && fchmod(fd, e->mode) < 0) /* A write or a new owner would have cleared the set-ID bits. */
-        return err_errno(err, errno, "set its mode");
+    if (e->uid != d->uid || e->gid != d->gid) {
+        if (fchown(fd, e->uid, e->gid) < 0)
+            return err_errno(err, errno, "set its owner");
+    }
+    if (e->mode & ~0777u) { /* A write or a new owner would have cleared the set-ID bits. */
+        if (fchmod(fd, e->mode) < 0)
+            return err_errno(err, errno, "set its mode");
+    }
     return futimens(fd, times) < 0 ? err_errno(err, errno, "set its time") : 0;
 }
 
@@ -154,12 +163,17 @@ static int each_name(struct directory *d, int dir_fd, const char *name, each_nam
     if (!dir)
         return err_errno(err, errno, "open %.100s", name);
     (void)TAKE_FD(fd); /* closedir() closes it. */
-    struct dirent *e;
-    int rc = 0;
-    while (rc == 0 && (errno = 0, e = readdir(dir)))
-        if (!str_eq(e->d_name, ".") && !str_eq(e->d_name, ".."))
-            rc = fn(d, dirfd(dir), e->d_name, err);
-    return rc == 0 && errno ? err_errno(err, errno, "list %.100s", name) : rc;
+    for (;;) {
+        errno = 0;
+        const struct dirent *e = readdir(dir);
+        if (!e)
+            return errno ? err_errno(err, errno, "list %.100s", name) : 0;
+        if (str_eq(e->d_name, ".") || str_eq(e->d_name, ".."))
+            continue;
+        const int rc = fn(d, dirfd(dir), e->d_name, err);
+        if (rc != 0)
+            return rc;
+    }
 }
 
 /* LIMIT_IMAGE_PATH_DEPTH bounds the recursion. */
@@ -170,12 +184,16 @@ static int remove_recursively(struct directory *d, int dir_fd, const char *name,
     if (errno != EISDIR)
         return err_errno(err, errno, "unlink %.100s", name);
     int rc = each_name(d, dir_fd, name, remove_recursively, err);
-    return rc == 0 && unlinkat(dir_fd, name, AT_REMOVEDIR) < 0 ? err_errno(err, errno, "rmdir %.100s", name) : rc;
+    if (rc != 0)
+        return rc;
+    return unlinkat(dir_fd, name, AT_REMOVEDIR) < 0 ? err_errno(err, errno, "rmdir %.100s", name) : 0;
 }
 
 static int move_aside(struct directory *d, int dir_fd, const char *name, struct err *err)
 {
-    if (str_eq(name, d->staging_name) || renameat(dir_fd, name, d->moved_fd, name) == 0 || errno == ENOENT)
+    if (str_eq(name, d->staging_name))
+        return 0;
+    if (renameat(dir_fd, name, d->moved_fd, name) == 0 || errno == ENOENT)
         return 0;
     return err_errno(err, errno, "move %.100s to the staging directory", name);
 }
@@ -232,21 +250,28 @@ static int create_special(struct directory *d, const struct inode *inode, int di
     bool fifo = S_ISFIFO(inode->mode);
     if ((fifo ? mkfifoat(dir_fd, name, 0600) : symlinkat(inode->text, dir_fd, name)) < 0)
         return err_errno(err, errno, fifo ? "mkfifo" : "symlink");
-    if ((inode->uid != d->uid || inode->gid != d->gid) &&
-        fchownat(dir_fd, name, inode->uid, inode->gid, AT_SYMLINK_NOFOLLOW) < 0)
-        return err_errno(err, errno, "set its owner");
+    if (inode->uid != d->uid || inode->gid != d->gid) {
+        if (fchownat(dir_fd, name, inode->uid, inode->gid, AT_SYMLINK_NOFOLLOW) < 0)
+            return err_errno(err, errno, "set its owner");
+    }
     int rc = set_xattrs_at(d, inode, dir_fd, name, err);
-    if (rc == 0 && fifo && fchmodat(dir_fd, name, inode->mode & 07777, 0) < 0)
-        return err_errno(err, errno, "set its mode");
-    return rc == 0 && utimensat(dir_fd, name, times, AT_SYMLINK_NOFOLLOW) < 0 ? err_errno(err, errno, "set its time")
-                                                                              : rc;
+    if (rc != 0)
+        return rc;
+    if (fifo) {
+        if (fchmodat(dir_fd, name, inode->mode & 07777, 0) < 0)
+            return err_errno(err, errno, "set its mode");
+    }
+    return utimensat(dir_fd, name, times, AT_SYMLINK_NOFOLLOW) < 0 ? err_errno(err, errno, "set its time") : 0;
 }
 
 static int link_inode(const struct directory *d, const struct inode *inode, int dir_fd, const char *name,
                       struct err *err)
 {
-    int rc = inode->content ? linkat(d->staging_fd, staged_name(inode->content).text, dir_fd, name, 0)
-                            : linkat(d->moved_fd >= 0 ? d->moved_fd : d->fds[0], inode->text, dir_fd, name, 0);
+    int rc;
+    if (inode->content)
+        rc = linkat(d->staging_fd, staged_name(inode->content).text, dir_fd, name, 0);
+    else
+        rc = linkat(d->moved_fd >= 0 ? d->moved_fd : d->fds[0], inode->text, dir_fd, name, 0);
     return rc < 0 ? err_errno(err, errno, "hard link") : 0;
 }
 
@@ -265,10 +290,12 @@ static int write_special(struct directory *d, struct inode *inode, int dir_fd, c
 static int write_leaf(struct directory *d, const struct dentry *entry, int dir_fd, struct err *err)
 {
     struct inode *inode = entry->inode;
-    if (S_ISCHR(inode->mode) && mknodat(dir_fd, entry->name, S_IFCHR, 0) < 0)
-        return err_errno(err, errno,
-                         "cannot create a whiteout (character device 0:0); Linux 5.8 or newer and a file system "
-                         "that supports device nodes are required");
+    if (S_ISCHR(inode->mode)) {
+        if (mknodat(dir_fd, entry->name, S_IFCHR, 0) < 0)
+            return err_errno(err, errno,
+                             "cannot create a whiteout (character device 0:0); Linux 5.8 or newer and a file system "
+                             "that supports device nodes are required");
+    }
     if (!S_ISREG(inode->mode))
         return S_ISCHR(inode->mode) ? 0 : write_special(d, inode, dir_fd, entry->name, err);
     int rc = entry->is_hard_link || d->moved_fd >= 0 ? link_inode(d, inode, dir_fd, entry->name, err) : 0;
@@ -281,12 +308,18 @@ static int write_leaf(struct directory *d, const struct dentry *entry, int dir_f
 static int set_directory_attributes(struct directory *d, const struct inode *dir, int fd, struct err *err)
 {
     const struct timespec times[2] = { dir->mtime, dir->mtime };
-    if ((dir->uid != d->uid || dir->gid != d->gid) && fchown(fd, dir->uid, dir->gid) < 0)
-        return err_errno(err, errno, "set its owner");
+    if (dir->uid != d->uid || dir->gid != d->gid) {
+        if (fchown(fd, dir->uid, dir->gid) < 0)
+            return err_errno(err, errno, "set its owner");
+    }
     int rc = set_xattrs(d, dir, fd, err);
-    if (rc == 0 && (dir->mode & 07777) != DIRECTORY_MODE && fchmod(fd, dir->mode & 07777) < 0)
-        return err_errno(err, errno, "set its mode");
-    return rc == 0 && futimens(fd, times) < 0 ? err_errno(err, errno, "set its time") : rc;
+    if (rc != 0)
+        return rc;
+    if ((dir->mode & 07777) != DIRECTORY_MODE) {
+        if (fchmod(fd, dir->mode & 07777) < 0)
+            return err_errno(err, errno, "set its mode");
+    }
+    return futimens(fd, times) < 0 ? err_errno(err, errno, "set its time") : 0;
 }
 
 /* Adds the path of the failed entry to the message. The paths of its ancestors are in d->path. */
@@ -313,7 +346,11 @@ static int write_subdirectory(struct directory *d, const struct dentry *entry, i
     }
     int rc = write_children(d, entry->inode, fd, err);
     d->path_len = parent_len;
-    return rc == 0 && set_directory_attributes(d, entry->inode, fd, err) < 0 ? name_entry(d, entry->name, err) : rc;
+    if (rc != 0)
+        return rc;
+    if (set_directory_attributes(d, entry->inode, fd, err) < 0)
+        return name_entry(d, entry->name, err);
+    return 0;
 }
 
 static int write_children(struct directory *d, const struct inode *dir, int dir_fd, struct err *err)

@@ -15,8 +15,9 @@ int entry_clean_path(const char *path, char ret[LIMIT_PATH_BYTES], struct err *e
     for (const char *s = path; *s;) {
         size_t part = strcspn(s, "/");
         if (part == 2 && memcmp(s, "..", 2) == 0) {
-            if (depth-- == 0)
+            if (depth == 0)
                 return err_set(err, -EINVAL, "'%.200s': the path escapes the layer", path);
+            depth--;
             const char *slash = memrchr(ret, '/', len);
             len = slash ? (size_t)(slash - ret) : 0;
             s += part + strspn(s + part, "/");
@@ -25,7 +26,8 @@ int entry_clean_path(const char *path, char ret[LIMIT_PATH_BYTES], struct err *e
         if (part > NAME_MAX)
             return err_set(err, -ENAMETOOLONG, "'%.200s': a name is longer than 255 bytes", path);
         if (part && !(part == 1 && *s == '.')) {
-            if (++depth > LIMIT_IMAGE_PATH_DEPTH || len + part + 2 > LIMIT_PATH_BYTES)
+            depth++;
+            if (depth > LIMIT_IMAGE_PATH_DEPTH || len + part + 2 > LIMIT_PATH_BYTES)
                 return err_set(err, -ENAMETOOLONG, "'%.200s': the path is too long", path);
             if (len)
                 ret[len++] = '/';
@@ -109,10 +111,14 @@ static bool xattrs_are_valid(const struct entry *e)
 static bool path_is_clean(const char *path, size_t len)
 {
     unsigned depth = 0;
-    for (const char *name = path, *end = path + len; len && name <= end;) {
+    if (len == 0)
+        return true;
+    for (const char *name = path, *end = path + len; name <= end;) {
         size_t n = (size_t)(strchrnul(name, '/') - name);
-        bool dots = name[0] == '.' && (n == 1 || (n == 2 && name[1] == '.'));
-        if (!n || n > NAME_MAX || dots || ++depth > LIMIT_IMAGE_PATH_DEPTH)
+        const bool is_dot = n == 1 && name[0] == '.';
+        const bool is_dot_dot = n == 2 && name[0] == '.' && name[1] == '.';
+        depth++;
+        if (!n || n > NAME_MAX || is_dot || is_dot_dot || depth > LIMIT_IMAGE_PATH_DEPTH)
             return false;
         name += n + 1;
     }

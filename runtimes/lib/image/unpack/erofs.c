@@ -75,7 +75,15 @@ static const char *split_xattr_name(const char *name, uint8_t *ret_prefix)
 
 static uint8_t dirent_type(uint32_t mode)
 {
-    return S_ISREG(mode) ? 1 : S_ISDIR(mode) ? 2 : S_ISCHR(mode) ? 3 : S_ISFIFO(mode) ? 5 : 7;
+    if (S_ISREG(mode))
+        return 1;
+    if (S_ISDIR(mode))
+        return 2;
+    if (S_ISCHR(mode))
+        return 3;
+    if (S_ISFIFO(mode))
+        return 5;
+    return 7; /* a symlink */
 }
 
 static uint64_t round_up(uint64_t n, uint64_t unit)
@@ -132,9 +140,16 @@ static struct listing listing_of(struct inode *dir)
 
 static const struct dentry *listing_at(const struct listing *l, size_t i)
 {
-    if (i == l->dot_at || i == l->dot_dot_at)
-        return i == l->dot_at ? &l->dot : &l->dot_dot;
-    return l->dir->sorted[i - (i > l->dot_at) - (i > l->dot_dot_at)];
+    if (i == l->dot_at)
+        return &l->dot;
+    if (i == l->dot_dot_at)
+        return &l->dot_dot;
+    size_t index = i;
+    if (i > l->dot_at)
+        index--;
+    if (i > l->dot_dot_at)
+        index--;
+    return l->dir->sorted[index];
 }
 
 /* Returns the index of the first name that does not fit into the block that starts with the name `first`. */
@@ -206,7 +221,8 @@ static int plan_inode(struct image *m, struct inode *inode, uint64_t *inodes_byt
     if (!S_ISREG(inode->mode)) {
         uint32_t rest = (uint32_t)(s->size_bytes % m->block_bytes);
         bool fixed = inode == m->tree.inodes.root; /* The root cannot move to the start of a block. */
-        s->tail_bytes = (fixed ? *inodes_bytes : 0) + head_bytes + rest <= m->block_bytes ? rest : 0;
+        const uint64_t start = fixed ? *inodes_bytes : 0;
+        s->tail_bytes = start + head_bytes + rest <= m->block_bytes ? rest : 0;
         s->block = (uint32_t)*data_blocks;
         *data_blocks += round_up(s->size_bytes - s->tail_bytes, m->block_bytes) / m->block_bytes;
     }
@@ -261,12 +277,14 @@ static struct disk_inode encode_inode(const struct image *m, const struct inode 
     const struct slot *s = &m->slots[inode->index];
     uint32_t block = S_ISREG(inode->mode) ? (uint32_t)inode->content : m->data_block + s->block;
     uint32_t xattr_count = s->xattrs_bytes ? (s->xattrs_bytes - XATTR_HEADER_BYTES) / XATTR_ALIGN + 1 : 0;
+    if (s->size_bytes <= s->tail_bytes)
+        block = 0; /* For a whiteout, this is the device 0:0. */
     return (struct disk_inode){
         .format = htole16(FORMAT_EXTENDED | (s->tail_bytes ? FORMAT_INLINE_TAIL : 0)),
         .xattr_count = htole16((uint16_t)xattr_count),
         .mode = htole16((uint16_t)inode->mode),
         .size = htole64(s->size_bytes),
-        .block = htole32(s->size_bytes > s->tail_bytes ? block : 0), /* For a whiteout, this is the device 0:0. */
+        .block = htole32(block),
         .number = htole32(inode->index + 1),
         .uid = htole32(inode->uid),
         .gid = htole32(inode->gid),

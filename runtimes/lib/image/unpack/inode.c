@@ -60,10 +60,10 @@ static uint32_t name_hash(const struct inodes *t, const struct inode *dir, const
 
 static struct dentry *find_dentry(const struct inodes *t, const struct inode *dir, const char *name, uint32_t hash)
 {
-    struct dentry *d = t->buckets[hash & (t->buckets_len - 1)];
-    while (d && (d->hash != hash || d->dir != dir || strcmp(d->name, name) != 0))
-        d = d->next_in_bucket;
-    return d;
+    for (struct dentry *d = t->buckets[hash & (t->buckets_len - 1)]; d; d = d->next_in_bucket)
+        if (d->hash == hash && d->dir == dir && strcmp(d->name, name) == 0)
+            return d;
+    return NULL;
 }
 
 static void add_to_bucket(struct inodes *t, struct dentry *d)
@@ -99,7 +99,8 @@ static int set_name(struct inodes *t, struct inode *dir, const char *name, struc
             .name = name, .name_len = (uint8_t)strlen(name), .dir = dir, .hash = hash, .next_in_dir = dir->first
         };
         dir->first = d;
-        if (++t->dentries_len > t->buckets_len)
+        t->dentries_len++;
+        if (t->dentries_len > t->buckets_len)
             grow_buckets(t);
         add_to_bucket(t, d);
     }
@@ -199,7 +200,8 @@ static int sort_directory(struct inodes *t, struct inode *dir, struct err *err)
     for (struct dentry *d = dir->first; d; d = d->next_in_dir) {
         if (d->inode && dir->hides_below && S_ISCHR(d->inode->mode))
             d->inode = NULL;
-        len += d->inode != NULL;
+        if (d->inode)
+            len++;
     }
     if (!len)
         return 0;
@@ -235,9 +237,11 @@ int inodes_finish(struct inodes *t, struct err *err)
             return rc;
         for (size_t k = 0; k < dir->sorted_len; k++) {
             struct inode *child = dir->sorted[k]->inode;
-            if (child->links++ == 0)
+            child->links++;
+            if (child->links == 1)
                 add_reachable(t, child);
-            dir->links += S_ISDIR(child->mode);
+            if (S_ISDIR(child->mode))
+                dir->links++;
         }
     }
     return 0;

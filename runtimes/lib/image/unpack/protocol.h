@@ -29,7 +29,9 @@ enum {
 
 static inline int unpack_exit_code(int error)
 {
-    return error == -ENOSPC || error == -EDQUOT ? UNPACK_EXIT_NO_SPACE : error ? UNPACK_EXIT_FAILED : 0;
+    if (error == -ENOSPC || error == -EDQUOT)
+        return UNPACK_EXIT_NO_SPACE;
+    return error ? UNPACK_EXIT_FAILED : 0;
 }
 
 /* Returns 0 or a negative errno. It does not block, because the socket's buffer holds all messages. */

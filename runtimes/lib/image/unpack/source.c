@@ -156,9 +156,10 @@ int source_at_bzip2(struct source *s, struct err *err)
     int rc = starts_with(s, "BZh", 3, 10, err);
     if (rc <= 0)
         return rc;
-    return s->data[3] >= '1' && s->data[3] <= '9' &&
-           (memcmp(s->data + 4, "\x31\x41\x59\x26\x53\x59", 6) == 0 ||
-            memcmp(s->data + 4, "\x17\x72\x45\x38\x50\x90", 6) == 0);
+    if (s->data[3] < '1' || s->data[3] > '9')
+        return 0;
+    return memcmp(s->data + 4, "\x31\x41\x59\x26\x53\x59", 6) == 0 ||
+           memcmp(s->data + 4, "\x17\x72\x45\x38\x50\x90", 6) == 0;
 }
 
 static int detect_format(struct source *s, bool use_zlib, const struct source_format **ret, struct err *err)

@@ -32,7 +32,9 @@ static int zstd_open(struct source *s, struct err *err)
 {
     struct zstd_state *z = s->state = NEW(struct zstd_state);
     z->context = ZSTD_createDCtx();
-    if (!z->context || ZSTD_isError(ZSTD_DCtx_setParameter(z->context, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_MAX)))
+    if (!z->context)
+        return err_set(err, -ENOMEM, "no memory for zstd");
+    if (ZSTD_isError(ZSTD_DCtx_setParameter(z->context, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_MAX)))
         return err_set(err, -ENOMEM, "no memory for zstd");
     return 0;
 }

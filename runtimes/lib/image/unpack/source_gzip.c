@@ -149,7 +149,9 @@ static int zlib_read(struct source *s, uint8_t *out, size_t capacity, size_t *re
     }
     if (rc == Z_BUF_ERROR)
         return source_truncated(s, err);
-    return rc == Z_OK ? 0 : source_invalid(s, z->msg ? z->msg : zError(rc), err);
+    if (rc == Z_OK)
+        return 0;
+    return source_invalid(s, z->msg ? z->msg : zError(rc), err);
 }
 
 static void zlib_close(struct source *s)

@@ -41,7 +41,11 @@ static bool acl_is_valid(const struct xattr *x)
         seen |= tag;
         last = tag;
     }
-    return !seen || ((seen & required) == required && (!(seen & named) || seen & ACL_MASK));
+    if (!seen)
+        return true;
+    if ((seen & required) != required)
+        return false;
+    return !(seen & named) || seen & ACL_MASK;
 }
 
 static int check_acl(const struct xattr *x, bool allowed, struct err *err)
