@@ -62,9 +62,11 @@ static void delete_flows_of(const struct net_op *op)
     struct conntrack_flows allowed = { 0 };
     if (own)
         allow_host_port_flows(n, own, &allowed);
-    for (size_t i = 0; op->nft.whole && (r = next_mapped_record(n, &i));)
-        if (r != own)
-            allow_host_port_flows(n, r, &allowed);
+    if (op->nft.whole) {
+        for (size_t i = 0; (r = next_mapped_record(n, &i));)
+            if (r != own)
+                allow_host_port_flows(n, r, &allowed);
+    }
     if (allowed.len)
         conntrack_sweep(n->loop, allowed);
 }
@@ -134,7 +136,9 @@ static void on_batch(struct nft_batch *b, const struct err *err)
     struct rt_network *n = op->n;
     SUBJECT_SCOPE(op->task.subject); /* One run of nft serves several pods. */
     n->bridge.nft_coming &= !op->nft.whole;
-    if (retry_without_anti_spoofing(op, err) || retry_with_new_table(op, err))
+    if (retry_without_anti_spoofing(op, err))
+        return;
+    if (retry_with_new_table(op, err))
         return;
     if (op->nft.whole && op->trusting) {
         n->bridge.trusting = !err;
@@ -206,8 +210,9 @@ static void commit_elements(struct net_op *op, struct nft_transaction transactio
     op->then = then;
     op->commit.transaction = transaction;
     op->commit.replacements = n->bridge.replacements;
-    op->commit.borrows_socket = !TAKE(n->bridge.nft_socket_lent, true);
-    op->commit.socket = TAKE(n->bridge.nft_socket, -1);
+    op->commit.borrows_socket = !n->bridge.nft_socket_lent;
+    n->bridge.nft_socket_lent = true;
+    op->commit.socket = TAKE_FD(n->bridge.nft_socket);
     worker_submit(n->loop, WORKER_RUNTIME, &op->commit.job, commit_elements_on_worker, on_elements_committed);
 }
 
@@ -308,12 +313,14 @@ int bridge_nft_check(const struct rt_network *n, const struct network_record *wa
 {
     const struct bridge_pod pod = { want, bridge_ranges_gateways(&n->bridge.ranges) }; /* Only the families matter. */
     const struct network_record *r;
-    for (size_t i = 0; want->ports.len > 0 && (r = network_record_next(&n->records, &i));) {
-        const struct bridge_pod other = bridge_pod_of(r);
-        const int port = bridge_pod_conflict(&pod, &other);
-        if (port && !str_eq(r->sandbox_id, want->sandbox_id))
-            return err_set(err, -EADDRINUSE, "host port %d is taken by pod %s/%s", port, str_or(r->namespace_, "?"),
-                           str_or(r->name, "?"));
+    if (want->ports.len > 0) {
+        for (size_t i = 0; (r = network_record_next(&n->records, &i));) {
+            const struct bridge_pod other = bridge_pod_of(r);
+            const int port = bridge_pod_conflict(&pod, &other);
+            if (port && !str_eq(r->sandbox_id, want->sandbox_id))
+                return err_set(err, -EADDRINUSE, "host port %d is taken by pod %s/%s", port, str_or(r->namespace_, "?"),
+                               str_or(r->name, "?"));
+        }
     }
     /* As with CNI's portmap, a manifest with one hostIP for each family also runs on a single-stack node. */
     struct err unmapped = ERR_INIT;
@@ -350,7 +357,9 @@ static bool has_host_port(const struct rt_network *n)
 void bridge_localnet_follow(struct rt_network *n)
 {
     /* The table is watched even without host ports, because it also has the rules for outbound traffic. */
-    bool watched = n->bridge.watch.socket || (n->bridge.nft_ready && start_watching(n));
+    bool watched = n->bridge.watch.socket != NULL;
+    if (!watched && n->bridge.nft_ready)
+        watched = start_watching(n);
     bool wanted = watched && n->bridge.nft_ready && has_host_port(n);
     if (wanted != n->bridge.localnet)
         localnet_set(n, wanted);

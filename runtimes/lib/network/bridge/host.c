@@ -137,7 +137,9 @@ int bridge_host_choose_group(struct netlink *nl, uint32_t *ret, struct err *err)
     struct bridge_survey others = { 0 };
     const int forwarding = read_sysctl_digit(IPV4_FORWARDING, err);
 
-    if (forwarding < 0 || netlink_each_bridge(nl, survey_bridge, &others, err) < 0)
+    if (forwarding < 0)
+        return err->code;
+    if (netlink_each_bridge(nl, survey_bridge, &others, err) < 0)
         return err->code;
     *ret = forwarding == '0' || others.enabled_ipv4 ? BRIDGE_GROUP_OF_HOST : BRIDGE_GROUP_OF_ROUTER;
     return 0;
@@ -166,12 +168,18 @@ int bridge_host_forward_ipv6(struct netlink *nl, const struct netlink_link *brid
     const int forwarding = read_sysctl_digit(IPV6_FORWARDING, err);
     const bool is_off = forwarding == '0';
 
-    if (forwarding < 0 || (is_off && path_each(IPV6_CONF, record_accept_ra, &walk, err) < 0) ||
-        netlink_each_bridge(nl, survey_bridge, &all, err) < 0)
+    if (forwarding < 0)
         return err->code;
-    if ((is_off || all.alias[0]) && bridge_group_is_ours(bridge->group) &&
-        netlink_set_alias(nl, bridge->index, all.alias[0] ? all.alias : walk.alias, err) < 0)
+    if (is_off) {
+        if (path_each(IPV6_CONF, record_accept_ra, &walk, err) < 0)
+            return err->code;
+    }
+    if (netlink_each_bridge(nl, survey_bridge, &all, err) < 0)
         return err->code;
+    if ((is_off || all.alias[0]) && bridge_group_is_ours(bridge->group)) {
+        if (netlink_set_alias(nl, bridge->index, all.alias[0] ? all.alias : walk.alias, err) < 0)
+            return err->code;
+    }
     if (!is_off)
         return 0;
     effect("IPv6 forwarding");
@@ -258,10 +266,14 @@ bool docker_bridge_exists(void)
 
 void docker_admit_bridge(const char *bridge, bool ipv6, bool serves)
 {
-    for (size_t i = 0; i < ARRAY_LEN(docker_rules) && docker_bridge_exists(); i++)
-        if ((ipv6 || !docker_rules[i].ipv6) && (serves || !docker_rules[i].is_for_services) &&
-            !docker_rule_run(&docker_rules[i], "-C", bridge))
+    for (size_t i = 0; i < ARRAY_LEN(docker_rules) && docker_bridge_exists(); i++) {
+        if (docker_rules[i].ipv6 && !ipv6)
+            continue;
+        if (docker_rules[i].is_for_services && !serves)
+            continue;
+        if (!docker_rule_run(&docker_rules[i], "-C", bridge))
             (void)docker_rule_run(&docker_rules[i], "-I", bridge);
+    }
 }
 
 void docker_forget_bridge(const char *bridge)

@@ -24,9 +24,11 @@ struct ip_address bridge_interval_end(const struct bridge_interval *interval)
 {
     struct ip_address end = interval->last;
 
-    for (size_t i = end.len; i > 0; i--)
-        if (++end.bytes[i - 1] != 0)
+    for (size_t i = end.len; i > 0; i--) {
+        end.bytes[i - 1]++;
+        if (end.bytes[i - 1] != 0)
             return end;
+    }
     return (struct ip_address){ .len = 0 };
 }
 
@@ -90,9 +92,10 @@ bool bridge_masquerade_set_peers(struct bridge_masquerade *m, const struct rt_ne
             (struct bridge_range){ interval_of_cidr(own).first, (uint16_t)own->prefix_len };
     }
     const size_t bytes = next.peers.len * sizeof(*next.peers.items);
-    const bool changed = !m->knows_peers || next.peers.len != m->peers.len ||
-                         memcmp(next.routed, m->routed, sizeof(next.routed)) != 0 ||
-                         (bytes > 0 && memcmp(next.peers.items, m->peers.items, bytes) != 0);
+    bool changed = !m->knows_peers || next.peers.len != m->peers.len ||
+                   memcmp(next.routed, m->routed, sizeof(next.routed)) != 0;
+    if (!changed && bytes > 0)
+        changed = memcmp(next.peers.items, m->peers.items, bytes) != 0;
     free(m->peers.items);
     *m = next;
     return changed;

@@ -20,7 +20,9 @@ static bool map_host_port(const struct bridge_pod *pod, const struct network_por
     const bool unspecified = host.len && ip_address_compare(&host, &(struct ip_address){ .len = host.len }) == 0;
     const bool any_family = str_empty(p->host_ip) || (unspecified && !pod->addresses.of[bridge_family(host.len)].len);
 
-    if (!own->len || (!any_family && host.len != own->len) || network_port_check(p, NULL) < 0)
+    if (!own->len || (!any_family && host.len != own->len))
+        return false;
+    if (network_port_check(p, NULL) < 0)
         return false;
     *ret = (struct bridge_mapping){ .family = family,
                                     .protocol = p->protocol,
@@ -37,9 +39,10 @@ static bool is_mapped_earlier(const struct bridge_pod *pod, size_t index, const 
 
     for (size_t i = 0; i < index; i++) {
         const struct network_port *p = &pod->record->ports.items[i];
-        if (p->host_port == m->host.port && p->protocol == m->protocol && map_host_port(pod, p, m->family, &earlier) &&
-            ip_endpoint_compare(&earlier.host, &m->host) == 0)
-            return true;
+        if (p->host_port == m->host.port && p->protocol == m->protocol) {
+            if (map_host_port(pod, p, m->family, &earlier) && ip_endpoint_compare(&earlier.host, &m->host) == 0)
+                return true;
+        }
     }
     return false;
 }
@@ -63,10 +66,13 @@ int bridge_pod_check_ports(const struct bridge_pod *pod, struct err *err)
         const struct network_port *p = &pod->record->ports.items[i];
         if (network_port_check(p, err) < 0)
             return -EINVAL;
-        if (!map_host_port(pod, p, BRIDGE_IPV4, &m) && !map_host_port(pod, p, BRIDGE_IPV6, &m))
-            return err_set(err, -ENOTSUP,
-                           "host port %d: hostIP \"%.64s\" is not an address of an IP family of the node's pod CIDRs",
-                           p->host_port, p->host_ip);
+        if (!map_host_port(pod, p, BRIDGE_IPV4, &m)) {
+            if (!map_host_port(pod, p, BRIDGE_IPV6, &m))
+                return err_set(
+                    err, -ENOTSUP,
+                    "host port %d: hostIP \"%.64s\" is not an address of an IP family of the node's pod CIDRs",
+                    p->host_port, p->host_ip);
+        }
     }
     return 0;
 }
@@ -78,10 +84,14 @@ static bool host_ports_overlap(const struct bridge_pod *a, const struct network_
 
     if (p->protocol != q->protocol || p->host_port != q->host_port)
         return false;
-    for (int f = 0; f < BRIDGE_FAMILIES; f++)
-        if (map_host_port(a, p, f, &x) && map_host_port(b, q, f, &y) &&
-            (x.wildcard || y.wildcard || ip_endpoint_compare(&x.host, &y.host) == 0))
+    for (int f = 0; f < BRIDGE_FAMILIES; f++) {
+        if (!map_host_port(a, p, f, &x))
+            continue;
+        if (!map_host_port(b, q, f, &y))
+            continue;
+        if (x.wildcard || y.wildcard || ip_endpoint_compare(&x.host, &y.host) == 0)
             return true;
+    }
     return false;
 }
 

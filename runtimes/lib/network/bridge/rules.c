@@ -35,8 +35,10 @@ static const struct family_words {
 
 static void put_host_port(const struct bridge_rules *t, const struct bridge_mapping *m, bool add, struct buf *ret)
 {
-    buf_printf(ret, "%s element inet %s hostports%s%s { %s . ", add ? "add" : "delete", t->table,
-               m->wildcard ? "" : "_at", family_words[m->family].suffix, service_protocol_name(m->protocol));
+    const char *verb = add ? "add" : "delete";
+    const char *set = m->wildcard ? "hostports" : "hostports_at";
+    buf_printf(ret, "%s element inet %s %s%s { %s . ", verb, t->table, set, family_words[m->family].suffix,
+               service_protocol_name(m->protocol));
     if (!m->wildcard)
         buf_printf(ret, "%s . ", IP_ADDRESS_TEXT(&m->host.address));
     buf_printf(ret, "%u", m->host.port);
@@ -72,10 +74,11 @@ static void put_intervals(const struct bridge_rules *t, const char *set, int fam
         const struct bridge_interval *interval = &intervals->items[i];
         if (bridge_family(interval->first.len) != family)
             continue;
-        if (TAKE(any, true))
+        if (any)
             buf_puts(ret, ", ");
         else
             buf_printf(ret, "add element inet %s %s%s { ", t->table, set, suffix);
+        any = true;
         buf_puts(ret, IP_ADDRESS_TEXT(&interval->first));
         if (ip_address_compare(&interval->first, &interval->last) != 0)
             buf_printf(ret, "-%s", IP_ADDRESS_TEXT(&interval->last));

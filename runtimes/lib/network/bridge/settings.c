@@ -56,8 +56,9 @@ void rt_network_set_host(struct rt_network *n, const char *address)
 
 void rt_network_set_routed_peers(struct rt_network *n, const struct rt_network_peers *peers)
 {
-    const bool were_stored = TAKE(n->bridge.peers_are_stored, false);
+    const bool were_stored = n->bridge.peers_are_stored;
 
+    n->bridge.peers_are_stored = false;
     if (bridge_masquerade_set_peers(&n->bridge.masquerade, peers) || were_stored)
         bridge_follow_peers(n);
 }
@@ -72,14 +73,17 @@ void rt_network_set_stored_peers(struct rt_network *n, const struct rt_network_p
 void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu)
 {
     n->bridge.tunnel_mtu = mtu;
-    if (TAKE(n->bridge.tunnel_port, (int)port) != (int)port)
-        bridge_follow_peers(n);
+    if (n->bridge.tunnel_port == (int)port)
+        return;
+    n->bridge.tunnel_port = (int)port;
+    bridge_follow_peers(n);
 }
 
 void rt_services_enable_forwarding(struct rt_network *n)
 {
-    if (TAKE(n->bridge.serves, true))
+    if (n->bridge.serves)
         return;
+    n->bridge.serves = true;
     bridge_host_load_netfilter();
     n->bridge.table_was_lost |= bridge_nft_is_absent(n);
     if (n->bridge.has_range)
@@ -90,8 +94,10 @@ int rt_network_filter_bridged(struct rt_network *n)
 {
     if (!bridge_host_has_netfilter())
         return -ENOTSUP;
-    if (!TAKE(n->bridge.wants_filter, true))
+    if (!n->bridge.wants_filter) {
+        n->bridge.wants_filter = true;
         bridge_repair(n);
+    }
     return n->bridge.has_filter ? 0 : -EINPROGRESS;
 }
 

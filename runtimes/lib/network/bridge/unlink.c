@@ -106,7 +106,10 @@ static void unlink_start_batch(struct rt_network *n)
     SUBJECT_SCOPE(0); /* The batch is for several pods. */
     loop_fd_init(&batch->readable, n->loop, "deleted interfaces", unlink_on_readable);
     const int fd = netlink_watch_links(&batch->events);
-    if (fd < 0 || loop_fd_start(&batch->readable, fd, LOOP_READ) < 0)
+    int r = fd;
+    if (fd >= 0)
+        r = loop_fd_start(&batch->readable, fd, LOOP_READ);
+    if (r < 0)
         unlink_stop_watching(batch);
     worker_submit(n->loop, WORKER_RUNTIME, &batch->job, unlink_run, unlink_done);
 }

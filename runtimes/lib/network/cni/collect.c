@@ -77,7 +77,8 @@ static void stale_fail(struct stale_attachment *s, const struct err *err)
     s->awaited = false;
     s->failed_ms = clock_boot_ms();
     s->due_ms = s->failed_ms + backoff_delay_ms(RETRY_FIRST_MS, RETRY_MAX_MS, s->failures);
-    if (s->failures++ > 0)
+    s->failures++;
+    if (s->failures > 1) /* Only the first failure is reported. */
         return;
     AUTO(free)
     char *message = xasprintf("cannot release the network attachment %s/%s: %s", c->n->cni.record_dir,
@@ -129,9 +130,14 @@ static void stale_on_deleted(struct cni_chain *chain, const struct err *err)
     if (!err) {
         cni_record_remove_later(n, s->record->sandbox_id, NULL, NULL);
         stale_free(s);
-    } else if (!tries_current || stale_start_chain(s, &n->cni.watch.found.config->text, &failure) < 0) {
-        stale_fail(s, &failure);
+        return;
     }
+    if (!tries_current) {
+        stale_fail(s, &failure);
+        return;
+    }
+    if (stale_start_chain(s, &n->cni.watch.found.config->text, &failure) < 0)
+        stale_fail(s, &failure);
 }
 
 static void stale_start(struct stale_attachment *s)
@@ -190,8 +196,10 @@ static void scan_work_done(void *user, const struct err *err)
         return;
     if (scan->is_first)
         c->first_scan_ms = clock_boot_ms();
-    if (scan->err.code && !TAKE(c->scan_failed, true))
+    if (scan->err.code && !c->scan_failed) {
+        c->scan_failed = true;
         c->opts.failed(c->opts.user, scan->err.msg);
+    }
     c->rescan_ms = scan->err.code && scan->err.code != -ENOTSUP ? clock_boot_ms() + RESCAN_MS : 0;
     c->needs_config = scan->uses_cni && !scan->config;
     if (!c->rescan_ms && !c->needs_config) {
@@ -212,7 +220,10 @@ static void collector_scan(struct cni_collector *c)
     const struct network_record *r;
     struct err ignored = ERR_INIT;
 
-    if (!found->arena || cni_config_parse(found->config->text.text, found->config->text.len, arena, config, &ignored))
+    int parsed = -ENOENT;
+    if (found->arena)
+        parsed = cni_config_parse(found->config->text.text, found->config->text.len, arena, config, &ignored);
+    if (parsed != 0)
         config = NULL;
     w->collector = c;
     w->scan = (struct cni_scan){ .arena = arena,
@@ -252,7 +263,9 @@ static int64_t waits_until_ms(const struct cni_collector *c, const struct net_op
     int64_t until_ms = 0;
     void *value;
 
-    for (size_t i = 0; op->wait_until_ms && map_next(&c->stale, &i, NULL, &value);) {
+    if (!op->wait_until_ms)
+        return 0;
+    for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
         const struct stale_attachment *s = value;
         if (s->awaited && is_of_pod(s, pod))
             return op->wait_until_ms;
@@ -289,7 +302,9 @@ static void collector_advance(struct loop_timer *timer)
 
     if (!c->first_scan_ms)
         return;
-    if (!c->scanning && ((c->rescan_ms && c->rescan_ms <= now_ms) || (c->needs_config && c->n->cni.watch.found.arena)))
+    const bool rescan_is_due = c->rescan_ms && c->rescan_ms <= now_ms;
+    const bool config_has_arrived = c->needs_config && c->n->cni.watch.found.arena;
+    if (!c->scanning && (rescan_is_due || config_has_arrived))
         collector_scan(c);
     keep_earlier(&next_ms, c->rescan_ms, now_ms);
     start_due(c, true, now_ms);
@@ -381,10 +396,12 @@ bool rt_network_is_collecting(const struct rt_network *n)
     const struct cni_collector *c = n->cni.collector;
     void *value;
 
-    for (size_t i = 0; c && map_next(&c->stale, &i, NULL, &value);)
+    if (!c)
+        return false;
+    for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);)
         if (((const struct stale_attachment *)value)->failures == 0)
             return true;
-    return c && c->scanning;
+    return c->scanning;
 }
 
 void cni_collect_stop(struct rt_network *n)

@@ -139,8 +139,9 @@ int cni_config_add_plugins(const struct buf *list, char *const *plugins, struct 
     struct json_writer w = JSON_WRITER(ret);
     struct cni_list_sources s;
     struct cni_object members;
-    if (json_decode(&cni_list_sources_type, buf_str(list), list->len, NULL, arena, &s, err) < 0 ||
-        json_decode(&json_raw_dict_type, buf_str(list), list->len, NULL, arena, &members, err) < 0)
+    if (json_decode(&cni_list_sources_type, buf_str(list), list->len, NULL, arena, &s, err) < 0)
+        return err->code;
+    if (json_decode(&json_raw_dict_type, buf_str(list), list->len, NULL, arena, &members, err) < 0)
         return err->code;
     write_members_except(&w, &members, "plugins");
     json_write_key_array(&w, "plugins");
@@ -167,9 +168,12 @@ static void write_prev_result(struct json_writer *w, const struct cni_request *q
     struct cni_versioned versioned;
     struct cni_object members;
     json_write_key(w, "prevResult");
-    if (json_decode(&cni_versioned_type, result->text, result->len, JSON_LIKE_GO, arena, &versioned, NULL) < 0 ||
-        str_eq(versioned.version, q->config->version) ||
-        json_decode(&json_raw_dict_type, result->text, result->len, NULL, arena, &members, NULL) < 0) {
+    bool converts = false;
+    if (json_decode(&cni_versioned_type, result->text, result->len, JSON_LIKE_GO, arena, &versioned, NULL) >= 0)
+        converts = !str_eq(versioned.version, q->config->version);
+    if (converts)
+        converts = json_decode(&json_raw_dict_type, result->text, result->len, NULL, arena, &members, NULL) >= 0;
+    if (!converts) {
         json_write_raw(w, result->text, result->len);
         return;
     }
@@ -207,8 +211,9 @@ static bool write_runtime_config(struct json_writer *w, const struct cni_plugin 
         bool ports = str_eq(capability->key, "portMappings") && pod->ports.len > 0;
         if (!str_eq(capability->value.text, "true") || (!ports && !value))
             continue;
-        if (!TAKE(begun, true))
+        if (!begun)
             json_write_key_object(w, "runtimeConfig");
+        begun = true;
         json_write_key(w, capability->key);
         if (ports)
             write_ports(w, pod);
@@ -265,7 +270,9 @@ static const char *arg(const char *value)
 static void cni_add_missing_variables(char ***env, const char *const *others)
 {
     size_t ours = strv_len(*env);
-    for (; others && *others; others++) {
+    if (!others)
+        return;
+    for (; *others; others++) {
         size_t name = strcspn(*others, "=") + 1, i = 0;
         while (i < ours && strncmp((*env)[i], *others, name) != 0)
             i++;
@@ -382,11 +389,13 @@ static bool cni_is_pod_address(const struct cni_result *result, const struct cni
     int32_t i = ip->interface.value;
     if (!ip->interface.has)
         return true;
-    const struct cni_interface *in = i >= 0 && (size_t)i < result->interfaces.len ? &result->interfaces.items[i] : NULL;
-    for (size_t k = 0; in && k < result->interfaces.len; k++)
+    if (i < 0 || (size_t)i >= result->interfaces.len)
+        return false;
+    const struct cni_interface *in = &result->interfaces.items[i];
+    for (size_t k = 0; k < result->interfaces.len; k++)
         if (is_sandboxed_eth0(&result->interfaces.items[k]))
             return is_sandboxed_eth0(in);
-    return in && str_eq(in->name, CNI_INTERFACE);
+    return str_eq(in->name, CNI_INTERFACE);
 }
 
 int cni_result_addresses(const char *text, size_t len, struct arena *arena, struct rt_strings *ret, struct err *err)
@@ -399,12 +408,17 @@ int cni_result_addresses(const char *text, size_t len, struct arena *arena, stru
     const struct cni_ip legacy[] = { { .address = result.ip4.address }, { .address = result.ip6.address } };
     if (result.ips.len == 0) {
         result.ips.items = result.ip4.address ? legacy : legacy + 1;
-        result.ips.len = (size_t)(result.ip4.address != NULL) + (result.ip6.address != NULL);
+        if (result.ip4.address)
+            result.ips.len++;
+        if (result.ip6.address)
+            result.ips.len++;
     }
     const char **items = arena_alloc(arena, (result.ips.len + 1) * sizeof(*items));
     unsigned char bytes[16];
     size_t n = 0;
-    for (size_t i = 0; items && i < result.ips.len; i++) {
+    if (!items)
+        return err_set(err, -EINVAL, "CNI result: no address for the pod's " CNI_INTERFACE);
+    for (size_t i = 0; i < result.ips.len; i++) {
         const struct cni_ip *ip = &result.ips.items[i];
         char *address = arena_strndup(arena, ip->address, strcspn(ip->address, "/"));
         if (!address || ip_parse(address, bytes) == 0)

@@ -45,7 +45,9 @@ static int check_file_on_host(const char *host_process, const char *path, struct
 int cni_host_find_plugin(const char *host_process, const char *const *dirs, const char *type, char **ret_path,
                          struct err *err)
 {
-    for (; dirs && *dirs; dirs++) {
+    if (!dirs)
+        return err_errno(err, ENOENT, "%s", type);
+    for (; *dirs; dirs++) {
         AUTO(free) char *path = xasprintf("%s/%s", *dirs, type);
         struct err cause = ERR_INIT;
 
@@ -67,8 +69,9 @@ int cni_host_start_plugin(struct cni_chain *c, const struct proc_spec *spec, con
     struct cni_request request = c->request;
     struct proc_spec on_host = *spec;
 
-    if (open_of_host(c->host_process, "ns/mnt", &mount_ns_fd, err) < 0 ||
-        open_of_host(c->host_process, "ns/net", &net_ns_fd, err) < 0)
+    if (open_of_host(c->host_process, "ns/mnt", &mount_ns_fd, err) < 0)
+        return err->code;
+    if (open_of_host(c->host_process, "ns/net", &net_ns_fd, err) < 0)
         return err->code;
     if (!str_empty(request.netns_path)) {
         pod_fd = open(request.netns_path, O_RDONLY | O_CLOEXEC);

@@ -37,8 +37,9 @@ static int host_local_visit(int dir_fd, const char *name, void *user)
     unsigned char bytes[16];
     struct stat st;
 
-    if (ip_parse(name, bytes) == 0 || fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode) ||
-        file_read(dir_fd, name, &text, NULL) < 0)
+    if (ip_parse(name, bytes) == 0 || fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode))
+        return 0;
+    if (file_read(dir_fd, name, &text, NULL) < 0)
         return 0;
     const char *content = buf_str(&text), *rest = content + strcspn(content, "\r\n");
     AUTO(free) char *id = xstrndup(content, (size_t)(rest - content));

@@ -26,7 +26,11 @@ static int cni_create_record_dir(const char *dir, struct err *err)
     if (path_mkdirs(dir, 0700, err) < 0)
         return err->code;
     AUTO(close) int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return fd < 0 || fsync(fd) < 0 ? err_errno(err, errno, "sync %s", parent) : 0;
+    if (fd < 0)
+        return err_errno(err, errno, "sync %s", parent);
+    if (fsync(fd) < 0)
+        return err_errno(err, errno, "sync %s", parent);
+    return 0;
 }
 
 static int cni_record_write(const char *dir, const char *sandbox_id, const struct json_raw *text, struct err *err)
@@ -77,8 +81,10 @@ static int record_work_remove(void *request, struct err *err)
 {
     const struct record_work *w = request;
 
-    if (w->named_netns && cni_netns_remove(w->named_netns, err) < 0)
-        return err->code;
+    if (w->named_netns) {
+        if (cni_netns_remove(w->named_netns, err) < 0)
+            return err->code;
+    }
     if (!w->dir)
         return 0;
     AUTO(free) char *path = xasprintf("%s/%s", w->dir, w->sandbox_id);

@@ -39,8 +39,10 @@ static void cni_status_end_chain(struct cni_status *s)
 /* These errors are the agent's own, or come from a plugin that is being replaced. They say nothing about readiness. */
 static bool is_inconclusive(const struct err *err)
 {
-    return err && (err->code == -ENOMEM || err->code == -EMFILE || err->code == -ENFILE || err->code == -EAGAIN ||
-                   err->code == -ETXTBSY);
+    if (!err)
+        return false;
+    return err->code == -ENOMEM || err->code == -EMFILE || err->code == -ENFILE || err->code == -EAGAIN ||
+           err->code == -ETXTBSY;
 }
 
 static void cni_status_on_result(struct cni_chain *chain, const struct err *err)

@@ -196,8 +196,13 @@ static void raise_setting(const char *path, long minimum)
 /* The sizes are read-only outside the machine's first network namespace. */
 void rt_services_tune_conntrack(void)
 {
-    const long cpus = sysconf(_SC_NPROCESSORS_ONLN), entries = 32768 * (cpus < 4 ? 4 : cpus > 32 ? 32 : cpus);
+    long cpus = sysconf(_SC_NPROCESSORS_ONLN);
 
+    if (cpus < 4)
+        cpus = 4;
+    if (cpus > 32)
+        cpus = 32;
+    const long entries = 32768 * cpus;
     raise_setting(SYSCTL "max", entries);
     raise_setting(SYSCTL "buckets", entries / 4);
     raise_setting(SYSCTL "tcp_timeout_close_wait", 3600); /* A half-closed connection would lose its NAT after 60 s. */

@@ -23,9 +23,11 @@ struct netlink_attrs netlink_attrs_of(const struct nlmsghdr *h, size_t header_le
 
 struct netlink_attrs netlink_attrs_get(struct netlink_attrs attrs, uint16_t type)
 {
-    const char *end = attrs.len ? (const char *)attrs.data + attrs.len : NULL;
+    if (!attrs.len)
+        return (struct netlink_attrs){ NULL, 0 };
+    const char *end = (const char *)attrs.data + attrs.len;
 
-    for (const struct nlattr *a = attrs.data; end && mnl_attr_ok(a, (int)(end - (const char *)a)); a = mnl_attr_next(a))
+    for (const struct nlattr *a = attrs.data; mnl_attr_ok(a, (int)(end - (const char *)a)); a = mnl_attr_next(a))
         if (mnl_attr_get_type(a) == type)
             return (struct netlink_attrs){ mnl_attr_get_payload(a), mnl_attr_get_payload_len(a) };
     return (struct netlink_attrs){ NULL, 0 };
@@ -88,9 +90,12 @@ static int collect_route(const struct nlmsghdr *h, void *user)
     const struct netlink_attrs attrs = netlink_attrs_of(h, sizeof(*m));
     const bool is_ours = m->rtm_protocol == NETLINK_ROUTE_PROTOCOL;
 
-    if ((m->rtm_family != AF_INET && m->rtm_family != AF_INET6) || m->rtm_table != RT_TABLE_MAIN ||
-        m->rtm_type != RTN_UNICAST || m->rtm_dst_len == 0 || (m->rtm_flags & RTM_F_CLONED) ||
-        is_ours != (dump->kind == NETLINK_ENTRY_ROUTE))
+    if (m->rtm_family != AF_INET && m->rtm_family != AF_INET6)
+        return MNL_CB_OK;
+    if (m->rtm_table != RT_TABLE_MAIN || m->rtm_type != RTN_UNICAST || m->rtm_dst_len == 0 ||
+        (m->rtm_flags & RTM_F_CLONED))
+        return MNL_CB_OK;
+    if (is_ours != (dump->kind == NETLINK_ENTRY_ROUTE))
         return MNL_CB_OK;
     const uint32_t link = netlink_attrs_number(attrs, RTA_OIF);
     const struct netlink_entry e = { .kind = (uint8_t)dump->kind,
@@ -98,7 +103,8 @@ static int collect_route(const struct nlmsghdr *h, void *user)
                                      .destination = netlink_attrs_address(attrs, RTA_DST),
                                      .via = netlink_attrs_address(attrs, RTA_GATEWAY),
                                      .link = m->rtm_flags & RTNH_F_ONLINK ? link : 0 };
-    if (dump->kind != NETLINK_ENTRY_CONNECTED || (link && !e.via.len && !netlink_attrs_get(attrs, RTA_VIA).len))
+    const bool is_connected = link && !e.via.len && !netlink_attrs_get(attrs, RTA_VIA).len;
+    if (dump->kind != NETLINK_ENTRY_CONNECTED || is_connected)
         netlink_entries_add(dump->found, e);
     return MNL_CB_OK;
 }
@@ -175,7 +181,8 @@ static int send_neighbour(struct netlink *nl, uint16_t type, uint16_t flags, con
 {
     const bool is_fdb = e->kind == NETLINK_ENTRY_FDB;
     const struct ip_address *address = is_fdb ? &e->via : &e->destination;
-    const struct ndmsg m = { .ndm_family = is_fdb ? AF_BRIDGE : netlink_address_family(address),
+    const uint8_t family = is_fdb ? AF_BRIDGE : netlink_address_family(address);
+    const struct ndmsg m = { .ndm_family = family,
                              .ndm_ifindex = (int)e->link,
                              .ndm_state = NUD_PERMANENT,
                              .ndm_flags = is_fdb ? NTF_SELF : 0 };

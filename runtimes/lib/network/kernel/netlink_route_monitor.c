@@ -70,7 +70,10 @@ static void monitor_on_readable(struct loop_fd *f, int events)
         const ssize_t n = mnl_socket_recvfrom(m->socket, datagram, sizeof(datagram));
         if (n < 0 && errno == EAGAIN)
             break;
-        if (n < 0 || mnl_cb_run(datagram, (size_t)n, 0, 0, classify_event, &matters) < 0)
+        int r = -1;
+        if (n >= 0)
+            r = mnl_cb_run(datagram, (size_t)n, 0, 0, classify_event, &matters);
+        if (r < 0)
             matters = true; /* Events have been lost. */
     }
     if (matters)
@@ -81,14 +84,15 @@ int rt_route_monitor_new(struct loop *loop, void (*fn)(void *user), void *user, 
                          struct err *err)
 {
     struct rt_route_monitor *m = NEW(struct rt_route_monitor);
-    int r;
+    int r = -1;
 
     m->fn = fn;
     m->user = user;
     loop_fd_init(&m->fd, loop, "route monitor", monitor_on_readable);
     m->socket = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (!m->socket ||
-        mnl_socket_bind(m->socket, RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE, MNL_SOCKET_AUTOPID) < 0)
+    if (m->socket)
+        r = mnl_socket_bind(m->socket, RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE, MNL_SOCKET_AUTOPID);
+    if (r < 0)
         r = -errno;
     else
         r = loop_fd_start(&m->fd, mnl_socket_get_fd(m->socket), LOOP_READ);

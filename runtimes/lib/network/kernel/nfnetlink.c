@@ -44,7 +44,9 @@ int nfnetlink_dump(const struct nlmsghdr *request, void (*fn)(const struct nlmsg
     AUTO(free) void *response = xmalloc(RECEIVE_BYTES);
     AUTO(close) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
 
-    if (fd < 0 || send(fd, request, request->nlmsg_len, 0) < 0)
+    if (fd < 0)
+        return -errno;
+    if (send(fd, request, request->nlmsg_len, 0) < 0)
         return -errno;
     for (;;) {
         int len = (int)recv(fd, response, RECEIVE_BYTES, 0);

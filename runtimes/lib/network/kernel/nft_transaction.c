@@ -63,8 +63,8 @@ static void put_verdict(struct nlmsghdr *h, const struct nft_set_element *e)
 static void append_element(struct nft_transaction *t, bool add, const char *set, const struct nft_set_element *e)
 {
     union nfnetlink_request request = { .bytes = "" };
-    struct nlmsghdr *h = put_request(&request, add ? NFT_MSG_NEWSETELEM : NFT_MSG_DELSETELEM, add ? NLM_F_CREATE : 0,
-                                     t->family, t->table);
+    const uint16_t type = add ? NFT_MSG_NEWSETELEM : NFT_MSG_DELSETELEM;
+    struct nlmsghdr *h = put_request(&request, type, add ? NLM_F_CREATE : 0, t->family, t->table);
 
     mnl_attr_put_strz(h, NFTA_SET_ELEM_LIST_SET, set);
     struct nlattr *list = mnl_attr_nest_start(h, NFTA_SET_ELEM_LIST_ELEMENTS);
@@ -272,12 +272,19 @@ static void read_set_elements(const struct nlmsghdr *h, void *user)
         const struct nlattr *data = nfnetlink_nested(item, NFTA_SET_ELEM_DATA);
         const struct nlattr *value = nfnetlink_nested(data, NFTA_DATA_VALUE);
         const struct nlattr *chain = nfnetlink_nested(nfnetlink_nested(data, NFTA_DATA_VERDICT), NFTA_VERDICT_CHAIN);
+        struct nft_set_element element = { .key = NULL };
 
-        l->on_element(l->user, &(struct nft_set_element){ .key = key ? mnl_attr_get_payload(key) : NULL,
-                                                          .key_len = key ? mnl_attr_get_payload_len(key) : 0,
-                                                          .value = value ? mnl_attr_get_payload(value) : NULL,
-                                                          .value_len = value ? mnl_attr_get_payload_len(value) : 0,
-                                                          .chain = chain ? mnl_attr_get_str(chain) : NULL });
+        if (key) {
+            element.key = mnl_attr_get_payload(key);
+            element.key_len = mnl_attr_get_payload_len(key);
+        }
+        if (value) {
+            element.value = mnl_attr_get_payload(value);
+            element.value_len = mnl_attr_get_payload_len(value);
+        }
+        if (chain)
+            element.chain = mnl_attr_get_str(chain);
+        l->on_element(l->user, &element);
     }
 }
 

@@ -55,8 +55,10 @@ static void family_end_round(struct chain_family *f, const struct err *err)
     f->item = 0;
     f->creating = false;
     loop_timer_start(&f->timer, f->opts->check_ms);
-    if (TAKE(f->reported, code) != code)
-        f->opts->changed(f->opts->user, f->program, err);
+    if (f->reported == code)
+        return;
+    f->reported = code;
+    f->opts->changed(f->opts->user, f->program, err);
 }
 
 static void family_on_exit(struct proc *p, const struct proc_exit *exit);
@@ -131,7 +133,9 @@ struct rt_util_chains *rt_util_chains_new(struct loop *loop, const struct rt_uti
 
 struct rt_util_chains *rt_util_chains_free(struct rt_util_chains *u)
 {
-    for (size_t i = 0; u && i < ARRAY_LEN(u->families); i++) {
+    if (!u)
+        return NULL;
+    for (size_t i = 0; i < ARRAY_LEN(u->families); i++) {
         proc_done(&u->families[i].proc);
         loop_timer_stop(&u->families[i].timer);
     }

@@ -393,10 +393,12 @@ static void write_direction(struct policy_ruleset *ruleset, const char *entry, e
     AUTO(free) char *allow = xasprintf("goto %s/allow", entry);
     AUTO(free) char *allow_reply = xasprintf("goto %s/allow-reply", entry);
     AUTO(free) char *replies = xasprintf("goto %s/replies", entry);
+    const char *accept_request = is_cached ? allow : "accept";
+    const char *accept_reply = is_cached ? allow_reply : "accept";
     struct direction_writer w = { .ruleset = ruleset,
                                   .direction = direction,
                                   .entry = entry,
-                                  .accept = { is_cached ? allow : "accept", is_cached ? allow_reply : "accept" },
+                                  .accept = { accept_request, accept_reply },
                                   .chains = { CHAIN_BUILDER, CHAIN_BUILDER } };
     struct buf entries[VIEW_NR] = { BUF_TEXT, BUF_TEXT };
     AUTO(buf_done) struct buf request_rules = BUF_TEXT;

@@ -101,11 +101,13 @@ bool rt_policy_lacks_addresses(const struct rt_policy *p, const struct ip_addres
     for (size_t i = 0; i < len; i++) {
         struct address_search search = { .address = &addresses[i] };
 
-        for (char **set = sets; *set; set++)
-            if (str_has_suffix(*set, addresses[i].len == 4 ? "-v4" : "-v6") &&
-                (nft_list_elements(NFPROTO_INET, p->name, *set, policy_on_element, &search, &err) < 0 ||
-                 search.is_found))
-                return false;
+        for (char **set = sets; *set; set++) {
+            if (str_has_suffix(*set, addresses[i].len == 4 ? "-v4" : "-v6")) {
+                if (nft_list_elements(NFPROTO_INET, p->name, *set, policy_on_element, &search, &err) < 0 ||
+                    search.is_found)
+                    return false;
+            }
+        }
     }
     return true;
 }
@@ -334,7 +336,8 @@ void rt_policy_commit(struct rt_policy *p)
     const bool must_create = !p->has_table && has_changes;
     const bool must_delete = p->has_table && policy_table_is_empty(p->table);
 
-    if (!is_running && (p->is_outdated || must_create || must_delete)) {
+    const bool needs_whole_table = p->is_outdated || must_create || must_delete;
+    if (!is_running && needs_whole_table) {
         policy_commit_whole(p);
         return;
     }
@@ -445,13 +448,15 @@ int rt_policy_uninstall(const struct rt_network *n, struct err *err)
 
     if (nft_list_objects(NFPROTO_INET, name, policy_on_object, &found, err) < 0)
         return err->code;
-    for (size_t i = 0; found && i < ARRAY_LEN(names); i++) {
-        int r = nft_delete_table(NFPROTO_BRIDGE, names[i]);
+    if (found) {
+        for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+            int r = nft_delete_table(NFPROTO_BRIDGE, names[i]);
 
-        if (r == 0)
-            r = nft_delete_table(NFPROTO_INET, names[i]);
-        if (r < 0)
-            return err_errno(err, -r, "delete the nftables table %s", names[i]);
+            if (r == 0)
+                r = nft_delete_table(NFPROTO_INET, names[i]);
+            if (r < 0)
+                return err_errno(err, -r, "delete the nftables table %s", names[i]);
+        }
     }
     return 0;
 }

@@ -37,13 +37,18 @@ const char *const policy_class_prefixes[] = {
 
 struct packet_view policy_packet_view(enum rt_policy_direction direction, bool is_reply)
 {
-    const char *client = is_reply ? "daddr" : "saddr", *server = is_reply ? "saddr" : "daddr";
+    const char *client = is_reply ? "daddr" : "saddr";
+    const char *server = is_reply ? "saddr" : "daddr";
+    const char *subject = direction == RT_INGRESS ? server : client;
+    const char *peer = direction == RT_INGRESS ? client : server;
 
-    return (struct packet_view){ .subject = direction == RT_INGRESS ? server : client,
-                                 .peer = direction == RT_INGRESS ? client : server,
-                                 .client = client,
-                                 .server = server,
-                                 .server_port = is_reply ? "sport" : "dport" };
+    return (struct packet_view){
+        .subject = subject,
+        .peer = peer,
+        .client = client,
+        .server = server,
+        .server_port = is_reply ? "sport" : "dport",
+    };
 }
 
 void policy_write_if_reply(const char *verdict, struct buf *out)

@@ -292,7 +292,7 @@ void policy_partition_end_commit(struct rt_policy_partition *p, bool has_succeed
 
 uint64_t rt_policy_partition_generation(const struct rt_policy_partition *p)
 {
-    return p->started + policy_partition_has_changes(p);
+    return policy_partition_has_changes(p) ? p->started + 1 : p->started;
 }
 
 /* A generation whose changes were undone is never committed. */

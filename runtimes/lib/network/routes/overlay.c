@@ -131,7 +131,11 @@ static int ignore_router_advertisements(const char *link, struct err *err)
 
     if (fd < 0 && errno == ENOENT) /* The link has no IPv6. */
         return 0;
-    return fd < 0 || write(fd, "0", 1) < 0 ? err_errno(err, errno, "write %s", path) : 0;
+    if (fd < 0)
+        return err_errno(err, errno, "write %s", path);
+    if (write(fd, "0", 1) < 0)
+        return err_errno(err, errno, "write %s", path);
+    return 0;
 }
 
 static int bring_up(struct netlink *nl, const struct overlay_link *link, unsigned mtu, struct err *err)
@@ -220,15 +224,23 @@ int rt_tunnel_set(const char *bridge, const struct rt_tunnel *tunnel, unsigned *
     struct overlay_links links;
     struct overlay_link *link = &links.own[rt_route_family_of(tunnel->local.len)];
 
-    if (netlink_open(&nl, err) < 0 || overlay_links_list(nl, bridge, &links, err) < 0)
+    if (netlink_open(&nl, err) < 0)
         return err->code;
-    if (!link_matches(link, tunnel) &&
-        (delete_own_link(nl, link, err) < 0 || create_link(nl, bridge, tunnel, link, err) < 0))
+    if (overlay_links_list(nl, bridge, &links, err) < 0)
         return err->code;
+    if (!link_matches(link, tunnel)) {
+        if (delete_own_link(nl, link, err) < 0)
+            return err->code;
+        if (create_link(nl, bridge, tunnel, link, err) < 0)
+            return err->code;
+    }
     const unsigned mtu = tunnel_mtu(nl, &tunnel->local, tunnel->max_mtu);
-    if (set_only_address(nl, link, &tunnel->address, err) < 0 ||
-        ((!link->is_up || link->mtu != mtu) && bring_up(nl, link, mtu, err) < 0))
+    if (set_only_address(nl, link, &tunnel->address, err) < 0)
         return err->code;
+    if (!link->is_up || link->mtu != mtu) {
+        if (bring_up(nl, link, mtu, err) < 0)
+            return err->code;
+    }
     *ret_mtu = mtu;
     return 0;
 }

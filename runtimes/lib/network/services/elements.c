@@ -53,10 +53,12 @@ const char *service_set_name(const struct service_key *key, enum service_role ro
                                          [ROLE_BYPASS] = "bypass" };
     const bool by_protocol = role == ROLE_ENDPOINTS && key->match != MATCH_ADDRESS;
     const char shard_suffix[] = { '_', (char)('a' + shard - 1), '\0' };
+    const char family = key->at.address.len == 4 ? '4' : '6';
+    const char *separator = by_protocol ? "_" : "";
+    const char *protocol = by_protocol ? protocols[key->protocol].name : "";
 
-    (void)snprintf(ret, SERVICE_NAME_BYTES, "%s%c_%s%s%s%s", matches[key->match], key->at.address.len == 4 ? '4' : '6',
-                   roles[role], by_protocol ? "_" : "", by_protocol ? protocols[key->protocol].name : "",
-                   shard ? shard_suffix : "");
+    (void)snprintf(ret, SERVICE_NAME_BYTES, "%s%c_%s%s%s%s", matches[key->match], family, roles[role], separator,
+                   protocol, shard ? shard_suffix : "");
     return ret;
 }
 
@@ -140,7 +142,12 @@ bool service_element_parse(const struct service_set *set, const struct nft_set_e
         take_field(&key, &number, 1);
         take_field(&key, &ret_key->at.port, 2);
         ret_key->at.port = ntohs(ret_key->at.port);
-        ret_key->protocol = number == IPPROTO_UDP ? RT_UDP : number == IPPROTO_SCTP ? RT_SCTP : RT_TCP;
+        if (number == IPPROTO_UDP)
+            ret_key->protocol = RT_UDP;
+        else if (number == IPPROTO_SCTP)
+            ret_key->protocol = RT_SCTP;
+        else
+            ret_key->protocol = RT_TCP;
         if (protocols[ret_key->protocol].number != number)
             return false;
     }
@@ -182,16 +189,17 @@ static void change_missing(const struct service_key *key, const struct service_e
         const struct service_element *e = &some->items[i];
         char set[SERVICE_NAME_BYTES];
 
-        if ((i && compare_elements(e - 1, e) == 0) ||
-            (others->len && bsearch(e, others->items, others->len, sizeof(*e), compare_elements)))
+        if (i && compare_elements(e - 1, e) == 0) /* a duplicate */
+            continue;
+        if (others->len && bsearch(e, others->items, others->len, sizeof(*e), compare_elements))
             continue;
         const struct fields k = element_key(key, e), v = element_value(key, e);
-        change(t, service_set_name(key, e->role, e->shard, set),
-               &(struct nft_set_element){ .key = k.bytes,
-                                          .key_len = k.len,
-                                          .value = v.len ? v.bytes : NULL,
-                                          .value_len = v.len,
-                                          .chain = e->role == ROLE_DISPATCH ? e->chain : NULL });
+        struct nft_set_element element = { .key = k.bytes, .key_len = k.len, .value_len = v.len };
+        if (v.len)
+            element.value = v.bytes;
+        if (e->role == ROLE_DISPATCH)
+            element.chain = e->chain;
+        change(t, service_set_name(key, e->role, e->shard, set), &element);
     }
 }
 

@@ -107,9 +107,11 @@ static void use_object(void *user, const struct service_object *needed)
 
 static void release_objects(struct service_table *t, struct table_objects objects)
 {
-    for (size_t i = 0; i < objects.len; i++)
-        if (--objects.items[i]->users == 0 && !objects.items[i]->common)
+    for (size_t i = 0; i < objects.len; i++) {
+        objects.items[i]->users--;
+        if (objects.items[i]->users == 0 && !objects.items[i]->common)
             list_push_back(&t->unused, &objects.items[i]->node);
+    }
     free(objects.items);
 }
 
@@ -289,8 +291,9 @@ static void allow_flows(struct table_frontend *f, const struct rt_frontend *want
         conntrack_flows_add(ret, at, &at, 1);
     }
     const uint64_t hash = str_hash(ret->items + first, (ret->len - first) * sizeof(*ret->items));
-    if (TAKE(f->flows_hash, hash) == hash)
+    if (f->flows_hash == hash)
         ret->len = first;
+    f->flows_hash = hash;
 }
 
 static void sync_frontend(struct service_table *t, struct table_frontend *f, size_t *work, struct service_change *ret)
@@ -329,8 +332,10 @@ bool service_table_next(struct service_table *t, struct service_change *ret)
 {
     size_t count = 0, work = 0;
 
-    if (TAKE(t->ranges_dirty, false))
+    if (t->ranges_dirty) {
+        t->ranges_dirty = false;
         buf_puts(&ret->commands, buf_str(&t->ranges));
+    }
     /* An unchecked frontend can use any adopted object. */
     if (t->changes_since_cleanup >= CHANGES_PER_CLEANUP && service_table_has_caught_up(t)) {
         remove_unused_objects(t, &ret->transaction);
