@@ -120,7 +120,9 @@ static int router_compare_containers(const void *a, const void *b)
     const struct rt_container *x = *(const struct rt_container *const *)a, *y = *(const struct rt_container *const *)b;
     const int by_name = strcmp(str_or(x->name, ""), str_or(y->name, ""));
 
-    return by_name ? by_name : (x->attempt < y->attempt) - (x->attempt > y->attempt);
+    if (by_name != 0)
+        return by_name;
+    return (x->attempt < y->attempt) - (x->attempt > y->attempt);
 }
 
 static struct rt_container_list router_container_list(struct rt_containers *s, const char *pod_uid)
@@ -136,7 +138,8 @@ static struct rt_container_list router_container_list(struct rt_containers *s, c
         r->listed_containers = xgrow(r->listed_containers, &r->listed_containers_cap, len + list.len + 1, item_bytes);
         for (size_t i = 0; i < list.len; i++)
             r->listed_containers[len++] = list.items[i];
-        backends_with_items += list.len > 0;
+        if (list.len > 0)
+            backends_with_items++;
     }
     if (pod_uid && backends_with_items > 1)
         qsort(r->listed_containers, len, item_bytes, router_compare_containers);

@@ -43,10 +43,13 @@ static void merged_images_on_list(void *user, const struct err *err, const void 
     struct merged_images *merged = user;
     const struct rt_image_list *list = result;
 
-    for (size_t i = 0; !err && i < list->len; i++)
-        merged_images_add(merged, &list->items[i]);
-    merged->succeeded += !err;
-    if (--merged->pending > 0)
+    if (!err) {
+        for (size_t i = 0; i < list->len; i++)
+            merged_images_add(merged, &list->items[i]);
+        merged->succeeded++;
+    }
+    merged->pending--;
+    if (merged->pending > 0)
         return;
     if (merged->succeeded)
         rt_task_end(&merged->task, NULL, &(struct rt_image_list){ merged->items, merged->len });

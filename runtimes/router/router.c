@@ -88,7 +88,9 @@ static void router_offer_handlers(struct routed_backend *b, struct rt_handler *i
     for (size_t i = 0; i < rt->handlers_len; i++)
         if (router_backend_of_handler(b->router, rt->handlers[i].name) == b)
             router_offer_handler(b->router, items, rt->handlers[i]);
-    for (size_t i = 0; b->endpoint && i < b->handlers.len; i++)
+    if (!b->endpoint)
+        return;
+    for (size_t i = 0; i < b->handlers.len; i++)
         router_offer_handler(b->router, items, (struct rt_handler){ .name = b->handlers.items[i] });
 }
 
@@ -119,10 +121,11 @@ static void router_describe(struct router *r)
 static void router_report_connection(struct routed_backend *b)
 {
     const struct rt_health health = b->runtime->health(b->runtime);
-    const bool is_first = !TAKE(b->has_reported_connection, true);
+    const bool is_news = !b->has_reported_connection || b->was_stale != health.lists_are_stale;
 
-    if ((TAKE(b->was_stale, health.lists_are_stale) != health.lists_are_stale || is_first) && b->endpoint &&
-        b->router->connection)
+    b->has_reported_connection = true;
+    b->was_stale = health.lists_are_stale;
+    if (is_news && b->endpoint && b->router->connection)
         b->router->connection(b->router->user, b->endpoint, health.lists_are_stale ? health.runtime_message : NULL);
 }
 

@@ -77,7 +77,9 @@ static struct rt_op *router_create_sandbox(struct rt_sandboxes *s, const struct 
         return target->ops->create(target, config, call);
     if (routed_backend_is_stale(b))
         (void)err_set(&err, -EAGAIN, "the container runtime at %s cannot be reached", b->endpoint);
-    if (err.code || router_add_route(b, config->uid, &err) < 0)
+    if (err.code)
+        return router_fail(b->router, call, &err);
+    if (router_add_route(b, config->uid, &err) < 0)
         return router_fail(b->router, call, &err);
     const struct rt_call routed = routed_call_new(b, config->uid, call);
     return target->ops->create(target, config, &routed);
@@ -96,7 +98,9 @@ static struct rt_op *router_remove_sandbox(struct rt_sandboxes *s, const char *i
     struct rt_sandboxes *target = b->runtime->sandboxes;
     const struct rt_sandbox_list list = target->ops->list(target, NULL);
 
-    for (size_t i = 0; b->endpoint && i < list.len; i++) {
+    if (!b->endpoint)
+        return target->ops->remove(target, id, call);
+    for (size_t i = 0; i < list.len; i++) {
         if (!str_eq(list.items[i].id, id))
             continue;
         const struct rt_call routed = routed_call_new(b, list.items[i].uid, call);

@@ -263,8 +263,10 @@ void cri_cache_refresh(struct cri_client *client, enum cri_kind kind, const char
     struct cri_cache *cache = &client->cache;
     struct cri_entry *entry = map_get(&cache->entries[kind], id);
 
-    if (!entry && !waiter && (!cri_id_is_valid(id) || map_len(&cache->entries[kind]) >= ENTRIES_MAX))
-        return;
+    if (!entry && !waiter) {
+        if (!cri_id_is_valid(id) || map_len(&cache->entries[kind]) >= ENTRIES_MAX)
+            return;
+    }
     if (!entry) {
         entry = NEW(struct cri_entry);
         *entry = (struct cri_entry){ .client = client, .kind = kind, .id = xstrdup(id) };

@@ -96,7 +96,8 @@ void cri_grants_end_pull(struct cri_grants *grants, const char *reference, enum 
 
     if (outcome != CRI_PULL_FAILED)
         intent->is_abandoned = outcome == CRI_PULL_UNKNOWN;
-    if (--intent->pulls == 0 && !intent->is_abandoned)
+    intent->pulls--;
+    if (intent->pulls == 0 && !intent->is_abandoned)
         free(map_remove(&grants->intents, reference));
 }
 

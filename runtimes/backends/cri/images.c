@@ -151,8 +151,10 @@ static void list_images_on_response(struct cri_task *t, const void *response)
     for (size_t i = 0; i < list.len; i++)
         images[i] = image_with_grants(t, &reported->images.items[i]);
     /* The list may lack an image that was pulled after the request. */
-    if (grants->generation == IMAGE_TASK(t)->grants_generation && cri_grants_prune(grants, &list))
-        write_grants_later(t->client);
+    if (grants->generation == IMAGE_TASK(t)->grants_generation) {
+        if (cri_grants_prune(grants, &list))
+            write_grants_later(t->client);
+    }
     cri_task_end(t, &list);
 }
 
@@ -183,11 +185,13 @@ static void remove_image_on_containers(struct cri_task *t, const void *response)
 {
     const struct cri_list_containers_response *list = response;
 
-    for (size_t i = 0; list && i < list->containers.len; i++) {
-        const struct cri_container *c = &list->containers.items[i];
+    if (list) {
+        for (size_t i = 0; i < list->containers.len; i++) {
+            const struct cri_container *c = &list->containers.items[i];
 
-        if (str_eq(c->image_id, t->id) || str_eq(c->image_ref, t->id))
-            (void)err_set(&t->err, -EBUSY, "image %s is in use by container %s", t->id, c->id);
+            if (str_eq(c->image_id, t->id) || str_eq(c->image_ref, t->id))
+                (void)err_set(&t->err, -EBUSY, "image %s is in use by container %s", t->id, c->id);
+        }
     }
     if (t->err.code) {
         cri_task_finish(t);
@@ -384,8 +388,10 @@ static struct rt_op *cri_op_pull(struct rt_images *s, const struct rt_pull_reque
     rt_image_ref_name(&ref, p->repository);
     p->handler = arena_strdup(p->t.arena, request->runtime_handler);
     p->for_pod = request->for_pod;
-    if (request->sandbox && pull_image_set_sandbox(p, request->sandbox) < 0)
-        return cri_task_start(&p->t, NULL);
+    if (request->sandbox) {
+        if (pull_image_set_sandbox(p, request->sandbox) < 0)
+            return cri_task_start(&p->t, NULL);
+    }
     p->auths_len = request->auths.len;
     p->auths = arena_alloc(p->t.arena, p->auths_len * sizeof(*p->auths));
     for (size_t i = 0; i < p->auths_len; i++) {

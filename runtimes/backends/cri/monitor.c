@@ -56,7 +56,9 @@ void cri_monitor_check_cache(struct cri_client *client)
     struct cri_monitor *m = &client->monitor;
     struct err err = ERR_INIT;
 
-    if (m->is_current || !m->has_listed || cri_cache_check(client, &err) == -EAGAIN)
+    if (m->is_current || !m->has_listed)
+        return;
+    if (cri_cache_check(client, &err) == -EAGAIN)
         return;
     if (err.code) {
         report_outage(client, err.msg);
@@ -160,7 +162,8 @@ static bool offer_handler(struct cri_client *client, const char *name, struct cr
     const bool changed = is_new || handler->recursive_readonly_mounts != features.recursive_read_only_mounts ||
                          handler->user_namespaces != features.user_namespaces;
 
-    client->runtime.handlers_len += is_new;
+    if (is_new)
+        client->runtime.handlers_len++;
     *handler = (struct rt_handler){
         .name = memcpy(client->handler_names[i], name, strlen(name) + 1),
         .recursive_readonly_mounts = features.recursive_read_only_mounts,
@@ -183,8 +186,10 @@ static bool update_handlers(struct cri_client *client, const struct cri_status_r
 
         changed |= offer_handler(client, handler->name, handler->features);
     }
-    for (size_t i = 0; !status->runtime_handlers.len && i < client->config.handlers.len; i++)
-        changed |= offer_handler(client, client->config.handlers.items[i], none);
+    if (!status->runtime_handlers.len) {
+        for (size_t i = 0; i < client->config.handlers.len; i++)
+            changed |= offer_handler(client, client->config.handlers.items[i], none);
+    }
     return changed;
 }
 
@@ -262,11 +267,13 @@ static void poll_on_sandboxes(struct grpc_client_call *call, const struct grpc_s
 /* Returns NULL if the condition is true, and otherwise a message, which the caller frees. */
 static char *unmet_condition(const struct cri_runtime_status *status, const char *type)
 {
-    for (size_t i = 0; status && i < status->conditions.len; i++) {
-        const struct cri_runtime_condition *c = &status->conditions.items[i];
+    if (status) {
+        for (size_t i = 0; i < status->conditions.len; i++) {
+            const struct cri_runtime_condition *c = &status->conditions.items[i];
 
-        if (str_eq(c->type, type))
-            return c->status ? NULL : xasprintf("%.512s", str_or(c->message, str_or(c->reason, "not ready")));
+            if (str_eq(c->type, type))
+                return c->status ? NULL : xasprintf("%.512s", str_or(c->message, str_or(c->reason, "not ready")));
+        }
     }
     return xasprintf("the runtime does not report the condition %s", type);
 }
@@ -367,8 +374,13 @@ static void cri_monitor_on_tick(struct loop_timer *timer)
     const bool is_urgent = m->is_due || needs_lists || !m->is_current || !m->network_ready;
 
     loop_timer_start(timer, TICK_MS);
-    if (m->is_polling || (!is_urgent && ++m->idle_ticks < IDLE_TICKS))
+    if (m->is_polling)
         return;
+    if (!is_urgent) {
+        m->idle_ticks++;
+        if (m->idle_ticks < IDLE_TICKS)
+            return;
+    }
     m->is_due = false;
     m->idle_ticks = 0;
     if (m->is_identified)

@@ -71,9 +71,11 @@ static void release_cgroup_on_list(struct cri_task *t, const void *response)
     const struct cri_list_pod_sandbox_response *list = response;
     bool in_use = !list;
 
-    for (size_t i = 0; list && i < list->items.len; i++)
-        in_use |= list->items.items[i].state == CRI_SANDBOX_READY ||
-                  cri_is_owned(&list->items.items[i].labels, t->client->config.owner);
+    if (list) {
+        for (size_t i = 0; i < list->items.len; i++)
+            in_use |= list->items.items[i].state == CRI_SANDBOX_READY ||
+                      cri_is_owned(&list->items.items[i].labels, t->client->config.owner);
+    }
     if (in_use)
         cri_task_finish(t);
     else
@@ -154,9 +156,10 @@ static void run_sandbox_prepare(struct cri_task *t)
     const struct sandbox_task *s = SANDBOX_TASK(t);
     const char *logs = s->request->config.log_directory;
 
-    if (cri_cgroup_record(&s->cgroup, s->cgroup_file, &t->err) == 0 &&
-        cri_cgroup_apply(t->client->config.cgroups, &s->cgroup, &s->resources, &t->err) == 0 && !str_empty(logs))
-        (void)path_mkdirs(logs, 0755, &t->err);
+    if (cri_cgroup_record(&s->cgroup, s->cgroup_file, &t->err) == 0) {
+        if (cri_cgroup_apply(t->client->config.cgroups, &s->cgroup, &s->resources, &t->err) == 0 && !str_empty(logs))
+            (void)path_mkdirs(logs, 0755, &t->err);
+    }
 }
 
 static void run_sandbox_on_list(struct cri_task *t, const void *response)
@@ -164,23 +167,25 @@ static void run_sandbox_on_list(struct cri_task *t, const void *response)
     const struct cri_list_pod_sandbox_response *list = response;
     const struct cri_pod_sandbox_metadata *wanted = &SANDBOX_TASK(t)->request->config.metadata;
 
-    for (size_t i = 0; list && i < list->items.len; i++) {
-        const struct cri_pod_sandbox *other = &list->items.items[i];
-        const bool is_ours = cri_is_owned(&other->labels, t->client->config.owner);
-        const bool is_same = other->metadata.attempt == wanted->attempt;
+    if (list) {
+        for (size_t i = 0; i < list->items.len; i++) {
+            const struct cri_pod_sandbox *other = &list->items.items[i];
+            const bool is_ours = cri_is_owned(&other->labels, t->client->config.owner);
+            const bool is_same = other->metadata.attempt == wanted->attempt;
 
-        if (!str_eq(other->metadata.uid, wanted->uid))
-            continue;
-        if (is_ours && is_same) {
-            err_clear(&t->err);
-            run_sandbox_adopt(t, other->id);
-            return;
+            if (!str_eq(other->metadata.uid, wanted->uid))
+                continue;
+            if (is_ours && is_same) {
+                err_clear(&t->err);
+                run_sandbox_adopt(t, other->id);
+                return;
+            }
+            if (!is_ours && (is_same || other->state == CRI_SANDBOX_READY))
+                (void)err_set(&t->err, -EEXIST,
+                              "another client of the runtime, such as a kubelet, has a sandbox for this pod; "
+                              "remove it with: crictl --runtime-endpoint unix://%s rmp --force %.64s",
+                              t->client->socket, other->id);
         }
-        if (!is_ours && (is_same || other->state == CRI_SANDBOX_READY))
-            (void)err_set(&t->err, -EEXIST,
-                          "another client of the runtime, such as a kubelet, has a sandbox for this pod; "
-                          "remove it with: crictl --runtime-endpoint unix://%s rmp --force %.64s",
-                          t->client->socket, other->id);
     }
     if (t->err.code)
         cri_task_finish(t);
@@ -209,8 +214,10 @@ static struct rt_op *cri_op_create_sandbox(struct rt_sandboxes *sandboxes, const
     target.pod_cgroup = full_path;
     if (!path_is_name(config->uid) || config->uid[0] == '.')
         (void)err_set(&t->err, -EINVAL, "invalid pod UID \"%s\"", config->uid);
-    if (!t->err.code && cri_translate_sandbox(config, &target, t->arena, &request, &t->err) == 0)
-        s->request = cri_task_copy(t, &cri_run_pod_sandbox_request_message, &request);
+    if (!t->err.code) {
+        if (cri_translate_sandbox(config, &target, t->arena, &request, &t->err) == 0)
+            s->request = cri_task_copy(t, &cri_run_pod_sandbox_request_message, &request);
+    }
     return cri_task_start(t, s->pod_uid);
 }
 
@@ -306,7 +313,11 @@ static void resize_sandbox_notify(struct cri_task *t)
 {
     struct cri_entry *entry = cri_cache_find(t->client, CRI_SANDBOX, t->id);
 
-    if (t->err.code || !entry || cri_cache_resize(entry, &SANDBOX_TASK(t)->resources, &t->err) < 0) {
+    if (t->err.code || !entry) {
+        cri_task_finish(t);
+        return;
+    }
+    if (cri_cache_resize(entry, &SANDBOX_TASK(t)->resources, &t->err) < 0) {
         cri_task_finish(t);
         return;
     }

@@ -15,15 +15,17 @@ static void on_all_container_stats(struct grpc_client_call *call, const struct g
     const struct cri_list_container_stats_response *list = response;
 
     (void)status;
-    for (size_t i = 0; list && i < list->stats.len; i++) {
-        const struct cri_container_stats *stats = &list->stats.items[i];
-        struct cri_entry *entry = cri_cache_find(client, CRI_CONTAINER, stats->attributes.id);
+    if (list) {
+        for (size_t i = 0; i < list->stats.len; i++) {
+            const struct cri_container_stats *stats = &list->stats.items[i];
+            struct cri_entry *entry = cri_cache_find(client, CRI_CONTAINER, stats->attributes.id);
 
-        if (!entry)
-            continue;
-        entry->usage.reported = cri_view_stats(stats);
-        entry->usage.reported_wall_ns = stats->cpu && stats->cpu->timestamp > 0 ? stats->cpu->timestamp
-                                                                                : clock_wall_ns();
+            if (!entry)
+                continue;
+            entry->usage.reported = cri_view_stats(stats);
+            entry->usage.reported_wall_ns = stats->cpu && stats->cpu->timestamp > 0 ? stats->cpu->timestamp
+                                                                                    : clock_wall_ns();
+        }
     }
     loop_timer_start(&client->stats.timer, POLL_MS);
 }

@@ -161,7 +161,9 @@ static bool cri_session_parse(struct cri_session *s)
 {
     struct err err = ERR_INIT;
 
-    while (!s->has_result && cri_session_deliver_output(s)) {
+    while (!s->has_result) {
+        if (!cri_session_deliver_output(s))
+            return false;
         const ssize_t n =
             cri_codec_read(&s->codec, buf_str(&s->in) + s->parsed, s->in.len - s->parsed, &s->pending, &err);
         if (n == 0)
@@ -182,7 +184,8 @@ static void cri_session_receive(struct cri_session *s)
 
     if (!cri_session_parse(s))
         return;
-    buf_consume(&s->in, TAKE(s->parsed, 0));
+    buf_consume(&s->in, s->parsed);
+    s->parsed = 0;
     char *space = buf_reserve(&s->in, CHUNK_BYTES);
     if (!space) {
         cri_session_fail(s, -ENOMEM, strerror(ENOMEM));
@@ -268,7 +271,10 @@ static int cri_session_local_events(const struct cri_session *s, enum cri_channe
 
     if (channel == CRI_CHANNEL_STDIN || channel == CRI_CHANNEL_RESIZE)
         return cri_session_takes_input(s) ? LOOP_READ : 0;
-    return (is_blocked ? LOOP_WRITE : 0) | (s->local[channel].tracks_reader ? LOOP_HANGUP : 0);
+    int events = is_blocked ? LOOP_WRITE : 0;
+    if (s->local[channel].tracks_reader)
+        events |= LOOP_HANGUP;
+    return events;
 }
 
 static void session_socket_watch(struct session_socket *socket, int events)
@@ -290,11 +296,16 @@ static void cri_session_advance(struct cri_session *s)
     if (s->abandoned && s->codec.kind != CRI_STREAM_PORT_FORWARD && s->local[CRI_CHANNEL_STDIN].fd < 0 &&
         !s->codec.out.len)
         cri_session_fail(s, -EPIPE, "the output has no reader");
-    if (s->has_result && cri_session_deliver_result(s)) {
-        cri_session_end(s);
-        return;
+    if (s->has_result) {
+        if (cri_session_deliver_result(s)) {
+            cri_session_end(s);
+            return;
+        }
     }
-    session_socket_watch(&s->server, (s->pending.len ? 0 : LOOP_READ) | (s->codec.out.len ? LOOP_WRITE : 0));
+    int server_events = s->pending.len ? 0 : LOOP_READ;
+    if (s->codec.out.len)
+        server_events |= LOOP_WRITE;
+    session_socket_watch(&s->server, server_events);
     for (enum cri_channel channel = 0; channel < CRI_CHANNEL_NR; channel++)
         session_socket_watch(&s->local[channel], cri_session_local_events(s, channel));
 }
@@ -359,7 +370,8 @@ static int cri_session_add_sockets(struct cri_session *s, struct rt_streams *ret
         r = cri_session_add_socket(s, CRI_CHANNEL_STDIN, SOCK_STREAM, &in);
     if (r == 0 && (is_attach || channels[CRI_CHANNEL_STDOUT]))
         r = cri_session_add_socket(s, CRI_CHANNEL_STDOUT, is_attach ? SOCK_SEQPACKET : SOCK_STREAM, &out);
-    if (r == 0 && (is_forward || (channels[CRI_CHANNEL_STDERR] && !is_attach)))
+    const bool needs_error_socket = is_forward || (channels[CRI_CHANNEL_STDERR] && !is_attach);
+    if (r == 0 && needs_error_socket)
         r = cri_session_add_socket(s, CRI_CHANNEL_STDERR, SOCK_STREAM, &error);
     if (r == 0 && channels[CRI_CHANNEL_RESIZE])
         r = cri_session_add_socket(s, CRI_CHANNEL_RESIZE, SOCK_SEQPACKET, &terminal);
@@ -383,8 +395,11 @@ static int cri_session_connect(struct cri_session *s, const struct cri_stream_ur
     const int on = 1;
 
     s->server.fd = socket(url->address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (s->server.fd < 0 || setsockopt(s->server.fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0 ||
-        (connect(s->server.fd, &url->address.any, sizeof(url->address)) < 0 && errno != EINPROGRESS))
+    if (s->server.fd < 0)
+        return err_errno(err, errno, "the runtime's streaming server at %s", s->authority);
+    if (setsockopt(s->server.fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) < 0)
+        return err_errno(err, errno, "the runtime's streaming server at %s", s->authority);
+    if (connect(s->server.fd, &url->address.any, sizeof(url->address)) < 0 && errno != EINPROGRESS)
         return err_errno(err, errno, "the runtime's streaming server at %s", s->authority);
     return 0;
 }

@@ -52,7 +52,10 @@ int cri_stream_url_parse(const char *url, struct cri_stream_url *ret, struct err
     const char *authority = url + strlen("http://");
     const size_t len = strcspn(authority, "/");
     (void)snprintf(parsed.authority, sizeof(parsed.authority), "%.*s", (int)len, authority);
-    if (len >= sizeof(parsed.authority) || !cri_url_parse_authority(&parsed))
+    if (len >= sizeof(parsed.authority))
+        return err_set(err, -EINVAL, "the runtime's streaming URL has \"%s\" instead of an IP address and a port",
+                       parsed.authority);
+    if (!cri_url_parse_authority(&parsed))
         return err_set(err, -EINVAL, "the runtime's streaming URL has \"%s\" instead of an IP address and a port",
                        parsed.authority);
     parsed.path = str_or(authority + len, "/");

@@ -135,8 +135,9 @@ static void cri_task_on_retry(struct loop_timer *timer)
 static bool cri_task_retry(struct cri_task *t)
 {
     t->client->monitor.is_due = true;
-    if (!t->kind->is_idempotent || t->task.reported || t->retries++ >= RETRIES_MAX)
+    if (!t->kind->is_idempotent || t->task.reported || t->retries >= RETRIES_MAX)
         return false;
+    t->retries++;
     err_clear(&t->err);
     loop_timer_start(&t->retry, RETRY_MS);
     return true;
@@ -147,7 +148,9 @@ bool cri_task_retry_if_busy(struct cri_task *t)
 {
     static const char *const signs[] = { "is reserved", "in starting state", "in removing state" };
 
-    for (size_t i = 0; t->err.code && i < ARRAY_LEN(signs); i++)
+    if (!t->err.code)
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(signs); i++)
         if (strstr(t->err.msg, signs[i]))
             return cri_task_retry(t);
     return false;
@@ -185,12 +188,23 @@ void *cri_task_copy(struct cri_task *t, const struct protobuf_type *type, const 
     return copy;
 }
 
+/* Records a failed call in t->err. Returns true if the runtime was unreachable and the task will be retried. */
+static bool cri_task_retry_if_disconnected(struct cri_task *t, const struct grpc_status *status)
+{
+    if (cri_status_error(status, &t->err) != -ENOTCONN)
+        return false;
+    return cri_task_retry(t);
+}
+
 static void cri_task_on_response(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
 {
     struct cri_task *t = container_of(call, struct cri_task, call);
 
-    if (response || cri_status_error(status, &t->err) != -ENOTCONN || !cri_task_retry(t))
-        t->on_response(t, response);
+    if (!response) {
+        if (cri_task_retry_if_disconnected(t, status))
+            return;
+    }
+    t->on_response(t, response);
 }
 
 void cri_task_call(struct cri_task *t, const struct grpc_rpc *rpc, const void *request, cri_response_fn on_response)
@@ -245,6 +259,9 @@ static void cri_task_continue(struct rt_task *task)
 void cri_task_resume(struct cri_task *t, const struct grpc_status *failure)
 {
     list_remove(&t->wait_node);
-    if (!failure || t->err.code || cri_status_error(failure, &t->err) != -ENOTCONN || !cri_task_retry(t))
-        rt_task_later(&t->task, cri_task_continue);
+    if (failure && !t->err.code) {
+        if (cri_task_retry_if_disconnected(t, failure))
+            return;
+    }
+    rt_task_later(&t->task, cri_task_continue);
 }

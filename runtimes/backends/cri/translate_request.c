@@ -55,6 +55,7 @@ static const struct cri_selinux_option *request_selinux(const struct rt_selinux_
 static struct json_map request_unified(const struct rt_resources *r, const struct cri_target *target,
                                        struct arena *arena)
 {
+    const int64_t swap_bytes = r->swap_bytes ? r->swap_bytes : -1;
     const struct {
         const char *file;
         int64_t value;
@@ -63,17 +64,19 @@ static struct json_map request_unified(const struct rt_resources *r, const struc
         { "memory.high", r->memory_high_bytes, "max" },
         { "memory.min", r->memory_min_bytes, "0" },
         { "memory.low", r->memory_low_bytes, "0" },
-        { "memory.swap.max", target->counts_swap ? (r->swap_bytes ? r->swap_bytes : -1) : 0, "0" },
+        { "memory.swap.max", target->counts_swap ? swap_bytes : 0, "0" },
         { "memory.oom.group", target->oom_group, "0" },
         { "pids.max", r->pids, "max" },
     };
     struct json_map unified = { .len = 0 };
 
-    for (size_t i = 0; target->cgroup_v2 && i < ARRAY_LEN(files); i++)
-        if (files[i].value)
-            json_map_set(&unified, files[i].file,
-                         files[i].value < 0 ? files[i].removed : arena_printf(arena, "%" PRId64, files[i].value),
-                         arena);
+    if (target->cgroup_v2) {
+        for (size_t i = 0; i < ARRAY_LEN(files); i++)
+            if (files[i].value)
+                json_map_set(&unified, files[i].file,
+                             files[i].value < 0 ? files[i].removed : arena_printf(arena, "%" PRId64, files[i].value),
+                             arena);
+    }
     return unified;
 }
 
@@ -315,14 +318,17 @@ static int request_mount(const struct rt_mount *from, const struct cri_user_name
         return runtime_lacks("recursiveReadOnly", err);
     *ret = (struct cri_mount){
         .container_path = from->container_path,
-        .host_path = from->image_id ? NULL : from->host_path,
+        .host_path = from->host_path,
         .readonly = from->readonly,
         .selinux_relabel = from->selinux_relabel,
         .propagation = (int32_t)from->propagation,
         .recursive_read_only = from->recursive_readonly,
-        .image = from->image_id ? arena_copy(arena, &image, sizeof(image)) : NULL,
         .image_sub_path = from->image_sub_path,
     };
+    if (from->image_id) {
+        ret->host_path = NULL;
+        ret->image = arena_copy(arena, &image, sizeof(image));
+    }
     request_mount_options(denied, arena, ret);
     if (users && (from->image_id || !from->mapped)) {
         ret->uid_mappings.items = ret->gid_mappings.items = users->uids.items;
@@ -377,9 +383,6 @@ static struct cri_container_security request_security(const struct rt_security *
         .privileged = from->privileged,
         .namespace_options = *pod,
         .selinux_options = request_selinux(&from->selinux, arena),
-        .run_as_user = from->has_uid ? arena_copy(arena, &uid, sizeof(uid)) : NULL,
-        .run_as_group = from->has_gid ? arena_copy(arena, &gid, sizeof(gid)) : NULL,
-        .run_as_username = from->has_uid ? NULL : from->username,
         .readonly_rootfs = from->readonly_rootfs,
         .supplemental_groups = { from->supplemental_groups, from->supplemental_groups_len },
         .supplemental_groups_policy = from->supplemental_groups_strict ? CRI_GROUPS_STRICT : CRI_GROUPS_MERGE,
@@ -387,6 +390,12 @@ static struct cri_container_security request_security(const struct rt_security *
         .seccomp = request_profile(seccomp[from->seccomp], from->seccomp_localhost_path, arena),
     };
 
+    if (from->has_uid)
+        to.run_as_user = arena_copy(arena, &uid, sizeof(uid));
+    else
+        to.run_as_username = from->username;
+    if (from->has_gid)
+        to.run_as_group = arena_copy(arena, &gid, sizeof(gid));
     if (from->app_armor != RT_APP_ARMOR_AS_USUAL) {
         to.apparmor = request_profile(app_armor[from->app_armor], from->app_armor_profile, arena);
         to.apparmor_profile = request_app_armor_name(from, arena);

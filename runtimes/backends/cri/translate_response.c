@@ -34,8 +34,11 @@ static void decode_map_value(const struct json_map *map, const char *key, const 
 {
     const char *text = json_map_get(map, key);
 
-    if (!text || json_decode(type, text, strlen(text), NULL, arena, ret, NULL) < 0)
-        memset(ret, 0, type->size);
+    if (text) {
+        if (json_decode(type, text, strlen(text), NULL, arena, ret, NULL) >= 0)
+            return;
+    }
+    memset(ret, 0, type->size);
 }
 
 static int compare_pair_keys(const void *a, const void *b)
@@ -82,8 +85,10 @@ void cri_view_sandbox(const struct cri_pod_sandbox_status *status, struct arena 
     };
     decode_map_value(&status->annotations, CRI_ANNOTATION_RECORD, &cri_record_type, arena, &ret->record);
     /* No container can be created in a sandbox without its configuration, so such a sandbox is not ready. */
-    const bool has_config = encoded->len && protobuf_decode(&cri_pod_sandbox_config_message, encoded->data,
-                                                            encoded->len, arena, config, NULL) == 0;
+    bool has_config = false;
+    if (encoded->len)
+        has_config =
+            protobuf_decode(&cri_pod_sandbox_config_message, encoded->data, encoded->len, arena, config, NULL) == 0;
     config->labels = sorted_map_without(&status->labels, CRI_LABEL_OWNER, arena);
     config->annotations = sorted_map_without(&status->annotations, CRI_ANNOTATION_RECORD, arena);
     AUTO(free) char *cgroup = str_empty(config->linux_.cgroup_parent) ? NULL : path_clean(config->linux_.cgroup_parent);

@@ -24,14 +24,17 @@ static struct nri_device_rule rule_for_device(const struct nri_device *d, const 
 static struct nri_mount cdi_mount_for_spec(const struct cdi_bind *bind, struct arena *a)
 {
     const struct rt_mount *m = &bind->mount;
+    const char *readonly = "";
+
+    if (m->recursive_readonly)
+        readonly = "rro";
+    else if (m->readonly)
+        readonly = "ro";
+    const char *noexec = m->denied & RT_MOUNT_NOEXEC ? "noexec" : "";
+    const char *nodev = m->denied & RT_MOUNT_NODEV ? "nodev" : "";
+    const char *nosuid = m->denied & RT_MOUNT_NOSUID ? "nosuid" : "";
     const char *text = arena_printf(a, "%s,%s,%s,%s,%s,%s", bind->tmpfs_options ? bind->tmpfs_options : "rbind",
-                                    mount_propagation_option(m->propagation),
-                                    m->recursive_readonly ? "rro"
-                                    : m->readonly         ? "ro"
-                                                          : "",
-                                    m->denied & RT_MOUNT_NOEXEC ? "noexec" : "",
-                                    m->denied & RT_MOUNT_NODEV ? "nodev" : "",
-                                    m->denied & RT_MOUNT_NOSUID ? "nosuid" : "");
+                                    mount_propagation_option(m->propagation), readonly, noexec, nodev, nosuid);
     AUTO(strv_free) char **options = strv_split(text, ',');
     struct nri_mount to = { m->container_path, bind->tmpfs_options ? "tmpfs" : "bind", .source = m->host_path };
 
@@ -44,13 +47,15 @@ static struct nri_mount cdi_mount_for_spec(const struct cdi_bind *bind, struct a
 static void cdi_device_for_spec(const struct spec_device *d, const struct nri_user *user, struct arena *a,
                                 struct nri_adjustment *to)
 {
+    const int64_t uid = d->uid_of_user ? user->uid : d->uid;
+    const int64_t gid = d->gid_of_user ? user->gid : d->gid;
     const struct nri_device device = { d->path,
                                        arena_strndup(a, &d->type, 1),
                                        d->major,
                                        d->minor,
                                        nri_int_new(a, d->mode),
-                                       nri_int_new(a, d->uid_of_user ? user->uid : d->uid),
-                                       nri_int_new(a, d->gid_of_user ? user->gid : d->gid) };
+                                       nri_int_new(a, uid),
+                                       nri_int_new(a, gid) };
     const struct nri_device_rule rule = rule_for_device(&device, d->permissions, a);
 
     nri_adjustment_add(
@@ -130,9 +135,11 @@ const struct rt_device_rule *adjust_device_rules(const struct nri_resources *r, 
 
     for (size_t i = 0; i < r->devices.len; i++) {
         const struct nri_device_rule *d = &r->devices.items[i];
+        const int64_t major_nr = d->major ? d->major->value : -1;
+        const int64_t minor_nr = d->minor ? d->minor->value : -1;
 
-        rules[i] = (struct rt_device_rule){ d->allow, str_or(d->type, "a")[0], d->major ? d->major->value : -1,
-                                            d->minor ? d->minor->value : -1, str_or(d->access, "rwm") };
+        rules[i] =
+            (struct rt_device_rule){ d->allow, str_or(d->type, "a")[0], major_nr, minor_nr, str_or(d->access, "rwm") };
     }
     return rules;
 }
@@ -147,7 +154,9 @@ static int check_mount_removal(const struct rt_bundle *b, const struct nri_conta
 
     for (size_t i = 0; i < b->config->mounts_len; i++)
         is_volume |= str_eq(b->config->mounts[i].container_path, requested);
-    for (size_t i = 0; is_volume && i < spec->mounts.len; i++) {
+    if (!is_volume)
+        return 0;
+    for (size_t i = 0; i < spec->mounts.len; i++) {
         const struct nri_mount *outer = &spec->mounts.items[i];
 
         if (path_is_below(resolved, outer->destination) && path_is_below(str_or(outer->source, ""), b->dir))
@@ -166,7 +175,7 @@ int adjust_mounts(const struct rt_bundle *b, const struct mount_context *context
         const struct nri_mount *m = &by->mounts.items[i];
         const struct oci_mount line = { m->destination, m->type, m->source, { m->options.items, m->options.len } };
         const bool is_removal = m->destination[0] == '-';
-        const char *path = m->destination + is_removal;
+        const char *path = is_removal ? m->destination + 1 : m->destination;
         struct rt_mount resolved = { .container_path = path, .host_path = m->source };
         struct mount_options options;
 
@@ -174,10 +183,16 @@ int adjust_mounts(const struct rt_bundle *b, const struct mount_context *context
             resolved.propagation = RT_PROPAGATION_BIDIRECTIONAL;
         /* A plugin may replace the kernel's file systems, which a volume may not. */
         const bool is_trusted = b->config->security.privileged || is_removal || mount_kind_of(&line) == MOUNT_KERNEL_FS;
-        if (mount_check_added(context, is_trusted, &resolved, a, err) < 0 ||
-            (is_removal && check_mount_removal(b, spec, path, resolved.container_path, err) < 0) ||
-            (!is_removal && context->oarsman_run && mount_options_parse(&line, &options, err) < 0))
+        if (mount_check_added(context, is_trusted, &resolved, a, err) < 0)
             return err->code;
+        if (is_removal) {
+            if (check_mount_removal(b, spec, path, resolved.container_path, err) < 0)
+                return err->code;
+        }
+        if (!is_removal && context->oarsman_run) {
+            if (mount_options_parse(&line, &options, err) < 0)
+                return err->code;
+        }
         edits[2 * i].destination = arena_printf(a, "-%s", path);
         edits[2 * i + 1] = *m;
         edits[2 * i + 1].destination = arena_printf(a, "%s%s", is_removal ? "-" : "", resolved.container_path);
@@ -196,11 +211,14 @@ int adjust_describe_seccomp(struct rt_bundle *b, const struct spec_input *in, st
 
     if (!b->has_plugins || in->seccomp.kind != SPEC_SECCOMP_PROGRAM)
         return 0;
-    if (security->seccomp != RT_SECCOMP_LOCALHOST)
+    if (security->seccomp != RT_SECCOMP_LOCALHOST) {
         rt_seccomp_write(in->capabilities, &w);
-    else if (file_read(AT_FDCWD, security->seccomp_localhost_path, &text, err) < 0 ||
-             rt_seccomp_normalize(&text, err) < 0)
-        return err_wrap(err, "seccomp profile");
+    } else {
+        if (file_read(AT_FDCWD, security->seccomp_localhost_path, &text, err) < 0)
+            return err_wrap(err, "seccomp profile");
+        if (rt_seccomp_normalize(&text, err) < 0)
+            return err_wrap(err, "seccomp profile");
+    }
     b->seccomp_policy = arena_strdup(b->arena, buf_str(&text));
     return b->seccomp_policy ? 0 : err_set(err, -E2BIG, "the seccomp profile is too large");
 }

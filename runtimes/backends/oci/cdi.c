@@ -96,8 +96,12 @@ static int cdi_read_file(struct cdi_search *f, const char *path, struct err *err
     struct cdi_source *source = NULL;
     struct cdi_file file;
 
-    if (file_read(AT_FDCWD, path, &text, err) < 0 || yaml_to_json(path, text.data, text.len, &json, err) != 0 ||
-        json_decode(&cdi_file_type, json.data, json.len, JSON_LIKE_GO, scratch, &file, err) < 0)
+    bool is_valid = file_read(AT_FDCWD, path, &text, err) >= 0;
+    if (is_valid)
+        is_valid = yaml_to_json(path, text.data, text.len, &json, err) == 0;
+    if (is_valid)
+        is_valid = json_decode(&cdi_file_type, json.data, json.len, JSON_LIKE_GO, scratch, &file, err) >= 0;
+    if (!is_valid)
         return err->code ? err_wrap(err, "%s", path) : err_set(err, -EINVAL, "%s: the file is empty", path);
     for (size_t i = 0; i < file.devices.len; i++) {
         AUTO(free) char *name = xasprintf("%s=%s", file.kind, file.devices.items[i].name);
@@ -108,7 +112,9 @@ static int cdi_read_file(struct cdi_search *f, const char *path, struct err *err
             continue;
         if (!source) {
             source = ARENA_NEW(f->arena, struct cdi_source);
-            if (!source || json_copy(&cdi_file_type, &file, 0, f->arena, &copy) < 0)
+            if (!source)
+                return err_set(err, -E2BIG, "%s: the file is too large", path);
+            if (json_copy(&cdi_file_type, &file, 0, f->arena, &copy) < 0)
                 return err_set(err, -E2BIG, "%s: the file is too large", path);
             *source = (struct cdi_source){ copy, arena_strdup(f->arena, path), f->directory, false };
         }
@@ -130,9 +136,11 @@ static int cdi_read_directory(struct cdi_search *f, const char *dir, struct err 
         AUTO(free) char *path = xasprintf("%s/%s", dir, names[i]->d_name);
         struct err cause = ERR_INIT;
 
-        if (r == 0 && (str_eq(end, ".json") || str_eq(end, ".yaml")) && cdi_read_file(f, path, &cause) < 0) {
-            r = err_if_transient(err, &cause);
-            f->first_error = f->first_error ? f->first_error : xstrdup(cause.msg);
+        if (r == 0 && (str_eq(end, ".json") || str_eq(end, ".yaml"))) {
+            if (cdi_read_file(f, path, &cause) < 0) {
+                r = err_if_transient(err, &cause);
+                f->first_error = f->first_error ? f->first_error : xstrdup(cause.msg);
+            }
         }
         free(names[i]);
     }
@@ -175,10 +183,12 @@ static int edit_mount(const struct cdi_mount *m, struct arena *arena, struct cdi
         if (str_eq(option, "ro") || str_eq(option, "rro")) {
             to->readonly = true;
             to->recursive_readonly |= str_eq(option, "rro");
-        } else if (str_eq(option, "noexec") || str_eq(option, "nodev") || str_eq(option, "nosuid")) {
-            to->denied |= str_eq(option, "noexec")  ? RT_MOUNT_NOEXEC
-                          : str_eq(option, "nodev") ? RT_MOUNT_NODEV
-                                                    : RT_MOUNT_NOSUID;
+        } else if (str_eq(option, "noexec")) {
+            to->denied |= RT_MOUNT_NOEXEC;
+        } else if (str_eq(option, "nodev")) {
+            to->denied |= RT_MOUNT_NODEV;
+        } else if (str_eq(option, "nosuid")) {
+            to->denied |= RT_MOUNT_NOSUID;
         } else if (cdi_is_one_of(option, propagating)) {
             to->propagation = RT_PROPAGATION_HOST_TO_CONTAINER;
         } else if (!cdi_is_one_of(option, defaults)) {
@@ -192,7 +202,13 @@ static int edit_mount(const struct cdi_mount *m, struct arena *arena, struct cdi
 
 static char cdi_type_of(mode_t mode)
 {
-    return S_ISBLK(mode) ? 'b' : S_ISCHR(mode) ? 'c' : S_ISFIFO(mode) ? 'p' : '\0';
+    if (S_ISBLK(mode))
+        return 'b';
+    if (S_ISCHR(mode))
+        return 'c';
+    if (S_ISFIFO(mode))
+        return 'p';
+    return '\0';
 }
 
 /* The host's node provides the type, numbers and mode that the CDI file omits. It need not exist otherwise. */
@@ -209,22 +225,31 @@ static int edit_node(const struct cdi_node *n, struct spec_device *ret, struct e
     if (cached_stat(AT_FDCWD, host_path, 0, &st) < 0 && (!is_complete || errno_is_transient(-errno)))
         return err_errno(err, errno, "device %s", host_path);
     const char host_type = cdi_type_of(st.st_mode);
-    if (!is_complete && (!host_type || (*type && *type != host_type)))
+    const bool matches_host = host_type && (!*type || *type == host_type);
+    if (!is_complete && !matches_host)
         return err_set(err, -ENODEV, "%s is not a device%s%s", host_path, *type ? " of type " : "", type);
     *ret = (struct spec_device){
         .path = n->path,
         .type = *type ? *type : host_type,
-        .major = n->major.value ? (uint32_t)n->major.value : major(st.st_rdev),
-        .minor = n->major.value ? (uint32_t)n->minor.value : minor(st.st_rdev),
-        .mode = n->mode.has ? (uint32_t)n->mode.value & 07777
-                : host_type ? st.st_mode & 07777
-                            : 0666,
+        .major = major(st.st_rdev),
+        .minor = minor(st.st_rdev),
+        .mode = 0666,
         .uid = (uint32_t)n->uid.value,
         .gid = (uint32_t)n->gid.value,
         .uid_of_user = !n->uid.has,
         .gid_of_user = !n->gid.has,
-        .permissions = *type == 'p' || (!*type && host_type == 'p') ? "" : permissions,
+        .permissions = permissions,
     };
+    if (n->major.value) {
+        ret->major = (uint32_t)n->major.value;
+        ret->minor = (uint32_t)n->minor.value;
+    }
+    if (n->mode.has)
+        ret->mode = (uint32_t)n->mode.value & 07777;
+    else if (host_type)
+        ret->mode = st.st_mode & 07777;
+    if (ret->type == 'p')
+        ret->permissions = "";
     return 0;
 }
 
@@ -274,8 +299,11 @@ static int edit_device(struct cdi_editor *e, const struct cdi_match *m, struct e
 {
     if (m->conflict)
         return err_set(err, -EEXIST, "both %s and %s define it", m->conflict, m->source->path);
-    if (!TAKE(m->source->is_applied, true) && cdi_apply_edits(e, &m->source->file->edits, err) < 0)
-        return err->code;
+    if (!m->source->is_applied) {
+        m->source->is_applied = true;
+        if (cdi_apply_edits(e, &m->source->file->edits, err) < 0)
+            return err->code;
+    }
     return cdi_apply_edits(e, &m->device->edits, err);
 }
 
@@ -291,8 +319,10 @@ int cdi_find(const char *const *dirs, const struct rt_strings *names, struct are
 
     for (size_t i = 0; i < names->len; i++)
         (void)map_put(&f.matches, names->items[i], &matches[i]);
-    for (; r == 0 && names->len && dirs && dirs[f.directory]; f.directory++)
-        r = cdi_read_directory(&f, dirs[f.directory], err);
+    if (names->len && dirs) {
+        for (; r == 0 && dirs[f.directory]; f.directory++)
+            r = cdi_read_directory(&f, dirs[f.directory], err);
+    }
     for (size_t i = 0; r == 0 && map_next(&f.matches, &i, &name, &match);)
         if (!((struct cdi_match *)match)->source)
             r = err_set(err, -ENOENT, "CDI device injection failed: unresolvable CDI devices %s%s%s", name,
@@ -336,9 +366,10 @@ int cdi_add_mounts(const struct cdi_parts *p, const char *bundle_dir, bool has_u
             continue;
         all[len] = m->mount;
         all[len].mapped = m->tmpfs_options && has_user_ns;
-        if (m->tmpfs_options &&
-            mount_create_tmpfs(bundle_dir, i, m->tmpfs_options, arena, &all[len].host_path, err) < 0)
-            return err_wrap(err, "CDI mount %s", m->mount.container_path);
+        if (m->tmpfs_options) {
+            if (mount_create_tmpfs(bundle_dir, i, m->tmpfs_options, arena, &all[len].host_path, err) < 0)
+                return err_wrap(err, "CDI mount %s", m->mount.container_path);
+        }
         len++;
     }
     config->mounts = all;

@@ -43,9 +43,13 @@ static int hide_unified_in_child(void *arg)
 {
     struct oci_hybrid *hybrid = arg;
 
-    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, CGROUP_ROOT, NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
-        umount2(UNIFIED, MNT_DETACH) < 0 ||
-        mount("tmpfs", UNIFIED, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=755") < 0)
+    if (unshare(CLONE_NEWNS) < 0)
+        return -errno;
+    if (mount(NULL, CGROUP_ROOT, NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+        return -errno;
+    if (umount2(UNIFIED, MNT_DETACH) < 0)
+        return -errno;
+    if (mount("tmpfs", UNIFIED, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=755") < 0)
         return -errno;
     cleanup_close(&hybrid->tmpfs_fd); /* An earlier attempt may have failed after this step. */
     hybrid->tmpfs_fd = open(UNIFIED, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -80,7 +84,8 @@ void handlers_remove_hidden_cgroup(struct oci *oci, const char *cgroup_path)
 
     if (fd < 0 || str_empty(cgroup_path))
         return;
-    AUTO(free) char *path = xasprintf("/proc/self/fd/%d/%s", fd, cgroup_path + (cgroup_path[0] == '/'));
+    const char *relative = cgroup_path[0] == '/' ? cgroup_path + 1 : cgroup_path;
+    AUTO(free) char *path = xasprintf("/proc/self/fd/%d/%s", fd, relative);
     (void)path_remove_tree(path, NULL); /* The tmpfs ends with the agent in any case. */
 }
 
@@ -96,8 +101,9 @@ static int probe_runtime(struct oci *oci, struct oci_runtime *runtime, struct er
         AUTO(free) char *pinned = NULL;
 
         /* The mount comes first, because its read-only flag would not propagate into the new namespace. */
-        if (rt_run_dir_pin_program(oci->run_dir, runtime->handler, found.runtime, &pinned, err) < 0 ||
-            hide_unified(&oci->hybrid, err) < 0)
+        if (rt_run_dir_pin_program(oci->run_dir, runtime->handler, found.runtime, &pinned, err) < 0)
+            return err->code;
+        if (hide_unified(&oci->hybrid, err) < 0)
             return err->code;
         runtime->path = TAKE_PTR(pinned);
         runtime->mount_ns_fd = oci->hybrid.mount_ns_fd >= 0 ? oci->hybrid.mount_ns_fd : 0;
@@ -125,8 +131,11 @@ static struct oci_runtime *add_runtime(struct oci *oci, const char *handler, con
 {
     struct oci_runtime *runtime = &oci->runtimes[oci->runtimes_len++];
 
-    *runtime = (struct oci_runtime){ .handler = handler ? xstrdup(handler) : NULL,
-                                     .program = program ? xstrdup(program) : NULL };
+    *runtime = (struct oci_runtime){ .handler = NULL };
+    if (handler)
+        runtime->handler = xstrdup(handler);
+    if (program)
+        runtime->program = xstrdup(program);
     return runtime;
 }
 
@@ -200,8 +209,9 @@ static int add_oarsman_run(struct oci *oci, const struct rt_oci_config *config, 
             oci_warn(oci, "conmon and an OCI runtime run containers, not oarsman-run: %s", unusable.msg);
         return 0;
     }
-    if (rt_run_dir_pin_program(config->run_dir, NULL, config->oarsman_run, &oci->oarsman_run, err) < 0 ||
-        bundle_empty_mount_ns_new(&oci->empty_ns_fd, err) < 0)
+    if (rt_run_dir_pin_program(config->run_dir, NULL, config->oarsman_run, &oci->oarsman_run, err) < 0)
+        return err->code;
+    if (bundle_empty_mount_ns_new(&oci->empty_ns_fd, err) < 0)
         return err->code;
     oci->empty_ns = xasprintf("/proc/%d/fd/%d", (int)getpid(), oci->empty_ns_fd);
     oci->oarsman_run_is_default = config->oarsman_run_is_default;
@@ -216,14 +226,20 @@ static int try_idmapped_tmpfs(void)
     AUTO(close) int users_fd = -1;
     AUTO(close) int context_fd = fsopen("tmpfs", FSOPEN_CLOEXEC);
 
-    if (context_fd < 0 || fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
+    if (context_fd < 0)
+        return -errno;
+    if (fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
         return -errno;
     struct err err = ERR_INIT;
     if (proc_user_ns(65536, 65536, &users_fd, &err) < 0)
         return err.code == -ENOSPC ? -ENOTSUP : err.code; /* ENOSPC: user.max_user_namespaces is 0 */
     AUTO(close) int mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, 0);
     struct mount_attr attr = { .attr_set = MOUNT_ATTR_IDMAP, .userns_fd = (uint64_t)users_fd };
-    return mount_fd < 0 || mount_setattr(mount_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0 ? -errno : 0;
+    if (mount_fd < 0)
+        return -errno;
+    if (mount_setattr(mount_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0)
+        return -errno;
+    return 0;
 }
 
 /* The first handler of a name wins. */
@@ -269,8 +285,10 @@ static void add_handlers(struct oci *oci, const char *node_name, const struct rt
         add_handler(oci, runtime->handler, known ? all : none,
                     (struct oci_target){ .kind = RT_HANDLER_OCI, .runtime = runtime });
     }
-    for (size_t i = 0; wasm_handlers && wasm_handlers[i]; i++)
-        add_handler(oci, wasm_handlers[i], wasm, by_default);
+    if (wasm_handlers) {
+        for (size_t i = 0; wasm_handlers[i]; i++)
+            add_handler(oci, wasm_handlers[i], wasm, by_default);
+    }
     /* With containerd, "runc" is the handler of the default runtime, whatever program that is. */
     add_handler(oci, "runc", all, by_default);
     for (size_t i = 0; i < strv_len(writable); i++)
@@ -319,7 +337,9 @@ int handlers_init(struct oci *oci, const struct rt_oci_config *config, struct er
 {
     oci->empty_ns_fd = oci->hybrid.mount_ns_fd = oci->hybrid.tmpfs_fd = -1;
     (void)pthread_mutex_init(&oci->probe_lock, NULL);
-    if (add_oarsman_run(oci, config, err) < 0 || add_runtimes(oci, config, err) < 0)
+    if (add_oarsman_run(oci, config, err) < 0)
+        return err->code;
+    if (add_runtimes(oci, config, err) < 0)
         return err->code;
     const int idmapped = try_idmapped_tmpfs();
     if (errno_is_transient(idmapped))

@@ -68,7 +68,9 @@ static void spec_write_process(const struct spec_input *in, struct json_writer *
 static bool guards_null(const struct spec_input *in)
 {
     /* In a pod's user namespace, the runtime has no permission to change the device's owner. */
-    return in->guards_null && !in->place->user_ns && (in->user->uid || in->user->gid);
+    if (!in->guards_null || in->place->user_ns)
+        return false;
+    return in->user->uid || in->user->gid;
 }
 
 static int spec_write_mounts(const struct spec_input *in, struct json_writer *w, struct err *err)
@@ -83,19 +85,30 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
     /* Programs map shared memory as executable, which containerd allows. Another runtime cannot clear the flag from
      * inside a user namespace. */
     const char *shm = p->user_ns && !in->oarsman_run ? "rbind," KERNEL_FS_FLAGS ",rw" : "rbind,nosuid,exec,nodev,rw";
+    const char *shm_type = "bind";
+    if (p->gvisor_pid) {
+        shm_type = "tmpfs";
+        shm = "nosuid,nodev,rw";
+    }
+    const char *sys_options = privileged ? KERNEL_FS_FLAGS ",rw" : KERNEL_FS_FLAGS ",ro";
+    const char *cgroup_options = privileged || in->writable_cgroup ? KERNEL_FS_FLAGS ",relatime,rw"
+                                                                   : KERNEL_FS_FLAGS ",relatime,ro";
+    /* A line without a source is left out. */
+    const char *new_cgroup_source = bind_cgroups ? NULL : "cgroup";
+    const char *bound_cgroup_source = bind_cgroups ? "/sys/fs/cgroup" : NULL;
+    const char *null_source = guards_null(in) ? "/dev/null" : NULL;
     const struct mount_line common[] = {
         { "/proc", "proc", "proc", KERNEL_FS_FLAGS },
         { "/dev", "tmpfs", "tmpfs", "nosuid,strictatime,mode=755,size=65536k" },
         { "/dev/pts", "devpts", "devpts", "nosuid,noexec,newinstance,ptmxmode=0666,mode=0620,gid=5" },
         { "/dev/mqueue", "mqueue", "mqueue", KERNEL_FS_FLAGS },
-        { "/sys", "sysfs", "sysfs", privileged ? KERNEL_FS_FLAGS ",rw" : KERNEL_FS_FLAGS ",ro" },
-        { "/sys/fs/cgroup", "cgroup", bind_cgroups ? NULL : "cgroup",
-          privileged || in->writable_cgroup ? KERNEL_FS_FLAGS ",relatime,rw" : KERNEL_FS_FLAGS ",relatime,ro" },
-        { "/sys/fs/cgroup", "bind", bind_cgroups ? "/sys/fs/cgroup" : NULL, "rbind,rprivate," KERNEL_FS_FLAGS ",rw" },
-        { "/dev/shm", p->gvisor_pid ? "tmpfs" : "bind", p->shm_dir, p->gvisor_pid ? "nosuid,nodev,rw" : shm },
+        { "/sys", "sysfs", "sysfs", sys_options },
+        { "/sys/fs/cgroup", "cgroup", new_cgroup_source, cgroup_options },
+        { "/sys/fs/cgroup", "bind", bound_cgroup_source, "rbind,rprivate," KERNEL_FS_FLAGS ",rw" },
+        { "/dev/shm", shm_type, p->shm_dir, shm },
         { "/etc/resolv.conf", "bind", p->resolv_conf, file },
         { "/etc/hostname", "bind", p->hostname_file, file },
-        { "/dev/null", "bind", guards_null(in) ? "/dev/null" : NULL, "bind,rprivate,ro,nosuid,noexec" },
+        { "/dev/null", "bind", null_source, "bind,rprivate,ro,nosuid,noexec" },
     };
     AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };
 
@@ -118,8 +131,10 @@ static void spec_write_namespaces(const struct spec_input *in, struct json_write
     /* For gVisor, a path only names a namespace inside the sandbox. Without one, it uses the sandbox container's. */
     if (p->gvisor_pid && p->pid == RT_NS_CONTAINER)
         bundle_write_namespace(w, "pid", in->pid == RT_NS_TARGET ? in->config->security.target_container_id : in->id);
+    else if (!p->gvisor_pid && in->pid == RT_NS_POD)
+        bundle_write_namespace(w, "pid", p->pid_ns);
     else if (!p->gvisor_pid && in->pid != RT_NS_NODE)
-        bundle_write_namespace(w, "pid", in->pid == RT_NS_POD ? p->pid_ns : in->pid == RT_NS_TARGET ? target : NULL);
+        bundle_write_namespace(w, "pid", in->pid == RT_NS_TARGET ? target : NULL);
     bundle_write_pod_namespaces(w, p->net_ns, p->ipc_ns, p->uts_ns);
     if (p->user_ns)
         bundle_write_namespace(w, "user", p->user_ns);
@@ -148,9 +163,11 @@ size_t spec_device_rules(const struct spec_input *in, struct rt_device_rule *ret
     size_t len = 0;
 
     ret[len++] = (struct rt_device_rule){ all, 'a', -1, -1, "rwm" };
-    for (size_t i = 0; !all && i < ARRAY_LEN(default_devices); i++)
+    if (all)
+        return len;
+    for (size_t i = 0; i < ARRAY_LEN(default_devices); i++)
         ret[len++] = default_devices[i];
-    for (size_t i = 0; !all && i < in->devices_len; i++) {
+    for (size_t i = 0; i < in->devices_len; i++) {
         const struct spec_device *d = &in->devices[i];
 
         if (*d->permissions)
@@ -207,8 +224,9 @@ static void write_unified(const struct spec_input *in, struct json_writer *w)
         if (!files[i].is_set)
             continue;
         AUTO(free) char *value = xasprintf("%lld", (long long)files[i].value);
-        if (!TAKE(opened, true))
+        if (!opened)
             json_write_key_object(w, "unified");
+        opened = true;
         json_write_key_string(w, files[i].file, value);
     }
     if (opened)
@@ -260,8 +278,10 @@ static void write_masked_paths(const struct spec_input *in, struct json_writer *
     json_write_key_array(w, "maskedPaths");
     for (size_t i = 0; i < ARRAY_LEN(rt_masked_paths); i++)
         json_write_string(w, rt_masked_paths[i]);
-    for (const char *const *path = in->masked_paths; path && *path; path++)
-        json_write_string(w, *path);
+    if (in->masked_paths) {
+        for (const char *const *path = in->masked_paths; *path; path++)
+            json_write_string(w, *path);
+    }
     json_write_end(w);
 }
 
@@ -281,8 +301,10 @@ static void spec_write_devices(const struct spec_input *in, struct json_writer *
         json_write_key_int(w, "major", d->major);
         json_write_key_int(w, "minor", d->minor);
         json_write_key_int(w, "fileMode", d->mode);
-        json_write_key_int(w, "uid", unmapped ? UINT32_MAX : d->uid_of_user ? in->user->uid : d->uid);
-        json_write_key_int(w, "gid", unmapped ? UINT32_MAX : d->gid_of_user ? in->user->gid : d->gid);
+        const int64_t uid = d->uid_of_user ? in->user->uid : d->uid;
+        const int64_t gid = d->gid_of_user ? in->user->gid : d->gid;
+        json_write_key_int(w, "uid", unmapped ? UINT32_MAX : uid);
+        json_write_key_int(w, "gid", unmapped ? UINT32_MAX : gid);
         json_write_end(w);
     }
     json_write_end(w);

@@ -24,7 +24,9 @@ struct application_job {
 
 const struct wasm_layer *application_layer(const struct wasm_image *image, const char *digest)
 {
-    for (size_t i = 0; digest && i < image->layers_len; i++)
+    if (!digest)
+        return NULL;
+    for (size_t i = 0; i < image->layers_len; i++)
         if (str_eq(image->layers[i].digest, digest) && image->layers[i].blob_path)
             return &image->layers[i];
     return NULL;
@@ -50,11 +52,13 @@ static int read_manifest(struct application_job *job, const struct wasm_image *i
     const struct filter converter = { .argv = argv, .deadline_ms = LIMIT_SPIN_TOML_MS };
     struct wasm_file file = { .path = NULL };
 
-    if (find_in_image(job, image, WASM_SPIN_MANIFEST, &file, err) < 0 ||
-        layer_file_open(file.layer, file.path, &fd, err) < 0)
+    if (find_in_image(job, image, WASM_SPIN_MANIFEST, &file, err) < 0)
         return err->code;
-    if (filter_run(&converter, fd, &json, err) < 0 ||
-        spin_read_manifest(buf_str(&json), json.len, &job->env, job->result.arena, &job->result.spin, err) < 0)
+    if (layer_file_open(file.layer, file.path, &fd, err) < 0)
+        return err->code;
+    if (filter_run(&converter, fd, &json, err) < 0)
+        return err_wrap(err, WASM_SPIN_MANIFEST);
+    if (spin_read_manifest(buf_str(&json), json.len, &job->env, job->result.arena, &job->result.spin, err) < 0)
         return err_wrap(err, WASM_SPIN_MANIFEST);
     return 0;
 }
@@ -87,8 +91,9 @@ static int application_job_run(void *request, struct err *err)
     struct application *a = &job->result;
     struct wasm_image image;
 
-    if (wasm_image_of(job->detail, job->work.arena, &image, err) < 0 ||
-        (job->description ? read_locked(job, err) : read_manifest(job, &image, err)) < 0)
+    if (wasm_image_of(job->detail, job->work.arena, &image, err) < 0)
+        return err->code;
+    if ((job->description ? read_locked(job, err) : read_manifest(job, &image, err)) < 0)
         return err->code;
     for (size_t i = 0; i < a->spin.app.parts.len; i++)
         if (find_module(job, &image, &a->spin.assets[i].module, &a->modules[i], err) < 0)

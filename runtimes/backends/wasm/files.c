@@ -122,7 +122,8 @@ static int create_entry(void *user, const struct spin_file *f, struct err *err)
     AUTO(close) int parent_fd = -1;
     AUTO(close) int fd = -1;
 
-    if (++c->files > LIMIT_SPIN_FILES)
+    c->files++;
+    if (c->files > LIMIT_SPIN_FILES)
         return err_set(err, -E2BIG, "the application has more than %d files", LIMIT_SPIN_FILES);
     if (!f->content.inline_.data && !f->content.digest && !f->content.path)
         return path_mkdirs_beneath(c->dir_fd, path, 0755, NULL, err);
@@ -186,8 +187,10 @@ int application_files_create(const struct spin_application *app, const struct fi
         AUTO(free) char *own_dir = xasprintf("%s/%s", dir, app->parts[i].id);
 
         copier.part = i;
-        if (app->parts[i].has_files && copy_component(&copier, &app->assets[i], own_dir, err) < 0)
-            return err_wrap(err, "component %s", app->parts[i].id);
+        if (app->parts[i].has_files) {
+            if (copy_component(&copier, &app->assets[i], own_dir, err) < 0)
+                return err_wrap(err, "component %s", app->parts[i].id);
+        }
     }
     return path_remove_tree(unpacked, err);
 }

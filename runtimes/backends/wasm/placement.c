@@ -152,16 +152,18 @@ static int place_selected(const struct placement_input *in, const struct spin_mo
     if (!contained && (entry->destination || !glob_selects_volume(source, volume, in->shapes[p.volume]))) {
         if (visible || volume_containing(&in->volumes, source) != volume)
             return 0;
-        return err_set(
-            err, -EOPNOTSUPP,
-            "it is only a part of the volume at %s: mount %s%s with subPath, or give the component the whole "
-            "volume with the annotation " WASM_POD_VOLUMES,
-            volume, spin_is_glob(source) ? "each file" : "that part at ", spin_is_glob(source) ? "" : source);
+        AUTO(free) char *what = spin_is_glob(source) ? xstrdup("each file") : xasprintf("that part at %s", source);
+        return err_set(err, -EOPNOTSUPP,
+                       "it is only a part of the volume at %s: mount %s with subPath, or give the component the whole "
+                       "volume with the annotation " WASM_POD_VOLUMES,
+                       volume, what);
     }
     if (!str_eq(source, volume) && (is_infrastructure(volume) || is_excluded(excludes, volume)))
         return 0;
-    if (!visible && in->shapes[p.volume] != VOLUME_FILE && check_excludes(excludes, volume, err) < 0)
-        return err->code;
+    if (!visible && in->shapes[p.volume] != VOLUME_FILE) {
+        if (check_excludes(excludes, volume, err) < 0)
+            return err->code;
+    }
     AUTO(free) char *joined = contained ? xasprintf("%s/%s", destination, volume + strlen(source)) : xstrdup(volume);
     AUTO(free) char *path = path_clean(joined);
     p.path = path;
@@ -239,8 +241,9 @@ int placements_plan(const struct placement_input *in, struct placements *ret, st
     for (size_t part = 0; part < in->app->app.parts.len; part++) {
         const struct spin_assets *assets = &in->app->assets[part];
 
-        for (const struct spin_mount *entry = assets->mounts; entry && entry < assets->mounts + assets->mounts_len;
-             entry++)
+        if (!assets->mounts)
+            continue;
+        for (const struct spin_mount *entry = assets->mounts; entry < assets->mounts + assets->mounts_len; entry++)
             for (size_t volume = 0; volume < in->volumes.len; volume++)
                 if (place_entry(in, entry, (struct placement){ .part = part, .volume = volume }, ret, err) < 0)
                     return err->code;

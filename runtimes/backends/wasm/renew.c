@@ -35,12 +35,16 @@ static void renew_image(struct wasm_backend *b, const struct rt_image_detail *de
     struct wasm_choice choice = { .wasm = false };
     struct wasm_image image;
 
-    if (wasm_image_of(detail, arena, &image, NULL) < 0 || wasm_choose(&image, &ask, arena, &choice, NULL) < 0)
+    if (wasm_image_of(detail, arena, &image, NULL) < 0)
+        return;
+    if (wasm_choose(&image, &ask, arena, &choice, NULL) < 0)
         return;
     if (choice.wasm && !choice.spin)
         renew_one(b, choice.layer, choice.path, choice.identity);
-    for (size_t i = 0; choice.spin && i < image.layers_len; i++)
-        renew_one(b, NULL, image.layers[i].blob_path, image.layers[i].digest);
+    if (choice.spin) {
+        for (size_t i = 0; i < image.layers_len; i++)
+            renew_one(b, NULL, image.layers[i].blob_path, image.layers[i].digest);
+    }
 }
 
 struct renewal {
@@ -81,7 +85,9 @@ static void wasm_on_images(void *user, const struct err *err, const void *result
     const struct rt_image_list *list = result;
 
     b->images_op = NULL;
-    for (size_t i = 0; !err && i < list->len; i++) {
+    if (err)
+        return;
+    for (size_t i = 0; i < list->len; i++) {
         const struct rt_image_detail *detail = rt_images_get(b->images, list->items[i].id);
 
         if (detail && has_outdated_module(b, detail))

@@ -82,7 +82,8 @@ static int search_directory(struct search *s, const struct candidate *c, int fd,
     size_t len = strcspn(c->glob, "/");
     AUTO(free) char *segment = xstrndup(c->glob, len);
     AUTO(free) char *handle = xasprintf("/proc/self/fd/%d", fd);
-    struct search_listing listing = { s, c->path, segment, c->glob + len + (c->glob[len] == '/'), err };
+    const char *rest = c->glob[len] == '/' ? c->glob + len + 1 : c->glob + len;
+    struct search_listing listing = { s, c->path, segment, rest, err };
 
     if (str_eq(segment, "**")) {
         if (enqueue(s, c->path, listing.rest, err) < 0)
@@ -116,19 +117,21 @@ static int search_below(const struct search_input *in, const char *source, const
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_SPIN_MEMORY_BYTES);
     const char *start = str_eq(source, "/") ? "" : source;
     struct search s = { .in = in, .arena = arena, .source_len = strlen(start), .destination = destination };
-    struct candidate *c;
     int r;
 
     list_init(&s.queue);
     r = enqueue(&s, start, glob, err);
-    while (r == 0 && (c = list_first(&s.queue, struct candidate, node))) {
+    while (r == 0 && !list_empty(&s.queue)) {
+        struct candidate *c = list_first(&s.queue, struct candidate, node);
         AUTO(close) int fd = -1;
         mode_t type;
 
         list_remove(&c->node);
         if (volume_containing(&in->volumes, c->path))
             continue;
-        if (check_deadline(in, err) < 0 || open_typed(in->root_fd, c->path, &fd, &type, err) < 0)
+        if (check_deadline(in, err) < 0)
+            return err->code;
+        if (open_typed(in->root_fd, c->path, &fd, &type, err) < 0)
             return err->code;
         if (type == S_IFDIR && *c->glob)
             r = search_directory(&s, c, fd, err);

@@ -149,8 +149,10 @@ int wasm_settings_read(const struct wasm_settings_input *in, struct spin_listen 
                        struct err *err)
 {
     *ret_listen = (struct spin_listen){ .port = 0 };
-    if (in->kind == WASM_HTTP && choose_listen_address(in, ret_listen, warning, err) < 0)
-        return err->code;
+    if (in->kind == WASM_HTTP) {
+        if (choose_listen_address(in, ret_listen, warning, err) < 0)
+            return err->code;
+    }
     warn_of_paths(in, warning);
     warn_of_security(in, warning);
     warn_of_variables(in, warning);

@@ -36,9 +36,11 @@ int run_privileges_read(const struct oci_process *p, const struct run_filter *se
 
     if (c->inheritable.len > 0 || c->ambient.len > 0) /* They would survive a change of user. */
         return err_set(err, -EOPNOTSUPP, "process.capabilities: the inheritable and ambient sets are not supported");
-    if (parse_capability_set(c->bounding.items, c->bounding.len, &r.bounding, err) < 0 ||
-        parse_capability_set(c->effective.items, c->effective.len, &r.effective, err) < 0 ||
-        parse_capability_set(c->permitted.items, c->permitted.len, &r.permitted, err) < 0)
+    if (parse_capability_set(c->bounding.items, c->bounding.len, &r.bounding, err) < 0)
+        return err->code;
+    if (parse_capability_set(c->effective.items, c->effective.len, &r.effective, err) < 0)
+        return err->code;
+    if (parse_capability_set(c->permitted.items, c->permitted.len, &r.permitted, err) < 0)
         return err->code;
     *ret = r;
     return 0;
@@ -56,9 +58,11 @@ static int read_seccomp(const struct oci_config *c, struct arena *arena, struct 
         return err_set(err, -EINVAL, "annotation " RUN_BUNDLE_SECCOMP_FLAGS ": not a number");
     if (!text && c->linux_.seccomp.text)
         return err_set(err, -EOPNOTSUPP, "linux.seccomp: only a compiled filter is supported (" RUN_BUNDLE_SECCOMP ")");
-    if (text && (str_base64_decode(text, strlen(text), &data, &len) < 0 || len % sizeof(struct sock_filter) ||
-                 len / sizeof(struct sock_filter) > USHRT_MAX))
-        return err_set(err, -EINVAL, "annotation " RUN_BUNDLE_SECCOMP ": not a BPF program in base64");
+    if (text) {
+        if (str_base64_decode(text, strlen(text), &data, &len) < 0 || len % sizeof(struct sock_filter) ||
+            len / sizeof(struct sock_filter) > USHRT_MAX)
+            return err_set(err, -EINVAL, "annotation " RUN_BUNDLE_SECCOMP ": not a BPF program in base64");
+    }
     *ret = (struct run_filter){ .program = { .len = (unsigned short)(len / sizeof(struct sock_filter)),
                                              .filter = len ? arena_copy(arena, data, len) : NULL },
                                 .flags = (unsigned)number };
@@ -75,8 +79,11 @@ static int check_namespace_types(const struct oci_config *c, struct err *err)
 
         while (k < ARRAY_LEN(known) && !str_eq(known[k], n->type))
             k++;
-        if (k == ARRAY_LEN(known) || (n->path && (str_eq(n->type, "mount") || str_eq(n->type, "cgroup"))) ||
-            (!n->path && str_eq(n->type, "user")))
+        const bool is_known = k < ARRAY_LEN(known);
+        const bool can_join = !str_eq(n->type, "mount") && !str_eq(n->type, "cgroup");
+        const bool can_create = !str_eq(n->type, "user");
+        const bool is_supported = n->path ? can_join : can_create;
+        if (!is_known || !is_supported)
             return err_set(err, -EOPNOTSUPP, "linux.namespaces[%zu]: a namespace of type %s cannot be %s", i, n->type,
                            n->path ? "joined" : "created");
     }
@@ -134,12 +141,21 @@ static int check_bundle_config(struct run_bundle *b, struct err *err)
     const struct oci_resources *r = &c->linux_.resources;
     struct run_filter seccomp;
 
-    if (oci_process_check(&c->process, err) < 0 || oci_mounts_check(c, err) < 0 || check_namespace_types(c, err) < 0 ||
-        check_sysctls(c, err) < 0 || check_oci_hooks(c, err) < 0 || read_seccomp(c, b->arena, &seccomp, err) < 0)
+    if (oci_process_check(&c->process, err) < 0)
+        return err->code;
+    if (oci_mounts_check(c, err) < 0)
+        return err->code;
+    if (check_namespace_types(c, err) < 0)
+        return err->code;
+    if (check_sysctls(c, err) < 0)
+        return err->code;
+    if (check_oci_hooks(c, err) < 0)
+        return err->code;
+    if (read_seccomp(c, b->arena, &seccomp, err) < 0)
         return err->code;
     /* If the caller has created the cgroup, it has also applied the resources. */
-    if (!json_map_get(&c->annotations, RUN_BUNDLE_CGROUP_PROCS) &&
-        (r->unified.len > 0 || !str_empty(r->cpu.cpus) || !str_empty(r->cpu.mems)))
+    const bool has_unsupported_resources = r->unified.len > 0 || !str_empty(r->cpu.cpus) || !str_empty(r->cpu.mems);
+    if (!json_map_get(&c->annotations, RUN_BUNDLE_CGROUP_PROCS) && has_unsupported_resources)
         return err_set(err, -EOPNOTSUPP, "linux.resources: cpusets and \"unified\" are not supported");
     if (str_empty(c->root.path))
         return err_set(err, -EINVAL, "root.path: missing");

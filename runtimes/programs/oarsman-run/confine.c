@@ -34,13 +34,20 @@ static int set_app_armor_profile(const char *profile, struct err *err)
 
     if (file < 0 && errno == ENOENT) /* before Linux 5.8 */
         file = open("/proc/thread-self/attr/exec", O_WRONLY | O_CLOEXEC);
-    return file < 0 || write(file, text, strlen(text)) < 0 ? err_errno(err, errno, "AppArmor profile %s", profile) : 0;
+    if (file < 0)
+        return err_errno(err, errno, "AppArmor profile %s", profile);
+    if (write(file, text, strlen(text)) < 0)
+        return err_errno(err, errno, "AppArmor profile %s", profile);
+    return 0;
 }
 
 int run_set_labels(const struct oci_process *p, const struct run_privileges *r, struct err *err)
 {
-    if ((r->app_armor && set_app_armor_profile(r->app_armor, err) < 0) ||
-        init_selinux_set("exec", p->selinux_label, err) < 0)
+    if (r->app_armor) {
+        if (set_app_armor_profile(r->app_armor, err) < 0)
+            return err->code;
+    }
+    if (init_selinux_set("exec", p->selinux_label, err) < 0)
         return err->code;
     return init_selinux_set("keycreate", p->selinux_label, err);
 }
@@ -51,10 +58,12 @@ int run_prepare_on_node(const struct oci_config *c, const struct oci_process *p,
 
     if (init_raise_rlimits(p, err) < 0)
         return err->code;
-    for (int i = 0; i < 3; i++)
-        if (streams[i] >= 0 && fstat(streams[i], &st) == 0 && S_ISFIFO(st.st_mode) &&
-            fchown(streams[i], oci_host_uid(c, p->user.uid), oci_host_gid(c, 0)) < 0)
-            return err_errno(err, errno, "chown the standard streams");
+    for (int i = 0; i < 3; i++) {
+        if (streams[i] >= 0 && fstat(streams[i], &st) == 0 && S_ISFIFO(st.st_mode)) {
+            if (fchown(streams[i], oci_host_uid(c, p->user.uid), oci_host_gid(c, 0)) < 0)
+                return err_errno(err, errno, "chown the standard streams");
+        }
+    }
     return 0;
 }
 
@@ -66,8 +75,10 @@ int run_join_keyring(const char *id, bool create, struct err *err)
     if (keyring < 0)
         return errno == ENOSYS ? 0 : err_errno(err, errno, "join a session keyring");
     /* An exec can join the keyring by its name only with the search permission. */
-    if (create && syscall(SYS_keyctl, KEYCTL_SETPERM, keyring, KEY_POSSESSOR_ALL | KEY_OWNER_SEARCH) < 0)
-        return err_errno(err, errno, "set the permissions of the session keyring");
+    if (create) {
+        if (syscall(SYS_keyctl, KEYCTL_SETPERM, keyring, KEY_POSSESSOR_ALL | KEY_OWNER_SEARCH) < 0)
+            return err_errno(err, errno, "set the permissions of the session keyring");
+    }
     return 0;
 }
 
@@ -83,9 +94,13 @@ static int enter_cwd(int root_fd, const char *cwd, bool create, struct err *err)
         return 0;
     const int r = create ? init_open_or_create(root_fd, cwd, false, &fd, NULL)
                          : path_open_beneath(root_fd, cwd, O_PATH, 0, &fd, NULL);
+    if (r < 0)
+        return err_errno(err, -r, "working directory %s", cwd);
+    if (fchdir(fd) < 0)
+        return err_errno(err, errno, "working directory %s", cwd);
     /* The system call reports a directory outside the root as "(unreachable)". glibc's getcwd() hides that. */
-    if (r < 0 || fchdir(fd) < 0 || syscall(SYS_getcwd, path, sizeof(path)) < 0)
-        return err_errno(err, r < 0 ? -r : errno, "working directory %s", cwd);
+    if (syscall(SYS_getcwd, path, sizeof(path)) < 0)
+        return err_errno(err, errno, "working directory %s", cwd);
     return path[0] == '/' ? 0 : err_set(err, -ENOENT, "working directory %s is outside the container's root", cwd);
 }
 
@@ -121,9 +136,12 @@ static int load_seccomp_filter(const struct run_filter *f, struct err *err)
 /* Without no_new_privs, loading a filter needs CAP_SYS_ADMIN. With it, the filter comes last and can forbid capset. */
 static int drop_privileges(const struct run_privileges *r, uint64_t permitted, struct err *err)
 {
-    if (!r->no_new_privileges && r->seccomp.program.len > 0 &&
-        (set_capabilities(permitted, permitted, err) < 0 || load_seccomp_filter(&r->seccomp, err) < 0))
-        return err->code;
+    if (!r->no_new_privileges && r->seccomp.program.len > 0) {
+        if (set_capabilities(permitted, permitted, err) < 0)
+            return err->code;
+        if (load_seccomp_filter(&r->seccomp, err) < 0)
+            return err->code;
+    }
     if (set_capabilities(r->effective & permitted, r->permitted & permitted, err) < 0)
         return err->code;
     if (!r->no_new_privileges)
@@ -199,8 +217,10 @@ static int find_home(int root_fd, int64_t uid, char **ret, struct err *err)
     const size_t size = file_size < LIMIT_CONTAINER_USER_FILE_BYTES ? file_size : LIMIT_CONTAINER_USER_FILE_BYTES;
     AUTO(free) char *text = xcalloc(size + 1, 1);
 
-    if (size > 0 && read(fd, text, size) < 0)
-        r = -errno;
+    if (size > 0) {
+        if (read(fd, text, size) < 0)
+            r = -errno;
+    }
     if (errno_is_transient(r))
         return err_errno(err, -r, "look up HOME in /etc/passwd");
     *ret = user_home(text, uid);
@@ -257,8 +277,11 @@ int run_confine(const struct oci_process *p, const struct run_privileges *r, enu
         return err_errno(err, errno, "read the capabilities");
     if (set_capabilities(r->effective & permitted, permitted, err) < 0)
         return err->code;
-    if ((as_root < 0 && enter_cwd(root_fd, p->cwd, role == RUN_INIT, err) < 0) ||
-        resolve_as_user(root_fd, p, ret, err) < 0)
+    if (as_root < 0) {
+        if (enter_cwd(root_fd, p->cwd, role == RUN_INIT, err) < 0)
+            return err->code;
+    }
+    if (resolve_as_user(root_fd, p, ret, err) < 0)
         return err->code;
     cleanup_close(&root_fd);
     /* The change of user has reset the signal, and the filter may forbid prctl. */

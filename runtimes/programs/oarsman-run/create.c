@@ -27,15 +27,18 @@ int run_create_command(const struct init_options *o, struct err *err)
     struct run_init_args plan = { .bundle = &bundle, .streams = { 0, 1, 2 } };
     struct init_process init;
 
-    if (run_bundle_read(str_or(o->bundle, "."), arena, &bundle, err) < 0 ||
-        connect_console(&bundle, o->console_socket, &console_fd, err) < 0)
+    if (run_bundle_read(str_or(o->bundle, "."), arena, &bundle, err) < 0)
+        return err->code;
+    if (connect_console(&bundle, o->console_socket, &console_fd, err) < 0)
         return err->code;
     if (console_fd >= 0)
         plan.streams[0] = plan.streams[1] = plan.streams[2] = -1;
     init = run_init_process(&plan, o);
     if (init_spawn(&init, err) < 0)
         return err->code;
-    if (console_fd < 0 || init_send_terminal(console_fd, init.terminal_fd, err) == 0)
+    if (console_fd < 0)
+        return 0;
+    if (init_send_terminal(console_fd, init.terminal_fd, err) == 0)
         return 0;
     init_destroy(&init);
     return err->code;

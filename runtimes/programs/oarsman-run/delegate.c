@@ -30,7 +30,11 @@ static int listen_for_terminal(int *ret_fd, struct err *err)
     const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = CONSOLE };
 
     *ret_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (*ret_fd < 0 || bind(*ret_fd, (const struct sockaddr *)&address, sizeof(address)) < 0 || listen(*ret_fd, 1) < 0)
+    if (*ret_fd < 0)
+        return err_errno(err, errno, "console socket");
+    if (bind(*ret_fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+        return err_errno(err, errno, "console socket");
+    if (listen(*ret_fd, 1) < 0)
         return err_errno(err, errno, "console socket");
     return 0;
 }
@@ -41,7 +45,9 @@ static int accept_terminal(int listen_fd, int *ret_fd, struct err *err)
     AUTO(close) int fd = accept4(listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     char name[64];
 
-    if (fd < 0 || init_receive_message(fd, name, sizeof(name), ret_fd) < 0 || *ret_fd < 0)
+    if (fd < 0)
+        return err_set(err, -EIO, "the runtime did not send a terminal");
+    if (init_receive_message(fd, name, sizeof(name), ret_fd) < 0 || *ret_fd < 0)
         return err_set(err, -EIO, "the runtime did not send a terminal");
     return 0;
 }
@@ -105,9 +111,14 @@ static int create_in_gvisor(const struct run_supervisor *s, const int streams[3]
     AUTO(close) int console_fd = -1;
 
     *init = (struct init_process){ .sync_fd = -1, .terminal_fd = -1 };
-    if (s->terminal && (listen_for_terminal(&console_fd, err) < 0 || call_create(s, streams, err) < 0 ||
-                        accept_terminal(console_fd, &init->terminal_fd, err) < 0))
-        return err->code;
+    if (s->terminal) {
+        if (listen_for_terminal(&console_fd, err) < 0)
+            return err->code;
+        if (call_create(s, streams, err) < 0)
+            return err->code;
+        if (accept_terminal(console_fd, &init->terminal_fd, err) < 0)
+            return err->code;
+    }
     if (run_gvisor_spawn(s, streams, init, err) < 0)
         return err->code;
     init->cgroup.files = memory_cgroup_files((pid_t)s->gvisor_pid);
@@ -132,9 +143,17 @@ int run_call_runtime(const struct run_supervisor *s, const int streams[3], struc
         return create_in_gvisor(s, streams, ret, err);
     if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) < 0)
         return err_errno(err, errno, "become a child subreaper");
-    if ((s->terminal && listen_for_terminal(&console_fd, err) < 0) || call_create(s, streams, err) < 0 ||
-        (s->terminal && accept_terminal(console_fd, &init.terminal_fd, err) < 0) ||
-        file_read(AT_FDCWD, s->options.pid_file, &text, err) < 0)
+    if (s->terminal) {
+        if (listen_for_terminal(&console_fd, err) < 0)
+            return err->code;
+    }
+    if (call_create(s, streams, err) < 0)
+        return err->code;
+    if (s->terminal) {
+        if (accept_terminal(console_fd, &init.terminal_fd, err) < 0)
+            return err->code;
+    }
+    if (file_read(AT_FDCWD, s->options.pid_file, &text, err) < 0)
         return err->code;
     if (str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) < 0)
         return err_set(err, -EIO, "%s: the runtime did not write a pid", s->options.pid_file);

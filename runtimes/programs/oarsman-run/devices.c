@@ -28,20 +28,27 @@ static int create_device(const struct oci_config *c, int root_fd, const char *pa
                          bool in_dev, struct err *err)
 {
     const mode_t mode = (mode_t)(d->file_mode.has ? d->file_mode.value & 07777 : 0666);
-    const mode_t type = str_eq(d->type, "b")                           ? S_IFBLK
-                        : str_eq(d->type, "c") || str_eq(d->type, "u") ? S_IFCHR
-                        : str_eq(d->type, "p")                         ? S_IFIFO
-                                                                       : 0;
+    mode_t type = 0;
+    if (str_eq(d->type, "b"))
+        type = S_IFBLK;
+    else if (str_eq(d->type, "c") || str_eq(d->type, "u"))
+        type = S_IFCHR;
+    else if (str_eq(d->type, "p"))
+        type = S_IFIFO;
     const char *name = strrchr(path, '/') + 1;
     AUTO(free) char *dir = xstrndup(path, (size_t)(name - 1 - path));
     AUTO(close) int dir_fd = -1; /* -1: the node is in root_fd itself */
 
     if (!type)
         return err_set(err, -EOPNOTSUPP, "linux.devices: %s has the unsupported type %s", d->path, d->type);
-    if (*dir && init_open_or_create(root_fd, dir, false, &dir_fd, err) < 0)
-        return err_wrap(err, "%s", d->path);
-    if (dir_fd >= 0 && in_dev && run_chown_to_root(c, dir_fd, "") < 0)
-        return err_errno(err, errno, "chown the directory of %s", d->path);
+    if (*dir) {
+        if (init_open_or_create(root_fd, dir, false, &dir_fd, err) < 0)
+            return err_wrap(err, "%s", d->path);
+    }
+    if (dir_fd >= 0 && in_dev) {
+        if (run_chown_to_root(c, dir_fd, "") < 0)
+            return err_errno(err, errno, "chown the directory of %s", d->path);
+    }
     const int at = dir_fd >= 0 ? dir_fd : root_fd;
     const mode_t mask = umask(0);
     int r = mknodat(at, name, type | mode, makedev((unsigned)d->major, (unsigned)d->minor));
@@ -59,9 +66,10 @@ static int create_devices(const struct oci_config *c, const struct oci_device *a
     for (size_t i = 0; i < len; i++) {
         AUTO(free) char *path = path_clean(all[i].path);
 
-        if (path_is_below(path, "/dev") == in_dev &&
-            create_device(c, root_fd, in_dev ? path + strlen("/dev") : path, &all[i], in_dev, err) < 0)
-            return err->code;
+        if (path_is_below(path, "/dev") == in_dev) {
+            if (create_device(c, root_fd, in_dev ? path + strlen("/dev") : path, &all[i], in_dev, err) < 0)
+                return err->code;
+        }
     }
     return 0;
 }
@@ -92,9 +100,11 @@ int run_fill_dev(const struct oci_config *c, int dev_fd, struct err *err)
     };
 
     /* The first node at a path stays. /dev/null cannot be replaced, because oarsman-run uses it. */
-    if (create_devices(c, defaults, 1, dev_fd, true, err) < 0 ||
-        create_devices(c, c->linux_.devices.items, c->linux_.devices.len, dev_fd, true, err) < 0 ||
-        create_devices(c, defaults + 1, ARRAY_LEN(defaults) - 1, dev_fd, true, err) < 0)
+    if (create_devices(c, defaults, 1, dev_fd, true, err) < 0)
+        return err->code;
+    if (create_devices(c, c->linux_.devices.items, c->linux_.devices.len, dev_fd, true, err) < 0)
+        return err->code;
+    if (create_devices(c, defaults + 1, ARRAY_LEN(defaults) - 1, dev_fd, true, err) < 0)
         return err->code;
     for (size_t i = 0; i < ARRAY_LEN(links); i++) {
         if (str_eq(links[i][1], "core") && access(links[i][0], F_OK) < 0) /* not every kernel has that file */

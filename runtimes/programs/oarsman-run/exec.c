@@ -40,9 +40,11 @@ static int read_process(const char *path, struct arena *arena, struct oci_proces
 
     if (!path)
         return err_set(err, -EINVAL, "--process is required");
-    if (file_read(AT_FDCWD, path, &text, err) < 0 ||
-        json_decode(&oci_process_type, text.data, text.len, NULL, arena, ret, err) < 0 ||
-        oci_process_check(ret, err) < 0)
+    if (file_read(AT_FDCWD, path, &text, err) < 0)
+        return err_wrap(err, "%s", path);
+    if (json_decode(&oci_process_type, text.data, text.len, NULL, arena, ret, err) < 0)
+        return err_wrap(err, "%s", path);
+    if (oci_process_check(ret, err) < 0)
         return err_wrap(err, "%s", path);
     return 0;
 }
@@ -53,10 +55,13 @@ static int read_command(const struct init_options *o, struct arena *arena, struc
     struct init_state state;
     const char *files;
 
-    if (init_state_read(o->root, o->id, arena, &state, err) < 0 ||
-        run_bundle_read(state.bundle, arena, &c->bundle, err) < 0 ||
-        read_process(o->process, arena, &c->process, err) < 0 ||
-        run_privileges_read(&c->process, &c->bundle.privileges.seccomp, &c->privileges, err) < 0)
+    if (init_state_read(o->root, o->id, arena, &state, err) < 0)
+        return err->code;
+    if (run_bundle_read(state.bundle, arena, &c->bundle, err) < 0)
+        return err->code;
+    if (read_process(o->process, arena, &c->process, err) < 0)
+        return err->code;
+    if (run_privileges_read(&c->process, &c->bundle.privileges.seccomp, &c->privileges, err) < 0)
         return err->code;
     const int status = init_state_status(o->root, &state, err);
     if (status < 0)
@@ -69,9 +74,10 @@ static int read_command(const struct init_options *o, struct arena *arena, struc
     files = json_map_get(&c->bundle.config.annotations, RUN_BUNDLE_CGROUP_PROCS);
     if (init_cgroup_open(&c->bundle.config, files, NULL, &c->cgroup, err) < 0)
         return err->code;
-    if ((init_cgroup_is_delegated(&c->cgroup) || init_cgroup_has_controllers_enabled(&c->cgroup)) &&
-        init_cgroup_follow(&c->cgroup, (pid_t)state.pid, err) < 0)
-        return err->code;
+    if (init_cgroup_is_delegated(&c->cgroup) || init_cgroup_has_controllers_enabled(&c->cgroup)) {
+        if (init_cgroup_follow(&c->cgroup, (pid_t)state.pid, err) < 0)
+            return err->code;
+    }
     c->console_fd = -1;
     return o->console_socket ? init_connect_console(o->console_socket, &c->console_fd, err) : 0;
 }
@@ -82,7 +88,9 @@ static int create_exec_terminal(const struct command *c, struct err *err)
     AUTO(close) int master = -1;
     int slave;
 
-    if (run_open_terminal(dir, &master, &slave, err) < 0 || init_send_terminal(c->console_fd, master, err) < 0)
+    if (run_open_terminal(dir, &master, &slave, err) < 0)
+        return err->code;
+    if (init_send_terminal(c->console_fd, master, err) < 0)
         return err->code;
     if (fchown(slave, (uid_t)c->process.user.uid, (gid_t)-1) < 0)
         return err_errno(err, errno, "chown the terminal");
@@ -94,18 +102,30 @@ static int enter_and_execute(struct command *c, struct err *err)
     const struct oci_process *p = &c->process;
     struct run_program program;
 
-    if (init_cgroup_join(&c->cgroup, err) < 0 || init_set_scheduling(&c->bundle.config, err) < 0)
+    if (init_cgroup_join(&c->cgroup, err) < 0)
+        return err->code;
+    if (init_set_scheduling(&c->bundle.config, err) < 0)
         return err->code;
     /* The cgroup is joined first, because that is not possible from inside the cgroup namespace. */
-    if (run_creates_namespace(&c->bundle.config, "cgroup") && setns(c->pidfd, CLONE_NEWCGROUP) < 0)
-        return err_errno(err, errno, "join the cgroup namespace");
+    if (run_creates_namespace(&c->bundle.config, "cgroup")) {
+        if (setns(c->pidfd, CLONE_NEWCGROUP) < 0)
+            return err_errno(err, errno, "join the cgroup namespace");
+    }
     (void)close(c->pidfd);
-    if (oci_find_namespace(&c->bundle.config, "user") && init_become_userns_root(err) < 0)
+    if (oci_find_namespace(&c->bundle.config, "user")) {
+        if (init_become_userns_root(err) < 0)
+            return err->code;
+    }
+    if (run_join_keyring(c->id, false, err) < 0)
         return err->code;
-    if (run_join_keyring(c->id, false, err) < 0 || (c->console_fd >= 0 && create_exec_terminal(c, err) < 0))
-        return err->code;
-    if (c->sync_fd != SYNC_FD && dup3(c->sync_fd, SYNC_FD, O_CLOEXEC) < 0)
-        return err_errno(err, errno, "move a descriptor");
+    if (c->console_fd >= 0) {
+        if (create_exec_terminal(c, err) < 0)
+            return err->code;
+    }
+    if (c->sync_fd != SYNC_FD) {
+        if (dup3(c->sync_fd, SYNC_FD, O_CLOEXEC) < 0)
+            return err_errno(err, errno, "move a descriptor");
+    }
     c->sync_fd = SYNC_FD;
     if (close_range(SYNC_FD + 1, UINT_MAX, 0) < 0)
         return err_errno(err, errno, "close oarsman-run's descriptors");
@@ -119,8 +139,10 @@ static int close_if_inherited(int dir_fd, const char *name, void *user)
 
     (void)dir_fd;
     (void)user;
-    if (str_to_i64(name, STDERR_FILENO + 1, INT32_MAX, &fd) == 0 && fcntl((int)fd, F_GETFD) == 0)
-        (void)close((int)fd);
+    if (str_to_i64(name, STDERR_FILENO + 1, INT32_MAX, &fd) == 0) {
+        if (fcntl((int)fd, F_GETFD) == 0)
+            (void)close((int)fd);
+    }
     return 0;
 }
 
@@ -159,10 +181,15 @@ int run_exec_command(const struct init_options *o, struct err *err)
     struct command c = { .id = o->id, .sync_fd = -1, .pidfd = -1 };
     int fds[2], unused;
 
-    if (read_command(o, arena, &c, err) < 0 || init_set_oom_score_adj(&c.process, err) < 0 ||
-        run_prepare_on_node(&c.bundle.config, &c.process, streams, err) < 0 ||
-        run_set_labels(&c.process, &c.privileges, err) < 0 ||
-        path_each("/proc/self/fd", close_if_inherited, NULL, err) < 0)
+    if (read_command(o, arena, &c, err) < 0)
+        return err->code;
+    if (init_set_oom_score_adj(&c.process, err) < 0)
+        return err->code;
+    if (run_prepare_on_node(&c.bundle.config, &c.process, streams, err) < 0)
+        return err->code;
+    if (run_set_labels(&c.process, &c.privileges, err) < 0)
+        return err->code;
+    if (path_each("/proc/self/fd", close_if_inherited, NULL, err) < 0)
         return err->code;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");

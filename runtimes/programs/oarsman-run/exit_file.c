@@ -27,7 +27,9 @@ int run_exit_file_reserve(int *ret_fd, struct err *err)
     AUTO(close) int oom_fd = open(OOM_RESERVED, flags, 0600);
     AUTO(close) int fd = oom_fd < 0 ? -1 : open(EXIT_RESERVED, flags, 0600);
 
-    if (fd < 0 || write(fd, "-", 1) != 1)
+    if (fd < 0)
+        return err_errno(err, errno, "reserve the exit file");
+    if (write(fd, "-", 1) != 1)
         return err_errno(err, errno, "reserve the exit file");
     *ret_fd = TAKE_FD(fd);
     return 0;
@@ -36,10 +38,14 @@ int run_exit_file_reserve(int *ret_fd, struct err *err)
 static int exit_file_try(int fd, const char *path, const char *text, size_t len, bool oom_killed)
 {
     /* ENOENT means that an earlier attempt has renamed the file. */
-    if (oom_killed && rename(OOM_RESERVED, "oom") < 0 && errno != ENOENT)
-        return -errno;
-    if (pwrite(fd, text, len, 0) == (ssize_t)len && rename(EXIT_RESERVED, path) == 0)
-        return 0;
+    if (oom_killed) {
+        if (rename(OOM_RESERVED, "oom") < 0 && errno != ENOENT)
+            return -errno;
+    }
+    if (pwrite(fd, text, len, 0) == (ssize_t)len) {
+        if (rename(EXIT_RESERVED, path) == 0)
+            return 0;
+    }
     if (errno == ENOENT) /* The container has been removed, so an exit file would only leak. */
         return 0;
     /* The exit directory may be on another mount, and some file systems need space even to overwrite. */

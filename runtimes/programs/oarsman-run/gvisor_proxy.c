@@ -80,9 +80,12 @@ void run_gvisor_delete(const struct run_supervisor *s, struct run_log *log)
     const char *const args[] = { "delete", "--force", s->options.id, NULL };
     const int64_t end_ms = clock_boot_ms() + GIVE_UP_MS;
 
-    for (int pause_ms = RETRY_MS; clock_boot_ms() < end_ms; pause_ms += RETRY_MS)
-        if (runsc_succeeds(s, args, COMMAND_MS, NULL) || kernel_has_exited(pause_ms))
+    for (int pause_ms = RETRY_MS; clock_boot_ms() < end_ms; pause_ms += RETRY_MS) {
+        if (runsc_succeeds(s, args, COMMAND_MS, NULL))
             return;
+        if (kernel_has_exited(pause_ms))
+            return;
+    }
     run_log_write(log, RUN_LOG_STDERR, message, strlen(message));
     (void)syscall(SYS_pidfd_send_signal, kernel_fd, SIGKILL, NULL, 0);
 }
@@ -101,8 +104,9 @@ static int proxy_start_container(const struct run_supervisor *s, struct err *err
                                     .death_signal = SIGKILL };
     struct proc_exit exit;
 
-    if (proc_run(&spec, START_MS, NULL, NULL, &exit, err) < 0 ||
-        init_runtime_result("start", &exit, START_LOG, err) < 0)
+    if (proc_run(&spec, START_MS, NULL, NULL, &exit, err) < 0)
+        return err->code;
+    if (init_runtime_result("start", &exit, START_LOG, err) < 0)
         return err->code;
     return rename(STARTING, RT_GVISOR_STARTED) < 0 ? err_errno(err, errno, "record the start") : 0;
 }
@@ -112,8 +116,10 @@ static void proxy_join_network(void)
 {
     AUTO(close) int fd = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 
-    if (fd >= 0 && setns(kernel_fd, CLONE_NEWNET) == 0)
-        node_net_fd = TAKE_FD(fd);
+    if (fd >= 0) {
+        if (setns(kernel_fd, CLONE_NEWNET) == 0)
+            node_net_fd = TAKE_FD(fd);
+    }
 }
 
 /* After a failure, the last sample stays. */
@@ -133,8 +139,13 @@ static pid_t proxy_spawn_wait(const struct run_supervisor *s, int output_fd)
     if (pid != 0)
         return pid;
     init_child_begin();
-    if (dup2(output_fd, STDOUT_FILENO) >= 0 && (!node_net_fd || setns(node_net_fd, CLONE_NEWNET) == 0))
-        (void)execv(argv[0], argv);
+    if (dup2(output_fd, STDOUT_FILENO) < 0)
+        _exit(1);
+    if (node_net_fd) {
+        if (setns(node_net_fd, CLONE_NEWNET) != 0)
+            _exit(1);
+    }
+    (void)execv(argv[0], argv);
     _exit(1);
 }
 
@@ -147,7 +158,9 @@ static int proxy_await_exit(const struct run_supervisor *s, const sigset_t *sign
     static int pending; /* the signal that has not been delivered yet */
     char text[512];
 
-    while (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0) {
+    if (pid <= 0)
+        return -1;
+    while (waitpid(pid, NULL, WNOHANG) == 0) {
         const int signum = sigtimedwait(signals, NULL, &interval);
 
         if (signum == SIGCHLD)
@@ -168,9 +181,11 @@ static int proxy_await_exit(const struct run_supervisor *s, const sigset_t *sign
     const ssize_t len = pread(output_fd, text, sizeof(text), 0);
     struct runsc_wait_result result;
 
-    return len > 0 && json_decode(&runsc_wait_result_type, text, (size_t)len, NULL, arena, &result, NULL) == 0
-               ? result.code
-               : -1;
+    if (len <= 0)
+        return -1;
+    if (json_decode(&runsc_wait_result_type, text, (size_t)len, NULL, arena, &result, NULL) != 0)
+        return -1;
+    return result.code;
 }
 
 /* Keeps only the container's streams, the start socket as descriptor 3, and the kernel's pidfd. */
@@ -179,9 +194,12 @@ static int proxy_arrange_fds(const int streams[3], int start_fd, struct err *err
     const int wanted[] = { streams[0], streams[1], streams[2], start_fd, kernel_fd };
 
     /* The last two were opened after the supervisor's files, so no source is overwritten before it is copied. */
-    for (int i = 0; i < (int)ARRAY_LEN(wanted); i++)
-        if (wanted[i] >= 0 && dup3(wanted[i], i, i > STDERR_FILENO ? O_CLOEXEC : 0) < 0)
-            return err_errno(err, errno, "pass the streams");
+    for (int i = 0; i < (int)ARRAY_LEN(wanted); i++) {
+        if (wanted[i] >= 0) {
+            if (dup3(wanted[i], i, i > STDERR_FILENO ? O_CLOEXEC : 0) < 0)
+                return err_errno(err, errno, "pass the streams");
+        }
+    }
     kernel_fd = ARRAY_LEN(wanted) - 1;
     (void)close_range(ARRAY_LEN(wanted), ~0U, 0);
     return 0;
@@ -214,9 +232,13 @@ static int proxy_main(const struct run_supervisor *s, const int streams[3], int 
     init_reset_fds(kernel_fd); /* This closes the start socket. */
     proxy_join_network();
     /* A shortage on the node, or an upgrade of runsc, must not end the container. */
-    for (int pause_ms = RETRY_MS; pause_ms < START_MS; pause_ms *= 2)
-        if ((code = proxy_await_exit(s, &signals)) >= 0 || kernel_has_exited(pause_ms))
+    for (int pause_ms = RETRY_MS; pause_ms < START_MS; pause_ms *= 2) {
+        code = proxy_await_exit(s, &signals);
+        if (code >= 0)
             break;
+        if (kernel_has_exited(pause_ms))
+            break;
+    }
     return code < 0 ? EXIT_KILLED : code;
 }
 
@@ -225,7 +247,11 @@ int run_gvisor_spawn(const struct run_supervisor *s, const int streams[3], struc
     const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = RT_GVISOR_START_SOCKET };
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-    if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 || listen(fd, SOMAXCONN) < 0)
+    if (fd < 0)
+        return err_errno(err, errno, "create the start socket");
+    if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+        return err_errno(err, errno, "create the start socket");
+    if (listen(fd, SOMAXCONN) < 0)
         return err_errno(err, errno, "create the start socket");
     if (file_write_atomic(AT_FDCWD, STARTING, "", 0, 0600, 0, err) < 0)
         return err->code;

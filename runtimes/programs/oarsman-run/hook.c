@@ -20,9 +20,11 @@ enum { LIMIT_HOOK_OUTPUT_BYTES = 1 * MIB, LIMIT_HOOK_MESSAGE_BYTES = 600 };
 static int hook_open_state(const struct run_hook_call *call, int *ret_fd, struct err *err)
 {
     const struct run_hooks *h = call->container;
-    const enum init_status status = call->stage == OCI_POSTSTOP    ? INIT_STOPPED
-                                    : call->stage == OCI_POSTSTART ? INIT_RUNNING
-                                                                   : INIT_CREATED;
+    enum init_status status = INIT_CREATED;
+    if (call->stage == OCI_POSTSTOP)
+        status = INIT_STOPPED;
+    else if (call->stage == OCI_POSTSTART)
+        status = INIT_RUNNING;
     AUTO(buf_done) struct buf text = BUF_INIT(2 * LIMIT_CONTAINER_SPEC_BYTES);
     struct json_writer w = JSON_WRITER(&text);
 
@@ -59,7 +61,12 @@ static const char *hook_message(struct buf *output)
     for (size_t i = start; i < output->len; i++) {
         const unsigned char c = (unsigned char)output->data[i];
 
-        output->data[i] = (char)(c < ' ' ? ' ' : c > '~' ? '?' : c == '"' ? '\'' : c);
+        if (c < ' ')
+            output->data[i] = ' ';
+        else if (c > '~')
+            output->data[i] = '?';
+        else if (c == '"')
+            output->data[i] = '\'';
     }
     return buf_str(output) + start;
 }
@@ -85,14 +92,16 @@ static int hook_execute(const struct run_hook_call *call, const struct oci_hook 
 
     if (hook_open_state(call, &state_fd, err) < 0)
         return err->code;
-    const struct proc_spec spec = { .path = hook->path,
-                                    .argv = *args ? args : NULL,
-                                    .env = *env ? env : call->env,
-                                    .cwd = access(call->cwd, X_OK) == 0 ? call->cwd : NULL,
-                                    .fds = &(const struct proc_fd){ .fd = state_fd, .child_fd = STDIN_FILENO },
-                                    .fds_len = 1,
-                                    .new_session = true,
-                                    .death_signal = SIGKILL };
+    struct proc_spec spec = { .path = hook->path,
+                              .env = *env ? env : call->env,
+                              .fds = &(const struct proc_fd){ .fd = state_fd, .child_fd = STDIN_FILENO },
+                              .fds_len = 1,
+                              .new_session = true,
+                              .death_signal = SIGKILL };
+    if (*args)
+        spec.argv = args;
+    if (access(call->cwd, X_OK) == 0)
+        spec.cwd = call->cwd;
     if (proc_run(&spec, timeout_s * 1000, &output, &output, &exit, err) < 0)
         return err->code;
     const char *message = hook_message(&output), *separator = *message ? ": " : "";

@@ -26,8 +26,10 @@ static int set_streams(const struct run_init_args *plan, int terminal, int null_
     for (int i = 0; i < 3; i++) {
         int fd = plan->streams[i] >= 0 ? plan->streams[i] : null_fd;
 
-        if (fd != i && dup2(fd, i) < 0)
-            return err_errno(err, errno, "set the standard streams");
+        if (fd != i) {
+            if (dup2(fd, i) < 0)
+                return err_errno(err, errno, "set the standard streams");
+        }
     }
     return 0;
 }
@@ -39,9 +41,11 @@ static int close_other_fds(struct init_process *init, struct err *err)
     const int len = init->result_fd < 0 ? 2 : 3, end = FIRST_KEPT_FD + len;
     int copies[3];
 
-    for (int i = 0; i < len; i++)
-        if ((copies[i] = fcntl(*kept[i], F_DUPFD_CLOEXEC, end)) < 0)
+    for (int i = 0; i < len; i++) {
+        copies[i] = fcntl(*kept[i], F_DUPFD_CLOEXEC, end);
+        if (copies[i] < 0)
             return err_errno(err, errno, "copy a descriptor");
+    }
     for (int i = 0; i < len; i++) {
         if (dup3(copies[i], FIRST_KEPT_FD + i, O_CLOEXEC) < 0)
             return err_errno(err, errno, "move a descriptor");
@@ -52,9 +56,9 @@ static int close_other_fds(struct init_process *init, struct err *err)
 
 static int unshare_cgroup_namespace(const struct oci_config *c, struct err *err)
 {
-    return run_creates_namespace(c, "cgroup") && unshare(CLONE_NEWCGROUP) < 0
-               ? err_errno(err, errno, "create a cgroup namespace")
-               : 0;
+    if (!run_creates_namespace(c, "cgroup"))
+        return 0;
+    return unshare(CLONE_NEWCGROUP) < 0 ? err_errno(err, errno, "create a cgroup namespace") : 0;
 }
 
 /* The parent runs prestart and createRuntime. The labels come last, because the hooks would inherit them. */
@@ -95,9 +99,13 @@ static int enter_container(struct init_process *init, struct err *err)
 
     /* A tree with a pinned mount namespace in it (snapd has some below /run) cannot be attached. A copy of the node's
      * mount namespace has no such files, but it is too slow for every start. */
-    if (init->retried && unshare(CLONE_NEWNS) < 0)
-        return err_errno(err, errno, "copy the node's mount namespace");
-    if (run_rootfs_open(b, init, &files, err) < 0 || run_rootfs_unshare(b, init, &files, err) < 0)
+    if (init->retried) {
+        if (unshare(CLONE_NEWNS) < 0)
+            return err_errno(err, errno, "copy the node's mount namespace");
+    }
+    if (run_rootfs_open(b, init, &files, err) < 0)
+        return err->code;
+    if (run_rootfs_unshare(b, init, &files, err) < 0)
         return err->code;
     if (run_rootfs_attach(b, &files, err) < 0) {
         if (files.has_pinned_namespace && !init->retried)
@@ -105,10 +113,15 @@ static int enter_container(struct init_process *init, struct err *err)
         return err->code;
     }
     /* The second cgroup namespace belongs to the user namespace, whose root may then mount cgroup2. */
-    if (init->namespaces.user_fd >= 0 && unshare_cgroup_namespace(&b->config, err) < 0)
-        return err->code;
-    if ((run_has_create_hooks(&b->config) && run_create_hooks(init, err) < 0) ||
-        run_rootfs_enter(b, &files, init->sync_fd, &terminal, err) < 0)
+    if (init->namespaces.user_fd >= 0) {
+        if (unshare_cgroup_namespace(&b->config, err) < 0)
+            return err->code;
+    }
+    if (run_has_create_hooks(&b->config)) {
+        if (run_create_hooks(init, err) < 0)
+            return err->code;
+    }
+    if (run_rootfs_enter(b, &files, init->sync_fd, &terminal, err) < 0)
         return err->code;
     return set_streams(plan, terminal, files.null_fd, err) < 0 ? err->code : close_other_fds(init, err);
 }
@@ -117,8 +130,9 @@ static int enter_container_with_many_mounts(struct init_process *init, struct er
 {
     struct rlimit before;
 
-    if (getrlimit(RLIMIT_NOFILE, &before) < 0 ||
-        setrlimit(RLIMIT_NOFILE, &(const struct rlimit){ before.rlim_max, before.rlim_max }) < 0)
+    if (getrlimit(RLIMIT_NOFILE, &before) < 0)
+        return err_errno(err, errno, "raise RLIMIT_NOFILE");
+    if (setrlimit(RLIMIT_NOFILE, &(const struct rlimit){ before.rlim_max, before.rlim_max }) < 0)
         return err_errno(err, errno, "raise RLIMIT_NOFILE");
     if (enter_container(init, err) < 0)
         return err->code;
@@ -131,13 +145,25 @@ static int prepare_init_process(struct init_process *init, struct run_program *r
     const struct run_bundle *b = plan->bundle;
     const struct oci_config *c = &b->config;
 
-    if (init_set_oom_score_adj(&c->process, err) < 0 || init_cgroup_join(&init->cgroup, err) < 0 ||
-        init_namespaces_enter(&init->namespaces, c, err) < 0 || unshare_cgroup_namespace(c, err) < 0 ||
-        run_prepare_on_node(c, &c->process, plan->streams, err) < 0 || init_set_scheduling(c, err) < 0 ||
-        (!run_has_create_hooks(c) && run_set_labels(&c->process, &b->privileges, err) < 0))
+    if (init_set_oom_score_adj(&c->process, err) < 0)
         return err->code;
-    if ((c->mounts.len > MANY_MOUNTS ? enter_container_with_many_mounts(init, err) : enter_container(init, err)) < 0 ||
-        run_join_keyring(init->options->id, true, err) < 0)
+    if (init_cgroup_join(&init->cgroup, err) < 0)
+        return err->code;
+    if (init_namespaces_enter(&init->namespaces, c, err) < 0)
+        return err->code;
+    if (unshare_cgroup_namespace(c, err) < 0)
+        return err->code;
+    if (run_prepare_on_node(c, &c->process, plan->streams, err) < 0)
+        return err->code;
+    if (init_set_scheduling(c, err) < 0)
+        return err->code;
+    if (!run_has_create_hooks(c)) {
+        if (run_set_labels(&c->process, &b->privileges, err) < 0)
+            return err->code;
+    }
+    if ((c->mounts.len > MANY_MOUNTS ? enter_container_with_many_mounts(init, err) : enter_container(init, err)) < 0)
+        return err->code;
+    if (run_join_keyring(init->options->id, true, err) < 0)
         return err->code;
     return run_confine(&c->process, &b->privileges, RUN_INIT, ret, err);
 }
@@ -175,11 +201,12 @@ struct init_process run_init_process(struct run_init_args *plan, const struct in
                                       .annotations = b->config.annotations,
                                       .supervised = plan->log != NULL,
                                       .hooks = b->config.hooks };
+    const int clone_flags = new_pid ? CLONE_NEWPID : 0;
     return (struct init_process){ .options = o,
                                   .config = &b->config,
                                   .bundle = b->dir,
                                   .cgroup_files = json_map_get(&b->config.annotations, RUN_BUNDLE_CGROUP_PROCS),
-                                  .clone_flags = new_pid ? CLONE_NEWPID : 0,
+                                  .clone_flags = clone_flags,
                                   .arena = b->arena,
                                   .child_main = init_process_main,
                                   .callbacks = oci_has_hooks(&b->config) ? &run_hook_callbacks : NULL,

@@ -43,7 +43,9 @@ static int hooks_lock_and_read(const struct init_options *o, struct arena *arena
     *ret_lock = open(path, O_RDONLY | O_CLOEXEC);
     if (*ret_lock < 0 && errno == ENOENT)
         return PATH_ABSENT;
-    if (*ret_lock < 0 || TEMP_FAILURE_RETRY(flock(*ret_lock, LOCK_EX)) < 0)
+    if (*ret_lock < 0)
+        return err_errno(err, errno, "lock %s", path);
+    if (TEMP_FAILURE_RETRY(flock(*ret_lock, LOCK_EX)) < 0)
         return err_errno(err, errno, "lock %s", path);
     const int r = file_read_optional(AT_FDCWD, path, &text, err);
     if (r != PATH_PRESENT)
@@ -89,8 +91,10 @@ void run_poststop(const struct init_options *o, struct run_log *log)
         AUTO(free) char *done = xasprintf("%s/%s/poststop.%zu", o->root, o->id, i);
 
         err_clear(&err);
-        if (path_presence(done, NULL) != PATH_PRESENT && run_hook(&call, i, &err) < 0)
-            buf_printf(&warnings, "oarsman-run: warning: %s\n", err.msg);
+        if (path_presence(done, NULL) != PATH_PRESENT) {
+            if (run_hook(&call, i, &err) < 0)
+                buf_printf(&warnings, "oarsman-run: warning: %s\n", err.msg);
+        }
         (void)mknod(done, S_IFREG | 0600, 0); /* Without the file, the hook may run twice. */
     }
     if (log)
@@ -119,7 +123,10 @@ static int hooks_record(struct init_process *init, struct err *err)
         plan->hooks.cgroup = cgroup;
     if (json_encode(&run_hooks_type, &plan->hooks, &text) < 0)
         return err_set(err, -E2BIG, "%s: too long", path);
-    if (mkfifo(fifo, 0600) < 0 || (init->result_fd = open(fifo, O_RDWR | O_CLOEXEC)) < 0)
+    if (mkfifo(fifo, 0600) < 0)
+        return err_errno(err, errno, "%s", fifo);
+    init->result_fd = open(fifo, O_RDWR | O_CLOEXEC);
+    if (init->result_fd < 0)
         return err_errno(err, errno, "%s", fifo);
     return file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, err);
 }
@@ -170,8 +177,10 @@ int run_start_command(const struct init_options *o, const struct init_state *sta
     if (init_state_start(o->root, state, err) < 0)
         return err->code;
     const struct run_hook_call poststart = hooks_on_node(&h, OCI_POSTSTART, (pid_t)state->pid);
-    if (await_execve(result_fd, err) == 0 && run_hook_stage(&poststart, err) == 0)
-        return 0;
+    if (await_execve(result_fd, err) == 0) {
+        if (run_hook_stage(&poststart, err) == 0)
+            return 0;
+    }
     /* An agent that has restarted meanwhile finds the reason in this file. */
     AUTO(free) char *refused = xasprintf("%s/refused", h.bundle);
     if (h.supervised)

@@ -110,12 +110,15 @@ static size_t write_short_lines(struct run_log *log, enum run_log_stream stream,
     struct iovec parts[3 * LINES_AT_ONCE];
     char head[HEAD_BYTES];
     const size_t head_len = write_line_head(head, stream_names[stream], 'F');
-    const char *at = data, *end;
+    const char *at = data;
     int n = 0;
 
-    for (int lines = 0; lines < LINES_AT_ONCE && (end = memchr(at, '\n', len - (size_t)(at - data))); lines++) {
-        const size_t line = without_cr(at, (size_t)(end - at));
+    for (int lines = 0; lines < LINES_AT_ONCE; lines++) {
+        const char *end = memchr(at, '\n', len - (size_t)(at - data));
 
+        if (!end)
+            break;
+        const size_t line = without_cr(at, (size_t)(end - at));
         if (line > LIMIT_CONTAINER_LOG_RECORD_BYTES)
             break;
         parts[n++] = iovec_of(head, head_len);

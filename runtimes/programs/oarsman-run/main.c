@@ -147,8 +147,10 @@ static int supervisor_main(int argc, char **argv)
     const int start_fd = fd_from_environment("_OCI_STARTPIPE");
 
     /* A separate start pipe is read now, because the next call closes it. */
-    if (start_fd >= 0 && start_fd != s.sync_fd && !await_bundle(start_fd))
-        return 1;
+    if (start_fd >= 0 && start_fd != s.sync_fd) {
+        if (!await_bundle(start_fd))
+            return 1;
+    }
     init_reset_fds(s.sync_fd);
     if (parse_conmon_options(argc, argv, &s) < 0)
         return 2;
@@ -163,12 +165,18 @@ static int supervisor_main(int argc, char **argv)
         char text[16];
         int len = snprintf(text, sizeof(text), "%d", (int)pid);
 
-        return pid < 0 || file_write_atomic(AT_FDCWD, s.supervisor_pid_file, text, (size_t)len, 0644, 0, NULL) < 0;
+        if (pid < 0)
+            return 1;
+        return file_write_atomic(AT_FDCWD, s.supervisor_pid_file, text, (size_t)len, 0644, 0, NULL) < 0 ? 1 : 0;
     }
     (void)setsid();
     (void)close_range(STDIN_FILENO, STDERR_FILENO, 0); /* These are the caller's streams. */
     init_reset_fds(s.sync_fd);
-    return start_fd < 0 || start_fd != s.sync_fd || await_bundle(start_fd) ? run_supervisor(&s) : 1;
+    if (start_fd >= 0 && start_fd == s.sync_fd) {
+        if (!await_bundle(start_fd))
+            return 1;
+    }
+    return run_supervisor(&s);
 }
 
 /* "join FILE:FILE PROGRAM…" executes another OCI runtime in these cgroups (there may be none) and with a new session
@@ -178,8 +186,12 @@ static int join_main(char **argv)
     struct init_cgroup cgroup;
     struct err err = ERR_INIT;
 
-    if (init_cgroup_open(NULL, str_or(argv[0], NULL), NULL, &cgroup, &err) == 0 &&
-        init_cgroup_join(&cgroup, &err) == 0 && run_join_keyring(NULL, false, &err) == 0) {
+    int r = init_cgroup_open(NULL, str_or(argv[0], NULL), NULL, &cgroup, &err);
+    if (r == 0)
+        r = init_cgroup_join(&cgroup, &err);
+    if (r == 0)
+        r = run_join_keyring(NULL, false, &err);
+    if (r == 0) {
         (void)execv(argv[1], argv + 1);
         (void)err_errno(&err, errno, "%s", argv[1]);
     }

@@ -38,7 +38,9 @@ static int clone_tree_with(int dir_fd, const char *path, bool recursive, struct 
     const unsigned flags = AT_EMPTY_PATH | (recursive ? AT_RECURSIVE : 0);
     AUTO(close) int fd = open_tree(dir_fd, path, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | flags);
 
-    if (fd < 0 || mount_setattr(fd, "", flags, &attr, sizeof(attr)) < 0)
+    if (fd < 0)
+        return -1;
+    if (mount_setattr(fd, "", flags, &attr, sizeof(attr)) < 0)
         return -1;
     return TAKE_FD(fd);
 }
@@ -57,9 +59,12 @@ static int attach_tree(int tree_fd, int at_fd)
 static int set_bind_attributes(int fd, const struct mount_options *o)
 {
     const unsigned flags = AT_EMPTY_PATH | (o->recursive_readonly ? AT_RECURSIVE : 0);
-    struct mount_attr attr = { .attr_set = o->attributes | (o->readonly ? MOUNT_ATTR_RDONLY : 0),
-                               .attr_clr = o->cleared | (o->attributes & MOUNT_ATTR__ATIME ? MOUNT_ATTR__ATIME : 0) };
+    struct mount_attr attr = { .attr_set = o->attributes, .attr_clr = o->cleared };
 
+    if (o->readonly)
+        attr.attr_set |= MOUNT_ATTR_RDONLY;
+    if (o->attributes & MOUNT_ATTR__ATIME)
+        attr.attr_clr |= MOUNT_ATTR__ATIME;
     if (!attr.attr_set && !attr.attr_clr)
         return 0;
     const int r = mount_setattr(fd, "", flags, &attr, sizeof(attr));
@@ -77,8 +82,9 @@ static int open_bind_mount(const struct oci_mount *m, const struct mount_options
 
     if (fd < 0)
         return err_errno(err, errno, "%s", m->source);
-    if (mount_setattr(fd, "", AT_EMPTY_PATH | recursive, &propagation, sizeof(propagation)) < 0 ||
-        set_bind_attributes(fd, o) < 0)
+    if (mount_setattr(fd, "", AT_EMPTY_PATH | recursive, &propagation, sizeof(propagation)) < 0)
+        return err_errno(err, errno, "set the options");
+    if (set_bind_attributes(fd, o) < 0)
         return err_errno(err, errno, "set the options");
     *ret_fd = TAKE_FD(fd);
     return 0;
@@ -107,17 +113,26 @@ static int new_file_system(const struct oci_config *c, const char *type, const c
     AUTO(close) int context = fsopen(type, FSOPEN_CLOEXEC);
     AUTO(close) int fd = -1;
 
-    if (context >= 0 && (str_eq(type, "tmpfs") || str_eq(type, "devpts")) &&
-        init_selinux_set_mount_context(context, c->linux_.mount_label, err) < 0)
-        return err->code;
-    for (size_t i = 0; context >= 0 && i < o->data_len; i++)
+    if (context < 0)
+        return err_errno(err, errno, "file system %s", type);
+    if (str_eq(type, "tmpfs") || str_eq(type, "devpts")) {
+        if (init_selinux_set_mount_context(context, c->linux_.mount_label, err) < 0)
+            return err->code;
+    }
+    for (size_t i = 0; i < o->data_len; i++)
         if (set_option(c, context, o->data[i]) < 0)
             return err_errno(err, errno, "file system %s: %s", type, o->data[i]);
-    if (context >= 0 && fsconfig(context, FSCONFIG_SET_STRING, "source", str_empty(source) ? type : source, 0) == 0 &&
-        fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
+    int r = fsconfig(context, FSCONFIG_SET_STRING, "source", str_or(source, type), 0);
+    if (r == 0)
+        r = fsconfig(context, FSCONFIG_CMD_CREATE, NULL, NULL, 0);
+    if (r == 0)
         fd = fsmount(context, FSMOUNT_CLOEXEC, (unsigned)(o->attributes | (o->readonly ? MOUNT_ATTR_RDONLY : 0)));
-    if (fd < 0 || (!shared_with_node && !o->readonly && run_chown_to_root(c, fd, "") < 0))
+    if (fd < 0)
         return err_errno(err, errno, "file system %s", type);
+    if (!shared_with_node && !o->readonly) {
+        if (run_chown_to_root(c, fd, "") < 0)
+            return err_errno(err, errno, "file system %s", type);
+    }
     *ret_fd = TAKE_FD(fd);
     return 0;
 }
@@ -137,9 +152,10 @@ static int open_v1_cgroups(const struct init_cgroup *cgroup, bool readonly, stru
             return err_set(err, -E2BIG, "more than %d cgroup hierarchies", RUN_HIERARCHIES_MAX);
         const char *name = dir + strlen("/sys/fs/cgroup/");
         f->cgroups[f->cgroups_len].name = xstrndup(name, strcspn(name, "/"));
-        f->cgroups[f->cgroups_len].tree_fd =
-            clone_tree(AT_FDCWD, dir, false, KERNEL_FS_ATTRIBUTES | (readonly ? MOUNT_ATTR_RDONLY : 0));
-        if (f->cgroups[f->cgroups_len++].tree_fd < 0)
+        const int tree_fd = clone_tree(AT_FDCWD, dir, false, KERNEL_FS_ATTRIBUTES | (readonly ? MOUNT_ATTR_RDONLY : 0));
+        f->cgroups[f->cgroups_len].tree_fd = tree_fd;
+        f->cgroups_len++;
+        if (tree_fd < 0)
             return err_errno(err, errno, "clone %s", dir);
     }
     return 0;
@@ -163,15 +179,21 @@ static int attach_v1_cgroups(const struct run_rootfs *f, const struct run_mount 
     for (size_t i = 0; i < f->cgroups_len; i++) {
         const char *name = f->cgroups[i].name;
 
-        if (mkdirat(m->tree_fd, name, 0755) < 0 || link_controllers(m->tree_fd, name) < 0)
+        if (mkdirat(m->tree_fd, name, 0755) < 0)
+            return err_errno(err, errno, "create %s", name);
+        if (link_controllers(m->tree_fd, name) < 0)
             return err_errno(err, errno, "create %s", name);
         AUTO(close) int at_fd = openat(m->tree_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-        if (at_fd < 0 || attach_tree(f->cgroups[i].tree_fd, at_fd) < 0)
+        if (at_fd < 0)
+            return err_errno(err, errno, "attach %s", name);
+        if (attach_tree(f->cgroups[i].tree_fd, at_fd) < 0)
             return err_errno(err, errno, "attach %s", name);
     }
-    return m->readonly && mount_setattr(m->tree_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0
-               ? err_errno(err, errno, "set the mount read-only")
-               : 0;
+    if (!m->readonly)
+        return 0;
+    if (mount_setattr(m->tree_fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0)
+        return err_errno(err, errno, "set the mount read-only");
+    return 0;
 }
 
 /* A new cgroup2 mount in the node's cgroup namespace would reset nsdelegate and other options for the whole node. */
@@ -211,8 +233,10 @@ static int open_kernel_mount(const struct oci_config *c, const struct init_cgrou
 {
     const char *type = m->spec->type;
 
-    if (str_eq(type, "cgroup") && open_v1_cgroups(cgroup, o->readonly, f, err) < 0)
-        return err->code;
+    if (str_eq(type, "cgroup")) {
+        if (open_v1_cgroups(cgroup, o->readonly, f, err) < 0)
+            return err->code;
+    }
     if (str_eq(type, "cgroup") && f->cgroups_len > 0) {
         const struct mount_options tmpfs = { .attributes = o->attributes, .data = { "mode=755" }, .data_len = 1 };
 
@@ -226,13 +250,16 @@ static int open_kernel_mount(const struct oci_config *c, const struct init_cgrou
     if (new_file_system(c, type, m->spec->source, o, &m->tree_fd, err) < 0)
         return err->code;
     /* This file system belongs to the IPC namespace and exists already, so it takes no mount option. */
-    if (str_eq(type, "mqueue") && !o->readonly && oci_find_namespace(c, "ipc") &&
-        init_selinux_label_file(m->tree_fd, c->linux_.mount_label, err) < 0)
-        return err->code;
+    if (str_eq(type, "mqueue") && !o->readonly && oci_find_namespace(c, "ipc")) {
+        if (init_selinux_label_file(m->tree_fd, c->linux_.mount_label, err) < 0)
+            return err->code;
+    }
     if (str_eq(type, "devpts")) {
         f->pts_fd = m->tree_fd;
-        if (!o->readonly && run_chown_to_root(c, f->pts_fd, "ptmx") < 0)
-            return err_errno(err, errno, "chown ptmx");
+        if (!o->readonly) {
+            if (run_chown_to_root(c, f->pts_fd, "ptmx") < 0)
+                return err_errno(err, errno, "chown ptmx");
+        }
     }
     if (!str_eq(m->spec->destination, "/dev"))
         return 0;
@@ -248,9 +275,13 @@ static int open_mount(const struct oci_config *c, const struct init_cgroup *cgro
 
     if (mount_options_parse(m->spec, &o, err) < 0)
         return err->code;
-    const int r = o.kind == MOUNT_BIND    ? open_bind_mount(m->spec, &o, &m->tree_fd, err)
-                  : o.kind == MOUNT_TMPFS ? new_file_system(c, "tmpfs", m->spec->source, &o, &m->tree_fd, err)
-                                          : open_kernel_mount(c, cgroup, m, &o, f, err);
+    int r;
+    if (o.kind == MOUNT_BIND)
+        r = open_bind_mount(m->spec, &o, &m->tree_fd, err);
+    else if (o.kind == MOUNT_TMPFS)
+        r = new_file_system(c, "tmpfs", m->spec->source, &o, &m->tree_fd, err);
+    else
+        r = open_kernel_mount(c, cgroup, m, &o, f, err);
     if (r < 0)
         return err_wrap(err, "mount %s", m->spec->destination);
     if (init_stat_mount(m->tree_fd, &st) < 0)
@@ -323,11 +354,16 @@ int run_rootfs_unshare(const struct run_bundle *b, struct init_process *init, st
         if (is_procfs(&f->mounts[i]))
             first_fd = f->mounts[i].tree_fd;
     const bool root_attached = first_fd == f->root_fd;
-    if (init_enter_mount_ns(f->namespace_fd, user_fd, first_fd, stage, err) < 0 ||
-        init_child_enter_new_pid_ns(init, err) < 0 || reopen_procfs(b, init, f, err) < 0)
+    if (init_enter_mount_ns(f->namespace_fd, user_fd, first_fd, stage, err) < 0)
         return err->code;
-    if (!root_attached && move_mount(f->root_fd, "", AT_FDCWD, stage, MOVE_MOUNT_F_EMPTY_PATH) < 0)
-        return err_errno(err, errno, "mount the root on %s", stage);
+    if (init_child_enter_new_pid_ns(init, err) < 0)
+        return err->code;
+    if (reopen_procfs(b, init, f, err) < 0)
+        return err->code;
+    if (!root_attached) {
+        if (move_mount(f->root_fd, "", AT_FDCWD, stage, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+            return err_errno(err, errno, "mount the root on %s", stage);
+    }
     return 0;
 }
 
@@ -343,8 +379,9 @@ static int open_mount_point(const struct run_rootfs *f, const struct run_mount *
         if (errno != ENOENT)
             return err_errno(err, errno, "the mount point in the image is not a directory");
     }
-    if (init_open_or_create(f->root_fd, path, !m->directory, ret_fd, err) < 0 ||
-        init_check_mount_point(*ret_fd, &f->root, &st, err) < 0)
+    if (init_open_or_create(f->root_fd, path, !m->directory, ret_fd, err) < 0)
+        return err->code;
+    if (init_check_mount_point(*ret_fd, &f->root, &st, err) < 0)
         return err->code;
     if (f->proc_mount_id && st.stx_mnt_id == f->proc_mount_id && !path_is_within(path, "/proc"))
         return err_set(err, -EINVAL, "a symbolic link leads into /proc");
@@ -433,7 +470,11 @@ static int mask_path(const struct oci_config *c, struct run_rootfs *f, const cha
     } else {
         cover = clone_tree(*empty_fd, "", false, 0);
     }
-    return cover < 0 || attach_tree(cover, at_fd) < 0 ? err_errno(err, errno, "mask %s", path) : 0;
+    if (cover < 0)
+        return err_errno(err, errno, "mask %s", path);
+    if (attach_tree(cover, at_fd) < 0)
+        return err_errno(err, errno, "mask %s", path);
+    return 0;
 }
 
 static int set_path_readonly(const struct run_rootfs *f, const char *path, struct err *err)
@@ -446,7 +487,11 @@ static int set_path_readonly(const struct run_rootfs *f, const char *path, struc
     if (at_fd < 0)
         return 0;
     cover = clone_tree(at_fd, "", true, MOUNT_ATTR_RDONLY);
-    return cover < 0 || attach_tree(cover, at_fd) < 0 ? err_errno(err, errno, "set %s read-only", path) : 0;
+    if (cover < 0)
+        return err_errno(err, errno, "set %s read-only", path);
+    if (attach_tree(cover, at_fd) < 0)
+        return err_errno(err, errno, "set %s read-only", path);
+    return 0;
 }
 
 static int protect_paths(const struct oci_config *c, struct run_rootfs *f, struct err *err)
@@ -474,7 +519,9 @@ int run_open_terminal(int dir_fd, int *ret_master, int *ret_slave, struct err *e
     if (fstatfs(dir_fd, &fs) < 0 || fs.f_type != DEVPTS_SUPER_MAGIC)
         return err_set(err, -EINVAL, "open a terminal: /dev/pts is not a devpts file system");
     master = open_no_symlinks(dir_fd, "ptmx", O_RDWR | O_NOCTTY, RESOLVE_NO_XDEV);
-    if (master < 0 || ioctl(master, TIOCSPTLCK, &unlock) < 0)
+    if (master < 0)
+        return err_errno(err, errno, "open a terminal: /dev/pts/ptmx");
+    if (ioctl(master, TIOCSPTLCK, &unlock) < 0)
         return err_errno(err, errno, "open a terminal: /dev/pts/ptmx");
     *ret_slave = ioctl(master, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
     if (*ret_slave < 0)
@@ -496,7 +543,9 @@ static int create_terminal(const struct run_rootfs *f, int socket_fd, int *ret_s
     AUTO(close) int console = -1;
     AUTO(close) int cover = -1;
 
-    if (run_open_terminal(pts_fd, &master, ret_slave, err) < 0 || init_send_terminal(socket_fd, master, err) < 0)
+    if (run_open_terminal(pts_fd, &master, ret_slave, err) < 0)
+        return err->code;
+    if (init_send_terminal(socket_fd, master, err) < 0)
         return err->code;
     if (f->dev_fd < 0)
         return 0;
@@ -504,7 +553,11 @@ static int create_terminal(const struct run_rootfs *f, int socket_fd, int *ret_s
         console = open_no_symlinks(f->dev_fd, "console", O_PATH, RESOLVE_BENEATH);
     if (console >= 0)
         cover = clone_tree(*ret_slave, "", false, 0);
-    return cover < 0 || attach_tree(cover, console) < 0 ? err_errno(err, errno, "mount /dev/console") : 0;
+    if (cover < 0)
+        return err_errno(err, errno, "mount /dev/console");
+    if (attach_tree(cover, console) < 0)
+        return err_errno(err, errno, "mount /dev/console");
+    return 0;
 }
 
 /* ---- the root ---- */
@@ -531,17 +584,19 @@ static int set_root_options(const struct oci_config *c, struct err *err)
     const char *name = str_or(c->linux_.rootfs_propagation, "private");
     struct mount_attr readonly = { .attr_set = MOUNT_ATTR_RDONLY }, shared = { .propagation = MS_SHARED };
 
-    if (c->root.readonly && mount_setattr(AT_FDCWD, "/", 0, &readonly, sizeof(readonly)) < 0)
-        return err_errno(err, errno, "set the root read-only");
+    if (c->root.readonly) {
+        if (mount_setattr(AT_FDCWD, "/", 0, &readonly, sizeof(readonly)) < 0)
+            return err_errno(err, errno, "set the root read-only");
+    }
     for (size_t i = 0; i < ARRAY_LEN(unchanged); i++)
         if (str_eq(unchanged[i], name))
             return 0;
     if (!str_eq(name, "shared") && !str_eq(name, "rshared"))
         return err_set(err, -EOPNOTSUPP, "linux.rootfsPropagation: \"%s\" is not supported", name);
     /* Private mounts get new peer groups, so this connects nothing more to the node. */
-    return mount_setattr(AT_FDCWD, "/", name[0] == 'r' ? AT_RECURSIVE : 0, &shared, sizeof(shared)) < 0
-               ? err_errno(err, errno, "set the propagation of the root")
-               : 0;
+    if (mount_setattr(AT_FDCWD, "/", name[0] == 'r' ? AT_RECURSIVE : 0, &shared, sizeof(shared)) < 0)
+        return err_errno(err, errno, "set the propagation of the root");
+    return 0;
 }
 
 int run_rootfs_attach(const struct run_bundle *b, struct run_rootfs *f, struct err *err)
@@ -557,7 +612,9 @@ int run_rootfs_enter(const struct run_bundle *b, struct run_rootfs *f, int socke
 {
     const struct oci_config *c = &b->config;
 
-    if (protect_paths(c, f, err) < 0 || create_cwd(f, c->process.cwd, err) < 0)
+    if (protect_paths(c, f, err) < 0)
+        return err->code;
+    if (create_cwd(f, c->process.cwd, err) < 0)
         return err->code;
     if ((c->process.terminal ? create_terminal(f, socket_fd, ret_terminal, err) : need_null_device(f, err)) < 0)
         return err->code;

@@ -133,7 +133,9 @@ static void send_to_clients(struct supervisor *v, const char *packet, size_t len
     for (size_t i = v->clients_len; i-- > 0;) {
         struct client *c = &v->clients[i];
 
-        if (!c->takes_output || send(c->fd, packet, len, MSG_NOSIGNAL) >= 0)
+        if (!c->takes_output)
+            continue;
+        if (send(c->fd, packet, len, MSG_NOSIGNAL) >= 0)
             continue;
         if (errno == EPIPE || errno == ECONNRESET)
             c->takes_output = false;
@@ -173,7 +175,9 @@ static bool find_full_clients(struct supervisor *v)
     bool found = false;
 
     for (struct client *c = v->clients; c < v->clients + v->clients_len; c++) {
-        c->full = c->takes_output && poll(&(struct pollfd){ .fd = c->fd, .events = POLLOUT }, 1, 0) == 0;
+        c->full = false;
+        if (c->takes_output)
+            c->full = poll(&(struct pollfd){ .fd = c->fd, .events = POLLOUT }, 1, 0) == 0;
         found = found || c->full;
     }
     return found;
@@ -218,7 +222,8 @@ static void read_client(struct supervisor *v, struct client *c)
     ssize_t n = recv(c->fd, v->input, CHUNK_BYTES, 0);
 
     /* ECONNRESET: the client has left output unread. The kernel reports that before the queued input. */
-    if (n < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNRESET))
+    const bool is_temporary = errno == EAGAIN || errno == EINTR || errno == ECONNRESET;
+    if (n < 0 && is_temporary)
         return;
     if (n > 0 && v->ends[STREAM_IN] >= 0) {
         v->input_at = 0;
@@ -275,8 +280,10 @@ static void handle_start_result(struct supervisor *v)
     ssize_t n = read(v->init->sync_fd, text, sizeof(text));
 
     /* Without the file, the container is reported as an ordinary failure, and its log has the reason. */
-    if (n > 0 && file_write_atomic(AT_FDCWD, "refused", text, (size_t)n, 0600, 0, NULL) < 0)
-        run_log_write(&v->log, RUN_LOG_STDERR, text, (size_t)n);
+    if (n > 0) {
+        if (file_write_atomic(AT_FDCWD, "refused", text, (size_t)n, 0600, 0, NULL) < 0)
+            run_log_write(&v->log, RUN_LOG_STDERR, text, (size_t)n);
+    }
     (void)close(v->init->sync_fd);
     v->init->sync_fd = -1;
 }
@@ -306,7 +313,11 @@ static int poll_events(struct supervisor *v, struct pollfd *p)
     p[AT_START] = (struct pollfd){ .fd = v->init->sync_fd, .events = POLLIN };
     for (size_t i = 0; i < v->clients_len; i++) {
         const struct client *c = &v->clients[i];
-        const int events = (c->sends_input && !input_pending ? POLLIN : 0) | (stalled && c->full ? POLLOUT : 0);
+        int events = 0;
+        if (c->sends_input && !input_pending)
+            events |= POLLIN;
+        if (stalled && c->full)
+            events |= POLLOUT;
         /* A closed socket would report POLLHUP without pause while its input has to wait. */
         const bool skip = !c->takes_output && c->sends_input && input_pending;
 
@@ -352,9 +363,14 @@ static void drain_output(struct supervisor *v)
     for (const struct client *c = v->clients; c < v->clients + v->clients_len; c++)
         if (setsockopt(c->fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer_bytes, sizeof(buffer_bytes)) < 0)
             (void)setsockopt(c->fd, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes));
-    for (int stream = STREAM_OUT; stream <= STREAM_ERR; stream++)
-        for (size_t n, total = 0; total < LIMIT_PROC_DRAIN_BYTES && (n = read_stream(v, stream)) > 0;)
+    for (int stream = STREAM_OUT; stream <= STREAM_ERR; stream++) {
+        for (size_t total = 0; total < LIMIT_PROC_DRAIN_BYTES;) {
+            const size_t n = read_stream(v, stream);
+            if (n == 0)
+                break;
             total += n;
+        }
+    }
     run_log_flush(&v->log, RUN_LOG_STDOUT);
     run_log_flush(&v->log, RUN_LOG_STDERR);
     write_log_error_file(v);
@@ -365,13 +381,15 @@ static int open_oom_counter(struct supervisor *v)
 {
     static const char *const files[] = { "memory.oom_control", "memory.events" };
 
-    for (char **join = v->init->cgroup.files; join && *join; join++)
-        for (size_t i = 0; i < ARRAY_LEN(files) && v->oom_fd < 0; i++) {
-            AUTO(free) char *path = xasprintf("%.*s/%s", (int)(strrchr(*join, '/') - *join), *join, files[i]);
-            v->oom_fd = open(path, O_RDONLY | O_CLOEXEC);
-            if (v->oom_fd < 0 && errno_is_transient(-errno))
-                return -errno;
-        }
+    if (v->init->cgroup.files) {
+        for (char **join = v->init->cgroup.files; *join; join++)
+            for (size_t i = 0; i < ARRAY_LEN(files) && v->oom_fd < 0; i++) {
+                AUTO(free) char *path = xasprintf("%.*s/%s", (int)(strrchr(*join, '/') - *join), *join, files[i]);
+                v->oom_fd = open(path, O_RDONLY | O_CLOEXEC);
+                if (v->oom_fd < 0 && errno_is_transient(-errno))
+                    return -errno;
+            }
+    }
     strv_free(TAKE_PTR(v->init->cgroup.files));
     return 0;
 }
@@ -456,9 +474,11 @@ static int open_sockets(struct supervisor *v, struct err *err)
         return err_errno(err, errno, "create the FIFO ctl");
     v->control_fd = open("ctl", O_RDWR | O_NONBLOCK | O_CLOEXEC); /* O_RDWR avoids an EOF after each writer. */
     v->attach_fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (v->control_fd < 0 || v->attach_fd < 0 ||
-        bind(v->attach_fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-        listen(v->attach_fd, CLIENTS_MAX) < 0)
+    if (v->control_fd < 0 || v->attach_fd < 0)
+        return err_errno(err, errno, "open ctl and attach");
+    if (bind(v->attach_fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+        return err_errno(err, errno, "open ctl and attach");
+    if (listen(v->attach_fd, CLIENTS_MAX) < 0)
         return err_errno(err, errno, "open ctl and attach");
     return 0;
 }
@@ -494,9 +514,15 @@ static int create_container_process(struct supervisor *v, struct err *err)
         v->tty = bundle.config.process.terminal;
         *init = run_init_process(&plan, &v->s->options);
     }
-    if (open_pipes(v, &plan, err) < 0 || run_log_open(&v->log, err) < 0 || open_sockets(v, err) < 0 ||
-        run_exit_file_reserve(&v->exit_fd, err) < 0 ||
-        (v->s->runtime ? run_call_runtime(v->s, plan.streams, init, err) : init_spawn(init, err)) < 0)
+    if (open_pipes(v, &plan, err) < 0)
+        return err->code;
+    if (run_log_open(&v->log, err) < 0)
+        return err->code;
+    if (open_sockets(v, err) < 0)
+        return err->code;
+    if (run_exit_file_reserve(&v->exit_fd, err) < 0)
+        return err->code;
+    if ((v->s->runtime ? run_call_runtime(v->s, plan.streams, init, err) : init_spawn(init, err)) < 0)
         return err->code;
     for (int i = 0; i < STREAMS; i++)
         if (plan.streams[i] >= 0)

@@ -70,8 +70,10 @@ static bool needs_databases(const struct bundle *b)
 int databases_enable(const struct bundle *b, struct err *err)
 {
     /* Vault may be looked up before the seccomp filter is loaded. An image must not choose NSS modules for that. */
-    if (WITH_DATABASES && __nss_configure_lookup("hosts", "files dns") < 0)
-        return err_errno(err, errno, "configure name lookups");
+    if (WITH_DATABASES) {
+        if (__nss_configure_lookup("hosts", "files dns") < 0)
+            return err_errno(err, errno, "configure name lookups");
+    }
     if (WITH_DATABASES)
         component_enable_databases();
     if (WITH_DATABASES || !needs_databases(b))

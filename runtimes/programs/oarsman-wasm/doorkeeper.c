@@ -106,7 +106,11 @@ static void sleep_until_request(struct idle_listener *listener)
     for (;;) {
         const int ready = ppoll(listener->fds, listener->len, terminating ? &immediately : NULL, &none);
 
-        if ((ready > 0 && idle_listener_dispatch(listener)) || (ready == 0 && listener->len > 1))
+        if (ready > 0) {
+            if (idle_listener_dispatch(listener))
+                return;
+        }
+        if (ready == 0 && listener->len > 1)
             return;
         if (ready == 0)
             _exit(0);

@@ -28,8 +28,9 @@ static bool template_may_be_internal(const char *host)
 {
     const char *domain = strrchr(host, '}');
 
-    return template_may_have_scheme(host, "https") &&
-           (!domain || domain[1] != '.' || strcasestr(domain, ".internal") || strcasestr(domain, ".alt"));
+    if (!template_may_have_scheme(host, "https"))
+        return false;
+    return !domain || domain[1] != '.' || strcasestr(domain, ".internal") || strcasestr(domain, ".alt");
 }
 
 static bool part_may_expand_to(const struct wasm_part *part, const char *scheme)
@@ -78,7 +79,9 @@ bool permits_nested_requests(const struct bundle *b)
 {
     const struct wasm_application *app = b->application;
 
-    for (size_t i = 0; app && i < app->parts.len; i++) {
+    if (!app)
+        return false;
+    for (size_t i = 0; i < app->parts.len; i++) {
         if (permits_self_requests(&app->parts.items[i]))
             return true;
         for (size_t k = 0; k < app->parts.items[i].hosts.len; k++)
@@ -100,10 +103,12 @@ bool permits_databases(const struct bundle *b)
                                            "rediss", "ssl",   "tcp",   "valkey",   "valkeys" };
     const struct wasm_application *app = b->application;
 
-    for (size_t i = 0; app && i < app->parts.len; i++)
+    if (!app)
+        return true;
+    for (size_t i = 0; i < app->parts.len; i++)
         for (size_t k = 0; k < ARRAY_LEN(schemes); k++)
             if (part_allows(&app->parts.items[i], schemes[k], NULL, OUTBOUND_SOME_PORT) ||
                 part_may_expand_to(&app->parts.items[i], schemes[k]))
                 return true;
-    return !app;
+    return false;
 }

@@ -6,7 +6,9 @@
 
 bool triggers_needed(const struct bundle *b)
 {
-    return b->application && b->kind == WASM_HTTP && (b->application->subscriptions.len > 0 || b->application->command);
+    if (!b->application || b->kind != WASM_HTTP)
+        return false;
+    return b->application->subscriptions.len > 0 || b->application->command;
 }
 
 const struct component_triggers *triggers_describe(const struct bundle *b)
