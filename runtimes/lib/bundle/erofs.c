@@ -35,9 +35,11 @@ static int mount_source(int source_fd, bool directio, int *ret_mount_fd, struct 
     if (init_selinux_set_mount_context(context_fd, selinux_readonly_label(), err) < 0)
         return err->code;
     effect("mount layer");
-    if (fsconfig(context_fd, FSCONFIG_SET_FLAG, "ro", NULL, 0) < 0 ||
-        fsconfig(context_fd, FSCONFIG_SET_STRING, "source", source, 0) < 0 ||
-        fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
+    if (fsconfig(context_fd, FSCONFIG_SET_FLAG, "ro", NULL, 0) < 0)
+        return err_errno(err, errno, "mount EROFS");
+    if (fsconfig(context_fd, FSCONFIG_SET_STRING, "source", source, 0) < 0)
+        return err_errno(err, errno, "mount EROFS");
+    if (fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
         return err_errno(err, errno, "mount EROFS");
     /* Set-ID programs still work in a container, because the flags of its overlay count and not those of a layer. */
     *ret_mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, MOUNT_ATTR_RDONLY | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOSUID);
@@ -69,9 +71,13 @@ static int loop_open_by_number(int loop, int *ret_fd, struct err *err)
         str_to_u64(parts[1], UINT32_MAX, &minor_nr) < 0)
         return err_set(err, -EINVAL, "%s does not contain a device number", path);
     context_fd = fsopen("tmpfs", FSOPEN_CLOEXEC);
-    if (context_fd >= 0 && fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
-        mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, 0);
-    if (mount_fd < 0 || mknodat(mount_fd, "loop", S_IFBLK | 0400, makedev((unsigned)major_nr, (unsigned)minor_nr)) < 0)
+    if (context_fd >= 0) {
+        if (fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) == 0)
+            mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, 0);
+    }
+    if (mount_fd < 0)
+        return err_errno(err, errno, "create a device node for loop%d", loop);
+    if (mknodat(mount_fd, "loop", S_IFBLK | 0400, makedev((unsigned)major_nr, (unsigned)minor_nr)) < 0)
         return err_errno(err, errno, "create a device node for loop%d", loop);
     *ret_fd = openat(mount_fd, "loop", O_RDONLY | O_CLOEXEC);
     return *ret_fd < 0 ? err_errno(err, errno, "open the device loop%d", loop) : 0;
@@ -146,6 +152,8 @@ void erofs_use_direct_io(int mount_fd, int loop)
         return;
     }
     fd = fspick(mount_fd, "", FSPICK_CLOEXEC | FSPICK_EMPTY_PATH);
-    if (fd >= 0 && fsconfig(fd, FSCONFIG_SET_FLAG, "directio", NULL, 0) == 0)
-        (void)fsconfig(fd, FSCONFIG_CMD_RECONFIGURE, NULL, NULL, 0);
+    if (fd >= 0) {
+        if (fsconfig(fd, FSCONFIG_SET_FLAG, "directio", NULL, 0) == 0)
+            (void)fsconfig(fd, FSCONFIG_CMD_RECONFIGURE, NULL, NULL, 0);
+    }
 }

@@ -106,7 +106,11 @@ const char *layer_defect(const char *layer)
     if (support < 0) /* A process that may not mount does not see the mark either. */
         return support == -ENODEV ? "this kernel has no EROFS" : NULL;
     const int rc = layer_file_check(layer, st.st_size);
-    return rc == -EBADMSG ? SIZE_DEFECT : rc == -ENOTDIR ? "it lacks the attribute " MARK_ATTRIBUTE : NULL;
+    if (rc == -EBADMSG)
+        return SIZE_DEFECT;
+    if (rc == -ENOTDIR)
+        return "it lacks the attribute " MARK_ATTRIBUTE;
+    return NULL;
 }
 
 /* ---- the table ---- */
@@ -384,10 +388,13 @@ static void mount_synced(struct layer_mount *m)
     AUTO(close) int fd = -1;
 
     (void)pthread_mutex_lock(&table_lock);
-    const bool was_direct = TAKE(m->direct, true);
+    const bool was_direct = m->direct;
+    m->direct = true;
     (void)pthread_mutex_unlock(&table_lock);
-    if (!was_direct && layer_ns_open(&m->slot, O_PATH, &fd, NULL) == 0)
-        erofs_use_direct_io(fd, m->loop);
+    if (!was_direct) {
+        if (layer_ns_open(&m->slot, O_PATH, &fd, NULL) == 0)
+            erofs_use_direct_io(fd, m->loop);
+    }
     table_drop(m, false);
 }
 
@@ -433,7 +440,9 @@ void layers_prune(int64_t idle_ms, bool (*in_use)(void *user, const char *layer)
     (void)pthread_mutex_unlock(&table_lock);
     for (size_t i = 0; i < len; i++) {
         m = all[i].mount;
-        const bool useless = file_is_gone(m) || (all[i].idle && !(in_use && in_use(user, m->layer)));
+        bool useless = file_is_gone(m);
+        if (!useless && all[i].idle)
+            useless = !in_use || !in_use(user, m->layer);
         if (useless || !all[i].unsynced)
             table_drop(m, useless);
         else /* A new mount would use direct I/O, which has to wait until the file is written out. */

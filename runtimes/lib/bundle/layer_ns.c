@@ -82,7 +82,8 @@ void layer_ns_detach(const struct layer_slot *slot)
         if (unlinkat(ns.root_fd, slot->name, AT_REMOVEDIR) == 0 || errno == ENOENT)
             break;
     (void)pthread_mutex_lock(&ns.lock);
-    if (--ns.slots == 0) {
+    ns.slots--;
+    if (ns.slots == 0) {
         (void)close(TAKE_FD(ns.root_fd));
         (void)close(TAKE_FD(ns.ns_fd));
     }
@@ -93,12 +94,15 @@ static int slot_create(struct layer_slot *ret, struct err *err)
 {
     (void)pthread_mutex_lock(&ns.lock);
     int rc = ns.slots ? 0 : ns_create(err);
-    ns.slots += rc == 0;
+    if (rc == 0)
+        ns.slots++;
     (void)snprintf(ret->name, sizeof(ret->name), "%llu", ++ns.serial);
     (void)pthread_mutex_unlock(&ns.lock);
-    if (rc == 0 && mkdirat(ns.root_fd, ret->name, 0700) < 0) {
-        rc = err_errno(err, errno, "create a mount point for an image layer");
-        layer_ns_detach(ret);
+    if (rc == 0) {
+        if (mkdirat(ns.root_fd, ret->name, 0700) < 0) {
+            rc = err_errno(err, errno, "create a mount point for an image layer");
+            layer_ns_detach(ret);
+        }
     }
     return rc;
 }
@@ -201,8 +205,15 @@ static int stage_add(const struct layer_stage *stage, size_t index, int node_fd)
     char name[32];
 
     (void)snprintf(name, sizeof(name), LAYER_STAGE_DIR, index);
-    if (fd < 0 || (dir->mapped && mount_setattr(fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0) ||
-        mkdir(name, 0700) < 0 || move_mount(fd, "", AT_FDCWD, name, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+    if (fd < 0)
+        return -errno;
+    if (dir->mapped) {
+        if (mount_setattr(fd, "", AT_EMPTY_PATH, &attr, sizeof(attr)) < 0)
+            return -errno;
+    }
+    if (mkdir(name, 0700) < 0)
+        return -errno;
+    if (move_mount(fd, "", AT_FDCWD, name, MOVE_MOUNT_F_EMPTY_PATH) < 0)
         return -errno;
     return link_path(dir->path, name);
 }
@@ -213,8 +224,13 @@ static int stage_in_child(struct ns_call *call)
     int rc = 0;
 
     call->step = "create a temporary root directory";
-    if (mount("tmpfs", call->slot->name, "tmpfs", 0, "mode=0700") < 0 || chdir(call->slot->name) < 0 ||
-        chroot(".") < 0 || mkdir(LAYER_STAGE_TARGET, 0700) < 0)
+    if (mount("tmpfs", call->slot->name, "tmpfs", 0, "mode=0700") < 0)
+        return -errno;
+    if (chdir(call->slot->name) < 0)
+        return -errno;
+    if (chroot(".") < 0)
+        return -errno;
+    if (mkdir(LAYER_STAGE_TARGET, 0700) < 0)
         return -errno;
     for (size_t i = 0; rc == 0 && i < stage->dirs_len; i++) {
         call->step = stage->dirs[i].path;
@@ -249,9 +265,9 @@ int layer_stage_mount(const struct layer_stage *stage, int *ret_fd, struct err *
     }
     if (rc == 0)
         rc = ns_call(&call, err);
-    while (len-- > 0)
-        if (fds[len] >= 0)
-            (void)close(fds[len]);
+    for (size_t i = len; i > 0; i--)
+        if (fds[i - 1] >= 0)
+            (void)close(fds[i - 1]);
     layer_ns_detach(&slot);
     *ret_fd = call.result_fd;
     return rc;

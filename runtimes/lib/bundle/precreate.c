@@ -103,12 +103,24 @@ static int create_empty_mount_ns_in_child(void *arg)
     int *ret_fd = arg;
     AUTO(close) int fd = open("/proc/self/ns", O_PATH | O_DIRECTORY | O_CLOEXEC);
 
-    if (fd < 0 || unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
-        mount("tmpfs", NEW_ROOT, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,mode=0711") < 0 ||
-        mkdir(NEW_ROOT INIT_STAGING_DIR, 0711) < 0 || chdir(NEW_ROOT) < 0)
+    if (fd < 0)
+        return -errno;
+    if (unshare(CLONE_NEWNS) < 0)
+        return -errno;
+    if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+        return -errno;
+    if (mount("tmpfs", NEW_ROOT, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "size=4k,mode=0711") < 0)
+        return -errno;
+    if (mkdir(NEW_ROOT INIT_STAGING_DIR, 0711) < 0)
+        return -errno;
+    if (chdir(NEW_ROOT) < 0)
         return -errno;
     *ret_fd = openat(fd, "mnt", O_RDONLY | O_CLOEXEC);
-    if (*ret_fd < 0 || syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0)
+    if (*ret_fd < 0)
+        return -errno;
+    if (syscall(SYS_pivot_root, ".", ".") < 0)
+        return -errno;
+    if (umount2(".", MNT_DETACH) < 0)
         return -errno;
     return 0;
 }
@@ -125,6 +137,6 @@ int bundle_empty_mount_ns_new(int *ret_fd, struct err *err)
         return r;
     if (result < 0)
         return err_errno(err, -result, "create an empty mount namespace");
-    *ret_fd = TAKE(fd, -1);
+    *ret_fd = TAKE_FD(fd);
     return 0;
 }

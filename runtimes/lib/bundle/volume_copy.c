@@ -36,7 +36,9 @@ static int volume_copy_xattrs(const struct tree_copy *t, int from, int to)
         if (str_eq(name, "security.selinux"))
             continue;
         const ssize_t n = fgetxattr(from, name, t->value, XATTR_SIZE_MAX);
-        if (n < 0 || (fsetxattr(to, name, t->value, (size_t)n, 0) < 0 && errno != ENOTSUP))
+        if (n < 0)
+            return -1;
+        if (fsetxattr(to, name, t->value, (size_t)n, 0) < 0 && errno != ENOTSUP)
             return -1;
     }
     return len < 0 && errno != ENOTSUP ? -1 : 0;
@@ -47,8 +49,11 @@ static int copy_metadata(const struct tree_copy *t, const struct stat *st, int f
 {
     const struct timespec times[] = { st->st_atim, st->st_mtim };
 
-    if (fchown(to, st->st_uid, st->st_gid) < 0 || fchmod(to, st->st_mode & 07777) < 0 ||
-        volume_copy_xattrs(t, from, to) < 0)
+    if (fchown(to, st->st_uid, st->st_gid) < 0)
+        return -1;
+    if (fchmod(to, st->st_mode & 07777) < 0)
+        return -1;
+    if (volume_copy_xattrs(t, from, to) < 0)
         return -1;
     return futimens(to, times);
 }
@@ -61,7 +66,9 @@ static int copy_file_data(int from, int to, off_t size)
     while ((at = lseek(from, at, SEEK_DATA)) >= 0) {
         const off_t hole = lseek(from, at, SEEK_HOLE);
 
-        if (hole < 0 || lseek(to, at, SEEK_SET) < 0)
+        if (hole < 0)
+            return -1;
+        if (lseek(to, at, SEEK_SET) < 0)
             return -1;
         while (at < hole) {
             const ssize_t n = sendfile(to, from, &at, (size_t)(hole - at));
@@ -82,11 +89,15 @@ static int copy_regular_file(struct tree_copy *t, const struct stat *st, int fro
 
     (void)snprintf(key, sizeof(key), "%llu:%llu", (unsigned long long)st->st_dev, (unsigned long long)st->st_ino);
     const char *first = map_get(&t->hard_links, key);
-    if (first && linkat(AT_FDCWD, first, to_dir, name, 0) == 0)
-        return 0;
+    if (first) {
+        if (linkat(AT_FDCWD, first, to_dir, name, 0) == 0)
+            return 0;
+    }
     AUTO(close) int from = openat(from_dir, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     AUTO(close) int to = from < 0 ? -1 : openat(to_dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (to < 0 || copy_file_data(from, to, st->st_size) < 0)
+    if (to < 0)
+        return -1;
+    if (copy_file_data(from, to, st->st_size) < 0)
         return -1;
     if (st->st_nlink > 1)
         free(map_put(&t->hard_links, key, xstrdup(path)));
@@ -104,10 +115,14 @@ static int copy_special_file(const struct tree_copy *t, const struct stat *st, i
     if (len < 0)
         return -1;
     t->value[len] = '\0';
-    if ((is_link ? symlinkat(t->value, to_dir, name) : mknodat(to_dir, name, st->st_mode, st->st_rdev)) < 0 ||
-        fchownat(to_dir, name, st->st_uid, st->st_gid, AT_SYMLINK_NOFOLLOW) < 0 ||
-        (!is_link && fchmodat(to_dir, name, st->st_mode & 07777, 0) < 0))
+    if ((is_link ? symlinkat(t->value, to_dir, name) : mknodat(to_dir, name, st->st_mode, st->st_rdev)) < 0)
         return -1;
+    if (fchownat(to_dir, name, st->st_uid, st->st_gid, AT_SYMLINK_NOFOLLOW) < 0)
+        return -1;
+    if (!is_link) {
+        if (fchmodat(to_dir, name, st->st_mode & 07777, 0) < 0)
+            return -1;
+    }
     return utimensat(to_dir, name, times, AT_SYMLINK_NOFOLLOW);
 }
 
@@ -146,7 +161,9 @@ static int copy_directory(struct tree_copy *t, int from, int to, const char *pat
         if (copy_directory(t, child_from, child_to, child, depth + 1) < 0)
             return t->err->code;
     }
-    if (errno || fstat(from, &st) < 0 || copy_metadata(t, &st, from, to) < 0)
+    if (errno || fstat(from, &st) < 0)
+        return err_errno(t->err, errno, "copy to %s", path);
+    if (copy_metadata(t, &st, from, to) < 0)
         return err_errno(t->err, errno, "copy to %s", path);
     return 0;
 }

@@ -35,7 +35,9 @@ int cgroup_alarm_v2(const char *dir, int64_t bytes, struct err *err)
     AUTO(close) int alarm = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
 
     (void)bytes;
-    if (alarm < 0 || inotify_add_watch(alarm, events, IN_MODIFY) < 0)
+    if (alarm < 0)
+        return err_errno(err, errno, "%s", events);
+    if (inotify_add_watch(alarm, events, IN_MODIFY) < 0)
         return err_errno(err, errno, "%s", events);
     return TAKE_FD(alarm);
 }

@@ -69,11 +69,14 @@ int rt_cgroup_delegate(const struct rt_cgroups *c, const char *path, uid_t uid, 
     if (fd < 0)
         return err_errno(err, errno, "open cgroup %s", path);
     effect("cgroup delegation");
-    if (file_write_value(fd, "cgroup.max.descendants", LIMIT_DELEGATED_CGROUPS, err) < 0 ||
-        file_write_value(fd, "cgroup.max.depth", LIMIT_DELEGATED_DEPTH, err) < 0)
+    if (file_write_value(fd, "cgroup.max.descendants", LIMIT_DELEGATED_CGROUPS, err) < 0)
+        return err_wrap(err, "cgroup %s", path);
+    if (file_write_value(fd, "cgroup.max.depth", LIMIT_DELEGATED_DEPTH, err) < 0)
         return err_wrap(err, "cgroup %s", path);
     cgroup_pass_controllers_on(cgroup_hierarchy_of(c, CGROUP_MEMORY), name);
-    if (mkdir(child, 0755) < 0 || chmod(child, 0755) < 0)
+    if (mkdir(child, 0755) < 0)
+        return err_errno(err, errno, "create cgroup %s", child);
+    if (chmod(child, 0755) < 0)
         return err_errno(err, errno, "create cgroup %s", child);
     for (size_t i = 0; i < ARRAY_LEN(owned); i++) {
         AUTO(free) char *file = xasprintf("%s/%s", child, owned[i]);

@@ -41,8 +41,15 @@ static void program_add(struct device_program *p, uint8_t code, uint8_t dst, uin
 
 static int32_t access_bits(const char *access)
 {
-    return (strchr(access, 'r') ? BPF_DEVCG_ACC_READ : 0) | (strchr(access, 'w') ? BPF_DEVCG_ACC_WRITE : 0) |
-           (strchr(access, 'm') ? BPF_DEVCG_ACC_MKNOD : 0);
+    int32_t bits = 0;
+
+    if (strchr(access, 'r'))
+        bits |= BPF_DEVCG_ACC_READ;
+    if (strchr(access, 'w'))
+        bits |= BPF_DEVCG_ACC_WRITE;
+    if (strchr(access, 'm'))
+        bits |= BPF_DEVCG_ACC_MKNOD;
+    return bits;
 }
 
 /* Returns false if the rule matches everything; the verifier would reject further instructions as unreachable. An allow
@@ -131,7 +138,9 @@ static int write_device_rules_v1(const struct cgroup_hierarchy *h, const char *c
 {
     AUTO(close) int fd = -1;
 
-    for (const struct rt_device_rule *r = rules; r && r < rules + len; r++) {
+    if (!rules)
+        return 0;
+    for (const struct rt_device_rule *r = rules; r < rules + len; r++) {
         AUTO(free) char *path = xasprintf("%s%s/devices.%s", h->mount, cgroup, r->allow ? "allow" : "deny");
         char text[80] = "a", major[24] = "*", minor[24] = "*";
 
@@ -146,7 +155,9 @@ static int write_device_rules_v1(const struct cgroup_hierarchy *h, const char *c
                 (void)close(fd);
             fd = open(path, O_WRONLY | O_CLOEXEC);
         }
-        if (fd < 0 || write(fd, text, strlen(text)) < 0)
+        if (fd < 0)
+            return err_errno(err, errno, "write \"%s\" to %s", text, path);
+        if (write(fd, text, strlen(text)) < 0)
             return err_errno(err, errno, "write \"%s\" to %s", text, path);
     }
     return 0;
@@ -238,7 +249,10 @@ int rt_cgroup_make_rest(const struct rt_cgroups *c, const char *path, const stru
     const struct cgroup_hierarchy *memory = cgroup_hierarchy_of(c, CGROUP_MEMORY);
     AUTO(free) char *dir = cgroup_path_in(c, memory, path, NULL);
     effect("cgroup limit");
-    if (oom_group && (r = memory->access->write(memory, cgroup, "memory.oom.group", "1")) < 0)
-        return err_errno(err, -r, "set memory.oom.group of cgroup %s", path);
+    if (oom_group) {
+        r = memory->access->write(memory, cgroup, "memory.oom.group", "1");
+        if (r < 0)
+            return err_errno(err, -r, "set memory.oom.group of cgroup %s", path);
+    }
     return cgroup_devices_attach(dir, rules, len, err);
 }

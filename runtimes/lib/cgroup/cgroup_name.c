@@ -22,8 +22,14 @@ bool rt_slice_is_name(const char *name)
 /* A dash separates the levels in the name of a slice, so the dashes within a level become underscores. */
 static void append_slice_levels(struct buf *stem, const char *path, size_t len)
 {
-    for (size_t i = stem->len ? 0 : 1; i < len; i++)
-        buf_putc(stem, (char)(path[i] == '/' ? '-' : path[i] == '-' ? '_' : path[i]));
+    for (size_t i = stem->len ? 0 : 1; i < len; i++) {
+        if (path[i] == '/')
+            buf_putc(stem, '-');
+        else if (path[i] == '-')
+            buf_putc(stem, '_');
+        else
+            buf_putc(stem, path[i]);
+    }
 }
 
 /* Appends the cgroup of the slice that the first len bytes of path name below the slice parent. */

@@ -151,8 +151,10 @@ static int remove_drop_ins(struct err *err)
 
 int rt_unit_start(const char *unit, struct err *err)
 {
-    if ((str_eq(unit, PODS_SLICE) || str_has_prefix(unit, "kubepods-")) && write_drop_ins(err) < 0)
-        return err->code;
+    if (str_eq(unit, PODS_SLICE) || str_has_prefix(unit, "kubepods-")) {
+        if (write_drop_ins(err) < 0)
+            return err->code;
+    }
     return run_unit_command(unit_command("start", unit), err);
 }
 
@@ -166,7 +168,9 @@ int rt_unit_remove(const char *unit, struct err *err)
 {
     AUTO(free) char *properties_dir = xasprintf(PROPERTIES_DIR, unit);
 
-    if (run_unit_command(unit_command("stop", unit), err) < 0 || path_remove_tree(properties_dir, err) < 0)
+    if (run_unit_command(unit_command("stop", unit), err) < 0)
+        return err->code;
+    if (path_remove_tree(properties_dir, err) < 0)
         return err->code;
     return str_eq(unit, PODS_SLICE) ? remove_drop_ins(err) : 0;
 }

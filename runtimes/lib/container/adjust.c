@@ -51,8 +51,11 @@ static int adjust_bundle(struct container_operation *o, struct err *err)
     if (container_read_spec(c, m->arena, &text, &spec, err) < 0)
         return err->code;
     nri_container_adjust(&spec, &adjustment, m->arena);
-    if ((o->bundler->adjust && o->bundler->adjust(&o->bundle, &spec, &adjustment, m->arena, err) < 0) ||
-        container_prepare_overrides(c, &adjustment.linux_.resources, &spec.linux_.resources, m->arena, err) < 0)
+    if (o->bundler->adjust) {
+        if (o->bundler->adjust(&o->bundle, &spec, &adjustment, m->arena, err) < 0)
+            return err->code;
+    }
+    if (container_prepare_overrides(c, &adjustment.linux_.resources, &spec.linux_.resources, m->arena, err) < 0)
         return err->code;
     sort_adjusted_mounts(&spec, m->arena);
     const bool has_hooks = nri_hooks_len(&spec.hooks) > 0;
@@ -132,9 +135,10 @@ void container_adjust(struct container_operation *o, rt_operation_fn next)
     o->nri.next = next;
     if (o->op.err.code == 0 && !o->op.task.reported) {
         c->nri_phase = NRI_ANNOUNCED;
-        if (rt_sandboxes_need_adjustments(c->s->sandboxes, c->record.sandbox_id) &&
-            send_creation_event(o, &o->op.err) == 0)
-            return;
+        if (rt_sandboxes_need_adjustments(c->s->sandboxes, c->record.sandbox_id)) {
+            if (send_creation_event(o, &o->op.err) == 0)
+                return;
+        }
     }
     next(&o->op);
 }

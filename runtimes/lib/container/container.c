@@ -113,7 +113,9 @@ static bool container_operation_is_ready(struct rt_task *t)
 {
     const struct container *c = container_of(t, struct rt_operation, task)->object;
 
-    return !c || c->exited || rt_sandboxes_hold_awake(c->s->sandboxes, c->record.sandbox_id, &t->hold_fd);
+    if (!c || c->exited)
+        return true;
+    return rt_sandboxes_hold_awake(c->s->sandboxes, c->record.sandbox_id, &t->hold_fd);
 }
 
 struct rt_op *container_once_awake(struct rt_op *op)
@@ -257,7 +259,9 @@ void container_chown_pipes(const struct container *c, pid_t pid)
     const struct rt_sandbox_place *sandbox = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
     const struct rt_user *user = c->record.user;
 
-    for (int fd = 0; fd < 3 && sandbox && sandbox->users.len && user; fd++) {
+    if (!sandbox || !sandbox->users.len || !user)
+        return;
+    for (int fd = 0; fd < 3; fd++) {
         char path[64];
         struct stat st;
 
@@ -285,8 +289,9 @@ void container_save(struct container *c)
 static void container_on_retry_timer(struct loop_timer *t)
 {
     struct container *c = container_of(t, struct container, retry_timer);
-    const struct container_retries due = TAKE(c->retries, (struct container_retries){ .signal = 0 });
+    const struct container_retries due = c->retries;
 
+    c->retries = (struct container_retries){ .signal = 0 };
     if (due.signal)
         container_send_signal(c, due.signal);
     if (due.save)
@@ -560,7 +565,11 @@ static void start_on_socket(struct rt_operation *o)
 
 static void start_through_socket(struct rt_operation *o)
 {
-    if (o->err.code < 0 || gvisor_start(container_of(o, struct container_operation, op), start_on_socket) < 0)
+    if (o->err.code < 0) {
+        start_end(o);
+        return;
+    }
+    if (gvisor_start(container_of(o, struct container_operation, op), start_on_socket) < 0)
         start_end(o);
 }
 

@@ -27,7 +27,9 @@ static const struct rt_mount *copy_mounts(struct arena *a, const struct rt_mount
 {
     struct rt_mount *items = arena_copy(a, from, len * sizeof(*items));
 
-    for (size_t i = 0; items && i < len; i++) {
+    if (!items)
+        return NULL;
+    for (size_t i = 0; i < len; i++) {
         items[i].container_path = arena_strdup(a, items[i].container_path);
         items[i].host_path = arena_strdup(a, items[i].host_path);
         items[i].volume_name = arena_strdup(a, items[i].volume_name);
@@ -39,7 +41,9 @@ static const struct rt_device *copy_devices(struct arena *a, const struct rt_dev
 {
     struct rt_device *items = arena_copy(a, from, len * sizeof(*items));
 
-    for (size_t i = 0; items && i < len; i++) {
+    if (!items)
+        return NULL;
+    for (size_t i = 0; i < len; i++) {
         items[i].container_path = arena_strdup(a, items[i].container_path);
         items[i].host_path = arena_strdup(a, items[i].host_path);
         items[i].permissions = arena_strdup(a, items[i].permissions);
@@ -150,7 +154,10 @@ static void create_on_supervisor(struct supervisor_launch *l, const struct super
         rt_create_fail(&o->op);
         return;
     }
-    if (record_supervisor_result(c, o->bundle.program, result, &o->op.err) < 0 || rt_object_save(c, &o->op.err) < 0) {
+    int r = record_supervisor_result(c, o->bundle.program, result, &o->op.err);
+    if (r >= 0)
+        r = rt_object_save(c, &o->op.err);
+    if (r < 0) {
         c->record.made = false;
         rt_create_fail(&o->op);
         return;
@@ -168,9 +175,13 @@ static void create_on_supervisor(struct supervisor_launch *l, const struct super
 static void create_launch(struct container_operation *o)
 {
     const struct container *c = o->op.object;
+    int r = 0;
 
-    if ((!o->launch.pid_path && supervisor_spawn(&o->launch, c, &o->bundle, o->supervisor, &o->op.err) < 0) ||
-        supervisor_proceed(&o->launch, create_on_supervisor, &o->op.err) < 0)
+    if (!o->launch.pid_path)
+        r = supervisor_spawn(&o->launch, c, &o->bundle, o->supervisor, &o->op.err);
+    if (r >= 0)
+        r = supervisor_proceed(&o->launch, create_on_supervisor, &o->op.err);
+    if (r < 0)
         rt_create_fail(&o->op);
 }
 
@@ -187,9 +198,10 @@ static void write_bundle_run(struct rt_operation *op)
     struct container_operation *o = container_of(op, struct container_operation, op);
     const struct container *c = o->op.object;
 
-    if (rt_sandbox_limits_restore(&o->pod_limits, &o->op.err) == 0 &&
-        create_container_log_dir(c->record.log_path, &o->op.err) == 0)
-        (void)o->bundler->make(&o->bundle, &o->op.err);
+    if (rt_sandbox_limits_restore(&o->pod_limits, &o->op.err) == 0) {
+        if (create_container_log_dir(c->record.log_path, &o->op.err) == 0)
+            (void)o->bundler->make(&o->bundle, &o->op.err);
+    }
 }
 
 static void write_bundle_done(struct rt_operation *op)
@@ -198,8 +210,11 @@ static void write_bundle_done(struct rt_operation *op)
     struct container *c = o->op.object;
     void *user;
 
-    if (o->bundle.user && json_copy(&rt_user_type, o->bundle.user, 0, c->object.arena, &user) == 0)
-        c->record.user = user; /* Only the status needs the user, so a failed copy is not an error. */
+    if (o->bundle.user) {
+        /* Only the status needs the user, so a failed copy is not an error. */
+        if (json_copy(&rt_user_type, o->bundle.user, 0, c->object.arena, &user) == 0)
+            c->record.user = user;
+    }
     c->record.warning = arena_strdup(c->object.arena, o->bundle.warning);
     o->bundler->free(o->bundler->user, &o->bundle);
     /* The call was cancelled or has timed out, so the container is not launched. */
@@ -256,7 +271,10 @@ static int record_method(struct container_operation *o, struct container *c)
         return o->op.err.code;
     if (o->op.task.reported)
         return err_set(&o->op.err, -ECANCELED, "cancelled");
-    if (!o->bundle.method || !o->supervisor || !(c->record.runtime = arena_strdup(c->object.arena, o->bundle.runtime)))
+    if (!o->bundle.method || !o->supervisor)
+        return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
+    c->record.runtime = arena_strdup(c->object.arena, o->bundle.runtime);
+    if (!c->record.runtime)
         return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
     if (o->bundle.gvisor_pid && o->bundle.method->runtime != RT_RUNTIME_GVISOR)
         return err_set(&o->op.err, -ENOTSUP, "WebAssembly cannot run in a gVisor pod: use a WebAssembly RuntimeClass");
@@ -332,8 +350,9 @@ static int create_prepare(struct container_operation *o)
         .place = place,
         .gvisor_pid = place->gvisor_pid,
         .pid = config->security.pid == RT_NS_TARGET ? RT_NS_TARGET : place->pid,
-        .target_pid = target && !target->exited ? target->record.pid : 0,
     };
+    if (target && !target->exited)
+        o->bundle.target_pid = target->record.pid;
     r->shares_pids = o->bundle.pid != RT_NS_CONTAINER && !place->gvisor_pid;
     if (arena_failed(a))
         return err_set(&o->op.err, -E2BIG, "the container's configuration is too large");

@@ -96,8 +96,14 @@ static int console_listen(struct console *c, struct loop *loop, const char *dir,
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/%s", c->dir_fd, c->name);
     loop_fd_init(&c->source, loop, "console", on_console);
     (void)unlinkat(c->dir_fd, c->name, 0); /* An earlier agent may have left a socket of this name. */
-    if (c->fd < 0 || c->dir_fd < 0 || bind(c->fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-        listen(c->fd, 1) < 0 || loop_fd_start(&c->source, c->fd, LOOP_READ) < 0) {
+    int r = -1;
+    if (c->fd >= 0 && c->dir_fd >= 0)
+        r = bind(c->fd, (const struct sockaddr *)&address, sizeof(address));
+    if (r >= 0)
+        r = listen(c->fd, 1);
+    if (r >= 0)
+        r = loop_fd_start(&c->source, c->fd, LOOP_READ);
+    if (r < 0) {
         (void)err_errno(err, errno, "create the console socket in %s", dir);
         console_done(c);
         return err ? err->code : -EIO;
@@ -195,7 +201,9 @@ static bool exec_command_is_ready(struct exec_command *x)
 {
     const struct container *c = map_get(&x->s->objects.by_id, x->id);
 
-    return !c || rt_sandboxes_hold_awake(x->s->sandboxes, c->record.sandbox_id, &x->hold_fd);
+    if (!c)
+        return true;
+    return rt_sandboxes_hold_awake(x->s->sandboxes, c->record.sandbox_id, &x->hold_fd);
 }
 
 /* A command with a terminal gets TERM=xterm, which replaces the container's own value. */
@@ -204,12 +212,16 @@ static void exec_enable_terminal(struct exec_process *p, struct arena *arena)
     const char **env = arena_alloc(arena, (p->env.len + 1) * sizeof(*env));
     size_t len = 0;
 
-    for (size_t i = 0; env && i < p->env.len; i++)
+    p->terminal = true;
+    if (!env) { /* The arena records the failure. */
+        p->env.items = NULL;
+        p->env.len = 0;
+        return;
+    }
+    for (size_t i = 0; i < p->env.len; i++)
         if (!str_has_prefix(p->env.items[i], "TERM="))
             env[len++] = p->env.items[i];
-    if (env)
-        env[len++] = "TERM=xterm";
-    p->terminal = true;
+    env[len++] = "TERM=xterm";
     p->env.items = env;
     p->env.len = len;
 }
@@ -251,7 +263,9 @@ static int open_null(void)
     struct mount_attr readonly = { .attr_set = MOUNT_ATTR_RDONLY };
     char path[32];
 
-    if (tree < 0 || mount_setattr(tree, "", AT_EMPTY_PATH, &readonly, sizeof(readonly)) < 0)
+    if (tree < 0)
+        return -1;
+    if (mount_setattr(tree, "", AT_EMPTY_PATH, &readonly, sizeof(readonly)) < 0)
         return -1;
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", tree);
     return open(path, O_RDWR | O_CLOEXEC);
@@ -292,8 +306,10 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
 {
     int pid_pipe[2] = { -1, -1 }; /* runsc would try to replace a regular file. */
 
-    if (container_is_in_gvisor(c) && pipe2(pid_pipe, O_CLOEXEC | O_NONBLOCK) < 0)
-        return err_errno(err, errno, "pipe");
+    if (container_is_in_gvisor(c)) {
+        if (pipe2(pid_pipe, O_CLOEXEC | O_NONBLOCK) < 0)
+            return err_errno(err, errno, "pipe");
+    }
     AUTO(close) int pid_write_fd = pid_pipe[1];
     x->gvisor_pid_fd = pid_pipe[0];
     /* The runtime passes only descriptors 0 to 2 to the command. */
@@ -311,13 +327,15 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
                               .cgroup_procs = (const char *const *)cgroups,
                               .argv = (const char *const *)argv,
                               .fds = all,
-                              .fds_len = 2 + fds_len + (x->console != NULL),
+                              .fds_len = 2 + fds_len,
                               .new_session = terminal,
                               .terminal = terminal && !x->console,
                               .death_signal = SIGTERM }; /* The runtime forwards this signal to the command. */
 
-    if (x->console)
+    if (x->console) {
         all[2] = (struct proc_fd){ x->console->dir_fd, 5 };
+        spec.fds_len++;
+    }
     for (size_t i = 0; i < fds_len; i++)
         all[2 + i] = fds[i];
     if (x->gvisor_pid_fd >= 0)
@@ -385,7 +403,11 @@ static bool exec_kill_in_gvisor(struct exec_command *x)
     int64_t pid;
 
     (void)!read(x->gvisor_pid_fd, x->gvisor_pid, sizeof(x->gvisor_pid) - 1);
-    return !c || (str_to_i64(x->gvisor_pid, 1, INT32_MAX, &pid) == 0 && gvisor_kill(c, pid) == 0);
+    if (!c)
+        return true;
+    if (str_to_i64(x->gvisor_pid, 1, INT32_MAX, &pid) != 0)
+        return false;
+    return gvisor_kill(c, pid) == 0;
 }
 
 /* The runtime cannot pass SIGKILL on to the command, which is the child of one of its threads. A stopped runtime reaps
@@ -397,9 +419,15 @@ static void exec_command_kill(struct exec_command *x)
     if (!x->proc.impl)
         return;
     effect("kill exec");
-    if (x->gvisor_pid_fd >= 0 && !exec_kill_in_gvisor(x) && ++x->kill_attempts < KILL_ATTEMPTS) {
-        loop_timer_start(&x->kill_retry, KILL_RETRY_MS);
-        return;
+    bool has_failed = false;
+    if (x->gvisor_pid_fd >= 0)
+        has_failed = !exec_kill_in_gvisor(x);
+    if (has_failed) {
+        x->kill_attempts++;
+        if (x->kill_attempts < KILL_ATTEMPTS) {
+            loop_timer_start(&x->kill_retry, KILL_RETRY_MS);
+            return;
+        }
     }
     proc_kill(&x->proc, SIGSTOP);
     if (errno_is_transient(path_each(tasks, kill_children_of_thread, NULL, NULL)))
@@ -614,11 +642,17 @@ static int open_terminal(bool raw, int *ret_ours, int *ret_theirs, struct err *e
 {
     AUTO(close) int ours = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
 
-    if (ours < 0 || unlockpt(ours) < 0)
+    if (ours < 0)
+        return err_errno(err, errno, "open a terminal");
+    if (unlockpt(ours) < 0)
         return err_errno(err, errno, "open a terminal");
     AUTO(close) int theirs = ioctl(ours, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_CLOEXEC);
-    if (theirs < 0 || (raw && make_raw(theirs) < 0))
+    if (theirs < 0)
         return err_errno(err, errno, "open a terminal");
+    if (raw) {
+        if (make_raw(theirs) < 0)
+            return err_errno(err, errno, "open a terminal");
+    }
     *ret_ours = TAKE_FD(ours);
     *ret_theirs = TAKE_FD(theirs);
     return 0;

@@ -42,7 +42,9 @@ int gvisor_remove_state(const struct container *c, struct err *err)
     AUTO(free) char *path = xasprintf("%s/%s_sandbox:%s.state", c->s->state_dir, c->record.id, sandbox_id);
     const int r = path_presence(path, err);
 
-    return r == PATH_PRESENT ? rt_sandbox_remove_runtime_state(c->s->run_dir, c->record.id, err) : r < 0 ? r : 0;
+    if (r == PATH_PRESENT)
+        return rt_sandbox_remove_runtime_state(c->s->run_dir, c->record.id, err);
+    return r < 0 ? r : 0;
 }
 
 /* ---- limits ---- */
@@ -51,8 +53,10 @@ void gvisor_report_ignored(struct container_operation *o)
 {
     const struct rt_container_config *config = o->bundle.config;
     const struct rt_resources *own = &config->resources, *pod = &o->pod_limits.pod.limits;
+    const bool ignores_memory = own->memory_bytes > 0 && pod->memory_bytes <= 0;
+    const bool ignores_cpu = own->cpu_quota_us > 0 && pod->cpu_quota_us <= 0;
 
-    if ((own->memory_bytes > 0 && pod->memory_bytes <= 0) || (own->cpu_quota_us > 0 && pod->cpu_quota_us <= 0))
+    if (ignores_memory || ignores_cpu)
         rt_bundle_report(&o->bundle, RT_EVENT_SETTING_IGNORED,
                          "resources.limits: gVisor limits only whole pods; set limits for every container or the pod");
     if (config->security.selinux.type || config->security.app_armor == RT_APP_ARMOR_LOCALHOST)
@@ -147,7 +151,10 @@ int gvisor_has_started(const struct container *c, struct err *err)
 
     if (r == PATH_PRESENT)
         return 1;
-    if (r < 0 || (r = file_read_optional(AT_FDCWD, refused, &text, err)) < 0)
+    if (r < 0)
+        return r;
+    r = file_read_optional(AT_FDCWD, refused, &text, err);
+    if (r < 0)
         return r;
     (void)err_set(err, -EIO, "%s", str_or(buf_str(&text), "the container was killed during its start"));
     return 0;
@@ -264,8 +271,11 @@ struct rt_container_usage gvisor_usage(struct rt_containers *cs, const char *id)
     struct runsc_event event;
     struct stat st;
 
-    if (stat(path, &st) < 0 || file_read(AT_FDCWD, path, &text, NULL) < 0 ||
-        json_decode(&runsc_event_type, buf_str(&text), text.len, NULL, arena, &event, NULL) < 0)
+    if (stat(path, &st) < 0)
+        return usage;
+    if (file_read(AT_FDCWD, path, &text, NULL) < 0)
+        return usage;
+    if (json_decode(&runsc_event_type, buf_str(&text), text.len, NULL, arena, &event, NULL) < 0)
         return usage;
     usage.reported = (struct rt_container_stats){ .cpu_usage_ns = event.data.cpu.used.total,
                                                   .memory_usage_bytes = event.data.memory.used.usage,
@@ -307,8 +317,12 @@ void gvisor_forward(struct gvisor_forward *f, const struct rt_container_manager 
     f->listen_fd = f->dir_fd < 0 ? -1 : socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     (void)snprintf(f->name, sizeof(f->name), "port.%lld.%d", (long long)clock_wall_ns(), f->listen_fd);
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/%d/fd/%d/%s", (int)getpid(), f->dir_fd, f->name);
-    if (f->listen_fd < 0 || bind(f->listen_fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-        listen(f->listen_fd, 1) < 0)
+    int r = -1;
+    if (f->listen_fd >= 0)
+        r = bind(f->listen_fd, (const struct sockaddr *)&address, sizeof(address));
+    if (r >= 0)
+        r = listen(f->listen_fd, 1);
+    if (r < 0)
         (void)err_errno(&err, errno, "create a socket in %s", dir);
     else
         (void)runtime_command_start(&f->command, s, sandbox->runtime, "port-forward", args, gvisor_forward_finish,

@@ -229,8 +229,11 @@ int rt_container_manager_new(struct loop *loop, const struct rt_container_manage
     struct rt_container_manager *s = copy_config(loop, config);
     int r = rt_objects_init(&s->objects, &container_kind, loop, xasprintf("%s/containers", s->run_dir), err);
 
-    if (r == 0 && chmod(s->objects.dir, 0711) < 0 && errno != EROFS) /* Each bundle is protected by its own mode. */
-        r = err_errno(err, errno, "chmod %s", s->objects.dir);
+    if (r == 0) {
+        /* Each bundle is protected by its own mode. */
+        if (chmod(s->objects.dir, 0711) < 0 && errno != EROFS)
+            r = err_errno(err, errno, "chmod %s", s->objects.dir);
+    }
     if (r == 0)
         r = path_mkdirs(s->exits_dir, 0700, err);
     if (r == 0)
@@ -361,7 +364,8 @@ static void exits_ended(struct container *c, bool quiet)
         (void)close(TAKE_FD(c->init_fd));
     /* In a private PID namespace, all processes die with the init process. In a shared one, they can survive it.
      * So can those in gVisor, if the supervisor has died. */
-    if (c->record.shares_pids || (c->exit_unknown && container_is_in_gvisor(c) && !c->s->objects.observed))
+    const bool lost_gvisor_supervisor = c->exit_unknown && container_is_in_gvisor(c) && !c->s->objects.observed;
+    if (c->record.shares_pids || lost_gvisor_supervisor)
         container_kill_cgroup(c);
     container_update_sandbox(c);
     container_notify_plugins(c, NRI_STOP_CONTAINER);
@@ -465,7 +469,9 @@ static int exits_recover(struct container *c)
 {
     int r = collect_exit_file(c, c->object.dir, "exit");
 
-    if (r != PATH_ABSENT || c->init_fd < 0 || !pidfd_exit_code(c->init_fd, &c->exit_code))
+    if (r != PATH_ABSENT || c->init_fd < 0)
+        return r;
+    if (!pidfd_exit_code(c->init_fd, &c->exit_code))
         return r;
     c->finished_wall_ns = clock_wall_ns();
     r = collect_reason(c);
@@ -580,9 +586,15 @@ static void on_exit_file(struct rt_container_manager *s, const char *name)
     AUTO(free) char *id = xstrndup(name, strlen(name) - (log_error ? strlen(RT_LOG_ERROR_SUFFIX) : 0));
     struct container *c = map_get(&s->objects.by_id, id);
 
-    if (c && log_error)
+    if (!c)
+        return;
+    if (log_error) {
         exits_report_log_error(c);
-    else if (c && c->record.made && !c->exited && exits_collect(c) == PATH_PRESENT)
+        return;
+    }
+    if (!c->record.made || c->exited)
+        return;
+    if (exits_collect(c) == PATH_PRESENT)
         exits_ended(c, false);
 }
 

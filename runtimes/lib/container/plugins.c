@@ -68,13 +68,12 @@ static void describe_request(const struct container *c, struct arena *a, struct 
 {
     const struct container_record *r = &c->record;
     const struct nri_resources own = nri_resources_from(&r->resources, a), overrides = container_overrides(c, a);
-    const struct nri_security_profile profile = {
-        r->seccomp_path      ? NRI_PROFILE_LOCALHOST
-        : r->seccomp_default ? NRI_PROFILE_RUNTIME_DEFAULT
-                             : NRI_PROFILE_UNCONFINED,
-        arena_strdup(a, r->seccomp_path),
-    };
+    struct nri_security_profile profile = { NRI_PROFILE_UNCONFINED, arena_strdup(a, r->seccomp_path) };
 
+    if (r->seccomp_path)
+        profile.type = NRI_PROFILE_LOCALHOST;
+    else if (r->seccomp_default)
+        profile.type = NRI_PROFILE_RUNTIME_DEFAULT;
     nri_resources_overlay(&to->linux_.resources, &own, a);
     nri_resources_overlay(&to->linux_.resources, &overrides, a);
     to->linux_.seccomp_profile = arena_copy(a, &profile, sizeof(profile));
@@ -161,7 +160,13 @@ void container_announce_removal(struct container_operation *o, rt_operation_fn n
 
     container_notify_plugins(c, NRI_STOP_CONTAINER);
     o->nri.next = next;
-    if (o->op.err.code == 0 && TAKE(c->nri_phase, NRI_UNANNOUNCED) == NRI_STOPPED && is_wanted)
+    if (o->op.err.code != 0) {
+        next(&o->op);
+        return;
+    }
+    const bool was_stopped = c->nri_phase == NRI_STOPPED;
+    c->nri_phase = NRI_UNANNOUNCED;
+    if (was_stopped && is_wanted)
         container_send_event(c, NRI_REMOVE_CONTAINER, container_on_plugins_done, o);
     else
         next(&o->op);

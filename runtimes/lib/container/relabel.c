@@ -19,15 +19,18 @@ static int relabel_sandbox_files(const struct container *c, const char *label, s
 
     if (!sandbox)
         return err_set(err, -ENOENT, "sandbox %s is not ready", c->record.sandbox_id);
-    if (selinux_relabel_file(sandbox->resolv_conf, label, err) < 0 ||
-        selinux_relabel_file(sandbox->hostname_file, label, err) < 0)
+    if (selinux_relabel_file(sandbox->resolv_conf, label, err) < 0)
+        return err->code;
+    if (selinux_relabel_file(sandbox->hostname_file, label, err) < 0)
         return err->code;
     return sandbox->ipc_ns ? selinux_relabel_tree(sandbox->shm_dir, label, err) : 0;
 }
 
 static int relabel_mount(const struct rt_mount *m, const char *label, struct err *err)
 {
-    if (isolated_enter(m->host_path, err) < 0 || selinux_relabel_tree(m->host_path, label, err) < 0)
+    if (isolated_enter(m->host_path, err) < 0)
+        return err->code;
+    if (selinux_relabel_tree(m->host_path, label, err) < 0)
         return err->code;
     /* The first walk misses a file that the agent has created before it, and renames during it. */
     return m->managed ? selinux_relabel_tree(m->host_path, label, err) : 0;
@@ -40,12 +43,18 @@ static int relabel_in_child(struct isolated *child, struct err *err)
     AUTO(free) char *label = NULL;
 
     /* The policy chooses the process label of a privileged container. */
-    if ((!config->security.privileged && selinux_label_check(o->bundle.selinux.process, NULL, err) < 0) ||
-        selinux_label_check(o->bundle.selinux.file, &label, err) < 0)
+    if (!config->security.privileged) {
+        if (selinux_label_check(o->bundle.selinux.process, NULL, err) < 0)
+            return err->code;
+    }
+    if (selinux_label_check(o->bundle.selinux.file, &label, err) < 0)
         return err->code;
-    for (size_t i = 0; i < config->mounts_len; i++)
-        if (config->mounts[i].selinux_relabel && relabel_mount(&config->mounts[i], label, err) < 0)
-            return err_wrap(err, "mountPath %s", config->mounts[i].container_path);
+    for (size_t i = 0; i < config->mounts_len; i++) {
+        if (config->mounts[i].selinux_relabel) {
+            if (relabel_mount(&config->mounts[i], label, err) < 0)
+                return err_wrap(err, "mountPath %s", config->mounts[i].container_path);
+        }
+    }
     return relabel_sandbox_files(o->op.object, label, err);
 }
 
@@ -73,9 +82,13 @@ void container_relabel(struct container_operation *o, rt_operation_fn next)
 {
     struct rt_operation *op = &o->op;
 
-    if (!o->bundle.selinux.file || op->err.code < 0 || op->task.reported ||
-        isolated_start(&o->child, op->all->loop, ISOLATED_DEADLINE_MS, relabel_in_child, relabel_on_done, &op->err) <
-            0) {
+    if (!o->bundle.selinux.file || op->err.code < 0 || op->task.reported) {
+        next(op);
+        return;
+    }
+    const int r =
+        isolated_start(&o->child, op->all->loop, ISOLATED_DEADLINE_MS, relabel_in_child, relabel_on_done, &op->err);
+    if (r < 0) {
         next(op);
         return;
     }

@@ -82,13 +82,17 @@ static void remove_files_run(struct rt_operation *o)
 {
     const struct container *c = o->object;
 
-    if (gvisor_remove_state(c, &o->err) < 0 || remove_files(c->s, c->record.id, c->object.dir, &o->err) < 0)
+    int r = gvisor_remove_state(c, &o->err);
+    if (r >= 0)
+        r = remove_files(c->s, c->record.id, c->object.dir, &o->err);
+    if (r < 0)
         (void)err_wrap(&o->err, "remove container %s", c->record.id);
 }
 
 static void remove_one_done(struct container_operation *o)
 {
-    if (--o->pending > 0)
+    o->pending--;
+    if (o->pending > 0)
         return;
     if (o->op.err.code == 0 && o->command_err.code < 0)
         err_copy(&o->op.err, &o->command_err);

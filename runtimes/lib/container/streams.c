@@ -32,10 +32,14 @@ static int attach_connect(const char *dir, bool with_input, int *ret_fd, struct 
     struct sockaddr_un address = { .sun_family = AF_UNIX };
 
     /* The kernel picks an abstract address, which marks a client without input. */
-    if (fd >= 0 && !with_input && bind(fd, (struct sockaddr *)&address, sizeof(address.sun_family)) < 0)
-        return err_errno(err, errno, "bind the attach socket");
+    if (fd >= 0 && !with_input) {
+        if (bind(fd, (struct sockaddr *)&address, sizeof(address.sun_family)) < 0)
+            return err_errno(err, errno, "bind the attach socket");
+    }
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/attach", dir_fd);
-    if (dir_fd < 0 || fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
+    if (dir_fd < 0 || fd < 0)
+        return err_errno(err, errno, "connect to the container's supervisor");
+    if (connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
         return err_errno(err, errno, "connect to the container's supervisor");
     *ret_fd = TAKE_FD(fd);
     return 0;
@@ -107,7 +111,9 @@ bool container_is_running(struct rt_containers *cs, const char *id)
 {
     const struct container *c = map_get(&manager_of(cs)->objects.by_id, id);
 
-    return c && container_is_alive(c) && container_signal(c, 0) != -ESRCH;
+    if (!c || !container_is_alive(c))
+        return false;
+    return container_signal(c, 0) != -ESRCH;
 }
 
 /*
@@ -146,10 +152,12 @@ static void dial_free(struct rt_task *t)
 static int dial_socket(void *arg)
 {
     const struct dial *d = arg;
-    int fd = d->netns_fd >= 0 && setns(d->netns_fd, CLONE_NEWNET) < 0
-                 ? -1
-                 : socket(d->family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
+    if (d->netns_fd >= 0) {
+        if (setns(d->netns_fd, CLONE_NEWNET) < 0)
+            return -errno;
+    }
+    const int fd = socket(d->family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     return fd < 0 ? -errno : fd;
 }
 
@@ -214,9 +222,12 @@ static void dial_begin(struct dial *d)
     }
     r = d->family == AF_INET ? connect(d->fd, (const struct sockaddr *)&v4, sizeof(v4))
                              : connect(d->fd, (const struct sockaddr *)&v6, sizeof(v6));
-    if (r < 0 && errno != EINPROGRESS)
+    if (r < 0 && errno != EINPROGRESS) {
         dial_refused(d, errno);
-    else if ((r = loop_fd_start(&d->source, d->fd, LOOP_WRITE)) < 0)
+        return;
+    }
+    r = loop_fd_start(&d->source, d->fd, LOOP_WRITE);
+    if (r < 0)
         dial_refused(d, -r);
 }
 
@@ -228,8 +239,10 @@ static void dial_on_gvisor(struct gvisor_forward *f, int fd, const struct err *f
     d->fd = fd;
     if (!failure) {
         dial_end(d);
-    } else if (failure->code == -EIO && d->netns_fd >= 0 &&
-               (strstr(failure->msg, "hostinet") || strstr(failure->msg, "runsc flags"))) {
+        return;
+    }
+    const bool is_unsupported = strstr(failure->msg, "hostinet") || strstr(failure->msg, "runsc flags");
+    if (failure->code == -EIO && d->netns_fd >= 0 && is_unsupported) {
         dial_begin(d); /* With --network=host, this also reaches IPv6, and serves a runsc that lacks the command. */
     } else {
         (void)err_set(&err, failure->code, "failed to connect to localhost:%u inside sandbox \"%s\": %s", d->port,
@@ -244,10 +257,13 @@ static void dial_run(struct rt_task *t)
     const struct rt_sandbox_place *sandbox = rt_sandboxes_place(d->s->sandboxes, d->sandbox_id);
     struct err err = ERR_INIT;
 
-    if (!sandbox || sandbox->state != RT_SANDBOX_READY)
+    if (!sandbox || sandbox->state != RT_SANDBOX_READY) {
         (void)err_set(&err, -ENOENT, "sandbox %s is not running", d->sandbox_id);
-    else if (sandbox->net_ns && (d->netns_fd = open(sandbox->net_ns, O_RDONLY | O_CLOEXEC)) < 0)
-        (void)err_errno(&err, errno, "%s", sandbox->net_ns);
+    } else if (sandbox->net_ns) {
+        d->netns_fd = open(sandbox->net_ns, O_RDONLY | O_CLOEXEC);
+        if (d->netns_fd < 0)
+            (void)err_errno(&err, errno, "%s", sandbox->net_ns);
+    }
     if (err.code)
         rt_task_end(t, &err, NULL);
     else if (sandbox && sandbox->gvisor_pid)

@@ -138,15 +138,20 @@ static void supervisor_finish(struct supervisor_launch *l)
 
     if (!fn || !l->exited || !l->responded)
         return;
-    if (supervisor_parse_line(l, a, &line, &err) == 0 && read_pid(l->pid_path, &result.conmon_pid, &err) == 0) {
-        result.pid = line.data > 0 ? line.data : -1;
-        result.in_cgroup = line.in_cgroup;
-        if (result.pid < 0)
-            result.message = str_empty(line.message) ? "the runtime gave no reason"
-                                                     : runtime_command_message((char *)(uintptr_t)line.message);
+    if (supervisor_parse_line(l, a, &line, &err) == 0) {
+        if (read_pid(l->pid_path, &result.conmon_pid, &err) == 0) {
+            result.pid = line.data > 0 ? line.data : -1;
+            result.in_cgroup = line.in_cgroup;
+            if (result.pid < 0)
+                result.message = str_empty(line.message) ? "the runtime gave no reason"
+                                                         : runtime_command_message((char *)(uintptr_t)line.message);
+        }
     }
     supervisor_launch_done(l);
-    fn(l, err.code ? NULL : &result, err.code ? &err : NULL);
+    if (err.code)
+        fn(l, NULL, &err);
+    else
+        fn(l, &result, NULL);
 }
 
 static void supervisor_on_sync(struct loop_fd *f, int events)
@@ -221,7 +226,9 @@ static int supervisor_start_process(struct supervisor_launch *l, const struct co
 
     effect("conmon");
     int r = proc_start(&l->proc, &spec, &opts, err);
-    if (r != -ENOENT || !s->supervisor_cgroup || rt_cgroup_make(s->cgroups, s->supervisor_cgroup, NULL, NULL) < 0)
+    if (r != -ENOENT || !s->supervisor_cgroup)
+        return r;
+    if (rt_cgroup_make(s->cgroups, s->supervisor_cgroup, NULL, NULL) < 0)
         return r;
     err_clear(err); /* The empty cgroup had been removed, and has now been recreated. */
     return proc_start(&l->proc, &spec, &opts, err);
@@ -305,8 +312,10 @@ const char *runtime_command_message(char *text)
         len = strlen(line);
         if (len > 0 && line[len - 1] == '"')
             line[len - 1] = '\0';
-    } else if (isdigit((unsigned char)line[0]) && (msg = strstr(line, "Z: "))) {
-        line = msg + 3;
+    } else if (isdigit((unsigned char)line[0])) {
+        msg = strstr(line, "Z: ");
+        if (msg)
+            line = msg + 3;
     }
     return line;
 }
@@ -319,7 +328,8 @@ const char *runtime_command_refusal(struct arena *a, const char *program, const 
     if (!program || !str_has_prefix(message, nameless))
         return arena_strdup(a, message);
     message += strlen(nameless);
-    return arena_printf(a, "exec %s: %c%s", program, tolower((unsigned char)message[0]), message + (*message != '\0'));
+    const char *rest = *message ? message + 1 : message;
+    return arena_printf(a, "exec %s: %c%s", program, tolower((unsigned char)message[0]), rest);
 }
 
 static int runtime_command_error(const char *verb, const struct proc_exit *exit, struct buf *text, struct err *err)
@@ -342,7 +352,9 @@ char **runtime_command_line(const struct rt_container_manager *s, const char *ru
     strv_push(&argv, runtime);
     strv_pushf(&argv, "--root=%s", s->state_dir);
     strv_push(&argv, verb);
-    for (; args && *args; args++)
+    if (!args)
+        return argv;
+    for (; *args; args++)
         strv_push(&argv, *args);
     return argv;
 }
@@ -398,8 +410,11 @@ int runtime_command_has_started(const struct rt_container_manager *s, const char
     const int r = proc_run(&spec, COMMAND_DEADLINE_MS, &out, &text, &exit, NULL);
     if (r < 0 || exit.timed_out)
         return r < 0 ? r : -ETIMEDOUT;
-    return exit.code == 0 && json_decode(&runtime_state_type, out.data, out.len, NULL, a, &state, NULL) == 0 &&
-           !str_eq(state.status, "created") && !str_eq(state.status, "creating");
+    if (exit.code != 0)
+        return 0;
+    if (json_decode(&runtime_state_type, out.data, out.len, NULL, a, &state, NULL) != 0)
+        return 0;
+    return !str_eq(state.status, "created") && !str_eq(state.status, "creating");
 }
 
 /* ---- signal names ---- */

@@ -82,12 +82,16 @@ int container_prepare_overrides(const struct container *c, const struct nri_reso
 
     if (!nri_resources_are_set(overrides))
         return 0;
-    if (check_own_cgroup(c, err) < 0 || plan_limit_change(c, overrides, arena, &change, err) < 0)
+    if (check_own_cgroup(c, err) < 0)
+        return err->code;
+    if (plan_limit_change(c, overrides, arena, &change, err) < 0)
         return err->code;
     const bool is_v2 = rt_cgroups_version(cgroups) == 2;
-    for (size_t i = 0; is_v2 && i < change.files.len; i++) /* A runtime writes these files last. */
-        if (json_map_get(&spec->unified, change.files.items[i].key))
-            json_map_set(&spec->unified, change.files.items[i].key, change.files.items[i].value, arena);
+    if (is_v2) {
+        for (size_t i = 0; i < change.files.len; i++) /* A runtime writes these files last. */
+            if (json_map_get(&spec->unified, change.files.items[i].key))
+                json_map_set(&spec->unified, change.files.items[i].key, change.files.items[i].value, arena);
+    }
     if (!is_v2 && !spec->memory.swap && rt_cgroup_counts_swap(cgroups, RT_CGROUP_PODS))
         spec->memory.swap = spec->memory.limit;
     if (container_method(c)->cgroup == RT_CGROUP_BY_AGENT ||
@@ -191,7 +195,11 @@ static void container_override(struct rt_operation *op)
     struct container_operation *o = container_of(op, struct container_operation, op);
     const struct container *c = op->object;
 
-    if (!c || !container_is_alive(c) || check_own_cgroup(c, &op->err) < 0) {
+    if (!c || !container_is_alive(c)) {
+        rt_operation_end(op);
+        return;
+    }
+    if (check_own_cgroup(c, &op->err) < 0) {
         rt_operation_end(op);
         return;
     }

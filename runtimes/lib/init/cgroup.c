@@ -44,11 +44,11 @@ static int read_device_rules(const struct oci_resources *r, struct rt_device_rul
 
         if (!strchr("abc", type[0]) || type[1] || access[strspn(access, "rwm")])
             return err_set(err, -EINVAL, "linux.resources.devices[%zu]: type \"%s\", access \"%s\"", i, type, access);
-        ret[i] = (struct rt_device_rule){ .allow = d->allow,
-                                          .type = type[0],
-                                          .major = d->major.has ? d->major.value : -1,
-                                          .minor = d->minor.has ? d->minor.value : -1,
-                                          .access = access };
+        const int64_t major_nr = d->major.has ? d->major.value : -1;
+        const int64_t minor_nr = d->minor.has ? d->minor.value : -1;
+        ret[i] = (struct rt_device_rule){
+            .allow = d->allow, .type = type[0], .major = major_nr, .minor = minor_nr, .access = access
+        };
     }
     return 0;
 }
@@ -65,7 +65,9 @@ static int create_with_limits(const struct oci_resources *r, const char *path, c
                                          .pids = r->pids.limit };
     struct rt_cgroup_usage usage;
 
-    if (read_device_rules(r, rules, err) < 0 || rt_cgroups_open(&config, &all, err) < 0)
+    if (read_device_rules(r, rules, err) < 0)
+        return err->code;
+    if (rt_cgroups_open(&config, &all, err) < 0)
         return err->code;
     /* All processes of the cgroup are killed with the container, so a cgroup that is in use is refused. */
     const int code = rt_cgroup_usage(all, path, &usage, err);
@@ -74,8 +76,9 @@ static int create_with_limits(const struct oci_resources *r, const char *path, c
     err_clear(err);
     if (code == 0 && usage.pids > 0)
         return err_set(err, -EEXIST, "linux.cgroupsPath: the cgroup %s already has processes", path);
-    if (rt_cgroup_make(all, path, &limits, err) < 0 ||
-        rt_cgroup_make_rest(all, path, rules, r->devices.len, false, err) < 0)
+    if (rt_cgroup_make(all, path, &limits, err) < 0)
+        return err->code;
+    if (rt_cgroup_make_rest(all, path, rules, r->devices.len, false, err) < 0)
         return err->code;
     *ret_files = rt_cgroup_join_files(all, path, RT_CGROUP_JOIN_ALL | RT_CGROUP_JOIN_REST);
     return 0;
@@ -98,8 +101,10 @@ int init_cgroup_open(const struct oci_config *c, const char *given, const char *
     struct init_cgroup g = { .files = given ? strv_split(given, ':') : strv_new(), .v2_fd = -1 };
     struct statfs fs;
 
-    if (path && create_with_limits(&c->linux_.resources, path, &g.files, err) < 0)
-        return err->code;
+    if (path) {
+        if (create_with_limits(&c->linux_.resources, path, &g.files, err) < 0)
+            return err->code;
+    }
     g.fds = xcalloc(strv_len(g.files) + 1, sizeof(*g.fds));
     for (size_t i = 0; g.files[i]; i++) {
         g.fds[i] = open(g.files[i], O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
@@ -107,8 +112,11 @@ int init_cgroup_open(const struct oci_config *c, const char *given, const char *
             return err_errno(err, errno, "join the cgroup: %s", g.files[i]);
         if (fs.f_type != CGROUP_SUPER_MAGIC && fs.f_type != CGROUP2_SUPER_MAGIC)
             return err_set(err, -EINVAL, "join the cgroup: %s is not in a cgroup file system", g.files[i]);
-        if (g.v2_fd < 0 && (g.v2_fd = open_v2_directory(g.files[i])) >= 0)
-            g.clone_into = g.files[i];
+        if (g.v2_fd < 0) {
+            g.v2_fd = open_v2_directory(g.files[i]);
+            if (g.v2_fd >= 0)
+                g.clone_into = g.files[i];
+        }
     }
     *ret = g;
     return 0;
@@ -125,10 +133,14 @@ static pid_t clone_and_confirm(struct clone_args *args, int *pidfd)
         return -1;
     AUTO(close) int read_fd = fds[0];
     const pid_t pid = (pid_t)syscall(SYS_clone3, args, sizeof(*args));
-    if (pid == 0 && write(fds[1], &byte, 1) != 1)
-        _exit(1);
+    if (pid == 0) {
+        if (write(fds[1], &byte, 1) != 1)
+            _exit(1);
+    }
     (void)close(fds[1]);
-    if (pid <= 0 || TEMP_FAILURE_RETRY(read(read_fd, &byte, 1)) != 0)
+    if (pid <= 0)
+        return pid;
+    if (TEMP_FAILURE_RETRY(read(read_fd, &byte, 1)) != 0)
         return pid;
     (void)TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
     if (pidfd)
@@ -181,8 +193,10 @@ int init_cgroup_join(const struct init_cgroup *g, struct err *err)
 {
     init_reset_priority(0); /* A cpu cgroup may refuse a real-time process. */
     for (size_t i = 0; g->files[i]; i++) {
-        if (g->files[i] != g->clone_into && write(g->fds[i], "0", 1) != 1)
-            return err_errno(err, errno, "join the cgroup: %s", g->files[i]);
+        if (g->files[i] != g->clone_into) {
+            if (write(g->fds[i], "0", 1) != 1)
+                return err_errno(err, errno, "join the cgroup: %s", g->files[i]);
+        }
         (void)close(g->fds[i]);
     }
     if (g->v2_fd >= 0)
@@ -196,7 +210,9 @@ bool init_cgroup_has_controllers_enabled(const struct init_cgroup *g)
     AUTO(close) int fd = g->v2_fd >= 0 ? openat(g->v2_fd, "cgroup.subtree_control", O_RDONLY | O_CLOEXEC) : -1;
     char first;
 
-    return fd >= 0 && read(fd, &first, 1) == 1 && first != '\n';
+    if (fd < 0)
+        return false;
+    return read(fd, &first, 1) == 1 && first != '\n';
 }
 
 bool init_cgroup_is_delegated(const struct init_cgroup *g)
@@ -233,8 +249,9 @@ int init_cgroup_follow(struct init_cgroup *g, pid_t pid, struct err *err)
             below = path_below_cgroup(g->clone_into, *line + strlen("0::"));
     if (!below)
         return 0;
-    if (path_open_beneath(g->v2_fd, below, O_RDONLY | O_DIRECTORY, 0, &dir_fd, err) < 0 ||
-        path_open_beneath(dir_fd, "cgroup.procs", O_WRONLY, 0, &procs_fd, err) < 0)
+    if (path_open_beneath(g->v2_fd, below, O_RDONLY | O_DIRECTORY, 0, &dir_fd, err) < 0)
+        return err_wrap(err, "join the cgroup of the container's init process");
+    if (path_open_beneath(dir_fd, "cgroup.procs", O_WRONLY, 0, &procs_fd, err) < 0)
         return err_wrap(err, "join the cgroup of the container's init process");
     while (g->files[index] != g->clone_into)
         index++;
@@ -250,6 +267,8 @@ void init_cgroup_remove(const char *path)
     AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
     const struct rt_cgroups_config config = { .prefix = NULL };
 
-    if (!str_empty(path) && rt_cgroups_open(&config, &all, NULL) == 0)
+    if (str_empty(path))
+        return;
+    if (rt_cgroups_open(&config, &all, NULL) == 0)
         (void)rt_cgroup_remove(all, path, REMOVE_MS, NULL); /* A cgroup that remains is empty and harmless. */
 }

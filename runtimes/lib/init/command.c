@@ -88,7 +88,9 @@ static int command_kill(const struct init_options *o, struct err *err)
     struct init_state s;
     int signum = parse_signal_argument(str_or(o->argument, "TERM"), err);
 
-    if (signum < 0 || read_state(o, &arena, &s, err) < 0)
+    if (signum < 0)
+        return err->code;
+    if (read_state(o, &arena, &s, err) < 0)
         return err->code;
     return init_state_signal(&s, signum, err);
 }
@@ -116,8 +118,10 @@ static int command_delete(const struct init_options *o, struct err *err)
     if (r < 0 && r != -ESRCH)
         return r;
     err_clear(err);
-    if (r == 0 && !init_state_wait(&s, DELETE_WAIT_MS))
-        return err_set(err, -ETIMEDOUT, "container %s did not exit after SIGKILL", o->id);
+    if (r == 0) {
+        if (!init_state_wait(&s, DELETE_WAIT_MS))
+            return err_set(err, -ETIMEDOUT, "container %s did not exit after SIGKILL", o->id);
+    }
     init_cgroup_remove(s.cgroup);
     if (o->program->before_delete)
         o->program->before_delete(o);
@@ -143,7 +147,7 @@ static const struct command {
 /* The last command is exec, which not every program has. */
 static size_t commands_len(const struct init_program *p)
 {
-    return ARRAY_LEN(commands) - !p->exec;
+    return p->exec ? ARRAY_LEN(commands) : ARRAY_LEN(commands) - 1;
 }
 
 static const struct option long_options[] = {
@@ -240,7 +244,12 @@ static int run_command(const struct init_program *p, struct init_options *o, con
     if (err.code == 0) {
         o->id = rest[0];
         o->argument = rest_len > 1 ? rest[1] : NULL;
-        r = (commands[i].run ? commands[i].run : str_eq(name, "exec") ? p->exec : p->create)(o, &err);
+        if (commands[i].run)
+            r = commands[i].run(o, &err);
+        else if (str_eq(name, "exec"))
+            r = p->exec(o, &err);
+        else
+            r = p->create(o, &err);
     }
     if (err.code == 0)
         return r;

@@ -119,22 +119,34 @@ void init_open_empty_mount_ns(const char *path, int *ret_fd)
 {
     AUTO(close) int fd = path ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
 
-    *ret_fd = fd >= 0 && ioctl(fd, NS_GET_NSTYPE) == CLONE_NEWNS ? TAKE_FD(fd) : -1;
+    *ret_fd = -1;
+    if (fd < 0)
+        return;
+    if (ioctl(fd, NS_GET_NSTYPE) == CLONE_NEWNS)
+        *ret_fd = TAKE_FD(fd);
 }
 
 int init_enter_mount_ns(int namespace_fd, int user_fd, int root_fd, const char *stage, struct err *err)
 {
-    if (namespace_fd >= 0 && setns(namespace_fd, CLONE_NEWNS) < 0)
-        return err_errno(err, errno, "join the empty mount namespace");
-    if (user_fd >= 0 && setns(user_fd, CLONE_NEWUSER) < 0)
-        return err_errno(err, errno, "join the user namespace");
-    if (user_fd >= 0 && init_become_userns_root(err) < 0)
-        return err->code;
+    if (namespace_fd >= 0) {
+        if (setns(namespace_fd, CLONE_NEWNS) < 0)
+            return err_errno(err, errno, "join the empty mount namespace");
+    }
+    if (user_fd >= 0) {
+        if (setns(user_fd, CLONE_NEWUSER) < 0)
+            return err_errno(err, errno, "join the user namespace");
+    }
+    if (user_fd >= 0) {
+        if (init_become_userns_root(err) < 0)
+            return err->code;
+    }
     if (unshare(CLONE_NEWNS) < 0)
         return err_errno(err, errno, "create a mount namespace");
     /* A private copy would keep the volumes of other pods mounted while hooks run. */
-    if (namespace_fd < 0 && mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
-        return err_errno(err, errno, "stop the propagation of mounts to the node");
+    if (namespace_fd < 0) {
+        if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
+            return err_errno(err, errno, "stop the propagation of mounts to the node");
+    }
     if (move_mount(root_fd, "", AT_FDCWD, stage, MOVE_MOUNT_F_EMPTY_PATH) < 0)
         return err_errno(err, errno, "mount the root on %s", stage);
     return 0;
@@ -143,7 +155,13 @@ int init_enter_mount_ns(int namespace_fd, int user_fd, int root_fd, const char *
 /* The old root is stacked on the new one and then detached, so it needs no mount point of its own. */
 int init_pivot_root(int root_fd, struct err *err)
 {
-    if (fchdir(root_fd) < 0 || syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0 || chdir("/") < 0)
+    if (fchdir(root_fd) < 0)
+        return err_errno(err, errno, "pivot_root");
+    if (syscall(SYS_pivot_root, ".", ".") < 0)
+        return err_errno(err, errno, "pivot_root");
+    if (umount2(".", MNT_DETACH) < 0)
+        return err_errno(err, errno, "pivot_root");
+    if (chdir("/") < 0)
         return err_errno(err, errno, "pivot_root");
     return 0;
 }
@@ -155,7 +173,11 @@ int init_pivot_root(int root_fd, struct err *err)
  */
 int init_stack_root(int root_fd, struct err *err)
 {
-    if (move_mount(root_fd, "", AT_FDCWD, "/", MOVE_MOUNT_F_EMPTY_PATH) < 0 || fchdir(root_fd) < 0 || chroot(".") < 0)
+    if (move_mount(root_fd, "", AT_FDCWD, "/", MOVE_MOUNT_F_EMPTY_PATH) < 0)
+        return err_errno(err, errno, "mount the root on /");
+    if (fchdir(root_fd) < 0)
+        return err_errno(err, errno, "mount the root on /");
+    if (chroot(".") < 0)
         return err_errno(err, errno, "mount the root on /");
     return 0;
 }

@@ -23,16 +23,24 @@ static int open_namespace_path(const struct oci_config *c, const char *type, int
 
 int init_namespaces_open(const struct oci_config *c, struct init_namespaces *ret, struct err *err)
 {
-    if (open_namespace_path(c, "network", &ret->net_fd, err) < 0 ||
-        open_namespace_path(c, "ipc", &ret->ipc_fd, err) < 0 || open_namespace_path(c, "uts", &ret->uts_fd, err) < 0 ||
-        open_namespace_path(c, "pid", &ret->pid_fd, err) < 0 || open_namespace_path(c, "user", &ret->user_fd, err) < 0)
+    if (open_namespace_path(c, "network", &ret->net_fd, err) < 0)
+        return err->code;
+    if (open_namespace_path(c, "ipc", &ret->ipc_fd, err) < 0)
+        return err->code;
+    if (open_namespace_path(c, "uts", &ret->uts_fd, err) < 0)
+        return err->code;
+    if (open_namespace_path(c, "pid", &ret->pid_fd, err) < 0)
+        return err->code;
+    if (open_namespace_path(c, "user", &ret->user_fd, err) < 0)
         return err->code;
     return 0;
 }
 
 int init_namespaces_join_pid(const struct init_namespaces *n, struct err *err)
 {
-    return n->pid_fd >= 0 && setns(n->pid_fd, CLONE_NEWPID) < 0 ? err_errno(err, errno, "join the pid namespace") : 0;
+    if (n->pid_fd < 0)
+        return 0;
+    return setns(n->pid_fd, CLONE_NEWPID) < 0 ? err_errno(err, errno, "join the pid namespace") : 0;
 }
 
 int init_namespaces_leave_pid(const struct init_namespaces *n, struct err *err)
@@ -41,7 +49,11 @@ int init_namespaces_leave_pid(const struct init_namespaces *n, struct err *err)
         return 0;
     AUTO(close) int fd = open("/proc/self/ns/pid", O_RDONLY | O_CLOEXEC);
 
-    return fd < 0 || setns(fd, CLONE_NEWPID) < 0 ? err_errno(err, errno, "return to the node's pid namespace") : 0;
+    if (fd < 0)
+        return err_errno(err, errno, "return to the node's pid namespace");
+    if (setns(fd, CLONE_NEWPID) < 0)
+        return err_errno(err, errno, "return to the node's pid namespace");
+    return 0;
 }
 
 static int start_loopback(const struct oci_config *c, struct err *err)
@@ -50,14 +62,20 @@ static int start_loopback(const struct oci_config *c, struct err *err)
     struct ifreq lo = { .ifr_name = "lo", .ifr_flags = IFF_UP | IFF_RUNNING };
 
     (void)c;
-    return fd < 0 || ioctl(fd, SIOCSIFFLAGS, &lo) < 0 ? err_errno(err, errno, "bring up the loopback interface") : 0;
+    if (fd < 0)
+        return err_errno(err, errno, "bring up the loopback interface");
+    if (ioctl(fd, SIOCSIFFLAGS, &lo) < 0)
+        return err_errno(err, errno, "bring up the loopback interface");
+    return 0;
 }
 
 static int set_uts_hostname(const struct oci_config *c, struct err *err)
 {
     const char *name = c->hostname;
 
-    return name && sethostname(name, strlen(name)) < 0 ? err_errno(err, errno, "set the hostname") : 0;
+    if (!name)
+        return 0;
+    return sethostname(name, strlen(name)) < 0 ? err_errno(err, errno, "set the hostname") : 0;
 }
 
 static const struct kind {

@@ -196,8 +196,9 @@ static bool has_option(const struct oci_mount *m, const char *name)
 
 static bool is_bind(const struct oci_mount *m)
 {
-    return str_eq(m->type, "bind") ||
-           ((str_empty(m->type) || str_eq(m->type, "none")) && (has_option(m, "bind") || has_option(m, "rbind")));
+    if (str_empty(m->type) || str_eq(m->type, "none"))
+        return has_option(m, "bind") || has_option(m, "rbind");
+    return str_eq(m->type, "bind");
 }
 
 static bool is_kernel_fs(const struct oci_mount *m)
@@ -212,7 +213,9 @@ static bool is_kernel_fs(const struct oci_mount *m)
 
 enum mount_kind mount_kind_of(const struct oci_mount *m)
 {
-    return is_bind(m) ? MOUNT_BIND : is_kernel_fs(m) ? MOUNT_KERNEL_FS : MOUNT_TMPFS;
+    if (is_bind(m))
+        return MOUNT_BIND;
+    return is_kernel_fs(m) ? MOUNT_KERNEL_FS : MOUNT_TMPFS;
 }
 
 int mount_options_parse(const struct oci_mount *m, struct mount_options *ret, struct err *err)

@@ -86,11 +86,17 @@ static int set_numa_policy(const struct oci_memory_policy *p, struct err *err)
 
 int init_set_scheduling(const struct oci_config *c, struct err *err)
 {
-    if (c->process.scheduler && set_cpu_scheduler(c->process.scheduler, err) < 0)
-        return err_wrap(err, "process.scheduler");
-    if (c->process.io_priority && set_io_priority(c->process.io_priority, err) < 0)
-        return err_wrap(err, "process.ioPriority");
-    if (c->linux_.memory_policy && set_numa_policy(c->linux_.memory_policy, err) < 0)
-        return err_wrap(err, "linux.memoryPolicy");
+    if (c->process.scheduler) {
+        if (set_cpu_scheduler(c->process.scheduler, err) < 0)
+            return err_wrap(err, "process.scheduler");
+    }
+    if (c->process.io_priority) {
+        if (set_io_priority(c->process.io_priority, err) < 0)
+            return err_wrap(err, "process.ioPriority");
+    }
+    if (c->linux_.memory_policy) {
+        if (set_numa_policy(c->linux_.memory_policy, err) < 0)
+            return err_wrap(err, "linux.memoryPolicy");
+    }
     return 0;
 }

@@ -25,8 +25,10 @@ int init_selinux_open(const char *attribute, const char *label, int *ret_fd, str
 
 int init_selinux_write(int fd, const char *label, struct err *err)
 {
-    if (!str_empty(label) && write(fd, label, strlen(label)) < 0)
-        return err_errno(err, errno, "set SELinux label %s", label);
+    if (!str_empty(label)) {
+        if (write(fd, label, strlen(label)) < 0)
+            return err_errno(err, errno, "set SELinux label %s", label);
+    }
     return 0;
 }
 
@@ -40,8 +42,10 @@ int init_selinux_set(const char *attribute, const char *label, struct err *err)
 
 int init_selinux_set_mount_context(int context_fd, const char *label, struct err *err)
 {
-    if (!str_empty(label) && fsconfig(context_fd, FSCONFIG_SET_STRING, "context", label, 0) < 0)
-        return err_errno(err, errno, "mount with SELinux label %s", label);
+    if (!str_empty(label)) {
+        if (fsconfig(context_fd, FSCONFIG_SET_STRING, "context", label, 0) < 0)
+            return err_errno(err, errno, "mount with SELinux label %s", label);
+    }
     return 0;
 }
 

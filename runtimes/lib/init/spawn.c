@@ -72,8 +72,10 @@ static int start_process(struct init_process *init, struct err *err)
     }
     const int cause = errno;
     (void)close(fds[1]);
-    if (init->callbacks && init_namespaces_leave_pid(&init->namespaces, err) < 0)
-        return err->code;
+    if (init->callbacks) {
+        if (init_namespaces_leave_pid(&init->namespaces, err) < 0)
+            return err->code;
+    }
     return init->pid < 0 ? err_errno(err, cause, "fork") : record_process(init, err);
 }
 
@@ -97,10 +99,13 @@ static int explain_early_exit(struct init_process *init, struct err *err)
     if (!WIFSIGNALED(status))
         return err_set(err, -EIO, "the container's process exited before it was ready%s",
                        WEXITSTATUS(status) == EXIT_NOT_RUN ? ": its seccomp profile may forbid read or write" : "");
+    const char *hint = "";
+    if (WTERMSIG(status) == SIGKILL)
+        hint = ": its memory limit may be too low";
+    else if (WTERMSIG(status) == SIGSYS)
+        hint = ": its seccomp profile forbids a necessary system call";
     return err_set(err, -EIO, "the container's process was killed by signal %d before it was ready%s", WTERMSIG(status),
-                   WTERMSIG(status) == SIGKILL  ? ": its memory limit may be too low"
-                   : WTERMSIG(status) == SIGSYS ? ": its seccomp profile forbids a necessary system call"
-                                                : "");
+                   hint);
 }
 
 static int adopt_successor(struct init_process *init, const char *message, struct err *err)
@@ -163,9 +168,13 @@ static int release_process(struct init_process *init, struct err *err)
     char byte, text[16];
     int len = snprintf(text, sizeof(text), "%d", (int)init->pid);
 
-    if (pid_file && file_write_atomic(AT_FDCWD, pid_file, text, (size_t)len, 0644, 0, err) < 0)
-        return err->code;
-    if (send(init->sync_fd, "K", 1, MSG_NOSIGNAL) != 1 || read(init->sync_fd, &byte, 1) != 1)
+    if (pid_file) {
+        if (file_write_atomic(AT_FDCWD, pid_file, text, (size_t)len, 0644, 0, err) < 0)
+            return err->code;
+    }
+    if (send(init->sync_fd, "K", 1, MSG_NOSIGNAL) != 1)
+        return explain_early_exit(init, err);
+    if (read(init->sync_fd, &byte, 1) != 1)
         return explain_early_exit(init, err);
     return 0;
 }
@@ -240,7 +249,9 @@ void init_child_pause(const struct init_process *init)
 {
     char byte;
 
-    if (write(init->sync_fd, PAUSE, 1) != 1 || read(init->sync_fd, &byte, 1) != 1)
+    if (write(init->sync_fd, PAUSE, 1) != 1)
+        _exit(EXIT_NOT_RUN);
+    if (read(init->sync_fd, &byte, 1) != 1)
         _exit(EXIT_NOT_RUN);
 }
 
@@ -255,8 +266,13 @@ int init_child_enter_new_pid_ns(const struct init_process *init, struct err *err
     const struct handover handover = { .pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args)) };
     if (handover.pid < 0)
         return err_errno(err, errno, "create a pid namespace");
-    if (handover.pid > 0)
-        _exit(write(init->sync_fd, &handover, sizeof(handover)) < 0 || write(announced[1], &byte, 1) < 0);
+    if (handover.pid > 0) {
+        if (write(init->sync_fd, &handover, sizeof(handover)) < 0)
+            _exit(1);
+        if (write(announced[1], &byte, 1) < 0)
+            _exit(1);
+        _exit(0);
+    }
     /* The parent must learn the new pid before any other message. */
     (void)close(announced[1]);
     if (read(announced[0], &byte, 1) != 1)
@@ -272,7 +288,9 @@ void init_child_report_ready(const struct init_process *init)
 {
     char byte;
 
-    if (write(init->sync_fd, READY, 1) != 1 || read(init->sync_fd, &byte, 1) != 1 || byte != 'K')
+    if (write(init->sync_fd, READY, 1) != 1)
+        _exit(EXIT_NOT_RUN);
+    if (read(init->sync_fd, &byte, 1) != 1 || byte != 'K')
         _exit(EXIT_NOT_RUN);
     (void)!write(init->sync_fd, "K", 1);
 }

@@ -41,7 +41,9 @@ int init_state_create(const char *root, const char *id, int *ret_fifo_fd, struct
     AUTO(free) char *dir = xasprintf("%s/%s", root, id);
     AUTO(free) char *fifo = path_in(root, id, "start");
 
-    if (check_id(id, err) < 0 || path_mkdirs(root, 0700, err) < 0)
+    if (check_id(id, err) < 0)
+        return err->code;
+    if (path_mkdirs(root, 0700, err) < 0)
         return err->code;
     if (mkdir(dir, 0700) < 0)
         return err_errno(err, errno, errno == EEXIST ? "container %s" : "create the state directory of container %s",
@@ -112,7 +114,9 @@ static int open_fifo(const char *root, const struct init_state *s, int *ret_fd)
     if (r < 0)
         return r;
     AUTO(close) int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0 || ioctl(fd, FIONREAD, &unread) < 0)
+    if (fd < 0)
+        return errno == ENXIO || errno == ENOENT ? -EALREADY : -errno;
+    if (ioctl(fd, FIONREAD, &unread) < 0)
         return errno == ENXIO || errno == ENOENT ? -EALREADY : -errno;
     if (unread > 0)
         return -EALREADY;
@@ -143,8 +147,10 @@ int init_state_start(const char *root, const struct init_state *s, struct err *e
         return err_set(err, r, "container %s has exited", s->id);
     if (r == -EALREADY)
         return err_set(err, r, "container %s is already running", s->id);
-    if (r == 0 && write(fifo, "ss", 2) != 2) /* The second byte is never read; see state.h. */
-        r = -errno;
+    if (r == 0) {
+        if (write(fifo, "ss", 2) != 2) /* The second byte is never read; see state.h. */
+            r = -errno;
+    }
     return r < 0 ? err_errno(err, -r, "start container %s", s->id) : 0;
 }
 
@@ -153,8 +159,10 @@ int init_state_signal(const struct init_state *s, int signum, struct err *err)
     AUTO(close) int process = -1;
     int r = open_process(s, &process);
 
-    if (r == 0 && syscall(SYS_pidfd_send_signal, process, signum, NULL, 0) < 0)
-        r = -errno;
+    if (r == 0) {
+        if (syscall(SYS_pidfd_send_signal, process, signum, NULL, 0) < 0)
+            r = -errno;
+    }
     if (r == -ESRCH)
         return err_set(err, r, "container %s is not running", s->id);
     return r < 0 ? err_errno(err, -r, "signal container %s", s->id) : 0;

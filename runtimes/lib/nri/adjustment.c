@@ -57,7 +57,8 @@ static bool special_field_is_set(const struct nri_field *f, const struct nri_adj
         return nri_hooks_len(&a->hooks) > 0;
     if (f->number == NRI_FIELD_ARGS)
         return a->args.len > 0;
-    return rdt->clos_id || rdt->schemata.len || (rdt->enable_monitoring && rdt->enable_monitoring->value);
+    const bool enables_monitoring = rdt->enable_monitoring && rdt->enable_monitoring->value;
+    return rdt->clos_id || rdt->schemata.len || enables_monitoring;
 }
 
 bool nri_field_is_set(const struct nri_field *f, const void *message)
@@ -83,7 +84,7 @@ static struct nri_list edit_keyed_list(const struct nri_field *f, struct nri_lis
     for (size_t i = 0; i < edits.len; i++) {
         const char *key = nri_field_key(f, edits, i);
 
-        (void)map_put(&edited, key + (key[0] == '-'), items);
+        (void)map_put(&edited, key[0] == '-' ? key + 1 : key, items);
     }
     for (size_t i = 0; i < old.len; i++)
         if (!map_get(&edited, nri_field_key(f, old, i)))
@@ -153,8 +154,9 @@ static void adjust_environment(struct nri_container *c, const struct json_map *e
     for (size_t i = 0; i < c->env.len; i++) {
         const char *text = c->env.items[i];
         const size_t len = strcspn(text, "=");
+        const char *value = text[len] == '=' ? text + len + 1 : "";
 
-        pairs[i] = (struct json_pair){ arena_strndup(arena, text, len), text + len + (text[len] == '=') };
+        pairs[i] = (struct json_pair){ arena_strndup(arena, text, len), value };
     }
     nri_field_apply(&variables, edits, &env, false, arena);
     c->env.items = items;

@@ -40,8 +40,11 @@ static void nri_connection_on_close(struct loop_defer *defer)
 {
     struct nri_plugin *p = container_of(defer, struct nri_plugin, close);
     struct nri_call *call = p->current;
+    bool must_log = p->state == NRI_READY;
 
-    if (p->state == NRI_READY || log_is_news(clock_boot_ms(), "nri %s %s", str_or(p->name, ""), p->failure))
+    if (!must_log)
+        must_log = log_is_news(clock_boot_ms(), "nri %s %s", str_or(p->name, ""), p->failure);
+    if (must_log)
         log_warn(LOG_MODULE, "plugin disconnected", "plugin=" LOG_Q " reason=" LOG_Q, LOG_QUOTE(str_or(p->name, "")),
                  LOG_QUOTE(p->failure));
     if (call && call != &p->handshake)
@@ -112,19 +115,23 @@ void nri_connection_call(struct nri_plugin *p, struct nri_call *call)
 
 static void nri_connection_call_next(struct nri_plugin *p)
 {
-    struct nri_call *call;
+    while (p->state == NRI_READY && !p->current && !p->failure) {
+        struct nri_call *call = nri_connection_dequeue(p);
 
-    while (p->state == NRI_READY && !p->current && !p->failure && (call = nri_connection_dequeue(p)))
+        if (!call)
+            return;
         if (nri_plugin_subscribes(p, call->event))
             nri_connection_call(p, call);
         else
             call->done(call, p, NULL);
+    }
 }
 
 void nri_connection_queue(struct nri_plugin *p, struct nri_call *call)
 {
     list_push_back(&p->queue, &call->node);
-    if (++p->queue_len > LIMIT_NRI_QUEUED_CALLS)
+    p->queue_len++;
+    if (p->queue_len > LIMIT_NRI_QUEUED_CALLS)
         nri_connection_fail(p, "more than %d calls are waiting for it", LIMIT_NRI_QUEUED_CALLS);
     nri_connection_call_next(p);
 }
@@ -150,8 +157,10 @@ static void nri_connection_receive(struct nri_plugin *p)
     struct err err = ERR_INIT;
     const ssize_t n = recv(p->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
 
-    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
-        nri_connection_fail(p, "%s", n == 0 ? "it has closed the connection" : strerror(errno));
+    if (n == 0)
+        nri_connection_fail(p, "it has closed the connection");
+    else if (n < 0 && errno != EAGAIN && errno != EINTR)
+        nri_connection_fail(p, "%s", strerror(errno));
     if (n <= 0)
         return;
     int r = nri_mux_feed(&p->input, bytes, (size_t)n, &err);

@@ -98,11 +98,13 @@ static int delivery_merge_changes(struct nri_delivery *d, const char *plugin, st
         return err_wrap(&d->err, "plugin \"%s\"", plugin);
     if (nri_merge_changes(&d->merge, plugin, &changes, &d->err) < 0)
         return d->err.code;
-    for (size_t i = earlier; e->resources && i < d->merge.changes.updates.len; i++) {
-        const struct nri_update *u = &d->merge.changes.updates.items[i];
+    if (e->resources) {
+        for (size_t i = earlier; i < d->merge.changes.updates.len; i++) {
+            const struct nri_update *u = &d->merge.changes.updates.items[i];
 
-        if (str_eq(u->container_id, e->container->id))
-            nri_resources_overlay(e->resources, &u->linux_.resources, e->arena);
+            if (str_eq(u->container_id, e->container->id))
+                nri_resources_overlay(e->resources, &u->linux_.resources, e->arena);
+        }
     }
     return 0;
 }
@@ -150,7 +152,8 @@ static void delivery_count_plugin(struct nri_delivery *d, const struct nri_plugi
     const struct nri_registration instance = { arena_strdup(arena, p->name + 3), arena_strndup(arena, p->name, 2) };
     if (!p->failure)
         NRI_APPEND(arena, d->validation.plugins, &instance, 1);
-    d->validators += p->state >= NRI_SYNCHRONIZING && nri_plugin_subscribes(p, NRI_VALIDATE);
+    if (p->state >= NRI_SYNCHRONIZING && nri_plugin_subscribes(p, NRI_VALIDATE))
+        d->validators++;
 }
 
 static void delivery_on_response(struct nri_call *call, struct nri_plugin *p, const struct ttrpc_response *response)
@@ -166,10 +169,11 @@ static void delivery_on_response(struct nri_call *call, struct nri_plugin *p, co
         nri_connection_call(p, call);
         return;
     }
-    if (response && delivery_read_response(d, arena_strdup(d->event.arena, p->name), response) < 0 &&
-        !method->can_refuse) {
-        log_warn(LOG_MODULE, "a plugin has failed to handle an event", "error=" LOG_Q, LOG_QUOTE(d->err.msg));
-        err_clear(&d->err);
+    if (response) {
+        if (delivery_read_response(d, arena_strdup(d->event.arena, p->name), response) < 0 && !method->can_refuse) {
+            log_warn(LOG_MODULE, "a plugin has failed to handle an event", "error=" LOG_Q, LOG_QUOTE(d->err.msg));
+            err_clear(&d->err);
+        }
     }
     if (d->merge.changes.updates.len > updates_len)
         d->message = ++d->nri->messages;
@@ -190,10 +194,12 @@ static bool delivery_call_next(struct nri_delivery *d)
     while (d->err.code == 0) {
         struct nri_plugin *p, *next = NULL;
 
-        list_each(p, &d->nri->plugins, struct nri_plugin, node)
-            if (p->joined && p->joined <= d->joins && nri_plugin_rank(p) > d->rank &&
-                (!next || nri_plugin_rank(p) < nri_plugin_rank(next)))
+        list_each(p, &d->nri->plugins, struct nri_plugin, node) {
+            if (!p->joined || p->joined > d->joins || nri_plugin_rank(p) <= d->rank)
+                continue;
+            if (!next || nri_plugin_rank(p) < nri_plugin_rank(next))
                 next = p;
+        }
         if (!next)
             break;
         d->rank = nri_plugin_rank(next);

@@ -93,7 +93,10 @@ static void nri_program_launch(struct loop_timer *timer)
     proc_done(&program->proc);
     proc_init(&program->proc, program->nri->loop, "NRI plugin", nri_program_on_exit);
     program->started_ms = clock_boot_ms();
-    if (nri_program_read_config(program, &config, &err) < 0 || nri_program_spawn(program, &fd, &err) < 0) {
+    int r = nri_program_read_config(program, &config, &err);
+    if (r >= 0)
+        r = nri_program_spawn(program, &fd, &err);
+    if (r < 0) {
         log_warn(LOG_MODULE, "cannot start a plugin", "plugin=" LOG_Q " error=" LOG_Q, LOG_QUOTE(program->name),
                  LOG_QUOTE(err.msg));
         nri_program_on_disconnect(program);

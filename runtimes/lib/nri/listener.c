@@ -39,7 +39,9 @@ static void nri_listener_on_connect(struct loop_fd *watch, int events)
     } else {
         (void)nri_plugin_new(nri, TAKE_FD(fd));
     }
-    if (refusal && log_is_news(clock_boot_ms(), "nri %s", refusal))
+    if (!refusal)
+        return;
+    if (log_is_news(clock_boot_ms(), "nri %s", refusal))
         log_warn(LOG_MODULE, "plugin refused", "reason=" LOG_Q, LOG_QUOTE(refusal));
 }
 
@@ -51,8 +53,10 @@ static int remove_socket_if_stale(const struct sockaddr_un *address, struct err 
 
     if (fd < 0 || lstat(path, &st) < 0)
         return errno == ENOENT ? 0 : err_errno(err, errno, "%s", path);
-    if (S_ISDIR(st.st_mode) && rmdir(path) == 0) /* A hostPath volume has created it. */
-        return 0;
+    if (S_ISDIR(st.st_mode)) { /* A hostPath volume has created it. */
+        if (rmdir(path) == 0)
+            return 0;
+    }
     if (!S_ISSOCK(st.st_mode))
         return err_set(err, -ENOTSOCK, "%s exists and is not a socket", path);
     if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 || errno == EAGAIN)
@@ -74,15 +78,27 @@ static int nri_listener_bind(struct nri_listener *l, const struct nri_config *co
         return err->code;
     /* Between bind() and listen(), another agent would take the socket for a stale one. */
     AUTO(close) int lock = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0)
+    if (lock < 0)
         return err_errno(err, errno, "lock the directory of %s", path);
-    if (remove_socket_if_stale(&address, err) < 0 || path_unlink(record, err) < 0)
+    if (flock(lock, LOCK_EX | LOCK_NB) < 0)
+        return err_errno(err, errno, "lock the directory of %s", path);
+    if (remove_socket_if_stale(&address, err) < 0)
+        return err->code;
+    if (path_unlink(record, err) < 0)
         return err->code;
     if (symlink(path, record) < 0)
         return err_errno(err, errno, "create %s", record);
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0 || fchmod(fd, 0600) < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-        listen(fd, LIMIT_NRI_PLUGINS) < 0 || lstat(path, &l->file) < 0)
+    int r = fd;
+    if (r >= 0)
+        r = fchmod(fd, 0600);
+    if (r >= 0)
+        r = bind(fd, (const struct sockaddr *)&address, sizeof(address));
+    if (r >= 0)
+        r = listen(fd, LIMIT_NRI_PLUGINS);
+    if (r >= 0)
+        r = lstat(path, &l->file);
+    if (r < 0)
         return err_errno(err, errno, "listen on %s", path);
     l->fd = TAKE_FD(fd);
     return 0;
@@ -94,8 +110,11 @@ static void nri_listener_try(struct loop_timer *timer)
     struct nri *nri = container_of(timer, struct nri, listener.retry);
     struct nri_listener *l = &nri->listener;
     struct err err = ERR_INIT;
+    int r = 0;
 
-    if (l->fd >= 0 || nri_listener_bind(l, &nri->config, &err) == 0) {
+    if (l->fd < 0)
+        r = nri_listener_bind(l, &nri->config, &err);
+    if (r == 0) {
         if (loop_fd_start(&l->watch, l->fd, LOOP_READ) < 0)
             loop_timer_start(timer, LISTEN_RETRY_MS);
         return;
@@ -136,8 +155,9 @@ void nri_remove_socket(const char *run_dir)
     AUTO(free) char *record = xasprintf(SOCKET_RECORD, run_dir);
     struct sockaddr_un address = { .sun_family = AF_UNIX };
 
-    if (readlink(record, address.sun_path, sizeof(address.sun_path) - 1) > 0 &&
-        remove_socket_if_stale(&address, NULL) == 0 && str_has_prefix(address.sun_path, NRI_USUAL_DIR "/"))
-        (void)rmdir(NRI_USUAL_DIR);
+    if (readlink(record, address.sun_path, sizeof(address.sun_path) - 1) > 0) {
+        if (remove_socket_if_stale(&address, NULL) == 0 && str_has_prefix(address.sun_path, NRI_USUAL_DIR "/"))
+            (void)rmdir(NRI_USUAL_DIR);
+    }
     (void)unlink(record);
 }

@@ -52,7 +52,7 @@ static int merge_claim_keys(struct nri_merge *m, struct field_claim claim, struc
 
         if ((key[0] == '-') != marked)
             continue;
-        claim.key = key + marked;
+        claim.key = marked ? key + 1 : key;
         if (merge_claim(m, &claim, err) < 0)
             return err->code;
     }
@@ -65,9 +65,14 @@ static int merge_claim_fields(struct nri_merge *m, struct field_claim claim, con
     for (; claim.field->name; claim.field++) {
         const struct nri_list list = nri_field_list(claim.field, message);
 
-        if (merge_claim_keys(m, claim, list, true, err) < 0 || merge_claim_keys(m, claim, list, false, err) < 0 ||
-            (list.len == 0 && nri_field_is_set(claim.field, message) && merge_claim(m, &claim, err) < 0))
+        if (merge_claim_keys(m, claim, list, true, err) < 0)
             return err->code;
+        if (merge_claim_keys(m, claim, list, false, err) < 0)
+            return err->code;
+        if (list.len == 0 && nri_field_is_set(claim.field, message)) {
+            if (merge_claim(m, &claim, err) < 0)
+                return err->code;
+        }
     }
     return 0;
 }
@@ -85,13 +90,15 @@ static int check_adjusted_values(const struct nri_adjustment *a, struct err *err
     for (size_t i = 0; i < a->annotations.len; i++) {
         const char *key = a->annotations.items[i].key;
 
-        if (nri_annotation_is_reserved(key + (key[0] == '-')))
+        if (nri_annotation_is_reserved(key[0] == '-' ? key + 1 : key))
             return err_set(err, -EINVAL, "the annotation %s is reserved", key);
     }
     for (size_t i = 0; i < a->linux_.devices.len; i++) {
         const struct nri_device *d = &a->linux_.devices.items[i];
 
-        if (d->path[0] != '-' && (!d->path[0] || !is_device_type(d->type, "bcup") || d->major < 0 || d->minor < 0))
+        if (d->path[0] == '-') /* a removal */
+            continue;
+        if (!d->path[0] || !is_device_type(d->type, "bcup") || d->major < 0 || d->minor < 0)
             return err_set(err, -EINVAL, "the device \"%s\" has an invalid path, type or number", d->path);
     }
     if (a->linux_.resources.devices.len > LIMIT_NRI_LIST)
@@ -149,8 +156,9 @@ int nri_merge_adjustment(struct nri_merge *m, const char *plugin, const struct n
         return 0;
     if (check_adjustment_support(&a, m->target, err) < 0)
         return err_wrap(err, "plugin \"%s\"", plugin);
-    if (merge_claim_fields(m, (struct field_claim){ id, plugin, .field = nri_adjustment_fields }, &a, err) < 0 ||
-        merge_claim_fields(m, (struct field_claim){ id, plugin, .field = nri_resource_fields }, resources, err) < 0)
+    if (merge_claim_fields(m, (struct field_claim){ id, plugin, .field = nri_adjustment_fields }, &a, err) < 0)
+        return err->code;
+    if (merge_claim_fields(m, (struct field_claim){ id, plugin, .field = nri_resource_fields }, resources, err) < 0)
         return err->code;
     nri_container_adjust(m->created, &a, m->arena);
     nri_adjustment_add(&m->adjustment, &a, m->arena);

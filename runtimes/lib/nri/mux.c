@@ -43,13 +43,18 @@ int nri_mux_feed(struct nri_mux *mux, const void *data, size_t len, struct err *
             continue;
         }
         const uint32_t n = len - at < mux->remaining ? (uint32_t)(len - at) : mux->remaining;
-        struct buf *stream = mux->channel == CHANNEL_PLUGIN_SERVICE    ? &mux->responses
-                             : mux->channel == CHANNEL_RUNTIME_SERVICE ? &mux->requests
-                                                                       : NULL;
+        struct buf *stream = NULL;
 
-        if (mux->remaining > TTRPC_HEADER_BYTES + TTRPC_MESSAGE_MAX_BYTES ||
-            (stream && buf_receive(stream, bytes + at, n) < 0))
+        if (mux->channel == CHANNEL_PLUGIN_SERVICE)
+            stream = &mux->responses;
+        else if (mux->channel == CHANNEL_RUNTIME_SERVICE)
+            stream = &mux->requests;
+        if (mux->remaining > TTRPC_HEADER_BYTES + TTRPC_MESSAGE_MAX_BYTES)
             return err_set(err, -E2BIG, "a chunk of channel %u exceeds 4 MiB", mux->channel);
+        if (stream) {
+            if (buf_receive(stream, bytes + at, n) < 0)
+                return err_set(err, -E2BIG, "a chunk of channel %u exceeds 4 MiB", mux->channel);
+        }
         mux->remaining -= n;
         at += n;
     }

@@ -55,6 +55,8 @@ bool nri_wants(const struct nri *nri, enum nri_event_type type)
 
 bool nri_wants_creation(const struct nri *nri, const struct json_map *pod_annotations)
 {
-    return nri && (nri_wants(nri, NRI_CREATE_CONTAINER) || nri_wants(nri, NRI_VALIDATE) ||
-                   nri_policy_requires_plugins(&nri->config.policy, pod_annotations));
+    if (!nri)
+        return false;
+    return nri_wants(nri, NRI_CREATE_CONTAINER) || nri_wants(nri, NRI_VALIDATE) ||
+           nri_policy_requires_plugins(&nri->config.policy, pod_annotations);
 }

@@ -27,8 +27,10 @@ static bool decode_handshake(struct nri_plugin *p, const struct ttrpc_response *
 {
     struct err err = ERR_INIT;
 
-    if (!response->status.code && nri_decode(type, response->payload, arena, ret, &err) == 0)
-        return true;
+    if (!response->status.code) {
+        if (nri_decode(type, response->payload, arena, ret, &err) == 0)
+            return true;
+    }
     nri_connection_fail(p, "%s: %.512s", p->handshake.method, err.code ? err.msg : response->status.message);
     return false;
 }
@@ -176,8 +178,10 @@ static int serve_register_plugin(struct nri_plugin *p, uint32_t stream, struct j
 
     if (p->state != NRI_REGISTERING)
         return err_set(err, -EALREADY, "the plugin has already registered");
-    if (nri_decode(&nri_registration_message, payload, arena, &r, err) < 0 ||
-        (!p->name && check_nri_registration(&r, err) < 0)) {
+    int rc = nri_decode(&nri_registration_message, payload, arena, &r, err);
+    if (rc >= 0 && !p->name)
+        rc = check_nri_registration(&r, err);
+    if (rc < 0) {
         nri_connection_fail(p, "%s", err->msg);
         return err->code;
     }

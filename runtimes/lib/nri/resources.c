@@ -141,8 +141,12 @@ void nri_resources_to_limits(const struct nri_resources *r, struct rt_resources 
         const uint64_t bytes = r->hugepage_limits.items[i].limit;
         const size_t size = find_hugepage_size(r->hugepage_limits.items[i].page_size);
 
-        if (size < RT_HUGEPAGE_NR)
-            set.hugepages.bytes[size] = bytes > INT64_MAX ? INT64_MAX : bytes ? (int64_t)bytes : RT_HUGEPAGES_NONE;
+        if (size >= RT_HUGEPAGE_NR)
+            continue;
+        if (bytes == 0)
+            set.hugepages.bytes[size] = RT_HUGEPAGES_NONE;
+        else
+            set.hugepages.bytes[size] = bytes > INT64_MAX ? INT64_MAX : (int64_t)bytes;
     }
     rt_resources_change(to, &set);
 }
@@ -176,6 +180,12 @@ int nri_resources_to_files(const struct nri_resources *r, int cgroup_version, in
     if (total > 0 && (memory_bytes <= 0 || total < memory_bytes))
         return err_set(err, -EINVAL, "MemSwapLimit includes the memory limit, so it must not be less");
     const struct nri_int swap = { is_v2 && total > 0 ? total - memory_bytes : total };
+    const struct nri_int *oom_control = r->memory.disable_oom_killer, *use_hierarchy = r->memory.use_hierarchy;
+    /* cgroup v2 has neither file, but always behaves as these values ask. */
+    if (is_v2 && !int_or_zero(oom_control))
+        oom_control = NULL;
+    if (is_v2 && int_or_zero(use_hierarchy))
+        use_hierarchy = NULL;
     const struct {
         const struct nri_int *value;
         const char *v1, *v2;
@@ -185,10 +195,8 @@ int nri_resources_to_files(const struct nri_resources *r, int cgroup_version, in
         { r->memory.kernel, "memory.kmem.limit_in_bytes", NULL },
         { r->memory.kernel_tcp, "memory.kmem.tcp.limit_in_bytes", NULL },
         { r->memory.swappiness, "memory.swappiness", NULL },
-        { is_v2 && !int_or_zero(r->memory.disable_oom_killer) ? NULL : r->memory.disable_oom_killer,
-          "memory.oom_control", NULL },
-        { is_v2 && int_or_zero(r->memory.use_hierarchy) ? NULL : r->memory.use_hierarchy, "memory.use_hierarchy",
-          NULL },
+        { oom_control, "memory.oom_control", NULL },
+        { use_hierarchy, "memory.use_hierarchy", NULL },
         { r->cpu.realtime_period, "cpu.rt_period_us", NULL },
         { r->cpu.realtime_runtime, "cpu.rt_runtime_us", NULL },
     };
@@ -196,8 +204,8 @@ int nri_resources_to_files(const struct nri_resources *r, int cgroup_version, in
         if (!rows[i].value)
             continue;
         const int64_t value = rows[i].value->value;
-        const struct json_pair file = { is_v2 ? rows[i].v2 : rows[i].v1,
-                                        is_v2 && value < 0 ? "max" : arena_printf(arena, "%" PRId64, value) };
+        const char *text = is_v2 && value < 0 ? "max" : arena_printf(arena, "%" PRId64, value);
+        const struct json_pair file = { is_v2 ? rows[i].v2 : rows[i].v1, text };
 
         if (!file.key)
             return err_set(err, -ENOTSUP, "%s needs cgroup v1", rows[i].v1);

@@ -194,10 +194,12 @@ static void spec_object_set(struct spec_object *o, const char *key, const struct
     for (size_t i = 0; i < o->members.len; i++)
         if (!str_eq(o->members.items[i].key, key))
             items[len++] = o->members.items[i];
-    if (value && json_encode(type, value, &text) < 0)
-        (void)err_set(o->err, -E2BIG, "config.json is larger than %llu bytes", LIMIT_CONTAINER_SPEC_BYTES);
-    else if (value)
-        items[len++] = (struct raw_member){ key, { arena_strdup(o->arena, buf_str(&text)), text.len } };
+    if (value) {
+        if (json_encode(type, value, &text) < 0)
+            (void)err_set(o->err, -E2BIG, "config.json is larger than %llu bytes", LIMIT_CONTAINER_SPEC_BYTES);
+        else
+            items[len++] = (struct raw_member){ key, { arena_strdup(o->arena, buf_str(&text)), text.len } };
+    }
     o->members.items = items;
     o->members.len = len;
 }

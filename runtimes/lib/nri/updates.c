@@ -38,9 +38,13 @@ static void nri_batch_on_item(void *user, const struct err *err, const void *res
         batch->nri->updates_len--;
     if (err && !item->ignore_failure)
         nri_batch_fail(batch, item->container_id, err->msg);
-    if (item->is_prompt && --batch->prompt == 0 && batch->waiter)
-        loop_timer_start(batch->waiter, 0);
-    if (--batch->pending > 0)
+    if (item->is_prompt) {
+        batch->prompt--;
+        if (batch->prompt == 0 && batch->waiter)
+            loop_timer_start(batch->waiter, 0);
+    }
+    batch->pending--;
+    if (batch->pending > 0)
         return;
     list_remove(&batch->node);
     nri_batch_report(batch);
@@ -57,8 +61,10 @@ static bool nri_batch_add(struct nri_batch *batch, const char *container_id, boo
         return false;
     }
     batch->nri->updates_len++;
-    batch->prompt += item.is_prompt;
-    if (batch->pending++ == 0) {
+    if (item.is_prompt)
+        batch->prompt++;
+    batch->pending++;
+    if (batch->pending == 1) {
         (void)arena_ref(batch->arena);
         list_push_back(&batch->nri->batches, &batch->node);
     }

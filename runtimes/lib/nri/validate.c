@@ -80,12 +80,16 @@ static int validate_owned_field(const struct nri_policy *policy, const struct nr
 {
     static const char *const seccomp[] = { "runtimeDefaultSeccomp", "unconfinedSeccomp", "customSeccomp" };
     const int32_t profile = c->linux_.seccomp_profile ? c->linux_.seccomp_profile->type : NRI_PROFILE_UNCONFINED;
-    const char *kind = field == NRI_FIELD_HOOKS       ? "hooks"
-                       : field == NRI_FIELD_NAMESPACE ? "namespaces"
-                       : field == NRI_FIELD_SYSCTL    ? "sysctls"
-                       : field == NRI_FIELD_SECCOMP   ? seccomp[profile]
-                                                      : NULL;
+    const char *kind = NULL;
 
+    if (field == NRI_FIELD_HOOKS)
+        kind = "hooks";
+    else if (field == NRI_FIELD_NAMESPACE)
+        kind = "namespaces";
+    else if (field == NRI_FIELD_SYSCTL)
+        kind = "sysctls";
+    else if (field == NRI_FIELD_SECCOMP)
+        kind = seccomp[profile];
     if (kind && STRINGS_HAVE(policy->rejected, kind))
         return err_set(err, -EPERM, "plugin \"%s\" adjusts %s, which nri.rejectedAdjustments forbids", plugin, kind);
     return 0;

@@ -260,11 +260,17 @@ static int check_stray(pid_t pid, const struct strays *strays)
     int r = 0;
 
     (void)snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)pid);
-    if (strays->id && (r = file_read(AT_FDCWD, path, &text, NULL)) == 0 && strstr(buf_str(&text), strays->id))
-        return 0;
+    if (strays->id) {
+        r = file_read(AT_FDCWD, path, &text, NULL);
+        if (r < 0)
+            return r;
+        if (strstr(buf_str(&text), strays->id))
+            return 0;
+    }
     buf_clear(&text);
     (void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
-    if (r < 0 || (r = file_read(AT_FDCWD, path, &text, NULL)) < 0)
+    r = file_read(AT_FDCWD, path, &text, NULL);
+    if (r < 0)
         return r;
     for (size_t at = 0; at < text.len; at += strlen(text.data + at) + 1)
         if (str_eq(text.data + at, strays->dir))
@@ -304,8 +310,10 @@ static int object_clean(struct rt_objects *all, const char *id, const char *dir,
     struct strays strays = { .dir = dir, .id = id, .err = err };
 
     /* A shorter name could match the cgroup of another program. */
-    if (strlen(id) == 2 * ID_BYTES && path_each("/proc", kill_if_stray, &strays, err) < 0)
-        return err->code;
+    if (strlen(id) == 2 * ID_BYTES) {
+        if (path_each("/proc", kill_if_stray, &strays, err) < 0)
+            return err->code;
+    }
     const int r = all->kind->clean(all, id, err);
     if (errno_is_transient(r) && !state_file_disk_refuses(r))
         return r;
@@ -490,7 +498,11 @@ static void object_recreate(struct rt_operation *o)
     struct rt_object *x = o->object;
 
     x->has_dir = o->err.code < 0;
-    if (o->err.code < 0 || object_describe(o->all, o->config, x->arena, x->record, &o->err) < 0)
+    if (o->err.code < 0) {
+        create_report(o);
+        return;
+    }
+    if (object_describe(o->all, o->config, x->arena, x->record, &o->err) < 0)
         create_report(o);
     else
         o->all->kind->create(o);
@@ -574,7 +586,8 @@ enum { READY_PAUSE_MAX_MS = 200 };
 static void task_begin(struct rt_task *t)
 {
     if (t->is_ready && !t->is_ready(t)) {
-        t->ready_pause_ms += t->ready_pause_ms < READY_PAUSE_MAX_MS;
+        if (t->ready_pause_ms < READY_PAUSE_MAX_MS)
+            t->ready_pause_ms++;
         loop_timer_start(&t->ready_timer, t->ready_pause_ms);
         return;
     }
@@ -763,6 +776,9 @@ void rt_task_end(struct rt_task *t, const struct err *err, const void *result)
     list_remove(&t->node);
     rt_task_give_turn(t);
     t->free(t);
-    if (lane && --lane->users == 0 && lane->unused)
+    if (!lane)
+        return;
+    lane->users--;
+    if (lane->users == 0 && lane->unused)
         lane->unused(lane);
 }

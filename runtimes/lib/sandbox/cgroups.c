@@ -72,8 +72,10 @@ void sandbox_adopt_cgroup(const struct sandbox *b)
     if (!sandbox_has_cgroup(b) || b->object.all->observed || !r->made || r->stopped ||
         rt_cgroup_is_lost(b->s->cgroups, r->cgroup_parent))
         return;
-    if (rt_cgroup_check_room(b->s->cgroups, r->cgroup_parent, r->resources.memory_bytes, &err) < 0 ||
-        rt_cgroup_update(b->s->cgroups, r->cgroup_parent, &r->resources, &err) < 0)
+    int rc = rt_cgroup_check_room(b->s->cgroups, r->cgroup_parent, r->resources.memory_bytes, &err);
+    if (rc >= 0)
+        rc = rt_cgroup_update(b->s->cgroups, r->cgroup_parent, &r->resources, &err);
+    if (rc < 0)
         log_warn("sandbox", "cannot rewrite the limits of a pod", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 

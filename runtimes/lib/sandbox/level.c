@@ -36,8 +36,9 @@ int sandbox_assign_level(struct sandbox *b, const struct rt_selinux_options *opt
     if (!level)
         return err_set(err, -E2BIG, "the sandbox's configuration is too large");
     /* Only oarsman-pause takes the sandbox's process label. The pod's containers may be privileged or name another. */
-    if (selinux_labels_choose(defaults, options, level, b->object.arena, &labels, err) < 0 ||
-        selinux_label_check(b->record.shared_pid ? labels.process : labels.file, NULL, err) < 0)
+    if (selinux_labels_choose(defaults, options, level, b->object.arena, &labels, err) < 0)
+        return err->code;
+    if (selinux_label_check(b->record.shared_pid ? labels.process : labels.file, NULL, err) < 0)
         return err->code;
     b->record.selinux_level = b->place.selinux_level = level;
     b->pause_label = labels.process;

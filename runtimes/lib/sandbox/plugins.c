@@ -24,14 +24,16 @@ static void describe_pod_namespaces(const struct sandbox *b, struct arena *a, st
 {
     const struct rt_sandbox_place *p = &b->place;
     const char *named = arena_printf(a, "/var/run/netns/cni-%s", b->record.id);
+    const char *net_ns = NULL;
+
+    if (!b->record.stopped)
+        net_ns = path_presence(named, NULL) == PATH_PRESENT ? named : p->net_ns;
     const struct nri_namespace all[] = {
         { "pid", p->pid == RT_NS_CONTAINER ? "" : p->pid_ns },
         { "ipc", p->ipc_ns },
         { "uts", p->uts_ns },
         { "mount", "" },
-        { "network", b->record.stopped                            ? NULL
-                     : path_presence(named, NULL) == PATH_PRESENT ? named
-                                                                  : p->net_ns },
+        { "network", net_ns },
         { "user", p->user_ns },
     };
 
@@ -83,8 +85,10 @@ void sandbox_notify_plugins(struct rt_operation *op, enum nri_event_type type, r
     struct sandbox *b = op->object;
     const bool is_due = type == NRI_RUN_POD || b->nri_phase == (type == NRI_REMOVE_POD ? NRI_STOPPED : NRI_ANNOUNCED);
 
-    if (is_due)
-        b->nri_phase = type == NRI_REMOVE_POD ? NRI_UNANNOUNCED : type == NRI_STOP_POD ? NRI_STOPPED : NRI_ANNOUNCED;
+    if (is_due && type == NRI_REMOVE_POD)
+        b->nri_phase = NRI_UNANNOUNCED;
+    else if (is_due)
+        b->nri_phase = type == NRI_STOP_POD ? NRI_STOPPED : NRI_ANNOUNCED;
     if (!is_due || !nri_wants(b->s->nri, type)) {
         if (next)
             next(op);

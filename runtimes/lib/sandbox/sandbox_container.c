@@ -131,9 +131,13 @@ static void sandbox_container_write_bundle(struct rt_operation *o)
 
     sandbox_spec_write(b, o->config, &w);
     effect("sandbox bundle");
-    if (file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, &o->err) == 0 &&
-        pause_create_cgroup(b, &procs, &o->err) == 0 && path_mkdirs(root, 0755, &o->err) == 0 &&
-        mount("oarsman", root, "tmpfs", 0, "mode=755,size=64k") < 0)
+    if (file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, &o->err) != 0)
+        return;
+    if (pause_create_cgroup(b, &procs, &o->err) != 0)
+        return;
+    if (path_mkdirs(root, 0755, &o->err) != 0)
+        return;
+    if (mount("oarsman", root, "tmpfs", 0, "mode=755,size=64k") < 0)
         (void)err_errno(&o->err, errno, "mount %s", root);
 }
 
@@ -152,17 +156,22 @@ int sandbox_forbid_gvisor_swap(const struct sandbox *b, int64_t pod_memory_bytes
 
 static void report_ignored_by_gvisor(const struct sandbox *b, const struct rt_sandbox_config *config)
 {
-    const char *const messages[] = {
-        config->network == RT_NS_NODE ? "hostNetwork: the pod has no network unless runsc has --network=host" : NULL,
-        config->pid == RT_NS_NODE ? "hostPID: a gVisor pod sees only its own processes" : NULL,
-        config->ipc == RT_NS_NODE ? "hostIPC: a gVisor pod has its own IPC objects" : NULL,
-        config->sysctls_len ? "securityContext.sysctls: gVisor's kernel ignores most sysctls" : NULL,
+    const struct {
+        bool applies;
+        const char *message;
+    } settings[] = {
+        { config->network == RT_NS_NODE, "hostNetwork: the pod has no network unless runsc has --network=host" },
+        { config->pid == RT_NS_NODE, "hostPID: a gVisor pod sees only its own processes" },
+        { config->ipc == RT_NS_NODE, "hostIPC: a gVisor pod has its own IPC objects" },
+        { config->sysctls_len > 0, "securityContext.sysctls: gVisor's kernel ignores most sysctls" },
     };
     struct rt_event event = { .kind = RT_EVENT_SETTING_IGNORED, .pod_uid = b->record.uid, .sandbox_id = b->record.id };
 
-    for (size_t i = 0; b->s->event_fn && i < ARRAY_LEN(messages); i++) {
-        event.message = messages[i];
-        if (event.message)
+    if (!b->s->event_fn)
+        return;
+    for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
+        event.message = settings[i].message;
+        if (settings[i].applies)
             b->s->event_fn(b->s->event_user, &event);
     }
 }
@@ -174,9 +183,12 @@ static void sandbox_container_complete(struct rt_operation *op)
     AUTO(free) char *path = xasprintf("%s/pidfile", b->object.dir);
     AUTO(buf_done) struct buf text = BUF_INIT(32);
 
-    if (file_read(AT_FDCWD, path, &text, &op->err) < 0 ||
-        (b->record.is_gvisor && sandbox_forbid_gvisor_swap(b, b->record.resources.memory_bytes, &op->err) < 0))
+    if (file_read(AT_FDCWD, path, &text, &op->err) < 0)
         return;
+    if (b->record.is_gvisor) {
+        if (sandbox_forbid_gvisor_swap(b, b->record.resources.memory_bytes, &op->err) < 0)
+            return;
+    }
     int r = str_to_i64(buf_str(&text), 2, INT32_MAX, &o->pause.pid);
     if (r == 0)
         r = proc_start_time((pid_t)o->pause.pid, &o->pause.start_ticks);
@@ -239,9 +251,11 @@ static void sandbox_container_run(struct rt_operation *op)
 
     proc_init(&o->runtime_proc, op->all->loop, "sandbox container", sandbox_container_on_run);
     effect("sandbox container");
-    if (op->err.code == 0 && proc_start(&o->runtime_proc, &spec, &opts, &op->err) == 0) {
-        op->task.early = sandbox_container_abandon;
-        return;
+    if (op->err.code == 0) {
+        if (proc_start(&o->runtime_proc, &spec, &opts, &op->err) == 0) {
+            op->task.early = sandbox_container_abandon;
+            return;
+        }
     }
     proc_done(&o->runtime_proc);
     sandbox_container_finish(op);
@@ -322,7 +336,9 @@ int sandbox_container_remove(const struct sandbox *b, struct err *err)
     const int r = b->record.is_gvisor ? 0 : proc_run(&spec, REMOVE_DEADLINE_MS, NULL, NULL, &exit, NULL);
     if (errno_is_transient(r)) /* A runtime that is broken or missing must not keep the pod. */
         return err_errno(err, -r, "run %s", argv[0]);
-    if (sandbox_has_cgroup(b) && rt_cgroup_kill(b->s->cgroups, b->record.cgroup_parent, REMOVE_DEADLINE_MS, err) < 0)
-        return err->code;
+    if (sandbox_has_cgroup(b)) {
+        if (rt_cgroup_kill(b->s->cgroups, b->record.cgroup_parent, REMOVE_DEADLINE_MS, err) < 0)
+            return err->code;
+    }
     return sandbox_container_remove_files(b->s, b->record.id, err);
 }

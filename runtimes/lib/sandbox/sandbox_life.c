@@ -246,7 +246,8 @@ static void sandbox_on_job_done(struct rt_operation *op)
     struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
     const struct sandbox *b = op->object;
 
-    if (--o->pending_jobs > 0)
+    o->pending_jobs--;
+    if (o->pending_jobs > 0)
         return;
     if (op->err.code == 0 && o->files.err.code < 0)
         err_copy(&op->err, &o->files.err);
@@ -276,8 +277,12 @@ void sandbox_build(struct rt_operation *o)
     const struct rt_sandbox_config *config = o->config;
 
     sandbox_fill_place(o->object);
-    if (sandbox_assign_level(o->object, &config->selinux, &o->err) == 0 && sandbox_plan_network(o) == 0 &&
-        rt_object_begin(o) == 0) {
+    int r = sandbox_assign_level(o->object, &config->selinux, &o->err);
+    if (r == 0)
+        r = sandbox_plan_network(o);
+    if (r == 0)
+        r = rt_object_begin(o);
+    if (r == 0) {
         sandbox_create_resources(container_of(o, struct sandbox_operation, op));
         return;
     }
@@ -444,7 +449,9 @@ static int write_pod_file(const struct sandbox *b, const char *path, const struc
 
     if (file_write_atomic(AT_FDCWD, path, buf_str(text), text->len, 0644, 0, err) < 0)
         return err->code;
-    return root && chown(path, root, root) < 0 ? err_errno(err, errno, "chown %s", path) : 0;
+    if (!root)
+        return 0;
+    return chown(path, root, root) < 0 ? err_errno(err, errno, "chown %s", path) : 0;
 }
 
 static void resolv_conf_line(const char *keyword, const struct rt_strings *values, struct buf *out)
@@ -535,14 +542,11 @@ int pause_spawn(const struct sandbox *b, const char *selinux_label, int64_t *ret
     AUTO(buf_done) struct buf out = BUF_INIT(64);
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
     AUTO(strv_free) char **procs = NULL;
-    const char *argv[] = { "oarsman-pause",
-                           b->object.dir,
-                           b->place.net_ns ? "net" : "-",
-                           b->place.ipc_ns ? "ipc" : "-",
-                           b->place.uts_ns ? "uts" : "-",
-                           b->place.user_ns ? "user" : "-",
-                           selinux_label,
-                           NULL };
+    const char *net = b->place.net_ns ? "net" : "-";
+    const char *ipc = b->place.ipc_ns ? "ipc" : "-";
+    const char *uts = b->place.uts_ns ? "uts" : "-";
+    const char *user = b->place.user_ns ? "user" : "-";
+    const char *argv[] = { "oarsman-pause", b->object.dir, net, ipc, uts, user, selinux_label, NULL };
     struct proc_spec spec = { .path = b->s->pause, .argv = argv };
     struct proc_exit exit;
     int r;
@@ -632,8 +636,10 @@ static int kill_pause_process(struct rt_operation *o)
     int r = proc_open((pid_t)b->record.pause_pid, b->record.pause_start_ticks, &fd);
     effect("end pause");
     /* The pause process has no state to save. Its exit kills the other processes of the pid namespace. */
-    if (r == 0 && syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) < 0)
-        r = -errno;
+    if (r == 0) {
+        if (syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) < 0)
+            r = -errno;
+    }
     return r < 0 && r != -ESRCH ? err_errno(&o->err, -r, "kill oarsman-pause") : 0;
 }
 

@@ -38,8 +38,9 @@ static void sleeper_report_awake(struct sandbox *b)
                                     .sandbox_id = b->record.id,
                                     .message = causes[b->sleeper.cause] };
 
-    if (!TAKE(b->sleeper.is_asleep, false))
+    if (!b->sleeper.is_asleep)
         return;
+    b->sleeper.is_asleep = false;
     sleeper_disconnect(&b->sleeper);
     if (b->s->event_fn)
         b->s->event_fn(b->s->event_user, &event);
@@ -48,7 +49,9 @@ static void sleeper_report_awake(struct sandbox *b)
 /* An observer does not learn when the agent starts a waker, so it always takes the lock. */
 static bool sandbox_hold_awake(struct sandbox *b, int *ret_fd)
 {
-    if (!b || b->object.gone || (!b->sleeper.has_waker && !b->object.all->observed))
+    if (!b || b->object.gone)
+        return true;
+    if (!b->sleeper.has_waker && !b->object.all->observed)
         return true;
     const int fd = waker_hold_awake(b->object.dir);
     if (fd != -EAGAIN || b->object.all->observed)
@@ -151,8 +154,11 @@ static int sleeper_connect(struct sandbox *b, enum waker_verb verb, int64_t idle
     sleeper_disconnect(sleeper);
     sleeper->cause = WAKER_BY_OPERATION;
     int r = sleeper->connection = waker_send(b->object.dir, verb, idle_ms, err);
-    if (r >= 0 && (r = loop_fd_start(&sleeper->watch, sleeper->connection, LOOP_READ)) < 0)
-        (void)err_errno(err, -r, "watch the pod's waker");
+    if (r >= 0) {
+        r = loop_fd_start(&sleeper->watch, sleeper->connection, LOOP_READ);
+        if (r < 0)
+            (void)err_errno(err, -r, "watch the pod's waker");
+    }
     if (r < 0)
         sleeper_end(sleeper, WAKER_BY_FAULT);
     return r;
@@ -184,8 +190,11 @@ static void sandbox_sleep(struct rt_operation *op)
     struct sandbox *b = op->object;
 
     effect("sleep");
-    if (sandbox_check_can_sleep(b, &op->err) < 0 || b->sleeper.is_asleep ||
-        sleeper_connect(b, WAKER_SLEEP, container_of(op, struct sandbox_operation, op)->idle_ms, &op->err) < 0) {
+    int r = sandbox_check_can_sleep(b, &op->err);
+    const bool needs_request = r >= 0 && !b->sleeper.is_asleep;
+    if (needs_request)
+        r = sleeper_connect(b, WAKER_SLEEP, container_of(op, struct sandbox_operation, op)->idle_ms, &op->err);
+    if (!needs_request || r < 0) {
         if (op->err.code == -ESRCH) /* Nobody has observed the traffic. */
             op->err.code = -EBUSY;
         rt_operation_end(op);
@@ -230,8 +239,11 @@ static int sandbox_spawn_waker(const struct sandbox *b, struct err *err)
                                     .fds_len = 1,
                                     .net_ns_fd = netns,
                                     .cgroup_procs = (const char *const *)procs };
-    if (listener < 0 || rt_cgroup_make(s->cgroups, s->waker_cgroup, NULL, err) < 0 ||
-        proc_run(&spec, WAKER_TIMEOUT_MS, NULL, NULL, &exit, err) < 0)
+    if (listener < 0)
+        return err->code;
+    if (rt_cgroup_make(s->cgroups, s->waker_cgroup, NULL, err) < 0)
+        return err->code;
+    if (proc_run(&spec, WAKER_TIMEOUT_MS, NULL, NULL, &exit, err) < 0)
         return err->code;
     return exit.code ? err_set(err, -EIO, "the pod's waker exited with code %d", exit.code) : 0;
 }
@@ -269,7 +281,9 @@ static void sandbox_activity_done(struct rt_operation *op)
     struct rt_activity *activity = &container_of(op, struct sandbox_operation, op)->activity;
     struct sandbox *b = op->object;
 
-    activity->had_traffic |= !TAKE(b->sleeper.has_reported, op->err.code == 0 && !op->task.reported);
+    if (!b->sleeper.has_reported)
+        activity->had_traffic = true;
+    b->sleeper.has_reported = op->err.code == 0 && !op->task.reported;
     rt_task_end(&op->task, &op->err, activity);
 }
 

@@ -44,11 +44,15 @@ static int standby_job_run(void *request, struct err *err)
     struct standby_job *job = request;
     int64_t pid;
 
-    if (job->from != STANDBY_ABSENT && standby_kill(job->sandbox, err) < 0)
-        return err->code;
+    if (job->from != STANDBY_ABSENT) {
+        if (standby_kill(job->sandbox, err) < 0)
+            return err->code;
+    }
     if (job->to == STANDBY_ABSENT)
         return 0;
-    if (rt_sandbox_limits_restore(&job->limits, err) < 0 || pause_spawn(job->sandbox, NULL, &pid, err) < 0)
+    if (rt_sandbox_limits_restore(&job->limits, err) < 0)
+        return err->code;
+    if (pause_spawn(job->sandbox, NULL, &pid, err) < 0)
         return err->code;
     job->pidfd = (int)syscall(SYS_pidfd_open, (pid_t)pid, 0);
     return job->pidfd < 0 ? err_errno(err, errno, "watch oarsman-pause") : 0;
@@ -88,8 +92,10 @@ static void standby_job_done(void *user, const struct err *err)
             sandbox_detach_and_release(TAKE_PTR(standby->teardown));
         return;
     }
-    if (standby->pidfd >= 0 && loop_fd_start(&standby->exit_watch, standby->pidfd, LOOP_READ) < 0)
-        standby->state = STANDBY_UNKNOWN;
+    if (standby->pidfd >= 0) {
+        if (loop_fd_start(&standby->exit_watch, standby->pidfd, LOOP_READ) < 0)
+            standby->state = STANDBY_UNKNOWN;
+    }
     /* A pod's limits may leave no room for the process, so a failed start is not always retried. */
     if (!err || standby->is_occupied || errno_is_transient(err->code))
         loop_timer_start(&standby->timer, err ? RETRY_MS : AFTER_EXIT_MS);

@@ -26,7 +26,9 @@ static void list_containers(struct rt_usage_pod *pod, const struct rt_runtime *b
 
     pod->containers = arena_alloc(arena, (list.len + 1) * sizeof(*pod->containers));
     pod->inactive = arena_alloc(arena, (list.len + 1) * sizeof(*pod->inactive));
-    for (size_t i = 0; pod->containers && pod->inactive && i < list.len; i++) {
+    if (!pod->containers || !pod->inactive)
+        return;
+    for (size_t i = 0; i < list.len; i++) {
         const struct rt_container *c = list.items[i];
         const char *id = arena_strdup(arena, c->id);
         struct rt_container_usage usage = { .cgroup = NULL };

@@ -115,7 +115,9 @@ static int add_call(scmp_filter_ctx ctx, const char *name, uint32_t action, cons
         per_rule = seen & (1U << conditions[i].arg) ? 1 : per_rule;
         seen |= 1U << conditions[i].arg;
     }
-    for (unsigned i = 0; r == 0 && i < (len ? len : 1); i += per_rule ? per_rule : 1)
+    if (len == 0)
+        r = seccomp_rule_add_array(ctx, action, number, 0, conditions);
+    for (unsigned i = 0; r == 0 && i < len; i += per_rule)
         r = seccomp_rule_add_array(ctx, action, number, per_rule, conditions + i);
     if (r == -EEXIST)
         return err_set(err, r, "the rule for %s conflicts with an earlier one", name);
@@ -137,9 +139,10 @@ static int add_calls(scmp_filter_ctx ctx, const struct profile_calls *c, uint32_
             return err_wrap(err, "args[%zu]", i);
     for (size_t i = 0; i < c->names.len; i++) {
         seccomp_note_call(newest, c->names.items[i]);
-        if (action != default_action &&
-            add_call(ctx, c->names.items[i], action, conditions, (unsigned)c->args.len, err) < 0)
-            return err->code;
+        if (action != default_action) {
+            if (add_call(ctx, c->names.items[i], action, conditions, (unsigned)c->args.len, err) < 0)
+                return err->code;
+        }
     }
     return 0;
 }
@@ -293,7 +296,9 @@ static int profile_parse(const char *text, size_t len, struct arena *arena, stru
     struct json_paths unknown = { .len = 0 };
     const struct json_decode_opts opts = { .unknown_below = "", .ret_unknown = &unknown, .like_go = true };
 
-    if (json_decode(&profile_type, text, len, &opts, arena, ret, err) < 0 || check_unknown_keys(&unknown, err) < 0)
+    if (json_decode(&profile_type, text, len, &opts, arena, ret, err) < 0)
+        return err->code;
+    if (check_unknown_keys(&unknown, err) < 0)
         return err->code;
     return normalize_entries(ret, unknown.len > 0, arena, err);
 }

@@ -57,8 +57,9 @@ int selinux_defaults_parse(const char *text, struct arena *arena, struct selinux
 {
     ret->shared_file = selinux_config_value(text, "file", arena);
     ret->readonly_file = str_or(selinux_config_value(text, "ro_file", arena), ret->shared_file);
-    if (!selinux_label_split(str_or(selinux_config_value(text, "process", arena), ""), arena, &ret->process) ||
-        !selinux_label_split(str_or(ret->shared_file, ""), arena, &ret->file))
+    if (!selinux_label_split(str_or(selinux_config_value(text, "process", arena), ""), arena, &ret->process))
+        return err_set(err, -EINVAL, "\"process\" and \"file\" must have the form user:role:type:level");
+    if (!selinux_label_split(str_or(ret->shared_file, ""), arena, &ret->file))
         return err_set(err, -EINVAL, "\"process\" and \"file\" must have the form user:role:type:level");
     return 0;
 }
@@ -76,10 +77,13 @@ int selinux_labels_choose(const struct selinux_defaults *defaults, const struct 
     const struct rt_selinux_options *process = &defaults->process, *file = &defaults->file;
     const char *level = str_or(options->level, pod_level);
 
-    if (check_label_part("user", options->user, NAME_CHARS, err) < 0 ||
-        check_label_part("role", options->role, NAME_CHARS, err) < 0 ||
-        check_label_part("type", options->type, NAME_CHARS, err) < 0 ||
-        check_label_part("level", level, LEVEL_CHARS, err) < 0)
+    if (check_label_part("user", options->user, NAME_CHARS, err) < 0)
+        return -EINVAL;
+    if (check_label_part("role", options->role, NAME_CHARS, err) < 0)
+        return -EINVAL;
+    if (check_label_part("type", options->type, NAME_CHARS, err) < 0)
+        return -EINVAL;
+    if (check_label_part("level", level, LEVEL_CHARS, err) < 0)
         return -EINVAL;
     const struct selinux_labels labels = {
         .process = arena_printf(arena, "%s:%s:%s:%s", str_or(options->user, process->user),

@@ -95,7 +95,12 @@ int selinux_label_check(const char *label, char **ret, struct err *err)
     AUTO(close) int fd = open(SELINUX_FS "/context", O_RDWR | O_CLOEXEC);
     char canonical[RESPONSE_BYTES] = "";
 
-    if (fd < 0 || write(fd, label, strlen(label) + 1) < 0 || read(fd, canonical, sizeof(canonical) - 1) < 0)
+    ssize_t n = -1;
+    if (fd >= 0)
+        n = write(fd, label, strlen(label) + 1);
+    if (n >= 0)
+        n = read(fd, canonical, sizeof(canonical) - 1);
+    if (n < 0)
         return errno == EINVAL ? err_set(err, -EINVAL, "SELinux label %s is not valid in the node's policy", label)
                                : err_errno(err, errno, "check SELinux label %s", label);
     if (ret)

@@ -25,7 +25,11 @@ static int waker_socket(const char *dir, bool listens)
     if (!listens)
         return connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : TAKE_FD(fd);
     (void)unlinkat(dir_fd, WAKER_SOCKET_FILE, 0);
-    if (fchmod(fd, 0600) < 0 || bind(fd, (struct sockaddr *)&address, sizeof(address)) < 0 || listen(fd, 16) < 0)
+    if (fchmod(fd, 0600) < 0)
+        return -errno;
+    if (bind(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
+        return -errno;
+    if (listen(fd, 16) < 0)
         return -errno;
     return TAKE_FD(fd);
 }
@@ -44,8 +48,10 @@ int waker_send(const char *dir, enum waker_verb verb, int64_t idle_ms, struct er
 
     if (fd == -ENOENT || fd == -ECONNREFUSED)
         return err_set(err, -ESRCH, "the pod's waker does not run");
-    if (fd < 0 || send(fd, &request, sizeof(request), MSG_NOSIGNAL) < 0)
-        return err_errno(err, fd < 0 ? -fd : errno == EPIPE ? ECONNRESET : errno, "call the pod's waker");
+    if (fd < 0)
+        return err_errno(err, -fd, "call the pod's waker");
+    if (send(fd, &request, sizeof(request), MSG_NOSIGNAL) < 0)
+        return err_errno(err, errno == EPIPE ? ECONNRESET : errno, "call the pod's waker");
     return TAKE_FD(fd);
 }
 
@@ -99,6 +105,8 @@ void waker_kill(const char *dir)
     AUTO(close) int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct flock lock = { .l_type = F_WRLCK };
 
-    if (fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_pid > 1)
-        (void)kill(lock.l_pid, SIGKILL);
+    if (fd >= 0) {
+        if (fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK && lock.l_pid > 1)
+            (void)kill(lock.l_pid, SIGKILL);
+    }
 }

@@ -42,8 +42,9 @@ static bool connection_is_busy(struct nlmsghdr *message, int64_t idle_ms)
     const struct inet_diag_msg *c = NLMSG_DATA(message);
     const bool is_internal = memcmp(c->id.idiag_src, c->id.idiag_dst, sizeof(c->id.idiag_src)) == 0;
 
-    return c->idiag_state == TCP_SYN_RECV || c->idiag_wqueue > 0 ||
-           (!is_internal && connection_silence_ms(message) / SILENCE_IDLE_TIMES < idle_ms);
+    if (c->idiag_state == TCP_SYN_RECV || c->idiag_wqueue > 0)
+        return true;
+    return !is_internal && connection_silence_ms(message) / SILENCE_IDLE_TIMES < idle_ms;
 }
 
 /* Returns 1 if a connection is busy, 0 or an error. A dump scans the node's whole hash table, which takes milliseconds.
@@ -82,8 +83,12 @@ int connections_check_idle(int64_t idle_ms, struct err *err)
 {
     const struct sockaddr_nl kernel = { .nl_family = AF_NETLINK };
     AUTO(close) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
-    int r = fd < 0 || connect(fd, (const struct sockaddr *)&kernel, sizeof(kernel)) < 0 ? -errno : 0;
+    int r = fd;
 
+    if (fd >= 0)
+        r = connect(fd, (const struct sockaddr *)&kernel, sizeof(kernel));
+    if (r < 0)
+        r = -errno;
     if (r == 0)
         r = connections_search(fd, idle_ms);
     if (r == -ENOENT || r == -EOPNOTSUPP)

@@ -25,9 +25,12 @@ enum { AT_IPV4 = 5, AT_IPV6 = 15, AT_TCP = 23, AT_ACCEPT = 36, AT_IGNORE = 37 };
  */
 unsigned short traffic_filter(bool is_asleep, bool is_loopback, struct sock_filter ret[TRAFFIC_FILTER_MAX])
 {
+    const unsigned char if_for_host = is_loopback && !is_asleep ? AT_IGNORE : NEXT;
+    const unsigned char if_probe = is_asleep ? NEXT : AT_IGNORE;
+    const unsigned char if_reset = is_asleep ? AT_ACCEPT : AT_IGNORE;
     const struct sock_filter program[TRAFFIC_FILTER_MAX] = {
         LOAD(BPF_W, SKF_AD_OFF + SKF_AD_PKTTYPE),
-        IF(BPF_JEQ, PACKET_HOST, is_loopback && !is_asleep ? AT_IGNORE : NEXT, AT_IGNORE),
+        IF(BPF_JEQ, PACKET_HOST, if_for_host, AT_IGNORE),
         LOAD(BPF_W, SKF_AD_OFF + SKF_AD_PROTOCOL),
         IF(BPF_JEQ, ETH_P_IP, AT_IPV4, NEXT),
         IF(BPF_JEQ, ETH_P_IPV6, AT_IPV6, AT_IGNORE),
@@ -54,9 +57,9 @@ unsigned short traffic_filter(bool is_asleep, bool is_loopback, struct sock_filt
         LOAD(BPF_B, 7),
 
         [AT_TCP] = BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, RT_PROBE_TTL - PROBE_HOPS_MAX),
-        IF(BPF_JGT, PROBE_HOPS_MAX, NEXT, is_asleep ? NEXT : AT_IGNORE),
+        IF(BPF_JGT, PROBE_HOPS_MAX, NEXT, if_probe),
         BPF_STMT(BPF_LD | BPF_B | BPF_IND, 13),
-        IF(BPF_JSET, TH_RST, is_asleep ? AT_ACCEPT : AT_IGNORE, NEXT),
+        IF(BPF_JSET, TH_RST, if_reset, NEXT),
         IF(BPF_JSET, TH_SYN | TH_FIN | TH_PUSH, AT_ACCEPT, NEXT),
         /* What remains is data, unless it is empty or has the single byte of some systems' keep-alives. The length 0
          * of a packet above 64 KiB wraps around. */

@@ -53,7 +53,9 @@ static int freezer_lacks_container(int dirfd, const char *name, void *user)
     AUTO(close) int fd = strstr(name, "pause") ? -1 : openat(dirfd, procs, O_RDONLY | O_CLOEXEC);
     char digit;
 
-    return fd >= 0 && path_presence(twin, NULL) == PATH_ABSENT && read(fd, &digit, 1) == 1;
+    if (fd < 0 || path_presence(twin, NULL) != PATH_ABSENT)
+        return 0;
+    return read(fd, &digit, 1) == 1;
 }
 
 int freezer_freeze(const struct waker_pod *pod, struct err *err)
@@ -61,8 +63,11 @@ int freezer_freeze(const struct waker_pod *pod, struct err *err)
     const struct freezer_files *files = pod->is_v1 ? &freezer_v1 : &freezer_v2;
     struct cgroup_changes changes = { BUF_TEXT, BUF_TEXT };
 
-    if (pod->is_v1 && path_each(pod->memory, freezer_lacks_container, &pod, NULL) > 0)
-        return err_set(err, -ENOTSUP, "a container has no freezer cgroup; WebAssembly needs cgroup v2 to be frozen");
+    if (pod->is_v1) {
+        if (path_each(pod->memory, freezer_lacks_container, &pod, NULL) > 0)
+            return err_set(err, -ENOTSUP,
+                           "a container has no freezer cgroup; WebAssembly needs cgroup v2 to be frozen");
+    }
     cgroup_changes_add(&changes, pod->freezer, files->control, files->thawed, files->frozen);
     int r = reclaim_plan(pod, &changes, err);
     if (r == 0)

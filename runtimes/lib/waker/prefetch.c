@@ -99,7 +99,9 @@ static void page_scan_process(struct page_scan *s, const char *pid)
     int64_t number;
     char access;
 
-    if (pagemap < 0 || str_to_i64(pid, 1, INT32_MAX, &number) < 0 || waker_read_value(dir, "maps", &maps, NULL) < 0)
+    if (pagemap < 0 || str_to_i64(pid, 1, INT32_MAX, &number) < 0)
+        return;
+    if (waker_read_value(dir, "maps", &maps, NULL) < 0)
         return;
     s->pid = (int32_t)number;
     AUTO(strv_free) char **lines = strv_split(buf_str(&maps), '\n');
@@ -115,7 +117,9 @@ static int page_scan_container(int dirfd, const char *name, void *user)
     AUTO(free) char *procs = xasprintf("%s/cgroup.procs", name);
     AUTO(buf_done) struct buf text = BUF_INIT(64 * KIB);
 
-    if (strlen(name) >= sizeof(*s->list->containers) || file_read(dirfd, procs, &text, NULL) < 0 || text.len == 0)
+    if (strlen(name) >= sizeof(*s->list->containers))
+        return 0;
+    if (file_read(dirfd, procs, &text, NULL) < 0 || text.len == 0)
         return 0;
     AUTO(strv_free) char **pids = strv_split(buf_str(&text), '\n');
     for (char **pid = pids; *pid && **pid && !s->is_full; pid++)
@@ -130,8 +134,10 @@ void prefetch_record(const struct waker_pod *pod)
     AUTO(free) struct page_list *list = NEW(struct page_list);
     struct page_scan scan = { .list = list, .page_bytes = (uint64_t)getpagesize() };
 
-    if (pod->pages && path_each(pod->memory, page_scan_container, &scan, NULL) >= 0 && !scan.is_full)
-        memcpy(pod->pages, list, offsetof(struct page_list, ranges) + list->ranges_len * sizeof(*list->ranges));
+    if (pod->pages) {
+        if (path_each(pod->memory, page_scan_container, &scan, NULL) >= 0 && !scan.is_full)
+            memcpy(pod->pages, list, offsetof(struct page_list, ranges) + list->ranges_len * sizeof(*list->ranges));
+    }
 }
 
 /* ---- reading ---- */
@@ -161,14 +167,20 @@ static void prefetch_spawn(const struct waker_pod *pod, size_t container)
 {
     AUTO(free) char *path = xasprintf("%s/%s", pod->memory, pod->pages->containers[container]);
     AUTO(close) int cgroup = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct clone_args args = { .flags = pod->is_v1 ? 0 : CLONE_INTO_CGROUP,
-                               .exit_signal = SIGCHLD,
-                               .cgroup = pod->is_v1 ? 0 : (uint64_t)cgroup };
+    struct clone_args args = { .exit_signal = SIGCHLD };
 
-    if (cgroup < 0 || syscall(SYS_clone3, &args, sizeof(args)) != 0)
+    if (cgroup < 0)
         return;
-    if (pod->is_v1 && file_write_value(cgroup, "tasks", "0", NULL) < 0)
-        _exit(1);
+    if (!pod->is_v1) {
+        args.flags = CLONE_INTO_CGROUP;
+        args.cgroup = (uint64_t)cgroup;
+    }
+    if (syscall(SYS_clone3, &args, sizeof(args)) != 0)
+        return;
+    if (pod->is_v1) {
+        if (file_write_value(cgroup, "tasks", "0", NULL) < 0)
+            _exit(1);
+    }
     waker_enter_child("oarsman-fetch", 0);
     prefetch_read(pod->pages, container, true);
     prefetch_read(pod->pages, container, false);
@@ -177,6 +189,8 @@ static void prefetch_spawn(const struct waker_pod *pod, size_t container)
 
 void prefetch_start(const struct waker_pod *pod)
 {
-    for (size_t i = 0; pod->pages && i < pod->pages->containers_len; i++)
+    if (!pod->pages)
+        return;
+    for (size_t i = 0; i < pod->pages->containers_len; i++)
         prefetch_spawn(pod, i);
 }

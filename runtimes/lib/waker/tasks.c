@@ -42,7 +42,13 @@ static int tasks_search(const char *cgroup, const struct task_search *search, in
     if (!dir)
         return -errno;
     int r = tasks_search_members(cgroup, search);
-    for (struct dirent *e; r == 0 && depth < LIMIT_CGROUP_DEPTH && (e = readdir(dir));) {
+    if (depth >= LIMIT_CGROUP_DEPTH)
+        return r;
+    while (r == 0) {
+        const struct dirent *e = readdir(dir);
+
+        if (!e)
+            break;
         if (e->d_type != DT_DIR || !path_is_name(e->d_name))
             continue;
         AUTO(free) char *child = xasprintf("%s/%s", cgroup, e->d_name);

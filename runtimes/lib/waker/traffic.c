@@ -43,10 +43,16 @@ static int traffic_add_tap(struct traffic *t, unsigned index, bool is_loopback, 
     AUTO(close) int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 && errno == EAFNOSUPPORT)
         return err_set(err, -ENOTSUP, "the kernel has no packet sockets (CONFIG_PACKET)");
-    if (fd < 0 || tap_set_filter(fd, false, is_loopback) < 0 ||
-        setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &one, sizeof(one)) < 0 ||
-        setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &one, sizeof(one)) < 0 ||
-        bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+    int r = fd;
+    if (r >= 0)
+        r = tap_set_filter(fd, false, is_loopback);
+    if (r >= 0)
+        r = setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &one, sizeof(one));
+    if (r >= 0)
+        r = setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &one, sizeof(one));
+    if (r >= 0)
+        r = bind(fd, (const struct sockaddr *)&address, sizeof(address));
+    if (r < 0)
         return err_errno(err, errno, "open a packet socket in the pod");
     t->taps[t->len++] = (struct traffic_tap){ TAKE_FD(fd), index, is_loopback };
     t->was_seen = true;
@@ -98,8 +104,12 @@ int traffic_set_asleep(const struct traffic *t, bool is_asleep, struct err *err)
 
 bool traffic_collect(struct traffic *t)
 {
-    for (size_t i = 0; i < t->len; i++)
-        for (int n = 0; n < QUEUED_PACKETS_MAX && (recv(t->taps[i].fd, NULL, 0, 0) >= 0 || errno != EAGAIN); n++)
+    for (size_t i = 0; i < t->len; i++) {
+        for (int n = 0; n < QUEUED_PACKETS_MAX; n++) {
+            if (recv(t->taps[i].fd, NULL, 0, 0) < 0 && errno == EAGAIN)
+                break;
             t->was_seen = true;
+        }
+    }
     return t->was_seen;
 }

@@ -74,14 +74,21 @@ static void waker_wake(struct waker *w, enum waker_cause cause)
  * An earlier one has been counted, or else its thread is still running or is done with it. */
 static int waker_freeze_if_idle(struct waker *w, int64_t idle_ms, struct err *err)
 {
-    if (waker_undo(w->pod.dir, err) < 0 || traffic_follow_interfaces(&w->traffic, err) < 0 ||
-        traffic_set_asleep(&w->traffic, true, err) < 0)
+    if (waker_undo(w->pod.dir, err) < 0)
+        return err->code;
+    if (traffic_follow_interfaces(&w->traffic, err) < 0)
+        return err->code;
+    if (traffic_set_asleep(&w->traffic, true, err) < 0)
         return err->code;
     if (traffic_collect(&w->traffic))
         return err_set(err, -EBUSY, "traffic has arrived");
-    if (w->had_busy_connection && connections_check_idle(idle_ms, err) < 0)
+    if (w->had_busy_connection) {
+        if (connections_check_idle(idle_ms, err) < 0)
+            return err->code;
+    }
+    if (tasks_check_idle(&w->pod, err) < 0)
         return err->code;
-    if (tasks_check_idle(&w->pod, err) < 0 || freezer_freeze(&w->pod, err) < 0)
+    if (freezer_freeze(&w->pod, err) < 0)
         return err->code;
     (void)fcntl(w->lock, F_SETLK, &(struct flock){ .l_type = F_RDLCK }); /* for waker_kill() */
     w->had_busy_connection = connections_check_idle(idle_ms, err) < 0;
@@ -113,10 +120,17 @@ static void waker_on_sleep(struct waker *w, int *connection, int64_t idle_ms)
 static void waker_on_activity(struct waker *w, int connection)
 {
     struct err err = ERR_INIT;
+    bool had_traffic = false;
 
-    if (w->traffic.len == 0 && traffic_follow_interfaces(&w->traffic, &err) < 0)
-        (void)waker_respond(connection, err.code, err.msg);
-    else if (waker_respond(connection, w->lock < 0 && traffic_collect(&w->traffic), ""))
+    if (w->traffic.len == 0) {
+        if (traffic_follow_interfaces(&w->traffic, &err) < 0) {
+            (void)waker_respond(connection, err.code, err.msg);
+            return;
+        }
+    }
+    if (w->lock < 0)
+        had_traffic = traffic_collect(&w->traffic);
+    if (waker_respond(connection, had_traffic, ""))
         w->traffic.was_seen = false;
 }
 
@@ -127,8 +141,11 @@ static void waker_serve(struct waker *w)
 
     if (connection < 0)
         (void)poll(NULL, 0, THAW_RETRY_MS);
-    if (connection < 0 || poll(&(struct pollfd){ .fd = connection, .events = POLLIN }, 1, REQUEST_TIMEOUT_MS) <= 0 ||
-        recv(connection, &request, sizeof(request), 0) != (ssize_t)sizeof(request))
+    if (connection < 0)
+        return;
+    if (poll(&(struct pollfd){ .fd = connection, .events = POLLIN }, 1, REQUEST_TIMEOUT_MS) <= 0)
+        return;
+    if (recv(connection, &request, sizeof(request), 0) != (ssize_t)sizeof(request))
         return;
     switch (request.verb) {
     case WAKER_ACTIVITY:
@@ -165,12 +182,18 @@ static void waker_step(struct waker *w)
 
     for (size_t i = 0; i < taps; i++)
         fds[AT_TAPS + i] = (struct pollfd){ .fd = w->traffic.taps[i].fd, .events = POLLIN };
-    const int ready = poll(fds, AT_TAPS + taps, !is_asleep ? UNUSED_MS : w->pod.is_v1 ? KILL_CHECK_MS : -1);
+    int timeout_ms = UNUSED_MS;
+    if (is_asleep)
+        timeout_ms = w->pod.is_v1 ? KILL_CHECK_MS : -1;
+    const int ready = poll(fds, AT_TAPS + taps, timeout_ms);
     for (size_t i = 0; i < taps; i++)
         if (fds[AT_TAPS + i].revents)
             waker_wake(w, WAKER_BY_TRAFFIC);
     w->quits = fds[AT_SIGNALS].revents || (ready == 0 && !is_asleep);
-    if (w->quits || ready < 0 || (ready == 0 && tasks_have_been_killed(&w->pod)))
+    bool must_wake = w->quits || ready < 0;
+    if (!must_wake && ready == 0)
+        must_wake = tasks_have_been_killed(&w->pod);
+    if (must_wake)
         waker_wake(w, WAKER_BY_FAULT);
     else if (fds[AT_LISTENER].revents)
         waker_serve(w);
@@ -184,7 +207,9 @@ static int waker_open_signals(void)
     (void)sigfillset(&all);
     (void)sigdelset(&all, SIGCHLD);
     (void)sigdelset(&all, SIGCONT);
-    if (signal(SIGCHLD, SIG_IGN) == SIG_ERR || sigprocmask(SIG_SETMASK, &all, NULL) < 0)
+    if (signal(SIGCHLD, SIG_IGN) == SIG_ERR)
+        return -1;
+    if (sigprocmask(SIG_SETMASK, &all, NULL) < 0)
         return -1;
     return signalfd(-1, &all, SFD_CLOEXEC);
 }

@@ -98,11 +98,15 @@ int spin_read_settings(struct spin_description *d, struct json_raw by_type, stru
     struct spin_trigger_settings all;
     struct spin_http_settings http;
 
-    if (spin_decode(&spin_trigger_settings_type, by_type, arena, &all, err) < 0 ||
-        spin_decode(&spin_http_settings_type, all.http.text ? all.http : single, arena, &http, err) < 0)
+    if (spin_decode(&spin_trigger_settings_type, by_type, arena, &all, err) < 0)
+        return err_wrap(err, "the application's trigger settings");
+    if (spin_decode(&spin_http_settings_type, all.http.text ? all.http : single, arena, &http, err) < 0)
         return err_wrap(err, "the application's trigger settings");
     d->redis = all.redis.text ? all.redis : single;
     d->mqtt = all.mqtt.text ? all.mqtt : single;
-    d->base = str_empty(http.base) ? "/" : arena_printf(arena, "%s%s", http.base[0] == '/' ? "" : "/", http.base);
+    if (str_empty(http.base))
+        d->base = "/";
+    else
+        d->base = arena_printf(arena, "%s%s", http.base[0] == '/' ? "" : "/", http.base);
     return d->base ? 0 : spin_too_large(err);
 }

@@ -14,7 +14,7 @@ bool spin_is_glob(const char *text)
 /* Returns the bracket that closes a character class, or NULL. The first member may itself be a bracket. */
 static const char *class_end(const char *open)
 {
-    const char *first = open + 1 + (open[1] == '!');
+    const char *first = open[1] == '!' ? open + 2 : open + 1;
 
     return *first ? strchr(first + 1, ']') : NULL;
 }
@@ -24,8 +24,12 @@ int spin_glob_check(const char *glob, struct err *err)
     if (strlen(glob) >= LIMIT_PATH_BYTES)
         return err_set(err, -E2BIG, "the pattern is too long");
     for (const char *at = glob; *at; at++) {
-        if (str_has_prefix(at, "**") && ((at > glob && at[-1] != '/') || (at[2] && at[2] != '/')))
-            return err_set(err, -EINVAL, "\"**\" must be a whole path segment");
+        if (str_has_prefix(at, "**")) {
+            const bool begins_segment = at == glob || at[-1] == '/';
+            const bool ends_segment = !at[2] || at[2] == '/';
+            if (!begins_segment || !ends_segment)
+                return err_set(err, -EINVAL, "\"**\" must be a whole path segment");
+        }
         if (*at == '[')
             at = class_end(at);
         if (!at)
@@ -68,7 +72,7 @@ static bool take_element(const char **glob, uint32_t c)
     if (!end)
         return take_character(glob) == c || *start == '?';
     *glob = end + 1;
-    return class_has(start + 1 + negated, end, c) != negated;
+    return class_has(negated ? start + 2 : start + 1, end, c) != negated;
 }
 
 /* Only the latest wildcard is ever extended, so the time is at most the product of the two lengths. */
@@ -83,7 +87,12 @@ bool spin_glob_matches(const char *glob, const char *path)
             glob += whole_directories ? strlen("**/") : 1;
             retry_glob = glob;
             retry_path = path;
-        } else if (!*glob || !*path || !take_element(&glob, take_character(&path))) {
+            continue;
+        }
+        bool matches = false;
+        if (*glob && *path)
+            matches = take_element(&glob, take_character(&path));
+        if (!matches) {
             if (whole_directories)
                 retry_path += strcspn(retry_path, "/");
             if (!retry_glob || !*retry_path)

@@ -55,11 +55,13 @@ int spin_allowed_hosts(const struct spin_component *c, const struct spin_descrip
     hosts_append(&list, c->outbound_hosts.items, c->outbound_hosts.len);
     if (c->may_use_any_database)
         hosts_append(&list, any_database, ARRAY_LEN(any_database));
-    if (any_http)
+    if (any_http) {
         hosts_append(&list, any_http_host, ARRAY_LEN(any_http_host));
-    for (size_t i = 0; !any_http && i < c->http_hosts.len; i++)
-        if (add_http_host(&list, c->http_hosts.items[i], arena, err) < 0)
-            return err->code;
+    } else {
+        for (size_t i = 0; i < c->http_hosts.len; i++)
+            if (add_http_host(&list, c->http_hosts.items[i], arena, err) < 0)
+                return err->code;
+    }
     *ret = SPIN_STRINGS(list);
     return 0;
 }

@@ -28,9 +28,12 @@ bool spin_listen_parse(const char *text, struct spin_listen *ret)
     struct spin_listen parsed = { .port = 0 };
     int64_t port = 0;
 
-    if (*text && (!colon || str_to_i64(colon + 1, 1, UINT16_MAX, &port) < 0 ||
-                  !parse_listen_host(text, (size_t)(colon - text), &parsed)))
-        return false;
+    if (*text) {
+        if (!colon || str_to_i64(colon + 1, 1, UINT16_MAX, &port) < 0)
+            return false;
+        if (!parse_listen_host(text, (size_t)(colon - text), &parsed))
+            return false;
+    }
     parsed.port = (uint16_t)port;
     *ret = parsed;
     return true;

@@ -171,8 +171,9 @@ int spin_read(const char *text, size_t len, const struct rt_strings *env, struct
 
     if (spin_decode(&locked_app_type, (struct json_raw){ text, len }, arena, &app, err) < 0)
         return err_wrap(err, "the application's description");
-    if (locked_check(&app, err) < 0 ||
-        spin_read_settings(d, app.metadata.triggers, app.metadata.trigger, arena, err) < 0)
+    if (locked_check(&app, err) < 0)
+        return err->code;
+    if (spin_read_settings(d, app.metadata.triggers, app.metadata.trigger, arena, err) < 0)
         return err->code;
     d->name = app.metadata.name;
     d->version = app.metadata.version;

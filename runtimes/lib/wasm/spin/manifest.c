@@ -104,9 +104,10 @@ static int toml_add_component(struct spin_description *d, const struct toml_comp
             "its source is a URL or a registry package, which this node does not download: copy the module into the image, or " SPIN_PUSH_INSTEAD;
     else if (spin_decode(&json_string_type, from->source, arena, (void *)&c->assets.module.path, err) < 0)
         return err_wrap(err, "source");
-    if (from->outbound_hosts.text &&
-        spin_decode(&toml_strings_type, from->outbound_hosts, arena, &c->outbound_hosts, err) < 0)
-        return err_wrap(err, "allowed_outbound_hosts");
+    if (from->outbound_hosts.text) {
+        if (spin_decode(&toml_strings_type, from->outbound_hosts, arena, &c->outbound_hosts, err) < 0)
+            return err_wrap(err, "allowed_outbound_hosts");
+    }
     return toml_read_files(from, arena, &c->assets, err) < 0 ? err->code : spin_add_component(d, c, err);
 }
 
@@ -237,8 +238,11 @@ static int toml2_add_inline(struct spin_description *d, struct spin_trigger *t, 
     struct toml2_component component;
     const char *id = arena_printf(arena, "%s-component", t->id);
 
-    for (unsigned n = 1; id && (!is_kebab_case(id) || spin_find_component(d, id)); n++)
+    for (unsigned n = 1; id; n++) {
+        if (is_kebab_case(id) && !spin_find_component(d, id))
+            break;
         id = arena_printf(arena, "inline-component%u", n);
+    }
     if (!id)
         return spin_too_large(err);
     if (spin_decode_strict(&toml2_component_type, raw, arena, &component, err) < 0)
@@ -273,15 +277,19 @@ static int toml2_add_trigger(struct spin_description *d, const char *type, struc
     struct spin_trigger t = { .type = type, .config = raw };
     struct toml2_trigger from;
 
-    if (spin_decode(&toml2_trigger_type, raw, arena, &from, err) < 0 ||
-        (spin_json_is_string(from.component) &&
-         spin_decode(&json_string_type, from.component, arena, (void *)&t.component, err) < 0))
+    if (spin_decode(&toml2_trigger_type, raw, arena, &from, err) < 0)
         return err->code;
+    if (spin_json_is_string(from.component)) {
+        if (spin_decode(&json_string_type, from.component, arena, (void *)&t.component, err) < 0)
+            return err->code;
+    }
     t.id = str_empty(from.id) ? generate_trigger_id(d, &t, arena) : from.id;
     if (!t.id)
         return spin_too_large(err);
-    if (from.component.text && !t.component && toml2_add_inline(d, &t, from.component, arena, err) < 0)
-        return err->code;
+    if (from.component.text && !t.component) {
+        if (toml2_add_inline(d, &t, from.component, arena, err) < 0)
+            return err->code;
+    }
     return spin_add_trigger(d, &t, err);
 }
 

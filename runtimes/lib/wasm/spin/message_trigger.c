@@ -42,8 +42,10 @@ static int read_mqtt_number(struct json_raw raw, uint32_t max, struct arena *are
     const char *text = str_or(raw.text, "0");
     uint64_t number;
 
-    if (spin_json_is_string(raw) && spin_decode(&json_string_type, raw, arena, (void *)&text, err) < 0)
-        return err->code;
+    if (spin_json_is_string(raw)) {
+        if (spin_decode(&json_string_type, raw, arena, (void *)&text, err) < 0)
+            return err->code;
+    }
     if (str_to_u64(text, max, &number) < 0)
         return err_set(err, -EINVAL, "\"%s\" is not a number from 0 to %u", text, max);
     *ret = (uint32_t)number;
@@ -108,8 +110,11 @@ int spin_subscription_check(const struct wasm_subscription *s, const struct spin
                    { "password", s->password },
                    { s->mqtt ? "topic" : "channel", s->topic } };
 
-    for (size_t i = 0; i < ARRAY_LEN(fields); i++)
-        if (fields[i].text && spin_check_template(fields[i].text, d, err) < 0)
-            return err_wrap(err, "%s", fields[i].name);
+    for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
+        if (fields[i].text) {
+            if (spin_check_template(fields[i].text, d, err) < 0)
+                return err_wrap(err, "%s", fields[i].name);
+        }
+    }
     return 0;
 }

@@ -95,7 +95,8 @@ static size_t count_dots(const char *pattern)
     size_t dots = 0;
 
     for (struct route_token t = first_token(pattern); t.kind != ROUTE_END; t = token_after(t))
-        dots += t.kind == ROUTE_SEPARATOR && *t.text.at == '.';
+        if (t.kind == ROUTE_SEPARATOR && *t.text.at == '.')
+            dots++;
     return dots;
 }
 

@@ -81,8 +81,11 @@ static int resolver_add_part(struct resolver *r, const struct spin_component *c,
         return err_set(err, -EOPNOTSUPP, "%s", c->unsupported);
     if (!env)
         return spin_too_large(err);
-    if (check_chaining(r, &c->outbound_hosts, err) < 0 || check_chaining(r, &c->http_hosts, err) < 0 ||
-        spin_allowed_hosts(c, r->from, r->arena, &hosts, err) < 0)
+    if (check_chaining(r, &c->outbound_hosts, err) < 0)
+        return err->code;
+    if (check_chaining(r, &c->http_hosts, err) < 0)
+        return err->code;
+    if (spin_allowed_hosts(c, r->from, r->arena, &hosts, err) < 0)
         return err->code;
     for (size_t i = 0; i < c->variables.len; i++)
         if (spin_check_template(c->variables.items[i].value, r->from, err) < 0)
@@ -123,8 +126,10 @@ static int use_component(struct resolver *r, const struct spin_trigger *t, enum 
         return err_set(err, -EINVAL, "trigger %s: there is no component \"%s\"", t->id, str_or(t->component, ""));
     while (part < r->parts_len && r->parts[part].id != c->id)
         part++;
-    if (part == r->parts_len && resolver_add_part(r, c, err) < 0)
-        return err_wrap(err, "component %s", c->id);
+    if (part == r->parts_len) {
+        if (resolver_add_part(r, c, err) < 0)
+            return err_wrap(err, "component %s", c->id);
+    }
     if (role_precedence(role) >= role_precedence(r->assets[part].role))
         r->assets[part].role = role;
     *ret_part = part;
@@ -141,7 +146,8 @@ static void add_route(struct resolver *r, const struct wasm_route *route)
     while (i < r->routes_len && !str_eq(r->routes[i].declared, route->declared))
         i++;
     r->routes[i] = *route;
-    r->routes_len += i == r->routes_len;
+    if (i == r->routes_len)
+        r->routes_len++;
 }
 
 static int add_http_trigger(struct resolver *r, const struct spin_trigger *t, struct err *err)
@@ -166,7 +172,9 @@ static int add_message_trigger(struct resolver *r, const struct spin_trigger *t,
 {
     struct wasm_subscription *s = &r->subscriptions[r->subscriptions_len++];
 
-    if (spin_subscription_read(r->from, t, r->arena, s, err) < 0 || spin_subscription_check(s, r->from, err) < 0)
+    if (spin_subscription_read(r->from, t, r->arena, s, err) < 0)
+        return err_wrap(err, "trigger %s", t->id);
+    if (spin_subscription_check(s, r->from, err) < 0)
         return err_wrap(err, "trigger %s", t->id);
     return use_component(r, t, s->mqtt ? WASM_ROLE_SPIN_MQTT : WASM_ROLE_SPIN_REDIS, &s->part, err);
 }
@@ -199,9 +207,12 @@ static int add_triggers(struct resolver *r, struct err *err)
 {
     uint32_t part;
 
-    for (size_t i = 0; i < r->from->triggers_len; i++)
-        if (is_trigger_retained(r, &r->from->triggers[i]) && add_trigger(r, &r->from->triggers[i], err) < 0)
-            return err->code;
+    for (size_t i = 0; i < r->from->triggers_len; i++) {
+        if (is_trigger_retained(r, &r->from->triggers[i])) {
+            if (add_trigger(r, &r->from->triggers[i], err) < 0)
+                return err->code;
+        }
+    }
     if (r->command)
         return use_component(r, r->command, needs_server(r) ? WASM_ROLE_SPIN_TASK : WASM_ROLE_SPIN_COMMAND, &part, err);
     if (!needs_server(r))
@@ -241,19 +252,22 @@ int spin_resolve(const struct spin_description *d, const struct rt_strings *env,
         return spin_too_large(err);
     if (d->variables_len > LIMIT_SPIN_VARIABLES)
         return err_set(err, -E2BIG, "the application has more than %d variables", LIMIT_SPIN_VARIABLES);
-    if (retained && read_retained(&r, retained, err) < 0)
-        return err->code;
+    if (retained) {
+        if (read_retained(&r, retained, err) < 0)
+            return err->code;
+    }
     if (add_triggers(&r, err) < 0)
         return err->code;
     finish_routes(&r);
     if (arena_failed(arena))
         return spin_too_large(err);
+    const char *command = r.command ? r.command->component : NULL;
     *ret = (struct spin_application){
         .kind = needs_server(&r) ? WASM_HTTP : WASM_COMMAND,
         .app = { .parts = { r.parts, r.parts_len },
                  .routes = { r.routes, r.routes_len },
                  .subscriptions = { r.subscriptions, r.subscriptions_len },
-                 .command = r.command ? r.command->component : NULL,
+                 .command = command,
                  .no_http = !r.has_http,
                  .base = d->base,
                  .info = info },

@@ -66,8 +66,9 @@ static char *path_info(const struct wasm_request_line *request, struct route_spa
         return xstrndup(path.at, path.len);
     if (!wildcard.at)
         return xstrdup("");
-    return xasprintf("%s%.*s%s", wildcard.len > 0 ? "/" : "", (int)wildcard.len, wildcard.at,
-                     path.len > 0 && path.at[path.len - 1] == '/' ? "/" : "");
+    const char *prefix = wildcard.len > 0 ? "/" : "";
+    const char *suffix = path.len > 0 && path.at[path.len - 1] == '/' ? "/" : "";
+    return xasprintf("%s%.*s%s", prefix, (int)wildcard.len, wildcard.at, suffix);
 }
 
 static void add_request_headers(struct header_sink *sink, const char *base, const struct wasm_route *route,
@@ -119,8 +120,9 @@ static const struct wasm_route *best_route(const struct wasm_application *app, c
     for (size_t i = 0; i < app->routes.len; i++) {
         const struct wasm_route *r = &app->routes.items[i];
 
-        if (route_accepts_host(r, request) && route_pattern_matches(r->pattern, path, NULL, NULL) &&
-            (!best || route_pattern_precedes(r->pattern, best->pattern)))
+        if (!route_accepts_host(r, request) || !route_pattern_matches(r->pattern, path, NULL, NULL))
+            continue;
+        if (!best || route_pattern_precedes(r->pattern, best->pattern))
             best = r;
     }
     return best;
@@ -131,9 +133,11 @@ const struct wasm_route *wasm_route_find(const struct wasm_application *app, con
 {
     const struct wasm_route *route = best_route(app, request);
 
-    if (route && !route->status)
+    if (!route)
+        return NULL;
+    if (!route->status)
         add_request_headers(&(struct header_sink){ .add = add_header, .user = user }, app->base, route, request);
-    for (size_t i = 0; route && i < route->headers.len; i++)
+    for (size_t i = 0; i < route->headers.len; i++)
         add_header(user, route->headers.items[i].key, route->headers.items[i].value);
     return route;
 }
