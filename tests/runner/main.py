@@ -21,6 +21,7 @@ from typing import Any
 
 import crashes
 import results
+import skips
 import sources
 from execute import Executor
 from journal import Journal
@@ -120,6 +121,14 @@ def drain_pool(pool: pathlib.Path) -> None:
         subprocess.run([ROOT / "tests/cluster/cluster", "drain", pool], check=False, start_new_session=True)
 
 
+def read_expected_skips(root: pathlib.Path) -> list[skips.ExpectedSkip]:
+    path = root / "tests/expected-skips.toml"
+    try:
+        return skips.parse_expected(tomllib.loads(path.read_text()))
+    except (OSError, tomllib.TOMLDecodeError) as error:
+        raise PlanError(f"cannot read {path}: {error}") from error
+
+
 def crash_monitor(tests: Sequence[Test]) -> crashes.Monitor | None:
     try:
         return crashes.Monitor()
@@ -132,8 +141,15 @@ def crash_monitor(tests: Sequence[Test]) -> crashes.Monitor | None:
 class Run:
     """The results so far, and the tests that add to them."""
 
-    def __init__(self, executor: Executor, journal: Journal | None, earlier: dict[str, Result]) -> None:
+    def __init__(
+        self,
+        executor: Executor,
+        journal: Journal | None,
+        earlier: dict[str, Result],
+        expected_skips: Sequence[skips.ExpectedSkip],
+    ) -> None:
         self.executor, self.journal, self.results = executor, journal, earlier
+        self.expected_skips = expected_skips
         self.in_ci = os.environ.get("CI") == "true"
 
     def run_group(self, tests: Sequence[Test]) -> None:
@@ -154,7 +170,8 @@ class Run:
     def _record(self, test: Test, attempt: results.Attempt) -> None:
         log = self.executor.log_of(test)
         output = log.read_text(errors="replace")
-        result = results.evaluate(test, attempt, output, self.in_ci).merge(self.results.get(test.name))
+        result = results.evaluate(test, attempt, output, self.in_ci, self.expected_skips)
+        result = result.merge(self.results.get(test.name))
         self.results[test.name] = result
         if self.journal:
             self.journal.save(test.name, result)
@@ -162,6 +179,10 @@ class Run:
             f"{result.status:<8}{test.name:<44}{results.duration(result.seconds):>9}  {result.remark}".rstrip(),
             flush=True,
         )
+        skipped = skips.find(output)
+        unexpected = skips.unexpected(test.name, skipped, self.expected_skips)
+        for skip in skipped:
+            print(f"    {'UNEXPECTED skip' if skip in unexpected else 'skip'}: {skip}", flush=True)
         if result.status != PASSED:
             lines = output.splitlines()[-LOG_TAIL_LINES:]
             print("".join(f"    {line}\n" for line in lines) + f"    (the whole output is in {log})", flush=True)
@@ -284,7 +305,7 @@ def main() -> int:
         executor = Executor(build / "test-logs", crash_monitor(pending), pool, fill=journal is not None)
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             signal.signal(number, lambda *_: setattr(executor, "interrupted", True))
-        run = Run(executor, journal, earlier)
+        run = Run(executor, journal, earlier, read_expected_skips(arguments.root))
         build_and_run(plan, pending, run, files, arguments)
         run.repeat_failures(pending)
 

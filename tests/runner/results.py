@@ -9,14 +9,13 @@ import re
 import signal
 from collections.abc import Iterable, Mapping, Sequence
 
+import skips
 from plan import Test
 
 PASSED, FAILED, SKIPPED, NOT_RUN = "passed", "failed", "skipped", "did not run"
 AFTER_FAILURE = "only after it had failed"
 # cmocka 1.1.5 exits with 0 after a failed group teardown. A shell test loses the status of "fail" in some subshells.
 FAILURE_LINE = re.compile(r"^(\[  FAILED  \] GROUP TEARDOWN|BROKEN: ).*", re.MULTILINE)
-# With these lines cmocka, unittest and the shell tests report the cases that they left out.
-SKIPPED_CASE_LINE = re.compile(r"^(\[  SKIPPED \] |OK \(skipped=|not checked: )", re.MULTILINE)
 # With these lines the shell tests, cmocka, unittest, ginkgo and the sanitizers begin the report of a failure.
 COMPLAINT_LINE = re.compile(r"^(BROKEN: |\[  ERROR   \]|FAIL: |ERROR: |==\d+==ERROR: )|\[FAILED\]|: runtime error: ")
 EXCERPT_LINES, EXCERPT_COLUMNS = 15, 400
@@ -52,21 +51,27 @@ class Result:
         return later
 
 
-def evaluate(test: Test, attempt: Attempt, output: str, skips_fail: bool) -> Result:
+def evaluate(
+    test: Test, attempt: Attempt, output: str, skips_fail: bool, expected: Sequence[skips.ExpectedSkip]
+) -> Result:
     status, remark = FAILED, ""
+    skipped = skips.find(output)
+    unexpected = skips.unexpected(test.name, skipped, expected)
     if attempt.crashes:
         remark = "crashed while it ran: " + ", ".join(attempt.crashes)
     elif attempt.timed_out:
         remark = f"timed out after {test.timeout_s:.0f} s"
     elif attempt.code in (0, test.skip_code) and (line := FAILURE_LINE.search(output)):
         remark = f'exit code {attempt.code} after "{line[0][:200]}"'
+    elif attempt.code == 0 and skips_fail and unexpected:
+        remark = f'tests/expected-skips.toml does not expect the skip "{str(unexpected[0])[:200]}"'
     elif attempt.code == 0:
         status = PASSED
         if test.kind.root and not attempt.watched:
             remark = "a crash could have gone unnoticed"
         elif "\npassed at attempt " in output:
             remark = "only after some specs had failed"
-        elif SKIPPED_CASE_LINE.search(output):
+        elif skipped:
             remark = "without some of its cases"
     elif attempt.code < 0:
         remark = f"died by {signal.Signals(-attempt.code).name}"

@@ -2,6 +2,7 @@
 """Runs the test runner on small projects of shell commands. Usage: test_runner.py BUILD. The crash tests need root."""
 
 import dataclasses
+import fnmatch
 import os
 import pathlib
 import shutil
@@ -79,6 +80,13 @@ requires = ["emulators"]
 names = ["traps"]
 crashes = ["oarsman-probe SIGSEGV"]
 """
+EXPECTED_SKIPS = """
+[[skip]]
+test = "listed*"
+case = "gpu_*"
+reason = "needs a *"
+why = "Few machines have one."
+"""
 FAILS_ONCE = "test -e once || { touch once; exit 1; }"
 CRASH = "(ulimit -c 0; ./oarsman-probe -c 'kill -SEGV $$'); "
 
@@ -98,6 +106,8 @@ class Runner(unittest.TestCase):
         self.work = self.root / "build"
         self.work.mkdir()
         (self.root / "plan.toml").write_text(PLAN)
+        (self.root / "tests").mkdir()
+        (self.root / "tests/expected-skips.toml").write_text(EXPECTED_SKIPS)
         (self.root / "tool-built").touch()
         shutil.copy("/bin/sh", self.work / "oarsman-probe")
 
@@ -190,6 +200,36 @@ class Runner(unittest.TestCase):
         self.register("python", "unit", "echo 'OK (skipped=2)'")
         self.register("whole", "unit", "echo OK")
         self.expect(0, "", "passed: cmocka, python (without some of its cases)")
+
+    def test_ci_accepts_only_the_expected_skips(self):
+        line = "SKIP: gpu_case: needs a GPU: any"
+        cmocka = "[ RUN      ] {0}\n{1}\n[  SKIPPED ] {0}\n[  SKIPPED ] 1 test(s), listed below:\n[  SKIPPED ] {0}"
+        accepted = {
+            "listed": line,
+            "listed_cmocka": cmocka.format("other_name", line),
+            "listed_python": f"OK (skipped=1)\n{line}",
+            "quoting": f"it printed {line}",
+        }
+        rejected = {
+            "other_test": line,
+            "listed_other_case": "SKIP: cpu_case: needs a GPU",
+            "listed_other_reason": f"{line}\nSKIP: gpu_case: it is slow",
+            "listed_no_reason": "SKIP: gpu_case",
+            "listed_bare_cmocka": cmocka.format("gpu_case", line) + "\n" + cmocka.format("gpu_bare", ""),
+            "listed_bare_python": f"OK (skipped=2)\n{line}",
+        }
+        for name, output in (accepted | rejected).items():
+            (self.work / f"{name}.output").write_text(output + "\n")
+            self.register(name, "unit", f"cat {name}.output")
+        self.expect(0, "", f"    skip: {line[6:]}\n", "UNEXPECTED skip: gpu_bare: (no reason", "10 passed")
+        self.expect(0, " ".join(accepted), "4 passed", ci="true")
+        self.expect(1, " ".join(rejected), 'the skip "gpu_case: it is slow"', "0 passed, 6 failed", ci="true")
+
+    def test_a_malformed_list_of_expected_skips_is_an_error(self):
+        self.register("small", "unit", "true")
+        for text, message in ((EXPECTED_SKIPS.replace("why", "#"), "is malformed"), ("[[skip", "cannot read")):
+            (self.root / "tests/expected-skips.toml").write_text(text)
+            self.expect(1, "", message)
 
     def test_only_what_the_selected_tests_need_is_built(self):
         (self.root / "tool-built").unlink()
@@ -386,7 +426,7 @@ class Runner(unittest.TestCase):
 
     def test_a_skip_hides_no_failure(self):
         self.register("whole", "long", FAILS_ONCE + "; exit 77")
-        self.register("part", "long", "test -e ready && echo 'not checked: a case'")
+        self.register("part", "long", "test -e ready && echo 'SKIP: a_case: a reason'")
         self.expect(1, "release")
         (self.work / "ready").touch()
         self.expect(1, "release --failed", "failed: whole", "(only after it had failed; without some of its cases)")
@@ -442,6 +482,11 @@ class RealPlan(unittest.TestCase):
             unused = [pattern for pattern in unused if "wasm" not in pattern]
         self.assertEqual(unused, [])
 
+    def test_every_expected_skip_is_for_a_test_that_exists(self):
+        names = [test.name for test in self.tests]
+        patterns = {entry.test for entry in main.read_expected_skips(main.ROOT)}
+        self.assertEqual({pattern for pattern in patterns if not fnmatch.filter(names, pattern)}, set())
+
     def test_a_unit_test_needs_only_its_own_program(self):
         self.assertEqual(self.requirements("test_buf") | self.requirements("unit") | self.requirements("sim"), set())
         for word, target in (("test_buf", "test_buf"), ("test_lint", "tests/unit/all"), ("unit", "tests/unit/all")):
@@ -474,6 +519,6 @@ class RealPlan(unittest.TestCase):
 
 if __name__ == "__main__":
     if os.geteuid() != 0:
-        print("skipped: needs root")
+        print("SKIP: test_runner.py: needs root")
         sys.exit(77)
     unittest.main()
