@@ -6,7 +6,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import dataclasses
-import itertools
 import json
 import os
 import pathlib
@@ -25,7 +24,7 @@ import skips
 import sources
 from execute import Executor
 from journal import Journal
-from plan import Plan, PlanError, Step, Test, select
+from plan import Plan, PlanError, Step, Test, group_by_kind, select
 from prerequisites import Builder, say
 from results import FAILED, NOT_RUN, PASSED, Result
 
@@ -188,10 +187,6 @@ class Run:
             print("".join(f"    {line}\n" for line in lines) + f"    (the whole output is in {log})", flush=True)
 
 
-def by_kind(tests: Sequence[Test]) -> list[list[Test]]:
-    return [list(group) for _, group in itertools.groupby(tests, key=lambda test: test.kind.name)]
-
-
 def possible_steps(plan: Plan, tests: Sequence[Test], root: pathlib.Path) -> list[Step]:
     steps = plan.steps_for(tests)
     if (
@@ -241,7 +236,7 @@ def build_and_run(
             run.results.setdefault(test.name, Result(NOT_RUN, f"the build of {', '.join(missing)} failed"))
         else:
             runnable.append(test)
-    groups = by_kind(runnable)
+    groups = group_by_kind(runnable)
     if run.journal and runnable:  # In a release run, the tests of one kind use the time in which others wait.
         run.journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, root)
         run.results |= run.journal.verdicts()  # The results of compiled tests can be found only now.

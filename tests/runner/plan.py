@@ -57,6 +57,7 @@ class Kind:
     requires: list[str] = dataclasses.field(default_factory=list)
     build: str = ""
     suffix: str = ""
+    runs_with: str = ""
     cores: float = 1
     root: bool = True
 
@@ -255,6 +256,14 @@ def select(tests: Sequence[Test], words: Sequence[str]) -> list[Test]:
             kinds = ", ".join(dict.fromkeys(test.kind.name for test in tests))
             raise PlanError(f'"{word}" is no tier ({", ".join(TIERS)}), no kind ({kinds}), and matches no test name')
     return [test for test in tests if any(test.is_named(word) for word in words)]
+
+
+def group_by_kind(tests: Sequence[Test]) -> list[list[Test]]:
+    """Returns the groups that run one after the other. Kinds with few tests join another, or they would idle a core."""
+    groups = collections.defaultdict(list)
+    for test in tests:
+        groups[test.kind.runs_with or test.kind.name].append(test)
+    return list(groups.values())
 
 
 def may_start(test: Test, running: Sequence[Test], cores: float) -> bool:

@@ -326,6 +326,13 @@ class Runner(unittest.TestCase):
         self.register("light-b", "long", "touch b; until test -e a; do sleep 0.1; done", "TIMEOUT 15")
         self.expect(0, "quick release", "2 passed")
 
+    def test_a_kind_can_run_with_another(self):
+        with (self.root / "plan.toml").open("a") as file:
+            file.write('[kind.few]\nlabels = ["few"]\ntier = "quick"\nneeds = []\nruns_with = "unit"\n')
+        for kind in ("unit", "long", "few"):
+            self.register(f"a-{kind}", kind, "true")
+        self.expect(0, "unit long few", "tests: unit, few (2)", "tests: long (1)", "3 passed")
+
     def test_another_test_starts_only_if_the_machine_is_idle(self):
         self.register("waits", "long", "until test -e started; do sleep 0.1; done", "TIMEOUT 3")
         self.register("starts", "long", "touch started")

@@ -103,6 +103,9 @@ submit() {
 }
 apply() { if [[ -f $S/together ]]; then cat >>"$S/together"; else k apply -f - >/dev/null; fi; }
 
+# The short variant of a test, which CI runs, ends here. The release tier runs the whole test.
+end_of_short_variant() { [[ -z ${SHORT_VARIANT-} ]] || exit 0; }
+
 prepare() { :; } # what a test needs of the cluster before the agent starts
 at_end() { :; } # a test that has more to take away says how
 
