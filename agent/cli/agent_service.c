@@ -83,7 +83,9 @@ int agent_service_enable(bool restart, struct err *err)
     const struct service_commands *commands = service_commands_or_default();
     const int r = service_command_run(commands->enable, err);
 
-    return r < 0 ? r : service_command_run(restart ? commands->restart : commands->start, err);
+    if (r < 0)
+        return r;
+    return service_command_run(restart ? commands->restart : commands->start, err);
 }
 
 int agent_service_disable(struct err *err)

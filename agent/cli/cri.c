@@ -82,8 +82,10 @@ static int cri_serve(struct config *config, const char *socket, struct err *err)
                                    .end_command = end_command,
                                    .on_idle = fd >= 0 ? stop_serving : NULL, /* systemd restarts us on demand. */
                                    .user = loop };
-    if (fd < 0 && path_mkdirs(config->run_dir, 0755, err) < 0)
-        return err->code;
+    if (fd < 0) {
+        if (path_mkdirs(config->run_dir, 0755, err) < 0)
+            return err->code;
+    }
     int r = cri_new(loop, &opts, &cri, err);
     if (r == 0)
         r = loop_signal_start(&term, loop, SIGTERM, cri_on_signal);
@@ -123,7 +125,11 @@ static int cri_end_by_agent(struct cri_end *e)
     AUTO(close) int fd = -1;
     int status = agent_socket_ask(socket, head, 0, &fd, &e->err);
 
-    return status == 200 ? 0 : status < 0 ? status : agent_socket_refused(fd, status, &e->err);
+    if (status < 0)
+        return status;
+    if (status != 200)
+        return agent_socket_refused(fd, status, &e->err);
+    return 0;
 }
 
 /* Discards warnings about missing host features. The agent reports them, and this command creates no pods. */
@@ -143,11 +149,12 @@ static int cri_end_in_instance(void *user, const struct instance_info *instance)
         return 0;
     if (instance->alive)
         return cri_end_by_agent(e) < 0 ? e->err.code : 1;
-    if (loop_new(&e->loop, &e->err) == 0 &&
-        runtime_stack_open(e->loop, &instance->config, &warn, &stack, &e->err) == 0) {
-        runtime_end_sandbox(runtime_stack_runtime(stack), e->id, e->remove,
-                            &(struct rt_call){ .done = cri_end_on_done, .user = e });
-        loop_run(e->loop);
+    if (loop_new(&e->loop, &e->err) == 0) {
+        if (runtime_stack_open(e->loop, &instance->config, &warn, &stack, &e->err) == 0) {
+            runtime_end_sandbox(runtime_stack_runtime(stack), e->id, e->remove,
+                                &(struct rt_call){ .done = cri_end_on_done, .user = e });
+            loop_run(e->loop);
+        }
     }
     /* After the last sandbox is removed, as in "kubeadm reset", clean up the host state. Nothing of the agent keeps
      * running, and the next agent may belong to another cluster. */
@@ -179,11 +186,12 @@ static int cri_dispatch(struct config *config, char **names, const struct cri_ar
 {
     if (geteuid() != 0)
         return err_set(err, -EPERM, "must be run as root");
-    if (*names && (!(str_eq(*names, "stop") || str_eq(*names, "remove")) || !names[1] || names[2]))
+    if (!*names)
+        return cri_serve(config, a->socket, err);
+    const bool is_verb = str_eq(*names, "stop") || str_eq(*names, "remove");
+    if (!is_verb || !names[1] || names[2])
         return err_set(err, -EINVAL, "expected no argument, stop SANDBOX or remove SANDBOX; got \"%s\"", *names);
-    if (*names)
-        return cri_end(config, names, err);
-    return cri_serve(config, a->socket, err);
+    return cri_end(config, names, err);
 }
 
 static int run_cri(int argc, char **argv)
@@ -196,8 +204,9 @@ static int run_cri(int argc, char **argv)
     config_init(&config);
     if (!command_parse(&command_cri, argc, argv, &a, &line))
         return line.code;
-    if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0 ||
-        cri_dispatch(&config, line.names, &a, &err) < 0)
+    if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0)
+        return command_fail("cri", "%s", err.msg);
+    if (cri_dispatch(&config, line.names, &a, &err) < 0)
         return command_fail("cri", "%s", err.msg);
     return 0;
 }

@@ -73,9 +73,12 @@ static int print_retained_log(const struct deleted_pod *pod, const struct pod_ar
 
     log_options_init(&options);
     options.timestamps = a->timestamps;
-    for (size_t i = 0; i < ARRAY_LEN(given); i++)
-        if (!str_empty(given[i][1]) && log_options_set(&options, given[i][0], given[i][1], 0, err) < 0)
+    for (size_t i = 0; i < ARRAY_LEN(given); i++) {
+        if (str_empty(given[i][1]))
+            continue;
+        if (log_options_set(&options, given[i][0], given[i][1], 0, err) < 0)
             return err->code;
+    }
     return deleted_logs_print(pod, a->container, &options, STDOUT_FILENO, err);
 }
 
@@ -89,7 +92,10 @@ int deleted_pod_print_log(const struct pod_arguments *a, uint64_t nth, const cha
     for (size_t i = 0; i < pods.len; i++) {
         const struct deleted_pod *pod = &pods.items[i];
 
-        if (!str_eq(pod->namespace_, a->namespace_) || !str_eq(pod->name, a->line.names[0]) || --nth > 0)
+        if (!str_eq(pod->namespace_, a->namespace_) || !str_eq(pod->name, a->line.names[0]))
+            continue;
+        nth--;
+        if (nth > 0)
             continue;
         (void)k8s_time_print(pod->deleted_wall_ns, 0, deleted);
         if (!a->deleted)

@@ -53,32 +53,47 @@ struct firewalld_zone {
     bool has_interface, has_source, accepts;
 };
 
+/* Whether a rich rule of firewalld with the action "accept" covers this TCP port. */
+static bool rich_rule_covers_port(const char *rule, int64_t port)
+{
+    const char *ports = strstr(rule, " port port=\"");
+
+    if (ports) {
+        AUTO(free) char *list = xstrdup(strchr(ports, '"') + 1);
+
+        list[strcspn(list, "\"")] = '\0';
+        return port_list_has(list, port) && strstr(rule, "protocol=\"tcp\"");
+    }
+    if (strstr(rule, " service name=\"kube"))
+        return true;
+    /* A rule that names no kind of traffic covers all of it. */
+    return !strstr(rule, " service ") && !strstr(rule, " protocol ") && !strstr(rule, " icmp-");
+}
+
 static void firewalld_zone_read(struct firewalld_zone *zone, const char *line, int64_t port)
 {
     static const char *const services[] = { "kubelet", "kube-api", "kube-worker", "kubelet-worker", NULL };
     AUTO(strv_free) char **fields = strv_split(line + strspn(line, " \t"), ' ');
     const char *key = fields[0];
 
-    if (str_eq(key, "rule") && strstr(line, " accept")) {
-        const char *ports = strstr(line, " port port=\"");
-        AUTO(free) char *list = ports ? xstrdup(strchr(ports, '"') + 1) : NULL;
-
-        if (list)
-            list[strcspn(list, "\"")] = '\0';
-        zone->accepts |=
-            list ? port_list_has(list, port) && strstr(line, "protocol=\"tcp\"")
-                 : strstr(line, " service name=\"kube") ||
-                       (!strstr(line, " service ") && !strstr(line, " protocol ") && !strstr(line, " icmp-"));
-    }
+    if (str_eq(key, "rule") && strstr(line, " accept") && rich_rule_covers_port(line, port))
+        zone->accepts = true;
     for (size_t i = 1; key && !str_empty(fields[i]); i++) {
         const char *value = fields[i];
 
-        zone->has_interface |= str_eq(key, "interfaces:") && !is_container_interface(value);
-        zone->has_source |= str_eq(key, "sources:");
-        zone->accepts |= (str_eq(key, "target:") && str_eq(value, "ACCEPT")) ||
-                         (str_eq(key, "ports:") && port_list_has(value, port));
-        for (const char *const *service = services; *service && port == KUBELET_SERVICE_PORT; service++)
-            zone->accepts |= str_eq(key, "services:") && str_eq(value, *service);
+        if (str_eq(key, "interfaces:") && !is_container_interface(value))
+            zone->has_interface = true;
+        if (str_eq(key, "sources:"))
+            zone->has_source = true;
+        if (str_eq(key, "target:") && str_eq(value, "ACCEPT"))
+            zone->accepts = true;
+        if (str_eq(key, "ports:") && port_list_has(value, port))
+            zone->accepts = true;
+        if (str_eq(key, "services:") && port == KUBELET_SERVICE_PORT) {
+            for (const char *const *service = services; *service; service++)
+                if (str_eq(value, *service))
+                    zone->accepts = true;
+        }
     }
 }
 
@@ -114,9 +129,9 @@ static bool ufw_destination_has(const char *destination, int64_t port)
     const char *interface = strstr(destination, " on ");
     const size_t first_len = strcspn(destination, " ");
     const char *colon = memchr(destination, ':', first_len);
-    const bool has_address =
-        str_has_prefix(destination, "Anywhere") || memchr(destination, '.', first_len) ||
-        (colon && colon != memrchr(destination, ':', first_len) && !memchr(destination, ',', first_len));
+    const bool is_ipv4 = memchr(destination, '.', first_len);
+    const bool is_ipv6 = colon && colon != memrchr(destination, ':', first_len) && !memchr(destination, ',', first_len);
+    const bool has_address = str_has_prefix(destination, "Anywhere") || is_ipv4 || is_ipv6;
     const char *ports = has_address ? destination + first_len + strspn(destination + first_len, " ") : destination;
 
     if (interface && is_container_interface(interface + strlen(" on ")))
@@ -135,7 +150,9 @@ char *ufw_command_to_open(const char *verbose_status, int64_t port)
     for (char **line = lines; *line; line++) {
         char *action = strstr(*line, " ALLOW IN");
 
-        if (!action && !(action = strstr(*line, " LIMIT IN")))
+        if (!action)
+            action = strstr(*line, " LIMIT IN");
+        if (!action)
             continue;
         *action = '\0';
         if (ufw_destination_has(*line, port))
@@ -223,5 +240,7 @@ char *firewall_bridge_warning(const char *bridge, int64_t overlay_port)
     char *commands = zones ? firewalld_commands_for_bridge(zones, bridge, overlay_port)
                            : ufw_commands_for_bridge(str_or(status, ""), bridge, overlay_port);
 
-    return commands ? xasprintf("%s may block the traffic of pods%s", zones ? "firewalld" : "ufw", commands) : NULL;
+    if (!commands)
+        return NULL;
+    return xasprintf("%s may block the traffic of pods%s", zones ? "firewalld" : "ufw", commands);
 }

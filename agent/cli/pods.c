@@ -89,9 +89,13 @@ int machine_pods_each(const char *run_dir, machine_pod_fn each, void *user, stru
 
     if (r < 0 || search.served)
         return r < 0 ? r : 0;
-    return err_set(err, -ENOENT, "no agent or play process is running %s%s%s%s%s", run_dir ? "in " : "on this machine",
-                   str_or(run_dir, ""), orphan_dir ? "; one that was killed has left pods in " : "",
-                   str_or(orphan_dir, ""), orphan_dir ? ": oarsman reset removes them" : "");
+    const char *location = run_dir ? "in " : "on this machine";
+    if (orphan_dir)
+        return err_set(err, -ENOENT,
+                       "no agent or play process is running %s%s; one that was killed has left pods in %s: "
+                       "oarsman reset removes them",
+                       location, str_or(run_dir, ""), orphan_dir);
+    return err_set(err, -ENOENT, "no agent or play process is running %s%s", location, str_or(run_dir, ""));
 }
 
 /* ---- one pod ---- */
@@ -152,27 +156,39 @@ static void put_heading(void)
                  "RESTARTS", "IP", "AGE");
 }
 
+static const char *container_state_column(const struct k8s_container_status *c)
+{
+    if (c->state.running)
+        return "Running";
+    if (c->state.terminated)
+        return str_or(c->state.terminated->reason, "Terminated");
+    if (c->state.waiting)
+        return str_or(c->state.waiting->reason, "Waiting");
+    return "Waiting";
+}
+
 static void put_containers(const struct k8s_pod *pod, const struct k8s_container_status *statuses, size_t len)
 {
     const struct k8s_pod_status *status = &pod->status;
     int64_t now_ns = clock_wall_ns(), start_ns = status->start_time.has ? status->start_time.unix_ns : now_ns;
     /* The clock may have been set back. */
     long long age_s = now_ns > start_ns ? elapsed_ns_between(start_ns, now_ns) / NS_PER_S : 0;
+    long long age = age_s;
+    const char *unit = "s";
 
+    if (age_s >= 7200) {
+        age = age_s / 3600;
+        unit = "h";
+    } else if (age_s >= 120) {
+        age = age_s / 60;
+        unit = "m";
+    }
     for (size_t i = 0; i < len; i++) {
         const struct k8s_container_status *c = &statuses[i];
-        const char *state = c->state.running      ? "Running"
-                            : c->state.terminated ? str_or(c->state.terminated->reason, "Terminated")
-                            : c->state.waiting    ? str_or(c->state.waiting->reason, "Waiting")
-                                                  : "Waiting";
+
         (void)printf("%-16s %-32s %-20s %-12s %-24s %-8d %-16s %lld%s\n", pod->metadata.namespace, pod->metadata.name,
-                     c->name, str_or(status->phase, "Pending"), state, c->restart_count, str_or(status->pod_ip, "-"),
-                     age_s < 120    ? age_s
-                     : age_s < 7200 ? age_s / 60
-                                    : age_s / 3600,
-                     age_s < 120    ? "s"
-                     : age_s < 7200 ? "m"
-                                    : "h");
+                     c->name, str_or(status->phase, "Pending"), container_state_column(c), c->restart_count,
+                     str_or(status->pod_ip, "-"), age, unit);
     }
 }
 
@@ -243,12 +259,15 @@ static int print_container_log(const struct pod_arguments *a, const char *since,
 
         return r == DELETED_POD_NOT_FOUND ? err_set(err, missing.code, "%s", missing.msg) : r;
     }
+    const char *follow = a->follow ? "true" : "false";
+    const char *timestamps = a->timestamps ? "true" : "false";
+    AUTO(free) char *tail = a->tail ? xasprintf("&tailLines=%s", a->tail) : NULL;
+    AUTO(free) char *limit = a->limit ? xasprintf("&limitBytes=%s", a->limit) : NULL;
+    AUTO(free) char *since_time = *since ? xasprintf("&sinceTime=%s", since) : NULL;
     AUTO(free)
-    char *head = xasprintf(
-        "GET /containerLogs/%s/%s/%s?follow=%s&previous=%s&timestamps=%s%s%s%s%s%s%s HTTP/1.0\r\n\r\n", a->namespace_,
-        a->line.names[0], location.container, a->follow ? "true" : "false", str_or(a->previous, "false"),
-        a->timestamps ? "true" : "false", a->tail ? "&tailLines=" : "", str_or(a->tail, ""),
-        a->limit ? "&limitBytes=" : "", str_or(a->limit, ""), *since ? "&sinceTime=" : "", since);
+    char *head = xasprintf("GET /containerLogs/%s/%s/%s?follow=%s&previous=%s&timestamps=%s%s%s%s HTTP/1.0\r\n\r\n",
+                           a->namespace_, a->line.names[0], location.container, follow, str_or(a->previous, "false"),
+                           timestamps, str_or(tail, ""), str_or(limit, ""), str_or(since_time, ""));
     int status = agent_socket_ask(location.socket, head, 0, &fd, err);
     if (status != 200)
         return status < 0 ? status : agent_socket_refused(fd, status, err);
@@ -276,10 +295,11 @@ static int run_logs(int argc, char **argv)
         return command_fail("logs", "--previous: expected a number of runs, got \"%s\"", a.previous);
     if (a.limit && (str_to_u64(a.limit, INT64_MAX, &number) < 0 || !number))
         return command_fail("logs", "--limit-bytes: expected a number of bytes, got \"%s\"", a.limit);
-    if (a.since && (duration_parse(a.since, &ns) < 0 || ns < 0))
-        return command_fail("logs", "--since: expected a duration such as 5m, got \"%s\"", a.since);
-    if (a.since)
+    if (a.since) {
+        if (duration_parse(a.since, &ns) < 0 || ns < 0)
+            return command_fail("logs", "--since: expected a duration such as 5m, got \"%s\"", a.since);
         (void)k8s_time_print(clock_wall_ns() - ns, 9, since);
+    }
     if (a.deleted && (str_to_u64(a.deleted, UINT32_MAX, &number) < 0 || !number))
         return command_fail("logs", "--deleted: expected a number from 1, got \"%s\"", a.deleted);
     const int r = a.deleted ? deleted_pod_print_log(&a, number, since, &err) : print_container_log(&a, since, &err);

@@ -32,7 +32,9 @@ static size_t environment_entry_length(const char *line)
             len = 0;
     }
     len += strcspn(line + len, "\n");
-    return len + (line[len] == '\n');
+    if (line[len] == '\n')
+        len++;
+    return len;
 }
 
 char *service_flags_replace(const char *text, const char *flags)

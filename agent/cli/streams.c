@@ -46,10 +46,14 @@ static int exit_code_of(const char *verb, const struct buf *text)
         return command_fail(verb, "the connection ended without an exit code");
     if (str_eq(status.status, "Success"))
         return 0;
-    for (size_t i = 0; status.details && i < status.details->causes.len; i++)
-        if (str_eq(status.details->causes.items[i].reason, "ExitCode") &&
-            str_to_i64(str_or(status.details->causes.items[i].message, ""), 0, 255, &code) == 0)
-            return (int)code;
+    if (status.details) {
+        for (size_t i = 0; i < status.details->causes.len; i++) {
+            if (!str_eq(status.details->causes.items[i].reason, "ExitCode"))
+                continue;
+            if (str_to_i64(str_or(status.details->causes.items[i].message, ""), 0, 255, &code) == 0)
+                return (int)code;
+        }
+    }
     return command_fail(verb, "%s", str_or(status.message, "failed"));
 }
 
@@ -165,12 +169,13 @@ static void forward_accept(const struct forwarded_port *p)
     int fd = accept4(p->fd, NULL, NULL, SOCK_CLOEXEC);
     struct forwarded *f = NEW(struct forwarded);
     *f = (struct forwarded){ .port = p, .fd = fd };
-    if (fd >= 0 && pthread_create(&thread, NULL, forwarded_run, f) == 0) {
-        (void)pthread_detach(thread);
-        return;
-    }
-    if (fd >= 0)
+    if (fd >= 0) {
+        if (pthread_create(&thread, NULL, forwarded_run, f) == 0) {
+            (void)pthread_detach(thread);
+            return;
+        }
         (void)close(fd);
+    }
     free(f);
     (void)sem_post(p->free_slots);
 }
@@ -184,15 +189,23 @@ static int forward_listen(struct forwarded_port *p, const char *text, struct err
     socklen_t len = sizeof(address);
     uint64_t local = 0, port;
 
-    if (str_to_u64(colon ? colon + 1 : text, UINT16_MAX, &port) < 0 || port == 0 ||
-        (!str_empty(local_text) && str_to_u64(local_text, UINT16_MAX, &local) < 0))
+    const bool has_port = str_to_u64(colon ? colon + 1 : text, UINT16_MAX, &port) >= 0 && port != 0;
+    int r = str_empty(local_text) ? 0 : str_to_u64(local_text, UINT16_MAX, &local);
+    if (!has_port || r < 0)
         return err_set(err, -EINVAL, "expected PORT or LOCAL:PORT, got \"%s\"", text);
     address.sin_port = htons((uint16_t)local);
     p->port = (uint16_t)port;
     p->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (p->fd < 0 || setsockopt(p->fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0 ||
-        bind(p->fd, (struct sockaddr *)&address, len) < 0 || listen(p->fd, SOMAXCONN) < 0 ||
-        getsockname(p->fd, (struct sockaddr *)&address, &len) < 0)
+    r = p->fd;
+    if (r >= 0)
+        r = setsockopt(p->fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int));
+    if (r >= 0)
+        r = bind(p->fd, (struct sockaddr *)&address, len);
+    if (r >= 0)
+        r = listen(p->fd, SOMAXCONN);
+    if (r >= 0)
+        r = getsockname(p->fd, (struct sockaddr *)&address, &len);
+    if (r < 0)
         return err_errno(err, errno, "127.0.0.1:%u", (unsigned)local);
     (void)printf("Forwarding from 127.0.0.1:%u -> %u\n", ntohs(address.sin_port), p->port);
     (void)fflush(stdout);

@@ -30,7 +30,8 @@ static void check_local_ports(const struct config *c, struct findings *findings)
         }
         bool is_taken = port.local == c->port || port.local == c->healthz_port;
         for (char **other = c->api_server_local_ports; other < text; other++)
-            is_taken |= config_parse_local_port(*other, &earlier) && earlier.local == port.local;
+            if (config_parse_local_port(*other, &earlier) && earlier.local == port.local)
+                is_taken = true;
         if (is_taken)
             findings_refuse_value(findings, c, &c->api_server_local_ports, "port %u is used twice", port.local);
     }

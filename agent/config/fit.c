@@ -45,8 +45,8 @@ static bool gate_is_honoured(const struct config_pair *gate)
 
     if (!bool_parse(gate->value, &enabled))
         return false;
-    for (size_t i = 0; enabled && i < ARRAY_LEN(always_enabled); i++)
-        if (str_eq(gate->key, always_enabled[i]))
+    for (size_t i = 0; i < ARRAY_LEN(always_enabled); i++)
+        if (enabled && str_eq(gate->key, always_enabled[i]))
             return true;
     return str_eq(gate->key, MEMORY_QOS) || str_eq(gate->key, VERIFIED_IMAGES);
 }

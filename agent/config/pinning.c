@@ -76,8 +76,10 @@ static void read_cpu_policy(const struct pinning_reader *r)
         IGNORE(r, cpu_manager_policy, "static needs reservedSystemCPUs, or cpu in kubeReserved or systemReserved");
     for (size_t i = 0; i < c->cpu_manager_options.len; i++)
         read_cpu_option(r, &c->cpu_manager_options.items[i]);
-    if (p->distribute && TAKE(p->align_by_cache, false))
+    if (p->distribute && p->align_by_cache) {
+        p->align_by_cache = false;
         IGNORE(r, cpu_manager_options, "prefer-align-cpus-by-uncorecache conflicts with distribute-cpus-across-numa");
+    }
 }
 
 static void read_memory_reservation(const struct pinning_reader *r, const struct config_pair *entry)

@@ -55,7 +55,12 @@ void config_put_roff(struct buf *out, const char *text)
 {
     buf_puts(out, "\\&");
     for (; *text; text++) {
-        (void)(*text == '\\' ? buf_puts(out, "\\e") : *text == '-' ? buf_puts(out, "\\-") : buf_putc(out, *text));
+        if (*text == '\\')
+            buf_puts(out, "\\e");
+        else if (*text == '-')
+            buf_puts(out, "\\-");
+        else
+            buf_putc(out, *text);
         if (strchr(",|", *text) && text[1] != ' ') /* A long list of values may be broken here. */
             buf_puts(out, "\\:");
     }
@@ -127,18 +132,22 @@ static void put_list(struct buf *out, const struct setting *s, const void *value
         buf_puts(out, i ? "," : "");
         configz_text(out, texts[i]);
     }
-    for (size_t i = 0; taints && i < taints->len; i++) {
-        buf_puts(out, i ? ",{\"key\":" : "{\"key\":");
-        configz_text(out, taints->items[i].key);
-        buf_puts(out, ",\"value\":");
-        configz_text(out, taints->items[i].value);
-        buf_puts(out, ",\"effect\":");
-        configz_text(out, taints->items[i].effect);
-        buf_putc(out, '}');
+    if (taints) {
+        for (size_t i = 0; i < taints->len; i++) {
+            buf_puts(out, i ? ",{\"key\":" : "{\"key\":");
+            configz_text(out, taints->items[i].key);
+            buf_puts(out, ",\"value\":");
+            configz_text(out, taints->items[i].value);
+            buf_puts(out, ",\"effect\":");
+            configz_text(out, taints->items[i].effect);
+            buf_putc(out, '}');
+        }
     }
-    for (size_t i = 0; graces && i < graces->len; i++)
-        buf_printf(out, "%s{\"priority\":%lld,\"shutdownGracePeriodSeconds\":%lld}", i ? "," : "",
-                   (long long)graces->items[i].priority, (long long)graces->items[i].seconds);
+    if (graces) {
+        for (size_t i = 0; i < graces->len; i++)
+            buf_printf(out, "%s{\"priority\":%lld,\"shutdownGracePeriodSeconds\":%lld}", i ? "," : "",
+                       (long long)graces->items[i].priority, (long long)graces->items[i].seconds);
+    }
     buf_putc(out, ']');
 }
 
@@ -212,9 +221,11 @@ static void put_object(struct buf *out, const struct config *c, const char *path
             continue;
         size_t end = len + strcspn(s->path + len, ".");
         bool known = false;
-        for (size_t k = 0; k < i && !known; k++)
-            known = settings[k].document == DOC_KUBELET && strncmp(settings[k].path, s->path, end) == 0 &&
-                    (settings[k].path[end] == '.' || !settings[k].path[end]);
+        for (size_t k = 0; k < i && !known; k++) {
+            if (settings[k].document != DOC_KUBELET || strncmp(settings[k].path, s->path, end) != 0)
+                continue;
+            known = settings[k].path[end] == '.' || !settings[k].path[end];
+        }
         if (known)
             continue;
         buf_printf(out, "%s\"%.*s\":", first ? "" : ",", (int)(end - len), s->path + len);

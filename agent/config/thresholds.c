@@ -31,7 +31,10 @@ struct k8s_quantity config_threshold_amount(const char *value, int64_t capacity)
     const bool is_percent = value && str_has_suffix(value, "%");
     struct k8s_quantity q;
 
-    if (!value || k8s_quantity_parse(value, strlen(value) - is_percent, &q) < 0)
+    if (!value)
+        return zero;
+    const size_t number_len = is_percent ? strlen(value) - 1 : strlen(value);
+    if (k8s_quantity_parse(value, number_len, &q) < 0)
         return zero;
     if (!is_percent)
         return q;

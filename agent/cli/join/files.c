@@ -74,7 +74,9 @@ int join_write_service_flags(const char *flags, struct err *err)
     AUTO(free) char *text = service_flags_replace(buf_str(&before), flags);
     if (*text)
         return join_write_file(JOIN_FLAGS_FILE, text, err);
-    return unlink(JOIN_FLAGS_FILE) == 0 || errno == ENOENT ? 0 : err_errno(err, errno, "remove %s", JOIN_FLAGS_FILE);
+    if (unlink(JOIN_FLAGS_FILE) < 0 && errno != ENOENT)
+        return err_errno(err, errno, "remove %s", JOIN_FLAGS_FILE);
+    return 0;
 }
 
 /* A failure to disable is only a warning, because OpenRC also fails if the service is disabled already. */
@@ -121,10 +123,14 @@ static int remove_keys_in(const char *dir, struct err *err)
     for (enum pki_use use = 0; use < PKI_USE_NR; use++) {
         AUTO(free) char *path = pki_store_path(dir, use);
         AUTO(free) char *next = xasprintf("%s.next", path);
-        if (pki_store_forget(path, err) < 0 || path_unlink(next, err) < 0)
+        if (pki_store_forget(path, err) < 0)
+            return err->code;
+        if (path_unlink(next, err) < 0)
             return err->code;
     }
-    if (path_unlink(password, err) < 0 || path_unlink(client_ca, err) < 0)
+    if (path_unlink(password, err) < 0)
+        return err->code;
+    if (path_unlink(client_ca, err) < 0)
         return err->code;
     (void)rmdir(dir);
     return 0;
@@ -137,8 +143,10 @@ static int remove_keys(const struct membership *m, struct err *err)
     AUTO(free) char *identity = NULL;
     struct err cause = ERR_INIT;
 
-    if (m->cert_dir[0] == '/' && remove_keys_in(m->cert_dir, err) < 0)
-        return err->code;
+    if (m->cert_dir[0] == '/') {
+        if (remove_keys_in(m->cert_dir, err) < 0)
+            return err->code;
+    }
     if (k8s_kubeconfig_identity_file(m->kubeconfig, &identity, &cause) < 0 || !identity)
         return err_if_transient(err, &cause);
     return remove_keys_in(dirname(identity), err);
@@ -153,8 +161,10 @@ static int join_remove(const char *config, bool has_service, struct err *err)
         return joined;
     if (remove_keys(&m, err) < 0) /* The files that name the keys must stay for the next attempt. */
         return err->code;
-    if (has_service && disable_service(err) < 0)
-        return err->code;
+    if (has_service) {
+        if (disable_service(err) < 0)
+            return err->code;
+    }
     AUTO(free) char *authority = join_authority_path(m.kubeconfig);
     AUTO(free) char *pending = xasprintf("%s" JOIN_PENDING_SUFFIX, m.kubeconfig);
     /* The configuration names the other files, so it is removed last. */

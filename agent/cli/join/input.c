@@ -13,7 +13,9 @@
 
 static bool looks_like_token(const char *text)
 {
-    return k0s_token_has_prefix(text) || (k3s_token_has_prefix(text) && strstr(text, "::")) || discovery_is_token(text);
+    const bool is_k3s_token = k3s_token_has_prefix(text) && strstr(text, "::");
+
+    return k0s_token_has_prefix(text) || is_k3s_token || discovery_is_token(text);
 }
 
 static bool has_kubeadm_option(const struct join *j)
@@ -34,7 +36,9 @@ static int join_read_arguments(struct join *j, struct err *err)
             (void)fputs("warning: an extra argument is ignored\n", stderr);
         }
     }
-    return j->token && j->token_file ? err_set(err, -EINVAL, "expected either a token or --token-file, got both") : 0;
+    if (j->token && j->token_file)
+        return err_set(err, -EINVAL, "expected either a token or --token-file, got both");
+    return 0;
 }
 
 static const char *join_variable(struct join *j, const char *program, const char *name)
@@ -46,7 +50,9 @@ static void join_read_token_variables(struct join *j)
 {
     static const char *const programs[] = { "K3S", "RKE2", "K0S" };
 
-    for (size_t i = 0; i < ARRAY_LEN(programs) && !j->token && !j->token_file; i++) {
+    for (size_t i = 0; i < ARRAY_LEN(programs); i++) {
+        if (j->token || j->token_file)
+            return;
         j->token_file = join_variable(j, programs[i], "TOKEN_FILE");
         j->token = join_variable(j, programs[i], "TOKEN");
         j->token_source = arena_printf(j->arena, "%s_TOKEN", programs[i]);
@@ -79,7 +85,9 @@ static const struct join_kind *join_recognize(const struct join *j)
 {
     if (k0s_token_has_prefix(j->token))
         return &join_k0s;
-    if (k3s_token_has_prefix(j->token) || (!has_kubeadm_option(j) && j->address && strstr(j->address, "://")))
+    if (k3s_token_has_prefix(j->token))
+        return &join_k3s;
+    if (!has_kubeadm_option(j) && j->address && strstr(j->address, "://"))
         return &join_k3s;
     return &join_kubeadm;
 }
@@ -116,8 +124,11 @@ int join_read_input(struct join *j, struct err *err)
             "the options --discovery-file, --discovery-token* and --tls-bootstrap-token are only for kubeadm's tokens");
     if (j->kind != &join_k0s && j->profile)
         return err_set(err, -EINVAL, "--profile is only for the tokens of k0s");
-    if (j->address && !(j->address = join_server_url(j->address, j->arena)))
-        return err_set(err, -EINVAL, "the server's address is malformed: expected HOST:PORT or https://HOST:PORT");
+    if (j->address) {
+        j->address = join_server_url(j->address, j->arena);
+        if (!j->address)
+            return err_set(err, -EINVAL, "the server's address is malformed: expected HOST:PORT or https://HOST:PORT");
+    }
     if (duration_parse(str_or(j->timeout, j->kind == &join_kubeadm ? "0s" : "1m"), &j->timeout_ns) < 0)
         return err_set(err, -EINVAL, "--discovery-timeout: expected a duration such as 5m");
     if (j->kind == &join_k3s)

@@ -52,9 +52,12 @@ static int write_authorities(const struct join *j, struct err *err)
     AUTO(free)
     char *server_ca = join_authority_path(j->kubeconfig), *client_ca = join_client_authority_path(j->cert_dir);
 
-    if (join_write_file(server_ca, j->target.authority, err) < 0 ||
-        (j->client_authority && join_write_file(client_ca, j->client_authority, err) < 0))
+    if (join_write_file(server_ca, j->target.authority, err) < 0)
         return err->code;
+    if (j->client_authority) {
+        if (join_write_file(client_ca, j->client_authority, err) < 0)
+            return err->code;
+    }
     return join_remove_foreign_serving_certificate(j->cert_dir, server_ca, j->facts.name,
                                                    clock_wall_ns() / NS_PER_S - j->ahead_s, err);
 }
@@ -69,8 +72,10 @@ static int join_check_cluster(struct join *j, const struct preflight *p, struct 
     const struct k8s_request request = { .kind = K8S_KIND_NODE, .name = j->facts.name };
     enum k8s_outcome outcome;
 
-    if (j->kind->discover && j->kind->discover(j, err) < 0)
-        return err->code;
+    if (j->kind->discover) {
+        if (j->kind->discover(j, err) < 0)
+            return err->code;
+    }
     AUTO(k8s_object_unref) struct k8s_object *node = join_read(j, &j->target, &request, &outcome, err);
     if (outcome == K8S_UNAUTHORIZED)
         return err_set(
@@ -82,8 +87,10 @@ static int join_check_cluster(struct join *j, const struct preflight *p, struct 
     if (outcome != K8S_OK && outcome != K8S_NOT_FOUND && outcome != K8S_FORBIDDEN)
         return err->code;
     preflight_name(p, K8S_OBJECT_AS(node, k8s_node), out);
-    if (!out->texts && j->kind->read_settings(j, err) < 0)
-        return err->code;
+    if (!out->texts) {
+        if (j->kind->read_settings(j, err) < 0)
+            return err->code;
+    }
     j->name_is_unchecked = outcome == K8S_FORBIDDEN;
     return 0;
 }
@@ -115,9 +122,13 @@ static bool join_is_repeated(const struct join *j)
     AUTO(buf_done) struct buf config = BUF_INIT(LIMIT_CONFIG_BYTES);
     struct err err = ERR_INIT;
 
-    if (join_node_name(j->config, &node, &err) < 0 || !node || pki_is_bootstrapped(j->kubeconfig, node, &err) <= 0 ||
-        k8s_kubeconfig_load(j->kubeconfig, NULL, &access, &err) < 0 ||
-        file_read(AT_FDCWD, j->config, &config, &err) < 0)
+    if (join_node_name(j->config, &node, &err) < 0 || !node)
+        return false;
+    if (pki_is_bootstrapped(j->kubeconfig, node, &err) <= 0)
+        return false;
+    if (k8s_kubeconfig_load(j->kubeconfig, NULL, &access, &err) < 0)
+        return false;
+    if (file_read(AT_FDCWD, j->config, &config, &err) < 0)
         return false;
     /* RKE2's API server has another port than the URL that joins it. */
     return str_eq(access->server, j->target.server) ||
@@ -170,10 +181,12 @@ static void join_check(struct join *j, const struct config *c, struct complaints
     const char *server = j->target.server;
     if (join_check_cluster(j, &p, out, &err) < 0)
         complaints_add(out, "%s: %s", server, err.msg);
-    if (llabs(j->ahead_s) > CLOCK_OFF_S)
-        (void)fprintf(out->texts ? stderr : stdout,
-                      "this machine's clock is %lld s %s the cluster's: timedatectl set-ntp true sets it\n",
+    if (llabs(j->ahead_s) > CLOCK_OFF_S) {
+        FILE *stream = out->texts ? stderr : stdout;
+
+        (void)fprintf(stream, "this machine's clock is %lld s %s the cluster's: timedatectl set-ntp true sets it\n",
                       llabs(j->ahead_s), j->ahead_s > 0 ? "ahead of" : "behind");
+    }
 }
 
 /* ---- the network mode ---- */
@@ -287,13 +300,22 @@ static int join_finish(struct join *j, const char *pending, const struct network
     struct network_choice probed;
     struct k8s_node node;
 
-    if (join_load_config(j, &c, err) < 0 || file_read(AT_FDCWD, pending, &kubeconfig, err) < 0 ||
-        (j->name_is_unchecked && join_check_name_late(j, buf_str(&kubeconfig), err) < 0))
+    if (join_load_config(j, &c, err) < 0)
         return err->code;
+    if (file_read(AT_FDCWD, pending, &kubeconfig, err) < 0)
+        return err->code;
+    if (j->name_is_unchecked) {
+        if (join_check_name_late(j, buf_str(&kubeconfig), err) < 0)
+            return err->code;
+    }
     node_registration(&j->facts, &c, j->arena, &node);
-    if (!choice && join_choose_by_probe(j, pending, &c, &node, j->arena, &probed, err) < 0)
+    if (!choice) {
+        if (join_choose_by_probe(j, pending, &c, &node, j->arena, &probed, err) < 0)
+            return err->code;
+    }
+    if (join_configure_service(j, err) < 0)
         return err->code;
-    if (join_configure_service(j, err) < 0 || join_write_file(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
+    if (join_write_file(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
         return err->code;
     (void)printf("joined %s as node %s: %s, %s\n", j->target.server + strlen("https://"), j->facts.name, j->kubeconfig,
                  j->config);
@@ -309,8 +331,11 @@ static int join_cluster(struct join *j, const struct config *c, struct err *err)
     j->cert_dir = config_cert_dir(c);
     j->network.has_cri_endpoint = !str_empty(c->cri_endpoint);
     const bool is_chosen = join_network_choose(&j->network, &choice);
-    if (write_settings(j, is_chosen ? &choice.settings : NULL, err) < 0 || write_authorities(j, err) < 0 ||
-        j->kind->enroll(j, pending, err) < 0)
+    if (write_settings(j, is_chosen ? &choice.settings : NULL, err) < 0)
+        return err->code;
+    if (write_authorities(j, err) < 0)
+        return err->code;
+    if (j->kind->enroll(j, pending, err) < 0)
         return err->code;
     const int r = join_finish(j, pending, is_chosen ? &choice : NULL, err);
     (void)unlink(pending);
@@ -339,21 +364,30 @@ static int join_run(struct join *j)
     config_init(&config);
     if (j->cri_socket)
         (void)printf("--cri-socket: not honoured: containers are run by oarsman itself\n");
-    if (loop_new(&j->loop, &err) < 0 || join_read_input(j, &err) < 0)
+    int r = loop_new(&j->loop, &err);
+    if (r >= 0)
+        r = join_read_input(j, &err);
+    if (r < 0)
         complaints_add(&found, "%s", err.msg);
     if (!found.texts && j->skip_if_joined && join_is_repeated(j)) {
         (void)puts("this machine has already joined that cluster, so the arguments of join were not applied");
         /* That join may have been interrupted before it enabled the service. */
-        return agent_service_is_installed() && agent_service_enable(false, &err) < 0
-                   ? command_fail("join", "%s", err.msg)
-                   : 0;
+        if (!agent_service_is_installed())
+            return 0;
+        if (agent_service_enable(false, &err) < 0)
+            return command_fail("join", "%s", err.msg);
+        return 0;
     }
     join_check_service_flags(j, &found);
     if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, NULL, &err) < 0)
         complaints_add(&found, "%s", err.msg);
-    if (!found.texts &&
-        (join_network_settings(j->line.settings, &j->network.requested, &err) < 0 || join_earlier_network(j, &err) < 0))
-        complaints_add(&found, "%s", err.msg);
+    if (!found.texts) {
+        r = join_network_settings(j->line.settings, &j->network.requested, &err);
+        if (r >= 0)
+            r = join_earlier_network(j, &err);
+        if (r < 0)
+            complaints_add(&found, "%s", err.msg);
+    }
     if (!found.texts)
         join_check(j, &config, &found);
     for (char **text = found.texts; text && *text; text++)

@@ -75,7 +75,10 @@ static int k3s_issue(struct join *j, enum pki_use use, const char *password, str
     const char *body = NULL;
     int r = k3s_tls(j, &tls, err);
 
-    if (r < 0 || (r = certificate_key_new(&pending.key, err)) < 0)
+    if (r < 0)
+        return r;
+    r = certificate_key_new(&pending.key, err);
+    if (r < 0)
         return r;
     const struct k3s_signing signing = {
         .server = { .url = j->k3s.url,
@@ -86,7 +89,9 @@ static int k3s_issue(struct join *j, enum pki_use use, const char *password, str
         .key = pending.key,
     };
     r = join_http(j, k3s_send_signing, &signing, &body, err);
-    if (r < 0 || (r = k3s_parse_certificate(body, pending.key, ret, err)) < 0)
+    if (r >= 0)
+        r = k3s_parse_certificate(body, pending.key, ret, err);
+    if (r < 0)
         (void)err_wrap(err, "request a certificate");
     return r;
 }
@@ -104,8 +109,10 @@ static int k3s_read_authority(struct join *j, struct err *err)
     if (r < 0 || certificate_check_authorities(bundle, err) < 0)
         return err_wrap(err, "this is not a server of k3s (port 6443) or RKE2 (port 9345), and kubeadm needs "
                              "--discovery-token-ca-cert-hash: GET /cacerts");
-    if (j->k3s.token.ca_hash && k3s_pinned_authorities(bundle, j->k3s.token.ca_hash, &pinned, err) < 0)
-        return err->code;
+    if (j->k3s.token.ca_hash) {
+        if (k3s_pinned_authorities(bundle, j->k3s.token.ca_hash, &pinned, err) < 0)
+            return err->code;
+    }
     j->target.authority = arena_strdup(j->arena, str_or(pinned, bundle));
     return 0;
 }
@@ -116,7 +123,9 @@ static void k3s_choose_server_name(struct join *j)
 {
     const char *body = NULL;
 
-    if (!j->target.server_name && k3s_get(j, j->target.server, "ping", &body, &(struct err)ERR_INIT) == -ECOMM)
+    if (j->target.server_name)
+        return;
+    if (k3s_get(j, j->target.server, "ping", &body, &(struct err)ERR_INIT) == -ECOMM)
         j->target.server_name = "kubernetes";
 }
 
@@ -125,8 +134,9 @@ static int k3s_try_program(struct join *j, bool is_rke2, struct err *err)
     const char *body = NULL;
 
     j->k3s.url = arena_printf(j->arena, "%s/v1-%s", j->address, is_rke2 ? "rke2" : "k3s");
-    if (k3s_get(j, j->k3s.url, "config", &body, err) < 0 ||
-        k3s_config_parse(body, strlen(body), j->arena, &j->k3s.config, err) < 0)
+    if (k3s_get(j, j->k3s.url, "config", &body, err) < 0)
+        return err_wrap(err, "read the cluster's settings");
+    if (k3s_config_parse(body, strlen(body), j->arena, &j->k3s.config, err) < 0)
         return err_wrap(err, "read the cluster's settings");
     return 0;
 }
@@ -166,7 +176,9 @@ static int k3s_discover(struct join *j, struct err *err)
     if (k3s_read_authority(j, err) < 0)
         return err->code;
     k3s_choose_server_name(j);
-    if (k3s_read_config(j, err) < 0 || k3s_issue(j, PKI_K3S_PROXY, NULL, &c, err) < 0)
+    if (k3s_read_config(j, err) < 0)
+        return err->code;
+    if (k3s_issue(j, PKI_K3S_PROXY, NULL, &c, err) < 0)
         return err->code;
     if (!j->k3s.token.ca_hash)
         (void)fputs("warning: a short token cannot verify the server; the full one starts with K10 and a hash\n",
@@ -188,8 +200,9 @@ static int k3s_read_settings(struct join *j, struct err *err)
     const char *backend = str_or(config->flannel_backend, "none");
     struct network_evidence *e = &j->network;
 
-    if (k3s_get(j, j->k3s.url, "client-ca.crt", &j->client_authority, err) < 0 ||
-        certificate_check_authorities(j->client_authority, err) < 0)
+    if (k3s_get(j, j->k3s.url, "client-ca.crt", &j->client_authority, err) < 0)
+        return err_wrap(err, "read the client CA");
+    if (certificate_check_authorities(j->client_authority, err) < 0)
         return err_wrap(err, "read the client CA");
     e->has_permissions = true;
     e->embeds_proxy = !config->disables_kube_proxy;
@@ -239,7 +252,9 @@ static int k3s_enroll(struct join *j, const char *kubeconfig, struct err *err)
     AUTO(buf_done) struct buf text = BUF_TEXT;
     const char *password = NULL, *name = j->facts.name;
 
-    if (!access || k3s_store_password(j, &password, err) < 0)
+    if (!access)
+        return err->code;
+    if (k3s_store_password(j, &password, err) < 0)
         return err->code;
     for (enum pki_use use = 0; use < PKI_USE_NR; use++) {
         AUTO(free) char *path = pki_store_path(j->cert_dir, use);
@@ -252,7 +267,9 @@ static int k3s_enroll(struct join *j, const char *kubeconfig, struct err *err)
                            "use --node-name, or run "
                            "kubectl delete -n kube-system node/%s secret/%s.node-password.%s",
                            name, name, name, k3s_program(j->k3s.url));
-        if (r < 0 || pki_store_keep(path, &c, err) < 0)
+        if (r < 0)
+            return err->code;
+        if (pki_store_keep(path, &c, err) < 0)
             return err->code;
     }
     k8s_kubeconfig_write(access, identity, &text);

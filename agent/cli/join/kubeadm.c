@@ -42,8 +42,9 @@ static int kubeadm_parse_file(struct join *j, struct err *err)
 
     if (j->hashes || j->any_authority || j->discovery_token)
         return err_set(err, -EINVAL, "it cannot be combined with the options --discovery-token*");
-    if (kubeadm_read_file(j, j->discovery_file, &text, err) < 0 ||
-        join_target_parse(j->discovery_file, buf_str(&text), text.len, j->arena, t, err) < 0)
+    if (kubeadm_read_file(j, j->discovery_file, &text, err) < 0)
+        return err->code;
+    if (join_target_parse(j->discovery_file, buf_str(&text), text.len, j->arena, t, err) < 0)
         return err->code;
     if (!t->authority && t->authority_file) {
         const char *path = t->authority_file[0] == '/'
@@ -65,8 +66,9 @@ static int kubeadm_parse_file(struct join *j, struct err *err)
 /* The option can be repeated, and each value can be a list. */
 static int kubeadm_parse_hashes(struct join *j, struct err *err)
 {
-    AUTO(strv_free) char **lists = TAKE(j->hashes, strv_new());
+    AUTO(strv_free) char **lists = TAKE_PTR(j->hashes);
 
+    j->hashes = strv_new();
     for (char **list = lists; list && *list; list++) {
         AUTO(strv_free) char **hashes = strv_split(*list, ',');
         for (char **hash = hashes; *hash; hash++) {
@@ -77,8 +79,9 @@ static int kubeadm_parse_hashes(struct join *j, struct err *err)
             strv_push(&j->hashes, *hash);
         }
     }
-    return *j->hashes || j->any_authority ? 0
-                                          : err_set(err, -EINVAL, "expected sha256:HEX (" TOKEN_COMMAND " prints it)");
+    if (!*j->hashes && !j->any_authority)
+        return err_set(err, -EINVAL, "expected sha256:HEX (" TOKEN_COMMAND " prints it)");
+    return 0;
 }
 
 static int kubeadm_check_tokens(const struct join *j, struct err *err)
@@ -138,8 +141,9 @@ static int kubeadm_read_cluster_info(struct join *j, struct err *err)
     if (!signature)
         return err_set(err, -ENOKEY,
                        "the cluster does not know the token %s: it has expired, or belongs to another cluster", id);
-    if (discovery_check_signature(j->discovery_token, kubeconfig, strlen(kubeconfig), signature, err) < 0 ||
-        join_target_parse("cluster-info", kubeconfig, strlen(kubeconfig), j->arena, &advertised, err) < 0)
+    if (discovery_check_signature(j->discovery_token, kubeconfig, strlen(kubeconfig), signature, err) < 0)
+        return err->code;
+    if (join_target_parse("cluster-info", kubeconfig, strlen(kubeconfig), j->arena, &advertised, err) < 0)
         return err->code;
     if (!advertised.authority)
         return err_set(err, -EINVAL, "cluster-info contains no certificate authority");

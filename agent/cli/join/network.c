@@ -25,9 +25,10 @@ static void choose_mode(struct network_choice *choice, const char *mode, const c
 
 static void choose_by_probe(const struct network_evidence *e, struct network_choice *choice)
 {
+    const bool uses_flannel = e->plugin && (strstr(e->plugin, "canal") || strstr(e->plugin, "flannel"));
     if (e->plugin && e->proxy)
         choose_mode(choice, "cni", "the cluster runs the DaemonSets %s and %s on this node", e->plugin, e->proxy);
-    else if (e->plugin && e->embeds_proxy && (strstr(e->plugin, "canal") || strstr(e->plugin, "flannel")))
+    else if (uses_flannel && e->embeds_proxy)
         choose_mode(choice, "bridge", "the cluster has no DaemonSet of kube-proxy, and %s uses flannel's overlay",
                     e->plugin);
     else if (e->plugin)
@@ -97,8 +98,11 @@ void join_network_describe(const struct network_choice *choice, struct buf *out)
 /* kind names the API server after a container, and gives its kubelets a cgroup root that other installers do not. */
 bool join_is_kind(const char *server, const char *kubelet_config)
 {
-    return server && kubelet_config && strstr(kubelet_config, "cgroupRoot: /kubelet\n") &&
-           (strstr(server, "-control-plane:") || strstr(server, "-external-load-balancer:"));
+    if (!server || !kubelet_config)
+        return false;
+    if (!strstr(kubelet_config, "cgroupRoot: /kubelet\n"))
+        return false;
+    return strstr(server, "-control-plane:") || strstr(server, "-external-load-balancer:");
 }
 
 static bool is_private_ipv4(const struct ip_address *a)

@@ -61,9 +61,16 @@ static bool port_is_taken(const char *ip, int64_t port)
     if (!is_v4 && inet_pton(AF_INET6, ip, &v6.sin6_addr) != 1)
         return false;
     AUTO(close) int fd = socket(is_v4 ? AF_INET : AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    return fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
-           bind(fd, is_v4 ? (struct sockaddr *)&v4 : (struct sockaddr *)&v6, is_v4 ? sizeof(v4) : sizeof(v6)) < 0 &&
-           errno == EADDRINUSE;
+    if (fd < 0)
+        return false;
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0)
+        return false;
+    int r;
+    if (is_v4)
+        r = bind(fd, (struct sockaddr *)&v4, sizeof(v4));
+    else
+        r = bind(fd, (struct sockaddr *)&v6, sizeof(v6));
+    return r < 0 && errno == EADDRINUSE;
 }
 
 static void preflight_port(const struct preflight *p, struct complaints *out)

@@ -27,7 +27,11 @@ enum {
 
 static const char *one_of_two(const char *value, const char *a, const char *b)
 {
-    return str_eq(value, a) ? a : str_eq(value, b) ? b : NULL;
+    if (str_eq(value, a))
+        return a;
+    if (str_eq(value, b))
+        return b;
+    return NULL;
 }
 
 /* Without their defaults, the settings stay empty unless something sets them. Errors are reported elsewhere. */
@@ -68,7 +72,12 @@ static void network_probe_wait(struct network_probe *p)
 {
     const struct network_evidence *e = p->evidence;
 
-    loop_timer_start(&p->deadline, e->plugin && e->proxy ? 0 : e->plugin || e->proxy ? SECOND_POD_MS : FIRST_POD_MS);
+    if (e->plugin && e->proxy)
+        loop_timer_start(&p->deadline, 0);
+    else if (e->plugin || e->proxy)
+        loop_timer_start(&p->deadline, SECOND_POD_MS);
+    else
+        loop_timer_start(&p->deadline, FIRST_POD_MS);
 }
 
 static void network_probe_on_pod(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
@@ -135,7 +144,9 @@ int join_probe(const char *kubeconfig, const struct k8s_node *node, bool is_regi
     AUTO(loop_free) struct loop *loop = NULL;
     struct k8s_access *access = NULL;
 
-    if (loop_new(&loop, err) < 0 || k8s_kubeconfig_load(kubeconfig, NULL, &access, err) < 0)
+    if (loop_new(&loop, err) < 0)
+        return err->code;
+    if (k8s_kubeconfig_load(kubeconfig, NULL, &access, err) < 0)
         return err->code;
     AUTO(k8s_client_free) struct k8s_client *client = k8s_client_new(loop, access, NULL);
     struct network_probe p = { .client = client, .node_name = node->metadata.name, .arena = arena, .evidence = e };
@@ -198,8 +209,11 @@ void join_describe_prerequisites(const struct network_evidence *e, struct buf *o
         str_eq(buf_str(&forwarding), "0\n"))
         buf_puts(out,
                  "  Forwarding is off: run sysctl net.ipv4.ip_forward=1, and add that setting to /etc/sysctl.d.\n");
-    if (e->plugin && (strstr(e->plugin, "flannel") || strstr(e->plugin, "canal") || strstr(e->plugin, "kube-router")) &&
-        path_presence("/proc/sys/net/bridge", NULL) == PATH_ABSENT)
+    if (!e->plugin)
+        return;
+    const bool needs_netfilter = strstr(e->plugin, "flannel") || strstr(e->plugin, "canal") ||
+                                 strstr(e->plugin, "kube-router");
+    if (needs_netfilter && path_presence("/proc/sys/net/bridge", NULL) == PATH_ABSENT)
         buf_puts(out,
                  "  The plugin needs a kernel module: modprobe br_netfilter, and name it in /etc/modules-load.d.\n");
 }

@@ -89,8 +89,12 @@ struct k8s_object *join_read(struct join *j, const struct join_target *target, c
     size_t peers_len = 0;
 
     k8s_call_init(&a.call, join_on_answer);
-    while (client && (request ? k8s_call_start(&a.call, client, request, err)
-                              : k8s_call_for_version(&a.call, client, err)) == 0) {
+    while (client) {
+        const int r = request ? k8s_call_start(&a.call, client, request, err)
+                              : k8s_call_for_version(&a.call, client, err);
+
+        if (r != 0)
+            break;
         loop_run(j->loop);
         j->ahead_s = (clock_wall_ns() - k8s_client_wall_ns(client)) / NS_PER_S;
         const struct ip_endpoint *peers = k8s_client_peers(client, &peers_len);
@@ -98,7 +102,9 @@ struct k8s_object *join_read(struct join *j, const struct join_target *target, c
             j->server_ip = peers[peers_len - 1].address;
         const bool is_starting = a.outcome == K8S_UNREACHABLE ? is_not_listening(err->code)
                                                               : a.outcome == K8S_SERVER_ERROR;
-        if (!is_starting || !join_wait_for_server(j, err))
+        if (!is_starting)
+            break;
+        if (!join_wait_for_server(j, err))
             break;
     }
     if (ret_outcome)
@@ -141,11 +147,15 @@ int join_http(struct join *j, join_send_fn start, const void *user, const char *
     struct join_response r = { .join = j };
 
     http_call_init(&r.call, NULL, NULL, join_on_response);
-    do {
+    for (;;) {
         if (start(&r.call, pool, user, err) < 0)
             return err->code;
         loop_run(j->loop);
-    } while (r.err.code == -EAGAIN && join_wait_for_server(j, &r.err));
+        if (r.err.code != -EAGAIN)
+            break;
+        if (!join_wait_for_server(j, &r.err))
+            break;
+    }
     *ret_body = r.body;
     err_copy(err, &r.err);
     return r.err.code;

@@ -92,8 +92,9 @@ int k0s_profile_translate(const struct json_map *profile, struct join_settings *
     struct k0s_balancer balancer = { .enabled = false };
     struct k0s_konnectivity konnectivity = { .enabled = false };
 
-    if (k0s_profile_decode(profile, "nodeLocalLoadBalancing", &k0s_balancer_type, arena, &balancer, err) < 0 ||
-        k0s_profile_decode(profile, "konnectivity", &k0s_konnectivity_type, arena, &konnectivity, err) < 0)
+    if (k0s_profile_decode(profile, "nodeLocalLoadBalancing", &k0s_balancer_type, arena, &balancer, err) < 0)
+        return err->code;
+    if (k0s_profile_decode(profile, "konnectivity", &k0s_konnectivity_type, arena, &konnectivity, err) < 0)
         return err->code;
     out->is_dual_stack = str_eq(json_map_get(profile, "dualStackEnabled"), "true");
     out->has_tunnel = konnectivity.enabled;
@@ -102,9 +103,12 @@ int k0s_profile_translate(const struct json_map *profile, struct join_settings *
     const struct k0s_ports *local = str_eq(balancer.type, "Traefik") ? &balancer.traefik : &balancer.envoy;
     buf_printf(&out->own, "apiServer: {discovery: true, localPorts: [\"%d\"",
                local->api ? local->api : K0S_LOCAL_API_PORT);
-    if (konnectivity.enabled)
-        buf_printf(&out->own, ", \"%d:%d\"", local->konnectivity ? local->konnectivity : K0S_LOCAL_KONNECTIVITY_PORT,
-                   konnectivity.port ? konnectivity.port : K0S_KONNECTIVITY_PORT);
+    if (konnectivity.enabled) {
+        const int local_port = local->konnectivity ? local->konnectivity : K0S_LOCAL_KONNECTIVITY_PORT;
+        const int remote_port = konnectivity.port ? konnectivity.port : K0S_KONNECTIVITY_PORT;
+
+        buf_printf(&out->own, ", \"%d:%d\"", local_port, remote_port);
+    }
     buf_puts(&out->own, "]}\n");
     return 0;
 }

@@ -56,13 +56,16 @@ int join_target_parse(const char *name, const char *text, size_t len, struct are
     const char *ca = target_string(cluster, "certificate-authority-data", arena);
     if (!cluster)
         return err_set(err, -EINVAL, "%s is not a kubeconfig with a cluster", name);
-    if (ca && (str_base64_decode(ca, strlen(ca), &pem, &pem_len) < 0 || pem_len == 0 || !pem[0]))
-        return err_set(err, -EINVAL, "%s: certificate-authority-data is incomplete or damaged", name);
-    if (ca)
+    if (ca) {
+        if (str_base64_decode(ca, strlen(ca), &pem, &pem_len) < 0 || pem_len == 0 || !pem[0])
+            return err_set(err, -EINVAL, "%s: certificate-authority-data is incomplete or damaged", name);
         t.authority = arena_strndup(arena, (const char *)pem, pem_len);
+    }
     const struct yaml_node *user = t.user_name ? target_entry(yaml_get(root, "users"), t.user_name, "user") : NULL;
-    if (user && user->first && yaml_write_json(user, &json) == 0)
-        t.user = arena_strdup(arena, buf_str(&json));
+    if (user && user->first) {
+        if (yaml_write_json(user, &json) == 0)
+            t.user = arena_strdup(arena, buf_str(&json));
+    }
     t.token = target_string(user, "token", arena);
     *ret = t;
     return 0;

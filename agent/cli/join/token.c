@@ -106,8 +106,9 @@ int k0s_token_parse(const char *token, struct arena *arena, struct join_target *
     AUTO(buf_done) struct buf kubeconfig = BUF_TEXT;
     struct join_target target;
 
-    if (k0s_token_decode(token, &kubeconfig, err) < 0 ||
-        join_target_parse("the k0s token", buf_str(&kubeconfig), kubeconfig.len, arena, &target, err) < 0)
+    if (k0s_token_decode(token, &kubeconfig, err) < 0)
+        return err->code;
+    if (join_target_parse("the k0s token", buf_str(&kubeconfig), kubeconfig.len, arena, &target, err) < 0)
         return err->code;
     if (str_eq(target.user_name, "controller-bootstrap"))
         return err_set(err, -EINVAL, "the k0s token is for a controller: run k0s token create --role worker");
@@ -146,8 +147,10 @@ int k3s_token_parse(const char *token, struct arena *arena, struct k3s_token *re
 
     if (strpbrk(token, "\r\n"))
         return err_set(err, -EINVAL, "the token has more than one line");
-    if (is_full && k3s_token_take_hash(&token, arena, &hash, err) < 0)
-        return err->code;
+    if (is_full) {
+        if (k3s_token_take_hash(&token, arena, &hash, err) < 0)
+            return err->code;
+    }
     if (discovery_is_token(token)) {
         *ret = (struct k3s_token){ hash, arena_printf(arena, "Bearer %s", token), true };
         return 0;

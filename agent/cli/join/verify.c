@@ -105,7 +105,9 @@ void join_verify_agent(struct join *j, const struct config *c)
     AUTO(strv_free) char **lines = strv_split(str_or(trouble, ""), '\n');
     for (char **line = lines; *line; line++)
         join_warn(*line);
-    if (!missing)
-        (void)printf("the node is registered%s%s\n", c->server_tls_bootstrap ? ", and has a serving certificate" : "",
-                     str_empty(c->api_server_tunnel_url) ? "" : " and a tunnel for logs and exec");
+    if (missing)
+        return;
+    const char *certificate = c->server_tls_bootstrap ? ", and has a serving certificate" : "";
+    const char *tunnel = str_empty(c->api_server_tunnel_url) ? "" : " and a tunnel for logs and exec";
+    (void)printf("the node is registered%s%s\n", certificate, tunnel);
 }

@@ -55,7 +55,8 @@ static bool should_play_object(struct play_pods *p, const struct k8s_object *obj
         }
     }
     for (char **hook = all; *hook; hook++)
-        wanted = wanted || str_has_suffix(*hook, "-install"); /* The name may have leading spaces. */
+        if (str_has_suffix(*hook, "-install")) /* The name may have leading spaces. */
+            wanted = true;
     if (!wanted)
         strv_pushf(&p->notes, "%s: skipped: it is a Helm hook for %s", meta->name, hooks);
     return wanted;
@@ -108,20 +109,32 @@ static void adapt_volumes(struct play_pods *p, struct k8s_pod *pod, struct arena
     struct k8s_volume *volumes = arena_copy(arena, pod->spec.volumes.items, pod->spec.volumes.len * sizeof(*volumes));
     bool omitted = false;
 
-    for (size_t i = 0; volumes && i < pod->spec.volumes.len; i++) {
+    if (!volumes) { /* The caller checks the arena. */
+        pod->spec.volumes.items = NULL;
+        return;
+    }
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         struct k8s_volume *v = &volumes[i];
-        struct k8s_projected_volume_source *copy = v->projected ? arena_copy(arena, v->projected, sizeof(*copy)) : NULL;
-        struct k8s_volume_projection *sources =
-            copy ? arena_copy(arena, copy->sources.items, copy->sources.len * sizeof(*sources)) : NULL;
+        const struct k8s_projected_volume_source *projected = v->projected;
         size_t len = 0;
+
         if (v->ephemeral) /* An ephemeral volume is deleted with its pod. */
             *v = (struct k8s_volume){ .name = v->name, .empty_dir = &empty_dir };
+        if (!projected)
+            continue;
+        struct k8s_projected_volume_source *copy = arena_copy(arena, projected, sizeof(*copy));
+        if (!copy)
+            continue;
+        struct k8s_volume_projection *sources =
+            arena_copy(arena, copy->sources.items, copy->sources.len * sizeof(*sources));
         if (!sources)
             continue;
         for (size_t k = 0; k < copy->sources.len; k++) {
             const struct k8s_config_map_projection *map = sources[k].config_map;
-            if (sources[k].service_account_token || (map && str_eq(map->name, "kube-root-ca.crt") &&
-                                                     !has_config_map(p->manifest, pod->metadata.namespace, map->name)))
+            const bool is_missing_ca = map && str_eq(map->name, "kube-root-ca.crt") &&
+                                       !has_config_map(p->manifest, pod->metadata.namespace, map->name);
+
+            if (sources[k].service_account_token || is_missing_ca)
                 omitted = true;
             else
                 sources[len++] = sources[k];
@@ -159,15 +172,17 @@ static int bind_pod(struct play_pods *p, size_t i, struct err *err)
             pod.spec.overhead = class->overhead->pod_fixed;
     }
     for (size_t k = 0; k < pod.spec.containers.len; k++)
-        app_armor = app_armor ||
-                    str_eq(container_app_armor(&pod, &pod.spec.containers.items[k]).type, "RuntimeDefault");
+        if (str_eq(container_app_armor(&pod, &pod.spec.containers.items[k]).type, "RuntimeDefault"))
+            app_armor = true;
     if (app_armor && path_presence("/sys/module/apparmor", NULL) == PATH_ABSENT)
         strv_pushf(&p->notes, "%s: appArmorProfile: AppArmor is unavailable, so the containers run without a profile",
                    pod.metadata.name);
     services_add_hosts(&p->services, &pod, str_or(p->opts.cluster_domain, "cluster.local"), arena);
     adapt_volumes(p, &pod, arena);
     services_add_ports(&p->services, p->manifest, p->items, i, &pod, arena);
-    if (arena_failed(arena) || k8s_object_new(&k8s_pod_type, &pod, k8s_object_unknown(p->items[i]), &bound, err) < 0)
+    if (arena_failed(arena))
+        return err_set(err, -E2BIG, "Pod \"%s\" is too large", pod.metadata.name);
+    if (k8s_object_new(&k8s_pod_type, &pod, k8s_object_unknown(p->items[i]), &bound, err) < 0)
         return err_set(err, -E2BIG, "Pod \"%s\" is too large", pod.metadata.name);
     k8s_object_unref(p->items[i]);
     p->items[i] = bound;
@@ -285,10 +300,15 @@ int play_pods_create(struct play_pods *p, const struct manifest *m, const struct
     for (size_t i = 0; i < m->len; i++)
         if (k8s_object_type(m->objects[i]) == &k8s_pod_type && should_play_object(p, m->objects[i]))
             add_pod(p, m->objects[i]);
-    for (size_t i = 0; i < m->len; i++)
-        if (workload_of_object(m->objects[i], &workload) && should_play_object(p, m->objects[i]) &&
-            (workload.job ? add_job : add_workload)(p, &workload, err) < 0)
+    for (size_t i = 0; i < m->len; i++) {
+        if (!workload_of_object(m->objects[i], &workload))
+            continue;
+        if (!should_play_object(p, m->objects[i]))
+            continue;
+        const int r = workload.job ? add_job(p, &workload, err) : add_workload(p, &workload, err);
+        if (r < 0)
             return err->code;
+    }
     services_init(&p->services, m, p->items, p->len);
     for (size_t i = 0; i < p->len; i++)
         if (bind_pod(p, i, err) < 0)
@@ -346,9 +366,12 @@ static void continue_job(struct play_pods *p, struct play_job *job, struct pods 
             loop_timer_start(wait, wait_ms);
         return;
     }
-    for (; start > 0 && !err.code; start--)
-        if (add_run(p, job, &err) == 0 && bind_pod(p, p->len - 1, &err) == 0)
+    for (; start > 0 && !err.code; start--) {
+        if (add_run(p, job, &err) != 0)
+            continue;
+        if (bind_pod(p, p->len - 1, &err) == 0)
             pods_set(pods, p->items[p->len - 1]);
+    }
     if (err.code) {
         terminal_note("%s", err.msg);
         end_job(p, job, pods, JOB_FAILED);

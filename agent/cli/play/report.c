@@ -38,9 +38,12 @@ static bool reporter_count_failure(struct reporter *r, const struct k8s_pod *pod
 {
     static char counts[FAILURE_THRESHOLD + 1];
     AUTO(free) char *key = xasprintf("%s %s", pod->metadata.uid, reason);
-    char *before = map_get(&r->tries, key);
-    char *now = before ? before + (before < counts + FAILURE_THRESHOLD) : counts + 1;
+    char *now = map_get(&r->tries, key);
 
+    if (!now)
+        now = counts;
+    if (now < counts + FAILURE_THRESHOLD)
+        now++;
     (void)map_put(&r->tries, key, now);
     return now == counts + FAILURE_THRESHOLD;
 }
@@ -93,10 +96,11 @@ static void report_container_exit(const struct reporter *r, const struct k8s_pod
 {
     bool known = str_empty(end->message) || (r->failure && strstr(r->failure, end->message));
     int len = known ? 0 : (int)strcspn(end->message, "\n");
+    AUTO(free) char *reason = str_empty(end->reason) ? NULL : xasprintf(" (%s)", end->reason);
+    AUTO(free) char *message = len ? xasprintf(": %.*s", len, end->message) : NULL;
 
-    terminal_note("%s/%s: exited with %d%s%s%s%s%.*s%s", pod->metadata.name, container, end->exit_code,
-                  str_empty(end->reason) ? "" : " (", str_or(end->reason, ""), str_empty(end->reason) ? "" : ")",
-                  len ? ": " : "", len, str_or(end->message, ""), restarts ? "; restarting" : "");
+    terminal_note("%s/%s: exited with %d%s%s%s", pod->metadata.name, container, end->exit_code, str_or(reason, ""),
+                  str_or(message, ""), restarts ? "; restarting" : "");
 }
 
 static const struct k8s_container_state_terminated *container_last_termination(const struct k8s_container_status *c)
@@ -112,9 +116,8 @@ bool report_container(struct reporter *r, const struct k8s_pod *pod, const struc
     const struct k8s_container_state_waiting *waiting = c->state.waiting;
     const struct k8s_container_state_terminated *end = container_last_termination(c);
     const char *policy = str_or(pod->spec.restart_policy, "Always");
-    AUTO(free)
-    char *run = xasprintf("%s %s %s %d", pod->metadata.uid, c->name, end ? str_or(end->container_id, "") : "",
-                          end ? end->exit_code : 0);
+    const char *container_id = end ? str_or(end->container_id, "") : "";
+    AUTO(free) char *run = xasprintf("%s %s %s %d", pod->metadata.uid, c->name, container_id, end ? end->exit_code : 0);
     AUTO(free) char *hint = xasprintf("%s always", pod->metadata.uid);
 
     if (end && is_new_message(r, run)) {
@@ -146,14 +149,17 @@ void report_address(struct reporter *r, const struct k8s_pod *pod, const char *a
     AUTO(buf_done) struct buf endpoints = BUF_TEXT;
     AUTO(free) char *key = xasprintf("%s address", pod->metadata.uid);
 
-    if (str_empty(address) || !is_new_message(r, key))
+    if (str_empty(address))
+        return;
+    if (!is_new_message(r, key))
         return;
     for (size_t i = 0; i < pod->spec.containers.len; i++) {
         const struct k8s_container *c = &pod->spec.containers.items[i];
         for (size_t k = 0; k < c->ports.len; k++) {
             const struct k8s_container_port *p = &c->ports.items[k];
-            buf_printf(&endpoints, "%s%s:%d%s%s", endpoints.len ? ", " : "", address, p->container_port,
-                       str_eq(p->protocol, "TCP") ? "" : "/", str_eq(p->protocol, "TCP") ? "" : p->protocol);
+            buf_printf(&endpoints, "%s%s:%d", endpoints.len ? ", " : "", address, p->container_port);
+            if (!str_eq(p->protocol, "TCP"))
+                buf_printf(&endpoints, "/%s", p->protocol);
             if (p->host_port && !pod->spec.host_network)
                 buf_printf(&endpoints, " (port %d of this machine)", p->host_port);
         }

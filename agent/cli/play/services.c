@@ -171,7 +171,8 @@ void services_add_hosts(const struct play_services *s, struct k8s_pod *pod, cons
             aliases[len].hostnames.items++;
             aliases[len].hostnames.len--;
         }
-        len += aliases[len].hostnames.len > 0;
+        if (aliases[len].hostnames.len > 0)
+            len++;
     }
     pod->spec.host_aliases.items = aliases;
     pod->spec.host_aliases.len = len;
@@ -201,11 +202,13 @@ static void add_host_port(struct k8s_pod *pod, const struct k8s_container_port *
         arena_copy(arena, pod->spec.containers.items, pod->spec.containers.len * sizeof(*containers));
     struct k8s_container *c = containers;
 
-    for (size_t i = 0; containers && i < pod->spec.containers.len; i++)
+    if (!containers)
+        return;
+    for (size_t i = 0; i < pod->spec.containers.len; i++)
         for (size_t k = 0; k < containers[i].ports.len; k++)
             if (is_same_port(&containers[i].ports.items[k], port))
                 c = &containers[i];
-    struct k8s_container_port *ports = c ? arena_alloc(arena, (c->ports.len + 1) * sizeof(*ports)) : NULL;
+    struct k8s_container_port *ports = arena_alloc(arena, (c->ports.len + 1) * sizeof(*ports));
     size_t len = 0;
     if (!ports)
         return;
@@ -241,9 +244,10 @@ static void add_service_ports(struct play_services *s, const struct k8s_service 
             .protocol = str_or(p->protocol, "TCP"),
             .container_port = target_port(p, pod),
             .host_port = str_eq(service->spec.type, "LoadBalancer") ? p->port : p->node_port,
-            /* Only a cluster can admit other source ranges, so the port is restricted to loopback. */
-            .host_ip = service->spec.load_balancer_source_ranges.len ? "127.0.0.1" : NULL,
         };
+        /* Only a cluster can admit other source ranges, so the port is restricted to loopback. */
+        if (service->spec.load_balancer_source_ranges.len)
+            port.host_ip = "127.0.0.1";
         if (!port.container_port || (port.host_port && pod_has_host_port(pod, port.host_port)))
             continue;
         if (!reserve_port(s, &port))
@@ -257,7 +261,9 @@ static void add_service_ports(struct play_services *s, const struct k8s_service 
 void services_add_ports(struct play_services *s, const struct manifest *m, struct k8s_object *const *pods, size_t i,
                         struct k8s_pod *pod, struct arena *arena)
 {
-    for (size_t n = 0; n < m->len && !pod->spec.host_network; n++) {
+    if (pod->spec.host_network)
+        return;
+    for (size_t n = 0; n < m->len; n++) {
         const struct k8s_service *service = K8S_OBJECT_AS(m->objects[n], k8s_service);
         size_t first = 0;
         if (!service || !service_needs_host_port(service))
@@ -286,10 +292,20 @@ static bool endpoint_is_target(const struct endpoint *e, const struct play_name 
         return false;
     if (!s)
         return str_eq(e->pod->metadata.name, name->name);
-    for (size_t i = 0; i < e->status->conditions.len; i++)
-        ready = ready || (str_eq(e->status->conditions.items[i].type, "Ready") &&
-                          str_eq(e->status->conditions.items[i].status, "True"));
+    for (size_t i = 0; i < e->status->conditions.len; i++) {
+        const struct k8s_pod_condition *condition = &e->status->conditions.items[i];
+
+        if (str_eq(condition->type, "Ready") && str_eq(condition->status, "True"))
+            ready = true;
+    }
     return ready && service_selects(s, &e->pod->metadata);
+}
+
+static enum rt_protocol play_port_protocol(const struct k8s_service_port *port)
+{
+    if (!port || str_eq(port->protocol, "TCP"))
+        return RT_TCP;
+    return str_eq(port->protocol, "UDP") ? RT_UDP : RT_SCTP;
 }
 
 /* If port is NULL, the rule forwards all ports unchanged. */
@@ -300,24 +316,26 @@ static bool build_service_rule(const struct play_name *name, const struct k8s_se
     struct ip_endpoint *targets = arena_alloc(arena, (len + 1) * sizeof(*targets));
     size_t n = 0;
 
-    for (size_t i = 0; targets && i < len; i++) {
+    if (!targets)
+        return false;
+    for (size_t i = 0; i < len; i++) {
         int to = port ? target_port(port, endpoints[i].pod) : 0;
         const struct ip_address address = ip_address_parse(endpoints[i].status->pod_ip);
-        if (endpoint_is_target(&endpoints[i], name) && address.len == 4 && (!port || to))
+        if (port && !to) /* The pod has no port of that name. */
+            continue;
+        if (endpoint_is_target(&endpoints[i], name) && address.len == 4)
             targets[n++] = (struct ip_endpoint){ address, (uint16_t)to };
     }
     *ret = (struct rt_frontend){
         .kind = RT_FRONTEND_CLUSTER_IP,
         .at = { ip_address_parse(name->address), port ? (uint16_t)port->port : 0 },
-        .protocol = !port || str_eq(port->protocol, "TCP") ? RT_TCP
-                    : str_eq(port->protocol, "UDP")        ? RT_UDP
-                                                           : RT_SCTP,
+        .protocol = play_port_protocol(port),
         .affinity_id = str_hash(name->address, strlen(name->address)),
-        .affinity_s = name->service && str_eq(name->service->spec.session_affinity, "ClientIP") ? AFFINITY_TIMEOUT_S
-                                                                                                : 0,
         .cluster = { targets, n },
     };
-    return targets != NULL;
+    if (name->service && str_eq(name->service->spec.session_affinity, "ClientIP"))
+        ret->affinity_s = AFFINITY_TIMEOUT_S;
+    return true;
 }
 
 /* Returns the host port that one of the pods has for the Service, which services_add_ports() appended last. Returns
@@ -368,21 +386,26 @@ void services_update(struct play_services *s)
     if (!s->rules)
         return;
     struct endpoint *endpoints = arena_alloc(arena, (pods_len(s->pods) + 1) * sizeof(*endpoints));
-    for (size_t i = 0; endpoints && pods_next(s->pods, &i, &view);)
+    if (!endpoints)
+        return;
+    for (size_t i = 0; pods_next(s->pods, &i, &view);)
         if (view.pod && view.status)
             endpoints[endpoints_len++] = (struct endpoint){ view.pod, view.status };
     for (size_t i = 0; i < s->len; i++)
         max_rules += s->names[i].service ? 2 * s->names[i].service->spec.ports.len + 1 : 1;
-    struct rt_frontend *rules = endpoints ? arena_alloc(arena, (max_rules + 1) * sizeof(*rules)) : NULL;
-    for (size_t i = 0; rules && i < s->len; i++) {
+    struct rt_frontend *rules = arena_alloc(arena, (max_rules + 1) * sizeof(*rules));
+    if (!rules)
+        return;
+    for (size_t i = 0; i < s->len; i++) {
         const struct play_name *name = &s->names[i];
         /* A headless Service is only a name for its pods, so all ports are forwarded. */
         bool all_ports = !name->service || str_eq(name->service->spec.cluster_ip, "None");
         for (size_t k = 0; k < (all_ports ? 1 : name->service->spec.ports.len); k++) {
             const struct k8s_service_port *port = all_ports ? NULL : &name->service->spec.ports.items[k];
             int host_port = port ? service_host_port(name->service, port, endpoints, endpoints_len) : 0;
-            if (!build_service_rule(name, port, endpoints, endpoints_len, arena, &rules[len++]))
+            if (!build_service_rule(name, port, endpoints, endpoints_len, arena, &rules[len]))
                 return;
+            len++;
             if (host_port) {
                 rules[len] = rules[len - 1];
                 rules[len].kind = RT_FRONTEND_NODE_PORT;
@@ -393,8 +416,6 @@ void services_update(struct play_services *s)
             rules[len++] =
                 (struct rt_frontend){ .kind = RT_FRONTEND_CLUSTER_IP, .at.address = ip_address_parse(name->address) };
     }
-    if (!rules)
-        return;
     rt_services_set(s->rules, "play", rules, len);
     rt_services_complete(s->rules);
 }

@@ -82,15 +82,21 @@ static int nest_cgroup_mounts(const char *host_process, struct err *err)
     AUTO(buf_done) struct buf host_cgroups = BUF_INIT(MIB);
     AUTO(mount_table_done) struct mount_table table = { .len = 0 };
 
-    if (file_read(AT_FDCWD, path, &host_cgroups, err) < 0 || mount_table_read(&table, err) < 0)
+    if (file_read(AT_FDCWD, path, &host_cgroups, err) < 0)
+        return err->code;
+    if (mount_table_read(&table, err) < 0)
         return err->code;
     for (size_t i = table.len; i-- > 0;) {
         const struct mount_entry *m = &table.entries[i];
         const enum cgroup_mount_action action = cgroup_mount_decide(m, buf_str(&host_cgroups));
 
-        if (action != CGROUP_MOUNT_KEEP && umount2(m->point, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
+        if (action == CGROUP_MOUNT_KEEP)
+            continue;
+        if (umount2(m->point, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
             return err_errno(err, errno, "unmount the host's cgroups at %s", m->point);
-        if (action == CGROUP_MOUNT_REPLACE && mount(m->type, m->point, m->type, KERNEL_FS_FLAGS, m->options) < 0)
+        if (action != CGROUP_MOUNT_REPLACE)
+            continue;
+        if (mount(m->type, m->point, m->type, KERNEL_FS_FLAGS, m->options) < 0)
             return err_errno(err, errno, "mount the container's cgroup at %s", m->point);
     }
     return 0;
@@ -104,8 +110,9 @@ static int prepare_unified_root(struct err *err)
 
     if (presence != PATH_PRESENT)
         return presence < 0 ? presence : 0;
-    if (path_mkdirs(AGENT_CGROUP, 0755, err) < 0 ||
-        file_write_value(AT_FDCWD, AGENT_CGROUP "/cgroup.procs", "0", err) < 0)
+    if (path_mkdirs(AGENT_CGROUP, 0755, err) < 0)
+        return err->code;
+    if (file_write_value(AT_FDCWD, AGENT_CGROUP "/cgroup.procs", "0", err) < 0)
         return err->code;
     /* From now on the host's runtime cannot put the process of a "kubectl exec" into the root, and uses our cgroup. */
     if (file_write_value(AT_FDCWD, CGROUP_FS "/cgroup.subtree_control", "+memory", err) < 0)
@@ -119,10 +126,11 @@ static int mount_security_fs(const char *host_process, struct err *err)
     AUTO(free) char *path = xasprintf("%s/root" SECURITY_FS "/apparmor", host_process);
     const int presence = path_presence(path, err);
 
-    if (presence == PATH_PRESENT && mount("securityfs", SECURITY_FS, "securityfs", KERNEL_FS_FLAGS, NULL) < 0 &&
-        errno != EBUSY)
+    if (presence != PATH_PRESENT)
+        return presence < 0 ? presence : 0;
+    if (mount("securityfs", SECURITY_FS, "securityfs", KERNEL_FS_FLAGS, NULL) < 0 && errno != EBUSY)
         return err_errno(err, errno, "mount " SECURITY_FS);
-    return presence < 0 ? presence : 0;
+    return 0;
 }
 
 int outer_container_prepare(const char *host_process, struct err *err)
@@ -130,9 +138,13 @@ int outer_container_prepare(const char *host_process, struct err *err)
     if (unshare(CLONE_NEWCGROUP | CLONE_NEWNS) < 0)
         return err_errno(err, errno, "the container must be privileged: create namespaces");
     /* No mount or unmount reaches the host after the first call. The second allows propagation to and from pods. */
-    if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SHARED, NULL) < 0)
+    if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
         return err_errno(err, errno, "change the mount propagation of /");
-    if (nest_cgroup_mounts(host_process, err) < 0 || prepare_unified_root(err) < 0)
+    if (mount(NULL, "/", NULL, MS_REC | MS_SHARED, NULL) < 0)
+        return err_errno(err, errno, "change the mount propagation of /");
+    if (nest_cgroup_mounts(host_process, err) < 0)
+        return err->code;
+    if (prepare_unified_root(err) < 0)
         return err->code;
     return mount_security_fs(host_process, err);
 }

@@ -85,14 +85,17 @@ static int run_one_agent(const struct config *config, struct init_state *state)
         return EXIT_START_FAILED;
     }
     for (;;) {
-        if (state->is_stopping && !TAKE(has_signalled, true))
+        if (state->is_stopping && !has_signalled) {
+            has_signalled = true;
             (void)kill(agent, SIGTERM);
+        }
         for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
             if (pid == agent)
                 return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
         outer_container_maintain();
         const int signum = sigtimedwait(&signals, NULL, &(struct timespec){ .tv_sec = MAINTENANCE_S });
-        state->is_stopping |= signum == SIGTERM || signum == SIGINT;
+        if (signum == SIGTERM || signum == SIGINT)
+            state->is_stopping = true;
     }
 }
 
@@ -114,6 +117,7 @@ int init_supervise_agent(const struct config *config, struct err *err)
             return err_set(err, -EIO, "the agent has failed with exit code %d", code);
         log_warn("init", "the agent has exited, restarting", "code=%d delay_ms=%lld", code, (long long)delay_ms);
         const struct timespec delay = { .tv_sec = delay_ms / 1000, .tv_nsec = delay_ms % 1000 * NS_PER_MS };
-        state.is_stopping |= sigtimedwait(&stop_signals, NULL, &delay) > 0;
+        if (sigtimedwait(&stop_signals, NULL, &delay) > 0)
+            state.is_stopping = true;
     }
 }

@@ -50,8 +50,10 @@ static void default_to_outer_dns(struct config *c, const struct outer_pod *pod)
 
     strv_free(c->cluster_dns);
     translate_resolv_conf(pod->resolv_conf, &c->cluster_dns, &searches);
-    if (strv_len(searches) >= 3 && str_has_prefix(searches[1], "svc."))
-        free(TAKE(c->cluster_domain, xstrdup(searches[2])));
+    if (strv_len(searches) >= 3 && str_has_prefix(searches[1], "svc.")) {
+        free(c->cluster_domain);
+        c->cluster_domain = xstrdup(searches[2]);
+    }
 }
 
 static int check_virtual_settings(const struct config *c, struct err *err)
@@ -105,35 +107,41 @@ int virtual_node_configure(struct config *c, const struct outer_pod *pod, char *
     if (c->wasm_compile_bytes > pod->memory_bytes / 2)
         c->wasm_compile_bytes = pod->memory_bytes / 2;
     free(TAKE_PTR(c->network_mode));
-    if (config_parse(c, (int)strv_len(flags), flags, warn, err) < 0 || check_virtual_settings(c, err) < 0)
+    if (config_parse(c, (int)strv_len(flags), flags, warn, err) < 0)
+        return err->code;
+    if (check_virtual_settings(c, err) < 0)
         return err->code;
     if (!c->shutdown_grace_ms && !c->shutdown_graces.len)
         c->shutdown_grace_ms = SHUTDOWN_GRACE_MS;
-    if (str_empty(c->bridge_cidr))
-        free(TAKE(c->bridge_cidr, private_bridge_cidr(c->hostname_override)));
+    if (str_empty(c->bridge_cidr)) {
+        free(c->bridge_cidr);
+        c->bridge_cidr = private_bridge_cidr(c->hostname_override);
+    }
     if (!str_empty(c->kubeconfig))
         return 0;
     if (str_empty(pod->api_host) || str_empty(pod->api_port))
         return err_set(err, -EINVAL,
                        "KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be set, or else --kubeconfig");
-    free(TAKE(c->kubeconfig, xstrdup(VIRTUAL_NODE_KUBECONFIG)));
+    free(c->kubeconfig);
+    c->kubeconfig = xstrdup(VIRTUAL_NODE_KUBECONFIG);
     return 0;
 }
 
 char *virtual_node_kubeconfig(const struct outer_pod *pod, const char *node_name)
 {
     const bool is_ipv6 = strchr(pod->api_host, ':');
+    AUTO(free) char *host = is_ipv6 ? xasprintf("[%s]", pod->api_host) : xstrdup(pod->api_host);
 
     return xasprintf("current-context: pod\n"
                      "contexts: [{name: pod, context: {cluster: pod, user: pod}}]\n"
                      "clusters:\n"
                      "- name: pod\n"
-                     "  cluster: {server: 'https://%s%s%s:%s', certificate-authority: " SERVICE_ACCOUNT "/ca.crt}\n"
+                     "  cluster: {server: 'https://%s:%s', certificate-authority: " SERVICE_ACCOUNT "/ca.crt}\n"
                      "users:\n"
                      "- name: pod\n"
                      "  user: {tokenFile: " SERVICE_ACCOUNT
                      "/token, as: 'system:node:%s', as-groups: ['system:nodes']}\n",
-                     is_ipv6 ? "[" : "", pod->api_host, is_ipv6 ? "]" : "", pod->api_port, node_name);
+                     host, pod->api_port, node_name);
 }
 
 /* The search list is left out, because it names the outer pod's namespace. */

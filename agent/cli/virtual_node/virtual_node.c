@@ -39,8 +39,9 @@ static int configure_from_pod(struct config *config, char *const *flags, struct 
 
     if (statvfs("/var/lib", &disk) < 0)
         return err_errno(err, errno, "/var/lib");
-    if (machine_container_limits("/sys", &limits, err) < 0 ||
-        file_read_optional(AT_FDCWD, "/etc/resolv.conf", &outer_resolv_conf, err) < 0)
+    if (machine_container_limits("/sys", &limits, err) < 0)
+        return err->code;
+    if (file_read_optional(AT_FDCWD, "/etc/resolv.conf", &outer_resolv_conf, err) < 0)
         return err->code;
     const struct outer_pod pod = { .resolv_conf = buf_str(&outer_resolv_conf),
                                    .api_host = getenv("KUBERNETES_SERVICE_HOST"),
@@ -50,8 +51,9 @@ static int configure_from_pod(struct config *config, char *const *flags, struct 
                                    .disk_available_bytes = (int64_t)(disk.f_bavail * disk.f_frsize) };
     AUTO(free) char *resolv_conf = virtual_node_resolv_conf(&pod);
 
-    if (write_generated_file(VIRTUAL_NODE_RESOLV_CONF, resolv_conf, err) < 0 ||
-        virtual_node_configure(config, &pod, flags, &warn, err) < 0)
+    if (write_generated_file(VIRTUAL_NODE_RESOLV_CONF, resolv_conf, err) < 0)
+        return err->code;
+    if (virtual_node_configure(config, &pod, flags, &warn, err) < 0)
         return err->code;
     (void)daemon_select_log_format(config);
     if (!pod.api_host || !pod.api_port)
@@ -131,8 +133,11 @@ int virtual_node_run(pid_t host_pid, char *const *flags, struct err *err)
     if (outer_container_check(host_process, err) < 0)
         return err->code;
     init_block_signals();
-    if (outer_container_prepare(host_process, err) < 0 || configure_from_pod(&config, flags, err) < 0 ||
-        choose_pod_network(&config, host_process, &bridge_reason, err) < 0)
+    if (outer_container_prepare(host_process, err) < 0)
+        return err->code;
+    if (configure_from_pod(&config, flags, err) < 0)
+        return err->code;
+    if (choose_pod_network(&config, host_process, &bridge_reason, err) < 0)
         return err->code;
     return run_with_host_records(&config, host_process, bridge_reason, err);
 }

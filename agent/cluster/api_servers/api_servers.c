@@ -63,7 +63,9 @@ static int api_servers_add_configured(struct api_servers *s, struct err *err)
         return err_set(err, -EINVAL, "apiServer: the kubeconfig's server \"%s\" is not https://HOST[:PORT]", s->url);
     if (!local_ports_serve(s->local_ports, &s->first))
         server_list_add(&s->list, &s->first, SERVER_FROM_KUBECONFIG);
-    for (char **text = s->config->api_server_addresses; text && *text && host_port_parse(*text, &at); text++) {
+    for (char **text = s->config->api_server_addresses; text && *text; text++) {
+        if (!host_port_parse(*text, &at))
+            break;
         if (local_ports_serve(s->local_ports, &at))
             return err_set(err, -EINVAL, "apiServer.addresses: %s is one of apiServer.localPorts", *text);
         server_list_add(&s->list, &at, SERVER_FROM_SETTINGS);

@@ -78,7 +78,8 @@ static void failover_on_response(struct http_call *call, const struct err *err)
                  status, LOG_QUOTE(err->msg));
     /* A server that rejects us may be starting, but is better than none: a cluster may forbid /readyz, and an expired
      * token is renewed only when a request is rejected. */
-    if (status == 200 || ((status == 401 || status == 403) && !f->choice.port))
+    const bool rejects_us = status == 401 || status == 403;
+    if (status == 200 || (rejects_us && !f->choice.port))
         f->choice = server;
     if (status == 200)
         failover_end_check(f);

@@ -102,17 +102,32 @@ static bool relay_end_copy(struct relay_end *from, struct relay_end *to)
 
 static bool relay_end_watch(struct relay_end *e, const struct relay_end *other)
 {
-    const int events = (e->at_eof || other->unsent.len ? 0 : LOOP_READ) | (e->unsent.len ? LOOP_WRITE : 0);
+    int events = 0;
 
+    if (!e->at_eof && !other->unsent.len)
+        events |= LOOP_READ;
+    if (e->unsent.len)
+        events |= LOOP_WRITE;
     return loop_fd_start(&e->source, e->fd, events) == 0;
+}
+
+/* Copies in both directions, and waits for more. Returns false if the relay has failed or both sides have closed. */
+static bool relay_ends_advance(struct relay_end *a, struct relay_end *b)
+{
+    if (!relay_end_copy(a, b))
+        return false;
+    if (!relay_end_copy(b, a))
+        return false;
+    if (a->at_eof && b->at_eof)
+        return false;
+    if (!relay_end_watch(a, b))
+        return false;
+    return relay_end_watch(b, a);
 }
 
 static void port_relay_pump(struct port_relay *r)
 {
-    struct relay_end *a = &r->server, *b = &r->client;
-
-    if (!relay_end_copy(a, b) || !relay_end_copy(b, a) || (a->at_eof && b->at_eof) || !relay_end_watch(a, b) ||
-        !relay_end_watch(b, a))
+    if (!relay_ends_advance(&r->server, &r->client))
         port_relay_free(r);
 }
 
@@ -218,8 +233,13 @@ static int local_listener_bind(struct local_listener *l)
     const socklen_t len = host_port_to_sockaddr(&l->at, &address);
     AUTO(close) int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0 ||
-        bind(fd, (struct sockaddr *)&address, len) < 0 || listen(fd, SOMAXCONN) < 0)
+    if (fd < 0)
+        return -errno;
+    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0)
+        return -errno;
+    if (bind(fd, (struct sockaddr *)&address, len) < 0)
+        return -errno;
+    if (listen(fd, SOMAXCONN) < 0)
         return -errno;
     l->fd = TAKE_FD(fd);
     return 0;
@@ -268,7 +288,9 @@ struct local_ports *local_ports_new(struct loop *loop, char *const *ports, const
 
     *p = (struct local_ports){ .loop = loop, .list = list, .current = current };
     list_init(&p->listeners);
-    for (; *ports && config_parse_local_port(*ports, &port); ports++) {
+    for (; *ports; ports++) {
+        if (!config_parse_local_port(*ports, &port))
+            break;
         local_listener_add(p, &(struct host_port){ "127.0.0.1", port.local }, port.remote);
         local_listener_add(p, &(struct host_port){ "[::1]", port.local }, port.remote);
     }

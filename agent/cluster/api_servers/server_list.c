@@ -137,7 +137,8 @@ size_t server_list_count(const struct server_list *l, enum server_source source)
     size_t count = 0;
 
     for (size_t i = 0; i < l->len; i++)
-        count += (l->items[i].sources & source) != 0;
+        if (l->items[i].sources & source)
+            count++;
     return count;
 }
 
@@ -149,8 +150,13 @@ const struct host_port *server_list_pick(const struct server_list *l, uint64_t c
     if (count && l->items[0].sources & (SERVER_FROM_ENDPOINTS | SERVER_FORMER)) {
         uint64_t skip = chance % count;
 
-        while (!(l->items[i].sources & SERVER_FROM_ENDPOINTS) || skip-- > 0)
-            i++;
+        for (;; i++) {
+            if (!(l->items[i].sources & SERVER_FROM_ENDPOINTS))
+                continue;
+            if (skip == 0)
+                break;
+            skip--;
+        }
     }
     return &l->items[i].at;
 }

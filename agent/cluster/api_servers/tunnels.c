@@ -77,8 +77,10 @@ static void tunnels_update(struct loop_defer *d)
         const bool is_behind_url = discovered == 1 && url_works;
         const bool required = sources & SERVER_FROM_SETTINGS || (sources & SERVER_FROM_ENDPOINTS && !is_behind_url);
 
-        if (sources & (SERVER_FROM_SETTINGS | SERVER_FROM_ENDPOINTS | SERVER_RETAINED))
-            has_gap |= tunnel_error(tunnels_want(t, &at, required)) && required;
+        if (!(sources & (SERVER_FROM_SETTINGS | SERVER_FROM_ENDPOINTS | SERVER_RETAINED)))
+            continue;
+        if (tunnel_error(tunnels_want(t, &at, required)) && required)
+            has_gap = true;
     }
     if (!discovered || has_gap || url_works)
         tunnels_want(t, &t->opts.server, !discovered);

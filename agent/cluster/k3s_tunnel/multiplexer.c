@@ -112,7 +112,9 @@ static void tunneled_close(struct tunneled *c, const char *reason)
 
 static bool tunneled_may_read(const struct tunneled *c)
 {
-    return c->draining || (c->credit && !loop_timer_running(&c->gather) && c->owner->opts.out->len < OUTPUT_FULL_BYTES);
+    if (c->draining)
+        return true;
+    return c->credit && !loop_timer_running(&c->gather) && c->owner->opts.out->len < OUTPUT_FULL_BYTES;
 }
 
 static void tunneled_send_pause(struct tunneled *c)
@@ -141,8 +143,15 @@ static void tunneled_update(struct tunneled *c)
         tunneled_send_pause(c);
     if (c->chunks <= RESUME_CHUNKS && c->pausing && c->credit)
         tunneled_send_resume(c);
-    const int events = (tunneled_may_read(c) ? LOOP_READ : 0) | (c->chunks ? LOOP_WRITE : 0);
-    const int r = TAKE(c->events, events) == events ? 0 : loop_fd_start(&c->source, c->fd, events);
+    int events = 0;
+    if (tunneled_may_read(c))
+        events |= LOOP_READ;
+    if (c->chunks)
+        events |= LOOP_WRITE;
+    if (events == c->events)
+        return;
+    c->events = events;
+    const int r = loop_fd_start(&c->source, c->fd, events);
     if (r < 0)
         tunneled_close(c, strerror(-r));
 }
@@ -214,8 +223,10 @@ static const char *tunneled_read(struct tunneled *c)
 static void tunneled_on_ready(struct loop_fd *f, int events)
 {
     struct tunneled *c = container_of(f, struct tunneled, source);
-    const char *end = events & LOOP_READ && tunneled_may_read(c) ? tunneled_read(c) : NULL;
+    const char *end = NULL;
 
+    if (events & LOOP_READ && tunneled_may_read(c))
+        end = tunneled_read(c);
     loop_defer_start(c->owner->opts.wake);
     if (end) {
         tunneled_close(c, end);
@@ -287,7 +298,8 @@ static void multiplexer_on_part(void *user, const void *data, size_t len, bool f
         m->message = (struct remotedialer_message){ 0 };
     const ssize_t used = remotedialer_parse(&m->message, data, len);
     const int64_t type = m->message.type;
-    m->malformed |= used < 0 || (last && !m->message.has_header);
+    if (used < 0 || (last && !m->message.has_header))
+        m->malformed = true;
     if (m->malformed || (type != REMOTEDIALER_DATA && !last))
         return;
 
@@ -373,7 +385,8 @@ void multiplexer_tick(struct multiplexer *m)
 
     websocket_ping(m->websocket);
     list_each(c, &m->connections, struct tunneled, node) {
-        c->stalled_ticks += c->chunks > 0;
+        if (c->chunks > 0)
+            c->stalled_ticks++;
         if (c->draining && c->stalled_ticks > DRAIN_TICKS)
             tunneled_free(c);
     }

@@ -84,8 +84,10 @@ static int tunnel_finish_upgrade(struct tunnel *t, struct err *err)
 
 static int tunnel_process_input(struct tunnel *t, struct err *err)
 {
-    if (!t->multiplexer && tunnel_finish_upgrade(t, err) < 0)
-        return err->code;
+    if (!t->multiplexer) {
+        if (tunnel_finish_upgrade(t, err) < 0)
+            return err->code;
+    }
     const ssize_t used = t->multiplexer ? multiplexer_receive(t->multiplexer, t->in.data, t->in.len, err) : 0;
     if (used <= 0)
         return (int)used;
@@ -144,12 +146,21 @@ static void tunnel_on_ready(struct loop_fd *f, int events)
     struct tunnel *t = container_of(f, struct tunnel, source);
     struct err err = ERR_INIT;
 
-    if (tunnel_process_input(t, &err) < 0 || (events & LOOP_READ && tunnel_receive(t, &err) < 0) ||
-        tunnel_send(t, &err) < 0) {
+    int r = tunnel_process_input(t, &err);
+    if (r >= 0 && events & LOOP_READ)
+        r = tunnel_receive(t, &err);
+    if (r >= 0)
+        r = tunnel_send(t, &err);
+    if (r < 0) {
         tunnel_fail(t, err.msg);
         return;
     }
-    const int r = loop_fd_start(f, t->fd, (tunnel_wants_input(t) ? LOOP_READ : 0) | (t->out.len ? LOOP_WRITE : 0));
+    int wanted = 0;
+    if (tunnel_wants_input(t))
+        wanted |= LOOP_READ;
+    if (t->out.len)
+        wanted |= LOOP_WRITE;
+    r = loop_fd_start(f, t->fd, wanted);
     if (r < 0)
         tunnel_fail(t, strerror(-r));
 }
@@ -163,7 +174,8 @@ static void tunnel_on_tick(struct loop_timer *timer)
 {
     struct tunnel *t = container_of(timer, struct tunnel, tick);
 
-    if (++t->silent_ticks >= (t->multiplexer ? SILENT_TICKS : UPGRADE_TICKS)) {
+    t->silent_ticks++;
+    if (t->silent_ticks >= (t->multiplexer ? SILENT_TICKS : UPGRADE_TICKS)) {
         tunnel_fail(t, "the server does not respond");
         return;
     }

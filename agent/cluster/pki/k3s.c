@@ -23,7 +23,11 @@ const char *k3s_program(const char *url)
 {
     if (!url || !str_has_prefix(url, "https://"))
         return NULL;
-    return str_has_suffix(url, "/v1-k3s") ? "k3s" : str_has_suffix(url, "/v1-rke2") ? "rke2" : NULL;
+    if (str_has_suffix(url, "/v1-k3s"))
+        return "k3s";
+    if (str_has_suffix(url, "/v1-rke2"))
+        return "rke2";
+    return NULL;
 }
 
 int k3s_password_read(const char *path, char **ret, struct err *err)
@@ -223,5 +227,9 @@ const char *k3s_program_of_authority(const char *bundle)
 
     if (!b.len || gnutls_x509_crt_get_dn_by_oid(b.items[0], GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len) < 0)
         return NULL;
-    return str_has_prefix(name, "k3s-") ? "k3s" : str_has_prefix(name, "rke2-") ? "rke2" : NULL;
+    if (str_has_prefix(name, "k3s-"))
+        return "k3s";
+    if (str_has_prefix(name, "rke2-"))
+        return "rke2";
+    return NULL;
 }

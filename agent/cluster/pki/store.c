@@ -50,7 +50,8 @@ int pki_store_keep(const char *path, const struct certificate *c, struct err *er
 
     (void)localtime_r(&now_s, &tm);
     (void)strftime(date, sizeof(date), "%Y-%m-%d-%H-%M-%S.pem", &tm);
-    AUTO(free) char *file = stem ? xasprintf("%s-%s", stem, date) : xstrdup(before ? before : path);
+    const char *resolved = before ? before : path;
+    AUTO(free) char *file = stem ? xasprintf("%s-%s", stem, date) : xstrdup(resolved);
     effect("keep certificate");
     int r = file_write_atomic(AT_FDCWD, file, text, strlen(text), 0600, FILE_SYNC, err);
     if (r == 0 && stem)
@@ -64,7 +65,14 @@ int pki_store_keep(const char *path, const struct certificate *c, struct err *er
     if (!target)
         return err_errno(err, errno, "%s", file);
     (void)unlink(fresh);
-    if (fd < 0 || symlink(target, fresh) < 0 || rename(fresh, path) < 0 || fsync(fd) < 0)
+    r = fd;
+    if (r >= 0)
+        r = symlink(target, fresh);
+    if (r >= 0)
+        r = rename(fresh, path);
+    if (r >= 0)
+        r = fsync(fd);
+    if (r < 0)
         return err_errno(err, errno, "link %s to %s", path, target);
     /* The old certificate and key are removed if their file name differs only in the date. */
     size_t len = strlen(target);
@@ -111,8 +119,9 @@ static int store_remove_pem(int dirfd, const char *name, void *user)
 {
     const struct pem_removal *r = user;
 
-    if (str_has_prefix(name, r->prefix) && str_has_suffix(name, ".pem") && unlinkat(dirfd, name, 0) < 0 &&
-        errno != ENOENT)
+    if (!str_has_prefix(name, r->prefix) || !str_has_suffix(name, ".pem"))
+        return 0;
+    if (unlinkat(dirfd, name, 0) < 0 && errno != ENOENT)
         return err_errno(r->err, errno, "remove %s/%s", r->dir, name);
     return 0;
 }
