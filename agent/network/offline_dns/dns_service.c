@@ -21,6 +21,14 @@ static uint16_t dns_target_port(const struct k8s_service_brief *service, const s
     return 0;
 }
 
+/* A ready endpoint on another node ranks highest, then a ready one on this node. */
+static int dns_endpoint_rank(const struct k8s_endpoint_brief *e, const char *node_name)
+{
+    if (!dns_endpoint_is_ready(e))
+        return 1;
+    return str_eq(e->node_name, node_name) ? 2 : 3;
+}
+
 /* Prefers a ready endpoint, because the pod of another may be gone from the policies. Among those it prefers one
  * on another node, which has not been rebooted. */
 static struct ip_endpoint choose_dns_pod(struct dns_objects objects, const struct k8s_service_brief *service,
@@ -36,10 +44,12 @@ static struct ip_endpoint choose_dns_pod(struct dns_objects objects, const struc
             !str_eq(slice->metadata.labels.service_name, service->metadata.name))
             continue;
         const uint16_t port = dns_target_port(service, slice, transport);
-        for (size_t j = 0; port && j < slice->endpoints.len; j++) {
+        if (!port)
+            continue;
+        for (size_t j = 0; j < slice->endpoints.len; j++) {
             const struct k8s_endpoint_brief *e = &slice->endpoints.items[j];
             const struct ip_address address = ip_address_parse(e->addresses.len > 0 ? e->addresses.items[0] : NULL);
-            const int rank = !dns_endpoint_is_ready(e) ? 1 : str_eq(e->node_name, node_name) ? 2 : 3;
+            const int rank = dns_endpoint_rank(e, node_name);
 
             if (address.len != address_len || rank <= best_rank)
                 continue;
@@ -54,9 +64,11 @@ bool dns_service_find(struct dns_objects objects, const char *address, const cha
                       struct rt_dns_service *ret)
 {
     const struct ip_address parsed = ip_address_parse(address);
-    const char *canonical = parsed.len > 0 ? IP_ADDRESS_TEXT(&parsed) : NULL;
 
-    for (size_t i = 0; canonical && i < objects.len; i++) {
+    if (!parsed.len)
+        return false;
+    const char *canonical = IP_ADDRESS_TEXT(&parsed);
+    for (size_t i = 0; i < objects.len; i++) {
         const struct k8s_service_brief *service = K8S_OBJECT_AS(objects.items[i], k8s_service_brief);
 
         if (!service || !STRINGS_HAVE(service->spec.cluster_ips, canonical))

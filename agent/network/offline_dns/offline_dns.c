@@ -52,11 +52,22 @@ struct offline_dns {
 
 /* ---- on a worker ---- */
 
+/* Makes the socket report each packet's destination address. An IPv6 socket also accepts IPv4. Fails with errno. */
+static int set_dns_socket_options(int fd, bool ipv6)
+{
+    const int off = 0, on = 1;
+
+    if (!ipv6)
+        return setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on));
+    if (setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) < 0)
+        return -1;
+    return setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof(on));
+}
+
 /* The socket serves both families if the kernel has IPv6. */
 static int open_dns_socket(enum rt_dns_transport transport, uint16_t *ret_port, struct err *err)
 {
     const int type = (transport == RT_DNS_UDP ? SOCK_DGRAM : SOCK_STREAM) | SOCK_NONBLOCK | SOCK_CLOEXEC;
-    const int off = 0, on = 1;
     AUTO(close) int fd = socket(AF_INET6, type, 0);
     const bool ipv6 = fd >= 0 || errno != EAFNOSUPPORT;
     struct sockaddr_in6 any = { .sin6_family = ipv6 ? AF_INET6 : AF_INET }; /* Both have the port at one offset. */
@@ -64,10 +75,16 @@ static int open_dns_socket(enum rt_dns_transport transport, uint16_t *ret_port, 
 
     if (!ipv6)
         fd = socket(AF_INET, type, 0);
-    if (fd < 0 || (ipv6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) < 0) ||
-        setsockopt(fd, ipv6 ? IPPROTO_IPV6 : IPPROTO_IP, ipv6 ? IPV6_RECVPKTINFO : IP_PKTINFO, &on, sizeof(on)) < 0 ||
-        bind(fd, (struct sockaddr *)&any, len) < 0 || getsockname(fd, (struct sockaddr *)&any, &len) < 0 ||
-        (transport == RT_DNS_TCP && listen(fd, BACKLOG) < 0))
+    int r = fd;
+    if (r >= 0)
+        r = set_dns_socket_options(fd, ipv6);
+    if (r >= 0)
+        r = bind(fd, (struct sockaddr *)&any, len);
+    if (r >= 0)
+        r = getsockname(fd, (struct sockaddr *)&any, &len);
+    if (r >= 0 && transport == RT_DNS_TCP)
+        r = listen(fd, BACKLOG);
+    if (r < 0)
         return err_errno(err, errno, "open a DNS socket");
     *ret_port = ntohs(any.sin6_port);
     return TAKE_FD(fd);
@@ -87,12 +104,15 @@ static int write_zone(struct offline_dns *dns, struct err *err)
 static void run_dns_open(struct worker_job *job)
 {
     struct offline_dns *dns = container_of(job, struct offline_dns, job);
-    int r = write_zone(dns, &dns->err);
 
-    for (enum rt_dns_transport transport = 0; r >= 0 && transport < RT_DNS_TRANSPORT_NR; transport++)
-        r = dns->sockets[transport] = open_dns_socket(transport, &dns->redirect.ports[transport], &dns->err);
-    if (r >= 0)
-        dns->rules_fd = rt_dns_redirect_install(&dns->redirect, &dns->err);
+    if (write_zone(dns, &dns->err) < 0)
+        return;
+    for (enum rt_dns_transport transport = 0; transport < RT_DNS_TRANSPORT_NR; transport++) {
+        dns->sockets[transport] = open_dns_socket(transport, &dns->redirect.ports[transport], &dns->err);
+        if (dns->sockets[transport] < 0)
+            return;
+    }
+    dns->rules_fd = rt_dns_redirect_install(&dns->redirect, &dns->err);
 }
 
 static void run_dns_close(struct worker_job *job)
@@ -194,7 +214,11 @@ static void on_dns_opened(struct worker_job *job)
 {
     struct offline_dns *dns = container_of(job, struct offline_dns, job);
 
-    if (dns->stopped || dns->next.items || dns->err.code || start_responder(dns) < 0) {
+    if (dns->stopped || dns->next.items || dns->err.code) {
+        start_closing(dns);
+        return;
+    }
+    if (start_responder(dns) < 0) {
         start_closing(dns);
         return;
     }
@@ -245,8 +269,10 @@ static void offline_dns_on_timer(struct loop_timer *t)
     struct offline_dns *dns = container_of(t, struct offline_dns, timer);
 
     if (dns->state == CLOSED) {
-        if (dns->next.items && !use_next_objects(dns))
-            return;
+        if (dns->next.items) {
+            if (!use_next_objects(dns))
+                return;
+        }
         dns->state = OPENING;
         worker_submit(dns->loop, WORKER_RUNTIME, &dns->job, run_dns_open, on_dns_opened);
         return;
@@ -254,10 +280,13 @@ static void offline_dns_on_timer(struct loop_timer *t)
     /* DHCP may name the node's resolvers long after the boot, and the responder cannot open files. */
     const struct file_stamp resolv_conf = file_stamp(dns->argv[ARG_RESOLV_CONF]);
     backoff_reset(&dns->retry);
-    if (file_stamp_eq(&resolv_conf, &dns->resolv_conf) || start_responder(dns) == 0)
-        loop_timer_start(t, CHECK_RESOLV_CONF_MS);
-    else
-        start_closing(dns);
+    if (!file_stamp_eq(&resolv_conf, &dns->resolv_conf)) {
+        if (start_responder(dns) != 0) {
+            start_closing(dns);
+            return;
+        }
+    }
+    loop_timer_start(t, CHECK_RESOLV_CONF_MS);
 }
 
 static void hold_objects(struct dns_objects *objects, const struct k8s_watch *watch)
@@ -293,7 +322,9 @@ struct offline_dns *offline_dns_start(struct loop *loop, const struct offline_dn
     dns->config = config;
     dns->redirect.bridge = dns->bridge = xstrdup(config->bridge);
     offline_dns_update(dns, services, slices);
-    if (str_empty(config->domain) || !use_next_objects(dns))
+    if (str_empty(config->domain))
+        return offline_dns_stop(dns);
+    if (!use_next_objects(dns))
         return offline_dns_stop(dns);
     loop_timer_start(&dns->timer, 0);
     return dns;

@@ -118,8 +118,13 @@ static void write_service_name(struct zone_writer *w, const struct zone_service 
     const char *namespace_ = str_or(s->object->metadata.namespace, "");
     const char *alias = spec->external_name;
 
-    if (str_eq(spec->type, "ExternalName") && !str_empty(alias) && !ip_address_parse(alias).len)
-        write_record(w, "%s CNAME %.*s\n", s->name, (int)strlen(alias) - str_has_suffix(alias, "."), alias);
+    if (str_eq(spec->type, "ExternalName") && !str_empty(alias) && !ip_address_parse(alias).len) {
+        int len = (int)strlen(alias);
+
+        if (str_has_suffix(alias, "."))
+            len--;
+        write_record(w, "%s CNAME %.*s\n", s->name, len, alias);
+    }
     for (size_t i = 0; i < spec->cluster_ips.len; i++) {
         const struct ip_address address = ip_address_parse(spec->cluster_ips.items[i]);
 
@@ -193,7 +198,9 @@ static void write_slice(struct zone_writer *w, const struct zone_part *part, con
     for (size_t i = 0; i < slice->endpoints.len; i++) {
         const struct k8s_endpoint_brief *e = &slice->endpoints.items[i];
 
-        for (size_t k = 0; dns_endpoint_is_ready(e) && k < e->addresses.len && !w->is_full; k++) {
+        if (!dns_endpoint_is_ready(e))
+            continue;
+        for (size_t k = 0; k < e->addresses.len && !w->is_full; k++) {
             const struct ip_address address = ip_address_parse(e->addresses.items[k]);
 
             if (address.len > 0)

@@ -15,7 +15,9 @@ bool policy_knows_policies(const struct policy_state *s)
 {
     const enum policy_data data = s->sources[WATCH_POLICIES].data;
 
-    return data == DATA_LISTED || (data > DATA_AWAITED && (s->has_policies || !expects_policies(s)));
+    if (data == DATA_LISTED)
+        return true;
+    return data > DATA_AWAITED && (s->has_policies || !expects_policies(s));
 }
 
 /* Rules without their peers cut allowed connections. That is better than no rules, but worse than inherited ones. A
@@ -28,9 +30,10 @@ bool policy_may_commit(const struct policy_state *s)
         return false;
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++) {
         const struct policy_source_state *source = &s->sources[i];
+        const bool lacks_data = source->data == DATA_AWAITED || source->data == DATA_OLD_SNAPSHOT;
+        const bool is_required = i == WATCH_POLICIES || !source->stays_forbidden;
 
-        if (s->kernel.is_inherited && (source->data == DATA_AWAITED || source->data == DATA_OLD_SNAPSHOT) &&
-            (i == WATCH_POLICIES || !source->stays_forbidden))
+        if (s->kernel.is_inherited && lacks_data && is_required)
             return false;
     }
     return true;
@@ -41,9 +44,13 @@ bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns
 {
     const struct policy_source_state *source = &s->sources[WATCH_POLICIES];
 
-    if (!policy_knows_policies(s))
-        return (source->stays_forbidden && !s->had_policies) ||
-               (!expects_policies(s) && (source->is_forbidden || (!arrival_boot_ns && s->first_list_is_overdue)));
+    if (!policy_knows_policies(s)) {
+        if (source->stays_forbidden && !s->had_policies)
+            return true;
+        if (expects_policies(s))
+            return false;
+        return source->is_forbidden || (!arrival_boot_ns && s->first_list_is_overdue);
+    }
     if (!arrival_boot_ns || source->stays_forbidden)
         return true;
     return source->data == DATA_LISTED && (!source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns);
@@ -77,7 +84,9 @@ bool policy_may_start(const struct policy_state *s, const struct policy_start *p
                                          : "the pod's runtime does not use the built-in bridge";
         return false;
     }
-    if ((pod->is_installed && !s->awaits_filter) || !(pod->is_isolated || pod->reuses_address))
+    if (pod->is_installed && !s->awaits_filter)
+        return true;
+    if (!pod->is_isolated && !pod->reuses_address)
         return true;
     *ret_warning = s->kernel.error;
     return false;

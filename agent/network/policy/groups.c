@@ -118,12 +118,14 @@ static struct policy_group *policy_group_new(struct policy_plan *plan, const cha
                                              const struct policy_selection *s)
 {
     struct policy_group *group = NEW(struct policy_group);
+    struct policy_selector *namespaces = selects_everything(s->namespaces) ? NULL : policy_selector_new(s->namespaces);
+    struct policy_selector *pods = selects_everything(s->pods) ? NULL : policy_selector_new(s->pods);
 
     *group = (struct policy_group){
         .plan = plan,
         .key = xstrdup(key),
-        .namespaces = selects_everything(s->namespaces) ? NULL : policy_selector_new(s->namespaces),
-        .pods = selects_everything(s->pods) ? NULL : policy_selector_new(s->pods),
+        .namespaces = namespaces,
+        .pods = pods,
         .local_only = s->local_only,
         .port_name = xstrdup(s->port_name),
         .protocol = xstrdup(s->protocol),
@@ -131,8 +133,10 @@ static struct policy_group *policy_group_new(struct policy_plan *plan, const cha
     };
     (void)map_put(&plan->groups, key, group);
     list_push_back(s->scope ? &s->scope->groups : &plan->cluster_groups, &group->node);
-    plan->remote_groups += !group->local_only;
-    plan->labelled_groups += group->namespaces != NULL;
+    if (!group->local_only)
+        plan->remote_groups++;
+    if (group->namespaces)
+        plan->labelled_groups++;
     plan->work += strlen(key) / 2;
     return group;
 }
@@ -170,8 +174,10 @@ void policy_group_unref(struct policy_group *group)
     if (group->refs)
         return;
     plan->members -= group->members;
-    plan->remote_groups -= !group->local_only;
-    plan->labelled_groups -= group->namespaces != NULL;
+    if (!group->local_only)
+        plan->remote_groups--;
+    if (group->namespaces)
+        plan->labelled_groups--;
     (void)map_remove(&plan->groups, group->key);
     list_remove(&group->node);
     rt_policy_set_remove(group->set);

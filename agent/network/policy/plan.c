@@ -77,12 +77,17 @@ void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struc
 
 static void set_needed_peers(struct policy_plan *plan, struct policy_pod *pod, unsigned peers)
 {
-    const unsigned old = TAKE(pod->needed_peers, peers);
+    const unsigned old = pod->needed_peers;
 
-    plan->needing_pods += (peers & PEERS_PODS) != 0;
-    plan->needing_pods -= (old & PEERS_PODS) != 0;
-    plan->needing_namespaces += (peers & PEERS_NAMESPACES) != 0;
-    plan->needing_namespaces -= (old & PEERS_NAMESPACES) != 0;
+    pod->needed_peers = peers;
+    if (peers & PEERS_PODS)
+        plan->needing_pods++;
+    if (old & PEERS_PODS)
+        plan->needing_pods--;
+    if (peers & PEERS_NAMESPACES)
+        plan->needing_namespaces++;
+    if (old & PEERS_NAMESPACES)
+        plan->needing_namespaces--;
 }
 
 static void match_policies(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod)
@@ -127,7 +132,9 @@ static void set_isolation(struct policy_plan *plan, const struct policy_namespac
             continue;
         pod->is_isolated[class_][direction] = wanted[direction];
         pod->classes |= 1U << class_;
-        for (size_t i = 0; pod->link && i < pod->addresses_len; i++) {
+        if (!pod->link)
+            continue;
+        for (size_t i = 0; i < pod->addresses_len; i++) {
             const struct rt_policy_isolation isolation = { direction, ns->name, pod->link, pod->addresses[i] };
 
             rt_policy_partition_isolate(partition, &isolation, wanted[direction] ? 1 : -1);
@@ -185,7 +192,8 @@ static void add_local_pod(struct policy_plan *plan, struct policy_namespace *ns,
     match_policies(plan, ns, pod);
     if (!list_linked(&ns->governed))
         return;
-    plan->needs_admission |= ns->local_pods == 1;
+    if (ns->local_pods == 1)
+        plan->needs_admission = true;
     if (!policy_namespace_has_rules(ns) || (pod->needed_peers & plan->missing_peers))
         policy_namespace_mark_dirty(plan, ns);
     if (!old && ns->warning && !list_linked(&ns->unreported))
@@ -201,7 +209,8 @@ static void add_local_pod(struct policy_plan *plan, struct policy_namespace *ns,
 static void remove_local_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod)
 {
     ns->local_pods--;
-    plan->needs_admission |= !ns->local_pods && list_linked(&ns->governed);
+    if (!ns->local_pods && list_linked(&ns->governed))
+        plan->needs_admission = true;
     for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
         set_isolation(plan, ns, pod, c, no_direction);
     set_needed_peers(plan, pod, 0);

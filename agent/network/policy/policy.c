@@ -174,7 +174,9 @@ static struct local_pod *local_pod_add(struct policy_agent *a, const struct rt_s
     pod->uid = xstrdup(sandbox->uid);
     pod->sandbox_id = xstrdup(sandbox->id);
     (void)map_put(&a->pods, pod->uid, pod);
-    for (size_t i = 0; planned->link && i < planned->addresses_len; i++) {
+    if (!planned->link)
+        return pod;
+    for (size_t i = 0; i < planned->addresses_len; i++) {
         const char *address = IP_ADDRESS_TEXT(&planned->addresses[i]);
         struct local_pod *owner = map_get(&a->addresses, address);
 
@@ -202,12 +204,15 @@ static void policy_agent_set_pod(struct pod_network_policy *port, const char *ui
 {
     struct policy_agent *a = container_of(port, struct policy_agent, port);
     const char *link = sandbox ? rt_policy_link(a->kernel, sandbox->id) : NULL;
-    const bool is_attached = sandbox && sandbox->ips.len && (link || sandbox->state == RT_SANDBOX_READY);
+    const bool has_addresses = sandbox && sandbox->ips.len;
+    const bool is_attached = has_addresses && (link || sandbox->state == RT_SANDBOX_READY);
     struct local_pod *pod = map_get(&a->pods, uid);
 
     if (pod && !(is_attached && str_eq(pod->sandbox_id, sandbox->id) && str_eq(pod->planned->link, link)))
         local_pod_remove(a, TAKE_PTR(pod));
-    if (!is_attached || (pod && (!object || object == pod->planned->object)))
+    if (!is_attached)
+        return;
+    if (pod && (!object || object == pod->planned->object))
         return;
     AUTO(k8s_object_unref) struct k8s_object *known = object ? k8s_object_ref(object) : object_from_sandbox(sandbox);
     struct policy_pod *planned = policy_pod_new_local(known, sandbox->ips, link);
@@ -252,8 +257,9 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
     struct policy_start start = local_pod_observe(a, pod, state.kernel.has_table);
 
     start.arrival_boot_ns = arrival_boot_ns;
+    const bool has_failure = policy_has_failing_watch(&state) || state.kernel.error;
     if (state.kernel.is_inherited && !start.is_isolated && policy_is_current_for(&state, arrival_boot_ns) &&
-        (policy_has_failing_watch(&state) || state.kernel.error))
+        has_failure)
         start.is_new_to_inherited =
             rt_policy_lacks_addresses(a->kernel, pod->planned->addresses, pod->planned->addresses_len);
     const bool may_start = policy_may_start(&state, &start, ret_warning);
@@ -397,8 +403,11 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
             .id = id, .client = opts->client, .node_name = a->node_name, .plan = a->plan, .pass = &a->pass
         };
     const int marker = path_presence(a->marker_path, err);
+    int r = marker;
 
-    if (marker < 0 || rt_policy_new(opts->network, a->table, policy_agent_on_kernel, a, &a->kernel, err) < 0) {
+    if (r >= 0)
+        r = rt_policy_new(opts->network, a->table, policy_agent_on_kernel, a, &a->kernel, err);
+    if (r < 0) {
         policy_agent_free(a);
         return err_wrap(err, "NetworkPolicies");
     }
@@ -450,7 +459,11 @@ int policy_agent_uninstall(const struct rt_network *network, const char *state_d
 
     if (marker == PATH_ABSENT)
         return 0;
-    if (marker < 0 || (network && rt_policy_uninstall(network, err) < 0))
+    if (marker < 0)
         return err->code;
+    if (network) {
+        if (rt_policy_uninstall(network, err) < 0)
+            return err->code;
+    }
     return path_unlink(path, err);
 }

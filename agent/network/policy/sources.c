@@ -98,7 +98,8 @@ static void source_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, con
         if (!s->state.is_forbidden || !s->forbidden_boot_ms)
             s->forbidden_boot_ms = now_ms;
         s->state.is_forbidden = true;
-        s->state.stays_forbidden |= now_ms - s->forbidden_boot_ms >= FORBIDDEN_GRACE_MS;
+        if (now_ms - s->forbidden_boot_ms >= FORBIDDEN_GRACE_MS)
+            s->state.stays_forbidden = true;
     } else {
         s->forbidden_boot_ms = 0; /* The server may be starting again. */
         if (outcome != K8S_GONE && log_is_news(now_ms, "policy watch %s %d %d", resource, outcome, err->code))
@@ -147,8 +148,10 @@ void policy_source_follow_plan(struct policy_source *s, enum policy_peers peers)
         policy_source_set_needed(s, true);
         return;
     }
-    if (!TAKE(s->is_idle, true))
+    if (!s->is_idle) {
+        s->is_idle = true;
         pass_set_deadline(s->pass, &s->idle_end_boot_ms, PEER_IDLE_MS);
+    }
     const bool has_expired = pass_is_due(s->pass, &s->idle_end_boot_ms);
 
     if (has_expired) /* Only a started watch can discard the snapshot of an earlier agent. */

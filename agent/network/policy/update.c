@@ -121,7 +121,8 @@ static void namespace_compile(struct policy_plan *plan, struct policy_namespace 
     list_remove(&ns->dirty);
     if (ns->is_compiling || ns->snapshot_revision != ns->revision)
         policy_namespace_mark_dirty(plan, ns);
-    plan->needs_admission |= result != POLICY_UNFINISHED;
+    if (result != POLICY_UNFINISHED)
+        plan->needs_admission = true;
 }
 
 static bool namespace_is_ready(const struct policy_plan *plan, const struct policy_namespace *ns)

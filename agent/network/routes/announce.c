@@ -110,7 +110,9 @@ void announcer_set_plan(struct announcer *a, const struct route_plan *plan)
 void announcer_set_node(struct announcer *a, const struct k8s_node *node)
 {
     a->network_unavailable = false;
-    for (size_t i = 0; node && i < node->status.conditions.len; i++)
+    if (!node)
+        return;
+    for (size_t i = 0; i < node->status.conditions.len; i++)
         if (str_eq(node->status.conditions.items[i].type, NETWORK_UNAVAILABLE))
             a->network_unavailable = !str_eq(node->status.conditions.items[i].status, "False");
     if (a->network_unavailable && a->joined_flannel)

@@ -28,15 +28,26 @@ bool route_node_equal(const struct route_node *a, const struct route_node *b)
     return json_equal(&route_node_type, a, &same_version);
 }
 
+/* Excludes unspecified, loopback and multicast addresses, and the link-local ones of IPv6. */
+static bool peer_address_is_usable(const struct ip_address *a)
+{
+    const unsigned first = a->bytes[0];
+
+    if (first == 0)
+        return false;
+    if (a->len == 4)
+        return first != 127 && first >> 4 != 0xe;
+    const bool is_link_local = first == 0xfe && a->bytes[1] >> 6 == 2;
+    return first != 0xff && !is_link_local;
+}
+
 struct ip_address peer_parse_address(const char *text, enum rt_route_family family)
 {
     const struct ip_address a = ip_address_parse(text);
-    const unsigned first = a.bytes[0];
-    /* This excludes unspecified, loopback and multicast addresses, and the link-local ones of IPv6. */
-    const bool is_usable = first != 0 && (a.len == 4 ? first != 127 && first >> 4 != 0xe
-                                                     : first != 0xff && (first != 0xfe || a.bytes[1] >> 6 != 2));
 
-    return is_usable && rt_route_family_of(a.len) == family ? a : (struct ip_address){ .len = 0 };
+    if (!peer_address_is_usable(&a) || rt_route_family_of(a.len) != family)
+        return (struct ip_address){ .len = 0 };
+    return a;
 }
 
 static void parse_pod_cidr(struct peer *p, const char *text)
@@ -66,8 +77,13 @@ static bool parse_vtep(const char *data, uint32_t *ret_vni, struct rt_mac *ret_m
     struct ether_addr mac;
     struct err err = ERR_INIT;
 
-    if (!data || json_decode(&flannel_vtep_type, data, strlen(data), JSON_LIKE_GO, arena, &vtep, &err) < 0 ||
-        vtep.vni > VNI_MAX || !vtep.mac || !ether_aton_r(vtep.mac, &mac))
+    if (!data)
+        return false;
+    if (json_decode(&flannel_vtep_type, data, strlen(data), JSON_LIKE_GO, arena, &vtep, &err) < 0)
+        return false;
+    if (vtep.vni > VNI_MAX || !vtep.mac)
+        return false;
+    if (!ether_aton_r(vtep.mac, &mac))
         return false;
     /* An FDB entry for a multicast or zero address would receive frames for other nodes. */
     if ((mac.ether_addr_octet[0] & 1) || memcmp(&mac, &zero, sizeof(mac)) == 0)
@@ -82,15 +98,22 @@ static void parse_flannel(struct peer *p, const struct route_announcement *a)
     const char *const addresses[] = { a->public_ip, a->public_ipv6 }, *const data[] = { a->data, a->data_v6 };
 
     p->kind = PEER_FLANNEL;
-    p->backend = str_eq(a->backend, "vxlan")     ? BACKEND_VXLAN
-                 : str_eq(a->backend, "host-gw") ? BACKEND_HOST_GW
-                                                 : BACKEND_UNSUPPORTED;
+    if (str_eq(a->backend, "vxlan"))
+        p->backend = BACKEND_VXLAN;
+    else if (str_eq(a->backend, "host-gw"))
+        p->backend = BACKEND_HOST_GW;
+    else
+        p->backend = BACKEND_UNSUPPORTED;
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
         const struct ip_address address = peer_parse_address(addresses[f], f);
-        if (address.len && p->family[f].pods.address_len &&
-            (p->backend == BACKEND_HOST_GW ||
-             (p->backend == BACKEND_VXLAN && parse_vtep(data[f], &p->vni, &p->family[f].mac))))
-            p->family[f].public_ip = address;
+
+        if (!address.len || !p->family[f].pods.address_len || p->backend == BACKEND_UNSUPPORTED)
+            continue;
+        if (p->backend == BACKEND_VXLAN) {
+            if (!parse_vtep(data[f], &p->vni, &p->family[f].mac))
+                continue;
+        }
+        p->family[f].public_ip = address;
     }
 }
 

@@ -32,13 +32,16 @@ static bool covers(const struct cidr *range, const struct ip_address *a)
 
 static bool overlap(const struct cidr *a, const struct cidr *b)
 {
-    return a->address_len && b->address_len &&
-           (cidr_contains(a, b->address, b->address_len) || cidr_contains(b, a->address, a->address_len));
+    if (!a->address_len || !b->address_len)
+        return false;
+    return cidr_contains(a, b->address, b->address_len) || cidr_contains(b, a->address, a->address_len);
 }
 
 static const struct local_address *find_local(const struct rt_underlay *u, const struct ip_address *a)
 {
-    for (size_t i = 0; a->len && i < u->addresses.len; i++)
+    if (!a->len)
+        return NULL;
+    for (size_t i = 0; i < u->addresses.len; i++)
         if ((u->addresses.items[i].family == AF_INET) == (a->len == 4) &&
             memcmp(u->addresses.items[i].bytes, a->bytes, a->len) == 0)
             return &u->addresses.items[i];
@@ -211,8 +214,8 @@ static void plan_self(struct planner *p, enum rt_route_family f)
         memcpy(own->subnet.address, own->address.bytes, own->address.len);
     }
     own->public_ip = address_or(f == RT_ROUTE_IPV4 ? a->overwrite_ip : a->overwrite_ipv6, f, local);
-    p->can_announce[f] = find_local(u, &local) && !*u->foreign_link &&
-                         (p->backend == BACKEND_VXLAN || p->backend == BACKEND_HOST_GW);
+    const bool has_backend = p->backend == BACKEND_VXLAN || p->backend == BACKEND_HOST_GW;
+    p->can_announce[f] = find_local(u, &local) && !*u->foreign_link && has_backend;
     p->plan.tunnels[f] = (struct rt_tunnel){ .local = local,
                                              .address = ip_address_from_bytes(own->pods.address, own->pods.address_len),
                                              .mac = derive_mac(p->in->node_name, f),
@@ -266,7 +269,8 @@ static bool route_to_flannel(struct planner *p, const struct peer *peer, enum rt
     if (!is_direct && p->backend == BACKEND_HOST_GW)
         return false;
     p->plan.joined_flannel = p->announces[f] = true;
-    p->plan.needs_tunnel[f] |= !is_direct;
+    if (!is_direct)
+        p->plan.needs_tunnel[f] = true;
     add_peer_route(p, to, to->public_ip, !is_direct);
     keep_source(p, to);
     return true;
@@ -278,8 +282,9 @@ static bool tunnel_to_builtin(struct planner *p, const struct peer *peer, enum r
 
     if (p->self.predates_overlay && peer->predates_overlay)
         return false;
-    if (p->backend != BACKEND_VXLAN || !to->subnet.prefix_len || p->is_routed[f] || !own->subnet.address_len ||
-        (p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address) && covers(&to->subnet, &own->address)))
+    if (p->backend != BACKEND_VXLAN || !to->subnet.prefix_len || p->is_routed[f] || !own->subnet.address_len)
+        return false;
+    if (p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address) && covers(&to->subnet, &own->address))
         return false;
     if (*p->in->underlay->foreign_link)
         report_problem(p, ROUTE_FOREIGN_LINK, peer);
@@ -300,15 +305,23 @@ static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_ro
     const struct peer_family *to = &peer->family[f];
 
     /* Two bridges on one machine need no route. Machines behind NAT can also share an InternalIP, as in Vagrant. */
-    if (find_local(p->in->underlay, &to->address) &&
-        (peer->kind != PEER_FLANNEL || !to->public_ip.len || find_local(p->in->underlay, &to->public_ip))) {
+    const bool has_remote_public_ip = peer->kind == PEER_FLANNEL && to->public_ip.len &&
+                                      !find_local(p->in->underlay, &to->public_ip);
+    if (find_local(p->in->underlay, &to->address) && !has_remote_public_ip) {
         if (peer->kind == PEER_BUILTIN)
             keep_source(p, to);
         return;
     }
-    if ((peer->kind == PEER_FLANNEL && route_to_flannel(p, peer, f)) || !to->address.len ||
-        (peer->kind == PEER_BUILTIN && tunnel_to_builtin(p, peer, f)))
+    if (peer->kind == PEER_FLANNEL) {
+        if (route_to_flannel(p, peer, f))
+            return;
+    }
+    if (!to->address.len)
         return;
+    if (peer->kind == PEER_BUILTIN) {
+        if (tunnel_to_builtin(p, peer, f))
+            return;
+    }
     if (!is_on_link(p->in->underlay, &to->address)) {
         report_problem(p, ROUTE_OFF_LINK, peer);
         return;
@@ -365,12 +378,14 @@ static void route_family(struct planner *p, enum rt_route_family f)
     }
     qsort(all, len, sizeof(*all), compare_destinations);
     for (size_t i = 0; i < len; i++) { /* Of two nodes whose pod CIDRs overlap, the older one gets the route. */
-        if (kept == 0 || !overlap(all[kept - 1].pods, all[i].pods))
+        if (kept == 0 || !overlap(all[kept - 1].pods, all[i].pods)) {
             all[kept++] = all[i];
-        else if (all[kept - 1].peer < all[i].peer)
+        } else if (all[kept - 1].peer < all[i].peer) {
             report_problem(p, ROUTE_CIDR_CONFLICT, all[i].peer);
-        else
-            report_problem(p, ROUTE_CIDR_CONFLICT, TAKE(all[kept - 1], all[i]).peer);
+        } else {
+            report_problem(p, ROUTE_CIDR_CONFLICT, all[kept - 1].peer);
+            all[kept - 1] = all[i];
+        }
     }
     for (size_t i = 0; i < kept; i++)
         route_to_peer(p, all[i].peer, f);
@@ -385,11 +400,14 @@ static const char *format_subnets(const struct planner *p)
 
     for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
         const struct peer_family *own = &p->self.family[f];
-        const unsigned prefix_len = p->is_routed[f] ? 0 : own->subnet.prefix_len;
-        if (p->can_announce[f] && own->subnet.address_len)
-            text = arena_printf(p->plan.arena, "%s%s%s/%u", str_or(text, ""), text ? "," : "",
-                                IP_ADDRESS_TEXT(&own->address),
-                                p->in->mode == OVERLAY_ALWAYS ? 8u * own->address.len : prefix_len);
+
+        if (!p->can_announce[f] || !own->subnet.address_len)
+            continue;
+        unsigned prefix_len = p->is_routed[f] ? 0 : own->subnet.prefix_len;
+        if (p->in->mode == OVERLAY_ALWAYS)
+            prefix_len = 8u * own->address.len;
+        text = arena_printf(p->plan.arena, "%s%s%s/%u", str_or(text, ""), text ? "," : "",
+                            IP_ADDRESS_TEXT(&own->address), prefix_len);
     }
     return text;
 }
@@ -419,7 +437,9 @@ static const struct route_announcement *plan_announcement(const struct planner *
         *data[f] = format_backend_data(p, f);
     }
     /* Annotations that a flanneld on this machine may have written stay. */
-    if (!a.managed && (!stored->subnets || *p->in->underlay->foreign_link || p->self.backend == BACKEND_UNSUPPORTED))
+    const bool may_be_foreign = !stored->subnets || *p->in->underlay->foreign_link ||
+                                p->self.backend == BACKEND_UNSUPPORTED;
+    if (!a.managed && may_be_foreign)
         a = *stored;
     a.subnets = format_subnets(p);
     return json_dup(&route_announcement_type, &a, p->plan.arena);
@@ -432,10 +452,12 @@ struct route_plan route_plan(const struct route_plan_input *in)
     parse_nodes(&p);
     p.plan.routes = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.routes));
     p.plan.unmasqueraded = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.unmasqueraded));
-    if (p.self.node && in->mode != OVERLAY_NEVER)
-        choose_backend(&p);
-    for (enum rt_route_family f = 0; p.self.node && f < RT_ROUTE_FAMILY_NR; f++)
-        plan_self(&p, f);
+    if (p.self.node) {
+        if (in->mode != OVERLAY_NEVER)
+            choose_backend(&p);
+        for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+            plan_self(&p, f);
+    }
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
         route_family(&p, f);
     if (p.self.node)

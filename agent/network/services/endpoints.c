@@ -161,8 +161,12 @@ static void read_slices(struct finder *f)
 /* Of two entries for one endpoint, the one that is not terminating comes first, and then the ready one. */
 static int candidate_precedence(const struct candidate *c)
 {
-    const int preference = (c->flags & ENDPOINT_TERMINATING ? 2 : 0) + (c->flags & ENDPOINT_READY ? 0 : 1);
+    int preference = 0;
 
+    if (c->flags & ENDPOINT_TERMINATING)
+        preference += 2;
+    if (!(c->flags & ENDPOINT_READY))
+        preference += 1;
     return preference << 16 | (int)c->flags; /* The order of the slices must not matter. */
 }
 

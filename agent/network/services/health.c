@@ -91,7 +91,10 @@ static int health_check_listen(struct health_check *c, struct err *err)
         opts.serve = serve_proxy_status;
         at.address = "127.0.0.1";
     }
-    if (httpd_new(c->health->loop, &opts, &c->server, err) == 0 && httpd_listen(c->server, &at, err) == 0)
+    int r = httpd_new(c->health->loop, &opts, &c->server, err);
+    if (r == 0)
+        r = httpd_listen(c->server, &at, err);
+    if (r == 0)
         return 0;
     c->server = httpd_free(c->server);
     return err->code;
@@ -171,8 +174,9 @@ void proxy_health_update(struct proxy_health *h, const char *service, const stru
 
 bool proxy_health_set_in_sync(struct proxy_health *h, bool in_sync)
 {
-    const bool begins = !TAKE(h->in_sync, in_sync) && in_sync;
+    const bool begins = in_sync && !h->in_sync;
 
+    h->in_sync = in_sync;
     if (in_sync)
         h->synced_wall_ns = clock_wall_ns();
     if (begins)

@@ -180,7 +180,8 @@ static bool queued_service_set_cost(struct queued_service *s, const struct proxy
     bool has_shrunk = false;
 
     for (enum proxy_cost_kind k = 0; k < COST_NR; k++) {
-        has_shrunk |= cost->of[k] < s->cost.of[k];
+        if (cost->of[k] < s->cost.of[k])
+            has_shrunk = true;
         used->of[k] = used->of[k] - s->cost.of[k] + cost->of[k];
     }
     s->cost = *cost;

@@ -166,7 +166,9 @@ static int grace_run_unlink(void *request, struct err *err)
             return err->code;
         AUTO(free) char *path = path_clean(dir);
 
-        if (str_eq(path, d->path) && pod_files_unlink(*link, err) < 0)
+        if (!str_eq(path, d->path))
+            continue;
+        if (pod_files_unlink(*link, err) < 0)
             return err->code;
     }
     return pod_files_unlink(d->marker, err);

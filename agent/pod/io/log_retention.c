@@ -70,8 +70,9 @@ static void retention_on_timer(struct loop_timer *t)
     struct log_retention *r = container_of(t, struct log_retention, timer);
 
     r->is_stale = r->is_pruning;
-    if (TAKE(r->is_pruning, true))
+    if (r->is_pruning)
         return;
+    r->is_pruning = true;
     struct retention_work *w = retention_work_new(r);
 
     work_start(&w->work, t->loop, WORKER_DISK, retention_run_prune, retention_on_pruned, w);
@@ -99,8 +100,10 @@ static void retention_on_added(void *user, const struct err *err)
 {
     const struct retention_work *w = user;
 
-    if (w->limits.max_age_ms && !TAKE(w->owner->is_stale, true))
+    if (w->limits.max_age_ms && !w->owner->is_stale) {
+        w->owner->is_stale = true;
         loop_timer_start(&w->owner->timer, PRUNE_DELAY_MS);
+    }
     w->done(w->user, err);
 }
 

@@ -35,7 +35,9 @@ int deleted_logs_add(const char *logs_dir, const char *pod_dir, int64_t now_wall
     if (utimensat(AT_FDCWD, pod_dir, times, AT_SYMLINK_NOFOLLOW) < 0)
         return errno == ENOENT ? 0 : err_errno(err, errno, "set the time of %s", pod_dir);
     /* The target can exist, because a static pod has the same UID each time. */
-    if (path_mkdirs_parent(target, 0700, err) < 0 || path_remove_tree(target, err) < 0)
+    if (path_mkdirs_parent(target, 0700, err) < 0)
+        return err->code;
+    if (path_remove_tree(target, err) < 0)
         return err->code;
     return rename(pod_dir, target) < 0 ? err_errno(err, errno, "rename %s to %s", pod_dir, target) : 0;
 }
@@ -59,9 +61,11 @@ static int list_deleted_pod(int dir_fd, const char *name, void *user)
 
     if (strv_len(parts) < 3)
         return 0;
-    if (fstatat(dir_fd, dated, &st, AT_SYMLINK_NOFOLLOW) < 0)
-        return errno == ENOENT || errno == ENOTDIR ? 0
-                                                   : err_errno(listing->err, errno, "stat %s/%s", listing->dir, dated);
+    if (fstatat(dir_fd, dated, &st, AT_SYMLINK_NOFOLLOW) < 0) {
+        if (errno == ENOENT || errno == ENOTDIR)
+            return 0;
+        return err_errno(listing->err, errno, "stat %s/%s", listing->dir, dated);
+    }
     if (!*listing->suffix && !S_ISDIR(st.st_mode))
         return 0;
     pods->items = xgrow(pods->items, &pods->cap, pods->len + 1, sizeof(*pods->items));
@@ -149,14 +153,19 @@ int64_t deleted_logs_prune(const char *logs_dir, const struct deleted_logs_limit
     bool failed = path_remove_tree(trash, err) < 0; /* One error does not keep the other logs from expiring. */
     int64_t files;
 
-    failed |= deleted_logs_list(logs_dir, &pods, err) < 0;
+    if (deleted_logs_list(logs_dir, &pods, err) < 0)
+        failed = true;
     for (size_t i = 0; i < pods.len; i++)
-        failed |= path_measure(pods.items[i].path, &pods.items[i].bytes, &files, err) < 0;
+        if (path_measure(pods.items[i].path, &pods.items[i].bytes, &files, err) < 0)
+            failed = true;
     const int64_t next_ms = deleted_logs_expire(&pods, limits, now_wall_ns);
 
-    for (size_t i = 0; i < pods.len; i++)
-        if (pods.items[i].is_expired)
-            failed |= remove_deleted_pod(&pods.items[i], trash, err) < 0;
+    for (size_t i = 0; i < pods.len; i++) {
+        if (!pods.items[i].is_expired)
+            continue;
+        if (remove_deleted_pod(&pods.items[i], trash, err) < 0)
+            failed = true;
+    }
     return failed ? err->code : next_ms;
 }
 

@@ -38,10 +38,17 @@ int log_record_parse(const char *data, size_t len, struct log_record *ret)
 
     if (!tag || stream_len != 6 || tag_len < 1)
         return -EINVAL;
-    r.stream = !memcmp(stream, "stdout", 6) ? LOG_STDOUT : !memcmp(stream, "stderr", 6) ? LOG_STDERR : 0;
-    r.partial = tag[0] == 'P';
-    if (!r.stream || (tag[0] != 'P' && tag[0] != 'F') || (tag_len > 1 && tag[1] != ':'))
+    if (memcmp(stream, "stdout", 6) == 0)
+        r.stream = LOG_STDOUT;
+    else if (memcmp(stream, "stderr", 6) == 0)
+        r.stream = LOG_STDERR;
+    else
         return -EINVAL;
+    if (tag[0] != 'P' && tag[0] != 'F')
+        return -EINVAL;
+    if (tag_len > 1 && tag[1] != ':')
+        return -EINVAL;
+    r.partial = tag[0] == 'P';
     r.text = at;
     r.text_len = (size_t)(end - at);
     *ret = r;
@@ -138,11 +145,14 @@ void log_text_add(struct log_text *t, const struct log_record *r, struct buf *ou
 void log_text_flush(struct log_text *t, struct buf *out)
 {
     const struct buf *a = &t->open[0].data, *b = &t->open[1].data;
-    const size_t first = a->len && b->len && strncmp(b->data, a->data, t->open[0].time_len) < 0;
+    const bool b_is_older = a->len && b->len && strncmp(b->data, a->data, t->open[0].time_len) < 0;
 
-    for (size_t i = 0; i < ARRAY_LEN(t->open); i++)
-        if (t->open[i ^ first].data.len)
-            put_buffered_line(t, i ^ first, true, out);
+    for (size_t i = 0; i < ARRAY_LEN(t->open); i++) {
+        const size_t stream = b_is_older ? 1 - i : i;
+
+        if (t->open[stream].data.len)
+            put_buffered_line(t, stream, true, out);
+    }
 }
 
 bool log_text_waits(const struct log_text *t)

@@ -156,7 +156,9 @@ static int dial_look_up(struct dial *d)
     struct lookup *l = NEW(struct lookup);
     *l = (struct lookup){ .host = xstrdup(d->host), .fd = pair[1] };
     d->fd = pair[0];
-    if (++lookups > LOOKUPS_MAX || pthread_create(&thread, NULL, lookup_run, l) != 0) {
+    const bool exceeds_limit = ++lookups > LOOKUPS_MAX; /* lookup_free() takes the count back. */
+    const int r = exceeds_limit ? ENOBUFS : pthread_create(&thread, NULL, lookup_run, l);
+    if (r != 0) {
         lookup_free(l);
         return -ENOBUFS;
     }

@@ -88,8 +88,9 @@ static int http1_header(struct http1 *h, const char *name, const char *value, st
             return err_set(err, -EPROTO, "unsupported transfer encoding: \"%.80s\"", value);
         h->head.chunked = true;
     } else if (strcasecmp(name, "Trailer") == 0) {
-        h->head.bad_trailer |= http_has_token(value, "Content-Length") || http_has_token(value, "Transfer-Encoding") ||
-                               http_has_token(value, "Trailer");
+        if (http_has_token(value, "Content-Length") || http_has_token(value, "Transfer-Encoding") ||
+            http_has_token(value, "Trailer"))
+            h->head.bad_trailer = true;
     } else if (strcasecmp(name, "Location") == 0 && !r->location) {
         r->location = xstrdup(value);
     }
@@ -141,8 +142,10 @@ static int http1_field_line(struct http1 *h, const char *line, size_t len, bool 
 
     if (continues && !h->field.len)
         return err_set(err, -EPROTO, "malformed MIME header initial line: \"%.80s\"", line);
-    if (!continues && http1_end_field(h, err) < 0)
-        return -EPROTO;
+    if (!continues) {
+        if (http1_end_field(h, err) < 0)
+            return -EPROTO;
+    }
     if (len == 0 && h->state == IN_HEADERS)
         return http1_end_head(h, err);
     if (len == 0) {
@@ -235,8 +238,10 @@ static int http1_parse(struct http1 *h, const char *data, size_t len, struct err
         h->budget -= n;
         buf_add(&h->line, data, n);
         http1_shorten(&h->line);
-        if (end && http1_end_line(h, err) < 0)
-            return -EPROTO;
+        if (end) {
+            if (http1_end_line(h, err) < 0)
+                return -EPROTO;
+        }
     }
     return 0;
 }

@@ -24,7 +24,9 @@ static inline bool http_all_alnum_or(const char *text, const char *marks)
 /* Returns -1 for any other character. */
 static inline int http_hex_digit(char c)
 {
-    return !isxdigit((unsigned char)c) ? -1 : c <= '9' ? c - '0' : tolower((unsigned char)c) - 'a' + 10;
+    if (!isxdigit((unsigned char)c))
+        return -1;
+    return c <= '9' ? c - '0' : tolower((unsigned char)c) - 'a' + 10;
 }
 
 static inline bool http_is_field_value(const char *value, size_t len)

@@ -128,10 +128,15 @@ static void request_add_headers(const struct probe_request *r, struct fields *f)
     const bool referer = *r->referer && str_empty(request_header(r, "Referer"));
 
     for (const struct http_header *h = r->headers; h < r->headers + r->headers_len; h++) {
-        if (strings_have(own, ARRAY_LEN(own), h->name) ||
-            (r->without_content_headers && strings_have(content, ARRAY_LEN(content), h->name)) ||
-            ((basic || r->without_authorization) && str_eq(h->name, "Authorization")) ||
-            (referer && str_eq(h->name, "Referer")) || (str_eq(accept, "") && str_eq(h->name, "Accept")))
+        if (strings_have(own, ARRAY_LEN(own), h->name))
+            continue;
+        if (r->without_content_headers && strings_have(content, ARRAY_LEN(content), h->name))
+            continue;
+        if ((basic || r->without_authorization) && str_eq(h->name, "Authorization"))
+            continue;
+        if (referer && str_eq(h->name, "Referer"))
+            continue;
+        if (str_eq(accept, "") && str_eq(h->name, "Accept"))
             continue;
         fields_add(f, h->name, h->value);
     }
@@ -181,10 +186,11 @@ int probe_request_redirect(const struct probe_request *r, int status, const char
                            struct err *err)
 {
     const bool drops_content = status >= 301 && status <= 303;
+    const bool is_redirect = drops_content || status == 307 || status == 308;
     struct probe_request next = *r;
     struct url reference;
 
-    if ((!drops_content && status != 307 && status != 308) || str_empty(location))
+    if (!is_redirect || str_empty(location))
         return PROBE_RESPONSE_FINAL;
     if (strlen(location) > LOCATION_BYTES)
         return err_set(err, -EINVAL, "the Location header is longer than %d bytes", (int)LOCATION_BYTES);
@@ -196,7 +202,8 @@ int probe_request_redirect(const struct probe_request *r, int status, const char
     if (*reference.scheme || str_eq(r->host, r->url.authority))
         next.host = "";
     next.referer = str_eq(r->url.scheme, "https") && str_eq(next.url.scheme, "http") ? "" : url_text(r->arena, &r->url);
-    next.without_content_headers |= drops_content;
+    if (drops_content)
+        next.without_content_headers = true;
     *ret = next;
     return PROBE_RESPONSE_REDIRECT;
 }

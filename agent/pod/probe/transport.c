@@ -96,8 +96,11 @@ static int tls_start(struct transport *t, struct err *err)
         r = gnutls_priority_set_direct(t->tls, TLS_PRIORITIES, NULL);
     if (r >= 0 && probe_request_offers_http2(t->request))
         r = gnutls_alpn_set_protocols(t->tls, protocols, ARRAY_LEN(protocols), 0);
-    if (r >= 0 && !ip_parse(host, address))
-        r = gnutls_server_name_set(t->tls, GNUTLS_NAME_DNS, host, strlen(host) - str_has_suffix(host, "."));
+    if (r >= 0 && !ip_parse(host, address)) {
+        const size_t name_len = str_has_suffix(host, ".") ? strlen(host) - 1 : strlen(host);
+
+        r = gnutls_server_name_set(t->tls, GNUTLS_NAME_DNS, host, name_len);
+    }
     if (r < 0)
         return tls_error(t, r, err);
     gnutls_handshake_set_hook_function(t->tls, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_PRE, tls_before_message);
@@ -114,9 +117,11 @@ static int tls_handshake(struct transport *t, struct err *err)
 {
     const int r = gnutls_handshake(t->tls);
 
-    if (r < 0 && str_eq(t->greeting, "HTTP/"))
+    if (r >= 0)
+        return 0;
+    if (str_eq(t->greeting, "HTTP/"))
         return err_set(err, TRANSPORT_NOT_TLS, "http: server gave HTTP response to HTTPS client");
-    return r >= 0 ? 0 : gnutls_error_is_fatal(r) ? tls_error(t, r, err) : -EAGAIN;
+    return gnutls_error_is_fatal(r) ? tls_error(t, r, err) : -EAGAIN;
 }
 
 /* ---- the connection ---- */
@@ -141,14 +146,25 @@ static int transport_flush(struct transport *t, struct err *err)
     while (t->out.len) {
         const ssize_t n = t->tls ? gnutls_record_send(t->tls, t->out.data, t->out.len)
                                  : send(t->fd, t->out.data, t->out.len, MSG_NOSIGNAL);
-        if (n < 0 && (t->tls ? !gnutls_error_is_fatal((int)n) : errno == EAGAIN || errno == EINTR))
+        if (n >= 0) {
+            buf_consume(&t->out, (size_t)n);
+            continue;
+        }
+        if (t->tls) {
+            if (!gnutls_error_is_fatal((int)n))
+                break;
+        } else if (errno == EAGAIN || errno == EINTR) {
             break;
-        if (n < 0 && !t->tls && (errno == ENOBUFS || errno == ENOMEM))
+        } else if (errno == ENOBUFS || errno == ENOMEM) {
             return err_errno(err, errno, "write");
-        buf_consume(&t->out, n < 0 ? t->out.len : (size_t)n);
+        }
+        buf_consume(&t->out, t->out.len);
     }
     const bool backlog = t->http2 && t->out.len > BACKLOG_BYTES;
-    const int r = loop_fd_start(&t->source, t->fd, (backlog ? 0 : LOOP_READ) | (t->out.len ? LOOP_WRITE : 0));
+    int events = backlog ? 0 : LOOP_READ;
+    if (t->out.len)
+        events |= LOOP_WRITE;
+    const int r = loop_fd_start(&t->source, t->fd, events);
     return r < 0 ? err_errno(err, -r, "poll") : 0;
 }
 
@@ -200,9 +216,16 @@ static void transport_on_connected(struct dial *d, int fd, const struct err *dia
     struct err err = ERR_INIT;
 
     t->fd = fd;
-    if (dial_err)
+    if (dial_err) {
         t->fn(t->user, &t->response, dial_err);
-    else if ((str_eq(t->request->url.scheme, "https") && tls_start(t, &err) < 0) || transport_establish(t, &err) < 0)
+        return;
+    }
+    int r = 0;
+    if (str_eq(t->request->url.scheme, "https"))
+        r = tls_start(t, &err);
+    if (r >= 0)
+        r = transport_establish(t, &err);
+    if (r < 0)
         t->fn(t->user, &t->response, &err);
 }
 

@@ -75,12 +75,14 @@ static const char *url_cut(struct arena *arena, char *text, char separator)
 static int url_set_authority(struct arena *arena, struct url *url, const char *authority, struct err *err)
 {
     const bool literal = authority[0] == '[';
-    const char *end = strchrnul(authority, literal ? ']' : ':'), *port = end + (*end == ']');
+    const char *host = literal ? authority + 1 : authority;
+    const char *end = strchrnul(authority, literal ? ']' : ':');
+    const char *port = *end == ']' ? end + 1 : end;
     unsigned char bytes[16];
 
     url->authority = authority;
-    url->host = arena_strndup(arena, authority + literal, (size_t)(end - authority) - literal);
-    url->port = port + (*port == ':');
+    url->host = arena_strndup(arena, host, (size_t)(end - host));
+    url->port = *port == ':' ? port + 1 : port;
     if (literal && (!*end || ip_parse(arena_strndup(arena, url->host, strcspn(url->host, "%")), bytes) != 16))
         return err_set(err, -EINVAL, "invalid host: \"%s\" is not an IPv6 address", url->host);
     if (*port && (*port != ':' || url->port[strspn(url->port, "0123456789")]))
@@ -144,12 +146,17 @@ int url_parse(struct arena *arena, const char *text, struct url *ret, struct err
         char *at = strrchr(authority, '@');
         if (at)
             *at = '\0';
-        if (url_set_authority(arena, &url, at ? at + 1 : authority, err) < 0 ||
-            (at && url_set_credentials(arena, &url, authority, err) < 0))
+        if (url_set_authority(arena, &url, at ? at + 1 : authority, err) < 0)
             return -EINVAL;
+        if (at) {
+            if (url_set_credentials(arena, &url, authority, err) < 0)
+                return -EINVAL;
+        }
     }
     url.path = url_normalize(arena, path, PATH_MARKS);
-    fragment = url_normalize(arena, fragment + (*fragment == '#'), FRAGMENT_MARKS);
+    if (*fragment == '#')
+        fragment++;
+    fragment = url_normalize(arena, fragment, FRAGMENT_MARKS);
     if (!url.path || !fragment)
         return err_set(err, -EINVAL, "invalid URL escape");
     url.fragment = *fragment ? arena_printf(arena, "#%s", fragment) : "";
@@ -168,8 +175,10 @@ int url_of_action(struct arena *arena, const char *scheme, const char *authority
     url.scheme = scheme;
     if (relative && !opaque)
         url.path = arena_printf(arena, "/%s", url.path);
-    if (!opaque && url_set_authority(arena, &url, arena_strdup(arena, authority), err) < 0)
-        return err_wrap(err, "parse \"%s\"", url_text(arena, &url));
+    if (!opaque) {
+        if (url_set_authority(arena, &url, arena_strdup(arena, authority), err) < 0)
+            return err_wrap(err, "parse \"%s\"", url_text(arena, &url));
+    }
     *ret = url;
     return 0;
 }
@@ -189,13 +198,16 @@ static const char *url_clean_path(struct arena *arena, const char *path)
     size_t len = 0;
     bool last = !*path;
 
-    for (const char *segment = path + (*path == '/'); !last;) {
+    for (const char *segment = *path == '/' ? path + 1 : path; !last;) {
         const size_t n = strcspn(segment, "/");
         const bool dots = (n == 1 || n == 2) && strspn(segment, ".") == n;
 
         last = !segment[n];
-        while (dots && n == 2 && len > 0 && out[--len] != '/')
-            ;
+        if (dots && n == 2) { /* ".." removes the previous segment and its slash. */
+            const char *slash = memrchr(out, '/', len);
+
+            len = slash ? (size_t)(slash - out) : 0;
+        }
         if (!dots || last)
             out[len++] = '/';
         if (!dots) {

@@ -46,11 +46,11 @@ static void merge_duplicates(char ***list, const char *separator)
 static void read_line(struct lists *l, char *line)
 {
     char *save = NULL;
-    const char *reason_id = strtok_r(line, WHITE_SPACE, &save);
-    if (!reason_id || reason_id[0] == '#' || reason_id[0] == ';')
+    const char *keyword = strtok_r(line, WHITE_SPACE, &save);
+    if (!keyword || keyword[0] == '#' || keyword[0] == ';')
         return;
-    bool search = str_eq(reason_id, "search"), options = str_eq(reason_id, "options");
-    if (str_eq(reason_id, "nameserver")) {
+    bool search = str_eq(keyword, "search"), options = str_eq(keyword, "options");
+    if (str_eq(keyword, "nameserver")) {
         const char *server = strtok_r(NULL, WHITE_SPACE, &save);
         if (server)
             strv_push(&l->servers, server);
@@ -60,7 +60,9 @@ static void read_line(struct lists *l, char *line)
         strv_free(l->searches);
         l->searches = strv_new();
     }
-    for (char *s; (search || options) && (s = strtok_r(NULL, WHITE_SPACE, &save));) {
+    if (!search && !options)
+        return;
+    for (char *s; (s = strtok_r(NULL, WHITE_SPACE, &save));) {
         size_t len = strlen(s);
         if (search && s[len - 1] == '.')
             s[len - 1] = '\0';
@@ -229,9 +231,11 @@ static int to_arena(char *const *list, struct arena *arena, struct rt_strings *r
     const char **items = arena_alloc(arena, (len + 1) * sizeof(*items));
     if (!items)
         return -E2BIG;
-    for (size_t i = 0; i < len; i++)
-        if (!(items[i] = arena_strdup(arena, list[i])))
+    for (size_t i = 0; i < len; i++) {
+        items[i] = arena_strdup(arena, list[i]);
+        if (!items[i])
             return -E2BIG;
+    }
     *ret = (struct rt_strings){ items, len };
     return 0;
 }

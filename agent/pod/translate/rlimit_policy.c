@@ -44,8 +44,10 @@ int rlimit_policy_init(struct rlimit_policy *ret, const struct rlimits *defaults
 {
     *ret = (struct rlimit_policy){ .facts = *facts };
     for (int i = 0; i < RLIMITS_COUNT; i++) {
-        if (defaults->of[i].set && set_grantable(facts, i, &defaults->of[i], &ret->defaults, err) < 0)
-            return err_wrap(err, "runtime.rlimits");
+        if (defaults->of[i].set) {
+            if (set_grantable(facts, i, &defaults->of[i], &ret->defaults, err) < 0)
+                return err_wrap(err, "runtime.rlimits");
+        }
         if (maximums->of[i].set)
             ret->allowed[i] = effective_limit(facts, i, maximums->of[i].hard);
         else if (defaults->of[i].set)
@@ -81,7 +83,9 @@ static int parse_limit_entry(const struct yaml_node *entry, struct rlimits *ret,
     for (const struct yaml_node *field = entry->first; field; field = field->next)
         if (field != type && !str_eq(field->key, "soft") && !str_eq(field->key, "hard"))
             return err_set(err, -EINVAL, "%s: unknown key \"%.64s\"", rlimits_name(resource), field->key);
-    if (parse_limit_field(entry, "soft", &soft, err) < 0 || parse_limit_field(entry, "hard", &hard, err) < 0)
+    if (parse_limit_field(entry, "soft", &soft, err) < 0)
+        return err_wrap(err, "%s", rlimits_name(resource));
+    if (parse_limit_field(entry, "hard", &hard, err) < 0)
         return err_wrap(err, "%s", rlimits_name(resource));
     return rlimits_add(ret, resource, soft, hard, err);
 }

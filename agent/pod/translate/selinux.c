@@ -72,7 +72,9 @@ bool pod_volume_selinux_options(const struct k8s_pod *pod, const char *volume, s
         if (!has_volume_mount(c, volume))
             continue;
         const struct rt_selinux_options own = pod_selinux_options(pod, c);
-        if (!own.level || (found && !(str_eq(own.level, ret->level) && str_eq(own.user, ret->user))))
+        if (!own.level)
+            return false;
+        if (found && !(str_eq(own.level, ret->level) && str_eq(own.user, ret->user)))
             return false;
         *ret = own;
         found = true;

@@ -52,11 +52,13 @@ static struct json_map pod_labels(const struct k8s_pod *pod, const char *contain
     size_t len = 0;
     if (!items)
         return (struct json_map){ .len = 0 };
-    for (size_t i = 0; i < own->len && !container; i++)
-        if (!str_has_prefix(own->items[i].key, "io.kubernetes.pod."))
-            items[len++] = own->items[i];
-    if (container)
+    if (container) {
         items[len++] = (struct json_pair){ "io.kubernetes.container.name", container };
+    } else {
+        for (size_t i = 0; i < own->len; i++)
+            if (!str_has_prefix(own->items[i].key, "io.kubernetes.pod."))
+                items[len++] = own->items[i];
+    }
     items[len++] = (struct json_pair){ "io.kubernetes.pod.name", pod->metadata.name };
     items[len++] = (struct json_pair){ "io.kubernetes.pod.namespace", pod->metadata.namespace };
     items[len++] = (struct json_pair){ "io.kubernetes.pod.uid", pod->metadata.uid };
@@ -70,7 +72,9 @@ static struct json_map pod_annotations(const struct k8s_pod *pod, struct arena *
     const struct json_map *from = &pod->metadata.annotations;
     struct json_pair *items = arena_alloc(arena, (from->len + 1) * sizeof(*items));
     size_t len = 0;
-    for (size_t i = 0; items && i < from->len; i++)
+    if (!items)
+        return (struct json_map){ .len = 0 };
+    for (size_t i = 0; i < from->len; i++)
         if (!str_eq(from->items[i].key, "kubectl.kubernetes.io/last-applied-configuration"))
             items[len++] = (struct json_pair){ from->items[i].key, from->items[i].value };
     return (struct json_map){ items, len };
@@ -78,7 +82,11 @@ static struct json_map pod_annotations(const struct k8s_pod *pod, struct arena *
 
 static enum rt_protocol protocol_of(const char *name)
 {
-    return str_eq(name, "UDP") ? RT_UDP : str_eq(name, "SCTP") ? RT_SCTP : RT_TCP;
+    if (str_eq(name, "UDP"))
+        return RT_UDP;
+    if (str_eq(name, "SCTP"))
+        return RT_SCTP;
+    return RT_TCP;
 }
 
 static struct rt_resources to_rt(struct compute c, struct rt_hugepages hugepages, int64_t pids)
@@ -183,7 +191,10 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
     const char *reason = reason_name(REASON_SANDBOX_FAILED);
     struct pod_names names;
     struct dns_config dns;
-    const char *group = translate_qos_cgroup(settings, pod_qos(pod), arena);
+    const char *qos_cgroup = translate_qos_cgroup(settings, pod_qos(pod), arena);
+    const char *pod_cgroup = qos_cgroup ? arena_printf(arena, "%s/pod%s", qos_cgroup, pod->metadata.uid) : NULL;
+    const enum rt_namespace_mode network = pod->spec.host_network ? RT_NS_NODE : RT_NS_POD;
+    const enum rt_namespace_mode ipc = pod->spec.host_ipc ? RT_NS_NODE : RT_NS_POD;
     *config = (struct rt_sandbox_config){
         .uid = pod->metadata.uid,
         .name = pod->metadata.name,
@@ -193,14 +204,14 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
                                       pod->metadata.name, pod->metadata.uid),
         .labels = pod_labels(pod, NULL, arena),
         .annotations = pod_annotations(pod, arena),
-        .cgroup_parent = group ? arena_printf(arena, "%s/pod%s", group, pod->metadata.uid) : NULL,
+        .cgroup_parent = pod_cgroup,
         .resources = to_rt(pod_compute(pod, &settings->compute), pod_hugepages(pod, &settings->all_pods.hugepages),
                            settings->pids_limit),
         .size = sandbox_size(pod, &settings->compute),
         .overhead = sandbox_overhead(pod, &settings->compute),
-        .network = pod->spec.host_network ? RT_NS_NODE : RT_NS_POD,
+        .network = network,
         .pid = translate_pid_mode(&pod->spec),
-        .ipc = pod->spec.host_ipc ? RT_NS_NODE : RT_NS_POD,
+        .ipc = ipc,
         .selinux = pod_selinux_options(pod, NULL),
         .runtime_handler = "",
         .privileged = has_privileged_container(pod),
@@ -214,11 +225,15 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
     config->dns_servers = dns.servers;
     config->dns_searches = dns.searches;
     config->dns_options = dns.options;
-    if (rate_of(pod, "kubernetes.io/ingress-bandwidth", &config->ingress_bits, err) < 0 ||
-        rate_of(pod, "kubernetes.io/egress-bandwidth", &config->egress_bits, err) < 0)
+    if (rate_of(pod, "kubernetes.io/ingress-bandwidth", &config->ingress_bits, err) < 0)
         return -EINVAL;
-    if (ports(pod, arena, config) < 0 || translate_sysctls(pod, arena, config) < 0 || arena_failed(arena) ||
-        !config->cgroup_parent)
+    if (rate_of(pod, "kubernetes.io/egress-bandwidth", &config->egress_bits, err) < 0)
+        return -EINVAL;
+    if (ports(pod, arena, config) < 0)
+        return translate_too_large(err, reason);
+    if (translate_sysctls(pod, arena, config) < 0)
+        return translate_too_large(err, reason);
+    if (arena_failed(arena) || !config->cgroup_parent)
         return translate_too_large(err, reason);
     return 0;
 }
@@ -319,8 +334,13 @@ static enum rt_mount_propagation propagation_of(const char *reason_id)
  * is lent for. */
 static bool is_readonly(const struct k8s_volume *v)
 {
-    return v->config_map || v->secret || v->downward_api || v->projected || v->image || (v->nfs && v->nfs->read_only) ||
-           (v->persistent_volume_claim && v->persistent_volume_claim->read_only) || (v->csi && v->csi->read_only.value);
+    if (v->config_map || v->secret || v->downward_api || v->projected || v->image)
+        return true;
+    if (v->nfs && v->nfs->read_only)
+        return true;
+    if (v->persistent_volume_claim && v->persistent_volume_claim->read_only)
+        return true;
+    return v->csi && v->csi->read_only.value;
 }
 
 static const struct k8s_volume *volume_named(const struct k8s_pod *pod, const char *name)
@@ -385,7 +405,9 @@ static void find_image_ids(const struct translate_container_in *in, struct map *
     size_t len;
     AUTO(free) const struct k8s_volume **volumes = container_image_volumes(in->pod, in->ref.spec, &len);
 
-    for (size_t i = 0; i < len && in->volume_image_ids && in->volume_image_ids[i]; i++)
+    if (!in->volume_image_ids)
+        return;
+    for (size_t i = 0; i < len && in->volume_image_ids[i]; i++)
         (void)map_put(ret, volumes[i]->name, in->volume_image_ids[i]);
 }
 
@@ -403,8 +425,13 @@ static int translate_mount(const struct translate_container_in *in, const struct
         return err_set_reason(err, -ENOENT, reason_name(REASON_CONFIG_ERROR),
                               "cannot find volume \"%s\" to mount into container \"%s\"", str_or(m->name, ""),
                               in->ref.spec->name);
-    if (mount_recursive_readonly(m, &deep, err) < 0 || denied_by(m, &denied, err) < 0 ||
-        sub_path(env, m, &part, err) < 0 || clean_pod_path("mountPath", m->mount_path, arena, &mount_path, err) < 0)
+    if (mount_recursive_readonly(m, &deep, err) < 0)
+        return err->code;
+    if (denied_by(m, &denied, err) < 0)
+        return err->code;
+    if (sub_path(env, m, &part, err) < 0)
+        return err->code;
+    if (clean_pod_path("mountPath", m->mount_path, arena, &mount_path, err) < 0)
         return err->code;
     const char *image_id = volume->image ? arena_strdup(arena, map_get(image_ids, m->name)) : NULL;
     if (image_id && in->backend_mounts_images) {
@@ -425,12 +452,14 @@ static int translate_mount(const struct translate_container_in *in, const struct
         const char *target = part ? arena_printf(arena, "%s/pods/%s/volume-subpaths/%s/%s/%zu", in->settings->root_dir,
                                                  in->pod->metadata.uid, name, in->ref.spec->name, index)
                                   : NULL;
+        const char *host_path = host ? arena_strdup(arena, host->path) : NULL;
+        const char *host_path_type = host ? arena_strdup(arena, str_or(host->type, "")) : NULL;
         ((struct pod_volume_part *)out->parts)[out->parts_len++] = (struct pod_volume_part){
             .volume = path,
             .path = str_or(part, ""),
             .target = target,
-            .host_path = host ? arena_strdup(arena, host->path) : NULL,
-            .host_path_type = host ? arena_strdup(arena, str_or(host->type, "")) : NULL,
+            .host_path = host_path,
+            .host_path_type = host_path_type,
             .mount = m->name,
             .container = in->ref.spec->name,
             .external = external,
@@ -439,14 +468,16 @@ static int translate_mount(const struct translate_container_in *in, const struct
         };
         path = part ? target : path;
     }
+    if (volume->image)
+        denied |= RT_MOUNT_NODEV | RT_MOUNT_NOSUID;
+    const bool is_in_memory = volume->empty_dir && str_eq(volume->empty_dir->medium, "Memory");
     *ret = (struct rt_mount){ .container_path = mount_path,
                               .host_path = path,
                               .volume_name = m->name,
                               .readonly = m->read_only || is_readonly(volume),
                               .recursive_readonly = deep,
-                              .denied = volume->image ? denied | RT_MOUNT_NODEV | RT_MOUNT_NOSUID : denied,
-                              .allowed =
-                                  volume->empty_dir && str_eq(volume->empty_dir->medium, "Memory") ? RT_MOUNT_DATA : 0,
+                              .denied = denied,
+                              .allowed = is_in_memory ? RT_MOUNT_DATA : 0,
                               .mapped = volume->image,
                               .selinux_relabel = volume_needs_relabel(volume, pv),
                               .managed = volume_has_content(volume),
@@ -476,8 +507,9 @@ static int translate_mounts(const struct translate_container_in *in, const struc
             (struct rt_mount){ .container_path = "/etc/hosts", .host_path = in->hosts_path, .selinux_relabel = true };
     items[len] = (struct rt_mount){ .host_path = in->termination_log, .selinux_relabel = true };
     if (clean_pod_path("terminationMessagePath", str_or(c->termination_message_path, TERMINATION_PATH), env->arena,
-                       &items[len++].container_path, err) < 0)
+                       &items[len].container_path, err) < 0)
         return err->code;
+    len++;
     for (size_t i = 0; i < in->plugged.mounts_len; i++) {
         items[len] = in->plugged.mounts[i];
         items[len++].external = true;
@@ -605,6 +637,7 @@ int translate_container(const struct translate_container_in *in, struct arena *a
                         struct translate_container_out *ret, struct err *err)
 {
     const struct k8s_container *c = in->ref.spec;
+    const char *working_dir = str_empty(c->working_dir) ? NULL : c->working_dir;
     AUTO(env_done) struct env env;
     struct err ours = ERR_INIT;
     env_init(&env, arena);
@@ -614,7 +647,7 @@ int translate_container(const struct translate_container_in *in, struct arena *a
                                                  .attempt = in->attempt,
                                                  .image = str_or(c->image, ""),
                                                  .image_id = arena_strdup(arena, in->image_id),
-                                                 .working_dir = str_empty(c->working_dir) ? NULL : c->working_dir,
+                                                 .working_dir = working_dir,
                                                  .labels = pod_labels(in->pod, c->name, arena),
                                                  .annotations = container_annotations(in, arena),
                                                  .log_path = arena_printf(arena, "%s/%u.log", c->name, in->attempt),

@@ -44,10 +44,12 @@ static int read_upstreams(const char *path, char *const *own_addresses, struct d
     if (file_read_optional(AT_FDCWD, path, &text, err) < 0)
         return err->code;
     for (char *rest = text.data; rest && ret->len < LIMIT_DNS_UPSTREAMS;) {
+        const char *line = strsep(&rest, "\n");
         char address[64];
 
-        if (sscanf(strsep(&rest, "\n"), " nameserver %63s", address) == 1 && !strv_has(own_addresses, address) &&
-            parse_server(address, DNS_PORT, &ret->items[ret->len]))
+        if (sscanf(line, " nameserver %63s", address) != 1 || strv_has(own_addresses, address))
+            continue;
+        if (parse_server(address, DNS_PORT, &ret->items[ret->len]))
             ret->len++;
     }
     return 0;
@@ -68,9 +70,22 @@ static int become_nobody(struct err *err)
     (void)close(DNS_ZONE_FD);
     for (size_t i = 0; i < ARRAY_LEN(limits); i++) /* If this fails, a lower hard limit applies already. */
         (void)setrlimit(limits[i].resource, &(struct rlimit){ limits[i].max, limits[i].max });
-    if (capabilities_limit_bounding_set(0) < 0 || setgroups(0, NULL) < 0 || setgid(NOBODY) < 0 || setuid(NOBODY) < 0 ||
-        capabilities_set(0, 0) < 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0) < 0 ||
-        prctl(PR_SET_PDEATHSIG, SIGKILL) < 0) /* The change of user has cleared the signal. */
+    int r = capabilities_limit_bounding_set(0);
+    if (r >= 0)
+        r = setgroups(0, NULL);
+    if (r >= 0)
+        r = setgid(NOBODY);
+    if (r >= 0)
+        r = setuid(NOBODY);
+    if (r >= 0)
+        r = capabilities_set(0, 0);
+    if (r >= 0)
+        r = prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    if (r >= 0)
+        r = prctl(PR_SET_DUMPABLE, 0);
+    if (r >= 0)
+        r = prctl(PR_SET_PDEATHSIG, SIGKILL); /* The change of user has cleared the signal. */
+    if (r < 0)
         return err_errno(err, errno, "drop privileges");
     return getppid() == agent ? 0 : err_set(err, -ESRCH, "the agent has exited");
 }
@@ -102,11 +117,17 @@ static int run(char *const *argv, struct err *err)
 
     if (!dns_name_is_valid(domain))
         return err_set(err, -EINVAL, "\"%s\" is not a domain name", domain);
-    if (str_to_u64(pod_port, UINT16_MAX, &port) == 0 && parse_server(pod_address, (uint16_t)port, upstreams.items))
-        upstreams.len++;
-    if (file_read(AT_FDCWD, "/dev/stdin", &input, err) < 0 ||
-        read_upstreams(resolv_conf, own_addresses, &upstreams, err) < 0 || become_nobody(err) < 0 ||
-        filter_responder_calls(err) < 0)
+    if (str_to_u64(pod_port, UINT16_MAX, &port) == 0) {
+        if (parse_server(pod_address, (uint16_t)port, upstreams.items))
+            upstreams.len++;
+    }
+    if (file_read(AT_FDCWD, "/dev/stdin", &input, err) < 0)
+        return err->code;
+    if (read_upstreams(resolv_conf, own_addresses, &upstreams, err) < 0)
+        return err->code;
+    if (become_nobody(err) < 0)
+        return err->code;
+    if (filter_responder_calls(err) < 0)
         return err->code;
     AUTO(free) char *text = buf_take(&input);
     dns_zone_init(&zone, domain, text);

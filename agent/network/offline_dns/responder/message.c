@@ -22,7 +22,8 @@ bool dns_name_is_valid(const char *name)
 
 static const uint8_t *read_bytes(struct dns_reader *r, size_t len)
 {
-    r->failed |= len > r->len - r->at;
+    if (len > r->len - r->at)
+        r->failed = true;
     if (r->failed)
         return NULL;
     r->at += len;
@@ -86,7 +87,8 @@ static void skip_name(struct dns_reader *r)
             (void)read_u8(r);
             return;
         }
-        r->failed |= len > LABEL_BYTES;
+        if (len > LABEL_BYTES)
+            r->failed = true;
         (void)read_bytes(r, len);
     }
 }
@@ -109,7 +111,8 @@ struct dns_resource dns_read_resource(struct dns_reader *r)
 
 void dns_write(struct dns_writer *w, const void *data, size_t len)
 {
-    w->full |= len > w->max - w->len;
+    if (len > w->max - w->len)
+        w->full = true;
     if (w->full || len == 0)
         return;
     memcpy(w->data + w->len, data, len);
@@ -134,7 +137,9 @@ void dns_write_name(struct dns_writer *w, const char *name)
 
         dns_write(w, &len, 1);
         dns_write(w, name, len);
-        name += len + (name[len] == '.');
+        name += len;
+        if (*name == '.')
+            name++;
     }
     dns_write(w, "", 1);
 }

@@ -107,13 +107,18 @@ static struct session *session_open(struct server *server, const struct client *
     size_t own = 0, forwards = 0;
 
     for (struct session *s = server->sessions; s < server->sessions + LIMIT_DNS_SESSIONS; s++) {
-        forwards += s->frame && s->client.fd < 0;
-        if (s->frame)
-            own += is_same_host(&s->client.address, &client->address);
-        else
+        if (!s->frame) {
             unused = s;
+            continue;
+        }
+        if (s->client.fd < 0)
+            forwards++;
+        if (is_same_host(&s->client.address, &client->address))
+            own++;
     }
-    if (!unused || own >= LIMIT_DNS_CLIENT_SESSIONS || (client->fd < 0 && forwards >= LIMIT_DNS_FORWARDS))
+    if (!unused || own >= LIMIT_DNS_CLIENT_SESSIONS)
+        return NULL;
+    if (client->fd < 0 && forwards >= LIMIT_DNS_FORWARDS)
         return NULL;
     *unused =
         (struct session){ .client = *client, .upstream_fd = -1, .frame = xmalloc(PREFIX_BYTES + DNS_MESSAGE_BYTES) };
@@ -204,13 +209,17 @@ static void session_forward(struct server *server, struct session *s)
     if (clock_boot_ms() > server->preferred_until_ms)
         server->preferred = 0;
     while (s->attempts < server->upstreams->len) {
-        s->upstream = s->attempts++ == 0 ? server->preferred : (s->upstream + 1) % server->upstreams->len;
+        s->upstream = s->attempts == 0 ? server->preferred : (s->upstream + 1) % server->upstreams->len;
+        s->attempts++;
         const union dns_address *to = &server->upstreams->items[s->upstream];
 
         cleanup_close(&s->upstream_fd);
         s->upstream_fd = socket(to->any.sa_family, type, 0);
-        if (s->upstream_fd < 0 || (connect(s->upstream_fd, &to->any, sizeof(*to)) < 0 && errno != EINPROGRESS) ||
-            getrandom(&s->upstream_id, sizeof(s->upstream_id), GRND_NONBLOCK) < 0)
+        if (s->upstream_fd < 0)
+            continue;
+        if (connect(s->upstream_fd, &to->any, sizeof(*to)) < 0 && errno != EINPROGRESS)
+            continue;
+        if (getrandom(&s->upstream_id, sizeof(s->upstream_id), GRND_NONBLOCK) < 0)
             continue;
         (void)resolve_for(server, &s->client, (struct dns_request){ .upstream_id = s->upstream_id });
         session_enter(server, s, WRITE_UPSTREAM);
@@ -310,8 +319,11 @@ static int accept_connection(struct server *server, struct err *err)
     socklen_t len = sizeof(client.address);
 
     client.fd = accept4(DNS_TCP_FD, &client.address.any, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (client.fd < 0)
-        return errno == EMFILE || errno == ENFILE || errno == ENOMEM ? err_errno(err, errno, "accept") : 0;
+    if (client.fd < 0) {
+        if (errno == EMFILE || errno == ENFILE || errno == ENOMEM)
+            return err_errno(err, errno, "accept");
+        return 0;
+    }
     struct session *s = session_open(server, &client);
     if (s)
         session_enter(server, s, READ_QUERY);
@@ -331,8 +343,8 @@ static int prepare_poll(struct server *server, struct pollfd fds[LIMIT_DNS_SESSI
 
         if (s->frame && s->deadline_ms <= now_ms)
             session_fail(server, s);
-        fds[i] =
-            (struct pollfd){ .fd = s->frame ? session_fd(s) : -1, .events = session_is_writing(s) ? POLLOUT : POLLIN };
+        fds[i] = (struct pollfd){ .fd = s->frame ? session_fd(s) : -1 };
+        fds[i].events = session_is_writing(s) ? POLLOUT : POLLIN;
         if (s->frame && (timeout_ms < 0 || s->deadline_ms - now_ms < timeout_ms))
             timeout_ms = (int)(s->deadline_ms - now_ms);
     }
@@ -357,10 +369,14 @@ int dns_serve(const struct dns_zone *zone, const struct dns_upstreams *upstreams
         for (size_t i = 0; i < LIMIT_DNS_SESSIONS; i++)
             if (fds[i].revents)
                 session_on_ready(&server, &server.sessions[i]);
-        for (size_t i = 0; fds[UDP].revents && i < DATAGRAMS_PER_ROUND; i++)
-            if (!receive_datagram(&server))
-                break;
-        if (fds[TCP].revents && accept_connection(&server, err) < 0)
-            return err->code;
+        if (fds[UDP].revents) {
+            for (size_t i = 0; i < DATAGRAMS_PER_ROUND; i++)
+                if (!receive_datagram(&server))
+                    break;
+        }
+        if (fds[TCP].revents) {
+            if (accept_connection(&server, err) < 0)
+                return err->code;
+        }
     }
 }

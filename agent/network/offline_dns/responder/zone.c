@@ -19,7 +19,9 @@ static bool parse_record(char *line, struct dns_record *ret)
 
     while (type < ARRAY_LEN(types) && !str_eq(types[type], type_name))
         type++;
-    if (!value || type == ARRAY_LEN(types) || (line && str_to_u64(line, UINT16_MAX, &port) < 0))
+    if (!value || type == ARRAY_LEN(types))
+        return false;
+    if (line && str_to_u64(line, UINT16_MAX, &port) < 0)
         return false;
     *ret = (struct dns_record){ .name = name, .value = value, .type = (uint16_t)type, .port = (uint16_t)port };
     if (type == DNS_A || type == DNS_AAAA)
