@@ -176,8 +176,10 @@ void allocations_reconcile(struct devices *d)
                                                 .has_plugin = a->resource->endpoint,
                                                 .has_turn = has_turn && !has_selected };
         const enum allocation_step step = allocation_plan(a->record, &facts);
+        const bool has_changed = a->step != step;
 
-        if (TAKE(a->step, step) != step || (step == ALLOCATION_AWAIT_CHECKPOINT && d->checkpoint.failure.message))
+        a->step = step;
+        if (has_changed || (step == ALLOCATION_AWAIT_CHECKPOINT && d->checkpoint.failure.message))
             d->pods.wake(d->pods.user, a->record->pod_uid);
         if (step == ALLOCATION_SELECT) {
             allocation_reserve(a, NULL);
@@ -215,7 +217,9 @@ bool resource_is_claim_backed(const struct k8s_pod *pod, const char *container, 
 {
     const struct k8s_pod_extended_resource_claim_status *e = pod->status.extended_resource_claim_status;
 
-    for (size_t i = 0; e && i < e->request_mappings.len; i++)
+    if (!e)
+        return false;
+    for (size_t i = 0; i < e->request_mappings.len; i++)
         if (str_eq(e->request_mappings.items[i].container_name, container) &&
             str_eq(e->request_mappings.items[i].resource_name, resource))
             return true;
@@ -242,17 +246,23 @@ static struct allocation *allocation_for_limit(struct devices *d, const struct k
 {
     const int64_t count = k8s_quantity_value(&limit->quantity);
 
-    if (count <= 0 || !strchr(limit->name, '/') || resource_is_claim_backed(pod, c->spec->name, limit->name) ||
-        (!map_get(&d->resources, limit->name) && !reported_devices(pod, NULL, limit->name)))
+    if (count <= 0 || !strchr(limit->name, '/') || resource_is_claim_backed(pod, c->spec->name, limit->name))
+        return NULL;
+    if (!map_get(&d->resources, limit->name) && !reported_devices(pod, NULL, limit->name))
         return NULL;
     const struct k8s_resource_status *old = reported_devices(pod, c->spec->name, limit->name);
     struct allocation_record r = { pod->metadata.uid, c->spec->name, limit->name,
                                    .reusable = c->kind == CONTAINER_INIT };
-    AUTO(free) const char **ids = xcalloc(old ? old->resources.len + 1 : 1, sizeof(*ids));
-    for (r.ids.items = ids; old && r.ids.len < old->resources.len; r.ids.len++)
-        ids[r.ids.len] = str_or(old->resources.items[r.ids.len].resource_id, "");
+    const size_t old_len = old ? old->resources.len : 0;
+    AUTO(free) const char **ids = xcalloc(old_len + 1, sizeof(*ids));
+    for (size_t i = 0; i < old_len; i++)
+        ids[i] = str_or(old->resources.items[i].resource_id, "");
+    r.ids.items = ids;
+    r.ids.len = old_len;
     struct allocation *a = allocation_add(d, &r);
-    if (!TAKE(a->count, (size_t)count))
+    const bool was_requested = a->count > 0;
+    a->count = (size_t)count;
+    if (!was_requested)
         pass_schedule(&d->pass);
     return a;
 }
@@ -261,9 +271,11 @@ static const char *allocation_why(const struct allocation *a, struct arena *aren
 {
     if (a->step == ALLOCATION_AWAIT_PLUGIN)
         return arena_printf(arena, "the plugin of %s has not registered yet", a->record->resource);
-    return a->step == ALLOCATION_BACK_OFF           ? a->failure.message
-           : a->step == ALLOCATION_AWAIT_CHECKPOINT ? a->d->checkpoint.failure.message
-                                                    : NULL;
+    if (a->step == ALLOCATION_BACK_OFF)
+        return a->failure.message;
+    if (a->step == ALLOCATION_AWAIT_CHECKPOINT)
+        return a->d->checkpoint.failure.message;
+    return NULL;
 }
 
 enum devices_result allocations_request(struct devices *d, const struct k8s_pod *pod, struct arena *arena,

@@ -56,8 +56,9 @@ static int checkpoint_run(void *request, struct err *err)
 static void checkpoint_on_written(void *user, const struct err *err)
 {
     struct devices *d = user;
-    const uint64_t revision = TAKE(d->checkpoint.writing, 0);
+    const uint64_t revision = d->checkpoint.writing;
 
+    d->checkpoint.writing = 0;
     if (err) {
         devices_record_failure(d, &d->checkpoint.failure, "checkpoint",
                                xasprintf("cannot write the device checkpoint: %s", err->msg), WRITE_RETRY_MAX_MS);
@@ -178,10 +179,13 @@ static int parse_kubelet_claims(void *user, const char *text, size_t len, struct
     struct kubelet_dra_file file;
     struct kubelet_data data;
 
-    if (json_decode(&kubelet_dra_file_type, text, len, NULL, arena, &file, err) < 0 ||
-        json_decode(&kubelet_data_type, file.data, strlen(file.data), NULL, arena, &data, err) < 0)
+    if (json_decode(&kubelet_dra_file_type, text, len, NULL, arena, &file, err) < 0)
         return err->code;
-    for (size_t i = 0; file.checksum != d->checkpoint.kubelet_checksum && i < data.claims.len; i++)
+    if (json_decode(&kubelet_data_type, file.data, strlen(file.data), NULL, arena, &data, err) < 0)
+        return err->code;
+    if (file.checksum == d->checkpoint.kubelet_checksum)
+        return 0;
+    for (size_t i = 0; i < data.claims.len; i++)
         import_kubelet_claim(d, &data.claims.items[i]);
     d->checkpoint.kubelet_checksum = file.checksum;
     return 0;

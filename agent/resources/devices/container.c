@@ -13,11 +13,16 @@ static bool container_uses_device(const struct k8s_pod *pod, const struct k8s_co
 {
     const struct k8s_pod_extended_resource_claim_status *e = pod->status.extended_resource_claim_status;
 
-    for (size_t i = 0; alias && i < c->resources.claims.len; i++)
-        if (str_eq(c->resources.claims.items[i].name, alias) &&
-            claim_device_matches(device, c->resources.claims.items[i].request))
-            return true;
-    for (size_t i = 0; !alias && e && i < e->request_mappings.len; i++)
+    if (alias) {
+        for (size_t i = 0; i < c->resources.claims.len; i++)
+            if (str_eq(c->resources.claims.items[i].name, alias) &&
+                claim_device_matches(device, c->resources.claims.items[i].request))
+                return true;
+        return false;
+    }
+    if (!e)
+        return false;
+    for (size_t i = 0; i < e->request_mappings.len; i++)
         if (str_eq(e->request_mappings.items[i].container_name, c->name) &&
             claim_device_matches(device, e->request_mappings.items[i].request_name))
             return true;
@@ -32,7 +37,12 @@ struct claim_record container_claim(const struct devices *d, const struct k8s_po
     struct claim_device *used = arena_alloc(arena, (r.devices.len + 1) * sizeof(*used));
     size_t len = 0;
 
-    for (size_t i = 0; used && i < r.devices.len; i++)
+    if (!used) {
+        r.devices.items = NULL;
+        r.devices.len = 0;
+        return r;
+    }
+    for (size_t i = 0; i < r.devices.len; i++)
         if (container_uses_device(pod, c, ref->alias, &r.devices.items[i]))
             used[len++] = r.devices.items[i];
     r.devices.items = used;
@@ -60,25 +70,32 @@ static void parts_convert(const struct container_response *r, const struct k8s_c
     AUTO(map_done) struct map seen = MAP_INIT;
 
     *to = (struct pod_device_parts){ { envs, 0 }, { annotations, 0 }, .mounts = mounts, .devices = devices };
-    for (size_t i = 0; envs && i < r->envs.len; i++)
-        if (*r->envs.items[i].key && is_first_use(&seen, "env", r->envs.items[i].key))
+    if (!envs || !annotations || !mounts || !devices) /* The caller checks the arena. */
+        return;
+    for (size_t i = 0; i < r->envs.len; i++) {
+        if (!*r->envs.items[i].key)
+            continue;
+        if (is_first_use(&seen, "env", r->envs.items[i].key))
             envs[to->envs.len++] = r->envs.items[i];
-    for (size_t i = 0; annotations && i < r->annotations.len; i++)
+    }
+    for (size_t i = 0; i < r->annotations.len; i++)
         if (is_first_use(&seen, "annotation", r->annotations.items[i].key))
             annotations[to->annotations.len++] = r->annotations.items[i];
     for (size_t i = 0; i < c->volume_mounts.len; i++)
         (void)is_first_use(&seen, "mount", str_or(c->volume_mounts.items[i].mount_path, ""));
-    for (size_t i = 0; mounts && i < r->mounts.len; i++) {
+    for (size_t i = 0; i < r->mounts.len; i++) {
         const struct plugin_mount *m = &r->mounts.items[i];
-        mounts[to->mounts_len] = (struct rt_mount){ m->container_path, m->host_path, .readonly = m->read_only };
-        to->mounts_len += is_first_use(&seen, "mount", m->container_path);
+
+        if (is_first_use(&seen, "mount", m->container_path))
+            mounts[to->mounts_len++] = (struct rt_mount){ m->container_path, m->host_path, .readonly = m->read_only };
     }
-    for (size_t i = 0; devices && i < r->devices.len; i++) {
+    for (size_t i = 0; i < r->devices.len; i++) {
         const struct device_spec *s = &r->devices.items[i];
         const char *path = str_or(s->container_path, s->host_path);
-        devices[to->devices_len] =
-            (struct rt_device){ .container_path = path, .host_path = s->host_path, .permissions = s->permissions };
-        to->devices_len += is_first_use(&seen, "device", path);
+
+        if (is_first_use(&seen, "device", path))
+            devices[to->devices_len++] =
+                (struct rt_device){ .container_path = path, .host_path = s->host_path, .permissions = s->permissions };
     }
 }
 
@@ -111,15 +128,19 @@ int pod_devices_of(const struct devices *d, const struct k8s_pod *pod, const str
     for (size_t i = 0; i < all.annotations.len; i++)
         if (str_has_prefix(all.annotations.items[i].key, "cdi.k8s.io/"))
             cdi_names_add(&cdi, all.annotations.items[i].value);
-    for (size_t i = 0; d && claim_ref_at(pod, i, &ref); i++) {
-        const struct claim_record r = container_claim(d, pod, container, &ref, arena);
+    if (d) {
+        for (size_t i = 0; claim_ref_at(pod, i, &ref); i++) {
+            const struct claim_record r = container_claim(d, pod, container, &ref, arena);
 
-        for (size_t n = 0; n < r.devices.len; n++)
-            for (size_t k = 0; k < r.devices.items[n].cdi.len; k++)
-                cdi_names_add(&cdi, r.devices.items[n].cdi.items[k]);
+            for (size_t n = 0; n < r.devices.len; n++)
+                for (size_t k = 0; k < r.devices.items[n].cdi.len; k++)
+                    cdi_names_add(&cdi, r.devices.items[n].cdi.items[k]);
+        }
     }
     const char **names = arena_alloc(arena, (map_len(&cdi) + 1) * sizeof(*names)), *name;
-    for (size_t i = 0; names && map_next(&cdi, &i, &name, NULL);)
+    if (!names)
+        return err_set(err, -E2BIG, "the container has too many devices");
+    for (size_t i = 0; map_next(&cdi, &i, &name, NULL);)
         names[ret->cdi.len++] = arena_strdup(arena, name);
     ret->cdi.items = names;
     return arena_failed(arena) ? err_set(err, -E2BIG, "the container has too many devices") : 0;
@@ -183,11 +204,17 @@ static struct k8s_resource_status allocation_status(const struct allocation *a, 
     struct k8s_resource_health *all = arena_alloc(arena, (max + 1) * sizeof(*all));
     size_t len = 0;
 
-    for (size_t i = 0; all && r->allocated && i < r->ids.len && len < max; i++) {
+    if (!all || !r->allocated)
+        return (struct k8s_resource_status){ r->resource, { all, 0 } };
+    for (size_t i = 0; i < r->ids.len && len < max; i++) {
         const struct plugin_device *device = e ? map_get(&e->inventory.by_id, r->ids.items[i]) : NULL;
         const bool unhealthy = e && !(device && device_is_healthy(device));
-        const char *health = unhealthy ? "Unhealthy" : e || !a->resource->capacity ? "Healthy" : "Unknown";
+        const char *health = "Unknown";
 
+        if (unhealthy)
+            health = "Unhealthy";
+        else if (e || !a->resource->capacity)
+            health = "Healthy";
         if (*r->ids.items[i] && (unhealthy || r->ids.len == max))
             all[len++] = (struct k8s_resource_health){ r->ids.items[i], .health = health };
     }
@@ -202,7 +229,9 @@ static struct k8s_resource_status claim_status(const struct devices *d, const st
     AUTO(map_done) struct map seen = MAP_INIT;
     size_t len = 0;
 
-    for (size_t i = 0; all && i < r->devices.len && len < STATUS_DEVICES_MAX; i++) {
+    if (!all)
+        return (struct k8s_resource_status){ .name = NULL };
+    for (size_t i = 0; i < r->devices.len && len < STATUS_DEVICES_MAX; i++) {
         const struct claim_device *x = &r->devices.items[i];
         if (!claim_device_matches(x, use->request))
             continue;
@@ -210,7 +239,11 @@ static struct k8s_resource_status claim_status(const struct devices *d, const st
         all[len].resource_id = x->cdi.len ? x->cdi.items[0]
                                           : arena_printf(arena, "%s/%s/%s", str_or(x->driver, ""), str_or(x->pool, ""),
                                                          str_or(x->device, ""));
-        len += all[len].resource_id && !map_put(&seen, all[len].resource_id, all);
+        if (!all[len].resource_id)
+            continue;
+        const bool is_duplicate = map_put(&seen, all[len].resource_id, all);
+        if (!is_duplicate)
+            len++;
     }
     const char *request = str_or(use->request, "");
     return (struct k8s_resource_status){ arena_printf(arena, "claim:%s%s%s", use->name, *request ? "/" : "", request),
@@ -226,15 +259,21 @@ static struct observed_devices container_devices_status(const struct devices *d,
     struct claim_ref ref;
     size_t len = 0;
 
-    for (size_t i = 0; all && (a = allocation_next(d, pod, c, &i)); len += all[len].resources.len > 0)
+    if (!all)
+        return (struct observed_devices){ NULL, 0 };
+    for (size_t i = 0; (a = allocation_next(d, pod, c, &i));) {
         all[len] = allocation_status(a, arena);
-    for (size_t i = 0; all && claim_ref_at(pod, i, &ref); i++) {
+        if (all[len].resources.len > 0)
+            len++;
+    }
+    for (size_t i = 0; claim_ref_at(pod, i, &ref); i++) {
         const struct claim_record r = container_claim(d, pod, c, &ref, arena);
 
         for (size_t k = 0; k < c->resources.claims.len && len < max; k++)
             if (str_eq(ref.alias, c->resources.claims.items[k].name)) {
                 all[len] = claim_status(d, &c->resources.claims.items[k], &r, arena);
-                len += all[len].resources.len > 0;
+                if (all[len].resources.len > 0)
+                    len++;
             }
     }
     return (struct observed_devices){ all, len };
@@ -246,7 +285,9 @@ const struct observed_devices *pod_devices_seen(const struct devices *d, const s
     if (!d || map_len(&d->allocations) + map_len(&d->claims) == 0)
         return NULL;
     struct observed_devices *seen = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*seen));
-    for (size_t i = 0; seen && i < pod->spec.containers.len; i++)
+    if (!seen)
+        return NULL;
+    for (size_t i = 0; i < pod->spec.containers.len; i++)
         seen[i] = container_devices_status(d, pod, &pod->spec.containers.items[i], arena);
     return seen;
 }

@@ -61,10 +61,13 @@ int64_t pod_devices_count(const struct devices *d, const char *resource)
     int64_t count = (int64_t)r->endpoint->inventory.healthy;
 
     map_each(a, &d->allocations) {
-        for (size_t i = 0; a->resource == r && i < a->record->ids.len; i++) {
+        if (a->resource != r)
+            continue;
+        for (size_t i = 0; i < a->record->ids.len; i++) {
             const struct plugin_device *device = map_get(&r->endpoint->inventory.by_id, a->record->ids.items[i]);
 
-            count += !device || !device_is_healthy(device);
+            if (!device || !device_is_healthy(device))
+                count++;
         }
     }
     return count;
@@ -95,7 +98,9 @@ int devices_new(struct loop *loop, const struct devices_opts *opts, struct devic
     list_init(&d->drivers);
     list_init(&d->checkpoint.works);
     pass_init(&d->pass, loop, LOG_MODULE, devices_on_pass);
-    if (checkpoint_load(d, err) < 0 || device_sockets_open(d, err) < 0)
+    if (checkpoint_load(d, err) < 0)
+        return err->code;
+    if (device_sockets_open(d, err) < 0)
         return err->code;
     (void)dra_driver_new(d, NULL);
     *ret = TAKE_PTR(d);

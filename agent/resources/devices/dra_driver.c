@@ -55,8 +55,9 @@ void dra_driver_call(const struct dra_driver *v, struct grpc_client_call *call, 
 
 static void dra_driver_set_reachable(struct dra_driver *v, bool reachable)
 {
-    if (TAKE(v->reachable, reachable) == reachable)
+    if (v->reachable == reachable)
         return;
+    v->reachable = reachable;
     log_info(LOG_MODULE, "a DRA driver's connection has changed", "driver=%s reachable=%d", v->name, reachable);
     /* The pass clears the deadline while an instance is reachable. */
     pass_set_deadline(&v->d->pass, &v->wipe_deadline, WIPE_DELAY_MS);
@@ -115,6 +116,19 @@ static void dra_health_expire(struct dra_driver *v, int64_t boot_ms)
     dra_claims_driver_changed(v->d, v->name, false);
 }
 
+/* The name of a value of the health service's enum HealthStatus. */
+static const char *dra_health_name(int64_t status)
+{
+    switch (status) {
+    case 1:
+        return "Healthy";
+    case 2:
+        return "Unhealthy";
+    default:
+        return "Unknown";
+    }
+}
+
 /* A device that a report omits keeps its health until that expires. */
 static void dra_health_on_report(struct grpc_client_call *stream, const void *message)
 {
@@ -131,7 +145,7 @@ static void dra_health_on_report(struct grpc_client_call *stream, const void *me
             continue;
         struct health_entry *entry = xcalloc(1, sizeof(*entry) + len + 1);
         entry->expiry_boot_ms = clock_boot_ms() + (timeout_s < INT32_MAX ? timeout_s : INT32_MAX) * 1000;
-        entry->health = h->health == 1 ? "Healthy" : h->health == 2 ? "Unhealthy" : "Unknown";
+        entry->health = dra_health_name(h->health);
         memcpy(entry->message, h->message, len);
         free(map_put(&v->health, key, entry));
     }
@@ -167,12 +181,15 @@ static void dra_driver_watch(struct dra_driver *v)
 struct k8s_resource_health dra_device_health(const struct devices *d, const struct claim_device *device)
 {
     AUTO(free) char *key = xasprintf("%s/%s", str_or(device->pool, ""), str_or(device->device, ""));
-    const struct health_entry *entry;
     struct dra_driver *v;
 
-    list_each(v, &d->drivers, struct dra_driver, node)
-        if (v->reachable && str_eq(v->name, device->driver) && (entry = map_get(&v->health, key)))
+    list_each(v, &d->drivers, struct dra_driver, node) {
+        if (!v->reachable || !str_eq(v->name, device->driver))
+            continue;
+        const struct health_entry *entry = map_get(&v->health, key);
+        if (entry)
             return (struct k8s_resource_health){ .health = entry->health, .message = str_or(entry->message, NULL) };
+    }
     return (struct k8s_resource_health){ .health = "Unknown" };
 }
 

@@ -111,10 +111,12 @@ static void endpoint_on_list(struct grpc_client_call *call, const void *message)
         const size_t nodes = from->topology.nodes.len;
         struct plugin_device *to = map_get(&all->by_id, from->id);
 
-        if (to)
-            all->healthy -= device_is_healthy(to);
-        else
-            (void)map_put(&all->by_id, from->id, to = &all->items[all->len++]);
+        if (!to) {
+            to = &all->items[all->len++];
+            (void)map_put(&all->by_id, from->id, to);
+        } else if (device_is_healthy(to)) { /* A later entry with the same ID replaces this one. */
+            all->healthy--;
+        }
         *to = (struct plugin_device){ .id = arena_strdup(e->arena, from->id),
                                       .health = device_is_healthy(from) ? "Healthy" : "Unhealthy",
                                       .topology.nodes.len = nodes };
@@ -176,9 +178,12 @@ void endpoints_reconcile(struct devices *d)
         if (pass_is_due(&d->pass, &e->dial_deadline))
             devices_call(d, &e->call, e->socket, &options, NULL, endpoint_on_options);
     map_each(r, &d->resources) {
-        const bool is_new = r->revision <= d->checkpoint.synced && TAKE(r->revision, 0);
+        const bool is_new = r->revision != 0 && r->revision <= d->checkpoint.synced;
 
-        if ((!r->endpoint && pass_is_due(&d->pass, &r->expiry_deadline)) || is_new)
+        if (is_new)
+            r->revision = 0;
+        const bool has_expired = !r->endpoint && pass_is_due(&d->pass, &r->expiry_deadline);
+        if (has_expired || is_new)
             d->opts.changed(d->opts.user);
     }
 }

@@ -76,7 +76,8 @@ static void apply_device_affinity(const struct selection_input *in, uint8_t *use
     size_t usable = 0;
 
     for (size_t i = 0; i < all->len; i++)
-        usable += uses[i] == USE_REUSABLE || (uses[i] == USE_FREE && device_numa_nodes(&all->items[i]) & in->affinity);
+        if (uses[i] == USE_REUSABLE || (uses[i] == USE_FREE && device_numa_nodes(&all->items[i]) & in->affinity))
+            usable++;
     for (size_t i = 0; i < all->len; i++) {
         const bool is_aligned = device_numa_nodes(&all->items[i]) & in->affinity;
 
@@ -121,7 +122,8 @@ int allocation_select(const struct selection_input *in, struct arena *arena, str
             available[available_len++] = all->items[i].id;
         if (uses[i] == USE_REUSABLE && reusable_len < in->count)
             reusable[reusable_len++] = all->items[i].id;
-        ending += uses[i] == USE_ENDING;
+        if (uses[i] == USE_ENDING)
+            ending++;
     }
     if (available_len + ending < in->count)
         return err_set(err, -ENODEV, "requested number of devices unavailable for %s. Requested: %zu, Available: %zu",
@@ -155,7 +157,9 @@ enum claim_step claim_plan(const struct claim_record *r, const struct claim_fact
 
     if (f->ended && !is_unused)
         return CLAIM_DETACH_ENDED_PODS;
-    if (f->in_flight || (!is_unused && (r->prepared || !f->requested)))
+    if (f->in_flight)
+        return CLAIM_WAIT;
+    if (!is_unused && (r->prepared || !f->requested))
         return CLAIM_WAIT;
     if (!claim_next_driver(r, f))
         return is_unused ? CLAIM_FORGET : CLAIM_MARK_PREPARED;
@@ -165,7 +169,9 @@ enum claim_step claim_plan(const struct claim_record *r, const struct claim_fact
         return CLAIM_AWAIT_DRIVER;
     if (!is_unused && r->called <= f->responses)
         return CLAIM_MARK_CALLED;
-    return !f->synced ? CLAIM_AWAIT_CHECKPOINT : f->backs_off ? CLAIM_WAIT : CLAIM_CALL;
+    if (!f->synced)
+        return CLAIM_AWAIT_CHECKPOINT;
+    return f->backs_off ? CLAIM_WAIT : CLAIM_CALL;
 }
 
 char *claim_refusal(const struct k8s_resource_claim_object *claim, const char *pod_uid, const char *pod_name,
@@ -196,7 +202,9 @@ static bool claim_has_device(const struct claim_record *r, const struct k8s_allo
             str_eq(y->device, x->device))
             return true;
     }
-    for (size_t i = 0; !r->results.len && i < r->devices.len; i++) {
+    if (r->results.len)
+        return false;
+    for (size_t i = 0; i < r->devices.len; i++) {
         const struct claim_device *y = &r->devices.items[i];
         if (str_eq(y->driver, x->driver) && str_eq(y->pool, x->pool) && str_eq(y->device, x->device))
             return true;
@@ -242,7 +250,9 @@ bool claim_ref_at(const struct k8s_pod *pod, size_t i, struct claim_ref *ret)
     }
     const struct k8s_pod_resource_claim *c = &pod->spec.resource_claims.items[i];
     *ret = (struct claim_ref){ str_or(c->resource_claim_name, NULL), c->name, str_empty(c->resource_claim_name) };
-    for (size_t n = 0; ret->generated && n < pod->status.resource_claim_statuses.len; n++)
+    if (!ret->generated)
+        return true;
+    for (size_t n = 0; n < pod->status.resource_claim_statuses.len; n++)
         if (str_eq(pod->status.resource_claim_statuses.items[n].name, c->name))
             ret->name = str_or(pod->status.resource_claim_statuses.items[n].resource_claim_name, "");
     return true;

@@ -27,12 +27,16 @@ static struct dynamic_resource claim_entry(const struct claim_record *r, struct 
 {
     struct claim_resource *all = arena_alloc(arena, (r->devices.len + 1) * sizeof(*all));
 
-    for (size_t i = 0; all && i < r->devices.len; i++) {
+    if (!all) /* The arena records the failure. */
+        return (struct dynamic_resource){ r->name, r->namespace_, { NULL, r->devices.len } };
+    for (size_t i = 0; i < r->devices.len; i++) {
         const struct claim_device *x = &r->devices.items[i];
         struct cdi_name *cdi = arena_alloc(arena, (x->cdi.len + 1) * sizeof(*cdi));
 
-        for (size_t n = 0; cdi && n < x->cdi.len; n++)
-            cdi[n].name = x->cdi.items[n];
+        if (cdi) {
+            for (size_t n = 0; n < x->cdi.len; n++)
+                cdi[n].name = x->cdi.items[n];
+        }
         all[i] = (struct claim_resource){ { cdi, x->cdi.len }, x->driver, x->pool, x->device, x->share_id };
     }
     return (struct dynamic_resource){ r->name, r->namespace_, { all, r->devices.len } };
@@ -73,7 +77,9 @@ static void list_pinned_resources(const struct container_assignment *a, struct a
         return;
     c->cpu_ids.len = list_cpu_ids(&cpus, arena, &c->cpu_ids.items);
     c->memory.items = memory;
-    for (enum memory_type type = 0; a->memory_nodes && type < MEMORY_TYPES; type++)
+    if (!a->memory_nodes)
+        return;
+    for (enum memory_type type = 0; type < MEMORY_TYPES; type++)
         if (a->bytes.items[type])
             memory[c->memory.len++] = memory_entry(type, a->bytes.items[type], a->memory_nodes, arena);
 }
@@ -86,18 +92,24 @@ static struct container_resources list_container_resources(const struct pod_list
     const struct allocation *a;
     struct claim_ref ref;
 
-    for (size_t i = 0; claims && claim_ref_at(pod, i, &ref); i++) {
+    if (!claims) /* The arena records the failure. */
+        return c;
+    for (size_t i = 0; claim_ref_at(pod, i, &ref); i++) {
         const struct claim_record r = container_claim(l->d, pod, spec, &ref, l->arena);
         if (r.devices.len)
             claims[c.dynamic_resources.len++] = claim_entry(&r, l->arena);
     }
-    for (size_t i = 0; !arena_failed(l->arena) && (a = allocation_next(l->d, pod, spec, &i));) {
+    for (size_t i = 0; (a = allocation_next(l->d, pod, spec, &i));) {
+        if (arena_failed(l->arena))
+            break;
         struct container_devices *all =
             array_join(l->arena, c.devices.items, c.devices.len, NULL, a->record->ids.len, sizeof(*all));
 
-        for (size_t n = 0; all && n < a->record->ids.len; n++)
-            all[c.devices.len++] = device_entry(a->resource, &a->record->ids.items[n]);
         c.devices.items = all;
+        if (!all)
+            break;
+        for (size_t n = 0; n < a->record->ids.len; n++)
+            all[c.devices.len++] = device_entry(a->resource, &a->record->ids.items[n]);
     }
     list_pinned_resources(pinning_find(l->d->opts.pinning, pod->metadata.uid, spec->name), l->arena, &c);
     return c;
@@ -109,8 +121,10 @@ static void list_pod_resources(void *to, const struct k8s_pod *pod)
     struct container_resources *containers = arena_alloc(l->arena, (containers_len(pod) + 1) * sizeof(*containers));
     size_t len = 0;
 
-    if (!containers || (l->filter && (!str_eq(l->filter->pod_name, pod->metadata.name) ||
-                                      !str_eq(l->filter->pod_namespace, pod->metadata.namespace))))
+    if (!containers)
+        return;
+    if (l->filter && (!str_eq(l->filter->pod_name, pod->metadata.name) ||
+                      !str_eq(l->filter->pod_namespace, pod->metadata.namespace)))
         return;
     for (size_t i = 0; i < containers_len(pod); i++) {
         const struct container_ref c = containers_at(pod, i);
@@ -153,7 +167,9 @@ static void pod_resources_allocatable(void *user, struct grpc_call *call, const 
         const struct endpoint *e = r->endpoint;
 
         all = xgrow(all, &cap, len + 1 + (e ? e->inventory.healthy : 0), sizeof(*all));
-        for (size_t n = 0; e && n < e->inventory.len; n++)
+        if (!e)
+            continue;
+        for (size_t n = 0; n < e->inventory.len; n++)
             if (device_is_healthy(&e->inventory.items[n]))
                 all[len++] = device_entry(r, &e->inventory.items[n].id);
     }

@@ -61,7 +61,9 @@ static void claim_state_free(struct dra_claim_state *c)
 
 static void claim_wake_pods(const struct dra_claim_state *c)
 {
-    for (size_t i = 0; c->d->pods.wake && i < c->record->pods.len; i++)
+    if (!c->d->pods.wake)
+        return;
+    for (size_t i = 0; i < c->record->pods.len; i++)
         c->d->pods.wake(c->d->pods.user, c->record->pods.items[i]);
 }
 
@@ -74,14 +76,19 @@ static bool claim_call_has_succeeded(struct dra_claim_state *c, const struct grp
     AUTO(free) char *text = status->code == GRPC_OK ? NULL : grpc_status_text(status);
 
     c->in_flight = false;
-    if (error && !*error)
+    if (error && !*error) {
         pass_retry_clear(&c->failure);
-    else
-        devices_record_failure(c->d, &c->failure, name,
-                               text     ? xasprintf("%s: %s", method, text)
-                               : !error ? xasprintf("%s skipped 1 ResourceClaims", method)
-                                        : xasprintf("%s failed for ResourceClaim %s: %s", method, name, error),
-                               RETRY_MAX_MS);
+    } else {
+        char *message;
+
+        if (text)
+            message = xasprintf("%s: %s", method, text);
+        else if (!error)
+            message = xasprintf("%s skipped 1 ResourceClaims", method);
+        else
+            message = xasprintf("%s failed for ResourceClaim %s: %s", method, name, error);
+        devices_record_failure(c->d, &c->failure, name, message, RETRY_MAX_MS);
+    }
     return !c->failure.message;
 }
 
@@ -93,9 +100,11 @@ static void claim_on_prepared(struct grpc_client_call *call, const struct grpc_s
     const struct prepare_result *result = NULL;
     struct claim_record r = *c->record;
 
-    for (size_t i = 0; response && i < response->claims.len; i++)
-        if (str_eq(response->claims.items[i].uid, r.uid))
-            result = &response->claims.items[i].result;
+    if (response) {
+        for (size_t i = 0; i < response->claims.len; i++)
+            if (str_eq(response->claims.items[i].uid, r.uid))
+                result = &response->claims.items[i].result;
+    }
     if (!claim_call_has_succeeded(c, status, result ? result->error : NULL) || !result)
         return;
     r.devices.len = c->responses ? r.devices.len : 0;
@@ -122,9 +131,11 @@ static void claim_on_unprepared(struct grpc_client_call *call, const struct grpc
     struct claim_record r = *c->record;
     const char *error = NULL;
 
-    for (size_t i = 0; response && i < response->claims.len; i++)
-        if (str_eq(response->claims.items[i].uid, r.uid))
-            error = response->claims.items[i].result.error;
+    if (response) {
+        for (size_t i = 0; i < response->claims.len; i++)
+            if (str_eq(response->claims.items[i].uid, r.uid))
+                error = response->claims.items[i].result.error;
+    }
     r.called--;
     if (claim_call_has_succeeded(c, status, error))
         claim_update(c, &r);
@@ -141,8 +152,10 @@ static struct claim_facts claim_observe(struct dra_claim_state *c)
     for (size_t i = 0; i < r->pods.len; i++) {
         const enum pod_liveness pod = d->pods.liveness(d->pods.user, r->pods.items[i]);
 
-        f.active += pod == POD_ACTIVE;
-        f.ended += pod == POD_ENDED;
+        if (pod == POD_ACTIVE)
+            f.active++;
+        else if (pod == POD_ENDED)
+            f.ended++;
     }
     f.in_flight = c->in_flight;
     if (!c->in_flight && c->unprepares != (f.ended == r->pods.len)) { /* The other direction starts afresh. */
@@ -182,7 +195,8 @@ static void claim_reconcile(struct dra_claim_state *c, const char *key)
     const char *why = str_or(absent, failure->message);
     struct claim_record r = *c->record;
 
-    if (TAKE(c->ready, ready) != ready || !str_eq(why, c->why) || step == CLAIM_FORGET) {
+    if (c->ready != ready || !str_eq(why, c->why) || step == CLAIM_FORGET) {
+        c->ready = ready;
         free(TAKE(c->why, xstrdup(why)));
         claim_wake_pods(c);
     }
@@ -193,12 +207,16 @@ static void claim_reconcile(struct dra_claim_state *c, const char *key)
     } else if (step == CLAIM_CALL) {
         const struct dra_request request = { { &(struct dra_claim){ r.namespace_, r.uid, r.name }, 1 } };
         c->in_flight = true;
-        dra_driver_call(dra_driver_find(c->d, driver), &c->call, c->unprepares ? unprepare_rpc : prepare_rpc, &request,
-                        c->unprepares ? claim_on_unprepared : claim_on_prepared);
+        const struct dra_driver *instance = dra_driver_find(c->d, driver);
+        if (c->unprepares)
+            dra_driver_call(instance, &c->call, unprepare_rpc, &request, claim_on_unprepared);
+        else
+            dra_driver_call(instance, &c->call, prepare_rpc, &request, claim_on_prepared);
     } else if (step == CLAIM_DETACH_ENDED_PODS) {
         claim_detach_ended_pods(c);
     } else if (step == CLAIM_MARK_CALLED || step == CLAIM_MARK_PREPARED || step == CLAIM_MARK_UNPREPARED) {
-        r.called += step == CLAIM_MARK_CALLED;
+        if (step == CLAIM_MARK_CALLED)
+            r.called++;
         r.prepared = step == CLAIM_MARK_PREPARED;
         claim_update(c, &r);
     }
@@ -222,11 +240,16 @@ bool pod_devices_has_claims(const struct devices *d, const char *uid, const char
     const struct dra_claim_state *c;
 
     *why = NULL;
-    for (size_t i = 0; d && !*why && (c = map_next_value(&d->claims, &i, NULL));)
-        if (STRINGS_HAVE(c->record->pods, uid)) {
-            *why = c->why;
-            found = true;
-        }
+    if (!d)
+        return false;
+    for (size_t i = 0; (c = map_next_value(&d->claims, &i, NULL));) {
+        if (!STRINGS_HAVE(c->record->pods, uid))
+            continue;
+        *why = c->why;
+        if (*why)
+            return true;
+        found = true;
+    }
     return found;
 }
 
@@ -247,12 +270,15 @@ static char *claim_request_join(struct claim_request *q, const struct k8s_resour
     AUTO(strv_free) char **drivers = strv_new();
     struct dra_claim_state *c;
 
-    for (size_t i = 0; !why && (c = map_next_value(&q->d->claims, &i, NULL));) {
-        const struct claim_facts facts = claim_observe(c);
-        why = claim_conflict(object, c->record, &facts);
-    }
     if (why)
         return why;
+    for (size_t i = 0; (c = map_next_value(&q->d->claims, &i, NULL));) {
+        const struct claim_facts facts = claim_observe(c);
+
+        why = claim_conflict(object, c->record, &facts);
+        if (why)
+            return why;
+    }
     const struct k8s_device_allocation *devices = &object->status.allocation->devices;
     for (size_t i = 0; i < devices->results.len; i++)
         if (!strv_has(drivers, str_or(devices->results.items[i].driver, "")))
@@ -351,12 +377,19 @@ bool dra_claims_request(struct devices *d, const struct k8s_pod *pod, const char
     for (size_t i = 0; claim_ref_at(pod, i, &ref); i++) {
         struct dra_claim_state *c = dra_claims_find(d, pod->metadata.namespace, ref.name, pod->metadata.uid);
 
-        if (c && !TAKE(c->requested, true))
+        if (c && !c->requested) {
+            c->requested = true;
             pass_schedule(&d->pass);
+        }
         if (c ? c->ready : str_eq(ref.name, ""))
             continue;
         ready = false;
-        *why = str_or(c ? c->why : ref.name ? claim_request_ensure(d, pod, &ref) : NULL, *why);
+        const char *reason = NULL;
+        if (c)
+            reason = c->why;
+        else if (ref.name)
+            reason = claim_request_ensure(d, pod, &ref);
+        *why = str_or(reason, *why);
     }
     return ready;
 }

@@ -23,7 +23,10 @@ static int remove_plugin_socket(int dir_fd, const char *name, void *user)
     struct stat st;
 
     (void)user;
-    if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 || (S_ISSOCK(st.st_mode) && unlinkat(dir_fd, name, 0) < 0))
+    int r = fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW);
+    if (r >= 0 && S_ISSOCK(st.st_mode))
+        r = unlinkat(dir_fd, name, 0);
+    if (r < 0)
         return errno_is_transient(-errno) ? -errno : 0;
     return 0;
 }
@@ -69,8 +72,9 @@ static int device_sockets_try(struct write_retry *retry, struct err *err)
     struct device_socket *own = &d->sockets[SOCKET_OWN], *standard = &d->sockets[SOCKET_STANDARD];
     const struct grpc_server_opts pod_resources = pod_resources_service(d);
 
-    if (device_socket_open(own, NULL, err) < 0 ||
-        device_socket_open(&d->sockets[SOCKET_POD_RESOURCES], &pod_resources, err) < 0)
+    if (device_socket_open(own, NULL, err) < 0)
+        return err->code;
+    if (device_socket_open(&d->sockets[SOCKET_POD_RESOURCES], &pod_resources, err) < 0)
         return err->code;
     const int r = str_eq(own->dir, standard->dir) ? 0 : device_socket_open_standard(standard, err);
     if (r == 0 || errno_is_transient(r) || state_file_disk_refuses(r))

@@ -30,7 +30,8 @@ static bool describe_device_pool(const struct devices *d, const struct plugin_re
     map_each(a, &d->allocations) {
         if (a->resource != resource || str_eq(a->record->pod_uid, pod_uid))
             continue;
-        is_settled = is_settled && (!a->count || a->record->allocated || a->failure.message);
+        if (a->count && !a->record->allocated && !a->failure.message)
+            is_settled = false;
         for (size_t i = 0; i < a->record->ids.len; i++)
             (void)map_put(&holders, a->record->ids.items[i], a);
     }
@@ -44,8 +45,10 @@ static bool describe_device_pool(const struct devices *d, const struct plugin_re
         group->total++;
         if (!device_is_healthy(&all->items[i]))
             continue;
-        group->free += !holder;
-        group->ending += holder && d->pods.liveness(d->pods.user, holder->record->pod_uid) != POD_ACTIVE;
+        if (!holder)
+            group->free++;
+        else if (d->pods.liveness(d->pods.user, holder->record->pod_uid) != POD_ACTIVE)
+            group->ending++;
     }
     return is_settled || !ret->len;
 }
@@ -77,7 +80,8 @@ bool devices_topology(const struct devices *d, const struct k8s_pod *pod, struct
         }
         if (!describe_device_pool(d, resource, pod->metadata.uid, &pools[ret->len]))
             return false;
-        ret->len += pools[ret->len].len > 0;
+        if (pools[ret->len].len > 0)
+            ret->len++;
     }
     return true;
 }

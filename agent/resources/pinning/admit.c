@@ -89,8 +89,9 @@ static struct admission_result assign_admitted_pod(struct pinning *p, struct pin
     struct ledger nearby = ledger; /* The pod's pages and devices are on its previous nodes. */
     const struct device_pools no_devices = { .len = 0 };
     ledger_confine(&nearby, entry->previous_nodes);
-    if (assign_pod(&nearby, pod, &no_devices, arena, &assignment, &err) != ASSIGN_OK &&
-        assign_pod(&ledger, pod, &no_devices, arena, &assignment, &err) != ASSIGN_OK)
+    if (assign_pod(&nearby, pod, &no_devices, arena, &assignment, &err) == ASSIGN_OK)
+        return pinning_commit(p, entry, &assignment);
+    if (assign_pod(&ledger, pod, &no_devices, arena, &assignment, &err) != ASSIGN_OK)
         return pinning_refuse(p, entry, &err);
     return pinning_commit(p, entry, &assignment);
 }

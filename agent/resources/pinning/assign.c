@@ -35,10 +35,13 @@ bool assignment_is_needed(const struct pinning_policy *policy, const struct k8s_
 
     for (size_t i = 0; i < containers_len(pod); i++) {
         const struct k8s_container *c = containers_at(pod, i).spec;
+        const bool needs_cpus = policy->static_cpus && container_whole_cpus(c);
 
-        if (is_pinnable && (policy->static_memory || (policy->static_cpus && container_whole_cpus(c))))
+        if (is_pinnable && (policy->static_memory || needs_cpus))
             return true;
-        for (size_t k = 0; policy->topology != TOPOLOGY_NONE && k < c->resources.limits.len; k++)
+        if (policy->topology == TOPOLOGY_NONE)
+            continue;
+        for (size_t k = 0; k < c->resources.limits.len; k++)
             if (strchr(c->resources.limits.items[k].name, '/'))
                 return true;
     }
@@ -243,7 +246,10 @@ static int assigner_take_cpus(struct assigner *a, const struct container_ref *c,
     const struct cpuset cpus = choose_preferred_cpus(l, &aligned, &available, (unsigned)count);
 
     l->free = cpuset_difference(&l->free, &cpus);
-    a->reusable_cpus = (c->kind == CONTAINER_INIT ? cpuset_union : cpuset_difference)(&a->reusable_cpus, &cpus);
+    if (c->kind == CONTAINER_INIT)
+        a->reusable_cpus = cpuset_union(&a->reusable_cpus, &cpus);
+    else
+        a->reusable_cpus = cpuset_difference(&a->reusable_cpus, &cpus);
     AUTO(free) char *text = cpuset_format(&cpus);
     ret->cpus = arena_strdup(a->arena, text);
     return 0;
@@ -321,7 +327,7 @@ enum assign_failure assign_pod(const struct ledger *l, const struct k8s_pod *pod
     struct hint affinity = { .nodes = 0 };
 
     *ret = (struct pod_assignment){ pod->metadata.uid, { all, 0 } };
-    for (size_t i = 0; i < len; i = ++ret->containers.len) {
+    for (size_t i = 0; i < len; i++) {
         const struct container_ref c = containers_at(pod, i);
 
         if (policy->topology != TOPOLOGY_NONE && (i == 0 || !policy->pod_scope))
@@ -336,10 +342,15 @@ enum assign_failure assign_pod(const struct ledger *l, const struct k8s_pod *pod
         all[i] = (struct container_assignment){ .name = c.spec->name, .affinity = affinity.nodes };
         for (size_t k = 0; k < a.pools_len; k++)
             assigner_take_devices(&a.pools[k], &c, affinity.nodes);
-        if (a.pins_cpus && assigner_take_cpus(&a, &c, &all[i], err) < 0)
-            return ASSIGN_NO_CPUS;
-        if (a.pins_memory && assigner_take_memory(&a, &c, affinity, &all[i], err) < 0)
-            return ASSIGN_NO_MEMORY;
+        if (a.pins_cpus) {
+            if (assigner_take_cpus(&a, &c, &all[i], err) < 0)
+                return ASSIGN_NO_CPUS;
+        }
+        if (a.pins_memory) {
+            if (assigner_take_memory(&a, &c, affinity, &all[i], err) < 0)
+                return ASSIGN_NO_MEMORY;
+        }
+        ret->containers.len++;
     }
     assigner_overlap_init_cpus(&a, all, len);
     return ASSIGN_OK;

@@ -110,7 +110,9 @@ static int replace_kubelet_state(const struct config *config, const char *name, 
 
     if (text)
         return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, FILE_SYNC, err);
-    return unlink(path) < 0 && errno != ENOENT ? err_errno(err, errno, "remove %s", path) : 0;
+    if (unlink(path) < 0 && errno != ENOENT)
+        return err_errno(err, errno, "remove %s", path);
+    return 0;
 }
 
 /* The checkpoint comes first and goes last, because it shows that the other two files are not a kubelet's. */
@@ -142,8 +144,9 @@ int pinning_remove_files(const struct config *config, struct err *err)
 static void pinning_files_on_written(void *user, const struct err *err)
 {
     struct pinning *p = user;
-    const uint64_t revision = TAKE(p->checkpoint.writing, 0);
+    const uint64_t revision = p->checkpoint.writing;
 
+    p->checkpoint.writing = 0;
     if (!err) {
         pass_retry_clear(&p->checkpoint.failure);
         p->checkpoint.written = revision;
@@ -186,8 +189,9 @@ static const char *pinning_file_text(const struct pinning *p, void (*encode)(con
  * new pods wait for the new checkpoint, so an update that keeps failing must not delay it. */
 static bool old_checkpoint_is_needed(const struct pinning *p)
 {
-    const bool has_disabled_policy = (p->checkpoint.static_cpus && !p->policy.static_cpus) ||
-                                     (p->checkpoint.static_memory && !p->policy.static_memory);
+    const bool has_disabled_cpus = p->checkpoint.static_cpus && !p->policy.static_cpus;
+    const bool has_disabled_memory = p->checkpoint.static_memory && !p->policy.static_memory;
+    const bool has_disabled_policy = has_disabled_cpus || has_disabled_memory;
 
     if (!pinning_policy_is_active(&p->policy))
         return map_len(&p->updates) > 0;

@@ -71,12 +71,15 @@ struct cpu_picker {
 static struct cpu_picker cpu_picker_of(const struct topology *t, const struct cpuset *available, unsigned count)
 {
     const bool by_socket = cpus_count_units(t, &t->cpus, LEVEL_SOCKET) < cpus_count_units(t, &t->cpus, LEVEL_NODE);
+    struct cpu_picker picker = {
+        .topology = t, .outer = LEVEL_NODE, .inner = LEVEL_SOCKET, .free = *available, .needed = count
+    };
 
-    return (struct cpu_picker){ .topology = t,
-                                .outer = by_socket ? LEVEL_SOCKET : LEVEL_NODE,
-                                .inner = by_socket ? LEVEL_NODE : LEVEL_SOCKET,
-                                .free = *available,
-                                .needed = count };
+    if (by_socket) {
+        picker.outer = LEVEL_SOCKET;
+        picker.inner = LEVEL_NODE;
+    }
+    return picker;
 }
 
 static void picker_take(struct cpu_picker *p, const struct cpuset *cpus)
@@ -258,7 +261,11 @@ struct cpuset cpus_choose(const struct topology *t, const struct pinning_policy 
     const unsigned step = policy->full_cores ? cpus_per_unit(t, LEVEL_CORE) : 1;
     struct cpu_picker p = cpu_picker_of(t, available, count);
 
-    if (count == 0 || (policy->distribute && count % step == 0 && distribute_across_nodes(&p, step)))
+    if (count == 0)
         return p.taken;
+    if (policy->distribute && count % step == 0) {
+        if (distribute_across_nodes(&p, step))
+            return p.taken;
+    }
     return cpus_pack(t, available, count, policy->align_by_cache);
 }

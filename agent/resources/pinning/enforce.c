@@ -48,8 +48,10 @@ static uint64_t wanted_memory_nodes(const struct pinning *p, const char *uid, co
     struct cpuset current = CPUSET_EMPTY;
 
     (void)cpuset_parse(c->resources.cpuset_mems, &current);
-    if (a && a->memory_nodes && (c->state != RT_CONTAINER_RUNNING || current.words[0] == a->memory_nodes))
-        return a->memory_nodes;
+    if (a && a->memory_nodes) {
+        if (c->state != RT_CONTAINER_RUNNING || current.words[0] == a->memory_nodes)
+            return a->memory_nodes;
+    }
     if (current.words[0] && (p->policy.static_memory ? is_decided : p->checkpoint.static_memory))
         return p->topology.memory_nodes;
     return 0;
@@ -132,8 +134,10 @@ static void cpuset_update_send(struct cpuset_update *u, const struct rt_resource
     struct pinning *p = u->pinning;
     struct rt_containers *containers = p->opts.containers;
     const struct rt_call call = { .deadline_ms = UPDATE_TIMEOUT_MS, .done = cpuset_update_on_done, .user = u };
+    const bool had_succeeded = u->has_succeeded;
 
-    if (TAKE(u->has_succeeded, false) && u->revision == p->revision)
+    u->has_succeeded = false;
+    if (had_succeeded && u->revision == p->revision)
         cpuset_update_fail(u, "the runtime reports another cpuset than it has accepted");
     if (u->in_flight || pass_is_before(&p->pass, u->failure.retry_boot_ms))
         return;
@@ -217,10 +221,13 @@ void pinning_enforce(struct pinning *p)
     for (size_t i = 0; (key = p->opts.containers->ops->next_pod(p->opts.containers, &i));)
         enforce_pod(p, key, arena, &blocked);
     map_each_entry(key, u, &p->updates) {
-        const bool is_over = !TAKE(u->is_needed, false) && !u->in_flight;
+        const bool is_over = !u->is_needed && !u->in_flight;
 
-        if ((is_over || cpuset_update_is_stuck(u)) && TAKE(u->wakes_pod, false))
+        u->is_needed = false;
+        if ((is_over || cpuset_update_is_stuck(u)) && u->wakes_pod) {
+            u->wakes_pod = false;
             p->listener.wake(p->listener.user, u->pod_uid);
+        }
         if (is_over)
             cpuset_update_free(map_remove(&p->updates, key));
     }
@@ -229,12 +236,14 @@ void pinning_enforce(struct pinning *p)
             free(TAKE_PTR(pod->intruder));
     }
     /* A full disk stops no pod: without the checkpoint, the next agent reassigns the pod's resources. */
-    map_each_entry(key, pod, &p->pods)
-        if (pod->assignment && !pod->is_ready && !map_get(&blocked, key) &&
-            (pod->revision <= p->checkpoint.written || p->checkpoint.failure.message)) {
+    map_each_entry(key, pod, &p->pods) {
+        if (!pod->assignment || pod->is_ready || map_get(&blocked, key))
+            continue;
+        if (pod->revision <= p->checkpoint.written || p->checkpoint.failure.message) {
             pod->is_ready = true;
             p->listener.wake(p->listener.user, key);
         }
+    }
 }
 
 bool pinning_may_start(struct pod_pinning *port, const char *uid, const struct rt_container *c,

@@ -49,9 +49,12 @@ struct hint hints_narrowest(const struct topology *t, const struct hint_provider
     const struct hint_widths widths = hints_tabulate(t, provider, table);
     uint64_t nodes = 0, best = 0;
 
-    for (size_t i = 1; (nodes = next_subset(nodes, t->nodes)); i++)
-        if (table[i] && (nodes & required) == required && (!best || nodes_count(nodes) < nodes_count(best)))
+    for (size_t i = 1; (nodes = next_subset(nodes, t->nodes)); i++) {
+        if (!table[i] || (nodes & required) != required)
+            continue;
+        if (!best || nodes_count(nodes) < nodes_count(best))
             best = nodes;
+    }
     return (struct hint){ best, best && nodes_count(best) == widths.preferred };
 }
 

@@ -39,13 +39,17 @@ static void write_state_entries(struct json_writer *w, const struct pinning *p, 
     map_each(pod, &p->pods) {
         bool is_open = false;
 
-        for (size_t i = 0; pod->assignment && i < pod->assignment->containers.len; i++) {
+        if (!pod->assignment)
+            continue;
+        for (size_t i = 0; i < pod->assignment->containers.len; i++) {
             const struct container_assignment *c = &pod->assignment->containers.items[i];
 
             if (of_memory ? !c->memory_nodes : !c->cpus)
                 continue;
-            if (!TAKE(is_open, true))
+            if (!is_open) {
                 json_write_key_object(w, pod->assignment->uid);
+                is_open = true;
+            }
             if (of_memory)
                 write_memory_blocks(w, c);
             else
@@ -76,13 +80,17 @@ static int64_t count_memory_blocks(const struct pinning *p, unsigned node)
     const struct pinned_pod *pod;
     int64_t count = 0;
 
-    map_each(pod, &p->pods)
-        for (size_t i = 0; pod->assignment && i < pod->assignment->containers.len; i++) {
+    map_each(pod, &p->pods) {
+        if (!pod->assignment)
+            continue;
+        for (size_t i = 0; i < pod->assignment->containers.len; i++) {
             const struct container_assignment *c = &pod->assignment->containers.items[i];
 
             for (size_t type = 0; type < c->bytes.len; type++)
-                count += c->memory_nodes & NODE_BIT(node) && c->bytes.items[type];
+                if (c->memory_nodes & NODE_BIT(node) && c->bytes.items[type])
+                    count++;
         }
+    }
     return count;
 }
 

@@ -11,7 +11,9 @@ struct cpuset assignment_cpus(const struct pod_assignment *a)
 {
     struct cpuset all = CPUSET_EMPTY, cpus;
 
-    for (size_t i = 0; a && i < a->containers.len; i++)
+    if (!a)
+        return all;
+    for (size_t i = 0; i < a->containers.len; i++)
         if (cpuset_parse(a->containers.items[i].cpus, &cpus) == 0)
             all = cpuset_union(&all, &cpus);
     return all;
@@ -19,7 +21,9 @@ struct cpuset assignment_cpus(const struct pod_assignment *a)
 
 const struct container_assignment *assignment_find(const struct pod_assignment *a, const char *container)
 {
-    for (size_t i = 0; a && i < a->containers.len; i++)
+    if (!a)
+        return NULL;
+    for (size_t i = 0; i < a->containers.len; i++)
         if (str_eq(a->containers.items[i].name, container))
             return &a->containers.items[i];
     return NULL;

@@ -19,7 +19,8 @@ static void count_container_assignment(const struct pinning *p, const struct con
 {
     struct cpuset cpus;
 
-    memory_counts.requests += c->memory_nodes != 0;
+    if (c->memory_nodes)
+        memory_counts.requests++;
     if (p->policy.topology == TOPOLOGY_SINGLE_NODE && !p->policy.pod_scope)
         metric_count(&aligned, "numa_node", "container");
     if (!c->cpus || cpuset_parse(c->cpus, &cpus) < 0)
@@ -38,9 +39,12 @@ void pinning_count_admission(const struct pinning *p, const struct pod_assignmen
 
     metric_observe(&admission_ms, (double)took_ns / NS_PER_MS, NULL);
     topology_counts.requests++;
-    topology_counts.errors += failure && p->policy.topology != TOPOLOGY_NONE;
-    for (size_t i = 0; a && i < a->containers.len; i++)
-        count_container_assignment(p, &a->containers.items[i]);
+    if (failure && p->policy.topology != TOPOLOGY_NONE)
+        topology_counts.errors++;
+    if (a) {
+        for (size_t i = 0; i < a->containers.len; i++)
+            count_container_assignment(p, &a->containers.items[i]);
+    }
     switch (failure) {
     case ASSIGN_OK:
         if (a && is_single_node && p->policy.pod_scope)

@@ -79,7 +79,8 @@ void pinning_release_ended(struct pinning *p)
 
     map_each_entry(uid, pod, &p->pods)
         if (p->listener.liveness(p->listener.user, uid) == POD_ENDED) {
-            has_released = has_released || pod->assignment;
+            if (pod->assignment)
+                has_released = true;
             pinned_pod_free(map_remove(&p->pods, uid));
         }
     if (has_released)
@@ -96,12 +97,16 @@ static void pinning_fit_policy(struct pinning *p)
     AUTO(free) char *missing_text = cpuset_format(&missing);
 
     p->policy = p->configured;
-    if (nodes > max_nodes && TAKE(p->policy.topology, TOPOLOGY_NONE) != TOPOLOGY_NONE)
+    if (nodes > max_nodes && p->policy.topology != TOPOLOGY_NONE) {
+        p->policy.topology = TOPOLOGY_NONE;
         log_warn(LOG_MODULE, "topologyManagerPolicy is not honoured: too many NUMA nodes (max-allowable-numa-nodes)",
                  "nodes=%u limit=%u", nodes, max_nodes);
-    if (nodes > HINT_NODES_MAX && TAKE(p->policy.static_memory, false))
+    }
+    if (nodes > HINT_NODES_MAX && p->policy.static_memory) {
+        p->policy.static_memory = false;
         log_warn(LOG_MODULE, "memoryManagerPolicy is not honoured: too many NUMA nodes", "nodes=%u limit=%d", nodes,
                  HINT_NODES_MAX);
+    }
     if (*missing_text)
         log_warn(LOG_MODULE, "reservedSystemCPUs has CPUs that are offline or outside the pods' cpuset", "cpus=%s",
                  missing_text);
@@ -130,9 +135,10 @@ static void topology_refresh_done(void *user, const struct err *err)
     struct pinning *p = r->pinning;
 
     pass_set_deadline(&p->pass, &p->refresh_deadline, p->opts.config->cpu_manager_period_ms);
-    if (!TAKE(p->refresh_has_failed, err != NULL) && err)
+    if (err && !p->refresh_has_failed)
         log_warn(LOG_MODULE, "cannot read the topology; the last one stays in use", "error=" LOG_Q,
                  LOG_QUOTE(err->msg));
+    p->refresh_has_failed = err != NULL;
     if (err || memcmp(&p->topology, &r->topology, sizeof(p->topology)) == 0)
         return;
     const bool has_same_nodes = p->topology.nodes == r->topology.nodes;

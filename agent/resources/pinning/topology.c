@@ -36,9 +36,11 @@ static int sysfs_read_list(const char *dir, const char *file, struct cpuset *ret
     AUTO(buf_done) struct buf text = BUF_INIT(SYSFS_FILE_BYTES);
     const int r = sysfs_read(dir, file, &text, err);
 
-    if (r == 0 && cpuset_parse(buf_str(&text), ret) < 0)
+    if (r != 0)
+        return r;
+    if (cpuset_parse(buf_str(&text), ret) < 0)
         return err_set(err, -ENOTSUP, "%s/%s: expected a list of numbers below %d", dir, file, CPUSET_MAX);
-    return r;
+    return 0;
 }
 
 static int read_effective_cpuset(const char *cpuset_dir, struct cpuset *cpus, struct cpuset *mems, struct err *err)
@@ -79,8 +81,9 @@ static int read_cpu_units(const char *system_dir, struct topology *t, struct err
         uint16_t *units = t->units[cpu];
 
         units[LEVEL_CORE] = (uint16_t)cpu;
-        if (read_cpu_unit(dir, "topology/thread_siblings_list", &units[LEVEL_CORE], err) < 0 ||
-            read_cpu_unit(dir, "topology/core_siblings_list", &units[LEVEL_SOCKET], err) < 0)
+        if (read_cpu_unit(dir, "topology/thread_siblings_list", &units[LEVEL_CORE], err) < 0)
+            return err->code;
+        if (read_cpu_unit(dir, "topology/core_siblings_list", &units[LEVEL_SOCKET], err) < 0)
             return err->code;
         units[LEVEL_CACHE] = units[LEVEL_SOCKET];
         if (read_cpu_unit(dir, "cache/index3/shared_cpu_list", &units[LEVEL_CACHE], err) < 0)
@@ -136,7 +139,9 @@ static int read_numa_node(const char *system_dir, unsigned id, uint64_t online, 
     AUTO(buf_done) struct buf distances = BUF_INIT(SYSFS_FILE_BYTES);
     struct cpuset cpus = CPUSET_EMPTY;
 
-    if (sysfs_read_list(dir, "cpulist", &cpus, err) < 0 || sysfs_read(dir, "distance", &distances, err) < 0)
+    if (sysfs_read_list(dir, "cpulist", &cpus, err) < 0)
+        return err->code;
+    if (sysfs_read(dir, "distance", &distances, err) < 0)
         return err->code;
     cpuset_each(cpu, &cpus)
         t->units[cpu][LEVEL_NODE] = (uint16_t)id;
@@ -168,8 +173,9 @@ int topology_read(const char *system_dir, const char *cpuset_dir, struct topolog
 {
     struct cpuset online = CPUSET_EMPTY, cpus = CPUSET_EMPTY, mems = CPUSET_EMPTY;
 
-    if (sysfs_read_list(system_dir, "cpu/online", &online, err) < 0 ||
-        read_effective_cpuset(cpuset_dir, &cpus, &mems, err) < 0)
+    if (sysfs_read_list(system_dir, "cpu/online", &online, err) < 0)
+        return err->code;
+    if (read_effective_cpuset(cpuset_dir, &cpus, &mems, err) < 0)
         return err->code;
     cpus = cpuset_intersection(&cpus, &online);
     if (!cpuset_count(&cpus))
@@ -177,7 +183,11 @@ int topology_read(const char *system_dir, const char *cpuset_dir, struct topolog
     const bool has_same_cpus = cpuset_equal(&cpus, &t->cpus);
     t->cpus = cpus;
     t->nodes = t->memory_nodes = mems.words[0];
-    if ((!has_same_cpus && read_cpu_units(system_dir, t, err) < 0) || read_numa_nodes(system_dir, t, err) < 0)
+    if (!has_same_cpus) {
+        if (read_cpu_units(system_dir, t, err) < 0)
+            return err->code;
+    }
+    if (read_numa_nodes(system_dir, t, err) < 0)
         return err->code;
     cpuset_each(cpu, &t->cpus)
         t->nodes |= NODE_BIT(t->units[cpu][LEVEL_NODE]);

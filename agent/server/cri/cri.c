@@ -20,16 +20,27 @@ enum { IDLE_MS = 30000 };
 
 /* ---- shared helpers ---- */
 
+static enum grpc_code cri_grpc_code(int code)
+{
+    switch (code) {
+    case -ENOENT:
+        return GRPC_NOT_FOUND;
+    case -EINVAL:
+        return GRPC_INVALID_ARGUMENT;
+    case -ETIMEDOUT:
+        return GRPC_DEADLINE_EXCEEDED;
+    case -ECANCELED:
+        return GRPC_CANCELLED;
+    case -E2BIG:
+        return GRPC_RESOURCE_EXHAUSTED;
+    default:
+        return GRPC_UNKNOWN;
+    }
+}
+
 void cri_fail(struct grpc_call *call, const struct err *err)
 {
-    grpc_fail(call,
-              err->code == -ENOENT      ? GRPC_NOT_FOUND
-              : err->code == -EINVAL    ? GRPC_INVALID_ARGUMENT
-              : err->code == -ETIMEDOUT ? GRPC_DEADLINE_EXCEEDED
-              : err->code == -ECANCELED ? GRPC_CANCELLED
-              : err->code == -E2BIG     ? GRPC_RESOURCE_EXHAUSTED
-                                        : GRPC_UNKNOWN,
-              "%s", err->msg);
+    grpc_fail(call, cri_grpc_code(err->code), "%s", err->msg);
 }
 
 bool cri_labels_match(const struct json_map *labels, const struct json_map *selector)
@@ -99,8 +110,9 @@ static int cri_view_open(struct cri *c, struct err *err)
 
     *v = (struct cri_view){ .previous = c->view, .cgroup_root = xstrdup(config->cgroup_root) };
     c->view = v;
-    if (rt_cgroups_open(&cgroups, &v->cgroups, err) < 0 ||
-        rt_sandboxes_new(c->loop, &sandboxes, &v->sandboxes, err) < 0)
+    if (rt_cgroups_open(&cgroups, &v->cgroups, err) < 0)
+        return err->code;
+    if (rt_sandboxes_new(c->loop, &sandboxes, &v->sandboxes, err) < 0)
         return err->code;
     const struct rt_container_manager_config manager = { .name = "oarsman",
                                                          .run_dir = config->run_dir,
@@ -154,8 +166,10 @@ static int cri_network_health(struct cri *c, struct rt_network_health *ret, stru
                                            "the built-in bridge is served by the agent, which is not running" };
         return 0;
     }
-    if (!c->network && rt_network_new(c->loop, &network, &c->network, err) < 0)
-        return err->code;
+    if (!c->network) {
+        if (rt_network_new(c->loop, &network, &c->network, err) < 0)
+            return err->code;
+    }
     *ret = rt_network_health(c->network);
     return 0;
 }
@@ -257,7 +271,10 @@ static void cri_status(void *user, struct grpc_call *call, const void *request)
     };
     AUTO(buf_done) struct buf text = BUF_TEXT;
 
-    if (cri_adopt_settings(c, &err) < 0 || cri_network_health(c, &network, &err) < 0) {
+    int r = cri_adopt_settings(c, &err);
+    if (r >= 0)
+        r = cri_network_health(c, &network, &err);
+    if (r < 0) {
         cri_fail(call, &err);
         return;
     }
@@ -362,9 +379,11 @@ int cri_new(struct loop *loop, const struct cri_opts *opts, struct cri **ret, st
                                                   .root_dir = opts->config->root_dir,
                                                   .providers = opts->config->image_credential_providers,
                                                   .providers_dir = opts->config->image_credential_providers_dir };
-    if (runtime_open_images(loop, opts->config, false, &c->images, err) < 0 ||
-        credentials_new(&credentials, &c->credentials, err) < 0 ||
-        grpc_server_new(loop, &grpc, opts->fd, opts->socket, &c->grpc, err) < 0)
+    if (runtime_open_images(loop, opts->config, false, &c->images, err) < 0)
+        return err->code;
+    if (credentials_new(&credentials, &c->credentials, err) < 0)
+        return err->code;
+    if (grpc_server_new(loop, &grpc, opts->fd, opts->socket, &c->grpc, err) < 0)
         return err->code;
     *ret = TAKE_PTR(c);
     return 0;

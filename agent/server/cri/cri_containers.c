@@ -30,9 +30,13 @@ static const char *image_ref_of(struct cri *c, const struct rt_container *x)
 
 static bool container_matches(const struct rt_container *x, const struct cri_container_filter *f)
 {
-    return !f ||
-           (cri_id_matches(x->id, f->id) && cri_id_matches(x->sandbox_id, f->pod_sandbox_id) &&
-            (!f->state || f->state->state == cri_state_of(x)) && cri_labels_match(&x->labels, &f->label_selector));
+    if (!f)
+        return true;
+    if (!cri_id_matches(x->id, f->id) || !cri_id_matches(x->sandbox_id, f->pod_sandbox_id))
+        return false;
+    if (f->state && f->state->state != cri_state_of(x))
+        return false;
+    return cri_labels_match(&x->labels, &f->label_selector);
 }
 
 static void respond_with_containers(void *user, struct grpc_call *call, const void *request)
@@ -48,7 +52,11 @@ static void respond_with_containers(void *user, struct grpc_call *call, const vo
     struct rt_container_list list = c->containers->ops->list(c->containers, NULL);
     struct cri_container *items = arena_alloc(grpc_call_arena(call), (list.len + 1) * sizeof(*items));
     struct cri_list_containers_response response = { .containers = { items, 0 } };
-    for (size_t i = 0; items && i < list.len; i++) {
+    if (!items) { /* The arena records the failure. */
+        grpc_respond(call, &response);
+        return;
+    }
+    for (size_t i = 0; i < list.len; i++) {
         const struct rt_container *x = list.items[i];
         if (container_matches(x, q->filter))
             items[response.containers.len++] = (struct cri_container){
@@ -100,9 +108,10 @@ static void cri_read_spec(const struct cri *c, const struct rt_container *x, str
 {
     AUTO(free) char *path = xasprintf("%s/containers/%s/config.json", c->opts.config->run_dir, x->id);
 
-    if (file_read(AT_FDCWD, path, text, NULL) == 0 &&
-        json_decode(&spec_bundle_type, buf_str(text), text->len, NULL, arena, ret, NULL) == 0)
-        return;
+    if (file_read(AT_FDCWD, path, text, NULL) == 0) {
+        if (json_decode(&spec_bundle_type, buf_str(text), text->len, NULL, arena, ret, NULL) == 0)
+            return;
+    }
     buf_clear(text);
     *ret = (struct spec_bundle){ .mounts = { .len = 0 } };
 }
@@ -113,22 +122,33 @@ static bool spec_is_privileged(const struct spec_bundle *spec)
     return spec->linux_.resources.devices.len && spec->linux_.resources.devices.items[0].allow;
 }
 
-static void list_mounts(const struct spec_bundle *spec, struct arena *arena, struct cri_container_status *status)
+/* The value of the CRI's enum MountPropagation. */
+static int32_t cri_mount_propagation(const struct spec_mount *m)
 {
     enum { PRIVATE = 0, HOST_TO_CONTAINER = 1, BIDIRECTIONAL = 2 };
+
+    if (STRINGS_HAVE(m->options, "rshared"))
+        return BIDIRECTIONAL;
+    if (STRINGS_HAVE(m->options, "rslave"))
+        return HOST_TO_CONTAINER;
+    return PRIVATE;
+}
+
+static void list_mounts(const struct spec_bundle *spec, struct arena *arena, struct cri_container_status *status)
+{
     struct cri_mount *items = arena_alloc(arena, (spec->mounts.len + 1) * sizeof(*items));
 
     status->mounts.items = items;
-    for (size_t i = 0; items && i < spec->mounts.len; i++) {
+    if (!items)
+        return;
+    for (size_t i = 0; i < spec->mounts.len; i++) {
         const struct spec_mount *m = &spec->mounts.items[i];
         if (STRINGS_HAVE(m->options, "bind") || STRINGS_HAVE(m->options, "rbind") || str_eq(m->type, "bind"))
             items[status->mounts.len++] = (struct cri_mount){
                 .container_path = m->destination,
                 .host_path = m->source,
                 .readonly = STRINGS_HAVE(m->options, "ro") || STRINGS_HAVE(m->options, "rro"),
-                .propagation = STRINGS_HAVE(m->options, "rshared")  ? BIDIRECTIONAL
-                               : STRINGS_HAVE(m->options, "rslave") ? HOST_TO_CONTAINER
-                                                                    : PRIVATE,
+                .propagation = cri_mount_propagation(m),
             };
     }
 }

@@ -82,10 +82,12 @@ static void cri_event_describe_pod(struct cri *c, const char *sandbox_id, struct
 
         event->sandbox = arena_copy(arena, &status, sizeof(status));
     }
-    for (size_t i = 0; items && i < containers.len; i++)
+    event->containers.items = items;
+    if (!items)
+        return;
+    for (size_t i = 0; i < containers.len; i++)
         if (str_eq(containers.items[i]->sandbox_id, sandbox_id))
             items[event->containers.len++] = cri_describe_container(c, containers.items[i], arena, NULL);
-    event->containers.items = items;
 }
 
 static void cri_event_send(struct cri_events *e, const char *id, const char *sandbox_id, int32_t type)
@@ -183,8 +185,9 @@ static int cri_events_scan(struct cri_events *e, struct err *err)
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
         AUTO(free) char *dir = xasprintf("%s/%s", e->cri->opts.config->run_dir, dirs[i]);
 
-        if (dir_watch_add(&e->watch, dir) &&
-            path_each(dir, watch_record_dir, &(struct record_watch){ &e->watch, dir }, err) < 0)
+        if (!dir_watch_add(&e->watch, dir))
+            continue;
+        if (path_each(dir, watch_record_dir, &(struct record_watch){ &e->watch, dir }, err) < 0)
             return err->code;
     }
     if (cri_refresh(e->cri, err) < 0)
@@ -194,7 +197,9 @@ static int cri_events_scan(struct cri_events *e, struct err *err)
         for (; s->next_type <= event_subject_state(s); s->next_type++)
             if (s->next_type != CRI_EVENT_STARTED || s->has_started)
                 cri_event_send(e, id, s->sandbox_id, s->next_type);
-        if (!TAKE(s->is_listed, false))
+        if (s->is_listed)
+            s->is_listed = false;
+        else
             event_subject_free(map_remove(&e->subjects, id));
     }
     return 0;
@@ -202,8 +207,10 @@ static int cri_events_scan(struct cri_events *e, struct err *err)
 
 static void cri_events_unwatch(struct cri_events *e)
 {
-    if (TAKE(e->is_watching, false))
+    if (e->is_watching) {
+        e->is_watching = false;
         dir_watch_done(&e->watch);
+    }
     loop_timer_stop(&e->pause);
     map_destroy(&e->subjects, event_subject_free);
 }
@@ -260,8 +267,9 @@ static int cri_events_watch(struct cri_events *e, struct err *err)
                                                 .scan = cri_events_on_change,
                                                 .ignores = cri_events_ignore };
 
-    if (TAKE(e->is_watching, true))
+    if (e->is_watching)
         return 0;
+    e->is_watching = true;
     dir_watch_init(&e->watch, e->cri->loop, &kind, e->cri->opts.config->run_dir);
     const int r = cri_events_scan(e, err);
 

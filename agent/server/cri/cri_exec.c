@@ -56,14 +56,21 @@ static void cri_sync_free(struct cri_sync *s)
 static void sync_output_read(struct sync_output *o)
 {
     char data[16 * 1024];
-    ssize_t n = 1;
+    size_t total = 0;
 
-    for (size_t total = 0; o->fd >= 0 && n > 0 && total < LIMIT_PROC_DRAIN_BYTES; total += (size_t)n) {
-        n = read(o->fd, data, sizeof(data));
-        if (n > 0)
-            buf_fill(&o->text, data, (size_t)n);
-        else if (n == 0 || (errno != EAGAIN && errno != EINTR))
+    if (o->fd < 0)
+        return;
+    while (total < LIMIT_PROC_DRAIN_BYTES) {
+        const ssize_t n = read(o->fd, data, sizeof(data));
+
+        if (n < 0 && (errno == EAGAIN || errno == EINTR))
+            return;
+        if (n <= 0) {
             sync_output_close(o);
+            return;
+        }
+        buf_fill(&o->text, data, (size_t)n);
+        total += (size_t)n;
     }
 }
 

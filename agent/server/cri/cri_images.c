@@ -216,10 +216,12 @@ void cri_pull_image(void *user, struct grpc_call *call, const void *request)
     }
     struct image_pull_call *p = NEW(struct image_pull_call);
     *p = (struct image_pull_call){ .cri = c, .call = call, .image = q->image.image };
-    if (q->auth && cri_decode_auth(p, q->auth) < 0) {
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "auth: expected base64 of USER:PASSWORD");
-        image_pull_call_free(p);
-        return;
+    if (q->auth) {
+        if (cri_decode_auth(p, q->auth) < 0) {
+            grpc_fail(call, GRPC_INVALID_ARGUMENT, "auth: expected base64 of USER:PASSWORD");
+            image_pull_call_free(p);
+            return;
+        }
     }
     grpc_call_on_cancel(call, cri_on_pull_cancelled, p);
     if (q->auth)

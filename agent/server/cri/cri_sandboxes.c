@@ -19,6 +19,15 @@ struct cri_pod_sandbox_metadata cri_sandbox_metadata(const struct rt_sandbox *s)
     };
 }
 
+static bool cri_sandbox_matches(const struct rt_sandbox *s, const struct cri_pod_sandbox_filter *filter)
+{
+    if (!filter)
+        return true;
+    if (!cri_id_matches(s->id, filter->id) || !cri_labels_match(&s->labels, &filter->label_selector))
+        return false;
+    return !filter->state || filter->state->state == (int32_t)s->state;
+}
+
 void cri_list_sandboxes(void *user, struct grpc_call *call, const void *request)
 {
     const struct cri_pod_sandbox_filter *filter = ((const struct cri_list_pod_sandbox_request *)request)->filter;
@@ -32,11 +41,14 @@ void cri_list_sandboxes(void *user, struct grpc_call *call, const void *request)
     struct rt_sandbox_list list = c->sandboxes->ops->list(c->sandboxes, NULL);
     struct cri_pod_sandbox *items = arena_alloc(grpc_call_arena(call), (list.len + 1) * sizeof(*items));
     struct cri_list_pod_sandbox_response response = { .items = { items, 0 } };
-    for (size_t i = 0; items && i < list.len; i++) {
+    if (!items) { /* The arena records the failure. */
+        grpc_respond(call, &response);
+        return;
+    }
+    for (size_t i = 0; i < list.len; i++) {
         const struct rt_sandbox *s = &list.items[i];
         const struct rt_sandbox_place *details = rt_sandboxes_place(c->sandboxes, s->id);
-        if (filter && (!cri_id_matches(s->id, filter->id) || !cri_labels_match(&s->labels, &filter->label_selector) ||
-                       (filter->state && filter->state->state != (int32_t)s->state)))
+        if (!cri_sandbox_matches(s, filter))
             continue;
         items[response.items.len++] = (struct cri_pod_sandbox){
             .id = s->id,
@@ -93,16 +105,18 @@ struct cri_pod_sandbox_status cri_describe_sandbox(struct cri *c, const struct r
     const struct rt_sandbox_place *details = rt_sandboxes_place(c->sandboxes, s->id);
     struct cri_pod_ip *more = arena_alloc(arena, (s->ips.len + 1) * sizeof(*more));
     struct cri_pod_sandbox_network_status network = { .ip = s->ips.len ? s->ips.items[0] : NULL };
-    for (size_t i = 1; more && i < s->ips.len; i++)
-        more[network.additional_ips.len++] = (struct cri_pod_ip){ .ip = s->ips.items[i] };
+    if (more) {
+        for (size_t i = 1; i < s->ips.len; i++)
+            more[network.additional_ips.len++] = (struct cri_pod_ip){ .ip = s->ips.items[i] };
+    }
     network.additional_ips.items = more;
-    const struct cri_namespace_option options = {
-        .network = details->net_ns ? NAMESPACE_POD : NAMESPACE_NODE,
-        .ipc = details->ipc_ns ? NAMESPACE_POD : NAMESPACE_NODE,
-        .pid = details->pid == RT_NS_POD    ? NAMESPACE_POD
-               : details->pid == RT_NS_NODE ? NAMESPACE_NODE
-                                            : NAMESPACE_CONTAINER,
-    };
+    struct cri_namespace_option options = { .pid = NAMESPACE_CONTAINER };
+    options.network = details->net_ns ? NAMESPACE_POD : NAMESPACE_NODE;
+    options.ipc = details->ipc_ns ? NAMESPACE_POD : NAMESPACE_NODE;
+    if (details->pid == RT_NS_POD)
+        options.pid = NAMESPACE_POD;
+    else if (details->pid == RT_NS_NODE)
+        options.pid = NAMESPACE_NODE;
     const struct cri_namespace namespaces = { .options = arena_copy(arena, &options, sizeof(options)) };
     const struct cri_linux_pod_sandbox_status linux_ = { .namespaces =
                                                              arena_copy(arena, &namespaces, sizeof(namespaces)) };

@@ -104,17 +104,19 @@ static struct cri_filesystem_usage *disk_usage(struct arena *arena, const char *
 static struct cri_container_stats stats_of(const struct container_sample *u, struct arena *arena)
 {
     const struct rt_container *x = u->container;
-    const bool known = u->now && u->now->group.known;
-
-    return (struct cri_container_stats){
+    struct cri_container_stats stats = {
         .attributes = { .id = x->id,
                         .metadata = { .name = x->name, .attempt = x->attempt },
                         .labels = x->labels,
                         .annotations = x->annotations },
-        .cpu = known ? cpu_usage(arena, &u->now->group) : NULL,
-        .memory = known ? memory_usage(arena, &u->now->group) : NULL,
-        .writable_layer = disk_usage(arena, u->layer, u->layer_bytes),
     };
+
+    if (u->now && u->now->group.known) {
+        stats.cpu = cpu_usage(arena, &u->now->group);
+        stats.memory = memory_usage(arena, &u->now->group);
+    }
+    stats.writable_layer = disk_usage(arena, u->layer, u->layer_bytes);
+    return stats;
 }
 
 /* ---- measuring ---- */
@@ -161,7 +163,9 @@ static void stats_call_start(struct stats_call *m, const struct cri_container_st
     for (size_t i = 0; i < list.len; i++) {
         const struct rt_container *x = list.items[i];
         if (!cri_id_matches(x->id, f->id) || !cri_id_matches(x->sandbox_id, f->pod_sandbox_id) ||
-            !cri_labels_match(&x->labels, &f->label_selector) || (x->state != RT_CONTAINER_RUNNING && str_empty(f->id)))
+            !cri_labels_match(&x->labels, &f->label_selector))
+            continue;
+        if (x->state != RT_CONTAINER_RUNNING && str_empty(f->id))
             continue;
         m->items[m->len++] = (struct container_sample){
             .container = rt_container_ref(x),

@@ -139,10 +139,14 @@ void cri_stop_container(void *user, struct grpc_call *call, const void *request)
         loop_timer_start(&s->kill, q->timeout * 1000);
     int signum = SIGTERM;
     (void)signal_name_parse(str_or(x->stop_signal, "SIGTERM"), &signum);
-    /* Many programs abort their shutdown at a second stop signal. */
-    if (q->timeout <= 0)
+    if (q->timeout <= 0) {
         cri_stop_signal(s, SIGKILL);
-    else if (!rt_container_stop_signal_was_sent(s->cri->view->manager, s->id) &&
-             !map_put(&s->cri->signalled, s->id, s->cri))
+        return;
+    }
+    /* Many programs abort their shutdown at a second stop signal. */
+    if (rt_container_stop_signal_was_sent(s->cri->view->manager, s->id))
+        return;
+    const bool was_signalled = map_put(&s->cri->signalled, s->id, s->cri);
+    if (!was_signalled)
         cri_stop_signal(s, signum);
 }

@@ -64,7 +64,8 @@ static void put_unknown_exclusions(struct buf *out, char **excluded, char *const
     for (char **name = excluded; *name; name++) {
         if (strv_has(known, *name) || (name > excluded && str_eq(*name, name[-1])))
             continue;
-        buf_puts(out, TAKE(first, false) ? "warn: some health checks cannot be excluded: no matches for " : ",");
+        buf_puts(out, first ? "warn: some health checks cannot be excluded: no matches for " : ",");
+        first = false;
         put_quoted_name(out, *name);
     }
     if (!first)
@@ -89,7 +90,8 @@ void serve_healthz(struct server *s, struct httpd_request *r)
             continue;
         }
         s->health_checks[check][passes]++;
-        failed = failed || !passes;
+        if (!passes)
+            failed = true;
         buf_printf(&out, passes ? "[+]%s ok\n" : "[-]%s failed: reason withheld\n", name);
     }
     put_unknown_exclusions(&out, excluded, known);

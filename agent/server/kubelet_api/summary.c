@@ -513,9 +513,13 @@ static void write_pod(struct json_writer *w, const struct page *p, const struct 
         if (pod->interfaces_len)
             write_network(w, pod->interfaces, pod->interfaces_len);
         json_write_key_array(w, "volume");
-        for (const struct server_volume *v = map_get(first_volumes, pod->uid);
-             v && v < p->usage.volumes + p->usage.volumes_len && str_eq(v->pod_uid, pod->uid); v++)
-            write_volume(w, v, &sum, left_ms);
+        const struct server_volume *first = map_get(first_volumes, pod->uid);
+        if (first) {
+            const struct server_volume *end = p->usage.volumes + p->usage.volumes_len;
+
+            for (const struct server_volume *v = first; v < end && str_eq(v->pod_uid, pod->uid); v++)
+                write_volume(w, v, &sum, left_ms);
+        }
         json_write_end(w);
         AUTO(free) char *hosts = xasprintf("%s/pods/%s/etc-hosts", p->usage.config->root_dir, pod->uid);
         const struct tree hosts_usage = tree_use(hosts, left_ms);

@@ -243,12 +243,14 @@ void serve_system_logs(struct server *s, struct httpd_request *r)
         httpd_answer_text(r, 405, "logs endpoint is disabled.\n");
         return;
     }
+    if (*path == '/')
+        path++;
     struct system_log *l = NEW(struct system_log);
     *l = (struct system_log){
         .body = { .read = system_log_on_read, .free = system_log_on_free, .request = r },
         .loop = s->loop,
         .root = xstrdup(s->system_logs),
-        .path = xasprintf("%s/%s", s->system_logs, path + (*path == '/')),
+        .path = xasprintf("%s/%s", s->system_logs, path),
         .chunk = BUF_INIT(SIZE_MAX),
     };
     if (isolated_start(&l->child, s->loop, ISOLATED_DEADLINE_MS, system_log_run, system_log_on_opened, &err) < 0) {

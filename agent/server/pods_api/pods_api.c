@@ -131,8 +131,12 @@ static int pods_watch_update(struct pods_reader *r, const char *uid, struct err 
     if (pods_api_find(r->api, uid, arena, &pod)) {
         const uint64_t hash = json_hash(&k8s_pod_type, &pod);
 
-        if (sent)
-            return TAKE(sent->hash, hash) == hash ? 0 : pods_watch_send(r, WATCH_MODIFIED, &pod, err);
+        if (sent) {
+            if (sent->hash == hash)
+                return 0;
+            sent->hash = hash;
+            return pods_watch_send(r, WATCH_MODIFIED, &pod, err);
+        }
         sent = NEW(struct sent_pod);
         *sent = (struct sent_pod){ xstrdup(pod.metadata.namespace), xstrdup(pod.metadata.name), hash };
         (void)map_put(&r->sent, uid, sent);
@@ -159,17 +163,23 @@ static void pods_reader_on_round(struct loop_defer *round)
             pods_reader_free(r);
             return;
         }
-        if (!r->initial_len && !TAKE(r->is_synced, true))
+        if (!r->initial_len && !r->is_synced) {
+            r->is_synced = true;
             grpc_send(r->call, &(struct pods_watch_event){ .type = WATCH_INITIAL_SYNC_COMPLETE });
-        if (grpc_call_backlog_bytes(r->call) > WATCH_BACKLOG_BYTES || !map_next_value(&r->queue, &i, &uid))
+        }
+        if (grpc_call_backlog_bytes(r->call) > WATCH_BACKLOG_BYTES)
             return;
-        if ((r->is_watch ? pods_watch_update : pods_list_add)(r, uid, &err) < 0) {
+        if (!map_next_value(&r->queue, &i, &uid))
+            return;
+        const int result = r->is_watch ? pods_watch_update(r, uid, &err) : pods_list_add(r, uid, &err);
+        if (result < 0) {
             grpc_fail(r->call, GRPC_INTERNAL, "cannot encode pod %s: %s", uid, err.msg);
             pods_reader_free(r);
             return;
         }
         (void)map_remove(&r->queue, uid);
-        r->initial_len -= r->initial_len > 0;
+        if (r->initial_len > 0)
+            r->initial_len--;
     }
     loop_defer_start(round);
 }

@@ -37,7 +37,9 @@ static const struct {
 /* Adds the secrets in set to the keyring. Returns -EINVAL if one is invalid, and the message names it. */
 static int secrets_read(struct rt_keyring *k, const struct fetched_set *set, struct err *err)
 {
-    for (size_t i = 0; set && i < set->len; i++) {
+    if (!set)
+        return 0;
+    for (size_t i = 0; i < set->len; i++) {
         const struct k8s_secret *secret =
             set->items[i].kind == REFERENCE_SECRET ? K8S_OBJECT_AS(set->items[i].object, k8s_secret) : NULL;
         if (!secret)
@@ -51,9 +53,12 @@ static int secrets_read(struct rt_keyring *k, const struct fetched_set *set, str
             const char *text = json_map_get(&secret->string_data, forms[n].key);
             if (!str_eq(secret->type, forms[n].type))
                 continue;
-            if ((bytes && bytes->len > 0 &&
-                 rt_keyring_add(k, forms[n].form, (const char *)bytes->data, bytes->len, err) < 0) ||
-                (!str_empty(text) && rt_keyring_add(k, forms[n].form, text, strlen(text), err) < 0))
+            int r = 0;
+            if (bytes && bytes->len > 0)
+                r = rt_keyring_add(k, forms[n].form, (const char *)bytes->data, bytes->len, err);
+            if (r >= 0 && !str_empty(text))
+                r = rt_keyring_add(k, forms[n].form, text, strlen(text), err);
+            if (r < 0)
                 return err_wrap(err, "secret \"%s\"", str_or(secret->metadata.name, ""));
         }
     }
@@ -108,12 +113,14 @@ static int node_file_read(const struct node_file *f, size_t candidate, struct rt
 int node_file_keyring(struct node_file *f, struct rt_keyring **ret, struct err *err)
 {
     struct rt_keyring *found = NULL;
-    bool changed = !TAKE(f->read, true);
+    bool changed = !f->read;
     size_t i = 0;
 
+    f->read = true;
     for (size_t k = 0; k < NODE_FILE_CANDIDATES && f->candidates[k].path; k++) {
         const struct file_stamp now = file_stamp(f->candidates[k].path);
-        changed = changed || !file_stamp_eq(&now, &f->candidates[k].seen);
+        if (!file_stamp_eq(&now, &f->candidates[k].seen))
+            changed = true;
         f->candidates[k].seen = now;
     }
     *ret = f->keyring;
@@ -225,7 +232,10 @@ static void search_on_end(struct loop_defer *d)
 
     append_matching_auths(s, s->provided);
     all = (struct rt_auths){ s->found.items, s->found.len, s->others.items, s->others.len };
-    s->done(s->user, s->err.code ? &s->err : NULL, s->err.code ? NULL : &all);
+    if (s->err.code)
+        s->done(s->user, &s->err, NULL);
+    else
+        s->done(s->user, NULL, &all);
     search_free(s);
 }
 
@@ -241,7 +251,8 @@ static void search_cancel(struct rt_op *op)
 
 static void search_source_done(struct search *s)
 {
-    if (--s->pending == 0)
+    s->pending--;
+    if (s->pending == 0)
         loop_defer_start(&s->end);
 }
 
@@ -250,10 +261,15 @@ static void search_on_provided(struct provider_request *a, const char *auths)
     struct search *s = container_of(a, struct provider_query, request)->search;
     struct err err = ERR_INIT;
 
-    if (auths && (rt_keyring_set_owner(s->provided, a->owner, &err) < 0 ||
-                  rt_keyring_add(s->provided, RT_DOCKERCFG, auths, strlen(auths), &err) < 0))
-        log_warn("image", "cannot parse the credentials from a provider", "image=%s error=" LOG_Q, s->image,
-                 LOG_QUOTE(err.msg));
+    if (auths) {
+        int r = rt_keyring_set_owner(s->provided, a->owner, &err);
+
+        if (r >= 0)
+            r = rt_keyring_add(s->provided, RT_DOCKERCFG, auths, strlen(auths), &err);
+        if (r < 0)
+            log_warn("image", "cannot parse the credentials from a provider", "image=%s error=" LOG_Q, s->image,
+                     LOG_QUOTE(err.msg));
+    }
     search_source_done(s);
 }
 
@@ -292,7 +308,10 @@ struct rt_op *credentials_find(struct credentials *c, const struct k8s_pod *pod,
     for (size_t i = 0; i < c->providers_len; i++)
         s->queries[i] = (struct provider_query){ .request = { .fn = search_on_provided }, .search = s };
     struct rt_keyring *node_keyring = NULL;
-    if (secrets_read(secrets, set, &s->err) == 0 && node_file_keyring(&c->file, &node_keyring, &s->err) == 0) {
+    int r = secrets_read(secrets, set, &s->err);
+    if (r == 0)
+        r = node_file_keyring(&c->file, &node_keyring, &s->err);
+    if (r == 0) {
         append_matching_auths(s, secrets);
         append_matching_auths(s, node_keyring);
         query_providers(s, pod);
@@ -310,7 +329,8 @@ static int add_provider(void *user, const struct provider_spec *spec, struct err
             return err_set(err, -EEXIST, "name: duplicate value \"%s\"", spec->name);
     c->providers = xgrow(c->providers, &c->providers_cap, c->providers_len + 1, sizeof(*c->providers));
     int r = provider_new(c->loop, c->providers_dir, spec, c->accounts, &c->providers[c->providers_len], err);
-    c->providers_len += r == 0;
+    if (r == 0)
+        c->providers_len++;
     return r;
 }
 

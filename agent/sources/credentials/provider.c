@@ -307,8 +307,10 @@ void provider_start(struct provider_request *a, struct provider *p, const struct
     a->pod = pod;
     list_init(&a->node);
     for (size_t i = 0; i < p->spec->match_images.len; i++)
-        matches = matches || rt_keyring_matches(p->spec->match_images.items[i], image);
-    if (!matches || (t && !has_account && t->require_account.value)) {
+        if (rt_keyring_matches(p->spec->match_images.items[i], image))
+            matches = true;
+    const bool lacks_account = t && t->require_account.value && !has_account;
+    if (!matches || lacks_account) {
         provider_request_finish(a, NULL);
     } else if (t && has_account) {
         a->account = true;

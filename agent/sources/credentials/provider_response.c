@@ -55,13 +55,18 @@ int provider_response_read(const struct provider_spec *spec, const char *token, 
                        "apiVersion from credential plugin response did not match expected apiVersion:%s, actual "
                        "apiVersion:%s",
                        spec->api_version, str_or(response.api_version, ""));
-    for (size_t i = 0; spec->token && *token && !str_eq(spec->token->cache_type, "Token") && i < response.auth.len; i++)
-        if (str_eq(response.auth.items[i].value.password, token))
-            return err_set(err, -EINVAL,
-                           "credential provider plugin returned the service account token as the password which is not "
-                           "allowed when service account cache type is not set to 'Token'");
-    int r = read_caching(spec, &response, ret_caching, err);
-    if (r == 0 && json_encode(&provider_auth_dict_type, &response.auth, ret_auths) < 0)
+    if (spec->token && *token && !str_eq(spec->token->cache_type, "Token")) {
+        for (size_t i = 0; i < response.auth.len; i++)
+            if (str_eq(response.auth.items[i].value.password, token))
+                return err_set(
+                    err, -EINVAL,
+                    "credential provider plugin returned the service account token as the password which is not "
+                    "allowed when service account cache type is not set to 'Token'");
+    }
+    const int r = read_caching(spec, &response, ret_caching, err);
+    if (r != 0)
+        return r;
+    if (json_encode(&provider_auth_dict_type, &response.auth, ret_auths) < 0)
         return err_set(err, -E2BIG, "too many credentials");
-    return r;
+    return 0;
 }

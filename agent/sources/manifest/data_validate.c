@@ -56,9 +56,11 @@ static bool is_json_object(const struct json_bytes *bytes)
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     struct json_raw raw = { .text = NULL };
 
-    return bytes->len &&
-           json_decode(&json_raw_type, (const char *)bytes->data, bytes->len, NULL, arena, &raw, NULL) == 0 &&
-           (!raw.text || raw.text[0] == '{' || str_eq(raw.text, "null"));
+    if (!bytes->len)
+        return false;
+    if (json_decode(&json_raw_type, (const char *)bytes->data, bytes->len, NULL, arena, &raw, NULL) != 0)
+        return false;
+    return !raw.text || raw.text[0] == '{' || str_eq(raw.text, "null");
 }
 
 static void check_secret(const struct validation *v)

@@ -76,11 +76,14 @@ DEFINE_FORMAT(dns_subdomain_prefix, SUBDOMAIN);
 
 static bool is_dns_search(const char *s)
 {
-    AUTO(free) char *name = xstrndup(s, strlen(s) - str_has_suffix(s, "."));
+    AUTO(free) char *name = xstrndup(s, str_has_suffix(s, ".") ? strlen(s) - 1 : strlen(s));
 
-    for (char *c = name; *c; c++) /* A label may begin with one underscore. */
-        if (*c == '_' && (c == name || c[-1] == '.') && isalnum((unsigned char)c[1]))
+    for (char *c = name; *c; c++) { /* A label may begin with one underscore. */
+        const bool begins_label = c == name || c[-1] == '.';
+
+        if (*c == '_' && begins_label && isalnum((unsigned char)c[1]))
             *c = 'a';
+    }
     return str_eq(s, ".") || is_segmented(name, 253, DIGITS LOWER "-_", ".");
 }
 DEFINE_FORMAT(dns_search, "a search domain must consist of lower case alphanumeric characters, '_', '-' or '.'");
@@ -107,7 +110,9 @@ static bool is_prefixed_name(const char *s, const char *prefix_characters)
     const char *slash = strchr(s, '/'), *name = slash ? slash + 1 : s;
     AUTO(free) char *prefix = slash ? xstrndup(s, (size_t)(slash - s)) : NULL;
 
-    return *name && is_label_text(name) && (!prefix || is_segmented(prefix, 253, prefix_characters, "."));
+    if (!*name || !is_label_text(name))
+        return false;
+    return !prefix || is_segmented(prefix, 253, prefix_characters, ".");
 }
 
 static bool is_qualified_name(const char *s)
@@ -219,7 +224,9 @@ static bool is_cidr(const char *s)
     unsigned char bytes[16];
     size_t bits = 8 * parse_address(address, bytes);
 
-    if (!bits || !digits || (digits > 1 && s[slash + 1] == '0'))
+    if (!bits || !digits)
+        return false;
+    if (digits > 1 && s[slash + 1] == '0')
         return false;
     const char *end = s + slash + 1;
     size_t prefix = (size_t)read_digits(&end);
@@ -271,7 +278,8 @@ static int64_t cron_value(const char **s, const struct cron_field *field)
             *s += 3;
             return field->min + (int64_t)i;
         }
-    *s += **s == '+';
+    if (**s == '+')
+        (*s)++;
     return read_digits(s);
 }
 
@@ -301,7 +309,8 @@ static bool is_cron_range(const char *s, const struct cron_field *field)
 /* As Go writes it: "1h30m". */
 static bool is_duration(const char *s)
 {
-    s += *s == '-' || *s == '+';
+    if (*s == '-' || *s == '+')
+        s++;
     if (str_eq(s, "0"))
         return true;
     do {

@@ -62,7 +62,8 @@ static bool check_list(const struct validation *v, const char *field, const stru
 
     for (size_t i = 0; i < list->len; i++) {
         check_resource(v, FIELD("%s[%s]", field, list->items[i].name), &list->items[i], of_pod);
-        pages = pages || str_has_prefix(list->items[i].name, HUGE_PAGES);
+        if (str_has_prefix(list->items[i].name, HUGE_PAGES))
+            pages = true;
     }
     return pages;
 }
@@ -156,14 +157,13 @@ static void check_requirements(const struct validation *v)
     const bool limits_pages = check_list(v, "limits", &r->limits, of_pod);
     const bool requests_pages = check_list(v, "requests", &r->requests, of_pod);
     /* A pod gets the requests of its containers by default. */
-    const bool inherits = of_pod && ENCLOSING(v, k8s_pod) &&
-                          (aggregate_request(v, "cpu").has || aggregate_request(v, "memory").has);
+    const bool in_pod_object = of_pod && ENCLOSING(v, k8s_pod);
+    const bool inherits = in_pod_object && (aggregate_request(v, "cpu").has || aggregate_request(v, "memory").has);
 
     for (size_t i = 0; i < r->requests.len; i++)
         check_request(v, &r->requests.items[i], k8s_resource_list_get(&r->limits, r->requests.items[i].name));
-    forbid_if((limits_pages || requests_pages) && !inherits && !has_cpu_or_memory(&r->limits) &&
-                  !has_cpu_or_memory(&r->requests),
-              v, "", "HugePages require cpu or memory");
+    const bool has_compute = inherits || has_cpu_or_memory(&r->limits) || has_cpu_or_memory(&r->requests);
+    forbid_if((limits_pages || requests_pages) && !has_compute, v, "", "HugePages require cpu or memory");
     if (of_pod)
         check_pod_resources(v, r);
 }
@@ -175,13 +175,16 @@ static void check_resource_claim(const struct validation *v)
     bool found = false;
 
     for (size_t i = 0; i < spec->resource_claims.len; i++)
-        found = found || str_eq(spec->resource_claims.items[i].name, claim->name);
+        if (str_eq(spec->resource_claims.items[i].name, claim->name))
+            found = true;
     if (!found)
         refuse_value(v, "name", claim->name, "must be one of the names in the pod's resourceClaims");
-    for (const struct k8s_resource_claim *c = ENCLOSING(v, k8s_resource_requirements)->claims.items; c < claim; c++)
-        if (str_eq(c->name, claim->name) &&
-            (str_empty(c->request) || str_empty(claim->request) || str_eq(c->request, claim->request)))
+    for (const struct k8s_resource_claim *c = ENCLOSING(v, k8s_resource_requirements)->claims.items; c < claim; c++) {
+        if (!str_eq(c->name, claim->name))
+            continue;
+        if (str_empty(c->request) || str_empty(claim->request) || str_eq(c->request, claim->request))
             refuse(v, "name", "Duplicate value: \"%s\"", str_or(claim->name, ""));
+    }
 }
 
 const struct rule resource_rules[] = {

@@ -59,10 +59,12 @@ static void check_match_key(const struct validation *v, const struct k8s_label_s
 static void check_match_keys(const struct validation *v, const struct k8s_label_selector *selector,
                              const char *const *keys, size_t len)
 {
-    if (!selector)
+    if (!selector) {
         forbid_fields(v, "matchLabelKeys|mismatchLabelKeys", "must not be specified when labelSelector is not set");
-    for (size_t i = 0; selector && i < len; i++)
-        check_match_key(v, selector, keys[i], 1 + strings_have(keys, i, keys[i]));
+        return;
+    }
+    for (size_t i = 0; i < len; i++)
+        check_match_key(v, selector, keys[i], strings_have(keys, i, keys[i]) ? 2 : 1);
 }
 
 static void check_affinity_term(const struct validation *v)

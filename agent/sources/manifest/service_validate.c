@@ -23,7 +23,9 @@ static void check_ports(const struct validation *v)
                   FIELD("ports[%zu].nodePort", i), "may not be used when `type` is 'ClusterIP'");
         if (map_put(&used, FIELD("%d/%s", p->port, protocol), &used))
             refuse(v, FIELD("ports[%zu].port", i), "Duplicate value: %d/%s", p->port, protocol);
-        if (p->node_port && map_put(&used, FIELD("node %d/%s", p->node_port, protocol), &used))
+        if (!p->node_port)
+            continue;
+        if (map_put(&used, FIELD("node %d/%s", p->node_port, protocol), &used))
             refuse(v, FIELD("ports[%zu].nodePort", i), "Duplicate value: %d/%s", p->node_port, protocol);
     }
 }

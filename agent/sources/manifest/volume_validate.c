@@ -31,7 +31,9 @@ static void check_csi(const struct validation *v)
 
 static void add_projected_path(const struct validation *v, size_t source, struct map *paths, const char *path)
 {
-    if (!str_empty(path) && map_put(paths, path, paths))
+    if (str_empty(path))
+        return;
+    if (map_put(paths, path, paths))
         refuse_value(v, FIELD("sources[%zu]", source), path, "conflicting duplicate paths");
 }
 
@@ -42,12 +44,18 @@ static void check_projected(const struct validation *v)
 
     for (size_t i = 0; i < p->sources.len; i++) {
         const struct k8s_volume_projection *s = &p->sources.items[i];
-        for (size_t k = 0; s->secret && k < s->secret->items.len; k++)
-            add_projected_path(v, i, &paths, s->secret->items.items[k].path);
-        for (size_t k = 0; s->config_map && k < s->config_map->items.len; k++)
-            add_projected_path(v, i, &paths, s->config_map->items.items[k].path);
-        for (size_t k = 0; s->downward_api && k < s->downward_api->items.len; k++)
-            add_projected_path(v, i, &paths, s->downward_api->items.items[k].path);
+        if (s->secret) {
+            for (size_t k = 0; k < s->secret->items.len; k++)
+                add_projected_path(v, i, &paths, s->secret->items.items[k].path);
+        }
+        if (s->config_map) {
+            for (size_t k = 0; k < s->config_map->items.len; k++)
+                add_projected_path(v, i, &paths, s->config_map->items.items[k].path);
+        }
+        if (s->downward_api) {
+            for (size_t k = 0; k < s->downward_api->items.len; k++)
+                add_projected_path(v, i, &paths, s->downward_api->items.items[k].path);
+        }
         if (s->cluster_trust_bundle)
             add_projected_path(v, i, &paths, s->cluster_trust_bundle->path);
         if (!s->pod_certificate)
@@ -105,6 +113,13 @@ static void check_data_source(const struct validation *v, const char *field, con
     check_format(v, FIELD("%s.apiGroup", field), str_or(group, NULL), &dns_subdomain_format);
 }
 
+static bool is_known_data_source(const struct k8s_typed_local_object_reference *source)
+{
+    if (str_eq(source->kind, "PersistentVolumeClaim"))
+        return str_empty(source->api_group);
+    return str_eq(source->kind, "VolumeSnapshot") && str_eq(source->api_group, "snapshot.storage.k8s.io");
+}
+
 static void check_claim_spec(const struct validation *v)
 {
     const struct k8s_persistent_volume_claim_spec *spec = v->value;
@@ -114,9 +129,7 @@ static void check_claim_spec(const struct validation *v)
     check_access_modes(v, spec->access_modes.items, spec->access_modes.len);
     check_storage(v, "resources.requests[storage]", &spec->resources.requests);
     /* In a claim that is no template, the API server drops a dataSource of a kind that it does not know. */
-    if (source && (ref || !ENCLOSING(v, k8s_persistent_volume_claim) ||
-                   (str_eq(source->kind, "PersistentVolumeClaim") && str_empty(source->api_group)) ||
-                   (str_eq(source->kind, "VolumeSnapshot") && str_eq(source->api_group, "snapshot.storage.k8s.io"))))
+    if (source && (ref || !ENCLOSING(v, k8s_persistent_volume_claim) || is_known_data_source(source)))
         check_data_source(v, "dataSource", source->api_group, source->kind, source->name);
     if (ref)
         check_data_source(v, "dataSourceRef", ref->api_group, ref->kind, ref->name);

@@ -157,7 +157,9 @@ static void check_policy(const struct validation *v, const char *key, const stru
     const struct json_type *type = job_policy_type(key);
     void *policy = raw->text ? arena_alloc(arena, type->size) : NULL;
 
-    if (policy && json_decode(type, raw->text, raw->len, NULL, arena, policy, NULL) == 0)
+    if (!policy)
+        return;
+    if (json_decode(type, raw->text, raw->len, NULL, arena, policy, NULL) == 0)
         validate_field(v, key, type, policy);
 }
 

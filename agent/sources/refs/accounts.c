@@ -70,11 +70,14 @@ static void account_token_free(struct account_token *t)
 
 static void account_lookup_finish(struct account_lookup *a, const struct err *err, const char *token)
 {
-    const struct k8s_object_meta *meta = a->account ? k8s_object_metadata(a->account) : NULL;
-    const struct credentials_account account = { .uid = meta ? meta->uid : NULL,
-                                                 .annotations = meta ? &meta->annotations : NULL,
-                                                 .token = token };
+    struct credentials_account account = { .token = token };
 
+    if (a->account) {
+        const struct k8s_object_meta *meta = k8s_object_metadata(a->account);
+
+        account.uid = meta->uid;
+        account.annotations = &meta->annotations;
+    }
     a->done(a->user, err, err ? NULL : &account);
     account_lookup_free(a);
 }

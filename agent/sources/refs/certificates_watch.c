@@ -108,15 +108,17 @@ void certificates_watch_acquire(struct certificates_watch *w)
 {
     w->users++;
     loop_timer_stop(&w->linger);
-    if (TAKE(w->active, true))
+    if (w->active)
         return;
+    w->active = true;
     backoff_reset(&w->backoff);
     certificates_watch_start(w, CERTIFICATES_V1);
 }
 
 void certificates_watch_release(struct certificates_watch *w)
 {
-    if (--w->users == 0)
+    w->users--;
+    if (w->users == 0)
         loop_timer_start(&w->linger, K8S_INTEREST_LINGER_MS);
 }
 

@@ -28,7 +28,9 @@ static struct pem_line pem_next_line(const char **cursor)
 {
     struct pem_line line = { .text = *cursor, .len = strcspn(*cursor, "\n") };
 
-    *cursor += line.len + (line.text[line.len] == '\n');
+    *cursor += line.len;
+    if (**cursor == '\n')
+        (*cursor)++;
     while (line.len > 0 && pem_is_space(line.text[line.len - 1]))
         line.len--;
     return line;
@@ -53,8 +55,10 @@ unsigned char *pem_next_certificate(const char **cursor, size_t *ret_len)
             in_block = true;
             buf_clear(&base64);
         } else if (in_block && pem_line_is(line, PEM_END)) {
-            if (base64.len > 0 && str_base64_decode(base64.data, base64.len, &der, ret_len) == 0)
-                return der;
+            if (base64.len > 0) {
+                if (str_base64_decode(base64.data, base64.len, &der, ret_len) == 0)
+                    return der;
+            }
             in_block = false;
         } else if (in_block && !is_header) {
             for (size_t i = 0; i < line.len; i++)

@@ -76,16 +76,21 @@ struct pod_certificate_plan pod_certificate_plan(const struct pod_certificate_st
     struct pod_certificate_plan plan = { .wake_ms = INT64_MAX };
 
     /* After a rejected refresh the pod keeps its certificate, which still expires. */
-    plan.report_expiry = !s->reported_expiry && pod_certificate_is_due(&plan, s->expiry_wall_ms, wall_ms);
+    if (!s->reported_expiry)
+        plan.report_expiry = pod_certificate_is_due(&plan, s->expiry_wall_ms, wall_ms);
     if (s->phase == POD_CERTIFICATE_DENIED || s->phase == POD_CERTIFICATE_FAILED)
         return plan;
-    plan.report_overdue = !s->reported_overdue && pod_certificate_is_due(&plan, pod_certificate_overdue_ms(s), wall_ms);
-    plan.abandon_request = s->request == POD_REQUEST_CREATED &&
-                           pod_certificate_is_due(&plan, s->created_boot_ms + POD_CERTIFICATE_ABANDON_MS, boot_ms);
-    plan.send_request =
-        s->request == POD_REQUEST_NONE &&
-        (s->phase == POD_CERTIFICATE_NOT_ISSUED || pod_certificate_is_due(&plan, s->refresh_wall_ms, wall_ms)) &&
-        pod_certificate_is_due(&plan, s->not_before_boot_ms, boot_ms);
+    if (!s->reported_overdue)
+        plan.report_overdue = pod_certificate_is_due(&plan, pod_certificate_overdue_ms(s), wall_ms);
+    if (s->request == POD_REQUEST_CREATED)
+        plan.abandon_request = pod_certificate_is_due(&plan, s->created_boot_ms + POD_CERTIFICATE_ABANDON_MS, boot_ms);
+    if (s->request != POD_REQUEST_NONE)
+        return plan;
+    if (s->phase != POD_CERTIFICATE_NOT_ISSUED) {
+        if (!pod_certificate_is_due(&plan, s->refresh_wall_ms, wall_ms))
+            return plan;
+    }
+    plan.send_request = pod_certificate_is_due(&plan, s->not_before_boot_ms, boot_ms);
     return plan;
 }
 
