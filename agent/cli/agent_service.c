@@ -68,7 +68,9 @@ bool agent_service_is_installed(void)
 {
     const struct service_commands *commands = service_commands_find();
 
-    return commands && service_command_run(commands->exists, NULL) == 0;
+    if (!commands)
+        return false;
+    return service_command_run(commands->exists, NULL) == 0;
 }
 
 static const struct service_commands *service_commands_or_default(void)

@@ -70,7 +70,9 @@ static int k0s_token_inflate(unsigned char *data, size_t len, struct buf *out, s
                    .next_out = (Bytef *)buf_reserve(out, LIMIT_JOIN_TOKEN_BYTES),
                    .avail_out = LIMIT_JOIN_TOKEN_BYTES };
 
-    if (!z.next_out || inflateInit2(&z, GZIP_WINDOW_BITS) != Z_OK)
+    if (!z.next_out)
+        return err_errno(err, ENOMEM, "decompress the k0s token");
+    if (inflateInit2(&z, GZIP_WINDOW_BITS) != Z_OK)
         return err_errno(err, ENOMEM, "decompress the k0s token");
     const int r = inflate(&z, Z_FINISH);
     buf_commit(out, z.total_out);

@@ -297,9 +297,12 @@ int play_pods_create(struct play_pods *p, const struct manifest *m, const struct
 
     p->manifest = m;
     p->opts = *opts;
-    for (size_t i = 0; i < m->len; i++)
-        if (k8s_object_type(m->objects[i]) == &k8s_pod_type && should_play_object(p, m->objects[i]))
-            add_pod(p, m->objects[i]);
+    for (size_t i = 0; i < m->len; i++) {
+        if (k8s_object_type(m->objects[i]) == &k8s_pod_type) {
+            if (should_play_object(p, m->objects[i]))
+                add_pod(p, m->objects[i]);
+        }
+    }
     for (size_t i = 0; i < m->len; i++) {
         if (!workload_of_object(m->objects[i], &workload))
             continue;
@@ -322,8 +325,7 @@ int play_pods_create(struct play_pods *p, const struct manifest *m, const struct
 
 static void end_job(const struct play_pods *p, struct play_job *job, struct pods *pods, enum job_state state)
 {
-    job->over = true;
-    job->complete = state == JOB_COMPLETE;
+    job->state = state;
     if (state == JOB_FAILED)
         terminal_note("%s: the job has failed: BackoffLimitExceeded: it has reached the specified backoff limit",
                       job->work.name);
@@ -381,6 +383,6 @@ static void continue_job(struct play_pods *p, struct play_job *job, struct pods 
 void jobs_continue(struct play_pods *p, struct pods *pods, struct loop_timer *wait)
 {
     for (size_t i = 0; i < p->jobs_len; i++)
-        if (!p->jobs[i].over)
+        if (p->jobs[i].state == JOB_RUNS)
             continue_job(p, &p->jobs[i], pods, wait);
 }

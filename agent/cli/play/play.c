@@ -187,9 +187,9 @@ static bool all_ended(struct play *p, int *ret_code)
         if (!str_eq(view.status->phase, "Succeeded") && !str_eq(view.status->phase, "Failed"))
             return false;
         const struct play_job *job = job_of_pod(&p->pods, i);
-        if (job && !job->over)
+        if (job && job->state == JOB_RUNS)
             return false;
-        int of_pod = job && job->complete ? 0 : pod_exit_code(view.status, EXIT_REFUSED);
+        int of_pod = job && job->state == JOB_COMPLETE ? 0 : pod_exit_code(view.status, EXIT_REFUSED);
         code = of_pod > code ? of_pod : code;
     }
     *ret_code = code;

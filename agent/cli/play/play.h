@@ -127,7 +127,7 @@ struct play_job {
     size_t *pods; /* for each run, the index of its pod in play_pods.items */
     size_t len;
     int64_t failed_boot_ns; /* the time of the last failed run, or 0 */
-    bool over, complete;
+    enum job_state state;   /* JOB_RUNS until the job has ended */
 };
 
 struct play_pods_opts {

@@ -75,18 +75,21 @@ bool report_event(struct reporter *r, const struct k8s_pod *pod, const struct po
     char *line = xasprintf("%s%s%s: %s: %s", pod->metadata.name, e->container ? "/" : "", str_or(e->container, ""),
                            reason_name(e->reason_id), message);
 
-    /* Probes often fail while a program is starting. */
-    if (is_noise(e) ||
-        (e->reason_id == REASON_PROBE_FAILED && !reporter_count_failure(r, pod, str_or(e->container, ""))))
+    if (is_noise(e))
         return false;
+    if (e->reason_id == REASON_PROBE_FAILED) { /* Probes often fail while a program is starting. */
+        if (!reporter_count_failure(r, pod, str_or(e->container, "")))
+            return false;
+    }
     if (reason_info(e->reason_id)->warning) {
         free(r->failure);
         r->failure = xstrdup(message);
     }
     if (is_new_message(r, line))
         terminal_note("%s", line);
-    return (e->reason_id == REASON_MOUNT_FAILED || e->reason_id == REASON_SANDBOX_FAILED) &&
-           reporter_count_failure(r, pod, reason_name(e->reason_id));
+    if (e->reason_id != REASON_MOUNT_FAILED && e->reason_id != REASON_SANDBOX_FAILED)
+        return false;
+    return reporter_count_failure(r, pod, reason_name(e->reason_id));
 }
 
 /* ---- containers ---- */
@@ -108,6 +111,29 @@ static const struct k8s_container_state_terminated *container_last_termination(c
     return c->state.terminated ? c->state.terminated : c->last_state.terminated;
 }
 
+/* Reports the end of a container's run, once for each run. */
+static void report_termination(struct reporter *r, const struct k8s_pod *pod, const char *container,
+                               const struct k8s_container_state_terminated *end)
+{
+    const char *policy = str_or(pod->spec.restart_policy, "Always");
+    AUTO(free)
+    char *run = xasprintf("%s %s %s %d", pod->metadata.uid, container, str_or(end->container_id, ""), end->exit_code);
+    AUTO(free) char *hint = xasprintf("%s always", pod->metadata.uid);
+
+    if (!is_new_message(r, run))
+        return;
+    if (end->exit_code) {
+        report_container_exit(r, pod, container, end, !str_eq(policy, "Never"));
+        return;
+    }
+    if (!str_eq(policy, "Always"))
+        return;
+    if (is_new_message(r, hint))
+        terminal_note("%s/%s: exited with 0; restartPolicy is Always (the default), so it is restarted. "
+                      "`restartPolicy: Never` runs it once",
+                      pod->metadata.name, container);
+}
+
 bool report_container(struct reporter *r, const struct k8s_pod *pod, const struct k8s_container_status *c)
 {
     /* These reasons are transient. */
@@ -115,19 +141,9 @@ bool report_container(struct reporter *r, const struct k8s_pod *pod, const struc
                                       reason_name(REASON_CRASH_LOOP), reason_name(REASON_RUN_ERROR) };
     const struct k8s_container_state_waiting *waiting = c->state.waiting;
     const struct k8s_container_state_terminated *end = container_last_termination(c);
-    const char *policy = str_or(pod->spec.restart_policy, "Always");
-    const char *container_id = end ? str_or(end->container_id, "") : "";
-    AUTO(free) char *run = xasprintf("%s %s %s %d", pod->metadata.uid, c->name, container_id, end ? end->exit_code : 0);
-    AUTO(free) char *hint = xasprintf("%s always", pod->metadata.uid);
 
-    if (end && is_new_message(r, run)) {
-        if (end->exit_code)
-            report_container_exit(r, pod, c->name, end, !str_eq(policy, "Never"));
-        else if (str_eq(policy, "Always") && is_new_message(r, hint))
-            terminal_note("%s/%s: exited with 0; restartPolicy is Always (the default), so it is restarted. "
-                          "`restartPolicy: Never` runs it once",
-                          pod->metadata.name, c->name);
-    }
+    if (end)
+        report_termination(r, pod, c->name, end);
     if (end && str_eq(end->reason, "StartError") && c->restart_count > 0)
         return true; /* The program failed to start after a restart too. */
     if (!waiting || str_empty(waiting->reason))
@@ -139,7 +155,9 @@ bool report_container(struct reporter *r, const struct k8s_pod *pod, const struc
     char *line = xasprintf("%s/%s: %s: %s", pod->metadata.name, c->name, waiting->reason, str_or(waiting->message, ""));
     bool pull = str_eq(waiting->reason, reason_name(REASON_ERR_IMAGE_PULL)) ||
                 str_eq(waiting->reason, reason_name(REASON_PULL_BACKOFF));
-    if (!(pull && r->failure) && is_new_message(r, line))
+    if (pull && r->failure) /* An event has reported the cause. */
+        return true;
+    if (is_new_message(r, line))
         terminal_note("%s", line);
     return true;
 }

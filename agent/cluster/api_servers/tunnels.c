@@ -56,7 +56,8 @@ static const struct tunnel *tunnels_want(struct tunnels *t, const struct host_po
         list_push_back(&t->all, &e->node);
     }
     e->wanted = true;
-    e->required |= required;
+    if (required)
+        e->required = true;
     return e->tunnel;
 }
 

@@ -264,7 +264,9 @@ static const char *multiplexer_dial(struct multiplexer *m)
     if (list_len(&m->connections) >= LIMIT_TUNNEL_CONNECTIONS)
         return "too many connections";
     AUTO(close) int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0 || (connect(fd, (struct sockaddr *)&address, len) < 0 && errno != EINPROGRESS))
+    if (fd < 0)
+        return strerror(errno);
+    if (connect(fd, (struct sockaddr *)&address, len) < 0 && errno != EINPROGRESS)
         return strerror(errno);
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
 

@@ -199,7 +199,9 @@ int k3s_pinned_authorities(const char *bundle, const char *hash, char **ret, str
         *ret = xstrdup(bundle);
         return 0;
     }
-    for (unsigned i = 0; i < b.len && gnutls_x509_crt_export2(b.items[i], GNUTLS_X509_FMT_DER, &encoded) == 0; i++) {
+    for (unsigned i = 0; i < b.len; i++) {
+        if (gnutls_x509_crt_export2(b.items[i], GNUTLS_X509_FMT_DER, &encoded) != 0)
+            break;
         if (datum_has_hash(encoded, hash))
             ca_bundle_trust(&b, i);
         gnutls_free(encoded.data);

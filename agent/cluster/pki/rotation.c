@@ -20,7 +20,11 @@ static bool pki_identity_is_valid(const struct certificate *c, const char *node_
 {
     const struct pki_subject subject = { .use = PKI_CLIENT, .node_name = node_name };
 
-    return c && certificate_facts(c, &subject, ret, NULL) == 0 && ret->fits && now_s < ret->until_s;
+    if (!c)
+        return false;
+    if (certificate_facts(c, &subject, ret, NULL) != 0)
+        return false;
+    return ret->fits && now_s < ret->until_s;
 }
 
 enum pki_stored_identity pki_compare_identities(const struct certificate *configured, const struct certificate *stored,

@@ -94,7 +94,8 @@ static void selector_add_key(struct policy_selector *s, const struct requirement
             for (size_t i = 0; i < r->values_len; i++)
                 mentions[mentions_len++] = (struct mention){ str_or(r->values[i], ""), r };
             test->in_lists += is_in;
-            test->must_exist |= is_in;
+            if (is_in)
+                test->must_exist = true;
         } else if (str_eq(r->operator_, "Exists")) {
             test->must_exist = true;
         } else if (str_eq(r->operator_, "DoesNotExist")) {

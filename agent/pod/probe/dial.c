@@ -55,7 +55,10 @@ static void dial_connect(struct dial *d)
     a->v4.sin_port = htons((uint16_t)d->port); /* The port is at the same offset in both families. */
     d->fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     socket_set_ttl(d->fd, d->ttl);
-    if (d->fd < 0 || (connect(d->fd, &a->any, sizeof(*a)) < 0 && errno != EINPROGRESS))
+    int r = d->fd;
+    if (r >= 0)
+        r = connect(d->fd, &a->any, sizeof(*a));
+    if (d->fd < 0 || (r < 0 && errno != EINPROGRESS))
         d->error = errno;
     else
         d->error = -loop_fd_start(&d->source, d->fd, LOOP_WRITE);
@@ -156,8 +159,8 @@ static int dial_look_up(struct dial *d)
     struct lookup *l = NEW(struct lookup);
     *l = (struct lookup){ .host = xstrdup(d->host), .fd = pair[1] };
     d->fd = pair[0];
-    const bool exceeds_limit = ++lookups > LOOKUPS_MAX; /* lookup_free() takes the count back. */
-    const int r = exceeds_limit ? ENOBUFS : pthread_create(&thread, NULL, lookup_run, l);
+    const int running = atomic_fetch_add(&lookups, 1); /* lookup_free() takes the count back. */
+    const int r = running >= LOOKUPS_MAX ? ENOBUFS : pthread_create(&thread, NULL, lookup_run, l);
     if (r != 0) {
         lookup_free(l);
         return -ENOBUFS;

@@ -155,15 +155,18 @@ struct http2 *http2_new(const struct probe_request *request, struct probe_respon
 
     h->response = response;
     h->out = out;
-    if (nghttp2_session_callbacks_new(&callbacks) != 0 || nghttp2_option_new(&option) != 0)
+    if (nghttp2_session_callbacks_new(&callbacks) != 0)
+        out_of_memory();
+    if (nghttp2_option_new(&option) != 0)
         out_of_memory();
     nghttp2_option_set_no_http_messaging(option, 1); /* nghttp2 refuses headers that Go accepts. */
     nghttp2_session_callbacks_set_on_header_callback(callbacks, http2_on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, http2_on_data);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, http2_on_frame);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, http2_on_stream_close);
-    if (nghttp2_session_client_new2(&h->session, callbacks, h, option) != 0 ||
-        nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, &no_push, 1) != 0)
+    if (nghttp2_session_client_new2(&h->session, callbacks, h, option) != 0)
+        out_of_memory();
+    if (nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, &no_push, 1) != 0)
         out_of_memory();
     nghttp2_session_callbacks_del(callbacks);
     nghttp2_option_del(option);

@@ -97,7 +97,9 @@ static int url_set_credentials(struct arena *arena, struct url *url, const char 
 {
     AUTO(buf_done) struct buf raw = BUF_TEXT;
 
-    if (!http_all_alnum_or(userinfo, USER_MARKS) || !url_unescape(&raw, userinfo))
+    if (!http_all_alnum_or(userinfo, USER_MARKS))
+        return err_set(err, -EINVAL, "net/url: invalid userinfo");
+    if (!url_unescape(&raw, userinfo))
         return err_set(err, -EINVAL, "net/url: invalid userinfo");
     if (!strchr(userinfo, ':'))
         buf_putc(&raw, ':');

@@ -351,18 +351,19 @@ static const struct k8s_volume *volume_named(const struct k8s_pod *pod, const ch
     return volume ? volume : &none;
 }
 
-/* In a cluster the API server has seen to the words; manifests of this machine come without. */
+/* The API server validates these options, but nothing has validated those of a local manifest. */
 static int denied_by(const struct k8s_volume_mount *m, unsigned *ret, struct err *err)
 {
     static const struct {
-        const char *reason_id;
+        const char *name;
         unsigned bit;
     } options[] = { { "noexec", RT_MOUNT_NOEXEC }, { "nodev", RT_MOUNT_NODEV }, { "nosuid", RT_MOUNT_NOSUID } };
     *ret = 0;
     for (size_t i = 0; i < m->bind_mount_options.len; i++) {
         unsigned bit = 0;
         for (size_t k = 0; k < ARRAY_LEN(options); k++)
-            bit |= str_eq(m->bind_mount_options.items[i], options[k].reason_id) ? options[k].bit : 0;
+            if (str_eq(m->bind_mount_options.items[i], options[k].name))
+                bit = options[k].bit;
         if (!bit)
             return err_set(
                 err, -EINVAL,

@@ -81,8 +81,10 @@ enum devices_result pod_devices_request(struct devices *d, const struct k8s_pod 
         return *why ? DEVICES_AWAITED : DEVICES_GRANTED;
     }
     enum devices_result verdict = allocations_request(d, pod, arena, why);
-    if (verdict == DEVICES_GRANTED && !dra_claims_request(d, pod, why))
-        verdict = DEVICES_UNPREPARED;
+    if (verdict == DEVICES_GRANTED) {
+        if (!dra_claims_request(d, pod, why))
+            verdict = DEVICES_UNPREPARED;
+    }
     *why = verdict == DEVICES_REFUSED ? arena_printf(arena, "Allocate failed due to %s, which is unexpected", *why)
                                       : arena_strdup(arena, *why);
     return verdict;

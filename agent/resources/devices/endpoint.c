@@ -182,7 +182,9 @@ void endpoints_reconcile(struct devices *d)
 
         if (is_new)
             r->revision = 0;
-        const bool has_expired = !r->endpoint && pass_is_due(&d->pass, &r->expiry_deadline);
+        bool has_expired = false;
+        if (!r->endpoint)
+            has_expired = pass_is_due(&d->pass, &r->expiry_deadline);
         if (has_expired || is_new)
             d->opts.changed(d->opts.user);
     }

@@ -181,9 +181,11 @@ char *claim_refusal(const struct k8s_resource_claim_object *claim, const char *p
     bool owned = !generated, reserved = false;
 
     for (size_t i = 0; i < meta->owner_references.len; i++)
-        owned |= str_eq(meta->owner_references.items[i].uid, pod_uid);
+        if (str_eq(meta->owner_references.items[i].uid, pod_uid))
+            owned = true;
     for (size_t i = 0; i < claim->status.reserved_for.len; i++)
-        reserved |= str_eq(claim->status.reserved_for.items[i].uid, pod_uid);
+        if (str_eq(claim->status.reserved_for.items[i].uid, pod_uid))
+            reserved = true;
     if (!owned)
         return xasprintf("ResourceClaim %s/%s was not created for pod %s/%s (pod is not owner)", meta->namespace,
                          meta->name, meta->namespace, pod_name);

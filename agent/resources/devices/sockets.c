@@ -59,8 +59,10 @@ static int device_socket_open_standard(struct device_socket *s, struct err *err)
 
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/kubelet.sock", s->dir);
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-        return err_set(err, -EADDRINUSE, "the socket %s is already in use", address.sun_path);
+    if (fd >= 0) {
+        if (connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
+            return err_set(err, -EADDRINUSE, "the socket %s is already in use", address.sun_path);
+    }
     if (errno != ENOENT && errno != ECONNREFUSED)
         return err_errno(err, errno, "connect to %s", address.sun_path);
     return device_socket_open(s, NULL, err);

@@ -60,9 +60,12 @@ static void pinning_rebuild_ledger(struct pinning *p)
 
     pinning_reset_ledger(p);
     map_each_entry(uid, pod, &p->pods) {
-        if (pod->assignment && !ledger_charge(&p->ledger, pod->assignment)) {
-            log_warn(LOG_MODULE, "a pod's CPUs or memory are no longer available, so it gets others", "uid=%s", uid);
-            pinned_pod_displace(pod, &p->topology);
+        if (pod->assignment) {
+            if (!ledger_charge(&p->ledger, pod->assignment)) {
+                log_warn(LOG_MODULE, "a pod's CPUs or memory are no longer available, so it gets others", "uid=%s",
+                         uid);
+                pinned_pod_displace(pod, &p->topology);
+            }
         }
         if (!pod->assignment && p->listener.wake)
             p->listener.wake(p->listener.user, uid);

@@ -136,7 +136,8 @@ static void cri_events_observe_all(struct cri_events *e)
         struct event_subject *s = cri_events_observe(e, sandboxes.items[i].id, sandboxes.items[i].id);
         const bool is_ready = sandboxes.items[i].state == RT_SANDBOX_READY;
 
-        s->has_started |= is_ready;
+        if (is_ready)
+            s->has_started = true;
         s->has_stopped = s->has_started && !is_ready;
     }
     for (size_t i = 0; i < containers.len; i++) {

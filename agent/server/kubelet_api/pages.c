@@ -35,7 +35,10 @@ static void page_zip(struct page *p)
     z->avail_in = (uint32_t)p->out.len;
     z->avail_out = z->avail_in + GZIP_OVERHEAD_BYTES;
     z->next_out = (uint8_t *)buf_reserve(&zipped, z->avail_out);
-    p->zip = z->next_out && isal_deflate_stateless(z) == COMP_OK;
+    p->zip = false;
+    if (!z->next_out)
+        return;
+    p->zip = isal_deflate_stateless(z) == COMP_OK;
     if (!p->zip)
         return;
     buf_commit(&zipped, z->total_out);
@@ -180,7 +183,10 @@ static void write_claims(struct page *p)
         const struct server_volume *v = &p->usage.volumes[i];
         AUTO(free) char *key = v->claim ? xasprintf("%s/%s", v->namespace_, v->claim) : NULL;
 
-        listed[i] = key && !map_get(&claims, key) && page_measure_volume(v, &found[i]) == 0;
+        listed[i] = false;
+        if (!key || map_get(&claims, key))
+            continue;
+        listed[i] = page_measure_volume(v, &found[i]) == 0;
         if (listed[i])
             (void)map_put(&claims, key, &found[i]);
     }

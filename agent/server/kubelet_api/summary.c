@@ -337,13 +337,13 @@ static void write_network(struct json_writer *w, const struct rt_usage_interface
 static struct rt_usage_group measure_self(void)
 {
     AUTO(fclose) FILE *statm = fopen("/proc/self/statm", "re");
-    struct rt_usage_group g = { .path = "kubelet", .known = true, .wall_ns = clock_wall_ns() };
+    struct rt_usage_group g = { .path = "kubelet", .wall_ns = clock_wall_ns() };
     unsigned long size, resident = 0, shared = 0;
     const uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
     struct rusage used;
 
-    if (!statm || fscanf(statm, "%lu %lu %lu", &size, &resident, &shared) != 3)
-        g.known = false;
+    if (statm)
+        g.known = fscanf(statm, "%lu %lu %lu", &size, &resident, &shared) == 3;
     (void)getrusage(RUSAGE_SELF, &used);
     g.used.cpu_usage_ns = (uint64_t)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) * NS_PER_S +
                           (uint64_t)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) * 1000;
@@ -547,7 +547,9 @@ static void write_summary(struct page *p)
     rt_usage_measure(p->usage.pods,
                      RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_ONLY_SUMMARY | (p->brief ? 0 : RT_USAGE_NETWORK));
     (void)volume_measure(p->usage.config->root_dir, &fs.node);
-    fs.has_image = p->usage.pods->images_dir && volume_measure(p->usage.pods->images_dir, &fs.image) >= 0;
+    fs.has_image = false;
+    if (p->usage.pods->images_dir)
+        fs.has_image = volume_measure(p->usage.pods->images_dir, &fs.image) >= 0;
     if (!fs.has_image)
         fs.image = fs.node;
     json_write_object(&w);

@@ -285,11 +285,14 @@ static void provider_on_account(void *user, const struct err *err, const struct 
     struct json_map annotations;
 
     a->account = false;
-    if (err)
+    if (err) {
         log_warn("image", "a credential provider is skipped", "provider=%s image=%s pod=%s/%s error=" LOG_Q,
                  a->provider->spec->name, a->image, a->pod->metadata.namespace, a->pod->metadata.name,
                  LOG_QUOTE(err->msg));
-    if (err || !choose_annotations(t, account->annotations, items, &annotations))
+        provider_request_finish(a, NULL);
+        return;
+    }
+    if (!choose_annotations(t, account->annotations, items, &annotations))
         provider_request_finish(a, NULL);
     else
         provider_request_dispatch(a, account, &annotations);
