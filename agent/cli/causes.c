@@ -111,24 +111,58 @@ static const struct cause *find_cause(const struct cause *table, size_t len, con
     return NULL;
 }
 
-static void put_finding(struct buf *out, const char *who, const struct cause *c, const char *reason,
+static void put_problem(struct buf *out, const char *who, const struct cause *c, const char *reason,
                         const char *message)
 {
     buf_printf(out, "%s: %s (%s)\n", who, c ? c->what : "it does not run", str_or(reason, "no reason"));
     if (!str_empty(message))
         buf_printf(out, "    %s\n", message);
+}
+
+static void put_finding(struct buf *out, const char *who, const struct cause *c, const char *reason,
+                        const char *message)
+{
+    put_problem(out, who, c, reason, message);
     if (c)
         buf_printf(out, "    → %s\n", c->help);
 }
 
-static size_t check_container(const struct k8s_container_status *s, bool init, struct buf *out)
+/* Fills in the IMAGE or POD at the end of a remedy, so that its command can be run as it is printed. */
+static void put_container_remedy(struct buf *out, const char *help, const struct k8s_pod *pod,
+                                 const struct k8s_container_status *s, bool init)
+{
+    const char *namespace_ = str_or(pod->metadata.namespace, "default");
+
+    buf_puts(out, "    → ");
+    if (str_has_suffix(help, " IMAGE") && !str_empty(s->image)) {
+        buf_add(out, help, strlen(help) - strlen("IMAGE"));
+        buf_puts(out, s->image);
+    } else if (str_has_suffix(help, " POD")) {
+        buf_add(out, help, strlen(help) - strlen("POD"));
+        if (!str_eq(namespace_, "default"))
+            buf_printf(out, "-n %s ", namespace_);
+        if (init || pod->status.container_statuses.len > 1)
+            buf_printf(out, "-c %s ", s->name);
+        buf_puts(out, str_or(pod->metadata.name, "POD"));
+    } else {
+        buf_puts(out, help);
+    }
+    buf_putc(out, '\n');
+}
+
+static size_t check_container(const struct k8s_pod *pod, const struct k8s_container_status *s, bool init,
+                              struct buf *out)
 {
     const struct k8s_container_state_waiting *w = s->state.waiting;
     const struct k8s_container_state_terminated *t = s->state.terminated, *last = s->last_state.terminated;
     AUTO(free) char *who = xasprintf("%s %s", init ? "init container" : "container", s->name);
 
     if (w && !str_eq(w->reason, "ContainerCreating") && !str_eq(w->reason, "PodInitializing")) {
-        put_finding(out, who, find_cause(waiting, ARRAY_LEN(waiting), w->reason, w->message), w->reason, w->message);
+        const struct cause *cause = find_cause(waiting, ARRAY_LEN(waiting), w->reason, w->message);
+
+        put_problem(out, who, cause, w->reason, w->message);
+        if (cause)
+            put_container_remedy(out, cause->help, pod, s, init);
         if (last)
             buf_printf(out, "    its last run exited with code %d (%s)\n", last->exit_code, str_or(last->reason, ""));
         return 1;
@@ -166,9 +200,9 @@ size_t check_pod(const struct k8s_pod *pod, struct buf *out)
         found++;
     }
     for (size_t i = 0; i < s->init_container_statuses.len; i++)
-        found += check_container(&s->init_container_statuses.items[i], true, out);
+        found += check_container(pod, &s->init_container_statuses.items[i], true, out);
     for (size_t i = 0; i < s->container_statuses.len; i++)
-        found += check_container(&s->container_statuses.items[i], false, out);
+        found += check_container(pod, &s->container_statuses.items[i], false, out);
     if (!found && pod->metadata.deletion_timestamp.has) {
         buf_puts(out, "pod: it is being deleted\n    → its processes have until the end of their grace period\n");
         found++;

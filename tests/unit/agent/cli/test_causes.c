@@ -60,6 +60,37 @@ FACT(each_state_has_a_cause_and_a_remedy)
     }
 }
 
+#define CRASHING "{name: a, state: {waiting: {reason: CrashLoopBackOff}}}"
+
+FACT(the_command_of_a_remedy_names_the_pod_or_its_image)
+{
+    static const struct {
+        const char *namespace_, *statuses, *command;
+    } pods[] = {
+        { "default", "containerStatuses: [" CRASHING "]", ": oarsman logs -p web\n" },
+        { "shop", "containerStatuses: [" CRASHING "]", ": oarsman logs -p -n shop web\n" },
+        { "default", "containerStatuses: [{name: b}, " CRASHING "]", ": oarsman logs -p -c a web\n" },
+        { "default", "initContainerStatuses: [" CRASHING "]", ": oarsman logs -p -c a web\n" },
+        { "default", "containerStatuses: [{name: a, image: 'app:1', state: {waiting: {reason: ErrImagePull}}}]",
+          ": oarsman image pull app:1\n" },
+        { "default", "containerStatuses: [{name: a, image: 'app:1', state: {waiting: {reason: ImagePullBackOff}}}]",
+          ": oarsman image pull app:1\n" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
+        AUTO(free)
+        char *yaml = xasprintf("metadata: {name: web, namespace: %s}\nstatus: {phase: Running, %s}\n",
+                               pods[i].namespace_, pods[i].statuses);
+        AUTO(buf_done) struct buf json = BUF_INIT(10000), reported = BUF_INIT(10000);
+        AUTO(k8s_object_unref) struct k8s_object *o = NULL;
+
+        assert_int_equal(yaml_to_json("case", yaml, strlen(yaml), &json, NULL), 0);
+        assert_int_equal(k8s_decode(&k8s_pod_type, json.data, json.len, &o, NULL), 0);
+        assert_int_equal(check_pod(K8S_OBJECT_AS(o, k8s_pod), &reported), 1);
+        if (!str_has_suffix(buf_str(&reported), pods[i].command))
+            fail_msg("%s\nleads to\n%s", yaml, buf_str(&reported));
+    }
+}
+
 FACT(a_blocking_firewall_is_reported)
 {
     static const struct {
