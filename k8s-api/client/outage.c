@@ -2,8 +2,11 @@
 /* outage.c - waiters are called one per round of the loop, so that each may cancel any other. */
 #include "outage.h"
 
+#include <string.h>
+
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/str.h"
 #include "k8s/backoff.h"
 
 enum { STAGGER_MS = 7000 };
@@ -87,6 +90,25 @@ void outage_leave(struct outage *o, struct outage_wait *w)
         outage_schedule_probe(o);
 }
 
+/* All waiters report the cause as their own error, so it names the server, but not the request that failed:
+ * "GET https://HOST/PATH: REASON" becomes "https://HOST: REASON". */
+static void outage_set_cause(struct outage *o, const struct err *err)
+{
+    const char *url = strchr(err->msg, ' ');
+
+    err_copy(&o->cause, err);
+    if (!url)
+        return;
+    url++;
+    if (!str_has_prefix(url, "https://") && !str_has_prefix(url, "http://"))
+        return;
+    const char *reason = strstr(url, ": ");
+    const char *path = strchr(strstr(url, "://") + strlen("://"), '/');
+    if (!reason || !path || path > reason)
+        return;
+    (void)err_set_reason(&o->cause, err->code, err->reason, "%.*s%s", (int)(path - url), url, reason);
+}
+
 void outage_note_failure(struct outage *o, const struct outage_wait *w, bool had_connection, const struct err *err)
 {
     if (w->is_heartbeat && !had_connection)
@@ -103,7 +125,7 @@ void outage_note_failure(struct outage *o, const struct outage_wait *w, bool had
         o->began_ms = o->probed_ms = clock_boot_ms();
         cluster_pacing.renewed_ms = 0; /* The other nodes may not be writing either. */
     }
-    err_copy(&o->cause, err);
+    outage_set_cause(o, err);
     outage_schedule_probe(o);
     outage_settle(o, w->is_heartbeat);
 }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 set(private ${PROJECT_SOURCE_DIR}/k8s-api/client)
-foreach(stem api_error k8s_backoff kubeconfig pacing patch resource_path snapshot_items watch_cache writer)
+foreach(stem api_error k8s_backoff kubeconfig outage pacing patch resource_path snapshot_items watch_cache writer)
   oarsman_unit_test(test_${stem} LINK k8s_client INCLUDE ${private})
 endforeach()
 
