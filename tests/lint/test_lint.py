@@ -179,35 +179,36 @@ class Names(unittest.TestCase):
 
 
 class Groups(unittest.TestCase):
-    FILES = {
-        "agent/CMakeLists.txt": "foreach(group pod node)\nendforeach()\n",
-        "agent/pod/CMakeLists.txt": "add_library(agent_pod_headers INTERFACE)\n",
-        "agent/node/status/CMakeLists.txt": "oarsman_component(agent_node SOURCES a.c LINK base agent_pod_headers)\n",
-        "agent/node/eviction/CMakeLists.txt": "oarsman_component(agent_eviction LINK_PRIVATE agent_node)\n",
-    }
+    def setUp(self):
+        self.files = {
+            "agent/CMakeLists.txt": "foreach(group pod node)\nendforeach()\n",
+            "agent/pod/CMakeLists.txt": "add_library(agent_pod_headers INTERFACE)\n",
+            "agent/node/status/CMakeLists.txt": "oarsman_component(agent_node LINK base agent_pod_headers)\n",
+            "agent/node/eviction/CMakeLists.txt": "oarsman_component(agent_eviction LINK_PRIVATE agent_node)\n",
+        }
 
     def test_links_to_the_same_and_to_earlier_groups(self):
-        self.assertEqual(groups.findings_in(self.FILES), [])
+        self.assertEqual(groups.findings_in(self.files), [])
 
     def test_link_to_a_later_group(self):
         path = "agent/pod/io/CMakeLists.txt"
+        message = "io may not link agent_node, because the group node comes after pod in agent/CMakeLists.txt"
         for command in ["oarsman_component(io SOURCES a.c # (a comment)\n  LINK_PRIVATE base agent_node)",
                         "oarsman_program(io LINK agent_node)", "target_link_libraries(io PRIVATE agent_node)"]:
             with self.subTest(command):
-                self.assertEqual(groups.findings_in({**self.FILES, path: f"# A comment.\n{command}\n"}),
-                                 [f"{path}:2: io may not link agent_node, because the group node comes after pod "
-                                  "in agent/CMakeLists.txt"])
+                self.assertEqual(groups.findings_in({**self.files, path: f"# A comment.\n{command}\n"}),
+                                 [f"{path}:2: {message}"])
 
     def test_link_in_a_comment(self):
         commented = {"agent/pod/io/CMakeLists.txt": "oarsman_component(io LINK base # not agent_node\n)\n"}
-        self.assertEqual(groups.findings_in({**self.FILES, **commented}), [])
+        self.assertEqual(groups.findings_in({**self.files, **commented}), [])
 
     def test_group_that_the_list_lacks(self):
-        self.assertEqual(groups.findings_in({**self.FILES, "agent/extra/CMakeLists.txt": ""}),
+        self.assertEqual(groups.findings_in({**self.files, "agent/extra/CMakeLists.txt": ""}),
                          ["agent/CMakeLists.txt:1: the list of groups lacks extra"])
 
     def test_missing_list(self):
-        self.assertEqual(groups.findings_in({**self.FILES, "agent/CMakeLists.txt": "add_subdirectory(pod)\n"}),
+        self.assertEqual(groups.findings_in({**self.files, "agent/CMakeLists.txt": "add_subdirectory(pod)\n"}),
                          ["agent/CMakeLists.txt:1: expected the order of the groups, as foreach(group ...)"])
 
 

@@ -46,11 +46,18 @@ static int socket_has_listener(const char *dir, struct ucred *ret, struct err *e
         return errno_is_transient(-errno) ? err_errno(err, errno, "%s", path) : 0;
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d", path_fd);
     AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-        return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ret, &len) < 0 ? err_errno(err, errno, "%s", path) : 1;
-    if (errno == EAGAIN || errno == ECONNREFUSED)
-        return errno == EAGAIN;
-    return err_errno(err, errno, "connect to %s", path);
+    if (fd < 0)
+        return err_errno(err, errno, "connect to %s", path);
+    if (connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0) {
+        if (errno == EAGAIN) /* The listener's backlog is full. */
+            return 1;
+        if (errno == ECONNREFUSED)
+            return 0;
+        return err_errno(err, errno, "connect to %s", path);
+    }
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ret, &len) < 0)
+        return err_errno(err, errno, "%s", path);
+    return 1;
 }
 
 /* An agent holds a shared lock on the directory while it serves the socket. Release 0.2.0 does not. */
@@ -96,9 +103,11 @@ static int watch_for_invisible_reader(const char *dir, int64_t for_ms, struct er
     AUTO(close) int fd = fanotify_init(FAN_CLASS_NOTIF | FAN_CLOEXEC | FAN_NONBLOCK, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     struct fanotify_event_metadata event;
 
-    if (fd < 0 || fanotify_mark(fd, FAN_MARK_ADD, FAN_OPEN | FAN_ONDIR | FAN_EVENT_ON_CHILD, AT_FDCWD, dir) < 0)
+    if (fd < 0)
         return err_errno(err, errno, "%s has the pods of another node agent: check whether it still runs", dir);
-    for (int64_t left_ms; (left_ms = until_ms - clock_boot_ms()) > 0;) {
+    if (fanotify_mark(fd, FAN_MARK_ADD, FAN_OPEN | FAN_ONDIR | FAN_EVENT_ON_CHILD, AT_FDCWD, dir) < 0)
+        return err_errno(err, errno, "%s has the pods of another node agent: check whether it still runs", dir);
+    for (int64_t left_ms = until_ms - clock_boot_ms(); left_ms > 0; left_ms = until_ms - clock_boot_ms()) {
         (void)poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, (int)left_ms);
         if (read(fd, &event, sizeof(event)) < 0) {
             if (errno != EAGAIN && errno != EINTR)
@@ -129,11 +138,17 @@ static int find_pod_of_kubelet(int dir_fd, const char *name, void *user)
 /* The kernel refuses a read lease on a file that is open for writing. A lease ends with its descriptor. */
 static int find_open_log(int dir_fd, const char *name, void *user)
 {
-    AUTO(close)
-    int fd = str_has_suffix(name, ".log") ? openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC) : -1;
-
     (void)user;
-    return fd >= 0 && fcntl(fd, F_SETSIG, SIGURG) == 0 && fcntl(fd, F_SETLEASE, F_RDLCK) < 0 && errno == EAGAIN;
+    if (!str_has_suffix(name, ".log"))
+        return 0;
+    AUTO(close) int fd = openat(dir_fd, name, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0)
+        return 0;
+    if (fcntl(fd, F_SETSIG, SIGURG) < 0)
+        return 0;
+    if (fcntl(fd, F_SETLEASE, F_RDLCK) < 0)
+        return errno == EAGAIN;
+    return 0;
 }
 
 static int search_subdirectory(int dir_fd, const char *name, path_each_fn fn, struct foreign_search *search)
@@ -205,7 +220,9 @@ static int kubelet_find_in_logs(const struct config *config, struct kubelet_use 
         return serves;
     *ret = (struct kubelet_use){ .dir = KUBELET_USES_LOGS, .pid = serves ? ret->pid : 0 };
     const int r = logs_have_foreign_running_pod(config, err);
-    return r > 0 && !serves ? watch_for_invisible_reader(config->pod_logs_dir, WATCH_LOGS_MS, err) : r;
+    if (r <= 0 || serves)
+        return r;
+    return watch_for_invisible_reader(config->pod_logs_dir, WATCH_LOGS_MS, err);
 }
 
 int leftovers_refuse_running_kubelet(const struct config *config, enum leftovers_dirs dirs, struct err *err)
@@ -222,11 +239,13 @@ int leftovers_refuse_running_kubelet(const struct config *config, enum leftovers
     if (r <= 0)
         return r;
     const bool root = use.dir == KUBELET_USES_ROOT;
+    const char *flag = root ? "--root-dir" : "--pod-logs-dir";
+    const char *dir = root ? config->root_dir : config->pod_logs_dir;
+    const char *contents = root ? "volumes" : "logs";
     AUTO(free)
     char *process = use.pid ? xasprintf("pid %lld", (long long)use.pid) : xstrdup("in another PID namespace");
     return err_set(err, -EBUSY,
                    "%s %s: a running kubelet (%s) uses this directory, and oarsman would delete the %s of its pods: "
                    "stop the kubelet, or choose another directory",
-                   root ? "--root-dir" : "--pod-logs-dir", root ? config->root_dir : config->pod_logs_dir, process,
-                   root ? "volumes" : "logs");
+                   flag, dir, process, contents);
 }

@@ -49,7 +49,11 @@ int process_is_foreign(const char *pid, struct err *err)
     }
     if (str_has_prefix(basename(target), "oarsman"))
         return 0;
-    return stat("/proc/self/exe", &own) < 0 || stat(link, &other) < 0 || !file_is_same(&own, &other);
+    if (stat("/proc/self/exe", &own) < 0)
+        return 1;
+    if (stat(link, &other) < 0)
+        return 1;
+    return !file_is_same(&own, &other);
 }
 
 /* The file counts as empty if its process has exited or the file is gone. */
@@ -67,9 +71,12 @@ static int read_argv(struct kubelet_process *k, struct err *err)
     AUTO(buf_done) struct buf comm = BUF_INIT(LIMIT_PATH_BYTES), cmdline = BUF_INIT(LIMIT_CONFIG_BYTES);
 
     k->argv = strv_new();
-    if (read_if_readable(comm_path, &comm, err) < 0 ||
-        (str_eq(buf_str(&comm), "kubelet\n") && read_if_readable(cmdline_path, &cmdline, err) < 0))
+    if (read_if_readable(comm_path, &comm, err) < 0)
         return err->code;
+    if (str_eq(buf_str(&comm), "kubelet\n")) {
+        if (read_if_readable(cmdline_path, &cmdline, err) < 0)
+            return err->code;
+    }
     for (size_t at = 0; at < cmdline.len; at += strlen(buf_str(&cmdline) + at) + 1)
         strv_push(&k->argv, buf_str(&cmdline) + at);
     return 0;
@@ -97,7 +104,11 @@ static int kubelet_open(const struct kubelet_process *k, const char *path, int *
     if (str_empty(path))
         return 0;
     AUTO(close) int root_fd = open(root, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    int r = root_fd < 0 || (path[0] != '/' && readlink(cwd_link, cwd, sizeof(cwd) - 1) < 0) ? -errno : 0;
+    int r = root_fd < 0 ? -errno : 0;
+    if (r == 0 && path[0] != '/') {
+        if (readlink(cwd_link, cwd, sizeof(cwd) - 1) < 0)
+            r = -errno;
+    }
     AUTO(free) char *absolute = xasprintf("%s/%s", cwd, path);
     if (r == 0)
         r = path_open_beneath(root_fd, absolute, O_PATH, 0, ret_fd, NULL);
@@ -114,7 +125,11 @@ static int kubelet_read_config(struct kubelet_process *k, const char *path, stru
 
     if (kubelet_open(k, path, &fd, err) < 0)
         return err->code;
-    if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
+    if (fd < 0)
+        return 0;
+    if (fstat(fd, &st) < 0)
+        return 0;
+    if (!S_ISREG(st.st_mode) || st.st_size == 0)
         return 0;
     AUTO(free) char *handle = xasprintf("/proc/self/fd/%d", fd);
     if (read_if_readable(handle, &text, err) < 0)
@@ -123,8 +138,10 @@ static int kubelet_read_config(struct kubelet_process *k, const char *path, stru
     struct err invalid = ERR_INIT;
     yaml_reader_last_counts(reader);
     const struct yaml_node *dir = yaml_next_tree(reader, &root, &invalid) == 0 ? yaml_get(root, "podLogsDir") : NULL;
-    if (dir && dir->kind == YAML_STRING && dir->len > 0)
-        free(TAKE(k->logs_dir, xstrdup(dir->text)));
+    if (dir && dir->kind == YAML_STRING && dir->len > 0) {
+        free(k->logs_dir);
+        k->logs_dir = xstrdup(dir->text);
+    }
     return 0;
 }
 
@@ -146,11 +163,15 @@ static int kubelet_read_logs_dir(struct kubelet_process *k, struct err *err)
 
     k->logs_dir = xstrdup(KUBELET_LOGS_DIR);
     k->drop_ins = strv_new();
-    if (kubelet_read_config(k, file, err) < 0 || kubelet_open(k, dir, &dir_fd, err) < 0)
+    if (kubelet_read_config(k, file, err) < 0)
+        return err->code;
+    if (kubelet_open(k, dir, &dir_fd, err) < 0)
         return err->code;
     AUTO(free) char *handle = xasprintf("/proc/self/fd/%d", dir_fd);
-    if (dir_fd >= 0 && path_each(handle, add_drop_in, k, &cause) < 0)
-        return err_if_transient(err, &cause);
+    if (dir_fd >= 0) {
+        if (path_each(handle, add_drop_in, k, &cause) < 0)
+            return err_if_transient(err, &cause);
+    }
     strv_sort(k->drop_ins);
     for (char **name = k->drop_ins; *name; name++) {
         AUTO(free) char *path = xasprintf("%s/%s", dir, *name);
@@ -169,9 +190,14 @@ static int kubelet_shares(const struct kubelet_process *k, const char *its_path,
 
     if (kubelet_open(k, its_path, &fd, err) < 0)
         return err->code;
-    if (fd >= 0 && (fstat(fd, &its) < 0 || stat(our_path, &ours) < 0))
+    if (fd < 0)
+        return 0;
+    int r = fstat(fd, &its);
+    if (r >= 0)
+        r = stat(our_path, &ours);
+    if (r < 0)
         return errno_is_transient(-errno) ? err_errno(err, errno, "%s", our_path) : 0;
-    return fd >= 0 && file_is_same(&its, &ours);
+    return file_is_same(&its, &ours);
 }
 
 static int inspect_process(int dir_fd, const char *name, void *user)

@@ -72,10 +72,14 @@ static void layer_search_done(void *user, const struct err *err)
     AUTO(neighbours_done) struct neighbours others = { .run_dirs = NULL };
     struct err own = ERR_INIT;
 
-    if (!err && !search->found)
+    if (err) {
+        leftovers_fail(l, &l->layers_failed, err);
         return;
-    if (err || neighbours_find(l->opts.config, &others, &own) < 0) {
-        leftovers_fail(l, &l->layers_failed, err ? err : &own);
+    }
+    if (!search->found)
+        return;
+    if (neighbours_find(l->opts.config, &others, &own) < 0) {
+        leftovers_fail(l, &l->layers_failed, &own);
         return;
     }
     if (others.is_hidden) {

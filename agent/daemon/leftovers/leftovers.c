@@ -57,8 +57,10 @@ static int neighbours_add(void *user, const struct instance_info *instance)
         return 0;
     strv_push(&found->run_dirs, other->run_dir);
     strv_push(&found->record_dirs, records);
-    found->uses_cni |= str_eq(other->network_mode, "cni");
-    found->is_hidden |= instance->alive && path_presence(other->run_dir, NULL) != PATH_PRESENT;
+    if (str_eq(other->network_mode, "cni"))
+        found->uses_cni = true;
+    if (instance->alive && path_presence(other->run_dir, NULL) != PATH_PRESENT)
+        found->is_hidden = true;
     return 0;
 }
 
@@ -93,8 +95,12 @@ void neighbours_done(struct neighbours *n)
 void leftovers_fail(struct leftovers *l, bool *failed, const struct err *err)
 {
     *failed = true;
-    if (err && !map_put(&l->reported, err->msg, l))
-        l->opts.warn.fn(l->opts.warn.user, err->msg);
+    if (err) {
+        const bool was_reported = map_put(&l->reported, err->msg, l);
+
+        if (!was_reported)
+            l->opts.warn.fn(l->opts.warn.user, err->msg);
+    }
     if (!loop_timer_running(&l->retry))
         loop_timer_start(&l->retry, RETRY_MS);
 }
@@ -103,10 +109,14 @@ static void leftovers_on_retry(struct loop_timer *timer)
 {
     struct leftovers *l = container_of(timer, struct leftovers, retry);
 
-    if (TAKE(l->layers_failed, false))
+    if (l->layers_failed) {
+        l->layers_failed = false;
         layers_collect(l);
-    if (TAKE(l->pod_dirs_failed, false))
+    }
+    if (l->pod_dirs_failed) {
+        l->pod_dirs_failed = false;
         pod_dirs_collect(l);
+    }
 }
 
 /* ---- removals run one at a time, so that the other disk workers stay free for pods ---- */
@@ -148,7 +158,9 @@ static void leftovers_remove_next(struct leftovers *l)
     void *failed;
     size_t i = 0;
 
-    if (l->removing || !map_next(&l->queue, &i, &path, &failed))
+    if (l->removing)
+        return;
+    if (!map_next(&l->queue, &i, &path, &failed))
         return;
     struct removal *r = work_new(sizeof(*r));
     r->leftovers = l;

@@ -44,7 +44,8 @@ static struct pod_file_entry *entry_add(struct pod_search *search, struct pod_fi
     struct pod_file_entry *entry = ARENA_NEW(search->work.arena, struct pod_file_entry);
 
     entry->uid = arena_strdup(search->work.arena, uid);
-    entry->next = TAKE(*list, entry);
+    entry->next = *list;
+    *list = entry;
     return entry;
 }
 
@@ -117,8 +118,9 @@ static int pod_search_run(void *request, struct err *err)
 {
     struct pod_search *search = request;
 
-    if (path_each(search->pods_dir, list_pod_dir, search, err) < 0 ||
-        path_each(search->logs_dir, list_log_dir, search, err) < 0)
+    if (path_each(search->pods_dir, list_pod_dir, search, err) < 0)
+        return err->code;
+    if (path_each(search->logs_dir, list_log_dir, search, err) < 0)
         return err->code;
     return search->links_dir ? path_each(search->links_dir, list_log_link, search, err) : 0;
 }
@@ -149,10 +151,13 @@ static void adopt_pods(const struct pod_search *search, const struct neighbours 
     for (const struct pod_file_entry *e = search->pod_dirs; e; e = e->next)
         if (!(opts->spares_kubelet && e->is_of_kubelet) && !is_pod_of_neighbour(others, e->uid))
             pods_adopt(opts->pods, e->uid, NULL, NULL);
-    for (const struct pod_file_entry *e = search->log_dirs; e; e = e->next)
-        if (pods_find_uid(opts->pods, e->uid, &view) ||
-            (!opts->spares_kubelet && !is_in_grace_period(search, e) && !is_pod_of_neighbour(others, e->uid)))
-            pods_adopt(opts->pods, e->uid, e->namespace_, e->name);
+    for (const struct pod_file_entry *e = search->log_dirs; e; e = e->next) {
+        if (!pods_find_uid(opts->pods, e->uid, &view)) {
+            if (opts->spares_kubelet || is_in_grace_period(search, e) || is_pod_of_neighbour(others, e->uid))
+                continue;
+        }
+        pods_adopt(opts->pods, e->uid, e->namespace_, e->name);
+    }
 }
 
 static void remember_run(struct map *known, const struct rt_container *run)
@@ -191,8 +196,10 @@ static void pod_search_done(void *user, const struct err *err)
     AUTO(neighbours_done) struct neighbours others = { .run_dirs = NULL };
     struct err own = ERR_INIT;
 
-    if (err || neighbours_find(l->opts.config, &others, &own) < 0) {
-        leftovers_fail(l, &l->pod_dirs_failed, err ? err : &own);
+    if (err) {
+        leftovers_fail(l, &l->pod_dirs_failed, err);
+    } else if (neighbours_find(l->opts.config, &others, &own) < 0) {
+        leftovers_fail(l, &l->pod_dirs_failed, &own);
     } else if (others.is_hidden) {
         leftovers_fail(l, &l->pod_dirs_failed, NULL);
     } else {

@@ -53,13 +53,19 @@ struct root_record {
     char *cgroup;
 };
 
+static bool is_cgroup_of_pods(const struct config *config, const char *cgroup)
+{
+    if (str_eq(cgroup, config->cgroup_root) || rt_slice_is_name(cgroup))
+        return true;
+    return cgroup[0] == '/' && (root_is_legacy_unit(cgroup) || may_have_kubepods(cgroup));
+}
+
 /* A torn path is still a path, so one that the settings do not explain must hold the pods' cgroup. */
 static int parse_root_record(void *user, const char *text, size_t len, struct err *err)
 {
     struct root_record *record = user;
 
-    if (strlen(text) != len || !(str_eq(text, record->config->cgroup_root) || rt_slice_is_name(text) ||
-                                 (text[0] == '/' && (root_is_legacy_unit(text) || may_have_kubepods(text)))))
+    if (strlen(text) != len || !is_cgroup_of_pods(record->config, text))
         return err_set(err, -EINVAL, "it does not name the cgroup of the pods");
     record->cgroup = xstrdup(text);
     return 0;
@@ -102,15 +108,21 @@ static char *guess_cgroup_root(const struct config *config, const char *configur
 int cgroup_root_choose(const struct config *config, const struct config_warn *warn, char **ret_root,
                        char **ret_previous, struct err *err)
 {
-    const int slices = uses_slices(config, warn, err);
-    const int has_sandboxes = slices < 0 ? slices : instance_has_sandboxes(config, err);
     AUTO(free) char *recorded = NULL;
+    const int slices = uses_slices(config, warn, err);
 
-    if (has_sandboxes < 0 || read_root_record(config, has_sandboxes ? 0 : STATE_FILE_READ_ONLY, &recorded, err) < 0)
+    if (slices < 0)
+        return err->code;
+    const int has_sandboxes = instance_has_sandboxes(config, err);
+    if (has_sandboxes < 0)
+        return err->code;
+    if (read_root_record(config, has_sandboxes ? 0 : STATE_FILE_READ_ONLY, &recorded, err) < 0)
         return err->code;
     AUTO(free) char *configured = slices ? rt_slice_name(config->cgroup_root) : xstrdup(config->cgroup_root);
-    *ret_previous = has_sandboxes || str_eq(recorded, configured) ? NULL : TAKE_PTR(recorded);
+    *ret_previous = NULL;
     if (!has_sandboxes) {
+        if (!str_eq(recorded, configured))
+            *ret_previous = TAKE_PTR(recorded);
         *ret_root = TAKE_PTR(configured);
         return 0;
     }
@@ -148,7 +160,9 @@ int cgroup_root_retry_removal(const struct config *config, const char *current_r
 
     if (r != PATH_PRESENT)
         return r < 0 ? r : 0;
-    if (!str_eq(buf_str(&root), current_root) && unit_remove_for_root(buf_str(&root), err) < 0)
-        return err->code;
+    if (!str_eq(buf_str(&root), current_root)) {
+        if (unit_remove_for_root(buf_str(&root), err) < 0)
+            return err->code;
+    }
     return path_unlink(path, err);
 }

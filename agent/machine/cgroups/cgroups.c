@@ -64,8 +64,10 @@ int node_cgroups_new(struct loop *loop, const struct config *config, const struc
         return err->code;
     if (cgroup_root_retry_removal(config, root, &retry_err) < 0)
         warn->fn(warn->user, retry_err.msg);
-    if (previous && leave_root(loop, config, previous, &leave_err) < 0)
-        warn->fn(warn->user, leave_err.msg);
+    if (previous) {
+        if (leave_root(loop, config, previous, &leave_err) < 0)
+            warn->fn(warn->user, leave_err.msg);
+    }
     if (unit_start_for_root(root, &start_err) < 0) /* Pods and their limits work without the unit. */
         warn->fn(warn->user, start_err.msg);
     *ret = node_cgroups_of_root(loop, config, root);
@@ -81,7 +83,9 @@ int node_cgroups_open(struct node_cgroups *c, struct err *err)
 {
     const struct rt_cgroups_config tree = { .prefix = c->root, .record_dir = c->records_dir };
 
-    if (path_mkdirs(c->records_dir, 0700, err) < 0 || rt_cgroups_open(&tree, &c->tree, err) < 0)
+    if (path_mkdirs(c->records_dir, 0700, err) < 0)
+        return err->code;
+    if (rt_cgroups_open(&tree, &c->tree, err) < 0)
         return err->code;
     if (rt_cgroups_version(c->tree) == 1 && str_eq(c->config->single_process_oom_kill, "false"))
         return err_set(err, -EINVAL,
@@ -153,8 +157,9 @@ uint64_t node_cgroups_pod_cpu_ns(const struct node_cgroups *c, const struct rt_s
     AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(c->tree);
     struct rt_cgroup_usage usage;
 
-    if (str_empty(sandbox->cgroup) || sandbox->cgroup_is_absolute ||
-        rt_cgroup_read_usage(reader, sandbox->cgroup, RT_CGROUP_ONLY_CPU, &usage, NULL) < 0)
+    if (str_empty(sandbox->cgroup) || sandbox->cgroup_is_absolute)
+        return 0;
+    if (rt_cgroup_read_usage(reader, sandbox->cgroup, RT_CGROUP_ONLY_CPU, &usage, NULL) < 0)
         return 0;
     return usage.cpu_usage_ns;
 }
@@ -221,7 +226,10 @@ static int remember_path(const char *path, void *user)
 static int longest_first(const void *a, const void *b)
 {
     size_t la = strlen(*(char *const *)a), lb = strlen(*(char *const *)b);
-    return la < lb ? 1 : la > lb ? -1 : 0;
+
+    if (la == lb)
+        return 0;
+    return la < lb ? 1 : -1;
 }
 
 /* Children are removed before their parents. Another instance may share these cgroups. This one has no pod left, so a
@@ -241,7 +249,9 @@ static int remove_recorded_cgroups(const struct node_cgroups *c, struct err *err
 
 static int remove_own_cgroups(const struct node_cgroups *c, struct err *err)
 {
-    if (remove_recorded_cgroups(c, err) < 0 || unit_remove_for_root(c->root, err) < 0)
+    if (remove_recorded_cgroups(c, err) < 0)
+        return err->code;
+    if (unit_remove_for_root(c->root, err) < 0)
         return err->code;
     return path_remove_tree(c->records_dir, err);
 }
@@ -266,7 +276,9 @@ int node_cgroups_remove(const struct node_cgroups *c, struct err *err)
 {
     if (!c || !c->tree)
         return 0;
-    if (remove_own_cgroups(c, err) < 0 || remove_root_cgroup(c, err) < 0)
+    if (remove_own_cgroups(c, err) < 0)
+        return err->code;
+    if (remove_root_cgroup(c, err) < 0)
         return err->code;
     return cgroup_root_retry_removal(c->config, c->root, err);
 }

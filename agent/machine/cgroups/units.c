@@ -39,9 +39,11 @@ static bool has_idle_kubelet_slices(const char *root)
     AUTO(rt_cgroups_free) struct rt_cgroups *tree = NULL;
     struct err err = ERR_INIT;
 
-    return path_presence(unit_file, NULL) == PATH_PRESENT &&
-           rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = root }, &tree, &err) == 0 &&
-           rt_cgroup_is_populated(tree, RT_CGROUP_PODS) == 0;
+    if (path_presence(unit_file, NULL) != PATH_PRESENT)
+        return false;
+    if (rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = root }, &tree, &err) < 0)
+        return false;
+    return rt_cgroup_is_populated(tree, RT_CGROUP_PODS) == 0;
 }
 
 int unit_start_for_root(const char *root, struct err *err)
@@ -51,8 +53,10 @@ int unit_start_for_root(const char *root, struct err *err)
     if (!unit)
         return 0;
     /* A kubelet leaves each pod's slice as a unit. At a reload, systemd would disable the controllers in it. */
-    if (has_idle_kubelet_slices(root) && rt_unit_remove(unit, err) < 0)
-        return err->code;
+    if (has_idle_kubelet_slices(root)) {
+        if (rt_unit_remove(unit, err) < 0)
+            return err->code;
+    }
     return rt_unit_start(unit, err);
 }
 
@@ -64,7 +68,9 @@ static int remove_legacy_unit(struct err *err)
     if (path_presence(file, NULL) == PATH_ABSENT &&
         path_presence("/run/systemd/transient/" LEGACY_UNIT, NULL) == PATH_ABSENT)
         return 0;
-    return rt_unit_remove(LEGACY_UNIT, err) < 0 ? err->code : path_unlink(file, err);
+    if (rt_unit_remove(LEGACY_UNIT, err) < 0)
+        return err->code;
+    return path_unlink(file, err);
 }
 
 /* Stopping a slice stops all units in it, so the unit stays if another program still has cgroups there. */
@@ -75,8 +81,9 @@ int unit_remove_for_root(const char *root, struct err *err)
 
     if (!unit)
         return 0;
-    if (rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = root }, &tree, err) < 0 ||
-        rt_cgroup_remove_unused(tree, RT_CGROUP_PODS, 0, err) < 0)
+    if (rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = root }, &tree, err) < 0)
+        return err->code;
+    if (rt_cgroup_remove_unused(tree, RT_CGROUP_PODS, 0, err) < 0)
         return err->code;
     if (root_is_legacy_unit(root))
         return remove_legacy_unit(err);
@@ -107,15 +114,20 @@ int node_cgroups_limit_reserved(const struct config *config, const char *cgroup,
     AUTO(free) char *absolute = xasprintf("/%s", cgroup), *given = path_clean(absolute);
     const int has_units = units_are_used(config, err);
 
-    if (has_units < 0 || rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = NULL }, &all, err) < 0)
+    if (has_units < 0)
+        return err->code;
+    if (rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = NULL }, &all, err) < 0)
         return err->code;
     if (!has_units)
         return rt_cgroup_update(all, given, limits, err);
     AUTO(free) char *path = find_reserved_unit(all, given);
     const char *name = strrchr(path, '/') + 1;
-    if (rt_cgroup_check(all, path, err) < 0 ||
-        (is_unit_name(name) && rt_unit_set_limits(name, limits, rt_cgroups_version(all), err) < 0))
+    if (rt_cgroup_check(all, path, err) < 0)
         return err->code;
+    if (is_unit_name(name)) {
+        if (rt_unit_set_limits(name, limits, rt_cgroups_version(all), err) < 0)
+            return err->code;
+    }
     /* systemd has no property for huge pages, and does not report a limit that the kernel has refused. */
     return rt_cgroup_update(all, path, limits, err);
 }

@@ -59,8 +59,9 @@ static char *find_stall(struct health *h)
 static void health_on_sample(struct loop_timer *t)
 {
     struct health *h = container_of(t, struct health, sample);
-    AUTO(free) char *before = TAKE(h->stall, find_stall(h));
+    AUTO(free) char *before = h->stall;
 
+    h->stall = find_stall(h);
     loop_monitor_beat(h->monitor);
     loop_timer_start(t, stall_interval_ms(h->opts.stall_timeout_ms));
     if (str_eq(before, h->stall))
@@ -87,7 +88,12 @@ static void health_on_watchdog(struct loop_timer *t)
 {
     struct health *h = container_of(t, struct health, watchdog);
 
-    loop_timer_start(t, !h->stall && notify_systemd("WATCHDOG=1") ? h->watchdog_interval_ms : NOTIFY_RETRY_MS);
+    if (h->stall) {
+        loop_timer_start(t, NOTIFY_RETRY_MS);
+        return;
+    }
+    const bool notified = notify_systemd("WATCHDOG=1");
+    loop_timer_start(t, notified ? h->watchdog_interval_ms : NOTIFY_RETRY_MS);
 }
 
 int health_new(struct loop *loop, const struct health_opts *opts, struct health **ret, struct err *err)

@@ -154,8 +154,11 @@ static int reporter_run(struct isolated *job, struct err *err)
     struct status_call c = { .err = err };
     struct k8s_access *access = NULL;
 
-    if (isolated_enter(m->kubeconfig, err) < 0 || k8s_kubeconfig_load(m->kubeconfig, NULL, &access, err) < 0 ||
-        loop_new(&c.loop, err) < 0)
+    if (isolated_enter(m->kubeconfig, err) < 0)
+        return err->code;
+    if (k8s_kubeconfig_load(m->kubeconfig, NULL, &access, err) < 0)
+        return err->code;
+    if (loop_new(&c.loop, err) < 0)
         return err->code;
     if (m->identity_file)
         (void)k8s_access_use_identity_file(access, m->identity_file, &(struct err)ERR_INIT);

@@ -34,11 +34,15 @@ int watchdog_interval(const char *usec, const char *watchdog_pid, pid_t pid, int
 {
     int64_t timeout_us = 0, watched = pid;
 
-    if (!str_empty(usec) && !str_empty(watchdog_pid) && str_to_i64(watchdog_pid, 1, INT32_MAX, &watched) < 0)
-        return err_set(err, -EINVAL, "WATCHDOG_PID: expected a process ID, got \"%s\"", watchdog_pid);
-    if (!str_empty(usec) && watched == pid && str_to_i64(usec, WATCHDOG_MIN_US + 1, INT64_MAX, &timeout_us) < 0)
-        return err_set(err, -EINVAL, "WATCHDOG_USEC (WatchdogSec=): expected more than %d microseconds, got \"%s\"",
-                       WATCHDOG_MIN_US, usec);
+    if (!str_empty(usec) && !str_empty(watchdog_pid)) {
+        if (str_to_i64(watchdog_pid, 1, INT32_MAX, &watched) < 0)
+            return err_set(err, -EINVAL, "WATCHDOG_PID: expected a process ID, got \"%s\"", watchdog_pid);
+    }
+    if (!str_empty(usec) && watched == pid) {
+        if (str_to_i64(usec, WATCHDOG_MIN_US + 1, INT64_MAX, &timeout_us) < 0)
+            return err_set(err, -EINVAL, "WATCHDOG_USEC (WatchdogSec=): expected more than %d microseconds, got \"%s\"",
+                           WATCHDOG_MIN_US, usec);
+    }
     *ret_ms = timeout_us / 1000 / 2;
     return 0;
 }
@@ -62,7 +66,9 @@ int service_manager_notify(const char *state, struct err *err)
         to.sun_path[0] = '\0';
     const socklen_t to_len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + strlen(path));
     AUTO(close) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0 || sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)&to, to_len) < 0)
+    if (fd < 0)
+        return err_errno(err, errno, "send %s to %s", state, path);
+    if (sendto(fd, state, strlen(state), MSG_NOSIGNAL, (const struct sockaddr *)&to, to_len) < 0)
         return err_errno(err, errno, "send %s to %s", state, path);
     return 0;
 }
@@ -84,7 +90,8 @@ int service_manager_open(struct err *err)
     int r = watchdog_interval(getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID"), getpid(),
                               &service_manager.watchdog_interval_ms, err);
 
-    free(TAKE(service_manager.socket, xstrdup(getenv("NOTIFY_SOCKET"))));
+    free(service_manager.socket);
+    service_manager.socket = xstrdup(getenv("NOTIFY_SOCKET"));
     (void)unsetenv("NOTIFY_SOCKET");
     (void)unsetenv("WATCHDOG_USEC");
     (void)unsetenv("WATCHDOG_PID");
@@ -103,7 +110,8 @@ int service_manager_open(struct err *err)
 
 int64_t service_manager_end_startup(void)
 {
-    if (TAKE(service_manager.has_thread, false)) {
+    if (service_manager.has_thread) {
+        service_manager.has_thread = false;
         (void)eventfd_write(service_manager.startup_ended_fd, 1);
         (void)pthread_join(service_manager.thread, NULL);
         (void)close(service_manager.startup_ended_fd);

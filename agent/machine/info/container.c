@@ -13,13 +13,21 @@
 int machine_container_limits(const char *sys, struct container_limits *ret, struct err *err)
 {
     AUTO(buf_done) struct buf memory = BUF_INIT(KIB), cpu = BUF_INIT(KIB); /* cpu: the quota and the period */
+    const struct {
+        const char *path;
+        struct buf *text;
+    } files[] = {
+        { "fs/cgroup/memory.max", &memory },
+        { "fs/cgroup/memory/memory.limit_in_bytes", &memory },
+        { "fs/cgroup/cpu.max", &cpu },
+        { "fs/cgroup/cpu/cpu.cfs_quota_us", &cpu },
+        { "fs/cgroup/cpu/cpu.cfs_period_us", &cpu },
+    };
 
-    if (machine_read_below(sys, "fs/cgroup/memory.max", &memory, err) < 0 ||
-        machine_read_below(sys, "fs/cgroup/memory/memory.limit_in_bytes", &memory, err) < 0 ||
-        machine_read_below(sys, "fs/cgroup/cpu.max", &cpu, err) < 0 ||
-        machine_read_below(sys, "fs/cgroup/cpu/cpu.cfs_quota_us", &cpu, err) < 0 ||
-        machine_read_below(sys, "fs/cgroup/cpu/cpu.cfs_period_us", &cpu, err) < 0)
-        return err->code;
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        if (machine_read_below(sys, files[i].path, files[i].text, err) < 0)
+            return err->code;
+    }
     const int64_t bytes = facts_number(buf_str(&memory)), quota_us = facts_number(buf_str(&cpu));
     const int64_t period_us = facts_number(buf_str(&cpu) + strcspn(buf_str(&cpu), " \n"));
 
@@ -36,11 +44,14 @@ void machine_container_cpu(const char *sys, struct machine_used *used)
     if (machine_read_below(sys, "fs/cgroup/cpu.stat", &all, NULL) == PATH_PRESENT) {
         used->cpu_ns = vmstat_number(buf_str(&all), "usage_usec") * 1000;
         used->cpu_user_ns = vmstat_number(buf_str(&all), "user_usec") * 1000;
-    } else if (machine_read_below(sys, "fs/cgroup/cpuacct/cpuacct.usage", &all, NULL) == PATH_PRESENT &&
-               machine_read_below(sys, "fs/cgroup/cpuacct/cpuacct.usage_user", &user, NULL) == PATH_PRESENT) {
-        used->cpu_ns = facts_number(buf_str(&all));
-        used->cpu_user_ns = facts_number(buf_str(&user));
+        return;
     }
+    if (machine_read_below(sys, "fs/cgroup/cpuacct/cpuacct.usage", &all, NULL) != PATH_PRESENT)
+        return;
+    if (machine_read_below(sys, "fs/cgroup/cpuacct/cpuacct.usage_user", &user, NULL) != PATH_PRESENT)
+        return;
+    used->cpu_ns = facts_number(buf_str(&all));
+    used->cpu_user_ns = facts_number(buf_str(&user));
 }
 
 void machine_facts_limit(struct machine_facts *facts, const struct container_limits *limits)

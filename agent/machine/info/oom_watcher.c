@@ -46,7 +46,9 @@ static bool parse_victim(const char *text, size_t len, struct oom_victim *ret)
     const char *name_end = memrchr(text, ')', len);
     AUTO(free) char *pid = xstrndup(text, digits);
 
-    if (!str_has_prefix(text + digits, " (") || !name_end || str_to_i64(pid, 1, INT32_MAX, &ret->pid) < 0)
+    if (!str_has_prefix(text + digits, " (") || !name_end)
+        return false;
+    if (str_to_i64(pid, 1, INT32_MAX, &ret->pid) < 0)
         return false;
     const char *name = text + digits + strlen(" (");
 

@@ -99,23 +99,31 @@ bool machine_describe_swap(const char *sys, const char *proc, struct buf *out)
                       "    → use Linux 5.19 or newer\n");
         return false;
     }
-    if (machine_read_below(proc, "swaps", &swaps, &err) < 0 ||
-        machine_read_below(sys, "module/zswap/parameters/enabled", &zswap, &err) < 0) {
+    int r = machine_read_below(proc, "swaps", &swaps, &err);
+    if (r >= 0)
+        r = machine_read_below(sys, "module/zswap/parameters/enabled", &zswap, &err);
+    if (r < 0) {
         buf_printf(out, "swap: %s\n", err.msg);
         return false;
     }
     const struct swap_areas areas = swap_parse_areas(buf_str(&swaps));
-    const char *compression = areas.zram_is_first ? "zram" : buf_str(&zswap)[0] == 'Y' ? "zswap" : NULL;
+    const char *compression = NULL;
+    if (areas.zram_is_first)
+        compression = "zram";
+    else if (buf_str(&zswap)[0] == 'Y')
+        compression = "zswap";
     const bool is_full = areas.used_kib * 100 >= areas.size_kib * SWAP_FULL_PERCENT;
 
     if (!areas.size_kib) {
         buf_puts(out, "swap: none, so sleeping pods save only CPU time and page cache\n    → set up zram\n");
         return true;
     }
+    const char *advice = "usable for sleeping pods, but they wake faster from zram";
+    if (is_full)
+        advice = "nearly full, so pods will keep their memory while they sleep\n    → add swap";
+    else if (compression)
+        advice = "suitable for sleeping pods";
     buf_printf(out, "swap: %s, %lld of %lld MiB used: %s\n", str_or(compression, "disk"), areas.used_kib / 1024,
-               areas.size_kib / 1024,
-               is_full       ? "nearly full, so pods will keep their memory while they sleep\n    → add swap"
-               : compression ? "suitable for sleeping pods"
-                             : "usable for sleeping pods, but they wake faster from zram");
+               areas.size_kib / 1024, advice);
     return !is_full;
 }

@@ -58,8 +58,10 @@ static int open_run_dir(struct instance *instance, struct err *err)
     if (rt_run_dir_prepare(instance->config->run_dir, err) < 0)
         return err->code;
     AUTO(free) char *first_file = xasprintf("%s/" INSTANCE_CGROUPS_DIR, instance->config->run_dir);
-    if (path_presence(first_file, NULL) == PATH_ABSENT && rt_run_dir_cover_if_full(instance->config->run_dir, err) < 0)
-        return err->code;
+    if (path_presence(first_file, NULL) == PATH_ABSENT) {
+        if (rt_run_dir_cover_if_full(instance->config->run_dir, err) < 0)
+            return err->code;
+    }
     return lock_run_dir(instance, err);
 }
 
@@ -196,8 +198,10 @@ struct instance *instance_remove(struct instance *instance, bool has_leftovers, 
 
     /* The open run directory would keep its mount busy. The registration's lock excludes others until the end. */
     cleanup_close(&instance->run_dir_fd);
-    if (instance->owns_root_mount && remove_root(config, &err) < 0)
-        warn->fn(warn->user, err.msg);
+    if (instance->owns_root_mount) {
+        if (remove_root(config, &err) < 0)
+            warn->fn(warn->user, err.msg);
+    }
     if (remove_run_dir(config->run_dir, &err) < 0)
         warn->fn(warn->user, err.msg);
     const bool has_attachments = rmdir(attachments) < 0 && errno == ENOTEMPTY;

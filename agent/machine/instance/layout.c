@@ -83,6 +83,11 @@ bool instance_is_empty(const struct config *c)
 {
     AUTO(free) char *layers = xasprintf("%s/containers", c->state_dir);
 
-    return path_presence(c->run_dir, NULL) == PATH_ABSENT && !instance_has_pods(c) && !instance_has_attachments(c) &&
-           (c->guest || path_each(layers, stop_at_first_entry, NULL, NULL) == 0);
+    if (path_presence(c->run_dir, NULL) != PATH_ABSENT)
+        return false;
+    if (instance_has_pods(c) || instance_has_attachments(c))
+        return false;
+    if (c->guest)
+        return true;
+    return path_each(layers, stop_at_first_entry, NULL, NULL) == 0;
 }

@@ -68,14 +68,20 @@ static char *registration_path(const char *dir, const char *run_dir)
 
 static int registration_parse(void *user, const char *text, size_t text_len, struct err *err)
 {
+    static const char invalid[] = "the file does not contain a process ID and flags";
     struct instance_info *ret = user;
     AUTO(strv_free) char **lines = strv_split(text, '\n');
     size_t len = strv_len(lines);
     const char *space = len > 1 ? strchr(lines[0], ' ') : NULL;
 
-    if (!space || str_to_i64(space + 1, 1, INT32_MAX, &ret->pid) < 0 || !str_empty(lines[len - 1]) ||
-        strlen(text) != text_len || config_parse(&ret->config, (int)len - 1, lines, NULL, NULL) < 0)
-        return err_set(err, -EINVAL, "the file does not contain a process ID and flags");
+    if (!space)
+        return err_set(err, -EINVAL, "%s", invalid);
+    if (str_to_i64(space + 1, 1, INT32_MAX, &ret->pid) < 0)
+        return err_set(err, -EINVAL, "%s", invalid);
+    if (!str_empty(lines[len - 1]) || strlen(text) != text_len)
+        return err_set(err, -EINVAL, "%s", invalid);
+    if (config_parse(&ret->config, (int)len - 1, lines, NULL, NULL) < 0)
+        return err_set(err, -EINVAL, "%s", invalid);
     ret->config.guest = str_has_prefix(lines[0], "play ");
     return 0;
 }
@@ -91,7 +97,9 @@ static int registration_read(const char *path, struct instance_info *ret, struct
                                      .user = ret };
     struct stat st;
 
-    return stat(path, &st) == 0 && st.st_size == 0 ? STATE_FILE_ABSENT : state_file_load(&file, err);
+    if (stat(path, &st) == 0 && st.st_size == 0)
+        return STATE_FILE_ABSENT;
+    return state_file_load(&file, err);
 }
 
 /* ---- registering ---- */
@@ -129,7 +137,13 @@ static int registration_sync(const char *dir, int fd, struct err *err)
 {
     AUTO(close) int dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    return dir_fd < 0 || fsync(fd) < 0 || fsync(dir_fd) < 0 ? err_errno(err, errno, "sync %s", dir) : 0;
+    if (dir_fd < 0)
+        return err_errno(err, errno, "sync %s", dir);
+    if (fsync(fd) < 0)
+        return err_errno(err, errno, "sync %s", dir);
+    if (fsync(dir_fd) < 0)
+        return err_errno(err, errno, "sync %s", dir);
+    return 0;
 }
 
 static void print_stored_settings(const struct config *config, struct buf *text)
@@ -169,7 +183,11 @@ int instance_register(const char *dir, const struct config *config, int *lock_fd
         return err_set(err, -E2BIG, "the settings of %s are longer than %llu bytes", config->run_dir,
                        REGISTRATION_BYTES);
     fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
-    if (fd < 0 || pwrite(fd, buf_str(&text), text.len, 0) != (ssize_t)text.len || ftruncate(fd, (off_t)text.len) < 0)
+    if (fd < 0)
+        return err_errno(err, errno, "%s", path);
+    if (pwrite(fd, buf_str(&text), text.len, 0) != (ssize_t)text.len)
+        return err_errno(err, errno, "%s", path);
+    if (ftruncate(fd, (off_t)text.len) < 0)
         return err_errno(err, errno, "%s", path);
     /* After a power cut, "oarsman reset" finds the node's pods through this file. */
     return config->guest ? 0 : registration_sync(dir, fd, err);
@@ -203,7 +221,11 @@ static bool registration_prune(const char *path, const struct instance_info *inf
 {
     AUTO(close) int fd = -1;
 
-    return !info->alive && instance_is_empty(&info->config) && file_hold(path, true, &fd) == 0 && unlink(path) == 0;
+    if (info->alive || !instance_is_empty(&info->config))
+        return false;
+    if (file_hold(path, true, &fd) != 0)
+        return false;
+    return unlink(path) == 0;
 }
 
 static int visit_registration(int dirfd, const char *name, void *user)
@@ -215,10 +237,12 @@ static int visit_registration(int dirfd, const char *name, void *user)
     (void)dirfd;
     config_init(&info.config);
     int r = registration_read(path, &info, search->err);
-    if (r == 0 && !registration_prune(path, &info))
-        r = search->fn(search->user, &info);
-    else if (r > 0)
+    if (r == 0) {
+        if (!registration_prune(path, &info))
+            r = search->fn(search->user, &info);
+    } else if (r > 0) {
         r = 0;
+    }
     config_done(&info.config);
     return r;
 }

@@ -33,8 +33,11 @@ static int users_parse_line(const char *text, struct rt_ids *ret, struct err *er
     if (last)
         *last = '\0';
     char *before = strrchr(line, ' ');
-    if (!last || !before || str_to_i64(before + 1, 0, UINT32_MAX, &first) < 0 ||
-        str_to_i64(last + 1, 0, UINT32_MAX, &len) < 0)
+    if (!last || !before)
+        return err_set(err, -EINVAL, "invalid line \"%s\"", text);
+    if (str_to_i64(before + 1, 0, UINT32_MAX, &first) < 0)
+        return err_set(err, -EINVAL, "invalid line \"%s\"", text);
+    if (str_to_i64(last + 1, 0, UINT32_MAX, &len) < 0)
         return err_set(err, -EINVAL, "invalid line \"%s\"", text);
     *ret = (struct rt_ids){ (uint32_t)first, (uint32_t)len };
     return 0;
@@ -74,8 +77,12 @@ int instance_users_parse(const char *uids, const char *gids, const struct config
     *ret = (struct rt_ids){ per_pod, UINT32_MAX - per_pod + 1 };
     if (!str_eq(uids, gids))
         return err_set(err, -EINVAL, "mismatched subuids and subgids for user \"" USER "\"");
-    if (!str_empty(uids) && (users_parse_line(uids, ret, err) < 0 || users_check(ret, c, err) < 0))
-        return err->code;
+    if (!str_empty(uids)) {
+        if (users_parse_line(uids, ret, err) < 0)
+            return err->code;
+        if (users_check(ret, c, err) < 0)
+            return err->code;
+    }
     if (c->guest)
         *ret = guest_id_range(*ret, c);
     return 0;
@@ -100,12 +107,16 @@ static int read_lines(const char *path, struct buf *ret)
 /* The result is empty if no IDs are assigned. getsubids reports that like any other failure, so the file decides. */
 static int read_subordinate_ids(bool groups, struct buf *ret)
 {
-    const char *const argv[] = { "getsubids", groups ? "-g" : USER, groups ? USER : NULL, NULL };
+    static const char *const for_users[] = { "getsubids", USER, NULL };
+    static const char *const for_groups[] = { "getsubids", "-g", USER, NULL };
+    const char *const *argv = groups ? for_groups : for_users;
     const struct proc_spec spec = { .path = argv[0], .argv = argv };
     struct proc_exit exit;
     const int r = proc_run(&spec, GETSUBIDS_TIMEOUT_MS, ret, NULL, &exit, NULL);
 
-    if (r == 0 ? exit.code == 0 : r != -ENOENT && r != -EACCES)
+    if (r == 0 && exit.code == 0)
+        return 0;
+    if (r != 0 && r != -ENOENT && r != -EACCES)
         return r;
     buf_clear(ret);
     return read_lines(groups ? "/etc/subgid" : "/etc/subuid", ret);

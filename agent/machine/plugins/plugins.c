@@ -283,16 +283,23 @@ static void registration_new(struct plugins *all, const struct found_socket *fou
     registration_begin(r);
 }
 
+static bool scan_has_socket(const struct scan *s, const struct registration *r)
+{
+    for (size_t i = 0; i < s->len; i++) {
+        const bool is_same_file = s->sockets[i].id.inode == r->id.inode && s->sockets[i].id.btime_ns == r->id.btime_ns;
+
+        if (is_same_file && str_eq(s->sockets[i].path, r->path))
+            return true;
+    }
+    return false;
+}
+
 static void plugins_apply_scan(struct plugins *all, const struct scan *s)
 {
     struct registration *r;
 
     list_each(r, &all->sockets, struct registration, node) {
-        bool present = false;
-        for (size_t i = 0; i < s->len; i++)
-            present = present || (str_eq(s->sockets[i].path, r->path) && s->sockets[i].id.inode == r->id.inode &&
-                                  s->sockets[i].id.btime_ns == r->id.btime_ns);
-        if (present)
+        if (scan_has_socket(s, r))
             continue;
         if (r->plugin.name)
             log_info(mod, "deregistered", "type=%s name=%s socket=%s", r->plugin.type, r->plugin.name, r->path);
@@ -300,8 +307,10 @@ static void plugins_apply_scan(struct plugins *all, const struct scan *s)
     }
     for (size_t i = 0; i < s->len; i++) {
         bool known = false;
-        list_each(r, &all->sockets, struct registration, node)
-            known = known || str_eq(s->sockets[i].path, r->path);
+        list_each(r, &all->sockets, struct registration, node) {
+            if (str_eq(s->sockets[i].path, r->path))
+                known = true;
+        }
         if (!known)
             registration_new(all, &s->sockets[i]);
     }

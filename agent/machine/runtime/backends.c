@@ -52,12 +52,13 @@ static struct rt_strings handlers_of_endpoint(const struct config *config, const
     for (size_t i = 0; i < configured->len; i++)
         if (str_eq(str_or(canonical_endpoint(configured->items[i].value, arena), ""), str_or(endpoint, "")))
             items[len++] = configured->items[i].key;
-    for (size_t i = 0; !endpoint && i < wasm_len; i++)
+    if (endpoint) /* The remaining handlers belong to the built-in backend. */
+        return (struct rt_strings){ items, len };
+    for (size_t i = 0; i < wasm_len; i++)
         items[len++] = config->wasm_handlers[i];
-    for (size_t i = 0; !endpoint && i < writable_len; i++)
+    for (size_t i = 0; i < writable_len; i++)
         items[len++] = config->writable_cgroup_handlers[i];
-    if (!endpoint)
-        items[len++] = RT_OCI_OWN_HANDLER;
+    items[len++] = RT_OCI_OWN_HANDLER;
     return (struct rt_strings){ items, len };
 }
 

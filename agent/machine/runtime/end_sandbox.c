@@ -39,7 +39,8 @@ static void sandbox_teardown_on_container(void *user, const struct err *err, con
     (void)result;
     if (err && err->code != -ENOENT && !e->err.code) /* The agent may have removed the container meanwhile. */
         err_copy(&e->err, err);
-    if (--e->pending)
+    e->pending--;
+    if (e->pending)
         return;
     if (e->err.code || !e->remove)
         sandbox_teardown_on_done(e, e->err.code ? &e->err : NULL, NULL);

@@ -22,6 +22,17 @@ static void log_image_warning(const char *message)
         log_warn("images", "an image source reported a problem", "problem=" LOG_Q, LOG_QUOTE(message));
 }
 
+static enum rt_layer_format layer_format_from_name(const char *name)
+{
+    if (str_eq(name, "erofs"))
+        return RT_LAYERS_EROFS;
+    if (str_eq(name, "erofs-loop"))
+        return RT_LAYERS_EROFS_LOOP;
+    if (str_eq(name, "directory"))
+        return RT_LAYERS_DIRECTORY;
+    return RT_LAYERS_AUTO;
+}
+
 int runtime_open_images(struct loop *loop, const struct config *config, bool read_only, struct rt_images **ret,
                         struct err *err)
 {
@@ -38,22 +49,23 @@ int runtime_open_images(struct loop *loop, const struct config *config, bool rea
     const struct rt_strings plain_http = strings_of(config->insecure_registries);
     const struct rt_strings hosts_dirs = strings_of(config->registry_hosts_dirs);
     struct rt_platform platforms[1 + RT_PLATFORMS_WASM_NR] = { rt_platform_native() };
+    const unsigned pulls_max = config->serialize_image_pulls ? 1 : (unsigned)config->max_parallel_image_pulls;
     const struct rt_images_opts opts = {
         .root = root,
         .unpack_path = unpack,
         .plain_http = &plain_http,
-        .certs_dir = str_empty(config->registry_certs_dir) ? NULL : config->registry_certs_dir,
+        .certs_dir = str_or(config->registry_certs_dir, NULL),
         .platforms = platforms,
         .platforms_len = runtime_supports_wasm(config) ? ARRAY_LEN(platforms) : 1,
         .local_modules = config->wasm_local_modules,
         .read_only = read_only,
-        .pulls_max = config->serialize_image_pulls ? 1 : (unsigned)config->max_parallel_image_pulls,
+        .pulls_max = pulls_max,
         .pulls_per_second = config->registry_pull_qps,
         .pulls_burst = config->registry_burst,
         .hosts_dirs = &hosts_dirs,
         .warn = log_image_warning,
-        .containerd_content_dir = str_empty(config->containerd_content_dir) ? NULL : config->containerd_content_dir,
-        .verifier_dir = str_empty(config->image_verifier_dir) ? NULL : config->image_verifier_dir,
+        .containerd_content_dir = str_or(config->containerd_content_dir, NULL),
+        .verifier_dir = str_or(config->image_verifier_dir, NULL),
         .pull_memory_bytes = (uint64_t)config->image_pull_memory_bytes,
         .limits = {
             .layer_bytes = (uint64_t)config->image_max_layer_bytes,
@@ -63,10 +75,7 @@ int runtime_open_images(struct loop *loop, const struct config *config, bool rea
             .min_free_bytes = (uint64_t)config->image_min_free_bytes,
             .progress_timeout_ms = (uint64_t)config->image_progress_timeout_ms,
         },
-        .layer_format = str_eq(config->image_layer_format, "erofs")        ? RT_LAYERS_EROFS
-                        : str_eq(config->image_layer_format, "erofs-loop") ? RT_LAYERS_EROFS_LOOP
-                        : str_eq(config->image_layer_format, "directory")  ? RT_LAYERS_DIRECTORY
-                                                                           : RT_LAYERS_AUTO,
+        .layer_format = layer_format_from_name(config->image_layer_format),
     };
 
     memcpy(&platforms[1], rt_platforms_wasm, sizeof(rt_platforms_wasm));

@@ -51,22 +51,21 @@ static int open_network(struct runtime_stack *s, struct loop *loop, const struct
 {
     bool bridge = str_eq(config->network_mode, "bridge");
     AUTO(free) char *attachments = instance_attachments_dir(config);
-    AUTO(free) char *cursor = xasprintf("%s/last-pod-addresses", config->run_dir);
+    AUTO(free) char *cursor = config->guest ? NULL : xasprintf("%s/last-pod-addresses", config->run_dir);
+    const char *host_process = config->virtual_node ? config->virtual_node->host_process : NULL;
     const struct rt_network_config c = {
         .mode = bridge ? RT_NETWORK_BRIDGE : RT_NETWORK_CNI,
         .bridge = config->bridge_name,
         .mtu = (unsigned)config->bridge_mtu,
         .non_masquerade_cidrs = strings_of(config->bridge_non_masquerade_cidrs),
         .guest = config->guest,
-        .cursor_path = config->guest ? NULL : cursor,
-        .cidr = !str_empty(config->bridge_cidr) ? config->bridge_cidr
-                : !str_empty(config->pod_cidr)  ? config->pod_cidr
-                                                : NULL,
+        .cursor_path = cursor,
+        .cidr = str_or(config->bridge_cidr, str_or(config->pod_cidr, NULL)),
         .cni_conf_dir = config->cni_conf_dir,
         .cni_bin_dirs = strings_of(config->cni_bin_dirs),
         .record_dir = attachments,
         .netns_dir = "/var/run/netns",
-        .host_process = config->virtual_node ? config->virtual_node->host_process : NULL,
+        .host_process = host_process,
     };
 
     return rt_network_new(loop, &c, &s->network, err);
@@ -82,9 +81,10 @@ static int open_sandboxes(struct runtime_stack *s, struct loop *loop, const stru
     const bool can_freeze = !config->virtual_node || rt_cgroups_version(node_cgroups_tree(s->cgroups)) == 2;
     AUTO(free) char *waker = can_freeze ? runtime_program("oarsman-run") : NULL;
 
-    if (path_presence(installed, NULL) != PATH_ABSENT &&
-        rt_run_dir_pin_program(config->run_dir, NULL, installed, &pause, err) < 0)
-        return err->code;
+    if (path_presence(installed, NULL) != PATH_ABSENT) {
+        if (rt_run_dir_pin_program(config->run_dir, NULL, installed, &pause, err) < 0)
+            return err->code;
+    }
     const struct rt_sandboxes_config c = { .name = "oarsman",
                                            .run_dir = config->run_dir,
                                            .pause = pause,
@@ -150,8 +150,11 @@ static int open_wasm(struct runtime_stack *s, struct loop *loop, const struct co
 
     if (!runtime_supports_wasm(config))
         return 0;
-    if (rt_run_dir_pin_program(config->run_dir, NULL, installed, &program, err) < 0 ||
-        pin_wasm_database_program(config, err) < 0 || wasm_cache_open(loop, &cache, &s->wasm_cache, err) < 0)
+    if (rt_run_dir_pin_program(config->run_dir, NULL, installed, &program, err) < 0)
+        return err_wrap(err, "WebAssembly");
+    if (pin_wasm_database_program(config, err) < 0)
+        return err_wrap(err, "WebAssembly");
+    if (wasm_cache_open(loop, &cache, &s->wasm_cache, err) < 0)
         return err_wrap(err, "WebAssembly");
     const struct wasm_backend_config backend = { .program = program,
                                                  .compile = compile,
@@ -197,8 +200,8 @@ static int open_runtime(struct runtime_stack *s, struct loop *loop, const struct
         .other_handlers = (const char *const *)config->wasm_handlers,
         .run_dir = config->run_dir,
         .state_dir = config->state_dir,
-        .conmon = str_empty(config->conmon_path) ? NULL : config->conmon_path,
-        .runtime = str_empty(config->runtime_path) ? NULL : config->runtime_path,
+        .conmon = str_or(config->conmon_path, NULL),
+        .runtime = str_or(config->runtime_path, NULL),
         .oarsman_run = oarsman_run,
         .oarsman_run_is_default = wants_oarsman_run(config),
         .conmon_cgroup = SUPERVISOR_CGROUP,
@@ -235,13 +238,25 @@ static int write_run_files(struct write_retry *retry, struct err *err)
 
 static int open_stack_layers(struct runtime_stack *s, struct loop *loop, const struct config *config, struct err *err)
 {
-    if (instance_remove_stale_root(s->instance, err) < 0 ||
-        node_cgroups_new(loop, config, &s->warn, &s->cgroups, err) < 0 || instance_share_root(s->instance, err) < 0 ||
-        write_retry_start(&s->run_files, loop, "files of the run directory", write_run_files, err) < 0 ||
-        path_mkdirs(config->state_dir, 0711, err) < 0 ||
-        runtime_open_images(loop, config, false, &s->images, err) < 0 || node_cgroups_open(s->cgroups, err) < 0 ||
-        open_network(s, loop, config, err) < 0 || open_sandboxes(s, loop, config, err) < 0 ||
-        open_wasm(s, loop, config, err) < 0)
+    if (instance_remove_stale_root(s->instance, err) < 0)
+        return err->code;
+    if (node_cgroups_new(loop, config, &s->warn, &s->cgroups, err) < 0)
+        return err->code;
+    if (instance_share_root(s->instance, err) < 0)
+        return err->code;
+    if (write_retry_start(&s->run_files, loop, "files of the run directory", write_run_files, err) < 0)
+        return err->code;
+    if (path_mkdirs(config->state_dir, 0711, err) < 0)
+        return err->code;
+    if (runtime_open_images(loop, config, false, &s->images, err) < 0)
+        return err->code;
+    if (node_cgroups_open(s->cgroups, err) < 0)
+        return err->code;
+    if (open_network(s, loop, config, err) < 0)
+        return err->code;
+    if (open_sandboxes(s, loop, config, err) < 0)
+        return err->code;
+    if (open_wasm(s, loop, config, err) < 0)
         return err->code;
     return open_runtime(s, loop, config, err);
 }
@@ -313,8 +328,10 @@ struct runtime_stack *runtime_stack_remove(struct runtime_stack *s)
         return NULL;
     const struct config_warn warn = s->warn;
     struct instance *instance = TAKE_PTR(s->instance);
-    if (s->network && rt_network_uninstall(s->network, &err) < 0)
-        warn.fn(warn.user, err.msg);
+    if (s->network) {
+        if (rt_network_uninstall(s->network, &err) < 0)
+            warn.fn(warn.user, err.msg);
+    }
     runtime_stack_close_layers(s); /* This waits for the workers, one of which may still be creating a QoS cgroup. */
     nri_remove_socket(s->run_dir);
     if (node_cgroups_remove(s->cgroups, &err) < 0)
@@ -348,11 +365,16 @@ bool runtime_stack_has_image(struct runtime_stack *s, const char *image)
 bool runtime_stack_has_compiled(struct runtime_stack *s, const char *image)
 {
     const struct rt_image_detail *d = s->wasm_cache ? rt_images_get(s->images, image) : NULL;
-    bool has = d && wasm_cache_has(s->wasm_cache, d->image.id);
 
-    for (size_t i = 0; d && !has && i < d->layers_len; i++)
-        has = d->layers[i].digest && wasm_cache_has(s->wasm_cache, d->layers[i].digest);
-    return has;
+    if (!d)
+        return false;
+    if (wasm_cache_has(s->wasm_cache, d->image.id))
+        return true;
+    for (size_t i = 0; i < d->layers_len; i++) {
+        if (d->layers[i].digest && wasm_cache_has(s->wasm_cache, d->layers[i].digest))
+            return true;
+    }
+    return false;
 }
 
 struct node_cgroups *runtime_stack_cgroups(struct runtime_stack *s)

@@ -145,8 +145,12 @@ static void attempt_end(struct eviction *e, struct attempt *a, int64_t pause_ms)
 /* Measures the node again. If the attempt is no longer needed, it ends it and returns false. */
 static bool attempt_continues(struct eviction *e, struct attempt *a, struct shortage *ret)
 {
-    if (eviction_observe(e, ret) && eviction_attempt_for(e, ret) == a && !victims_are_terminating(&e->victims))
-        return true;
+    const bool has_shortage = eviction_observe(e, ret);
+
+    if (has_shortage && eviction_attempt_for(e, ret) == a) {
+        if (!victims_are_terminating(&e->victims))
+            return true;
+    }
     a->incomplete_tries = 0;
     attempt_end(e, a, 0);
     return false;
@@ -181,13 +185,19 @@ static void attempt_finish(struct eviction *e, struct attempt *a, const struct m
         const struct pod_usage *measured = usage ? map_get(usage, pod.uid) : NULL;
         const int64_t used = policy_usage(&s, measured);
 
-        /* The measurement leaves out a pod that has started since. A pod without a sandbox may hold nothing. */
-        if (!eviction_may_evict(e, &pod) || (usage && !measured) || (!pod.sandbox_id && used <= 0))
+        if (!eviction_may_evict(e, &pod))
+            continue;
+        if (usage && !measured) /* The pod has started after the measurement. */
+            continue;
+        if (!pod.sandbox_id && used <= 0) /* A pod without a sandbox may hold nothing. */
             continue;
         candidates[len++] = (struct candidate){ pod.allocated, measured };
-        complete = complete && used >= 0;
+        if (used < 0)
+            complete = false;
     }
-    if (!complete && ++a->incomplete_tries < MEASURE_TRIES) {
+    if (!complete)
+        a->incomplete_tries++;
+    if (!complete && a->incomplete_tries < MEASURE_TRIES) {
         attempt_end(e, a, MEASURE_RETRY_MS);
         return;
     }
@@ -227,8 +237,10 @@ static void eviction_measure_cgroups(struct eviction *e)
 {
     e->cgroups.step = ATTEMPT_MEASURING;
     loop_timer_start(&e->cgroups.deadline, CGROUPS_DEADLINE_MS);
-    if (!TAKE(e->cgroups.pending, true))
-        measure_pod_cgroups(e->measurer, eviction_on_cgroups, e);
+    if (e->cgroups.pending)
+        return;
+    e->cgroups.pending = true;
+    measure_pod_cgroups(e->measurer, eviction_on_cgroups, e);
 }
 
 /* ---- disks and local storage limits ---- */
@@ -277,11 +289,13 @@ static void eviction_on_pod_scanned(struct scan *s, const struct pod_usage *usag
 static void eviction_on_scanned(struct scan *s)
 {
     struct eviction *e = container_of(s, struct eviction, scan);
-    const int64_t rest_ms = (clock_boot_ms() - s->started_ms) * LIMITS_REST_FACTOR;
+    int64_t rest_ms = (clock_boot_ms() - s->started_ms) * LIMITS_REST_FACTOR;
 
-    loop_timer_start(&e->limits_timer, rest_ms < LIMITS_MIN_MS   ? LIMITS_MIN_MS
-                                       : rest_ms > LIMITS_MAX_MS ? LIMITS_MAX_MS
-                                                                 : rest_ms);
+    if (rest_ms < LIMITS_MIN_MS)
+        rest_ms = LIMITS_MIN_MS;
+    else if (rest_ms > LIMITS_MAX_MS)
+        rest_ms = LIMITS_MAX_MS;
+    loop_timer_start(&e->limits_timer, rest_ms);
     if (e->disk.step == ATTEMPT_MEASURING)
         attempt_finish(e, &e->disk, &s->results);
 }

@@ -169,7 +169,9 @@ static struct path_usage *pod_path_at(struct pod_usage *pod, size_t i)
         return paths[i % 3];
     }
     i -= 3 * pod->containers_len;
-    return i < pod->volumes_len ? &pod->volumes[i].files : i == pod->volumes_len ? &pod->hosts : NULL;
+    if (i < pod->volumes_len)
+        return &pod->volumes[i].files;
+    return i == pod->volumes_len ? &pod->hosts : NULL;
 }
 
 /* err keeps the first error. In a child process, the output is the usage of each path. */
@@ -248,7 +250,8 @@ static void list_writable_layer(struct measurement *job, const struct rt_runtime
 
     usage->layer.bytes = (int64_t)cached.reported.rootfs_bytes;
     usage->layer.inodes = (int64_t)cached.reported.rootfs_inodes;
-    job->has_running = job->has_running || c->state == RT_CONTAINER_RUNNING;
+    if (c->state == RT_CONTAINER_RUNNING)
+        job->has_running = true;
     if (c->state == RT_CONTAINER_EXITED && !usage->is_history &&
         elapsed_ns_between(c->finished_wall_ns, clock_wall_ns()) / NS_PER_MS < 2 * (int64_t)REPORT_DELAY_MS &&
         elapsed_ns_between(c->finished_wall_ns, cached.reported_wall_ns) / NS_PER_MS < REPORT_DELAY_MS)
@@ -260,8 +263,11 @@ static bool has_completed(const struct k8s_pod *pod, const struct rt_container *
 {
     struct container_ref ref;
 
-    return c->state == RT_CONTAINER_EXITED &&
-           (c->exit_code == 0 || (containers_find(pod, c->name, &ref) && ref.kind == CONTAINER_EPHEMERAL));
+    if (c->state != RT_CONTAINER_EXITED)
+        return false;
+    if (c->exit_code == 0)
+        return true;
+    return containers_find(pod, c->name, &ref) && ref.kind == CONTAINER_EPHEMERAL;
 }
 
 static void list_container_paths(const struct measurer *m, const struct k8s_pod *object,
@@ -343,8 +349,10 @@ static void notifier_on_event(struct loop_fd *watch, int events)
     struct notifier *n = container_of(watch, struct notifier, watch);
     char ignored[4096];
 
-    while (n == &n->measurer->alarm && read(n->fd, ignored, sizeof(ignored)) > 0)
-        ;
+    if (n == &n->measurer->alarm) {
+        while (read(n->fd, ignored, sizeof(ignored)) > 0)
+            ;
+    }
     if (events & LOOP_HANGUP)
         notifier_close(n);
     else if (n->measurer->low_memory)
@@ -365,10 +373,14 @@ void measure_notify_low_memory(struct measurer *m, void (*fn)(void *user), void 
     m->low_memory = fn;
     m->low_memory_user = user;
     m->stalls.fd = open("/proc/pressure/memory", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    for (size_t i = 0; m->stalls.fd >= 0 && i < ARRAY_LEN(triggers); i++)
-        if (write(m->stalls.fd, triggers[i], strlen(triggers[i]) + 1) > 0 &&
-            loop_fd_start(&m->stalls.watch, m->stalls.fd, LOOP_URGENT) == 0)
-            return;
+    if (m->stalls.fd >= 0) {
+        for (size_t i = 0; i < ARRAY_LEN(triggers); i++) {
+            if (write(m->stalls.fd, triggers[i], strlen(triggers[i]) + 1) <= 0)
+                continue;
+            if (loop_fd_start(&m->stalls.watch, m->stalls.fd, LOOP_URGENT) == 0)
+                return;
+        }
+    }
     notifier_close(&m->stalls);
     log_info("eviction", "the kernel does not report memory stalls; polling only", "path=%s", "/proc/pressure/memory");
 }

@@ -35,17 +35,27 @@ static int64_t pod_disk_amount(const struct pod_usage *u, enum eviction_resource
         on_nodefs += path_amount(&u->containers[i].termination_message, resource);
         on_imagefs += path_amount(&u->containers[i].layer, resource);
     }
-    return (files & FILES_ON_NODEFS ? on_nodefs : 0) + (files & FILES_ON_IMAGEFS ? on_imagefs : 0);
+    int64_t amount = 0;
+    if (files & FILES_ON_NODEFS)
+        amount += on_nodefs;
+    if (files & FILES_ON_IMAGEFS)
+        amount += on_imagefs;
+    return amount;
 }
 
 int64_t policy_usage(const struct shortage *s, const struct pod_usage *usage)
 {
     if (!usage || !usage->complete)
         return -1;
-    if (resource_is_disk(s->resource))
-        return pod_disk_amount(usage, s->resource,
-                               FILES_OF_HISTORY | (s->on_nodefs ? FILES_ON_NODEFS : 0) |
-                                   (s->on_imagefs ? FILES_ON_IMAGEFS : 0));
+    if (resource_is_disk(s->resource)) {
+        unsigned files = FILES_OF_HISTORY;
+
+        if (s->on_nodefs)
+            files |= FILES_ON_NODEFS;
+        if (s->on_imagefs)
+            files |= FILES_ON_IMAGEFS;
+        return pod_disk_amount(usage, s->resource, files);
+    }
     if (s->resource == RESOURCE_MEMORY && s->signal == SIGNAL_MEMORY)
         return usage->working_set_bytes + usage->swap_pool_bytes;
     return s->resource == RESOURCE_PIDS ? usage->pids : usage->working_set_bytes;
@@ -161,11 +171,13 @@ static void explain_container_requests(struct explanation *x, const struct candi
 
     for (size_t i = 0; i < victim->usage->containers_len; i++) {
         const struct container_usage *usage = &victim->usage->containers[i];
-        const int64_t bytes = resource == RESOURCE_MEMORY    ? usage->working_set_bytes
-                              : resource == RESOURCE_STORAGE ? usage->layer.bytes + usage->logs.bytes
-                                                             : 0;
         struct container_ref c;
+        int64_t bytes = 0;
 
+        if (resource == RESOURCE_MEMORY)
+            bytes = usage->working_set_bytes;
+        else if (resource == RESOURCE_STORAGE)
+            bytes = usage->layer.bytes + usage->logs.bytes;
         if (usage->is_history || !containers_find(victim->pod, usage->name, &c) || c.kind == CONTAINER_EPHEMERAL)
             continue;
         const struct k8s_quantity *request = k8s_resource_list_get(&c.spec->resources.requests, resource_name);
@@ -220,7 +232,9 @@ static const char *exceeded_volume_limit(const struct k8s_pod *pod, const struct
         const struct k8s_volume *volume = &pod->spec.volumes.items[i];
         const struct k8s_quantity *limit = storage_volume_limit(volume);
 
-        for (size_t k = 0; limit && k < usage->volumes_len; k++)
+        if (!limit)
+            continue;
+        for (size_t k = 0; k < usage->volumes_len; k++)
             if (str_eq(usage->volumes[k].name, volume->name) &&
                 usage->volumes[k].files.bytes > k8s_quantity_value(limit))
                 return arena_printf(arena, "Usage of EmptyDir volume \"%s\" exceeds the limit \"%s\". ", volume->name,

@@ -62,7 +62,9 @@ static void thresholds_add(struct thresholds *t, const struct config *config, en
     };
     int64_t grace_ns;
 
-    if (!threshold.value || !grace || duration_parse(grace, &grace_ns) < 0)
+    if (!threshold.value || !grace)
+        return;
+    if (duration_parse(grace, &grace_ns) < 0)
         return;
     threshold.grace_ms = grace_ns / NS_PER_MS;
     t->items[t->len++] = threshold;

@@ -85,10 +85,12 @@ bool victims_are_terminating(struct victims *v)
     map_each_entry(uid, victim, &v->by_uid) {
         if (victims_release(v, uid))
             continue;
-        if (now_ms < victim->grace_ends_ms + CLEANUP_MS)
+        if (now_ms < victim->grace_ends_ms + CLEANUP_MS) {
             terminating = true;
-        else if (!TAKE(victim->overdue, true))
+        } else if (!victim->overdue) {
+            victim->overdue = true;
             victims_report_overdue(v, uid);
+        }
     }
     return terminating;
 }
@@ -100,8 +102,9 @@ void victims_cut_grace(struct victims *v)
     struct victim *victim;
 
     map_each_entry(uid, victim, &v->by_uid) {
-        if (!TAKE(victim->has_soft_grace, false))
+        if (!victim->has_soft_grace)
             continue;
+        victim->has_soft_grace = false;
         /* The pod is already stopping, so it keeps its reason and its message. */
         (void)pods_evict(v->pods, uid, "Evicted", NULL, NULL, EVICTION_MIN_GRACE_MS);
         if (ends_ms < victim->grace_ends_ms)

@@ -71,7 +71,8 @@ static void image_gc_on_collector_done(void *user)
 {
     struct image_gc *gc = user;
 
-    if (--gc->removal.pending == 0)
+    gc->removal.pending--;
+    if (gc->removal.pending == 0)
         gc->removal.done(gc->removal.user);
 }
 

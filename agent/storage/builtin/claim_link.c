@@ -127,7 +127,9 @@ int claim_link_create(const struct volume_request *req, const struct k8s_volume 
     if (linked != 0)
         return linked < 0 ? linked : 0;
     effect("link volume");
-    if (path_mkdirs_parent(link, 0750, err) < 0 || path_unlink(link, err) < 0)
+    if (path_mkdirs_parent(link, 0750, err) < 0)
+        return err->code;
+    if (path_unlink(link, err) < 0)
         return err->code;
     return symlink(target, link) < 0 ? err_errno(err, errno, "link %s", link) : 0;
 }
@@ -164,7 +166,9 @@ int claim_link_create_exclusive(const struct volume_request *req, const struct k
     AUTO(close) int lock = open(pods_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct link_search search = { pods_dir, req->pod->metadata.uid, target, err };
 
-    if (lock < 0 || flock(lock, LOCK_EX) < 0)
+    if (lock < 0)
+        return err_errno(err, errno, "lock %s", pods_dir);
+    if (flock(lock, LOCK_EX) < 0)
         return err_errno(err, errno, "lock %s", pods_dir);
     const int found = path_each(pods_dir, search_links_of_pod, &search, err);
     return found != 0 ? found : claim_link_create(req, v, target, err);

@@ -36,11 +36,19 @@ static int copy_content_node(int from, const char *name, const struct tree_copy 
 {
     struct stat st;
 
-    if (fstat(from, &st) < 0 || (S_ISDIR(st.st_mode) && mkdirat(c->target_fd, name, 0700) < 0))
+    if (fstat(from, &st) < 0)
         return err_errno(c->err, errno, "copy %s", name);
+    if (S_ISDIR(st.st_mode)) {
+        if (mkdirat(c->target_fd, name, 0700) < 0)
+            return err_errno(c->err, errno, "copy %s", name);
+    }
     const int flags = S_ISDIR(st.st_mode) ? O_RDONLY | O_DIRECTORY : O_WRONLY | O_CREAT | O_EXCL;
     AUTO(close) int to = openat(c->target_fd, name, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (to < 0 || fchown(to, st.st_uid, st.st_gid) < 0 || fchmod(to, st.st_mode & 07777) < 0)
+    if (to < 0)
+        return err_errno(c->err, errno, "copy %s", name);
+    if (fchown(to, st.st_uid, st.st_gid) < 0)
+        return err_errno(c->err, errno, "copy %s", name);
+    if (fchmod(to, st.st_mode & 07777) < 0)
         return err_errno(c->err, errno, "copy %s", name);
     if (S_ISDIR(st.st_mode)) {
         AUTO(free) char *self = xasprintf("/proc/self/fd/%d", from);

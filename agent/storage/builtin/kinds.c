@@ -64,10 +64,15 @@ static int find_huge_page_resource(struct page_search *s, const struct k8s_pod *
 {
     size_t len = strlen(MEDIUM);
 
-    if (s->medium[len] && (s->medium[len] != '-' || (s->wanted_bytes = page_bytes_of(s->medium + len + 1)) <= 0))
+    if (s->medium[len] == '-')
+        s->wanted_bytes = page_bytes_of(s->medium + len + 1);
+    const bool has_page_size = s->medium[len] == '-' && s->wanted_bytes > 0;
+    if (s->medium[len] && !has_page_size)
         return err_set(err, -EINVAL, "unknown storage medium \"%s\"", s->medium);
-    if (pod->spec.resources && match_huge_page_limits(s, &pod->spec.resources->limits, err) < 0)
-        return err->code;
+    if (pod->spec.resources) {
+        if (match_huge_page_limits(s, &pod->spec.resources->limits, err) < 0)
+            return err->code;
+    }
     for (size_t i = 0; i < containers_len(pod); i++) /* The API requires that requests equal limits. */
         if (match_huge_page_limits(s, &containers_at(pod, i).spec->resources.limits, err) < 0)
             return err->code;
@@ -165,11 +170,19 @@ static const struct host_path_type {
 static int host_path_mismatch(const struct host_path_type *t, const char *path, int stat_errno, mode_t mode,
                               struct err *err)
 {
-    for (size_t i = 0; stat_errno == 0 && i < ARRAY_LEN(types); i++)
-        if (types[i].format == (mode & S_IFMT) && !types[i].create)
-            return err_set(err, -EINVAL, "hostPath type check failed: %s is not a %s, it's a %s", path, t->what,
-                           types[i].name);
-    const char *why = stat_errno == ENOENT ? "does not exist" : stat_errno ? strerror(stat_errno) : "is a pipe";
+    const char *why = "is a pipe";
+
+    if (stat_errno == ENOENT) {
+        why = "does not exist";
+    } else if (stat_errno) {
+        why = strerror(stat_errno);
+    } else {
+        for (size_t i = 0; i < ARRAY_LEN(types); i++) {
+            if (types[i].format == (mode & S_IFMT) && !types[i].create)
+                return err_set(err, -EINVAL, "hostPath type check failed: %s is not a %s, it's a %s", path, t->what,
+                               types[i].name);
+        }
+    }
     return err_set(err, -EINVAL,
                    "hostPath type check failed, %s is not a %s, unable to determine its type: path \"%s\" %s", path,
                    t->what, path, why);

@@ -43,7 +43,9 @@ static int detach_loop_if_backed_by(int dir_fd, const char *name, void *user)
         return presence < 0 ? presence : 0;
     effect("detach loop device");
     AUTO(close) int fd = open(device, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || (ioctl(fd, LOOP_CLR_FD, 0) < 0 && errno != ENXIO))
+    if (fd < 0)
+        return err_errno(search->err, errno, "detach %s", device);
+    if (ioctl(fd, LOOP_CLR_FD, 0) < 0 && errno != ENXIO)
         return err_errno(search->err, errno, "detach %s", device);
     return 0;
 }

@@ -30,7 +30,8 @@ static void collect_mounted_entry(const struct mount_entry *m, void *user)
     if (!version)
         return;
     const char *below = version + strlen(old->version);
-    below += *below == '/';
+    if (*below == '/')
+        below++;
     AUTO(free) char *name = xstrndup(below, strcspn(below, "/"));
     (void)map_put(&old->mounted, name, old);
 }

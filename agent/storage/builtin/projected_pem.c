@@ -36,8 +36,11 @@ static bool projected_file_read(const char *dir, const char *path, struct buf *r
     AUTO(close) int dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC), fd = -1;
     struct stat st;
 
-    if (dir_fd < 0 || path_open_beneath(dir_fd, relative, O_PATH, 0, &fd, NULL) < 0 || fstat(fd, &st) < 0 ||
-        !S_ISREG(st.st_mode))
+    if (dir_fd < 0)
+        return false;
+    if (path_open_beneath(dir_fd, relative, O_PATH, 0, &fd, NULL) < 0)
+        return false;
+    if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
         return false;
     AUTO(free) char *opened = xasprintf("/proc/self/fd/%d", fd);
     return file_read(AT_FDCWD, opened, ret, NULL) == 0;
@@ -48,9 +51,12 @@ static bool payload_keep_credential(const struct payload_args *a, const char *pa
 {
     AUTO(buf_done) struct buf text = BUF_INIT(2 * LIMIT_CERTIFICATE_BYTES);
     struct err ignored = ERR_INIT;
-    const bool kept = a->dir && projected_file_read(a->dir, path, &text) &&
-                      payload_add_credential(a, path, buf_str(&text), user, &ignored) == 0;
+    bool kept = false;
 
+    if (!a->dir)
+        return false;
+    if (projected_file_read(a->dir, path, &text))
+        kept = payload_add_credential(a, path, buf_str(&text), user, &ignored) == 0;
     if (text.data)
         explicit_bzero(text.data, text.len);
     return kept;
@@ -76,13 +82,16 @@ int payload_add_pod_certificate(const struct payload_args *a, const struct k8s_p
     if (!pem)
         return err_set(err, -ENOENT, "a podCertificate source needs an API server");
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
-        if (str_empty(files[i].path) || (pem->error && payload_keep_credential(a, files[i].path, source->user)))
+        if (str_empty(files[i].path))
             continue;
-        if (pem->error)
+        if (pem->error) {
+            if (payload_keep_credential(a, files[i].path, source->user))
+                continue;
             return err_set(err, -ENOENT, "%s", pem->error);
-        AUTO(free)
-        char *text =
-            xasprintf("%s%s", files[i].has_key ? pem->private_key : "", files[i].has_chain ? pem->certificates : "");
+        }
+        const char *key = files[i].has_key ? pem->private_key : "";
+        const char *chain = files[i].has_chain ? pem->certificates : "";
+        AUTO(free) char *text = xasprintf("%s%s", key, chain);
         const int r = payload_add_credential(a, files[i].path, text, source->user, err);
         explicit_bzero(text, strlen(text));
         if (r < 0)

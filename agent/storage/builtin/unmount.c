@@ -115,11 +115,20 @@ struct point_removal {
 /* Afterwards the calling thread's mount namespace has a single mount, whose root is dir. */
 static int enter_namespace_of_directory(const char *dir)
 {
-    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+    if (unshare(CLONE_NEWNS) < 0)
+        return -errno;
+    if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
         return -errno;
     AUTO(close) int fd = open_tree(AT_FDCWD, dir, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
-    if (fd < 0 || move_mount(fd, "", AT_FDCWD, dir, MOVE_MOUNT_F_EMPTY_PATH) < 0 || fchdir(fd) < 0 ||
-        syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0)
+    if (fd < 0)
+        return -errno;
+    if (move_mount(fd, "", AT_FDCWD, dir, MOVE_MOUNT_F_EMPTY_PATH) < 0)
+        return -errno;
+    if (fchdir(fd) < 0)
+        return -errno;
+    if (syscall(SYS_pivot_root, ".", ".") < 0)
+        return -errno;
+    if (umount2(".", MNT_DETACH) < 0)
         return -errno;
     return 0;
 }
@@ -209,7 +218,11 @@ int mount_point_remove(const char *path, struct err *err)
     const int r = unmount_tree(real, NULL, NULL, true, err);
     if (r < 0)
         return r;
-    if (rmdir(real) == 0 || errno == ENOENT || errno == ENOTEMPTY || (errno == ENOTDIR && unlink(real) == 0))
+    if (rmdir(real) == 0 || errno == ENOENT || errno == ENOTEMPTY)
         return 0;
+    if (errno == ENOTDIR) {
+        if (unlink(real) == 0)
+            return 0;
+    }
     return err_errno(err, errno, "remove %s", path);
 }

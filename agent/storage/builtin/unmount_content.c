@@ -68,15 +68,20 @@ static bool clear_directory(int fd, const char *pod_dir, const char *relative, u
         if (!path_is_name(e->d_name))
             continue;
         const bool is_directory = e->d_type == DT_DIR;
-        if (++*entries > ENTRIES_MAX || depth == DEPTH_MAX || e->d_type == DT_UNKNOWN)
+        (*entries)++;
+        if (*entries > ENTRIES_MAX || depth == DEPTH_MAX || e->d_type == DT_UNKNOWN)
             return false;
         AUTO(close) int child = open_without_crossing(fd, e->d_name, is_directory);
-        if (child == -EXDEV && holds_content_volumes(relative) && unmount_alone(pod_dir, relative, e->d_name))
-            child = open_without_crossing(fd, e->d_name, is_directory);
+        if (child == -EXDEV && holds_content_volumes(relative)) {
+            if (unmount_alone(pod_dir, relative, e->d_name))
+                child = open_without_crossing(fd, e->d_name, is_directory);
+        }
         if (child < 0)
             return false;
-        AUTO(free) char *below = is_directory ? xasprintf("%s/%s", relative, e->d_name) : NULL;
-        if (below && !clear_directory(TAKE_FD(child), pod_dir, below, depth + 1, entries))
+        if (!is_directory)
+            continue;
+        AUTO(free) char *below = xasprintf("%s/%s", relative, e->d_name);
+        if (!clear_directory(TAKE_FD(child), pod_dir, below, depth + 1, entries))
             return false;
     }
 }
@@ -88,5 +93,7 @@ bool unmount_content_volumes(const char *pods_dir, const char *uid)
     const int fd = parent < 0 ? parent : open_without_crossing(parent, uid, true);
     size_t entries = 0;
 
-    return fd >= 0 && clear_directory(fd, pod_dir, "", 0, &entries);
+    if (fd < 0)
+        return false;
+    return clear_directory(fd, pod_dir, "", 0, &entries);
 }

@@ -71,7 +71,8 @@ static int driver_check(void *user, const struct plugin *p, struct err *err)
 
 static void driver_store_info(struct csi_driver *d, const struct csi_node_info *info)
 {
-    arena_unref(TAKE(d->arena, arena_new(SIZE_MAX)));
+    arena_unref(d->arena);
+    d->arena = arena_new(SIZE_MAX);
     d->topology = (struct json_map){ .len = 0 };
     for (size_t i = 0; i < info->topology.segments.len; i++)
         json_map_set(&d->topology, arena_strdup(d->arena, info->topology.segments.items[i].key),

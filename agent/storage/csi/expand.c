@@ -24,10 +24,13 @@ static bool is_expansion_pending(const struct k8s_persistent_volume_claim_status
 {
     const char *status = json_map_get(&s->allocated_resource_statuses, "storage");
 
-    for (size_t i = 0; !status && i < s->conditions.len; i++) /* Older resizers set only the condition. */
+    if (status)
+        return str_eq(status, "NodeResizePending") || str_eq(status, IN_PROGRESS);
+    for (size_t i = 0; i < s->conditions.len; i++) { /* Older resizers set only the condition. */
         if (str_eq(s->conditions.items[i].type, PENDING_CONDITION) && str_eq(s->conditions.items[i].status, "True"))
             return true;
-    return str_eq(status, "NodeResizePending") || str_eq(status, IN_PROGRESS);
+    }
+    return false;
 }
 
 static int64_t storage_bytes(const struct k8s_resource_list *list)
@@ -100,8 +103,9 @@ static int patch_claim_status(struct csi_operation *op, const struct k8s_persist
     const struct k8s_persistent_volume_claim *claim = op->claim;
     AUTO(buf_done) struct buf patch = BUF_TEXT;
 
-    if (op->has_grown_elsewhere ||
-        !k8s_patch_status(&k8s_persistent_volume_claim_status_type, &claim->status, after, claim->metadata.uid, &patch))
+    if (op->has_grown_elsewhere)
+        return CSI_CONTINUE;
+    if (!k8s_patch_status(&k8s_persistent_volume_claim_status_type, &claim->status, after, claim->metadata.uid, &patch))
         return CSI_CONTINUE;
     effect("csi claim status");
     return csi_request(op, expand_on_patched,
@@ -159,8 +163,9 @@ static int report_failed_expansion(struct csi_operation *op, const struct k8s_ob
         arena_printf(op->arena, "Expander.NodeExpand failed to expand the volume : %s", op->expand_error);
     /* The resizer starts on another requested size only after this one has been marked as infeasible. */
     const int64_t requested = storage_bytes(&op->claim->spec.resources.requests);
-    const bool is_infeasible = code == GRPC_INVALID_ARGUMENT || code == GRPC_OUT_OF_RANGE || code == GRPC_NOT_FOUND ||
-                               (requested && requested != k8s_quantity_value(op->size));
+    const bool is_refused = code == GRPC_INVALID_ARGUMENT || code == GRPC_OUT_OF_RANGE || code == GRPC_NOT_FOUND;
+    const bool is_superseded = requested && requested != k8s_quantity_value(op->size);
+    const bool is_infeasible = is_refused || is_superseded;
 
     events_record(op->volume->csi->opts.events, pod, EVENT_WARNING, "VolumeResizeFailed",
                   "NodeExpandVolume.NodeExpandVolume failed for volume \"%s\" : %s", op->target->record.name, failure);

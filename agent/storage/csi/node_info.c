@@ -66,9 +66,13 @@ static void reporter_end(struct csi *c, const struct err *err)
     struct csi_reporter *p = &c->reporter;
     struct csi_driver *d;
 
-    if (!err && TAKE(p->replaces, false) && !TAKE(p->has_replaced, true)) {
-        reporter_get(c, K8S_KIND_CSI_NODE);
-        return;
+    if (!err && p->replaces) {
+        p->replaces = false;
+        if (!p->has_replaced) {
+            p->has_replaced = true;
+            reporter_get(c, K8S_KIND_CSI_NODE);
+            return;
+        }
     }
     p->has_replaced = false;
     if (err && p->backoff.failures < RETRIES) { /* If the failure lasts, each later run makes one attempt. */
@@ -82,14 +86,20 @@ static void reporter_end(struct csi *c, const struct err *err)
     } else {
         backoff_reset(&p->backoff);
         /* Other drivers may have deregistered during the run. */
-        strv_free(TAKE(p->removed, strv_copy((const char *const *)p->removed + p->removed_len)));
+        char **remaining = strv_copy((const char *const *)p->removed + p->removed_len);
+        strv_free(p->removed);
+        p->removed = remaining;
         p->removed_len = 0;
-        if (!TAKE(p->known, true))
+        if (!p->known) {
+            p->known = true;
             csi_wake(c);
+        }
     }
     list_each(d, &c->drivers, struct csi_driver, node) {
-        if (TAKE(d->is_in_run, false))
-            csi_driver_on_reported(d, err);
+        if (!d->is_in_run)
+            continue;
+        d->is_in_run = false;
+        csi_driver_on_reported(d, err);
     }
     if (err)
         loop_timer_start(&p->retry, NEXT_RUN_MS);
@@ -145,7 +155,10 @@ static void reporter_patch_node(struct csi *c, const struct k8s_node *now)
 
     list_each(d, &c->drivers, struct csi_driver, node) {
         struct err err = ERR_INIT;
-        if (d->is_in_run && add_topology(d, labels, &after.metadata.labels, arena, &err) < 0) {
+
+        if (!d->is_in_run)
+            continue;
+        if (add_topology(d, labels, &after.metadata.labels, arena, &err) < 0) {
             d->is_in_run = false; /* Only this driver is refused. */
             csi_driver_on_reported(d, &err);
         }
@@ -266,12 +279,17 @@ static void csi_reporter_on_response(struct k8s_call *call, const struct k8s_res
     const enum k8s_verb verb = c->reporter.verb;
     const bool is_node = c->reporter.kind == K8S_KIND_NODE, ok = r->outcome == K8S_OK;
     const bool absent = !is_node && r->outcome == K8S_NOT_FOUND;
-    const bool is_limit_refused = !is_node && verb == K8S_PATCH && r->outcome == K8S_INVALID &&
-                                  !TAKE(c->reporter.fixed_limit, true);
+    const bool is_invalid_patch = !is_node && verb == K8S_PATCH && r->outcome == K8S_INVALID;
+    const bool is_limit_refused = is_invalid_patch && !c->reporter.fixed_limit;
+    const bool is_missing = verb == K8S_GET && absent;
+    const bool is_deleted = verb == K8S_DELETE && (ok || absent);
+    const bool is_node_patched = is_node && verb == K8S_PATCH && ok;
 
-    if ((verb == K8S_GET && absent) || (verb == K8S_DELETE && (ok || absent)))
+    if (is_limit_refused)
+        c->reporter.fixed_limit = true;
+    if (is_missing || is_deleted)
         reporter_create_csi_node(c);
-    else if (is_limit_refused || (is_node && verb == K8S_PATCH && ok))
+    else if (is_limit_refused || is_node_patched)
         reporter_get(c, K8S_KIND_CSI_NODE);
     else if (!ok)
         reporter_end(c, &r->err);
@@ -324,8 +342,10 @@ void csi_set_node(struct csi *c, const struct k8s_node *node)
 {
     const struct k8s_node_status *status = &node->status;
 
-    strv_free(TAKE(c->node_in_use, strv_new()));
-    strv_free(TAKE(c->node_attached, strv_new()));
+    strv_free(c->node_in_use);
+    c->node_in_use = strv_new();
+    strv_free(c->node_attached);
+    c->node_attached = strv_new();
     for (size_t i = 0; i < status->volumes_in_use.len; i++)
         strv_push(&c->node_in_use, status->volumes_in_use.items[i]);
     for (size_t i = 0; i < status->volumes_attached.len; i++)
@@ -333,7 +353,8 @@ void csi_set_node(struct csi *c, const struct k8s_node *node)
     csi_wake(c);
     if (str_eq(c->reporter.node_uid, node->metadata.uid))
         return;
-    free(TAKE(c->reporter.node_uid, xstrdup(node->metadata.uid)));
+    free(c->reporter.node_uid);
+    c->reporter.node_uid = xstrdup(node->metadata.uid);
     c->reporter.known = false;
     csi_report(c);
 }

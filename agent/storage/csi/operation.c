@@ -80,9 +80,12 @@ int csi_call(struct csi_operation *op, const char *method, const struct protobuf
     /* A teardown does not wait for the registrar, and tries the usual socket instead. */
     const char *socket = d ? d->plugin->endpoint
                            : arena_printf(op->arena, "%s/plugins/%s/csi.sock", c->opts.root_dir, op->volume->driver);
-    const struct protobuf_type *response = op->action.op == CSI_GET_CAPABILITIES ? &csi_capabilities_message
-                                           : op->action.op == CSI_GET_STATS      ? &csi_stats_response_message
-                                                                                 : &protobuf_nothing_message;
+    const struct protobuf_type *response = &protobuf_nothing_message;
+
+    if (op->action.op == CSI_GET_CAPABILITIES)
+        response = &csi_capabilities_message;
+    else if (op->action.op == CSI_GET_STATS)
+        response = &csi_stats_response_message;
     const struct grpc_rpc rpc = { arena_printf(op->arena, "/csi.v1.Node/%s", method), type, response,
                                   .timeout_ms = CSI_TIMEOUT_MS };
 
@@ -151,9 +154,12 @@ static void on_driver_secret(struct k8s_call *request, const struct k8s_result *
     struct csi_operation *op = container_of(request, struct csi_operation, request);
     const struct k8s_secret *secret = K8S_OBJECT_AS(r->object, k8s_secret);
 
-    if (!secret)
+    if (!secret) {
         err_set(&op->err, -EIO, "fetching %s failed: %s", op->secret_field, r->err.msg);
-    for (size_t i = 0; secret && i < secret->data.len; i++)
+        csi_resume(op);
+        return;
+    }
+    for (size_t i = 0; i < secret->data.len; i++)
         add_secret(op, secret->data.items[i].key, secret->data.items[i].value.data, secret->data.items[i].value.len);
     csi_resume(op);
 }
@@ -162,12 +168,19 @@ static int get_driver_secret(struct csi_operation *op)
 {
     const struct k8s_csi_persistent_volume_source *source = &op->target->source;
     const enum csi_op kind = op->action.op;
-    const char *field = kind == CSI_STAGE ? "Stage" : kind == CSI_PUBLISH ? "Publish" : "Expand";
-    const struct k8s_secret_reference *ref = kind == CSI_STAGE     ? source->node_stage_secret_ref
-                                             : kind == CSI_PUBLISH ? source->node_publish_secret_ref
-                                                                   : source->node_expand_secret_ref;
+    const struct k8s_secret_reference *ref = source->node_expand_secret_ref;
+    const char *field = "Expand";
 
-    if (!ref || str_empty(ref->name) || (kind == CSI_STAGE && !csi_staging_path(op->volume)))
+    if (kind == CSI_STAGE) {
+        ref = source->node_stage_secret_ref;
+        field = "Stage";
+    } else if (kind == CSI_PUBLISH) {
+        ref = source->node_publish_secret_ref;
+        field = "Publish";
+    }
+    if (!ref || str_empty(ref->name))
+        return CSI_CONTINUE;
+    if (kind == CSI_STAGE && !csi_staging_path(op->volume))
         return CSI_CONTINUE;
     op->secret_field = arena_printf(op->arena, "Node%sSecretRef %s/%s", field, str_or(ref->namespace, ""), ref->name);
     return csi_get(op, on_driver_secret, K8S_KIND_SECRET, ref->namespace, ref->name);
@@ -234,10 +247,15 @@ static int clean_up_in_child(struct isolated *child, struct err *err)
     const struct csi_record *record = &op->mount->record;
 
     /* Drivers rely on the kubelet to delete their files in the staging path of a block volume. No mount is entered. */
-    if (op->action.op == CSI_UNSTAGE)
-        return path_remove_tree(record->path, err) < 0 ? err->code : csi_record_remove(record, err);
+    if (op->action.op == CSI_UNSTAGE) {
+        if (path_remove_tree(record->path, err) < 0)
+            return err->code;
+        return csi_record_remove(record, err);
+    }
+    if (mount_point_remove(record->path, err) != 0)
+        return err->code;
     /* Only a driver could remove the files in a staging path. They do not keep an unmounted volume in use. */
-    if (mount_point_remove(record->path, err) == 0 && csi_record_remove(record, err) == -ENOTEMPTY && !record->pod_uid)
+    if (csi_record_remove(record, err) == -ENOTEMPTY && !record->pod_uid)
         err_clear(err);
     return err->code;
 }
@@ -259,10 +277,19 @@ static void on_record_work(void *user, const struct err *err)
     const bool may_unmount = op->action.op == CSI_UNPUBLISH || op->action.op == CSI_UNMOUNT;
     const bool may_delete = op->action.op == CSI_UNSTAGE && op->mount->record.is_block;
 
-    if (!err || !(err->code == -EBUSY ? may_unmount : err->code == -ENOTEMPTY && (may_unmount || may_delete)))
+    bool needs_child = false;
+    if (err && err->code == -EBUSY)
+        needs_child = may_unmount;
+    else if (err && err->code == -ENOTEMPTY)
+        needs_child = may_unmount || may_delete;
+    if (!needs_child) {
         on_record_updated(&op->child, &(struct isolated_result){ .err = err });
-    else if (isolated_check_path(loop, op->mount->record.path, &op->err) < 0 ||
-             isolated_start(&op->child, loop, ISOLATED_DEADLINE_MS, clean_up_in_child, on_record_updated, &op->err) < 0)
+        return;
+    }
+    int r = isolated_check_path(loop, op->mount->record.path, &op->err);
+    if (r >= 0)
+        r = isolated_start(&op->child, loop, ISOLATED_DEADLINE_MS, clean_up_in_child, on_record_updated, &op->err);
+    if (r < 0)
         csi_resume(op);
 }
 
@@ -369,8 +396,13 @@ static bool agent_applies_fs_group(const struct csi_operation *op)
     const bool is_local = !t->spec || csi_has_access_mode(t, "ReadWriteOnce") ||
                           csi_has_access_mode(t, "ReadWriteOncePod");
 
-    return !t->record.is_block && !t->is_read_only && !csi_supports(&op->volume->state, CSI_VOLUME_MOUNT_GROUP) &&
-           !str_eq(policy, "None") && (str_eq(policy, "File") || (is_local && !str_empty(t->source.fs_type)));
+    if (t->record.is_block || t->is_read_only || csi_supports(&op->volume->state, CSI_VOLUME_MOUNT_GROUP))
+        return false;
+    if (str_eq(policy, "None"))
+        return false;
+    if (str_eq(policy, "File"))
+        return true;
+    return is_local && !str_empty(t->source.fs_type);
 }
 
 static int call_publish(struct csi_operation *op)
@@ -385,8 +417,10 @@ static int call_publish(struct csi_operation *op)
                                       { POD_INFO "serviceAccount.name", str_or(pod->spec.service_account_name, "") },
                                       { POD_INFO "ephemeral", op->volume->is_inline ? "true" : "false" } };
 
-    for (size_t i = 0; op->driver->pod_info_on_mount.value && i < ARRAY_LEN(info); i++)
-        json_map_set(&context, info[i].key, info[i].value, op->arena);
+    if (op->driver->pod_info_on_mount.value) {
+        for (size_t i = 0; i < ARRAY_LEN(info); i++)
+            json_map_set(&context, info[i].key, info[i].value, op->arena);
+    }
     if (tokens && op->driver->service_account_token_in_secrets.value)
         add_secret(op, POD_INFO "serviceAccount.tokens", (const unsigned char *)tokens, strlen(tokens));
     else if (tokens)
@@ -460,12 +494,16 @@ static int fail_timeout(struct csi_operation *op)
 
     if (op->node_is_full && d)
         csi_driver_get_info(d);
+    const char *reason = "FailedMount";
+    const char *summary = "Unable to attach or mount volumes:";
+    if (op->node_is_full) {
+        reason = "VolumeAttachmentLimitExceeded";
+        summary = "Node has reached its volume attachment limit, rejecting pod.";
+    }
     return err_set_reason(
-        &op->err, -ETIMEDOUT, op->node_is_full ? "VolumeAttachmentLimitExceeded" : "FailedMount",
+        &op->err, -ETIMEDOUT, reason,
         "%s unmounted volumes=[%s], unattached volumes=[%s], failed to process volumes=[]: timed out waiting for the condition",
-        op->node_is_full ? "Node has reached its volume attachment limit, rejecting pod."
-                         : "Unable to attach or mount volumes:",
-        op->target->names[0], op->target->names[0]);
+        summary, op->target->names[0], op->target->names[0]);
 }
 
 /* ---- the operations ---- */
@@ -496,10 +534,16 @@ static void describe_failure(struct csi_operation *op)
     const bool block = op->mount->record.is_block;
     const bool for_pod = op->volume->is_inline || kind == CSI_PUBLISH || kind == CSI_FAIL_IN_USE ||
                          kind == CSI_FAIL_LABEL;
-    const char *phase = kind == CSI_GET_ATTACHMENT ? "WaitForAttach"
-                        : kind == CSI_EXPAND       ? "NodeExpandVolume"
-                        : for_pod                  ? (block ? "MapPodDevice" : "SetUp")
-                                                   : (block ? "SetUpDevice" : "MountDevice");
+    const char *phase;
+
+    if (kind == CSI_GET_ATTACHMENT)
+        phase = "WaitForAttach";
+    else if (kind == CSI_EXPAND)
+        phase = "NodeExpandVolume";
+    else if (for_pod)
+        phase = block ? "MapPodDevice" : "SetUp";
+    else
+        phase = block ? "SetUpDevice" : "MountDevice";
 
     if (!op->target) {
         err_wrap(&op->err, CSI_LOG "%s failed", op->mount->owner ? "Unmounter.TearDownAt" : "attacher.UnmountDevice");

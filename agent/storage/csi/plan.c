@@ -21,6 +21,7 @@ static bool choose_op(struct csi_planner *p, enum csi_op op, struct csi_path *pa
     return true;
 }
 
+/* If the time has not come, this also makes sure that the plan is computed again then. */
 static bool has_time_come(struct csi_planner *p, int64_t at_ms)
 {
     if (at_ms > p->facts->now_ms && at_ms < p->action.wake_ms)
@@ -52,7 +53,9 @@ static bool is_about_to_leave(const struct csi_path *holder)
 
 static bool plan_release(struct csi_planner *p, struct csi_path *path, enum csi_op op)
 {
-    if (path->state == CSI_ABSENT || !has_time_come(p, path->retry_ms))
+    if (path->state == CSI_ABSENT)
+        return false;
+    if (!has_time_come(p, path->retry_ms))
         return false;
     if (path->state == CSI_RECORDED)
         op = CSI_REMOVE_RECORD;
@@ -68,9 +71,13 @@ static bool plan_stage(struct csi_planner *p, struct csi_path *staging, struct c
     const struct csi_path *holder = find_holder(p->v, NULL);
 
     /* A driver would accept the mount of the old device as staged, so that is unstaged first if no pod has it. */
-    if (staging->state == CSI_STALE && !holder && p->facts->may_unstage && plan_release(p, staging, CSI_UNSTAGE))
-        return true;
-    return !(staging->state == CSI_STALE && is_about_to_leave(holder)) && choose_op(p, CSI_STAGE, staging, t);
+    if (staging->state == CSI_STALE && !holder && p->facts->may_unstage) {
+        if (plan_release(p, staging, CSI_UNSTAGE))
+            return true;
+    }
+    if (staging->state == CSI_STALE && is_about_to_leave(holder))
+        return false;
+    return choose_op(p, CSI_STAGE, staging, t);
 }
 
 /* A target that may be published already keeps its label, even if the driver or the agent has changed since. */
@@ -83,10 +90,15 @@ static bool plan_label(struct csi_planner *p, struct csi_path *staging, struct c
 {
     const struct csi_path *holder = find_holder(p->v, t);
 
+    if (is_about_to_leave(holder))
+        return false;
     if (holder)
-        return !is_about_to_leave(holder) && choose_op(p, CSI_FAIL_LABEL, t, t);
-    if (staging && staging->state != CSI_ABSENT)
-        return p->facts->may_unstage && plan_release(p, staging, CSI_UNSTAGE);
+        return choose_op(p, CSI_FAIL_LABEL, t, t);
+    if (staging && staging->state != CSI_ABSENT) {
+        if (!p->facts->may_unstage)
+            return false;
+        return plan_release(p, staging, CSI_UNSTAGE);
+    }
     return choose_op(p, CSI_SET_LABEL, t, t);
 }
 
@@ -98,18 +110,26 @@ static bool plan_publish(struct csi_planner *p, struct csi_path *t)
 
     if (!f->knows_drivers || (f->needs_attach && !f->is_attached))
         return false;
-    if (!f->is_registered)
-        return (t->state != CSI_UNCERTAIN || has_time_come(p, f->registration_ms)) &&
-               choose_op(p, CSI_FAIL_UNREGISTERED, t, t);
+    if (!f->is_registered) {
+        if (t->state == CSI_UNCERTAIN) {
+            if (!has_time_come(p, f->registration_ms))
+                return false;
+        }
+        return choose_op(p, CSI_FAIL_UNREGISTERED, t, t);
+    }
+    if (is_about_to_leave(rival))
+        return false;
     if (rival)
-        return !is_about_to_leave(rival) && choose_op(p, CSI_FAIL_IN_USE, t, t);
+        return choose_op(p, CSI_FAIL_IN_USE, t, t);
     if (needs_other_label(p, t))
         return plan_label(p, staging, t);
     if (f->needs_attach && !p->v->has_attachment)
         return choose_op(p, CSI_GET_ATTACHMENT, t, t);
     if (!p->v->has_capabilities)
         return choose_op(p, CSI_GET_CAPABILITIES, t, t);
-    return staging && staging->state != CSI_MOUNTED ? plan_stage(p, staging, t) : choose_op(p, CSI_PUBLISH, t, t);
+    if (staging && staging->state != CSI_MOUNTED)
+        return plan_stage(p, staging, t);
+    return choose_op(p, CSI_PUBLISH, t, t);
 }
 
 static bool can_expand(const struct csi_volume_state *v, const struct csi_path *t)
@@ -125,7 +145,11 @@ static bool plan_request(struct csi_planner *p, struct csi_path *t)
         return false;
     if (t->state == CSI_MOUNTED)
         return choose_op(p, CSI_EXPAND, t, t);
-    return plan_publish(p, t) || (has_time_come(p, t->deadline_ms) && choose_op(p, CSI_FAIL_TIMEOUT, t, t));
+    if (plan_publish(p, t))
+        return true;
+    if (!has_time_come(p, t->deadline_ms))
+        return false;
+    return choose_op(p, CSI_FAIL_TIMEOUT, t, t);
 }
 
 static bool is_refreshed(const struct csi_planner *p, const struct csi_path *t)
@@ -133,11 +157,35 @@ static bool is_refreshed(const struct csi_planner *p, const struct csi_path *t)
     return t->goal == CSI_KEEP && t->state == CSI_MOUNTED && p->facts->is_registered;
 }
 
+static bool plan_republish(struct csi_planner *p, struct csi_path *t)
+{
+    if (!p->facts->needs_republish)
+        return false;
+    if (!has_time_come(p, t->republish_ms))
+        return false;
+    return plan_publish(p, t);
+}
+
 static bool plan_refresh(struct csi_planner *p, struct csi_path *t)
 {
-    if (p->facts->needs_republish && has_time_come(p, t->republish_ms) && plan_publish(p, t))
+    if (!is_refreshed(p, t))
+        return false;
+    if (plan_republish(p, t))
         return true;
-    return can_expand(p->v, t) && has_time_come(p, t->expand_ms) && choose_op(p, CSI_EXPAND, t, t);
+    if (!can_expand(p->v, t))
+        return false;
+    if (!has_time_come(p, t->expand_ms))
+        return false;
+    return choose_op(p, CSI_EXPAND, t, t);
+}
+
+static bool plan_volume_stats(struct csi_planner *p, struct csi_path *t)
+{
+    if (!is_refreshed(p, t) || !csi_supports(p->v, CSI_GET_VOLUME_STATS))
+        return false;
+    if (!has_time_come(p, t->stats_ms))
+        return false;
+    return choose_op(p, CSI_GET_STATS, t, t);
 }
 
 struct csi_action csi_plan(const struct csi_volume_state *v, const struct csi_facts *facts)
@@ -151,17 +199,18 @@ struct csi_action csi_plan(const struct csi_volume_state *v, const struct csi_fa
             return p.action;
     }
     list_each(path, &v->stagings, struct csi_path, node) {
-        if ((is_unused || path->state == CSI_RECORDED) && plan_release(&p, path, CSI_UNSTAGE))
+        if (!is_unused && path->state != CSI_RECORDED)
+            continue;
+        if (plan_release(&p, path, CSI_UNSTAGE))
             return p.action;
     }
     list_each(path, &v->targets, struct csi_path, node) {
-        if (is_refreshed(&p, path) && plan_refresh(&p, path))
+        if (plan_refresh(&p, path))
             return p.action;
     }
     /* Statistics come last, so that any other operation replaces a call that hangs on the file system. */
     list_each(path, &v->targets, struct csi_path, node) {
-        if (is_refreshed(&p, path) && csi_supports(v, CSI_GET_VOLUME_STATS) && has_time_come(&p, path->stats_ms) &&
-            choose_op(&p, CSI_GET_STATS, path, path))
+        if (plan_volume_stats(&p, path))
             return p.action;
     }
     return p.action;
@@ -178,13 +227,13 @@ bool csi_is_uncertain(enum grpc_code code)
 static void apply_target_outcome(struct csi_volume_state *v, const struct csi_action *a, const struct csi_outcome *o)
 {
     struct csi_path *t = a->target, *staging = list_first(&v->stagings, struct csi_path, node);
-    const enum csi_state proven = !o->has_failed              ? CSI_MOUNTED
-                                  : csi_is_uncertain(o->code) ? CSI_UNCERTAIN
-                                                              : CSI_RECORDED;
     const int64_t refresh_ms = o->now_ms + REFRESH_MS + (int64_t)(o->chance % (REFRESH_MS / 2));
     const int64_t soon_ms = t->goal == CSI_SET_UP ? o->now_ms + FIRST_REFRESH_MS : refresh_ms;
+    enum csi_state proven = CSI_MOUNTED;
     bool ends_set_up = false;
 
+    if (o->has_failed)
+        proven = csi_is_uncertain(o->code) ? CSI_UNCERTAIN : CSI_RECORDED;
     /* A final error proves that this call has had no effect. It proves nothing about earlier calls. */
     if ((a->op == CSI_STAGE || a->op == CSI_PUBLISH) && a->path->state < proven) {
         a->path->state = proven;
@@ -200,7 +249,8 @@ static void apply_target_outcome(struct csi_volume_state *v, const struct csi_ac
         ends_set_up = t->state == CSI_MOUNTED;
     } else if (a->op == CSI_PUBLISH || o->has_failed) {
         t->republish_ms = refresh_ms;
-        t->stats_ms = t->goal == CSI_SET_UP ? soon_ms : t->stats_ms;
+        if (t->goal == CSI_SET_UP)
+            t->stats_ms = soon_ms;
         ends_set_up = o->has_failed || !can_expand(v, t);
     }
     if (ends_set_up && t->goal == CSI_SET_UP)
@@ -211,8 +261,10 @@ void csi_apply_outcome(struct csi_volume_state *v, const struct csi_action *a, c
 {
     struct csi_path *t = a->op == CSI_UNPUBLISH ? a->path : a->target;
 
-    v->has_capabilities &= !outcome->has_failed;
-    v->has_attachment &= !outcome->has_failed && a->op != CSI_PUBLISH;
+    if (outcome->has_failed)
+        v->has_capabilities = false;
+    if (outcome->has_failed || a->op == CSI_PUBLISH)
+        v->has_attachment = false;
     if (a->target)
         apply_target_outcome(v, a, outcome);
     else if (a->op != CSI_GET_CAPABILITIES)
@@ -250,7 +302,8 @@ void csi_apply_goal(struct csi_volume_state *v, struct csi_path *target, enum cs
 {
     if (target->goal == CSI_TEAR_DOWN && target->state == CSI_MOUNTED) /* NodeUnpublishVolume may be in flight. */
         target->state = CSI_UNCERTAIN;
-    v->has_attachment &= goal != CSI_SET_UP || target->state == CSI_MOUNTED;
+    if (goal == CSI_SET_UP && target->state != CSI_MOUNTED)
+        v->has_attachment = false;
     if (goal != CSI_SET_UP || target->state != CSI_MOUNTED)
         target->goal = goal;
     target->deadline_ms = now_ms + SET_UP_TIMEOUT_MS;

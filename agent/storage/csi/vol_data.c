@@ -95,17 +95,22 @@ int csi_record_write(const struct csi_record *r, const struct csi_data *data, st
     AUTO(free) char *file = r->dir ? xasprintf("%s/" DATA_FILE, r->dir) : NULL;
 
     effect("record csi volume");
-    if (file ? write_volume_data(file, data, FILE_SYNC, err) < 0 : path_mkdirs_parent(r->link, 0750, err) < 0)
+    const int written = file ? write_volume_data(file, data, FILE_SYNC, err) : path_mkdirs_parent(r->link, 0750, err);
+    if (written < 0)
         return err->code;
-    if (r->link && symlink(r->path, r->link) < 0 && errno != EEXIST)
-        return err_errno(err, errno, "link %s", r->link);
+    if (r->link) {
+        if (symlink(r->path, r->link) < 0 && errno != EEXIST)
+            return err_errno(err, errno, "link %s", r->link);
+    }
     if (path_mkdirs_parent(r->path, 0750, err) < 0)
         return err->code;
     if (r->copy)
         (void)write_volume_data(r->copy, data, 0, NULL);
     /* The driver creates a target path. An existing staging path is not inspected, because its mount may hang. */
-    if (!r->pod_uid && mkdir(r->path, 0750) < 0 && errno != EEXIST)
-        return err_errno(err, errno, "create directory %s", r->path);
+    if (!r->pod_uid) {
+        if (mkdir(r->path, 0750) < 0 && errno != EEXIST)
+            return err_errno(err, errno, "create directory %s", r->path);
+    }
     return 0;
 }
 
@@ -115,8 +120,12 @@ int csi_record_remove(const struct csi_record *r, struct err *err)
 
     effect("forget csi volume");
     /* Both calls fail for a mount point without accessing it, so their success proves that nothing is mounted. */
-    if (rmdir(r->path) < 0 && errno != ENOENT && (errno != ENOTDIR || unlink(r->path) < 0))
-        return err_errno(err, errno, "remove %s", r->path);
+    if (rmdir(r->path) < 0 && errno != ENOENT) {
+        if (errno != ENOTDIR)
+            return err_errno(err, errno, "remove %s", r->path);
+        if (unlink(r->path) < 0)
+            return err_errno(err, errno, "remove %s", r->path);
+    }
     if (r->link)
         return path_unlink(r->link, err);
     for (size_t i = 0; i < ARRAY_LEN(files); i++) {
@@ -195,13 +204,18 @@ static int scan_staging(struct scan *s, const char *driver, const char *name)
     if (!block && !str_eq(driver, "pv") && strspn(name, "0123456789abcdef") != HASH_CHARS)
         return 0;
     const int presence = path_presence(is_ambiguous ? arena_printf(s->arena, "%s/" DATA_FILE, r.dir) : r.dir, s->err);
-    return presence == PATH_PRESENT ? scan_path(s, r, r.dir) : presence < 0 ? presence : 0;
+    if (presence < 0)
+        return presence;
+    if (presence != PATH_PRESENT)
+        return 0;
+    return scan_path(s, r, r.dir);
 }
 
 static int scan_inner(int dir_fd, const char *inner, void *user)
 {
     struct scan *s = user;
-    const char *uid = s->kind == BLOCK_TARGET ? inner : s->outer, *name = s->kind == BLOCK_TARGET ? s->outer : inner;
+    const char *uid = s->kind == BLOCK_TARGET ? inner : s->outer;
+    const char *name = s->kind == BLOCK_TARGET ? s->outer : inner;
 
     (void)dir_fd;
     if (s->kind == STAGING)
@@ -210,9 +224,10 @@ static int scan_inner(int dir_fd, const char *inner, void *user)
         return 0;
     struct csi_record r = csi_target_record(s->root, uid, name, s->kind != MOUNT_TARGET, s->arena);
     const int presence = path_presence(arena_printf(s->arena, "%s/pods/%s", s->root, uid), s->err);
+    if (presence < 0)
+        return presence;
     r.is_orphan = presence == PATH_ABSENT;
-    return presence < 0 ? presence
-                        : scan_path(s, r, r.dir ? r.dir : staging_record_in(s->root, NULL, name, s->arena).dir);
+    return scan_path(s, r, r.dir ? r.dir : staging_record_in(s->root, NULL, name, s->arena).dir);
 }
 
 static int scan_outer(int dir_fd, const char *outer, void *user)
@@ -244,8 +259,10 @@ int csi_records_scan(const char *root, unsigned flags, struct arena *arena, stru
     for (s.kind = STAGING; s.kind < RECORD_KINDS; s.kind++)
         if (path_each(arena_printf(arena, "%s%s", root, layouts[s.kind].dir), scan_outer, &s, err) < 0)
             return err->code;
-    if (s.has_missing && mount_table_each(root, scan_mount, &s, err) < 0)
-        return err->code;
+    if (s.has_missing) {
+        if (mount_table_each(root, scan_mount, &s, err) < 0)
+            return err->code;
+    }
     *ret = s.first;
     return 0;
 }

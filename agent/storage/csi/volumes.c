@@ -57,7 +57,9 @@ static void csi_pod_on_check(struct loop_defer *d)
     struct csi_mount *t;
 
     list_each(t, &pod->targets, struct csi_mount, pod_node) {
-        if (pod->goal == CSI_SET_UP ? t->path.goal == CSI_SET_UP : !pod->err.code)
+        if (pod->goal == CSI_SET_UP && t->path.goal == CSI_SET_UP)
+            return;
+        if (pod->goal != CSI_SET_UP && !pod->err.code)
             return;
     }
     if (list_empty(&pod->targets)) {
@@ -114,8 +116,9 @@ static bool is_operated_on(const struct csi_mount *m)
 
 static void mount_assign(struct csi_mount *m, struct csi_node_volume *v) /* v is NULL if the path has been removed. */
 {
-    struct csi_node_volume *old = TAKE(m->volume, v);
+    struct csi_node_volume *old = m->volume;
 
+    m->volume = v;
     list_remove(&m->path.node);
     if (v) {
         list_push_back(m->owner ? &v->state.targets : &v->state.stagings, &m->path.node);
@@ -203,13 +206,17 @@ static void drop_released_paths(struct csi_node_volume *v)
     list_each(m, &v->state.targets, struct csi_mount, path.node) {
         if (m->path.goal == CSI_TEAR_DOWN && m->path.state == CSI_ABSENT && !is_operated_on(m)) {
             mount_free(m);
-            has_dropped = v->is_ours = true;
+            v->is_ours = true;
+            has_dropped = true;
         }
     }
-    list_each(m, &v->state.targets, struct csi_mount, path.node) {
-        if (has_dropped &&
-            (m->path.is_exclusive || (m->path.state == CSI_ABSENT && !str_eq(m->path.label, v->state.label))))
-            notify_retry(m->owner);
+    if (has_dropped) {
+        list_each(m, &v->state.targets, struct csi_mount, path.node) {
+            const bool awaits_other_label = m->path.state == CSI_ABSENT && !str_eq(m->path.label, v->state.label);
+
+            if (m->path.is_exclusive || awaits_other_label)
+                notify_retry(m->owner);
+        }
     }
     list_each(m, &v->state.stagings, struct csi_mount, path.node) {
         if (m->path.state == CSI_ABSENT && list_empty(&v->state.targets) && !is_operated_on(m))
@@ -354,7 +361,10 @@ static void identify_by_relation(struct csi_mount *m)
     list_each(other, &m->volume->csi->mounts, struct csi_mount, node) {
         const bool has_name = str_eq(r->name, other->record.name) || str_eq(r->name, other->record.data.spec_name);
         const bool has_source = r->pod_uid && r->source && str_eq(r->source, other->record.source);
-        if (other->volume->driver && !other->volume->is_inline && (has_name || (has_source && !found)))
+
+        if (!other->volume->driver || other->volume->is_inline)
+            continue;
+        if (has_name || (has_source && !found))
             found = other->volume;
     }
     if (found)
@@ -365,7 +375,10 @@ static void identify_paths(struct csi *c)
 {
     struct csi_mount *m;
 
-    if (!TAKE(c->may_identify, false) || !has_paths(c->unidentified))
+    if (!c->may_identify)
+        return;
+    c->may_identify = false;
+    if (!has_paths(c->unidentified))
         return;
     /* A staging path contains the hash of its handle, and the Node has the handles. */
     for (char **name = c->node_in_use; name && *name; name++) {
@@ -492,12 +505,25 @@ size_t csi_volumes_in_use(const struct csi *c, const char **ret, size_t max)
     struct csi_node_volume *v;
     size_t len = 0;
 
-    map_each(v, &c->volumes)
-        if (v->driver && (needs_attach(v) || (!is_new(v) && strv_has(c->node_attached, v->name))) && len++ < max)
-            ret[len - 1] = v->name;
-    for (char **name = c->node_in_use; keeps_all && name && *name; name++)
-        if (!map_get(&c->volumes, *name) && len++ < max)
-            ret[len - 1] = *name;
+    map_each(v, &c->volumes) {
+        if (!v->driver)
+            continue;
+        const bool is_in_use = needs_attach(v) || (!is_new(v) && strv_has(c->node_attached, v->name));
+        if (!is_in_use)
+            continue;
+        if (len < max)
+            ret[len] = v->name;
+        len++;
+    }
+    if (!keeps_all || !c->node_in_use)
+        return len;
+    for (char **name = c->node_in_use; *name; name++) {
+        if (map_get(&c->volumes, *name))
+            continue;
+        if (len < max)
+            ret[len] = *name;
+        len++;
+    }
     return len;
 }
 
@@ -505,9 +531,12 @@ void csi_in_use_settled(struct csi *c)
 {
     struct csi_node_volume *v;
 
-    map_each(v, &c->volumes)
-        if (!TAKE(v->is_reported, true))
-            pass_schedule(&v->pass);
+    map_each(v, &c->volumes) {
+        if (v->is_reported)
+            continue;
+        v->is_reported = true;
+        pass_schedule(&v->pass);
+    }
 }
 
 int csi_progress(const struct csi *c, struct err *err)
@@ -519,9 +548,14 @@ int csi_progress(const struct csi *c, struct err *err)
         const struct csi_action action = plan_node_volume(v);
         if (v->operation || action.op != CSI_NONE)
             return 1;
-        waits |= action.wake_ms != CSI_NEVER;
+        if (action.wake_ms != CSI_NEVER)
+            waits = true;
     }
-    return waits || c->scan_err.code ? err_set(err, -EBUSY, "%s", waits ? c->release_err.msg : c->scan_err.msg) : 0;
+    if (waits)
+        return err_set(err, -EBUSY, "%s", c->release_err.msg);
+    if (c->scan_err.code)
+        return err_set(err, -EBUSY, "%s", c->scan_err.msg);
+    return 0;
 }
 
 /* ---- the requests of pods ---- */
@@ -547,13 +581,19 @@ static void set_target_goal(struct csi_mount *t, enum csi_goal goal)
 static struct csi_data volume_data_of(const struct csi_pod *pod, const struct csi_volume *wanted, struct arena *arena)
 {
     const struct k8s_persistent_volume *pv = K8S_OBJECT_AS(wanted->persistent, k8s_persistent_volume);
-    struct csi_data data = { .spec_name = arena_strdup(arena, pv ? pv->metadata.name : wanted->volume->name),
-                             .driver = arena_strdup(arena, pv ? pv->spec.csi->driver : wanted->volume->csi->driver),
-                             .node_name = pod->csi->opts.node_name,
-                             .lifecycle = pv ? "Persistent" : "Ephemeral" };
+    struct csi_data data = { .node_name = pod->csi->opts.node_name };
 
-    const char *hash = pv ? NULL : csi_hash(arena, pod->uid, data.spec_name, "");
-    data.volume_handle = pv ? arena_strdup(arena, pv->spec.csi->volume_handle) : arena_printf(arena, "csi-%s", hash);
+    if (pv) {
+        data.spec_name = arena_strdup(arena, pv->metadata.name);
+        data.driver = arena_strdup(arena, pv->spec.csi->driver);
+        data.lifecycle = "Persistent";
+        data.volume_handle = arena_strdup(arena, pv->spec.csi->volume_handle);
+    } else {
+        data.spec_name = arena_strdup(arena, wanted->volume->name);
+        data.driver = arena_strdup(arena, wanted->volume->csi->driver);
+        data.lifecycle = "Ephemeral";
+        data.volume_handle = arena_printf(arena, "csi-%s", csi_hash(arena, pod->uid, data.spec_name, ""));
+    }
     data.attachment = arena_printf(arena, "csi-%s", csi_hash(arena, data.volume_handle, data.driver, data.node_name));
     return data;
 }
@@ -571,20 +611,24 @@ static int add_wanted_target(struct csi_pod *pod, const struct csi_volume *wante
     struct csi_mount *t = find_pod_path(c, pod->uid, record.path, NULL);
     struct csi_node_volume *v = node_volume_get(c, &data);
 
-    if (t && t->volume != v && (!t->record.is_missing || is_operated_on(t)))
+    const bool has_other_volume = t && t->volume != v;
+    if (has_other_volume && (!t->record.is_missing || is_operated_on(t)))
         return err_set(&pod->err, -EEXIST, "%s is in use by another volume", record.path);
     if (staging && is_operated_on(staging))
         return err_set(&pod->err, -EAGAIN, "%s is being cleaned up", staging->record.path);
     if (!has_paths(v))
         v->new_until_ms = clock_boot_ms() + NEW_VOLUME_MS;
-    *ret = t = t ? t : mount_new(v, &record, arena, CSI_ABSENT);
+    if (!t)
+        t = mount_new(v, &record, arena, CSI_ABSENT);
+    *ret = t;
     pass_schedule(&t->volume->pass); /* Its previous volume may have no path left. */
     mount_assign(t, v);
     t->record.data = *(const struct csi_data *)json_dup(&csi_data_type, &data, t->arena);
     t->record.is_missing = false;
     t->path.label = arena_strdup(t->arena, wanted->label);
-    t->is_read_only = (!*t->names || t->is_read_only) &&
-                      (pv ? claim && claim->read_only : wanted->volume->csi->read_only.value);
+    const bool wants_read_only = pv ? claim && claim->read_only : wanted->volume->csi->read_only.value;
+    const bool has_writer = *t->names && !t->is_read_only; /* Several volumes of the pod can share the target. */
+    t->is_read_only = wants_read_only && !has_writer;
     strv_push(&t->names, wanted->volume->name);
     provide_staging(t);
     return 0;
@@ -619,8 +663,10 @@ void csi_set_up(struct csi *c, struct k8s_object *object, const struct csi_volum
 
     for (const struct csi_volume *wanted = volumes; wanted < volumes + len && !c->scan_err.code; wanted++) {
         struct csi_mount *t = find_pod_path(c, pod->uid, NULL, wanted->volume->name);
-        if (!t && (add_wanted_target(pod, wanted, &t) < 0 || !t))
-            continue;
+        if (!t) {
+            if (add_wanted_target(pod, wanted, &t) < 0 || !t)
+                continue;
+        }
         err_clear(&t->set_up_err);
         update_target(t, object, wanted);
         set_target_goal(t, CSI_SET_UP);

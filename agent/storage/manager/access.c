@@ -107,14 +107,27 @@ static int subpaths_mount(void *request, struct err *err)
     size_t copies = 0;
 
     for (const struct pod_volume_part *part = a->parts; part < a->parts + a->parts_len; part++) {
-        const bool is_copied = part->has_content && copies++ < SUBPATH_COPIES_PER_CONTAINER;
-        const unsigned flags = (part->external ? SUBPATH_EXTERNAL : 0) | (is_copied ? SUBPATH_OF_CONTENT : 0) |
-                               (part->is_image ? SUBPATH_OF_IMAGE : 0);
+        unsigned flags = 0;
 
-        if (isolated_enter_below(part->volume, part->path, err) < 0 ||
-            (part->host_path && volume_host_path_provide(part->host_path, part->host_path_type, err) < 0) ||
-            (part->target && volume_subpath_mount(part->volume, part->path, part->target, flags, err) < 0))
+        if (part->external)
+            flags |= SUBPATH_EXTERNAL;
+        if (part->is_image)
+            flags |= SUBPATH_OF_IMAGE;
+        if (part->has_content && copies < SUBPATH_COPIES_PER_CONTAINER) {
+            flags |= SUBPATH_OF_CONTENT;
+            copies++;
+        }
+
+        if (isolated_enter_below(part->volume, part->path, err) < 0)
             return err->code;
+        if (part->host_path) {
+            if (volume_host_path_provide(part->host_path, part->host_path_type, err) < 0)
+                return err->code;
+        }
+        if (part->target) {
+            if (volume_subpath_mount(part->volume, part->path, part->target, flags, err) < 0)
+                return err->code;
+        }
         access_write(a, "", 1);
     }
     return 0;
@@ -136,11 +149,11 @@ static void subpaths_finish(struct volume_access *a, const struct err *err, cons
         a->mounted(a->user, &shown);
         return;
     }
-    const bool hangs = err->code == -ETIMEDOUT;
     log_warn(mod, "cannot mount a subPath", "container=%s volume=%s error=" LOG_Q, part->container, part->mount,
              LOG_QUOTE(err->msg));
-    err_set(&shown, err->code, "failed to prepare subPath for volumeMount \"%s\" of container \"%s\"%s%s", part->mount,
-            part->container, hangs ? ": " : "", hangs ? err->msg : "");
+    AUTO(free) char *cause = err->code == -ETIMEDOUT ? xasprintf(": %s", err->msg) : xstrdup("");
+    err_set(&shown, err->code, "failed to prepare subPath for volumeMount \"%s\" of container \"%s\"%s", part->mount,
+            part->container, cause);
     a->mounted(a->user, &shown);
 }
 
@@ -212,7 +225,9 @@ static int env_file_read(void *request, struct err *err)
     struct volume_access *a = request;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_ENV_VALUE_BYTES);
 
-    if (isolated_enter_below(a->volume, a->path, err) < 0 || volume_file_read(a->volume, a->path, &text, err) < 0)
+    if (isolated_enter_below(a->volume, a->path, err) < 0)
+        return err->code;
+    if (volume_file_read(a->volume, a->path, &text, err) < 0)
         return err->code;
     if (strlen(buf_str(&text)) != text.len)
         return err_set(err, -EINVAL, "%s contains a NUL byte", a->path);

@@ -44,7 +44,9 @@ static int start_program(struct task_run *run, struct err *err)
         return err->code;
     if (run->output_fd < 0)
         run->output_fd = memfd_create("output", MFD_CLOEXEC);
-    if (ftruncate(run->output_fd, 0) < 0 || lseek(run->output_fd, 0, SEEK_SET) < 0)
+    if (ftruncate(run->output_fd, 0) < 0)
+        return err_errno(err, errno, "create the output buffer for %s", t->argv[0]);
+    if (lseek(run->output_fd, 0, SEEK_SET) < 0)
         return err_errno(err, errno, "create the output buffer for %s", t->argv[0]);
     const struct proc_fd fds[] = { { run->output_fd, STDOUT_FILENO }, { run->output_fd, STDERR_FILENO } };
     const struct proc_spec spec = { .path = t->argv[0],
@@ -93,8 +95,13 @@ static void start_waiting_tasks(struct programs *p)
     for (size_t i = 0; i < p->todo.len && p->running_len < PROGRAMS_AT_ONCE; i++) {
         struct task_run *run = &p->runs[i];
 
-        if (run->state != TASK_WAITING || (task_has_disk(run->task) && TAKE(p->disk_is_busy, true)))
+        if (run->state != TASK_WAITING)
             continue;
+        if (task_has_disk(run->task)) {
+            if (p->disk_is_busy)
+                continue;
+            p->disk_is_busy = true;
+        }
         run->state = TASK_RUNNING;
         p->running_len++;
         task_run_continue(run, NULL);
@@ -111,8 +118,10 @@ static void on_program(struct proc *proc, const struct proc_exit *exit)
 
     loop_timer_stop(&run->give_up);
     output[len > 0 ? len : 0] = '\0';
-    (void)snprintf(why, sizeof(why), exit->timed_out ? "timed out after %lld s" : "exit status %lld",
-                   exit->timed_out ? (long long)run->owner->deadline_ms / 1000 : (long long)exit->code);
+    if (exit->timed_out)
+        (void)snprintf(why, sizeof(why), "timed out after %lld s", (long long)run->owner->deadline_ms / 1000);
+    else
+        (void)snprintf(why, sizeof(why), "exit status %lld", (long long)exit->code);
     task_run_continue(run, &(struct volume_answer){ .code = exit->code, .why = why, .output = output });
     start_waiting_tasks(run->owner);
 }
@@ -144,7 +153,9 @@ void programs_start(struct programs *p, struct loop *loop)
 void programs_cancel(struct programs *p)
 {
     p->cancelled = true;
-    for (size_t i = 0; p->runs && i < p->todo.len; i++) {
+    if (!p->runs) /* No task has been started. */
+        return;
+    for (size_t i = 0; i < p->todo.len; i++) {
         if (p->runs[i].state == TASK_RUNNING && !p->runs[i].task->lasting) {
             proc_kill(&p->runs[i].proc, SIGKILL);
             loop_timer_start(&p->runs[i].give_up, KILL_GRACE_MS);
@@ -154,7 +165,9 @@ void programs_cancel(struct programs *p)
 
 void programs_done(struct programs *p)
 {
-    for (size_t i = 0; p->runs && i < p->todo.len; i++) {
+    const size_t runs_len = p->runs ? p->todo.len : 0;
+
+    for (size_t i = 0; i < runs_len; i++) {
         loop_timer_stop(&p->runs[i].give_up);
         proc_done(&p->runs[i].proc);
         cleanup_close(&p->runs[i].output_fd);

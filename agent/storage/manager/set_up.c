@@ -46,10 +46,14 @@ static uintptr_t content_hash(const struct step *s)
         const struct fetched *f = &s->objects.items[i];
         const struct k8s_object_meta *meta = f->object ? k8s_object_metadata(f->object) : NULL;
         const struct k8s_token_request *token = f->object ? K8S_OBJECT_AS(f->object, k8s_token_request) : NULL;
-        buf_printf(&text, "\n%d %s %s", (int)f->kind, meta ? str_or(meta->uid, "") : "",
-                   token  ? str_or(token->status.token, "")
-                   : meta ? str_or(meta->resource_version, "")
-                          : "");
+        const char *uid = meta ? meta->uid : NULL;
+        const char *version = NULL;
+
+        if (token)
+            version = token->status.token;
+        else if (meta)
+            version = meta->resource_version;
+        buf_printf(&text, "\n%d %s %s", (int)f->kind, str_or(uid, ""), str_or(version, ""));
     }
     return (uintptr_t)str_hash(buf_str(&text), text.len);
 }
@@ -304,8 +308,12 @@ static void set_up_by_drivers(struct step *s)
         struct k8s_object *persistent = fetched_persistent_volume(&s->objects, r->spec);
         const struct k8s_persistent_volume *pv = K8S_OBJECT_AS(persistent, k8s_persistent_volume);
 
-        if (!awaits_driver(s, r) || (pv && check_driver_volume(s, r->spec, pv, &r->err) < 0))
+        if (!awaits_driver(s, r))
             continue;
+        if (pv) {
+            if (check_driver_volume(s, r->spec, pv, &r->err) < 0)
+                continue;
+        }
         wanted[len++] = (struct csi_volume){ .volume = r->spec,
                                              .persistent = persistent,
                                              .label = pv ? choose_mount_label(pod, r->spec->name, arena) : NULL };
@@ -370,12 +378,14 @@ static void own_on_set_up(struct worker_job *job)
             mark_volume_set_up(s, pending_at(s, i));
     if (s->pending_len > 0)
         watch_content(s);
-    if (s->cancelled || s->is_refresh || s->err.code)
+    if (s->cancelled || s->is_refresh || s->err.code) {
         step_end(s);
-    else if (TAKE(s->has_own, true))
+    } else if (s->has_own) {
         set_up_external(s);
-    else
+    } else {
+        s->has_own = true;
         set_up_by_drivers(s);
+    }
     steps_start_queued(port); /* A refresh may have waited for the worker. */
 }
 
