@@ -90,8 +90,9 @@ void actions_cancel(struct pod_worker *w)
 
 void action_count_operation(struct action *a, const struct err *err)
 {
-    const int64_t request_ns = TAKE(a->request_boot_ns, 0);
+    const int64_t request_ns = a->request_boot_ns;
 
+    a->request_boot_ns = 0;
     if (request_ns && a->kind->operation)
         rt_call_note(a->kind->operation, clock_boot_ns() - request_ns, err && err->code);
 }
@@ -105,8 +106,12 @@ static void count_user_namespace_failure(const struct action *a)
     const bool starts_container = act == ACT_IMAGE_PULL || act == ACT_CONTAINER_CREATE || act == ACT_CONTAINER_START;
     const bool is_first_start = act == ACT_SANDBOX_CREATE || (starts_container && c && c->next_attempt <= 1);
 
-    if (is_first_start && w->object && pod_has_own_users(worker_pod(w)) && !TAKE(w->user_namespace_failed, true))
-        w->pods->starts.with_users_failed++;
+    if (!is_first_start || !w->object || !pod_has_own_users(worker_pod(w)))
+        return;
+    if (w->user_namespace_failed)
+        return; /* A sandbox is counted once. */
+    w->user_namespace_failed = true;
+    w->pods->starts.with_users_failed++;
 }
 
 static void apply_action_result(struct action *a, const struct pod_result *result)

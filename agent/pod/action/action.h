@@ -56,7 +56,7 @@ static inline const struct k8s_pod *action_pod(const struct action *a)
     return a->task.object ? K8S_OBJECT_AS(a->task.object, k8s_pod) : NULL;
 }
 
-static inline const struct pod_providers *action_ports(const struct action *a)
+static inline const struct pod_providers *action_providers(const struct action *a)
 {
     return a->task.pods->providers;
 }

@@ -17,7 +17,7 @@ enum { FORGET_RETRY_MAX_MS = 60000 };
 
 static void directory_remove_start(struct action *a)
 {
-    const struct pod_providers *providers = action_ports(a);
+    const struct pod_providers *providers = action_providers(a);
     const struct pod_worker *w = a->task.worker;
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
 
@@ -125,7 +125,7 @@ static void forget_start(struct action *a)
 {
     struct forget_action *f = container_of(a, struct forget_action, base);
 
-    loop_timer_init(&f->retry, action_ports(a)->loop, "retry of a log removal", on_forget_retry);
+    loop_timer_init(&f->retry, action_providers(a)->loop, "retry of a log removal", on_forget_retry);
     a->task.worker->is_forgotten = true;
     if (!forget_begin_grace_period(f))
         forget_remove_logs(f);

@@ -22,6 +22,9 @@
 #include "worker/paths.h"
 #include "worker/pinning.h"
 
+/* Each image volume takes two operations, so its step runs twice. */
+enum image_volume_state { IMAGE_VOLUME_NEEDS_DIRECTORY, IMAGE_VOLUME_NEEDS_MOUNT };
+
 struct create_action {
     struct action base;
     size_t next_step;
@@ -31,7 +34,7 @@ struct create_action {
     size_t env_index;
     const char *node_hosts; /* the content of the node's /etc/hosts, for a pod in its network */
     size_t image_volumes_mounted;
-    bool has_image_directory;               /* for the next of them */
+    enum image_volume_state next_image_volume;
     const struct rt_container *dropped_run; /* see find_dropped_run(); counted */
 };
 
@@ -87,10 +90,12 @@ static int look_up_image_user(struct create_action *c)
 
 static int pre_start_devices(struct create_action *c)
 {
-    const int r = pod_devices_pre_start(action_ports(&c->base)->devices, c->in.pod, c->in.ref.spec, create_resume, c,
-                                        &c->base.err);
+    const int r = pod_devices_pre_start(action_providers(&c->base)->devices, c->in.pod, c->in.ref.spec, create_resume,
+                                        c, &c->base.err);
 
-    return r < 0 ? r : r > 0 ? STEP_PENDING : STEP_DONE;
+    if (r < 0)
+        return r;
+    return r > 0 ? STEP_PENDING : STEP_DONE;
 }
 
 /* ---- 3. The node's /etc/hosts, and the files that environment variables refer to ---- */
@@ -107,7 +112,7 @@ static int read_node_hosts(struct create_action *c)
 {
     if (!c->in.hosts_path || !c->in.pod->spec.host_network)
         return STEP_DONE;
-    pod_files_read_hosts(action_ports(&c->base)->files, create_on_node_hosts, c);
+    pod_files_read_hosts(action_providers(&c->base)->files, create_on_node_hosts, c);
     return STEP_PENDING;
 }
 
@@ -132,7 +137,7 @@ static int read_env_files(struct create_action *c)
                            file->volume_name);
         AUTO(free) char *path = path_clean(str_or(file->path, ""));
         repeat_step(c);
-        pod_volumes_read(action_ports(&c->base)->volumes, volume_path(c, file->volume_name),
+        pod_volumes_read(action_providers(&c->base)->volumes, volume_path(c, file->volume_name),
                          pod_volume_is_external(c->in.pod, file->volume_name), path + 1,
                          file->optional.has && file->optional.value, create_on_env_file, c);
         return STEP_PENDING;
@@ -167,13 +172,13 @@ static int gather_current_state(struct create_action *c)
     in->backend_mounts_images = !w->backend.runtime->images->ops->mount;
     in->backend_sleeps = w->backend.runtime->sandboxes->ops->sleep != NULL;
     in->target_id = target && target->current->state != RT_CONTAINER_CREATED ? target->current->id : NULL;
-    return pod_devices_of(action_ports(a)->devices, in->pod, in->ref.spec, a->arena, &in->plugged, &c->base.err);
+    return pod_devices_of(action_providers(a)->devices, in->pod, in->ref.spec, a->arena, &in->plugged, &c->base.err);
 }
 
 static int translate_config(struct create_action *c)
 {
     struct action *a = &c->base;
-    struct pod_refs *refs = action_ports(a)->refs;
+    struct pod_refs *refs = action_providers(a)->refs;
     AUTO(references_done) struct references wanted = { .len = 0 };
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
 
@@ -196,7 +201,7 @@ static int translate_config(struct create_action *c)
 /* An unchanged static pod returns with the same UID, and must not continue the logs of its predecessor. */
 static int vacate_log_directory(struct create_action *c)
 {
-    struct pod_log_grace *grace = action_ports(&c->base)->log_grace;
+    struct pod_log_grace *grace = action_providers(&c->base)->log_grace;
     const char *dir = path_of_log_directory(c->base.task.worker, c->base.arena);
 
     if (!grace || !dir || !grace->has(grace, dir))
@@ -222,7 +227,7 @@ static int write_container_files(struct create_action *c)
 
     if (!hosts)
         return err_set(&c->base.err, -E2BIG, "the pod's /etc/hosts is too large");
-    pod_files_write(action_ports(&c->base)->files, files, in->hosts_path ? 2 : 1, logs, create_resume, c);
+    pod_files_write(action_providers(&c->base)->files, files, in->hosts_path ? 2 : 1, logs, create_resume, c);
     return STEP_PENDING;
 }
 
@@ -249,11 +254,13 @@ static int mount_image_volumes(struct create_action *c)
     const char *dir = translate_image_mount_point(volume_path(c, want.volume), id, c->base.arena);
 
     repeat_step(c);
-    if (!TAKE(c->has_image_directory, !c->has_image_directory)) {
-        pod_volumes_make_image_directory(action_ports(&c->base)->volumes, c->base.task.object, want.volume, dir,
+    if (c->next_image_volume == IMAGE_VOLUME_NEEDS_DIRECTORY) {
+        c->next_image_volume = IMAGE_VOLUME_NEEDS_MOUNT;
+        pod_volumes_make_image_directory(action_providers(&c->base)->volumes, c->base.task.object, want.volume, dir,
                                          create_resume, c);
         return STEP_PENDING;
     }
+    c->next_image_volume = IMAGE_VOLUME_NEEDS_DIRECTORY;
     c->image_volumes_mounted++;
     effect("image mount");
     c->base.op = images->ops->mount(images, id, dir, &w->record->users,
@@ -267,7 +274,7 @@ static int mount_subpaths(struct create_action *c)
 {
     if (!c->out.parts_len)
         return STEP_DONE;
-    pod_volumes_mount_parts(action_ports(&c->base)->volumes, c->out.parts, c->out.parts_len, create_resume, c);
+    pod_volumes_mount_parts(action_providers(&c->base)->volumes, c->out.parts, c->out.parts_len, create_resume, c);
     return STEP_PENDING;
 }
 
@@ -304,7 +311,7 @@ static void create_on_created(void *user, const struct err *err, const void *res
 
 static int create_in_runtime(struct create_action *c)
 {
-    struct rt_containers *containers = action_ports(&c->base)->runtime->containers;
+    struct rt_containers *containers = action_providers(&c->base)->runtime->containers;
 
     c->base.request_boot_ns = clock_boot_ns();
     effect("container create");

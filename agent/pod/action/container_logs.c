@@ -33,12 +33,19 @@ static void log_link_try(struct log_link *l)
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
     const char *link = c ? path_of_log_link(w, c->name, c->id, arena) : NULL;
     struct err err = ERR_INIT;
-    const int r = link && c->log_path ? pod_files_link(c->log_path, link, &err) : 0;
+    int r = 0;
 
-    if (r < 0 && !TAKE(l->has_warned, true))
+    if (link && c->log_path)
+        r = pod_files_link(c->log_path, link, &err);
+    if (r < 0 && !l->has_warned) {
+        l->has_warned = true;
         log_warn("pod", "cannot create the link for log collectors", "error=" LOG_Q, LOG_QUOTE(err.msg));
-    if (!errno_is_transient(r) || !pod_task_retry(&l->task, &l->retry, INT64_MAX))
-        pod_task_free(&l->task);
+    }
+    if (errno_is_transient(r)) {
+        if (pod_task_retry(&l->task, &l->retry, INT64_MAX))
+            return;
+    }
+    pod_task_free(&l->task);
 }
 
 static void on_log_link_retry(struct loop_timer *t)

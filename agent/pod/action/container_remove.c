@@ -33,7 +33,7 @@ static void remove_on_removed(void *user, const struct err *err, const void *res
 static void remove_start(struct action *a)
 {
     struct remove_action *r = container_of(a, struct remove_action, base);
-    struct rt_containers *containers = action_ports(a)->runtime->containers;
+    struct rt_containers *containers = action_providers(a)->runtime->containers;
 
     r->run = rt_container_ref(worker_find_container(a->task.worker, a->planned.id));
     if (drops_log(r) && container_log_unlink(a->task.worker, r->run->name, r->run, &a->err) < 0) {

@@ -61,7 +61,8 @@ static void start_on_started(void *user, const struct err *err, const void *resu
     const struct err *failure = err && err->code != -EALREADY ? err : NULL;
     const struct k8s_lifecycle *lifecycle = action_lifecycle(a);
     const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
-    const bool has_started = !err || (failure && c && c->state == RT_CONTAINER_RUNNING);
+    const bool is_running = c && c->state == RT_CONTAINER_RUNNING;
+    const bool has_started = !err || (failure && is_running);
 
     (void)result;
     a->op = NULL;
@@ -84,7 +85,7 @@ static void start_on_started(void *user, const struct err *err, const void *resu
 static void start_action_start(struct action *a)
 {
     struct start_action *s = container_of(a, struct start_action, base);
-    struct rt_containers *containers = action_ports(a)->runtime->containers;
+    struct rt_containers *containers = action_providers(a)->runtime->containers;
 
     graceful_stop_init(&s->stop, a, on_stopped_after_hook);
     effect("container start");
@@ -96,7 +97,7 @@ static void start_cancel(struct action *a)
     struct start_action *s = container_of(a, struct start_action, base);
 
     if (s->hook_is_running)
-        hooks_cancel(action_ports(a)->hooks, s);
+        hooks_cancel(action_providers(a)->hooks, s);
     graceful_stop_cancel_hook(&s->stop);
 }
 

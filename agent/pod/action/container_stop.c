@@ -48,7 +48,7 @@ void action_run_hook(struct action *a, const struct k8s_lifecycle_handler *handl
         .address = pod_address(action_pod(a), a->task.worker->record, &a->task.pods->settings->policy),
     };
 
-    hooks_run(action_ports(a)->hooks, a->task.object, &hook, done, user);
+    hooks_run(action_providers(a)->hooks, a->task.object, &hook, done, user);
 }
 
 /* The hook's output may contain secrets, so it is not part of the event. */
@@ -84,7 +84,7 @@ static void stop_on_stopped(void *user, const struct err *err, const void *resul
 static void send_stop_signal(struct graceful_stop *s, int64_t grace_ms)
 {
     struct action *a = s->action;
-    struct rt_containers *containers = action_ports(a)->runtime->containers;
+    struct rt_containers *containers = action_providers(a)->runtime->containers;
 
     s->step = STOP_STEP_SIGNALLED;
     a->request_boot_ns = clock_boot_ns();
@@ -118,7 +118,7 @@ static void on_pre_stop_ended(void *user, const struct err *err)
 void graceful_stop_cancel_hook(struct graceful_stop *s)
 {
     if (s->hook_is_running)
-        hooks_cancel(action_ports(s->action)->hooks, s);
+        hooks_cancel(action_providers(s->action)->hooks, s);
 }
 
 /* A sidecar no longer waits for its turn either. */
@@ -155,8 +155,11 @@ static bool shorten_earlier_stops(const struct graceful_stop *s)
     list_each(task, &s->action->task.worker->tasks, struct pod_task, node) {
         struct action *a = action_of_task(task);
 
-        if (!a || a == s->action || (a->kind != &action_container_stop && a->kind != &action_container_pre_stop) ||
-            !str_eq(a->planned.container, s->action->planned.container))
+        if (!a || a == s->action)
+            continue;
+        if (a->kind != &action_container_stop && a->kind != &action_container_pre_stop)
+            continue;
+        if (!str_eq(a->planned.container, s->action->planned.container))
             continue;
         struct graceful_stop *earlier = &container_of(a, struct stop_action, base)->stop;
 
@@ -188,7 +191,7 @@ void graceful_stop_init(struct graceful_stop *s, struct action *a,
                         void (*done)(struct action *a, const struct err *err))
 {
     *s = (struct graceful_stop){ .action = a, .done = done, .err = ERR_INIT };
-    loop_timer_init(&s->hook_deadline, action_ports(a)->loop, "preStop", on_hook_deadline);
+    loop_timer_init(&s->hook_deadline, action_providers(a)->loop, "preStop", on_hook_deadline);
     set_stop_count(a, count_stops(a) + 1);
 }
 

@@ -34,7 +34,7 @@ void action_find_credentials(struct action *a, struct image_lookup *ret,
 {
     static const struct rt_auths none;
     const struct k8s_pod *pod = action_pod(a);
-    struct pod_refs *refs = action_ports(a)->refs;
+    struct pod_refs *refs = action_providers(a)->refs;
     AUTO(references_done) struct references want = { .len = 0 };
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
 
@@ -43,7 +43,7 @@ void action_find_credentials(struct action *a, struct image_lookup *ret,
     const bool known = refs->ops->get(refs, a->task.object, &want, &set, NULL) == 0;
     ret->missing_secrets = missing_secrets(&want, known ? &set : NULL, a->arena);
     ret->is_offline = set.remembered;
-    ret->prefers_wasm = known && translate_prefers_wasm(pod, &set, action_ports(a)->runtime);
+    ret->prefers_wasm = known && translate_prefers_wasm(pod, &set, action_providers(a)->runtime);
     if (known && refs->ops->auths)
         a->op = refs->ops->auths(refs, pod, action_wanted_image(a).image, &set, done, a);
     else /* Without its Secrets, an image may still be public. */
@@ -59,8 +59,9 @@ static bool is_of_repository(const char *digest, const char *image)
     size_t len = (size_t)(slash ? slash - image : 0), name_len = strcspn(digest, "@");
 
     len += strcspn(image + len, ":@");
-    return len <= name_len && strncmp(digest + name_len - len, image, len) == 0 &&
-           (len == name_len || digest[name_len - len - 1] == '/');
+    if (len > name_len || strncmp(digest + name_len - len, image, len) != 0)
+        return false;
+    return len == name_len || digest[name_len - len - 1] == '/';
 }
 
 /* Returns the status's imageID. The same image may have come from several repositories. */

@@ -29,7 +29,9 @@ static const struct rt_auth *copy_credentials(struct arena *arena, const struct 
 {
     struct rt_auth *copies = arena_alloc(arena, (len + 1) * sizeof(*copies));
 
-    for (size_t i = 0; copies && i < len; i++)
+    if (!copies)
+        return NULL;
+    for (size_t i = 0; i < len; i++)
         copies[i] = rt_auth_copy(arena, &items[i]);
     return copies;
 }
@@ -82,11 +84,13 @@ static void on_image_status(void *user, const struct err *err, const void *resul
     enum rt_access_verdict verdict = RT_ACCESS_DENIED;
 
     a->op = NULL;
-    if (image && a->task.worker && !str_eq(want.pull_policy, "Always"))
-        verdict = has_used_before(c, &want, image)
-                      ? RT_ACCESS_ALLOWED
-                      : rt_access_decide(&a->task.pods->settings->image_access, &image->grants, want.image,
-                                         c->has_auths ? &c->auths : NULL, &new_grants);
+    if (image && a->task.worker && !str_eq(want.pull_policy, "Always")) {
+        if (has_used_before(c, &want, image))
+            verdict = RT_ACCESS_ALLOWED;
+        else
+            verdict = rt_access_decide(&a->task.pods->settings->image_access, &image->grants, want.image,
+                                       c->has_auths ? &c->auths : NULL, &new_grants);
+    }
     if (verdict == RT_ACCESS_NEEDS_CREDENTIALS) {
         a->arena = arena_new(MIB + 3 * LIMIT_IMAGE_AUTH_BYTES);
         action_find_credentials(a, &c->lookup, on_credentials_to_check);

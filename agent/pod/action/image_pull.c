@@ -103,7 +103,7 @@ static void pull_action_start(struct action *a)
     struct pull_action *p = container_of(a, struct pull_action, base);
 
     a->arena = arena_new(MIB + TRANSLATE_SANDBOX_BYTES);
-    loop_timer_init(&p->progress_event, action_ports(a)->loop, "progress of a pull", on_progress_event);
+    loop_timer_init(&p->progress_event, action_providers(a)->loop, "progress of a pull", on_progress_event);
     action_find_credentials(a, &p->lookup, on_credentials_to_pull);
 }
 

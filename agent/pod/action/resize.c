@@ -50,7 +50,7 @@ static void resize_on_measured(void *user, const struct err *err, const void *re
 
 static void resize_measure(struct resize_action *z)
 {
-    struct rt_containers *containers = action_ports(&z->base)->runtime->containers;
+    struct rt_containers *containers = action_providers(&z->base)->runtime->containers;
     const struct container_record *c =
         pod_record_container(z->base.task.worker->record, z->uses[z->measured].container);
 
@@ -73,7 +73,7 @@ static void resize_on_applied(void *user, const struct err *err, const void *res
 
 static void resize_apply(struct resize_action *z)
 {
-    const struct rt_runtime *rt = action_ports(&z->base)->runtime;
+    const struct rt_runtime *rt = action_providers(&z->base)->runtime;
     const struct resize_step *step = &z->steps[z->applied];
     const struct rt_call call = { .done = resize_on_applied, .user = z };
 
@@ -106,7 +106,7 @@ static void resize_start(struct action *a)
     const struct pod_record *r = w->record;
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
     const struct compute_facts facts = worker_compute_facts(w);
-    struct pod_meter *meter = action_ports(a)->meter;
+    struct pod_meter *meter = action_providers(a)->meter;
     bool shrinks_memory = false;
 
     if (!sandbox) {
@@ -116,12 +116,24 @@ static void resize_start(struct action *a)
     a->arena = arena_new(LIMIT_POD_MANIFEST_BYTES);
     z->sandbox_id = arena_strdup(a->arena, sandbox->id);
     z->uses = arena_alloc(a->arena, (r->containers_len + 1) * sizeof(*z->uses));
+    if (!z->sandbox_id || !z->uses) {
+        (void)err_set(&a->err, -E2BIG, "the pod has too many containers to be resized");
+        action_end(a, &a->err);
+        return;
+    }
     z->steps_len = resize_steps(worker_pod(w), r, &sandbox->resources, &facts, a->arena, &z->steps);
     for (size_t i = 0; i < z->steps_len; i++)
-        shrinks_memory = shrinks_memory || (z->steps[i].shrinks && z->steps[i].to.memory_bytes);
-    if (shrinks_memory && meter)
+        if (z->steps[i].shrinks && z->steps[i].to.memory_bytes)
+            shrinks_memory = true;
+    if (!shrinks_memory) {
+        resize_continue(z);
+        return;
+    }
+
+    /* A memory limit must not fall below what is in use, so that is measured first. */
+    if (meter)
         z->pod_bytes = meter->working_set(meter, sandbox);
-    for (size_t i = 0; shrinks_memory && i < r->containers_len; i++)
+    for (size_t i = 0; i < r->containers_len; i++)
         if (r->containers[i].current->state == RT_CONTAINER_RUNNING)
             z->uses[z->uses_len++].container = arena_strdup(a->arena, r->containers[i].name);
     resize_continue(z);

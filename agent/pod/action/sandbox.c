@@ -13,13 +13,13 @@
 static int set_runtime_handler(struct action *a, struct fetched_set *set, struct rt_sandbox_config *config)
 {
     const struct k8s_pod *pod = action_pod(a);
-    struct pod_refs *refs = action_ports(a)->refs;
+    struct pod_refs *refs = action_providers(a)->refs;
     AUTO(references_done) struct references class = { .len = 0 };
 
     references_of_sandbox(&class, pod);
     if (refs->ops->get(refs, a->task.object, &class, set, &a->err) < 0)
         return err_wrap(&a->err, "failed to lookup RuntimeClass %s", pod->spec.runtime_class_name);
-    return translate_handler(pod, set, action_ports(a)->runtime, &config->runtime_handler, &a->err);
+    return translate_handler(pod, set, action_providers(a)->runtime, &config->runtime_handler, &a->err);
 }
 
 static bool handler_has_user_namespaces(const struct rt_runtime *runtime, const char *handler)
@@ -36,7 +36,7 @@ static int set_user_namespace(struct action *a, struct rt_sandbox_config *config
 
     if (!pod_has_own_users(action_pod(a)))
         return 0;
-    if (!handler_has_user_namespaces(action_ports(a)->runtime, handler)) {
+    if (!handler_has_user_namespaces(action_providers(a)->runtime, handler)) {
         const char *subject = str_empty(handler) ? "runtime"
                                                  : arena_printf(a->arena, "RuntimeClass handler \"%s\"", handler);
 
@@ -60,7 +60,7 @@ static void warn_of_dns(struct action *a, const struct pod_settings *settings)
     if (translate_dns(settings, action_pod(a), a->arena, &dns) < 0)
         return;
     worker_event_lines(w, REASON_DNS_CONFIG, dns.warnings);
-    if (dns.no_cluster && action_ports(a)->cluster->ops->status) /* Without a cluster, there is no cluster DNS. */
+    if (dns.no_cluster && action_providers(a)->cluster->ops->status) /* Without a cluster, there is no cluster DNS. */
         worker_event(w, REASON_NO_CLUSTER_DNS, arena_printf(a->arena, "%s_%s(%s)", r->name, r->namespace_, r->uid));
 }
 
@@ -68,7 +68,7 @@ static void warn_of_dns(struct action *a, const struct pod_settings *settings)
 static void sandbox_on_resolver(void *user, const struct err *err, const char *resolv_conf)
 {
     struct action *a = user;
-    struct rt_sandboxes *sandboxes = action_ports(a)->runtime->sandboxes;
+    struct rt_sandboxes *sandboxes = action_providers(a)->runtime->sandboxes;
     AUTO(fetched_done) struct fetched_set set = { .len = 0 };
     struct rt_sandbox_config config;
 
@@ -99,7 +99,7 @@ static void sandbox_create_start(struct action *a)
     a->task.pods->starts.with_users += pod_has_own_users(action_pod(a));
     a->arena = arena_new(2 * TRANSLATE_SANDBOX_BYTES); /* warn_of_dns() translates again. */
     if (path)
-        pod_files_read_resolver(action_ports(a)->files, path, sandbox_on_resolver, a);
+        pod_files_read_resolver(action_providers(a)->files, path, sandbox_on_resolver, a);
     else
         sandbox_on_resolver(a, NULL, NULL);
 }
@@ -112,7 +112,7 @@ const struct action_kind action_sandbox_create = {
 
 static void sandbox_stop_start(struct action *a)
 {
-    struct rt_sandboxes *sandboxes = action_ports(a)->runtime->sandboxes;
+    struct rt_sandboxes *sandboxes = action_providers(a)->runtime->sandboxes;
 
     effect("sandbox stop");
     a->op = sandboxes->ops->stop(sandboxes, a->planned.id,
@@ -127,7 +127,7 @@ const struct action_kind action_sandbox_stop = {
 
 static void sandbox_remove_start(struct action *a)
 {
-    struct rt_sandboxes *sandboxes = action_ports(a)->runtime->sandboxes;
+    struct rt_sandboxes *sandboxes = action_providers(a)->runtime->sandboxes;
 
     effect("sandbox remove");
     a->op = sandboxes->ops->remove(sandboxes, a->planned.id,

@@ -21,15 +21,20 @@ struct prepare_action { /* also of a refresh */
 /* The objects are requested for each volume separately, so that an unavailable one holds back only its own volume. */
 static void request_add_volume(struct prepare_action *p, const struct k8s_volume *v)
 {
-    struct pod_refs *refs = action_ports(&p->base)->refs;
+    struct pod_refs *refs = action_providers(&p->base)->refs;
     struct volume_result *result = &p->request.volumes[p->request.volumes_len++];
     AUTO(references_done) struct references wanted = { .len = 0 };
 
     result->spec = v;
     references_of_volume(&wanted, v);
-    for (size_t i = wanted.len; p->request.tokens_follow && i-- > 0;)
-        if (wanted.items[i].kind == REFERENCE_TOKEN)
-            wanted.items[i] = wanted.items[--wanted.len];
+    if (p->request.tokens_follow) {
+        for (size_t i = wanted.len; i-- > 0;) {
+            if (wanted.items[i].kind != REFERENCE_TOKEN)
+                continue;
+            wanted.len--;
+            wanted.items[i] = wanted.items[wanted.len];
+        }
+    }
     if (refs->ops->get(refs, p->request.pod, &wanted, &p->request.objects, &result->err) < 0)
         (void)err_reason_default(&result->err, "FailedMount");
 }
@@ -71,7 +76,7 @@ static void on_ownership_warning(struct loop_timer *t)
     if (!a->task.worker)
         return;
     const int64_t left_ms =
-        OWNERSHIP_WARNING_MS - pod_volumes_owning_ms(action_ports(a)->volumes, a->task.worker->record->uid);
+        OWNERSHIP_WARNING_MS - pod_volumes_owning_ms(action_providers(a)->volumes, a->task.worker->record->uid);
 
     if (left_ms > 0) /* A disk was checked or formatted first. */
         loop_timer_start(t, left_ms);
@@ -83,7 +88,7 @@ static void on_volumes_prepared(void *user, const struct err *err)
 {
     struct prepare_action *p = user;
     struct action *a = &p->base;
-    struct pod_refs *refs = action_ports(a)->refs;
+    struct pod_refs *refs = action_providers(a)->refs;
 
     for (size_t i = 0; !err && i < p->request.volumes_len; i++)
         if (p->request.volumes[i].err.code)
@@ -99,15 +104,15 @@ static void prepare_start(struct action *a)
 {
     struct prepare_action *p = prepare_action_init(a);
 
-    loop_timer_init(&p->ownership_warning, action_ports(a)->loop, "ownership of volumes", on_ownership_warning);
+    loop_timer_init(&p->ownership_warning, action_providers(a)->loop, "ownership of volumes", on_ownership_warning);
     if (pod_volume_to_own(action_pod(a)))
         loop_timer_start(&p->ownership_warning, OWNERSHIP_WARNING_MS);
-    pod_volumes_prepare(action_ports(a)->volumes, &p->request, on_volumes_prepared, p);
+    pod_volumes_prepare(action_providers(a)->volumes, &p->request, on_volumes_prepared, p);
 }
 
 static void prepare_cancel(struct action *a)
 {
-    pod_volumes_cancel(action_ports(a)->volumes, a->task.worker->record->uid);
+    pod_volumes_cancel(action_providers(a)->volumes, a->task.worker->record->uid);
 }
 
 static void prepare_release(struct action *a)
@@ -127,7 +132,7 @@ const struct action_kind action_volumes_prepare = {
 
 static void refresh_start(struct action *a)
 {
-    pod_volumes_refresh(action_ports(a)->volumes, &prepare_action_init(a)->request, action_on_result, a);
+    pod_volumes_refresh(action_providers(a)->volumes, &prepare_action_init(a)->request, action_on_result, a);
 }
 
 const struct action_kind action_volumes_refresh = {
@@ -141,7 +146,7 @@ const struct action_kind action_volumes_refresh = {
 static void teardown_start(struct action *a)
 {
     effect("volumes teardown");
-    pod_volumes_teardown(action_ports(a)->volumes, a->task.worker->record->uid, action_on_result, a);
+    pod_volumes_teardown(action_providers(a)->volumes, a->task.worker->record->uid, action_on_result, a);
 }
 
 const struct action_kind action_volumes_teardown = { .size = sizeof(struct action), .start = teardown_start };

@@ -10,7 +10,7 @@
 #include "k8s/pod_status.h"
 #include "rt/container.h"
 
-/* ---- situation.c: containers and sandboxes ---- */
+/* ---- container_state.c ---- */
 
 enum { EXIT_CODE_KILLED = 137 };   /* This is also used if the exit was not observed. */
 enum { EXIT_CODE_REBOOTED = 255 }; /* containerd's code for a container that was killed by a reboot */
@@ -26,7 +26,7 @@ bool container_is_changed(const struct container_ref *c, const struct container_
 
 /* Returns true if a container of the pod can trigger RestartAllContainers. */
 bool pod_may_restart_all(const struct k8s_pod *pod);
-/* These two are in resize.c. The first requests a resize if a container runs with resources that differ from its
+/* These two are in plan/resize.c. The first requests a resize if a container runs with resources that differ from its
  * allocation. The second records the result of a resize. */
 void resize_record_need(struct pod_record *r, const struct k8s_pod *pod);
 void resize_record_result(struct pod_record *r, const struct k8s_pod *pod, const struct pod_result *result,
@@ -36,14 +36,17 @@ void resize_record_result(struct pod_record *r, const struct k8s_pod *pod, const
 bool pod_is_alive(const struct pod_record *r, const struct pod_observed *observed);
 bool lane_is_busy(const struct pod_record *r); /* Checks all of the pod's lanes except the API lane. */
 struct container_record *container_record_at(const struct pod_record *r, size_t i, const char *name);
-/* Returns the time at which a failed pull changes from ErrImagePull to ImagePullBackOff, or 0 for never. */
-int64_t pull_backoff_shown_boot_ns(const struct container_record *c);
 /* Formats "name_namespace(uid)", the form in which messages name a pod. Returns out. */
 const char *pod_display_name(const struct k8s_pod *pod, char *out, size_t size);
+
+/* ---- backoff.c ---- */
+
+/* Returns the time at which a failed pull changes from ErrImagePull to ImagePullBackOff, or 0 for never. */
+int64_t pull_backoff_shown_boot_ns(const struct container_record *c);
 /* Returns the earliest time of the pod's next restart of all containers. */
 int64_t restart_all_due_boot_ns(const struct pod_record *r);
 
-/* ---- run_stop.c ---- */
+/* ---- plan/run_stop.c ---- */
 
 /* Returns the reason why a created or running container must not go on although its pod does, or RUN_STOP_NONE. */
 enum run_stop run_stop_cause(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *observed,
@@ -53,12 +56,12 @@ void run_stop_record(struct container_record *rec, enum run_stop why, const stru
 /* The run has exited. Drops a reason on which the agent has not acted. */
 void run_stop_withdraw(struct container_record *rec);
 
-/* ---- status.c ---- */
+/* ---- status/status.c ---- */
 
 /* Returns NULL if the status has no such condition. */
 const struct k8s_pod_condition *condition_find(const struct k8s_pod_status *s, const char *type);
 
-/* ---- container_status.c ---- */
+/* ---- status/container_status.c ---- */
 
 struct container_status_in {
     const struct k8s_pod *pod;

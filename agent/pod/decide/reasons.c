@@ -5,10 +5,10 @@
 
 #include "base/arena.h"
 
-#define NORMAL(reason_id, reason_, format_)  [reason_id] = { .reason = reason_, .format = format_ }
-#define WARNING(reason_id, reason_, format_) [reason_id] = { .warning = true, .reason = reason_, .format = format_ }
+#define NORMAL(id, reason_, format_)  [id] = { .reason = reason_, .format = format_ }
+#define WARNING(id, reason_, format_) [id] = { .warning = true, .reason = reason_, .format = format_ }
 
-static const struct reason_info texts[REASON_NR] = {
+static const struct reason_info reasons[REASON_NR] = {
     NORMAL(REASON_PULLING, "Pulling", "Pulling image \"%s\""),
     NORMAL(REASON_PULLED, "Pulled",
            "Successfully pulled image \"%s\" in %s (%s including waiting). Image size: %llu bytes."),
@@ -177,18 +177,18 @@ static const struct reason_info texts[REASON_NR] = {
 
 const struct reason_info *reason_info(enum pod_reason reason_id)
 {
-    return &texts[reason_id];
+    return &reasons[reason_id];
 }
 
 char *reason_vmessage(enum pod_reason reason_id, struct arena *arena, va_list ap)
 {
     va_list again;
     va_copy(again, ap);
-    int len = vsnprintf(NULL, 0, texts[reason_id].format, again);
+    int len = vsnprintf(NULL, 0, reasons[reason_id].format, again);
     va_end(again);
     char *message = len < 0 ? NULL : arena_alloc(arena, (size_t)len + 1);
     if (message)
-        (void)vsnprintf(message, (size_t)len + 1, texts[reason_id].format, ap);
+        (void)vsnprintf(message, (size_t)len + 1, reasons[reason_id].format, ap);
     return message;
 }
 

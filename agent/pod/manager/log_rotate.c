@@ -97,7 +97,9 @@ static void rotate_pod(struct pod_worker *w)
     const struct rt_container_list list = worker_containers(w);
     SUBJECT_SCOPE(subject_of(w->record->uid));
 
-    for (size_t i = 0; i < list.len && !w->backend.is_unreachable; i++) {
+    if (w->backend.is_unreachable)
+        return;
+    for (size_t i = 0; i < list.len; i++) {
         const struct rt_container *c = list.items[i];
 
         if (c->state != RT_CONTAINER_RUNNING || !c->log_path || is_being_rotated(w, c->id))
@@ -115,8 +117,11 @@ struct metric pods_log_check_seconds = METRIC_HISTOGRAM("", metric_seconds),
 static void on_log_check(struct loop_timer *t)
 {
     struct pods *p = container_of(t, struct pods, log_check);
-    int64_t now_ns = clock_boot_ns(), before_ns = TAKE(p->log_check_boot_ns, now_ns);
+    const int64_t now_ns = clock_boot_ns();
+    const int64_t before_ns = p->log_check_boot_ns;
     struct pod_worker *w;
+
+    p->log_check_boot_ns = now_ns;
     for (size_t i = 0; (w = worker_next_active(p, &i));)
         if (!worker_asleep_since(w) || worker_asleep_since(w) >= before_ns)
             rotate_pod(w);

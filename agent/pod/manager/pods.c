@@ -68,10 +68,12 @@ void pods_wake_active(struct pods *p)
 
 static bool maps_are_equal(const struct json_map *a, const struct json_map *b)
 {
-    for (size_t i = 0; i < a->len && a->len == b->len; i++)
+    if (a->len != b->len)
+        return false;
+    for (size_t i = 0; i < a->len; i++)
         if (!str_eq(json_sorted_map_get(b, a->items[i].key), a->items[i].value))
             return false;
-    return a->len == b->len;
+    return true;
 }
 
 /* Compares the fields that downwardAPI volumes can show. */
@@ -278,13 +280,22 @@ static void pods_on_event(void *user, const struct rt_event *event)
     struct pod_worker *w = worker_get(p, event->pod_uid);
     if (event->kind == RT_EVENT_SANDBOX_WOKE)
         metric_count(&pods_wakeups, event->message);
-    if (!p->is_stopped && (event->kind == RT_EVENT_HEALTH_CHANGED || (!w && event->kind == RT_EVENT_SANDBOX_CHANGED)))
+
+    const bool is_unknown_sandbox = !w && event->kind == RT_EVENT_SANDBOX_CHANGED;
+    if (!p->is_stopped && (event->kind == RT_EVENT_HEALTH_CHANGED || is_unknown_sandbox)) {
         pods_adopt_running(p);
-    else if (w && event->kind == RT_EVENT_LOG_ERROR)
+        return;
+    }
+    if (!w)
+        return;
+
+    if (event->kind == RT_EVENT_LOG_ERROR)
         report_log_error(w, event);
-    else if (w && (event->kind == RT_EVENT_COMPILING || event->kind == RT_EVENT_SETTING_IGNORED))
-        worker_event(w, event->kind == RT_EVENT_COMPILING ? REASON_COMPILING : REASON_IGNORED, event->message);
-    else if (w)
+    else if (event->kind == RT_EVENT_COMPILING)
+        worker_event(w, REASON_COMPILING, event->message);
+    else if (event->kind == RT_EVENT_SETTING_IGNORED)
+        worker_event(w, REASON_IGNORED, event->message);
+    else
         worker_dirty(w);
 }
 

@@ -135,7 +135,8 @@ static void quarantine_on_step(struct loop_timer *t)
         quarantine_free(q);
         return;
     }
-    if (is_deleted && !q->has_stopped && (!w || worker_is_abandoned(w))) {
+    const bool containers_have_stopped = !w || worker_is_abandoned(w);
+    if (is_deleted && !q->has_stopped && containers_have_stopped) {
         q->has_stopped = true;
         quarantine_update_status(q);
     }
@@ -146,7 +147,8 @@ static void quarantine_on_step(struct loop_timer *t)
     }
     q->request.object = k8s_object_ref(q->object);
     q->request.arena = arena_ref(q->arena);
-    if (TAKE(q->status_is_due, false)) {
+    if (q->status_is_due) {
+        q->status_is_due = false;
         cluster->ops->status(cluster, q->object, NULL, arena_copy(q->arena, &q->shown.status, sizeof(q->shown.status)),
                              quarantine_on_response, q);
     } else {

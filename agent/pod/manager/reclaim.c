@@ -39,8 +39,9 @@ static void reclaim_all_logs(struct pod_worker *w)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
 
-    if (TAKE(w->logs_are_reclaimed, true))
+    if (w->logs_are_reclaimed)
         return;
+    w->logs_are_reclaimed = true;
     for (size_t i = 0; i < w->record->containers_len; i++) {
         reclaim_log_link(w, &w->record->containers[i], w->record->containers[i].current);
         reclaim_log_link(w, &w->record->containers[i], w->record->containers[i].previous);
@@ -70,7 +71,9 @@ void pods_reclaim_logs(struct pods *p)
 {
     struct pod_worker *w;
 
-    for (size_t i = 0; !p->is_stopped && (w = worker_next(p, &i));) {
+    if (p->is_stopped)
+        return;
+    for (size_t i = 0; (w = worker_next(p, &i));) {
         if (w->is_forgotten)
             continue;
         if (worker_has_finished(w))

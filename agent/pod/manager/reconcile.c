@@ -1,7 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reconcile.c - one reconcile pass over one pod. It merges the observed state into the pod's record, plans and starts
- * the next actions, then reports the status and saves the record if they have changed.
+ * reconcile.c - one reconcile pass over one pod. reconcile_pod() at the end runs five phases:
+ *
+ *   observe             read the pod's sandboxes and containers from the runtime
+ *   update the record   admit the pod, and merge what was observed into its record
+ *   plan                request what the pod depends on, and choose the next actions
+ *   act                 start those actions
+ *   report              compute and send the status, and save the record
+ *
+ * A pass never waits. The result of an action, like any other change, triggers the next pass.
  */
 #include "action/run.h"
 #include "base/clock.h"
@@ -21,103 +28,236 @@
 #include "worker/report.h"
 #include "worker/sleep.h"
 
-static void start_planned_actions(struct pod_worker *w, const struct pod_plan *plan, const struct now *now,
-                                  struct pod_events *events)
+struct pod_pass {
+    struct arena *arena; /* for everything that is needed only during the pass */
+    struct now now;
+    struct pod_observed observed;
+    struct pod_events events; /* They are sent before the first action starts. */
+    enum pod_stage stage;
+    struct pod_plan plan;
+    int64_t sleep_wake_boot_ns; /* the next deadline of the pod's sleep, or 0 */
+};
+
+/* ---- Observe ---- */
+
+static void pass_observe(struct pod_worker *w, struct pod_pass *pass)
 {
-    for (size_t i = 0; i < plan->len; i++)
-        record_action_start(w->record, worker_pod(w), &plan->actions[i], &w->pods->settings->policy, now, events);
-    worker_send_events(w, events); /* These events must precede those of actions that fail at once. */
-    pod_events_done(events);
-    for (size_t i = 0; i < plan->len; i++)
-        action_start(w, &plan->actions[i]);
+    pass->now = clock_now();
+    pass->observed = worker_observe(w, pass->arena);
+    w->has_containers = pass->observed.containers_len > 0;
+
+    /* An observed container can be the record's own copy, which the update of the record may replace. */
+    for (size_t i = 0; i < pass->observed.containers_len; i++)
+        (void)rt_container_ref(pass->observed.containers[i]);
 }
 
-static void log_waiting(struct pod_worker *w, const struct pod_plan *plan)
+/* ---- Update the record ---- */
+
+/* Devices are released only after the sandbox has stopped, because a network interface stays in it until then. */
+static bool pod_has_ended(const struct pod_worker *w, const struct pod_observed *observed, enum pod_stage stage)
 {
-    char *reason = !plan->waits_for ? NULL
-                   : w->backend.is_unreachable
-                       ? xstrdup("the pod is waiting for its container runtime, which cannot be reached")
-                   : plan->waiter ? xasprintf("container %s is waiting for %s", plan->waiter, plan->waits_for)
-                                  : xasprintf("the pod is waiting for %s", plan->waits_for);
-    if (reason && !str_eq(reason, w->waits_for))
-        log_debug("pod", "waiting", "pod=%s/%s why=" LOG_Q, w->record->namespace_, w->record->name, LOG_QUOTE(reason));
-    free(w->waits_for);
-    w->waits_for = reason;
+    const enum pod_act sandbox_action = w->record->live.in_flight[LANE_SANDBOX];
+
+    if (stage <= STAGE_STOPPING)
+        return false;
+    if (sandbox_action == ACT_SANDBOX_CREATE || sandbox_action == ACT_SANDBOX_STOP)
+        return false;
+    for (size_t i = 0; i < observed->sandboxes_len; i++)
+        if (observed->sandboxes[i].ready)
+            return false;
+    return true;
 }
 
-static void arm_wake_timer(struct pod_worker *w, const struct pod_plan *plan, int64_t boost_wake_ns,
-                           int64_t sleep_step_ns, const struct now *now)
-{
-    const int64_t deadlines_ns[] = { plan->wake_boot_ns,
-                                     boost_wake_ns,
-                                     sleep_step_ns,
-                                     w->admission.wake_boot_ns,
-                                     worker_checkpoint_due(w),
-                                     status_sync_due(&w->status, worker_pod(w), w->record, now) };
-    int64_t due_ns = 0;
-    for (size_t i = 0; i < ARRAY_LEN(deadlines_ns); i++)
-        if (deadlines_ns[i] > now->boot_ns && (!due_ns || deadlines_ns[i] < due_ns))
-            due_ns = deadlines_ns[i];
-    if (due_ns)
-        loop_timer_start(&w->wake, (due_ns - now->boot_ns + NS_PER_MS - 1) / NS_PER_MS);
-    else
-        loop_timer_stop(&w->wake);
-}
-
-static void update_probes(struct pod_worker *w, const struct pod_observed *observed, struct arena *arena)
-{
-    const struct probe_target *targets = NULL;
-    size_t len = 0;
-    if (!w->object || (!observed->listed && !w->has_probes)) /* The record may be from before a reboot. */
-        return;
-    if (w->record->verdict == VERDICT_ADMITTED && !w->is_forgotten)
-        len = probe_targets(worker_pod(w), w->record, &w->pods->settings->policy, arena, &targets);
-    if (len || w->has_probes)
-        probes_set(w->pods->providers->probes, w->object, targets, len);
-    w->has_probes = len;
-    worker_pause_probes(w);
-}
-
-/* A pod that is ending starts nothing, so it needs no devices. It needs its tokens until its containers stop. */
-static void request_references(struct pod_worker *w, struct pod_observed *observed, struct arena *arena)
-{
-    struct pod_refs *refs = w->pods->providers->refs;
-    const enum pod_stage stage = pod_stage(worker_pod(w), w->record, observed);
-    if (stage == STAGE_STOPPING && w->object && observed->in_source)
-        observed->refs = refs->ops->known(refs, w->object);
-    if (stage != STAGE_ACTIVE && stage != STAGE_WAITING)
-        return;
-    observed->refs = refs->ops->known(refs, w->object);
-    worker_observe_pinning(w, observed, arena);
-    observed->awaits_network_policy = worker_awaits_network_policy(w, observed);
-    observed->awaits_devices = !worker_has_devices(w, arena);
-}
-
-/* Devices are released after the sandbox has stopped, because a network interface stays in it until then. */
+/* Tells the device, CPU and memory managers when the pod no longer needs what they have allocated. */
 static void update_liveness(struct pod_worker *w, const struct pod_observed *observed)
 {
-    if (!observed->listed)
-        return;
     const enum pod_stage stage = pod_stage(worker_pod(w), w->record, observed);
-    const enum pod_act sandbox_act = w->record->live.in_flight[LANE_SANDBOX];
     const bool is_wanted = w->in_source && stage < STAGE_STOPPING;
-    bool has_ended = stage > STAGE_STOPPING && sandbox_act != ACT_SANDBOX_CREATE && sandbox_act != ACT_SANDBOX_STOP;
-    for (size_t i = 0; i < observed->sandboxes_len; i++)
-        has_ended = has_ended && !observed->sandboxes[i].ready;
+    const bool has_ended = pod_has_ended(w, observed, stage);
+
     if (is_wanted != w->is_wanted || has_ended != w->has_ended)
         pods_liveness_changed(w->pods);
     w->is_wanted = is_wanted;
     w->has_ended = has_ended;
 }
 
-static bool observe_claims(struct pod_worker *w)
+static void pass_update_record(struct pod_worker *w, struct pod_pass *pass)
+{
+    const struct pod_observed *observed = &pass->observed;
+
+    if (w->object && observed->listed)
+        worker_admit(w, &pass->now, pass->arena);
+    record_observed_state(w->record, worker_pod(w), observed, &w->pods->settings->policy, &pass->now, &pass->events);
+
+    if (!observed->listed)
+        return;
+    if (!w->log_links_are_checked) {
+        w->log_links_are_checked = true;
+        container_log_links_repair(w, observed);
+    }
+    update_liveness(w, observed);
+}
+
+/* ---- Plan ---- */
+
+static bool has_prepared_claims(struct pod_worker *w)
 {
     const char *error = NULL;
+
     if (!pod_devices_has_claims(w->pods->providers->devices, w->record->uid, &error))
         return false;
-    if (w->has_ended && worker_warning_is_new(&w->warnings.devices, error))
+    if (!w->has_ended)
+        return true;
+    if (worker_warning_is_new(&w->warnings.devices, error))
         worker_event(w, REASON_CLAIMS_REMAIN, error);
     return true;
+}
+
+/* What a pod needs depends on its stage, so this follows the update of the record. */
+static void request_dependencies(struct pod_worker *w, struct pod_pass *pass)
+{
+    struct pod_observed *observed = &pass->observed;
+    struct pod_dependencies *dependencies = &observed->dependencies;
+    struct pod_refs *refs = w->pods->providers->refs;
+
+    dependencies->has_claims = has_prepared_claims(w);
+
+    switch (pod_stage(worker_pod(w), w->record, observed)) {
+    case STAGE_WAITING:
+    case STAGE_ACTIVE:
+        dependencies->refs = refs->ops->known(refs, w->object);
+        worker_observe_pinning(w, observed, pass->arena);
+        dependencies->awaits_network_policy = worker_awaits_network_policy(w, observed);
+        dependencies->awaits_devices = !worker_has_devices(w, pass->arena);
+        break;
+    case STAGE_STOPPING:
+        /* The pod starts nothing, so it needs no devices. It needs its tokens until its containers have stopped. */
+        if (w->object && observed->in_source)
+            dependencies->refs = refs->ops->known(refs, w->object);
+        break;
+    default:
+        break;
+    }
+}
+
+/* Returns a sentence that says why the pod makes no progress, or NULL. The caller frees it. */
+static char *describe_wait(const struct pod_worker *w, const struct pod_plan *plan)
+{
+    if (!plan->waits_for)
+        return NULL;
+    if (w->backend.is_unreachable)
+        return xstrdup("the pod is waiting for its container runtime, which cannot be reached");
+    if (plan->waiter)
+        return xasprintf("container %s is waiting for %s", plan->waiter, plan->waits_for);
+    return xasprintf("the pod is waiting for %s", plan->waits_for);
+}
+
+static void log_waiting(struct pod_worker *w, const struct pod_plan *plan)
+{
+    char *reason = describe_wait(w, plan);
+
+    if (reason && !str_eq(reason, w->waits_for))
+        log_debug("pod", "waiting", "pod=%s/%s why=" LOG_Q, w->record->namespace_, w->record->name, LOG_QUOTE(reason));
+    free(w->waits_for);
+    w->waits_for = reason;
+}
+
+static void pass_plan(struct pod_worker *w, struct pod_pass *pass)
+{
+    const struct pod_record *r = w->record;
+
+    request_dependencies(w, pass);
+    if (pass->observed.listed && !w->boost.in_flight)
+        worker_admit_resize(w, &pass->now, pass->arena, &pass->events);
+
+    pass->stage = pod_stage(worker_pod(w), r, &pass->observed);
+    log_debug("pod", "reconcile", "pod=%s/%s stage=%s", r->namespace_, r->name, stage_name(pass->stage));
+
+    /* A pull, a mount or a hook that only serves a start must not hold up the pod's end. */
+    const bool may_start_containers = pass->stage == STAGE_ACTIVE || pass->stage == STAGE_UNKNOWN;
+    if (!may_start_containers || r->restarting_all)
+        actions_cancel(w);
+
+    /* Some actions are planned only once the record is on disk, so the plan must know whether it is. */
+    worker_checkpoint_save(w, &pass->now);
+    pod_plan(worker_pod(w), r, &pass->observed, &w->pods->settings->policy, &pass->now, &pass->plan);
+    log_waiting(w, &pass->plan);
+}
+
+/* ---- Act ---- */
+
+static void pass_act(struct pod_worker *w, struct pod_pass *pass)
+{
+    const struct pod_plan *plan = &pass->plan;
+    const struct pod_policy *policy = &w->pods->settings->policy;
+
+    for (size_t i = 0; i < plan->len; i++)
+        record_action_start(w->record, worker_pod(w), &plan->actions[i], policy, &pass->now, &pass->events);
+
+    /* These events must precede those of actions that fail at once. */
+    worker_send_events(w, &pass->events);
+    pod_events_done(&pass->events);
+
+    for (size_t i = 0; i < plan->len; i++)
+        action_start(w, &plan->actions[i]);
+    if (!w->is_forgotten)
+        pass->sleep_wake_boot_ns = worker_reconcile_sleep(w, &pass->observed, &pass->now);
+}
+
+/* ---- Report ---- */
+
+static void pass_report(struct pod_worker *w, const struct pod_pass *pass)
+{
+    const bool status_has_changed = worker_status_compute(w, &pass->observed, &pass->now);
+
+    /* Nothing else has changed the record since it was saved for the plan. */
+    if (status_has_changed || pass->plan.len > 0)
+        worker_checkpoint_save(w, &pass->now);
+    worker_status_send(w, &pass->now);
+}
+
+/* ---- After the five phases ---- */
+
+/* Advances the startup CPU boost, and sets the timer to the earliest deadline of all parts of the pod. */
+static void schedule_next_pass(struct pod_worker *w, const struct pod_pass *pass)
+{
+    const struct now *now = &pass->now;
+    const int64_t boost_wake_boot_ns = worker_reconcile_boost(w, &pass->observed, now);
+    const int64_t deadlines_ns[] = {
+        pass->plan.wake_boot_ns,   pass->sleep_wake_boot_ns, boost_wake_boot_ns,
+        w->admission.wake_boot_ns, worker_checkpoint_due(w), status_sync_due(&w->status, worker_pod(w), w->record, now),
+    };
+    int64_t due_ns = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(deadlines_ns); i++) {
+        if (deadlines_ns[i] <= now->boot_ns)
+            continue;
+        if (due_ns == 0 || deadlines_ns[i] < due_ns)
+            due_ns = deadlines_ns[i];
+    }
+
+    if (due_ns)
+        loop_timer_start(&w->wake, (due_ns - now->boot_ns + NS_PER_MS - 1) / NS_PER_MS);
+    else
+        loop_timer_stop(&w->wake);
+}
+
+static void update_probes(struct pod_worker *w, const struct pod_pass *pass)
+{
+    const struct probe_target *targets = NULL;
+    size_t len = 0;
+
+    if (!w->object)
+        return;
+    if (!pass->observed.listed && !w->has_probes)
+        return; /* The record may be from before a reboot. */
+
+    if (w->record->verdict == VERDICT_ADMITTED && !w->is_forgotten)
+        len = probe_targets(worker_pod(w), w->record, &w->pods->settings->policy, pass->arena, &targets);
+    if (len > 0 || w->has_probes)
+        probes_set(w->pods->providers->probes, w->object, targets, len);
+    w->has_probes = len > 0;
+    worker_pause_probes(w);
 }
 
 /* Only an event about the pod itself can give a finished pod something to do. */
@@ -127,55 +267,42 @@ static bool is_finished(const struct pod_worker *w, enum pod_stage stage)
            w->record->live.status_delivered;
 }
 
+/* Updates what the rest of the agent knows about the pod, and releases the pass. */
+static void pass_finish(struct pod_worker *w, struct pod_pass *pass)
+{
+    struct pods *p = w->pods;
+
+    for (size_t i = 0; i < pass->observed.containers_len; i++)
+        rt_container_unref(pass->observed.containers[i]);
+    pod_plan_done(&pass->plan);
+
+    worker_account_resources(w);
+    worker_index(w, is_finished(w, pass->stage));
+    update_probes(w, pass);
+    metric_observe(&pods_work_seconds, (double)(clock_boot_ns() - pass->now.boot_ns) / NS_PER_S, "sync");
+
+    pods_notify_change(p, w->record->uid);
+    if (p->on_reconciled)
+        p->on_reconciled(p->reconciled_user, w->record->uid);
+}
+
 void reconcile_pod(struct pod_worker *w)
 {
     worker_report_network(w);
     if (w->is_forgotten || worker_is_quarantined(w))
         return;
+
     SUBJECT_SCOPE(subject_of(w->record->uid));
     AUTO(arena_unref) struct arena *arena = arena_new(16 * MIB);
-    AUTO(pod_plan_done) struct pod_plan plan = { .actions = NULL };
-    struct pod_events events = { .arena = arena };
-    struct now now = clock_now();
-    struct pod_observed observed = worker_observe(w, arena);
-    const struct pod_policy *policy = &w->pods->settings->policy;
+    struct pod_pass pass = { .arena = arena, .events = { .arena = arena } };
 
-    /* An observed container can be the record's own copy, which record_observed_state() may replace. */
-    for (size_t i = 0; i < observed.containers_len; i++)
-        (void)rt_container_ref(observed.containers[i]);
-    w->has_containers = observed.containers_len;
-    if (w->object && observed.listed)
-        worker_admit(w, &now, arena);
-    record_observed_state(w->record, worker_pod(w), &observed, policy, &now, &events);
-    if (observed.listed && !TAKE(w->log_links_are_checked, true))
-        container_log_links_repair(w, &observed);
-    update_liveness(w, &observed);
-    observed.has_claims = observe_claims(w);
-    request_references(w, &observed, arena);
-    if (observed.listed && !w->boost.in_flight)
-        worker_admit_resize(w, &now, arena, &events);
-    enum pod_stage stage = pod_stage(worker_pod(w), w->record, &observed);
-    log_debug("pod", "reconcile", "pod=%s/%s stage=%s", w->record->namespace_, w->record->name, stage_name(stage));
-    if ((stage != STAGE_ACTIVE && stage != STAGE_UNKNOWN) || w->record->restarting_all)
-        actions_cancel(w);
-    worker_checkpoint_save(w, &now);
-    pod_plan(worker_pod(w), w->record, &observed, policy, &now, &plan);
-    log_waiting(w, &plan);
-    start_planned_actions(w, &plan, &now, &events);
-    if (!w->is_forgotten) {
-        const int64_t sleep_step_ns = worker_reconcile_sleep(w, &observed, &now);
-        if (worker_status_compute(w, &observed, &now) || plan.len) /* Otherwise, the record has not changed. */
-            worker_checkpoint_save(w, &now);
-        worker_status_send(w, &now);
-        arm_wake_timer(w, &plan, worker_reconcile_boost(w, &observed, &now), sleep_step_ns, &now);
+    pass_observe(w, &pass);
+    pass_update_record(w, &pass);
+    pass_plan(w, &pass);
+    pass_act(w, &pass);
+    if (!w->is_forgotten) { /* A pod's last action forgets it. */
+        pass_report(w, &pass);
+        schedule_next_pass(w, &pass);
     }
-    for (size_t i = 0; i < observed.containers_len; i++)
-        rt_container_unref(observed.containers[i]);
-    worker_account_resources(w);
-    worker_index(w, is_finished(w, stage));
-    update_probes(w, &observed, arena);
-    metric_observe(&pods_work_seconds, (double)(clock_boot_ns() - now.boot_ns) / NS_PER_S, "sync");
-    pods_notify_change(w->pods, w->record->uid);
-    if (w->pods->on_reconciled)
-        w->pods->on_reconciled(w->pods->reconciled_user, w->record->uid);
+    pass_finish(w, &pass);
 }

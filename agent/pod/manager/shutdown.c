@@ -25,8 +25,10 @@ static size_t group_of(const struct pods *p, const struct k8s_pod *pod)
 static bool is_in_current_group(const struct pod_worker *w)
 {
     const struct pods *p = w->pods;
-    return w->object && !w->is_forgotten && w->record->verdict == VERDICT_ADMITTED &&
-           (p->shutdown.group == p->shutdown.groups_len || group_of(p, worker_pod(w)) == p->shutdown.group);
+
+    if (!w->object || w->is_forgotten || w->record->verdict != VERDICT_ADMITTED)
+        return false;
+    return p->shutdown.group == p->shutdown.groups_len || group_of(p, worker_pod(w)) == p->shutdown.group;
 }
 
 static bool group_has_ended(const struct pods *p)
@@ -34,8 +36,12 @@ static bool group_has_ended(const struct pods *p)
     const struct pod_worker *w;
     for (size_t i = 0; (w = worker_next_active(p, &i));) {
         const struct pod_record *r = w->record;
-        if (is_in_current_group(w) &&
-            !(phase_is_terminal(r->phase) && (r->live.status_delivered || w->status_is_denied) && !r->may_have_volumes))
+
+        if (!is_in_current_group(w))
+            continue;
+        if (!phase_is_terminal(r->phase) || r->may_have_volumes)
+            return false;
+        if (!r->live.status_delivered && !w->status_is_denied)
             return false;
     }
     return true;

@@ -68,8 +68,12 @@ struct rt_health worker_update_backend(struct pod_worker *w, struct arena *arena
     if ((w->backend.runtime && w->backend.runtime != backend) || w->backend.has_foreign_images)
         w->backend.has_foreign_images = !worker_forget_images(w);
     w->backend.runtime = backend;
-    if (TAKE(w->backend.is_unreachable, health.lists_are_stale) && !health.lists_are_stale)
+
+    const bool has_recovered = w->backend.is_unreachable && !health.lists_are_stale;
+    w->backend.is_unreachable = health.lists_are_stale;
+    if (has_recovered)
         worker_end_backoffs(w);
-    health.lists_are_stale = health.lists_are_stale && owner;
+    if (!owner)
+        health.lists_are_stale = false; /* No backend has a part of the pod. */
     return health;
 }

@@ -110,8 +110,9 @@ static void boost_start_step(struct pod_worker *w, const struct boost_step *step
 
     u->container = xstrdup(step->run ? step->run->name : NULL);
     u->id = xstrdup(step->run ? step->run->id : sandbox_id);
-    if (TAKE(w->boost.cause, step->cause) != step->cause)
+    if (w->boost.cause != step->cause)
         w->boost.failures = 0; /* The failures of the pod's cgroup do not count against a container. */
+    w->boost.cause = step->cause;
     w->boost.in_flight = true;
     effect("boost");
     if (step->run) {

@@ -94,11 +94,15 @@ static void start_save(struct pod_worker *w, uint64_t hash, bool syncs)
 
     request->verdict = w->record->verdict;
     request->users = w->record->users;
-    if (syncs)
+
+    struct pod_store *store = w->pods->providers->store;
+    const char *object_text = object.len ? buf_str(&object) : NULL;
+    if (syncs) {
         record_sync_start(w->record);
-    (syncs ? pod_store_save_synced : pod_store_save)(w->pods->providers->store, w->record->uid,
-                                                     object.len ? buf_str(&object) : NULL, buf_str(&record), on_saved,
-                                                     request);
+        pod_store_save_synced(store, w->record->uid, object_text, buf_str(&record), on_saved, request);
+    } else {
+        pod_store_save(store, w->record->uid, object_text, buf_str(&record), on_saved, request);
+    }
 }
 
 void worker_checkpoint_save(struct pod_worker *w, const struct now *now)

@@ -10,7 +10,9 @@ void worker_send_events(struct pod_worker *w, const struct pod_events *events)
     struct pod_cluster *cluster = w->pods->providers->cluster;
     const struct k8s_pod *pod = worker_pod(w);
 
-    for (size_t i = 0; pod && i < events->len; i++)
+    if (!pod)
+        return;
+    for (size_t i = 0; i < events->len; i++)
         cluster->ops->event(cluster, pod, &events->items[i]);
 }
 
@@ -22,8 +24,10 @@ static void send_event(struct pod_worker *w, const char *container, enum pod_rea
     struct container_ref c;
     const bool is_known = container && w->object && containers_find(worker_pod(w), container, &c);
 
-    pod_events_add(&events, is_known ? container : NULL, is_known ? container_traits(c.kind)->list : NULL, reason_id,
-                   detail);
+    if (is_known)
+        pod_events_add(&events, container, container_traits(c.kind)->list, reason_id, detail);
+    else
+        pod_events_add(&events, NULL, NULL, reason_id, detail);
     if (events.len)
         events.items[0].annotations = annotations;
     worker_send_events(w, &events);
@@ -59,5 +63,8 @@ bool worker_warning_is_new(uint64_t *last, const char *message)
 {
     const uint64_t hash = json_hash_string(message);
 
-    return message && TAKE(*last, hash) != hash;
+    if (!message || *last == hash)
+        return false;
+    *last = hash;
+    return true;
 }

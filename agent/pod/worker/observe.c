@@ -38,11 +38,14 @@ static const struct rt_container *observe_container(struct pod_worker *w, const 
     if (c->state == RT_CONTAINER_EXITED) {
         const struct rt_container *exited = worker_exit_of(w, c);
 
-        *all_known = *all_known && exited;
-        return exited ? exited : recorded;
+        if (exited)
+            return exited;
+        *all_known = false;
+        return recorded;
     }
-    if ((act == ACT_CONTAINER_CREATE && c->attempt >= rec->next_attempt) ||
-        (act == ACT_CONTAINER_START && c->state == RT_CONTAINER_RUNNING))
+    if (act == ACT_CONTAINER_CREATE && c->attempt >= rec->next_attempt)
+        return recorded;
+    if (act == ACT_CONTAINER_START && c->state == RT_CONTAINER_RUNNING)
         return recorded;
     return c;
 }
@@ -52,10 +55,12 @@ static bool observe_containers(struct pod_worker *w, struct pod_observed *observ
 {
     const struct rt_container_list list = worker_containers(w);
     const struct rt_container **items = arena_alloc(arena, (list.len + 1) * sizeof(*items));
-    bool all_known = items;
+    bool all_known = true;
 
     worker_exits_prune(w, &list);
-    for (size_t i = 0; items && i < list.len; i++) {
+    if (!items)
+        return false;
+    for (size_t i = 0; i < list.len; i++) {
         const struct rt_container *c = observe_container(w, list.items[i], &all_known);
 
         if (c)
@@ -97,7 +102,9 @@ static bool observe_sandboxes(const struct pod_worker *w, struct pod_observed *o
     const bool is_creating = w->record->live.in_flight[LANE_SANDBOX] == ACT_SANDBOX_CREATE;
     struct observed_sandbox *items = arena_alloc(arena, (list.len + 1) * sizeof(*items));
 
-    for (size_t i = 0; items && i < list.len; i++) {
+    if (!items)
+        return false;
+    for (size_t i = 0; i < list.len; i++) {
         const struct rt_sandbox *s = &list.items[i];
 
         if (is_creating && s->attempt >= w->record->next_sandbox_attempt)
@@ -111,7 +118,7 @@ static bool observe_sandboxes(const struct pod_worker *w, struct pod_observed *o
         item->ips_len = worker_addresses(w, s, arena, &item->ips);
     }
     observed->sandboxes = items;
-    return items;
+    return true;
 }
 
 /* ---- The whole pod ---- */
@@ -126,13 +133,16 @@ static const struct observed_devices *observe_devices(const struct pod_worker *w
     const struct k8s_pod_status *last = w->status.latest.status ? w->status.latest.status : &pod->status;
     struct observed_devices *observed = arena_alloc(arena, (pod->spec.containers.len + 1) * sizeof(*observed));
 
-    for (size_t i = 0; observed && i < last->container_statuses.len; i++) {
+    if (!observed)
+        return NULL;
+    for (size_t i = 0; i < last->container_statuses.len; i++) {
         const struct k8s_container_status *s = &last->container_statuses.items[i];
         struct container_ref c;
         void *copy; /* The next status frees the last one. */
 
-        if (!s->allocated_resources_status.len || !containers_find(pod, s->name, &c) || c.kind != CONTAINER_MAIN ||
-            json_copy(&k8s_container_status_type, s, 0, arena, &copy) < 0)
+        if (!s->allocated_resources_status.len || !containers_find(pod, s->name, &c) || c.kind != CONTAINER_MAIN)
+            continue;
+        if (json_copy(&k8s_container_status_type, s, 0, arena, &copy) < 0)
             continue;
         s = copy;
         observed[c.index] =

@@ -52,12 +52,14 @@ void worker_observe_pinning(struct pod_worker *w, struct pod_observed *observed,
     if (!w->boost.in_flight) /* The resize that follows must see the quota that the boost is setting. */
         record_exclusive_cpus(w->record, worker_pod(w), observed,
                               pinning && pinning->ops->has_exclusive_cpus(pinning, uid));
-    for (size_t i = 0; pinning && i < observed->containers_len; i++) {
+    if (!pinning)
+        return;
+    for (size_t i = 0; i < observed->containers_len; i++) {
         /* The pass has an outdated view of a container while its start or its postStart hook is in flight. */
         const struct rt_container *c = worker_find_container(w, observed->containers[i]->id);
 
         if (c && c->state == RT_CONTAINER_CREATED && !pinning->ops->may_start(pinning, uid, c, &warning))
-            observed->awaits_cpusets = true;
+            observed->dependencies.awaits_cpusets = true;
     }
     report_pinning_warning(w, REASON_CPUSET_FAILED, warning);
 }

@@ -17,9 +17,10 @@ void qos_cgroups_set_share(struct pod_worker *w, const struct k8s_pod *pod)
     const struct memory_controls memory = pod ? memory_controls_of_pod(pod, &p->settings->compute)
                                               : (struct memory_controls){ .min_bytes = 0 };
 
-    p->qos_cgroups.burstable_milli += milli - TAKE(w->qos_share.cpu_milli, milli);
+    p->qos_cgroups.burstable_milli += milli - w->qos_share.cpu_milli;
     p->qos_cgroups.memory.min_bytes += memory.min_bytes - w->qos_share.memory.min_bytes;
     p->qos_cgroups.memory.low_bytes += memory.low_bytes - w->qos_share.memory.low_bytes;
+    w->qos_share.cpu_milli = milli;
     w->qos_share.memory = memory;
 }
 
@@ -33,10 +34,12 @@ static void report_top_cgroup(const struct pods *p, const struct err *err)
     before.memory_low_bytes = written->memory_low_bytes;
     if (p->qos_cgroups.on_limited && (err || !json_equal(&rt_resources_type, &before, written)))
         p->qos_cgroups.on_limited(p->qos_cgroups.limited_user, err);
-    if (p->qos_cgroups.on_protected && !err)
-        p->qos_cgroups.on_protected(p->qos_cgroups.protected_user,
-                                    written->memory_min_bytes > 0 ? written->memory_min_bytes : 0,
-                                    written->memory_low_bytes > 0 ? written->memory_low_bytes : 0);
+    if (!p->qos_cgroups.on_protected || err)
+        return;
+
+    const int64_t min_bytes = written->memory_min_bytes > 0 ? written->memory_min_bytes : 0;
+    const int64_t low_bytes = written->memory_low_bytes > 0 ? written->memory_low_bytes : 0;
+    p->qos_cgroups.on_protected(p->qos_cgroups.protected_user, min_bytes, low_bytes);
 }
 
 static void on_qos_cgroup_retry(struct loop_timer *t)
@@ -77,8 +80,10 @@ void qos_cgroups_update(struct pods *p)
     struct qos_groups wanted = qos_groups(p->qos_cgroups.burstable_milli, &p->settings->all_pods);
     memory_protect_qos_groups(&p->qos_cgroups.memory, &p->settings->compute.memory, &wanted);
     for (enum qos q = 0; q < QOS_NR; q++) {
-        const bool is_current = !TAKE(p->qos_cgroups.rewrite[q], false) &&
+        const bool is_current = !p->qos_cgroups.rewrite[q] &&
                                 json_equal(&rt_resources_type, &wanted.of[q], &p->qos_cgroups.applied.of[q]);
+
+        p->qos_cgroups.rewrite[q] = false;
         if (p->qos_cgroups.failed[q] || is_current || json_equal(&rt_resources_type, &wanted.of[q], &nothing))
             continue;
         AUTO(arena_unref) struct arena *arena = arena_new(2 * LIMIT_PATH_BYTES);

@@ -63,7 +63,7 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
 
     if (!str_empty(pod->spec.runtime_class_name)) {
         references_of_sandbox(&wanted, pod);
-        if (observed->refs < REFS_CLASS ||
+        if (observed->dependencies.refs < REFS_CLASS ||
             (providers->refs->ops->get(providers->refs, w->object, &wanted, &set, &err) < 0 &&
              !json_map_get(&pod->metadata.annotations, SLEEP_ANNOTATION)))
             return false;
@@ -135,8 +135,9 @@ static void sleep_log_awake(const struct pod_worker *w, const char *reason)
 static void sleep_end_step(struct pod_worker *w, const struct err *err, const struct rt_activity *activity)
 {
     struct worker_sleep *s = w->sleep;
-    const enum sleep_act act = TAKE(s->in_flight, SLEEP_NONE);
+    const enum sleep_act act = s->in_flight;
 
+    s->in_flight = SLEEP_NONE;
     if (!err && act == SLEEP_SAMPLE) {
         if (sleep_note_sample(&s->history, activity->had_traffic, sleep_read_cpu(w), clock_boot_ns()))
             sleep_log_awake(w, activity->had_traffic ? "traffic" : "CPU usage");
@@ -151,7 +152,8 @@ static void sleep_end_step(struct pod_worker *w, const struct err *err, const st
         return;
     if (err->code == -EBUSY && act == SLEEP_FREEZE) {
         sleep_log_awake(w, err->msg);
-        if (++s->busy_freezes == BUSY_FREEZES_REPORTED)
+        s->busy_freezes++;
+        if (s->busy_freezes == BUSY_FREEZES_REPORTED)
             worker_event(w, REASON_SLEEP_FAILED, err->msg);
         return;
     }
@@ -196,9 +198,15 @@ static void sleep_start_step(struct pod_worker *w, enum sleep_act act, const cha
 /* What a restarted agent does not know yet is no reason to wake a pod. A failing probe must reach its threshold. */
 static bool worker_must_be_awake(const struct pod_worker *w, const struct pod_observed *observed)
 {
-    return !w->pods->settings->allows_sleep || (w->sleep_request_is_read && !w->sleep->after_ms) || w->sessions > 0 ||
-           w->boost.in_flight || probes_are_failing(w->pods->providers->probes, w->record->uid) ||
-           (observed->listed && !sleep_pod_is_settled(worker_pod(w), w->record, observed));
+    if (!w->pods->settings->allows_sleep)
+        return true;
+    if (w->sleep_request_is_read && !w->sleep->after_ms)
+        return true; /* The pod no longer requests sleep. */
+    if (w->sessions > 0 || w->boost.in_flight)
+        return true;
+    if (probes_are_failing(w->pods->providers->probes, w->record->uid))
+        return true;
+    return observed->listed && !sleep_pod_is_settled(worker_pod(w), w->record, observed);
 }
 
 int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *observed, const struct now *now)

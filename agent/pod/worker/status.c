@@ -75,8 +75,11 @@ bool worker_status_compute(struct pod_worker *w, const struct pod_observed *obse
     const struct k8s_pod *pod = worker_pod(w);
     const enum pod_phase before = w->record->phase;
 
-    if (!pod || !w->in_source || w->record->verdict == VERDICT_NONE || !observed->listed ||
-        pod_status_stands_until(pod, w->record, policy, now) > now->boot_ns || object_has_final_status(w, observed))
+    if (!pod || !w->in_source || w->record->verdict == VERDICT_NONE || !observed->listed)
+        return false;
+    if (pod_status_stands_until(pod, w->record, policy, now) > now->boot_ns)
+        return false;
+    if (object_has_final_status(w, observed))
         return false;
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
     const struct k8s_pod_status *status = pod_status(pod, w->record, observed, policy, now, arena);
@@ -121,7 +124,10 @@ static void on_status_response(void *user, const struct err *err)
         const struct now now = clock_now();
 
         /* The server closes the connection after a 401, so later requests may fail with other errors. */
-        w->status_is_denied = err && (w->status_is_denied || err->code == -EACCES || err->code == -EPERM);
+        if (!err)
+            w->status_is_denied = false;
+        else if (err->code == -EACCES || err->code == -EPERM)
+            w->status_is_denied = true;
         if (!status_sync_end(&w->status, worker_pod(w), w->record, err ? err->code : 0, &w->pods->settings->policy,
                              &now))
             log_warn("pod", "cannot report the pod status, retrying", "pod=%s/%s error=" LOG_Q, w->record->namespace_,

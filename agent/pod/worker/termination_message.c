@@ -106,8 +106,11 @@ static bool exit_is_recorded(const struct pod_record *r, const struct rt_contain
 {
     const struct container_record *rec = pod_record_container(r, c->name);
 
-    return rec && (rec->current->attempt > c->attempt ||
-                   (rec->current->attempt == c->attempt && rec->current->state == RT_CONTAINER_EXITED));
+    if (!rec)
+        return false;
+    if (rec->current->attempt == c->attempt)
+        return rec->current->state == RT_CONTAINER_EXITED;
+    return rec->current->attempt > c->attempt;
 }
 
 const struct rt_container *worker_exit_of(struct pod_worker *w, const struct rt_container *c)

@@ -89,7 +89,9 @@ struct pod_worker *worker_next_active(const struct pods *p, size_t *i)
 
 static bool waits_for_resources(const struct pod_worker *w)
 {
-    return w->desired || (w->admission.arrival_boot_ns && w->in_source && w->record->verdict == VERDICT_NONE);
+    if (w->desired)
+        return true; /* a resize */
+    return w->admission.arrival_boot_ns && w->in_source && w->record->verdict == VERDICT_NONE;
 }
 
 void worker_index(struct pod_worker *w, bool is_finished)

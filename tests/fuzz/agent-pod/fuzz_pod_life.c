@@ -57,7 +57,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     AUTO(pod_plan_done) struct pod_plan plan;
     struct pod_policy policy = { .runtime_name = "r", .restart_backoff_max_ms = 1000, .pull_backoff_max_ms = 1000 };
     struct pod_observed seen = {
-        .listed = true, .sources_ready = true, .in_source = true, .refs = REFS_ALL, .has_api = true
+        .listed = true, .sources_ready = true, .in_source = true, .dependencies.refs = REFS_ALL, .has_api = true
     };
     struct admission_node node = { .name = "n" };
     struct ledger_entry other = { .pod = pod, .held = ledger_requests_of(pod), .role = LEDGER_HOLDS };

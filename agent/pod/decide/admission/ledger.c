@@ -31,7 +31,9 @@ static bool is_provided_by_claim(const struct k8s_pod *pod, const char *resource
 {
     const struct k8s_pod_extended_resource_claim_status *claim = pod->status.extended_resource_claim_status;
 
-    for (size_t i = 0; claim && i < claim->request_mappings.len; i++)
+    if (!claim)
+        return false;
+    for (size_t i = 0; i < claim->request_mappings.len; i++)
         if (str_eq(claim->request_mappings.items[i].resource_name, resource))
             return true;
     return false;
@@ -89,7 +91,11 @@ bool pod_is_critical(const struct k8s_pod *pod)
 
 static int queue_rank(const struct k8s_pod *pod)
 {
-    return phase_from_name(pod->status.phase) == PHASE_RUNNING ? 0 : pod_is_static(pod) ? 1 : 2;
+    if (phase_from_name(pod->status.phase) == PHASE_RUNNING)
+        return 0;
+    if (pod_is_static(pod))
+        return 1;
+    return 2;
 }
 
 int ledger_compare_queued(const struct k8s_pod *a, const struct k8s_pod *b)
@@ -105,8 +111,9 @@ static bool is_queued_before(const struct k8s_pod *pod, const struct ledger_pod 
 {
     const enum pod_phase reported = phase_from_name(pod->status.phase);
 
-    if (claimant->reservation || phase_is_terminal(reported) ||
-        (pod->metadata.deletion_timestamp.has && reported != PHASE_RUNNING))
+    if (claimant->reservation || phase_is_terminal(reported))
+        return false;
+    if (pod->metadata.deletion_timestamp.has && reported != PHASE_RUNNING)
         return false;
     return claimant->desired || ledger_compare_queued(pod, claimant->pod) < 0;
 }
@@ -342,7 +349,9 @@ bool ledger_has_port_conflict(const struct pod_ledger *l, unsigned roles, const 
     if (l->is_resize)
         return false;
     (void)each_held_port(pod, add_wanted_port, &wanted);
-    for (size_t i = 0; map_len(&wanted) > 0 && i < l->len; i++)
+    if (map_len(&wanted) == 0)
+        return false;
+    for (size_t i = 0; i < l->len; i++)
         if (is_counted(&l->entries[i], roles) && each_held_port(l->entries[i].pod, is_wanted_port, &wanted))
             return true;
     return false;

@@ -17,7 +17,9 @@ static bool is_labelled_as(const struct k8s_pod *pod, const char *program)
 {
     static const char *const keys[] = { "k8s-app", "app", "name", "component", "app.kubernetes.io/name" };
 
-    for (size_t i = 0; pod->spec.host_network && i < ARRAY_LEN(keys); i++)
+    if (!pod->spec.host_network)
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(keys); i++)
         if (str_eq(json_map_get(&pod->metadata.labels, keys[i]), program))
             return true;
     return false;

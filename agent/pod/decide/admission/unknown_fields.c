@@ -58,7 +58,9 @@ const char *unknown_fields_list(const struct json_paths *paths, struct arena *ar
 
 const char *unknown_fields_find_nul(const struct json_paths *paths)
 {
-    for (size_t i = 0; paths && i < paths->len; i++)
+    if (!paths)
+        return NULL;
+    for (size_t i = 0; i < paths->len; i++)
         if (path_is_known(paths->items[i]))
             return paths->items[i];
     return NULL;

@@ -21,7 +21,9 @@ const char *virtual_node_skip_message(const struct k8s_pod *pod, struct arena *a
 
 const char *virtual_node_host_port_message(const struct k8s_pod *pod, struct arena *arena)
 {
-    for (size_t i = 0; !pod->spec.host_network && i < containers_len(pod); i++) {
+    if (pod->spec.host_network)
+        return NULL;
+    for (size_t i = 0; i < containers_len(pod); i++) {
         const struct k8s_container *c = containers_at(pod, i).spec;
 
         for (size_t k = 0; k < c->ports.len; k++)

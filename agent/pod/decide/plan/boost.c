@@ -46,8 +46,11 @@ static bool boost_check_run(const struct boost_input *in, const struct rt_contai
     const struct container_record *rec = pod_record_container(in->record, run->name);
     struct container_ref ref;
 
-    if ((run->state != RT_CONTAINER_CREATED && run->state != RT_CONTAINER_RUNNING) || run->resources.cpu_quota_us > 0 ||
-        !containers_find(in->pod, run->name, &ref))
+    if (run->state != RT_CONTAINER_CREATED && run->state != RT_CONTAINER_RUNNING)
+        return false;
+    if (run->resources.cpu_quota_us > 0)
+        return false; /* Its limit applies already. */
+    if (!containers_find(in->pod, run->name, &ref))
         return false;
     const struct compute limit = container_compute(in->pod, &ref, in->facts);
     const int64_t duration_ms = boost_duration_ms(in->pod, &ref, in->max_ms, NULL);
@@ -83,13 +86,18 @@ struct boost_step boost_next_step(const struct boost_input *in)
     struct boost_step step = { .run = NULL };
     bool is_boosted = false;
 
-    for (size_t i = 0; i < in->runs_len && !step.run; i++)
-        is_boosted = boost_check_run(in, in->runs[i], &step) || is_boosted;
-    if (step.run || limit.cpu_quota_us < 0)
+    for (size_t i = 0; i < in->runs_len; i++) {
+        if (boost_check_run(in, in->runs[i], &step))
+            is_boosted = true;
+        if (step.run)
+            return step;
+    }
+    if (limit.cpu_quota_us < 0)
         return step;
     /* A change from one quota to another is left to the resize. */
-    if (is_boosted ? in->pod_quota_us >= 0 : in->pod_quota_us <= 0)
-        step.to = (struct rt_resources){ .cpu_quota_us = is_boosted ? -1 : limit.cpu_quota_us,
-                                         .cpu_period_us = limit.cpu_period_us };
+    if (is_boosted && in->pod_quota_us >= 0)
+        step.to = (struct rt_resources){ .cpu_quota_us = -1, .cpu_period_us = limit.cpu_period_us };
+    if (!is_boosted && in->pod_quota_us <= 0)
+        step.to = (struct rt_resources){ .cpu_quota_us = limit.cpu_quota_us, .cpu_period_us = limit.cpu_period_us };
     return step;
 }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* planner.h - the state of one call of pod_plan(), which plan.c and plan_stop.c share. */
+/* planner.h - the state of one call of pod_plan(), which the files of this directory share. */
 #pragma once
 
 #include "decide_private.h"
 
 /* The progress of a container that later containers wait for. */
-enum progress { PROGRESS_NONE, PROGRESS_BEING_MADE, PROGRESS_PAST /* started, or it was tried and failed */ };
+enum progress { PROGRESS_NONE, PROGRESS_CREATING, PROGRESS_PAST /* started, or it was tried and failed */ };
 
 /* What the runtime lists for one container, and what the plan has for it so far. */
 struct planned_container {
@@ -42,12 +42,37 @@ void planner_wait(struct planner *p, const struct container_record *c, const cha
 /* Returns true if the back-off is over. Otherwise the pod is planned again at its end. */
 bool planner_may_try(struct planner *p, const struct retry *retry);
 
-/* ---- plan_stop.c ---- */
+/* ---- containers.c ---- */
+
+/* Creates, starts, restarts and replaces the containers of an active pod. */
+void plan_containers(struct planner *p);
+
+/* ---- volumes.c ---- */
+
+void plan_volumes(struct planner *p);
+/* Refreshes the ConfigMaps, Secrets and tokens in the volumes, if they are out of date. */
+void plan_contents(struct planner *p);
+
+/* ---- cleanup.c ---- */
+
+/* Removes a run that is not running, once its result is saved. */
+void plan_remove_container(struct planner *p, const struct rt_container *run);
+/* Removes all runs of an active pod but the current and the previous one of each container. */
+void plan_remove_old_runs(struct planner *p);
+/* Stops and removes the sandboxes in which nothing runs. keep may be NULL. */
+void plan_remove_sandboxes(struct planner *p, const struct observed_sandbox *keep);
+/* The plans of STAGE_CLEANING and STAGE_REPORTING. */
+void plan_cleaning(struct planner *p);
+void plan_reporting(struct planner *p);
+
+/* ---- stop.c ---- */
 
 /* Sets last_running. */
 void planner_find_last_running(struct planner *p);
 /* Stops the containers of a pod that ends. */
 void plan_stopping(struct planner *p);
+/* Stops all containers without grace period and hooks, so that they can be restarted together. */
+void plan_restart_all(struct planner *p);
 /* Stops the current run of a container of a pod that goes on, for its recorded reason. */
 void plan_stop_current(struct planner *p, const struct container_ref *c, const struct container_record *rec,
                        const struct rt_container *run);

@@ -73,8 +73,9 @@ void run_stop_record(struct container_record *rec, enum run_stop why, const stru
     const enum exit_meaning before = meanings[rec->stop].meaning, after = meanings[why].meaning;
     const bool in_flight = live->in_flight == ACT_CONTAINER_STOP || live->in_flight == ACT_CONTAINER_PRE_STOP;
     const bool is_binding = before != MEANING_RESULT && !live->stop_is_pending;
+    const bool may_replace = !is_binding || after > before;
 
-    if (why != rec->stop && !in_flight && (!is_binding || after > before)) {
+    if (why != rec->stop && !in_flight && may_replace) {
         rec->stop = why;
         live->stop_is_pending = after == MEANING_NONE;
         live->stop_boot_ns = 0;
@@ -85,8 +86,10 @@ void run_stop_record(struct container_record *rec, enum run_stop why, const stru
 
 void run_stop_withdraw(struct container_record *rec)
 {
-    if (TAKE(rec->live.stop_is_pending, false))
-        rec->stop = container_failed_probe(rec) == PROBE_KIND_NR ? RUN_STOP_NONE : RUN_STOP_PROBE;
+    if (!rec->live.stop_is_pending)
+        return;
+    rec->live.stop_is_pending = false;
+    rec->stop = container_failed_probe(rec) == PROBE_KIND_NR ? RUN_STOP_NONE : RUN_STOP_PROBE;
 }
 
 /* A resize is admitted after the reasons have been recorded. Its save triggers the pass that records this one. */

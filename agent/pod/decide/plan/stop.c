@@ -49,7 +49,9 @@ static bool awaits_saved_reason(struct planner *p, const struct container_record
 /* A container that is being started counts as running. */
 void planner_find_last_running(struct planner *p)
 {
-    for (size_t i = 0; p->pod && i < containers_len(p->pod); i++) {
+    if (!p->pod)
+        return;
+    for (size_t i = 0; i < containers_len(p->pod); i++) {
         const struct container_ref c = containers_at(p->pod, i);
         const struct container_record *rec = container_record_at(p->r, i, c.spec->name);
 
@@ -124,4 +126,27 @@ void plan_stop_current(struct planner *p, const struct container_ref *c, const s
         plan_stop_in_turn(p, rec, run, grace_period_end_ns(rec->live.stop_boot_ns, grace_ms), 0);
     else
         plan_stop_container(p, rec, run, grace_ms);
+}
+
+/* ---- RestartAllContainers ---- */
+
+void plan_restart_all(struct planner *p)
+{
+    planner_wake_at(p, restart_all_due_boot_ns(p->r));
+
+    for (size_t i = 0; i < p->observed->containers_len; i++) {
+        const struct rt_container *run = p->observed->containers[i];
+        const struct container_record *c = pod_record_container(p->r, run->name);
+
+        if (!c || c->kind == CONTAINER_EPHEMERAL || run->attempt != c->current->attempt)
+            continue;
+        if (run->state == RT_CONTAINER_CREATED)
+            plan_remove_container(p, run);
+        if (run->state != RT_CONTAINER_RUNNING)
+            continue;
+        if (c->live.in_flight == ACT_CONTAINER_STOP || c->live.in_flight == ACT_CONTAINER_START)
+            continue;
+        if (planner_may_try(p, &c->live.stop))
+            planner_add(p, (struct pod_action){ .act = ACT_CONTAINER_STOP, .container = c->name, .id = run->id });
+    }
 }

@@ -60,8 +60,9 @@ void record_volume_readiness(struct pod_record *r, const struct k8s_pod *pod, co
     }
     if (is_early || live->volumes_ready)
         return;
-    live->volumes_ready =
-        result->code == 0 ||
-        (pod && result->volumes_len > 0 &&
-         first_containers_are_served(pod, live, pod->spec.init_containers.len + pod->spec.containers.len));
+    if (result->code == 0)
+        live->volumes_ready = true;
+    else if (pod && result->volumes_len > 0)
+        live->volumes_ready =
+            first_containers_are_served(pod, live, pod->spec.init_containers.len + pod->spec.containers.len);
 }

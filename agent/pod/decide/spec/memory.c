@@ -45,9 +45,11 @@ bool memory_resize_affects_swap(const struct k8s_pod *allocated, const struct k8
         const struct k8s_container *to = containers_at(desired, i).spec;
         struct container_ref from;
 
-        if (containers_find(allocated, to->name, &from) && !restarts_for_memory(from.spec) &&
-            container_request(from.spec, "memory") != container_request(to, "memory") &&
-            (container_may_swap(allocated, from.spec, policy) || container_may_swap(desired, to, policy)))
+        if (!containers_find(allocated, to->name, &from) || restarts_for_memory(from.spec))
+            continue;
+        if (container_request(from.spec, "memory") == container_request(to, "memory"))
+            continue;
+        if (container_may_swap(allocated, from.spec, policy) || container_may_swap(desired, to, policy))
             return true;
     }
     return false;
@@ -117,7 +119,11 @@ static int64_t value_or_removal(int64_t bytes)
 
 static int64_t control_update(int64_t now_bytes, int64_t wanted_bytes)
 {
-    return (now_bytes > 0 ? now_bytes : 0) == wanted_bytes ? 0 : value_or_removal(wanted_bytes);
+    const int64_t current_bytes = now_bytes > 0 ? now_bytes : 0;
+
+    if (current_bytes == wanted_bytes)
+        return 0;
+    return value_or_removal(wanted_bytes);
 }
 
 bool memory_controls_update(const struct rt_resources *now, const struct memory_controls *wanted,

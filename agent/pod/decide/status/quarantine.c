@@ -25,7 +25,10 @@ static bool mark_not_ready(struct k8s_pod_status *s, const struct now *now, stru
 {
     struct k8s_pod_condition *items = arena_copy(arena, s->conditions.items, s->conditions.len * sizeof(*items));
 
-    for (size_t i = 0; items && i < s->conditions.len; i++) {
+    s->conditions.items = items;
+    if (!items)
+        return s->conditions.len == 0;
+    for (size_t i = 0; i < s->conditions.len; i++) {
         struct k8s_pod_condition *c = &items[i];
 
         if (!str_eq(c->type, "Ready") && !str_eq(c->type, "ContainersReady"))
@@ -36,8 +39,7 @@ static bool mark_not_ready(struct k8s_pod_status *s, const struct now *now, stru
         c->reason = s->reason;
         c->message = NULL;
     }
-    s->conditions.items = items;
-    return items || !s->conditions.len;
+    return true;
 }
 
 /* Returns a copy in which each container has terminated. The exit codes of an orphan are not recorded. */

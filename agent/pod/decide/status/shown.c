@@ -110,10 +110,13 @@ bool pod_status_is_shown(const struct k8s_pod_status *reported, const struct k8s
     if (reported->observed_generation && object->observed_generation &&
         reported->observed_generation != object->observed_generation)
         return false;
-    return str_eq(reported->reason, object->reason) && str_eq(reported->message, object->message) &&
-           addresses_and_runs_hash(reported) == addresses_and_runs_hash(object) &&
-           shows_optional(&k8s_resource_requirements_type, reported->resources, object->resources) &&
-           shows_resources(object, reported->init_container_statuses.items, reported->init_container_statuses.len) &&
+    if (!str_eq(reported->reason, object->reason) || !str_eq(reported->message, object->message))
+        return false;
+    if (addresses_and_runs_hash(reported) != addresses_and_runs_hash(object))
+        return false;
+    if (!shows_optional(&k8s_resource_requirements_type, reported->resources, object->resources))
+        return false;
+    return shows_resources(object, reported->init_container_statuses.items, reported->init_container_statuses.len) &&
            shows_resources(object, reported->container_statuses.items, reported->container_statuses.len);
 }
 

@@ -449,7 +449,7 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
         return kept;
     bool stopping = r->stop != STOP_NONE;
     /* The control plane deallocates the claims of a pod whose phase is terminal. */
-    bool alive = pod_is_alive(r, observed) || !observed->listed || observed->has_claims ||
+    bool alive = pod_is_alive(r, observed) || !observed->listed || observed->dependencies.has_claims ||
                  (r->restarting_all && !stopping);
     struct ending derived = { .phase = pod_phase_derive(pod, r, stopping && !alive) }, e;
     if (!alive && ending_of(r, arena, &e)) {

@@ -80,7 +80,8 @@ int status_sync_set(struct status_sync *s, struct pod_record *r, const struct k8
         return -E2BIG;
     if (!has_pending_status(s))
         s->pending_since_boot_ns = now->boot_ns;
-    if (TAKE(s->hash, hash) != hash) {
+    if (s->hash != hash) {
+        s->hash = hash;
         s->revision++;
         s->was_observed = s->is_shown = s->was_resent = false;
     }
@@ -108,9 +109,11 @@ bool status_sync_observe(struct status_sync *s, const struct k8s_pod *pod, struc
     if (!s->latest.status)
         return false;
     check_overwritten(s, pod, r);
-    s->was_observed = s->was_observed || pod_status_agrees(s->latest.status, &pod->status);
+    if (!s->was_observed)
+        s->was_observed = pod_status_agrees(s->latest.status, &pod->status);
     s->is_shown = pod_status_is_shown(s->latest.status, &pod->status);
-    s->was_resent = s->was_resent && !s->is_shown;
+    if (s->is_shown)
+        s->was_resent = false;
     return s->is_shown;
 }
 

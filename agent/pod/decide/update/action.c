@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * What beginning and ending an action changes in the record, and what is said about it.
- */
+/* action.c - records the start and the result of each action, and adds the events that report them. */
 #include "decide/update.h"
 
 #include <errno.h>
@@ -18,7 +16,7 @@ static const char *or_unknown(const char *message)
     return str_or(message, "unknown error");
 }
 
-struct noted { /* what every row needs */
+struct action_update {
     struct pod_record *r;
     const struct k8s_pod *pod;
     struct container_record *c; /* NULL: the lane is not a container's */
@@ -28,33 +26,35 @@ struct noted { /* what every row needs */
     struct pod_events *events;
 };
 
-static struct noted noted(struct pod_record *r, const struct k8s_pod *pod, const char *container,
-                          const struct pod_policy *policy, const struct now *now, struct pod_events *events)
+static struct action_update action_update_of(struct pod_record *r, const struct k8s_pod *pod, const char *container,
+                                             const struct pod_policy *policy, const struct now *now,
+                                             struct pod_events *events)
 {
-    struct noted n = { .r = r, .pod = pod, .policy = policy, .now = now, .events = events };
+    struct action_update u = { .r = r, .pod = pod, .policy = policy, .now = now, .events = events };
     if (container) {
-        n.c = pod_record_container(r, container);
-        if (!pod || !containers_find(pod, container, &n.ref))
-            n.ref = (struct container_ref){ .kind = n.c ? n.c->kind : CONTAINER_MAIN };
+        u.c = pod_record_container(r, container);
+        if (!pod || !containers_find(pod, container, &u.ref))
+            u.ref = (struct container_ref){ .kind = u.c ? u.c->kind : CONTAINER_MAIN };
     }
-    return n;
+    return u;
 }
 
-#define SAY(n, ...)     pod_events_add((n)->events, (n)->c->name, container_traits((n)->ref.kind)->list, __VA_ARGS__)
-#define SAY_POD(n, ...) pod_events_add((n)->events, NULL, NULL, __VA_ARGS__)
+#define CONTAINER_EVENT(u, ...) \
+    pod_events_add((u)->events, (u)->c->name, container_traits((u)->ref.kind)->list, __VA_ARGS__)
+#define POD_EVENT(u, ...) pod_events_add((u)->events, NULL, NULL, __VA_ARGS__)
 
-/* The one that is being looked for; "" when the container is not in the spec. */
-static struct image_want note_want_of(const struct noted *n)
+/* Returns the image that is being checked or pulled. Its name is "" if the container is not in the spec. */
+static struct image_want current_image_want(const struct action_update *u)
 {
     struct image_want want = { .image = "" };
-    if (n->ref.spec)
-        (void)container_image_at(n->pod, n->ref.spec, n->c->live.images_present, &want);
+    if (u->ref.spec)
+        (void)container_image_at(u->pod, u->ref.spec, u->c->live.images_present, &want);
     return want;
 }
 
-static const char *note_image_of(const struct noted *n)
+static const char *current_image_name(const struct action_update *u)
 {
-    return note_want_of(n).image;
+    return current_image_want(u).image;
 }
 
 static enum pod_act *lane_of(struct pod_record *r, struct container_record *c, enum pod_act act)
@@ -62,74 +62,75 @@ static enum pod_act *lane_of(struct pod_record *r, struct container_record *c, e
     return c ? &c->live.in_flight : &r->live.in_flight[act_lane(act)];
 }
 
-/* ---- beginnings ---- */
+/* ---- The start of an action ---- */
 
-/* Whether nothing of the pod's main work goes on or begins again: then it is the pod that ends. */
-static bool pod_ends_with(const struct noted *n)
+/* Returns true if no main container keeps running or restarts, so that the whole pod ends. */
+static bool pod_ends_with(const struct action_update *u)
 {
-    for (size_t i = 0; i < containers_len(n->pod); i++) {
-        struct container_ref c = containers_at(n->pod, i);
-        const struct container_record *rec = container_record_at(n->r, i, c.spec->name);
-        bool fails = rec && container_failed_probe(rec) != PROBE_KIND_NR && !container_restarts_unhealthy(n->pod, &c);
-        if (c.kind == CONTAINER_MAIN && !fails && !container_is_done(n->pod, &c, rec))
+    for (size_t i = 0; i < containers_len(u->pod); i++) {
+        struct container_ref c = containers_at(u->pod, i);
+        const struct container_record *rec = container_record_at(u->r, i, c.spec->name);
+        bool fails = rec && container_failed_probe(rec) != PROBE_KIND_NR && !container_restarts_unhealthy(u->pod, &c);
+        if (c.kind == CONTAINER_MAIN && !fails && !container_is_done(u->pod, &c, rec))
             return false;
     }
     return true;
 }
 
-static void say_killing(const struct noted *n)
+static void add_killing_event(const struct action_update *u)
 {
-    enum probe_kind failed = container_failed_probe(n->c);
-    bool sidecar = n->ref.spec && n->ref.kind == CONTAINER_SIDECAR; /* of which it is not said that they come again */
+    enum probe_kind failed = container_failed_probe(u->c);
+    bool sidecar = u->ref.spec && u->ref.kind == CONTAINER_SIDECAR; /* Its events announce no restart. */
     const char *what = sidecar ? "Init container" : "Container";
-    const enum run_stop why = n->r->stop == STOP_NONE && n->ref.spec ? n->c->stop : RUN_STOP_POD;
-    if (n->r->restarting_all && n->r->stop == STOP_NONE) {
-        SAY(n, REASON_KILLING_ALL);
+    const enum run_stop why = u->r->stop == STOP_NONE && u->ref.spec ? u->c->stop : RUN_STOP_POD;
+    if (u->r->restarting_all && u->r->stop == STOP_NONE) {
+        CONTAINER_EVENT(u, REASON_KILLING_ALL);
     } else if (why == RUN_STOP_IMAGE) {
-        SAY(n, REASON_KILLING_CHANGED, what, n->c->name, sidecar ? "" : ", will be restarted");
+        CONTAINER_EVENT(u, REASON_KILLING_CHANGED, what, u->c->name, sidecar ? "" : ", will be restarted");
     } else if (why == RUN_STOP_RESIZE) {
-        SAY(n, REASON_KILLING_RESIZED, n->c->name);
-    } else if (why == RUN_STOP_PROBE && !pod_ends_with(n)) {
-        bool again = !sidecar && container_restarts_unhealthy(n->pod, &n->ref);
-        SAY(n, REASON_KILLING_UNHEALTHY, what, n->c->name, failed == PROBE_LIVENESS ? "liveness" : "startup",
-            again ? ", will be restarted" : "");
+        CONTAINER_EVENT(u, REASON_KILLING_RESIZED, u->c->name);
+    } else if (why == RUN_STOP_PROBE && !pod_ends_with(u)) {
+        bool again = !sidecar && container_restarts_unhealthy(u->pod, &u->ref);
+        CONTAINER_EVENT(u, REASON_KILLING_UNHEALTHY, what, u->c->name,
+                        failed == PROBE_LIVENESS ? "liveness" : "startup", again ? ", will be restarted" : "");
     } else {
-        SAY(n, REASON_KILLING, n->c->name);
+        CONTAINER_EVENT(u, REASON_KILLING, u->c->name);
     }
 }
 
 void record_action_start(struct pod_record *r, const struct k8s_pod *pod, const struct pod_action *a,
                          const struct pod_policy *policy, const struct now *now, struct pod_events *events)
 {
-    struct noted n = noted(r, pod, a->container, policy, now, events);
-    *lane_of(r, n.c, a->act) = a->act;
-    if (n.c)
-        n.c->live.began_boot_ns = now->boot_ns;
-    if ((a->act == ACT_IMAGE_CHECK || a->act == ACT_IMAGE_PULL) && !n.c->live.images_present)
-        record_string(&n.c->live.image_name, note_image_of(&n));
+    struct action_update u = action_update_of(r, pod, a->container, policy, now, events);
+    *lane_of(r, u.c, a->act) = a->act;
+    if (u.c)
+        u.c->live.began_boot_ns = now->boot_ns;
+    if ((a->act == ACT_IMAGE_CHECK || a->act == ACT_IMAGE_PULL) && !u.c->live.images_present)
+        record_string(&u.c->live.image_name, current_image_name(&u));
     switch (a->act) {
     case ACT_IMAGE_CHECK:
-        n.c->live.image_check_sandbox = r->next_sandbox_attempt;
+        u.c->live.image_check_sandbox = r->next_sandbox_attempt;
         break;
     case ACT_IMAGE_PULL:
-        SAY(&n, REASON_PULLING, note_image_of(&n));
+        CONTAINER_EVENT(&u, REASON_PULLING, current_image_name(&u));
         break;
     case ACT_CONTAINER_CREATE:
-        if ((n.c->current->state == RT_CONTAINER_EXITED || n.c->previous->state == RT_CONTAINER_EXITED) &&
-            !restart_is_counted(n.c)) {
-            restart_grow(n.c, policy, now);
-            record_string(&n.c->backoff_image, n.ref.spec ? n.ref.spec->image : NULL);
-            n.c->live.skips_backoff = false;
+        if ((u.c->current->state == RT_CONTAINER_EXITED || u.c->previous->state == RT_CONTAINER_EXITED) &&
+            !restart_is_counted(u.c)) {
+            restart_grow(u.c, policy, now);
+            record_string(&u.c->backoff_image, u.ref.spec ? u.ref.spec->image : NULL);
+            u.c->live.skips_backoff = false;
         }
         break;
     case ACT_CONTAINER_PRE_STOP:
     case ACT_CONTAINER_STOP:
-        n.c->live.pre_stop_has_run = n.c->live.pre_stop_has_run || a->act == ACT_CONTAINER_PRE_STOP;
-        n.c->live.in_flight_stop_ms = a->grace_ms;
-        n.c->live.stop_is_pending = false;
-        if (!n.c->live.reported_killing)
-            say_killing(&n);
-        n.c->live.reported_killing = true;
+        if (a->act == ACT_CONTAINER_PRE_STOP)
+            u.c->live.pre_stop_has_run = true;
+        u.c->live.in_flight_stop_ms = a->grace_ms;
+        u.c->live.stop_is_pending = false;
+        if (!u.c->live.reported_killing)
+            add_killing_event(&u);
+        u.c->live.reported_killing = true;
         break;
     case ACT_VOLUMES_PREPARE_EARLY:
     case ACT_VOLUMES_PREPARE:
@@ -140,7 +141,7 @@ void record_action_start(struct pod_record *r, const struct k8s_pod *pod, const 
         break;
     case ACT_SANDBOX_CREATE:
         if (r->had_sandbox)
-            SAY_POD(&n, REASON_SANDBOX_CHANGED);
+            POD_EVENT(&u, REASON_SANDBOX_CHANGED);
         r->had_sandbox = false;
         break;
     default:
@@ -148,68 +149,70 @@ void record_action_start(struct pod_record *r, const struct k8s_pod *pod, const 
     }
 }
 
-/* ---- ends ---- */
+/* ---- The result of an action ---- */
 
-static void image_is_here(const struct noted *n, const struct pod_result *result)
+static void record_image_present(const struct action_update *u, const struct pod_result *result)
 {
-    struct container_live *live = &n->c->live;
+    struct container_live *live = &u->c->live;
     struct image_want next;
-    if (live->images_present++ == 0) {
+    live->images_present++;
+    if (live->images_present == 1) { /* The container's own image comes before those of its volumes. */
         record_string(&live->image_id, result->image_id);
         record_string(&live->image_ref, str_or(result->image_ref, result->image_id));
         live->volume_image_ids = strv_free(live->volume_image_ids);
     } else {
-        live->volume_image_ids = live->volume_image_ids ? live->volume_image_ids : strv_new();
+        if (!live->volume_image_ids)
+            live->volume_image_ids = strv_new();
         strv_push(&live->volume_image_ids, result->image_id);
     }
-    bool more = n->ref.spec && container_image_at(n->pod, n->ref.spec, live->images_present, &next);
+    bool more = u->ref.spec && container_image_at(u->pod, u->ref.spec, live->images_present, &next);
     live->image = more ? IMAGE_UNKNOWN : IMAGE_PRESENT;
-    retry_clear(&n->c->live.pull);
-    n->c->live.reported_pull_backoff = false;
+    retry_clear(&u->c->live.pull);
+    u->c->live.reported_pull_backoff = false;
 }
 
 /* The container now waits for its image, and no longer with the reason of an earlier attempt to create it. */
-static void image_backs_off(const struct noted *n, const char *reason, const char *message)
+static void record_image_backoff(const struct action_update *u, const char *reason, const char *message)
 {
-    backoff_fail(&n->c->live.pull, BACKOFF_PULL, n->policy, n->now, reason, message);
-    retry_clear(&n->c->live.create);
-    n->c->live.image = IMAGE_UNKNOWN;
-    n->c->live.reported_pull_backoff = false;
+    backoff_fail(&u->c->live.pull, BACKOFF_PULL, u->policy, u->now, reason, message);
+    retry_clear(&u->c->live.create);
+    u->c->live.image = IMAGE_UNKNOWN;
+    u->c->live.reported_pull_backoff = false;
 }
 
-static void image_fails(const struct noted *n, enum pod_reason reason_id, const char *message)
+static void record_image_failure(const struct action_update *u, enum pod_reason reason_id, const char *message)
 {
-    image_backs_off(n, reason_name(reason_id), message);
-    SAY(n, REASON_FAILED, reason_name(reason_id));
+    record_image_backoff(u, reason_name(reason_id), message);
+    CONTAINER_EVENT(u, REASON_FAILED, reason_name(reason_id));
 }
 
-static bool image_name_is_invalid(const struct noted *n, const struct pod_result *result)
+static bool image_name_is_invalid(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code >= 0 || !str_eq(result->reason, reason_name(REASON_INVALID_IMAGE)))
         return false;
-    SAY(n, REASON_INVALID_IMAGE_EVENT, note_image_of(n), or_unknown(result->message));
-    image_fails(n, REASON_INVALID_IMAGE, or_unknown(result->message));
+    CONTAINER_EVENT(u, REASON_INVALID_IMAGE_EVENT, current_image_name(u), or_unknown(result->message));
+    record_image_failure(u, REASON_INVALID_IMAGE, or_unknown(result->message));
     return true;
 }
 
-static void end_image_check(const struct noted *n, const struct pod_result *result)
+static void end_image_check(const struct action_update *u, const struct pod_result *result)
 {
-    const char *policy = note_want_of(n).pull_policy;
-    if (image_name_is_invalid(n, result))
+    const char *policy = current_image_want(u).pull_policy;
+    if (image_name_is_invalid(u, result))
         return;
-    if (str_eq(policy, "Always")) { /* it was its name alone that counted */
-        n->c->live.image = IMAGE_ABSENT;
+    if (str_eq(policy, "Always")) { /* The check only validates the name. */
+        u->c->live.image = IMAGE_ABSENT;
     } else if (result->code < 0) {
-        SAY(n, REASON_IMAGE_INSPECT_EVENT, note_image_of(n), or_unknown(result->message));
-        image_fails(n, REASON_IMAGE_INSPECT, result->message);
+        CONTAINER_EVENT(u, REASON_IMAGE_INSPECT_EVENT, current_image_name(u), or_unknown(result->message));
+        record_image_failure(u, REASON_IMAGE_INSPECT, result->message);
     } else if (result->image_id) {
-        SAY(n, REASON_PRESENT, note_image_of(n));
-        image_is_here(n, result);
+        CONTAINER_EVENT(u, REASON_PRESENT, current_image_name(u));
+        record_image_present(u, result);
     } else if (str_eq(policy, "Never")) {
-        SAY(n, REASON_NEVER_PULL_EVENT, note_image_of(n));
-        image_fails(n, REASON_ERR_NEVER_PULL, NULL);
+        CONTAINER_EVENT(u, REASON_NEVER_PULL_EVENT, current_image_name(u));
+        record_image_failure(u, REASON_ERR_NEVER_PULL, NULL);
     } else {
-        n->c->live.image = IMAGE_ABSENT;
+        u->c->live.image = IMAGE_ABSENT;
     }
 }
 
@@ -223,162 +226,173 @@ static const char *pull_reason(const char *given)
     return reason_name(REASON_ERR_IMAGE_PULL);
 }
 
-static void end_image_pull(const struct noted *n, const struct pod_result *result)
+static void end_image_pull(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code == 0) {
         char took[32];
-        k8s_duration_print(n->now->boot_ns - n->c->live.began_boot_ns, took);
-        SAY(n, REASON_PULLED, note_image_of(n), took, took, (unsigned long long)result->image_bytes);
-        image_is_here(n, result);
-        for (size_t i = 0; i < n->r->containers_len; i++) /* the others look again */
-            if (n->r->containers[i].live.image == IMAGE_ABSENT)
-                n->r->containers[i].live.image = IMAGE_UNKNOWN;
+        k8s_duration_print(u->now->boot_ns - u->c->live.began_boot_ns, took);
+        CONTAINER_EVENT(u, REASON_PULLED, current_image_name(u), took, took, (unsigned long long)result->image_bytes);
+        record_image_present(u, result);
+        for (size_t i = 0; i < u->r->containers_len; i++) /* The other containers check their images again. */
+            if (u->r->containers[i].live.image == IMAGE_ABSENT)
+                u->r->containers[i].live.image = IMAGE_UNKNOWN;
         return;
     }
-    if (image_name_is_invalid(n, result))
+    if (image_name_is_invalid(u, result))
         return;
     const char *reason = pull_reason(result->reason);
-    SAY(n, REASON_PULL_FAILED, note_image_of(n), or_unknown(result->message));
-    SAY(n, REASON_FAILED, reason);
-    image_backs_off(n, reason, or_unknown(result->message));
+    CONTAINER_EVENT(u, REASON_PULL_FAILED, current_image_name(u), or_unknown(result->message));
+    CONTAINER_EVENT(u, REASON_FAILED, reason);
+    record_image_backoff(u, reason, or_unknown(result->message));
 }
 
-static void end_create(const struct noted *n, const struct pod_result *result)
+static void end_container_create(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code == 0) {
-        SAY(n, REASON_CREATED);
-        retry_clear(&n->c->live.create);
+        CONTAINER_EVENT(u, REASON_CREATED);
+        retry_clear(&u->c->live.create);
         return;
     }
     const char *reason = str_or(result->reason, reason_name(REASON_CREATE_ERROR));
-    if (!str_eq(n->c->live.create.message, result->message) || !str_eq(n->c->live.create.reason, reason))
-        SAY(n, REASON_FAILED, or_unknown(result->message));
-    backoff_fail(&n->c->live.create, BACKOFF_CREATE, n->policy, n->now, reason, or_unknown(result->message));
+    if (!str_eq(u->c->live.create.message, result->message) || !str_eq(u->c->live.create.reason, reason))
+        CONTAINER_EVENT(u, REASON_FAILED, or_unknown(result->message));
+    backoff_fail(&u->c->live.create, BACKOFF_CREATE, u->policy, u->now, reason, or_unknown(result->message));
     /* Before the next attempt, an image may be removed or its tag may move. */
-    n->c->live.image = IMAGE_UNKNOWN;
-    n->c->live.images_present = 0;
+    u->c->live.image = IMAGE_UNKNOWN;
+    u->c->live.images_present = 0;
 }
 
-static void note_end_start(const struct noted *n, const struct pod_result *result)
+static void end_container_start(const struct action_update *u, const struct pod_result *result)
 {
-    bool ran = str_eq(result->reason, reason_name(REASON_POST_START_ERROR)); /* until its hook had failed */
+    bool ran = str_eq(result->reason,
+                      reason_name(REASON_POST_START_ERROR)); /* The container ran until its postStart hook failed. */
     if (result->code == 0) {
         if (!result->reported)
-            SAY(n, REASON_STARTED);
-        retry_clear(&n->c->live.create);
+            CONTAINER_EVENT(u, REASON_STARTED);
+        retry_clear(&u->c->live.create);
         return;
     }
-    n->c->live.pre_stop_has_run = result->reported &&
-                                  spec_grace_ms(n->pod) > 0; /* it was to be stopped: its postStart hook failed */
+    /* A container whose postStart hook has failed was stopped, with its preStop hook if it had a grace period. */
+    u->c->live.pre_stop_has_run = result->reported && spec_grace_ms(u->pod) > 0;
     if (ran)
-        n->c->stop = RUN_STOP_HOOK;
+        u->c->stop = RUN_STOP_HOOK;
     else
-        SAY(n, REASON_FAILED, or_unknown(result->message));
-    backoff_fail(&n->c->live.create, BACKOFF_STEP, n->policy, n->now,
+        CONTAINER_EVENT(u, REASON_FAILED, or_unknown(result->message));
+    backoff_fail(&u->c->live.create, BACKOFF_STEP, u->policy, u->now,
                  reason_name(ran ? REASON_POST_START_ERROR : REASON_RUN_ERROR), or_unknown(result->message));
 }
 
-static void note_end_stop(const struct noted *n, const struct pod_result *result)
+static void end_container_stop(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code == 0) {
-        retry_clear(&n->c->live.stop);
+        retry_clear(&u->c->live.stop);
         return;
     }
-    n->c->live.pre_stop_has_run = n->c->live.pre_stop_has_run || n->c->live.in_flight_stop_ms > 0;
-    SAY_POD(n, REASON_FAILED_KILL, or_unknown(result->message));
-    backoff_fail(&n->c->live.stop, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
+    if (u->c->live.in_flight_stop_ms > 0)
+        u->c->live.pre_stop_has_run = true;
+    POD_EVENT(u, REASON_FAILED_KILL, or_unknown(result->message));
+    backoff_fail(&u->c->live.stop, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
-static void end_sandbox(const struct noted *n, const struct pod_result *result)
+static void end_sandbox(const struct action_update *u, const struct pod_result *result)
 {
-    bool making = result->act == ACT_SANDBOX_CREATE;
-    struct retry *retry = making ? &n->r->live.sandbox : &n->r->live.sandbox_teardown;
+    bool is_set_up = result->act == ACT_SANDBOX_CREATE;
+    struct retry *retry = is_set_up ? &u->r->live.sandbox : &u->r->live.sandbox_teardown;
     if (result->code == 0) {
         retry_clear(retry);
         return;
     }
-    if (making)
-        SAY_POD(n, REASON_SANDBOX_FAILED, or_unknown(result->message));
+    if (is_set_up)
+        POD_EVENT(u, REASON_SANDBOX_FAILED, or_unknown(result->message));
     else
-        SAY_POD(n, REASON_FAILED_KILL, or_unknown(result->message));
-    backoff_fail(retry, making ? BACKOFF_CREATE : BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
+        POD_EVENT(u, REASON_FAILED_KILL, or_unknown(result->message));
+    backoff_fail(retry, is_set_up ? BACKOFF_CREATE : BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
-static void report_volume_error(const struct noted *n, const char *reason, const char *message)
+static void report_volume_error(const struct action_update *u, const char *reason, const char *message)
 {
-    const enum pod_reason reason_id = str_eq(reason, reason_name(REASON_MAP_FAILED))     ? REASON_MAP_FAILED
-                                      : str_eq(reason, reason_name(REASON_ATTACH_LIMIT)) ? REASON_ATTACH_LIMIT
-                                                                                         : REASON_MOUNT_FAILED;
-    SAY_POD(n, reason_id, or_unknown(message));
+    enum pod_reason reason_id = REASON_MOUNT_FAILED;
+
+    if (str_eq(reason, reason_name(REASON_MAP_FAILED)))
+        reason_id = REASON_MAP_FAILED;
+    else if (str_eq(reason, reason_name(REASON_ATTACH_LIMIT)))
+        reason_id = REASON_ATTACH_LIMIT;
+    POD_EVENT(u, reason_id, or_unknown(message));
     if (reason_id == REASON_ATTACH_LIMIT)
-        record_eviction(n->r, reason, message, 0, n->now);
+        record_eviction(u->r, reason, message, 0, u->now);
 }
 
 /* Each volume that has failed gets an event. Volumes that have failed together have the same message. */
-static void report_volume_errors(const struct noted *n, const struct pod_result *result)
+static void report_volume_errors(const struct action_update *u, const struct pod_result *result)
 {
     const char *last = result->message;
 
-    report_volume_error(n, result->reason, result->message);
+    report_volume_error(u, result->reason, result->message);
     for (size_t i = 0; i < result->volumes_len; i++) {
         const struct err *err = &result->volumes[i].err;
 
         if (!err->code || str_eq(err->msg, result->message) || str_eq(err->msg, last))
             continue;
-        report_volume_error(n, err->reason, err->msg);
+        report_volume_error(u, err->reason, err->msg);
         last = err->msg;
     }
 }
 
-static void end_volumes(const struct noted *n, const struct pod_result *result)
+static void end_volumes(const struct action_update *u, const struct pod_result *result)
 {
-    struct pod_live *live = &n->r->live;
-    bool making = result->act != ACT_VOLUMES_TEARDOWN;
-    struct retry *retry = making ? &live->volumes : &live->volumes_teardown;
-    live->volumes_stale = making && (live->volumes_stale || result->code != 0);
-    live->contents_stale = making && (live->contents_stale || result->code != 0);
-    record_volume_readiness(n->r, n->pod, result);
+    struct pod_live *live = &u->r->live;
+    bool is_set_up = result->act != ACT_VOLUMES_TEARDOWN;
+    struct retry *retry = is_set_up ? &live->volumes : &live->volumes_teardown;
+
+    if (!is_set_up) {
+        live->volumes_stale = false;
+        live->contents_stale = false;
+    } else if (result->code != 0) {
+        live->volumes_stale = true;
+        live->contents_stale = true;
+    }
+    record_volume_readiness(u->r, u->pod, result);
     if (result->code == 0) {
-        n->r->may_have_volumes = making;
+        u->r->may_have_volumes = is_set_up;
         retry_clear(retry);
         return;
     }
-    if (making && result->code != -ECANCELED)
-        report_volume_errors(n, result);
-    backoff_fail(retry, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
+    if (is_set_up && result->code != -ECANCELED)
+        report_volume_errors(u, result);
+    backoff_fail(retry, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
-static void end_remains(const struct noted *n, const struct pod_result *result)
+static void end_directory_remove(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code == 0) {
-        n->r->may_have_directory = false;
-        n->r->users = (struct rt_ids){ .len = 0 };
-        retry_clear(&n->r->live.directory_removal);
+        u->r->may_have_directory = false;
+        u->r->users = (struct rt_ids){ .len = 0 };
+        retry_clear(&u->r->live.directory_removal);
         return;
     }
-    backoff_fail(&n->r->live.directory_removal, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
+    backoff_fail(&u->r->live.directory_removal, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
-static void end_resize(const struct noted *n, const struct pod_result *result)
+static void end_resize(const struct action_update *u, const struct pod_result *result)
 {
-    resize_record_result(n->r, n->pod, result, n->policy, n->now, n->events);
+    resize_record_result(u->r, u->pod, result, u->policy, u->now, u->events);
 }
 
-static void end_api_delete(const struct noted *n, const struct pod_result *result)
+static void end_api_delete(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code == 0)
-        n->r->live.api_deleted = true;
+        u->r->live.api_deleted = true;
     else
-        backoff_fail(&n->r->live.api, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
+        backoff_fail(&u->r->live.api, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
-static void end_quietly(const struct noted *n, const struct pod_result *result)
+static void end_container_remove(const struct action_update *u, const struct pod_result *result)
 {
-    if (result->code < 0 && n->c)
-        backoff_fail(&n->c->live.stop, BACKOFF_STEP, n->policy, n->now, result->reason, result->message);
+    if (result->code < 0 && u->c)
+        backoff_fail(&u->c->live.stop, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
-typedef void (*end_fn)(const struct noted *n, const struct pod_result *result);
+typedef void (*end_fn)(const struct action_update *u, const struct pod_result *result);
 
 void record_action_result(struct pod_record *r, const struct k8s_pod *pod, const struct pod_result *result,
                           const struct pod_policy *policy, const struct now *now, struct pod_events *events)
@@ -386,164 +400,29 @@ void record_action_result(struct pod_record *r, const struct k8s_pod *pod, const
     static const end_fn ends[ACT_NR] = {
         [ACT_IMAGE_CHECK] = end_image_check,
         [ACT_IMAGE_PULL] = end_image_pull,
-        [ACT_CONTAINER_CREATE] = end_create,
-        [ACT_CONTAINER_START] = note_end_start,
-        [ACT_CONTAINER_STOP] = note_end_stop,
-        [ACT_CONTAINER_REMOVE] = end_quietly,
+        [ACT_CONTAINER_CREATE] = end_container_create,
+        [ACT_CONTAINER_START] = end_container_start,
+        [ACT_CONTAINER_STOP] = end_container_stop,
+        [ACT_CONTAINER_REMOVE] = end_container_remove,
         [ACT_SANDBOX_CREATE] = end_sandbox,
         [ACT_SANDBOX_STOP] = end_sandbox,
         [ACT_SANDBOX_REMOVE] = end_sandbox,
         [ACT_VOLUMES_PREPARE] = end_volumes,
         [ACT_VOLUMES_TEARDOWN] = end_volumes,
         [ACT_VOLUMES_PREPARE_EARLY] = end_volumes,
-        [ACT_DIRECTORY_REMOVE] = end_remains,
+        [ACT_DIRECTORY_REMOVE] = end_directory_remove,
         [ACT_API_DELETE] = end_api_delete,
         [ACT_RESIZE] = end_resize,
     };
-    struct noted n = noted(r, pod, result->container, policy, now, events);
-    if (result->container && !n.c)
-        return; /* the container left the record meanwhile */
-    enum pod_act *lane = lane_of(r, n.c, result->act);
+    struct action_update u = action_update_of(r, pod, result->container, policy, now, events);
+    if (result->container && !u.c)
+        return; /* The container has left the record meanwhile. */
+    enum pod_act *lane = lane_of(r, u.c, result->act);
     if (*lane == result->act)
         *lane = ACT_NONE;
     bool cancelled =
         (result->act == ACT_IMAGE_PULL || result->act == ACT_IMAGE_CHECK || result->act == ACT_CONTAINER_CREATE) &&
         result->code == -ECANCELED;
     if (ends[result->act] && !cancelled)
-        ends[result->act](&n, result);
-}
-
-/* ---- facts from elsewhere ---- */
-
-bool record_probe_result(struct pod_record *r, const char *container, uint32_t attempt, enum probe_kind kind,
-                         enum probe_verdict verdict)
-{
-    struct container_record *c = pod_record_container(r, container);
-    if (!c || c->current->state != RT_CONTAINER_RUNNING || c->current->attempt != attempt ||
-        c->health.probes[kind] == verdict)
-        return false;
-    c->health.probes[kind] = verdict;
-    if (c->stop == RUN_STOP_NONE && container_failed_probe(c) != PROBE_KIND_NR)
-        c->stop = RUN_STOP_PROBE;
-    return true;
-}
-
-void record_admission(struct pod_record *r, const char *reason, const char *message)
-{
-    if (r->verdict != VERDICT_NONE)
-        return;
-    r->verdict = reason ? VERDICT_REJECTED : VERDICT_ADMITTED;
-    r->may_have_volumes = r->may_have_directory = !reason; /* recorded before they are made */
-    r->live.on_disk = false;                               /* a file that was written before does not say so */
-    record_string(&r->verdict_reason, reason);
-    record_string(&r->verdict_message, message);
-}
-
-void record_nothing_created(struct pod_record *r)
-{
-    r->may_have_volumes = r->may_have_directory = false;
-}
-
-void record_directory_found(struct pod_record *r)
-{
-    r->may_have_volumes = r->may_have_directory = true;
-}
-
-void record_source_restored(struct pod_record *r)
-{
-    for (size_t i = 0; i < r->containers_len; i++)
-        if (r->containers[i].live.backoff_grew)
-            restart_shorten(&r->containers[i]);
-}
-
-void record_user_namespace(struct pod_record *r, const struct rt_ids *users)
-{
-    r->users = *users;
-    r->live.on_disk = false;
-}
-
-bool pod_record_needs_sync(const struct pod_record *r)
-{
-    for (size_t i = 0; i < r->containers_len && r->stop == STOP_NONE; i++)
-        if (r->containers[i].live.sync == RUN_SYNC_NEEDED && r->containers[i].current->state == RT_CONTAINER_CREATED)
-            return true;
-    return false;
-}
-
-static void advance_syncs(struct pod_record *r, enum run_sync from, enum run_sync to)
-{
-    for (size_t i = 0; i < r->containers_len; i++)
-        if (r->containers[i].live.sync == from)
-            r->containers[i].live.sync = to;
-}
-
-void record_sync_start(struct pod_record *r)
-{
-    advance_syncs(r, RUN_SYNC_NEEDED, RUN_SYNC_IN_FLIGHT);
-}
-
-void record_save_result(struct pod_record *r, bool failed)
-{
-    advance_syncs(r, RUN_SYNC_IN_FLIGHT, failed ? RUN_SYNC_NEEDED : RUN_SYNC_DONE);
-}
-
-void record_unsupported(struct pod_record *r, const char *message)
-{
-    if (!str_eq(r->live.unsupported, message))
-        r->live.reported_unsupported = false;
-    record_string(&r->live.unsupported, message);
-    r->live.replaced = false;
-}
-
-void record_replaced(struct pod_record *r, const char *message)
-{
-    record_unsupported(r, message);
-    r->live.replaced = true;
-}
-
-void record_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, const struct now *now)
-{
-    if (r->stop == STOP_NONE || !r->live.ending_boot_ns)
-        r->live.ending_boot_ns = now->boot_ns;
-    if (r->stop == STOP_NONE) {
-        r->live.stop_is_own = true;
-        r->stop = why;
-        r->stop_wall_ns = now->wall_ns;
-        r->stop_grace_ms = grace_ms;
-    }
-    int64_t end_ms = (now->boot_ns - r->live.ending_boot_ns) / NS_PER_MS + grace_ms;
-    if (end_ms < r->stop_grace_ms)
-        r->stop_grace_ms = end_ms;
-}
-
-void record_eviction(struct pod_record *r, const char *reason, const char *message, int64_t grace_ms,
-                     const struct now *now)
-{
-    if (r->stop == STOP_NONE) {
-        record_string(&r->verdict_reason, reason);
-        record_string(&r->verdict_message, message);
-    }
-    record_stop(r, STOP_EVICTED, grace_ms, now);
-}
-
-static void record_condition(struct pod_record *r, const struct k8s_pod_condition *reported)
-{
-    struct condition_record *c = pod_record_add_condition(r, reported->type);
-    record_string(&c->status, reported->status);
-    record_string(&c->reason, reported->reason);
-    record_string(&c->message, reported->message);
-    c->transition_wall_ns = reported->last_transition_time.unix_ns;
-    c->observed_generation = reported->observed_generation;
-}
-
-void record_status(struct pod_record *r, const struct k8s_pod_status *status)
-{
-    for (size_t i = 0; i < r->conditions_len; i++) /* one that is reported no more begins anew */
-        record_string(&r->conditions[i].status, NULL);
-    r->phase = phase_from_name(status->phase);
-    record_string(&r->reason, status->reason);
-    record_string(&r->message, status->message);
-    for (size_t i = 0; i < status->conditions.len; i++)
-        if (condition_is_ours(status->conditions.items[i].type))
-            record_condition(r, &status->conditions.items[i]);
+        ends[result->act](&u, result);
 }

@@ -84,10 +84,12 @@ void oom_add_events(struct pod_record *r, const struct now *now, struct pod_even
         struct run_oom *oom = &c->live.oom;
         const bool exited = c->current->state == RT_CONTAINER_EXITED;
         /* A busy runtime may report the exit only after the event for the kill. */
-        const bool reports_exit = TAKE(oom->at_exit, false) &&
-                                  (!oom->interval_s || c->current->exit_code == EXIT_CODE_SIGKILL);
-        const bool is_due = oom->kills ? exited || oom->due_boot_ns <= now->boot_ns : reports_exit;
+        const bool reports_exit = oom->at_exit && (!oom->interval_s || c->current->exit_code == EXIT_CODE_SIGKILL);
+        bool is_due = reports_exit;
 
+        oom->at_exit = false;
+        if (oom->kills)
+            is_due = exited || oom->due_boot_ns <= now->boot_ns;
         if (!is_due)
             continue;
         const char *list = container_traits(c->kind)->list;

@@ -85,7 +85,7 @@ struct pod_observed fixture_seen(const struct observed_sandbox *sandboxes, size_
                                   .containers_len = containers_len,
                                   .sources_ready = true,
                                   .in_source = true,
-                                  .refs = REFS_ALL,
+                                  .dependencies.refs = REFS_ALL,
                                   .has_api = true,
                                   .network_ready = true };
 }
@@ -220,10 +220,10 @@ void scene_see(const char *words, int64_t now_ms)
     scene.seen.sources_ready = !says(all, "-sources");
     scene.seen.in_source = !says(all, "-source");
     scene.seen.network_ready = !says(all, "-network");
-    scene.seen.refs = says(all, "-refs")      ? REFS_NONE
-                      : says(all, "-objects") ? REFS_CLASS
-                      : says(all, "-tokens")  ? REFS_OBJECTS
-                                              : REFS_ALL;
+    scene.seen.dependencies.refs = says(all, "-refs")      ? REFS_NONE
+                                   : says(all, "-objects") ? REFS_CLASS
+                                   : says(all, "-tokens")  ? REFS_OBJECTS
+                                                           : REFS_ALL;
     record_observed_state(scene.record, scene.pod, &scene.seen, &fixture_policy, &now, NULL);
     for (char **w = all; *w; w++)
         know(*w);

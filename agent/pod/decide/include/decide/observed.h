@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * observed.h - what is there, and where the pod stands with its source. Borrowed strings throughout. Pure.
- */
+/* observed.h - the inputs of the decisions, beside the Pod and its record. All strings are borrowed. Pure. */
 #pragma once
 
 #include <stdbool.h>
@@ -19,8 +17,8 @@ struct observed_sandbox {
     const struct rt_resources *resources; /* of its group; NULL: not known */
 };
 
-/* How much of what the pod refers to has been answered for: that it is there, that it is not, or why it cannot be had.
- * Each includes those above it. */
+/* For which of the objects that the pod refers to there is a result: the object, its absence or an error. Each value
+ * includes those above it. */
 enum refs_known {
     REFS_NONE,
     REFS_CLASS,   /* its RuntimeClass: the sandbox can be made */
@@ -33,25 +31,36 @@ struct observed_devices { /* of a container, as its status shows them */
     size_t len;
 };
 
+/* The state of what the pod depends on. The plan and the status use it. The update of the record does not: what a pod
+ * needs follows from the updated record, so this is filled in afterwards. */
+struct pod_dependencies {
+    enum refs_known refs;
+    bool awaits_devices;        /* Neither a sandbox nor a container may be created yet. */
+    bool awaits_cpusets;        /* No container may be started yet. */
+    bool awaits_network_policy; /* likewise */
+    bool has_claims;            /* A resource claim may be prepared, so the pod's phase must not become terminal. */
+};
+
 struct pod_observed {
-    bool listed; /* the runtime has shown everything it has: before that, absence means nothing */
+    /* The runtime */
+    bool listed; /* It has listed all that it has. Before that, a missing container means nothing. */
     const struct observed_sandbox *sandboxes; /* by attempt, newest first */
     size_t sandboxes_len;
     const struct rt_container *const *containers; /* by name, then newest first */
     size_t containers_len;
     const struct observed_devices *devices; /* of spec.containers, in their order; NULL: none has any */
-    bool awaits_devices;                    /* Neither a sandbox nor a container may be created yet. */
-    bool awaits_cpusets;                    /* No container may be started yet. */
-    bool awaits_network_policy;             /* likewise */
-    bool has_claims;    /* A resource claim may be prepared for the pod, so its phase must not become terminal. */
-    bool sources_ready; /* every source that could have it has listed all that it has: before that it is no orphan */
-    bool in_source;     /* a source lists the pod */
+
+    /* The pod's source */
+    bool sources_ready; /* Every source that could have the pod has delivered its list. Before that, it is no orphan. */
+    bool in_source;     /* A source lists the pod. */
+    bool has_api;       /* An API server holds the object, and receives its status and its deletion. */
     struct opt_i64 orphan_grace_ms; /* for a pod without an object; unset: the default */
-    enum refs_known refs;
-    bool has_api; /* a server holds the object: status is reported and the object deleted there */
-    /* the node */
+
+    /* The node */
     bool network_ready;
     const char *network_message;
+
+    struct pod_dependencies dependencies;
 };
 
 /* What is the same for all pods. */

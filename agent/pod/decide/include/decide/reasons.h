@@ -2,8 +2,8 @@
 /*
  * reasons.h - every reason and message that the cluster sees about a pod, in one table.
  *
- * People, dashboards and controllers match on them, so they are the kubelet's own (Kubernetes 1.37). A word has
- * an event type, a CamelCase reason and a printf format for its message. Pure.
+ * People, dashboards and controllers match on them, so they are the kubelet's own (Kubernetes 1.37). Each entry
+ * has an event type, a CamelCase reason and a printf format for its message. Pure.
  */
 #pragma once
 
@@ -12,6 +12,7 @@
 
 struct arena;
 
+/* A comment lists the arguments of the message. */
 enum pod_reason {
     /* events: images */
     REASON_PULLING,             /* image */

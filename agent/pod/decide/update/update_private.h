@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* update_private.h - the functions that the files of this directory share. */
+#pragma once
+
+#include "decide_private.h"
+
+/* ---- observed.c ---- */
+
+/* Prepares the record for a newer run. An exited current run becomes the previous one. */
+void container_record_next_run(struct container_record *c);
+
+/* ---- reported_status.c ---- */
+
+/* Merges the container statuses of the Pod object into the record. */
+void record_reported_statuses(struct pod_record *r, const struct k8s_pod *pod);
+
+/* ---- restart_all.c ---- */
+
+/* Returns true if an exit has triggered RestartAllContainers, and the restart is not complete. */
+bool restart_all_is_triggered(const struct pod_record *r, const struct k8s_pod *pod);
+/* Begins that restart, or completes it once all containers have stopped. */
+void record_restart_all(struct pod_record *r, const struct k8s_pod *pod, const struct now *now);
