@@ -9,7 +9,7 @@
  * The live part (struct pod_live and struct container_live) exists only in memory: the actions in flight, their results
  * and their retries. A new agent starts with an empty one, so every action must be safe to repeat.
  *
- * Apart from the retries and the flags that track I/O, only the functions of note.h change a record. It owns its
+ * Apart from the retries and the flags that track I/O, only the functions of update.h change a record. It owns its
  * strings.
  */
 #pragma once
