@@ -20,12 +20,14 @@
 
 static bool is_empty(int fd)
 {
-    int dir_fd = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    AUTO(close) int dir_fd = openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *d = dir_fd < 0 ? NULL : fdopendir(dir_fd);
     int names = 0;
 
     if (!d)
         return false;
+    (void)TAKE_FD(dir_fd); /* closedir() closes it. */
+
     for (; names < 3; names++) /* "." and ".." are always there */
         if (!readdir(d))
             break;
