@@ -69,7 +69,7 @@ char **cni_request_env(const struct cni_request *q); /* caller owns, strv_free()
 void cni_request_capabilities(const struct rt_network_pod *pod, struct buf *ret);
 
 /* Extracts the pod's addresses from a plugin's result ("Section 5"), in order and without prefix lengths. Returns
- * -EINVAL if the result is invalid or has no such address. */
+ * -EINVAL if the result is invalid or has no such address, and -E2BIG if it does not fit into the arena. */
 int cni_result_addresses(const char *text, size_t len, struct arena *arena, struct rt_strings *ret, struct err *err);
 /* The error of a failed plugin as one line: its JSON message and details, else its stderr, else its exit code. */
 void cni_result_error(const char *out, size_t out_len, const char *error_out, int exit_code, struct err *ret);

@@ -417,11 +417,13 @@ int cni_result_addresses(const char *text, size_t len, struct arena *arena, stru
     unsigned char bytes[16];
     size_t n = 0;
     if (!items)
-        return err_set(err, -EINVAL, "CNI result: no address for the pod's " CNI_INTERFACE);
+        return err_set(err, -E2BIG, "CNI result: it is too big");
     for (size_t i = 0; i < result.ips.len; i++) {
         const struct cni_ip *ip = &result.ips.items[i];
         char *address = arena_strndup(arena, ip->address, strcspn(ip->address, "/"));
-        if (!address || ip_parse(address, bytes) == 0)
+        if (!address)
+            return err_set(err, -E2BIG, "CNI result: it is too big");
+        if (ip_parse(address, bytes) == 0)
             return err_set(err, -EINVAL, "CNI result: ips[%zu].address: \"%.64s\" is not an address", i, ip->address);
         if (cni_is_pod_address(&result, ip))
             items[n++] = address;

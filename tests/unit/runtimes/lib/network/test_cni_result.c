@@ -55,6 +55,28 @@ FACT(the_pods_addresses_are_found)
     }
 }
 
+/* The arena grows by one byte in each round, so that each allocation in turn is the one that fails. */
+FACT(a_full_arena_is_not_reported_as_an_invalid_result)
+{
+    static const char text[] = "{\"ips\":[{\"address\":\"10.1.2.3/24\"},{\"address\":\"fd00::3/64\"}]}";
+    size_t failures = 0;
+    int r = -E2BIG;
+
+    for (size_t max_bytes = 0; r == -E2BIG && max_bytes < 4096; max_bytes++) {
+        AUTO(arena_unref) struct arena *arena = arena_new(max_bytes);
+        struct rt_strings ips;
+        struct err err = ERR_INIT;
+
+        r = cni_result_addresses(text, strlen(text), arena, &ips, &err);
+        if (r < 0) {
+            assert_true(arena_failed(arena));
+            failures++;
+        }
+    }
+    assert_int_equal(r, 0);
+    assert_true(failures > 0);
+}
+
 static const struct {
     const char *out, *error_out;
     int exit_code;
