@@ -51,9 +51,10 @@ ssize_t remotedialer_parse(struct remotedialer_message *m, const uint8_t *data, 
 size_t remotedialer_put_header(uint8_t *out, int64_t connection, enum remotedialer_type type)
 {
     const int64_t fields[] = { [FIELD_ID] = 1, connection, type, LEGACY_DEADLINE_MS };
+    const size_t fields_len = remotedialer_has_deadline(type) ? ARRAY_LEN(fields) : ARRAY_LEN(fields) - 1;
     size_t len = 0;
 
-    for (size_t i = 0; i < ARRAY_LEN(fields) - !remotedialer_has_deadline(type); i++) {
+    for (size_t i = 0; i < fields_len; i++) {
         uint64_t bits = ((uint64_t)fields[i] << 1) ^ (fields[i] < 0 ? UINT64_MAX : 0);
 
         for (; bits >= 0x80; bits >>= 7)

@@ -233,10 +233,13 @@ static void on_dns_opened(struct worker_job *job)
 static char **responder_arguments(const struct offline_dns_config *config, const struct rt_dns_redirect *redirect)
 {
     const struct ip_endpoint *pod = &redirect->services[0].endpoints[RT_DNS_UDP];
+    int domain_len = (int)strlen(config->domain);
     char **argv = strv_new();
 
+    if (str_has_suffix(config->domain, "."))
+        domain_len--;
     strv_push(&argv, config->program);
-    strv_pushf(&argv, "%.*s", (int)strlen(config->domain) - str_has_suffix(config->domain, "."), config->domain);
+    strv_pushf(&argv, "%.*s", domain_len, config->domain);
     for (char *c = argv[ARG_DOMAIN]; *c; c++)
         *c = (char)tolower((unsigned char)*c);
     strv_push(&argv, str_or(config->resolv_conf, ""));

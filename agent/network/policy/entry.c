@@ -198,7 +198,8 @@ static void snapshot_limit_subjects(struct policy_snapshot *s)
     }
     for (size_t i = s->matched_len; i < s->len; i++)
         for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++)
-            s->selects_all[direction] |= s->entries[i]->has_direction[direction];
+            if (s->entries[i]->has_direction[direction])
+                s->selects_all[direction] = true;
 }
 
 static void snapshot_limit_size(struct policy_snapshot *s)
@@ -249,7 +250,8 @@ unsigned policy_snapshot_match(const struct policy_snapshot *s, const struct pol
         if (!policy_selector_matches(entry->subjects, &pod->labels))
             continue;
         for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++)
-            ret_is_selected[direction] |= entry->has_direction[direction];
+            if (entry->has_direction[direction])
+                ret_is_selected[direction] = true;
         if (i < s->fitting_len)
             peers |= entry->needed_peers;
     }

@@ -93,9 +93,10 @@ static void selector_add_key(struct policy_selector *s, const struct requirement
             mentions = xgrow(mentions, &mentions_cap, mentions_len + r->values_len, sizeof(*mentions));
             for (size_t i = 0; i < r->values_len; i++)
                 mentions[mentions_len++] = (struct mention){ str_or(r->values[i], ""), r };
-            test->in_lists += is_in;
-            if (is_in)
+            if (is_in) {
+                test->in_lists++;
                 test->must_exist = true;
+            }
         } else if (str_eq(r->operator_, "Exists")) {
             test->must_exist = true;
         } else if (str_eq(r->operator_, "DoesNotExist")) {
@@ -105,7 +106,8 @@ static void selector_add_key(struct policy_selector *s, const struct requirement
         }
     }
     key_test_set_values(test, mentions, mentions_len);
-    s->required_keys += test->must_exist;
+    if (test->must_exist)
+        s->required_keys++;
     free(mentions);
 }
 
@@ -219,7 +221,8 @@ bool policy_selector_matches(const struct policy_selector *s, const struct json_
         } else {
             if (!key_test_accepts(&s->keys[test], labels->items[pair].value))
                 return false;
-            found_keys += s->keys[test].must_exist;
+            if (s->keys[test].must_exist)
+                found_keys++;
             test++;
             pair++;
         }

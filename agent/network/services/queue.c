@@ -93,7 +93,8 @@ static struct queued_service *queue_touch(struct proxy_queue *q, const char *nam
         s->namespace_ = queue_get_namespace(q, str_or(namespace_, ""));
         s->namespace_->services++;
         s->is_initial = !q->has_run;
-        q->initial += s->is_initial;
+        if (s->is_initial)
+            q->initial++;
         (void)map_put(&q->services, s->key, s);
     }
     queue_mark_changed(q, s);
@@ -230,7 +231,8 @@ static size_t queue_plan_service(struct proxy_queue *q, struct queued_service *s
 
     assign_shards(s, node, &plan);
     fn(user, s->key, &plan);
-    q->initial -= s->is_initial;
+    if (s->is_initial)
+        q->initial--;
     s->is_initial = false;
     list_remove(&s->node);
     if (has_shrunk && s->state == SERVICE_CHANGED)

@@ -110,7 +110,13 @@ static void threshold_observe(struct threshold *t, const struct observation *o, 
 
 static int threshold_urgency(const struct threshold *t)
 {
-    return 2 * (signals[t->signal].resource == RESOURCE_MEMORY) + (t->grace_ms == 0);
+    int urgency = 0;
+
+    if (signals[t->signal].resource == RESOURCE_MEMORY)
+        urgency += 2;
+    if (t->grace_ms == 0)
+        urgency += 1;
+    return urgency;
 }
 
 static struct shortage threshold_shortage(const struct threshold *t, const struct observations *now)
@@ -144,7 +150,8 @@ bool thresholds_update(struct thresholds *t, const struct observations *now, str
             if (threshold->reclaiming && (!urgent || threshold_urgency(threshold) > threshold_urgency(urgent)))
                 urgent = threshold;
         }
-        met[resources[signals[threshold->signal].resource].condition] |= threshold->met;
+        if (threshold->met)
+            met[resources[signals[threshold->signal].resource].condition] = true;
     }
     for (size_t i = 0; i < NODE_PRESSURE_NR; i++) {
         if (met[i])

@@ -78,9 +78,12 @@ static void forget_remove_logs(struct forget_action *f)
 
     for (size_t i = 0; i < w->record->containers_len; i++) {
         const struct container_record *c = &w->record->containers[i];
+        int r = container_log_unlink(w, c->name, c->current, &f->base.err);
 
-        failed |= container_log_unlink(w, c->name, c->current, &f->base.err) < 0 ||
-                  container_log_unlink(w, c->name, c->previous, &f->base.err) < 0;
+        if (r >= 0)
+            r = container_log_unlink(w, c->name, c->previous, &f->base.err);
+        if (r < 0)
+            failed = true;
     }
     if (failed && pod_task_retry(&f->base.task, &f->retry, FORGET_RETRY_MAX_MS))
         return;

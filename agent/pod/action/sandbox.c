@@ -96,7 +96,8 @@ static void sandbox_create_start(struct action *a)
     const char *path = a->task.pods->settings->resolv_conf_path;
 
     a->task.worker->user_namespace_failed = false;
-    a->task.pods->starts.with_users += pod_has_own_users(action_pod(a));
+    if (pod_has_own_users(action_pod(a)))
+        a->task.pods->starts.with_users++;
     a->arena = arena_new(2 * TRANSLATE_SANDBOX_BYTES); /* warn_of_dns() translates again. */
     if (path)
         pod_files_read_resolver(action_providers(a)->files, path, sandbox_on_resolver, a);

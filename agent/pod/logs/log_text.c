@@ -102,7 +102,7 @@ static void put_text(struct log_text *t, struct buf *out, const struct log_recor
 {
     if (t->timestamps && !t->in_line)
         put_time(t, out, r->time, r->time_len);
-    log_text_put(t, out, r->text, r->text_len - has_terminal_cr(r));
+    log_text_put(t, out, r->text, has_terminal_cr(r) ? r->text_len - 1 : r->text_len);
     log_text_put(t, out, "\n", r->partial ? 0 : 1);
     t->in_line = r->partial;
 }

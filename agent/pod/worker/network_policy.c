@@ -37,7 +37,8 @@ static bool is_before_first_start(const struct pod_record *r, const char *sandbo
 
         if (has_started_in(c->current, sandbox_id) || has_started_in(c->previous, sandbox_id))
             return false;
-        has_created |= c->current->state == RT_CONTAINER_CREATED;
+        if (c->current->state == RT_CONTAINER_CREATED)
+            has_created = true;
     }
     return has_created;
 }

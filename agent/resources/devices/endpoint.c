@@ -123,7 +123,8 @@ static void endpoint_on_list(struct grpc_client_call *call, const void *message)
         if (nodes)
             to->topology.nodes.items =
                 arena_copy(e->arena, from->topology.nodes.items, nodes * sizeof(struct numa_node));
-        all->healthy += device_is_healthy(to);
+        if (device_is_healthy(to))
+            all->healthy++;
     }
     endpoint_replace_older(e);
     plugin_resource_update(e->d, e->resource);

@@ -47,11 +47,15 @@ static void check_match_key(const struct validation *v, const struct k8s_label_s
                             size_t repeats)
 {
     const struct k8s_pod *pod = ENCLOSING(v, k8s_pod);
-    size_t uses = (pod && !v->creation->is_static && json_map_get(&pod->metadata.labels, key) ? repeats : 0) +
-                  (json_map_get(&selector->match_labels, key) != NULL);
+    size_t uses = 0;
 
+    if (pod && !v->creation->is_static && json_map_get(&pod->metadata.labels, key))
+        uses += repeats;
+    if (json_map_get(&selector->match_labels, key))
+        uses++;
     for (size_t i = 0; i < selector->match_expressions.len; i++)
-        uses += str_eq(selector->match_expressions.items[i].key, key);
+        if (str_eq(selector->match_expressions.items[i].key, key))
+            uses++;
     if (uses > 1)
         refuse_value(v, "matchLabelKeys", key, "exists in both matchLabelKeys and labelSelector");
 }

@@ -60,10 +60,11 @@ static void check_type(const struct validation *v)
         spec->session_affinity_config ? spec->session_affinity_config->client_ip : NULL;
 
     if (str_eq(type, "ExternalName")) {
+        const size_t name_len = str_has_suffix(name, ".") ? strlen(name) - 1 : strlen(name);
+
         forbid_fields(v, "clusterIP|clusterIPs|ipFamilies|ipFamilyPolicy", "may not be set for ExternalName services");
         require_if(!*name, v, "externalName", "");
-        check_format(v, "externalName", FIELD("%.*s", (int)strlen(name) - str_has_suffix(name, "."), name),
-                     &dns_subdomain_format);
+        check_format(v, "externalName", FIELD("%.*s", (int)name_len, name), &dns_subdomain_format);
     }
     if (!str_eq(type, "LoadBalancer"))
         forbid_fields(v, "loadBalancerSourceRanges|allocateLoadBalancerNodePorts|loadBalancerClass",

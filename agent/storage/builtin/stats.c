@@ -109,7 +109,8 @@ static void statfs_batch_free(struct statfs_batch *m)
 {
     isolated_cancel(&m->child);
     list_remove(&m->node);
-    m->stats->awaited -= !m->background;
+    if (!m->background)
+        m->stats->awaited--;
     free(m);
 }
 
@@ -157,7 +158,8 @@ static void statfs_batch_start(struct volume_stats *s, struct measured_volume *c
         volumes[i]->measuring = true;
     }
     list_push_back(&s->batches, &m->node);
-    s->awaited += !background;
+    if (!background)
+        s->awaited++;
     const int64_t deadline_ms = background ? ISOLATED_DEADLINE_MS : STATFS_DEADLINE_MS;
     if (isolated_start(&m->child, s->loop, deadline_ms, statfs_batch_run, statfs_batch_on_done, &err) < 0)
         statfs_batch_on_done(&m->child, &(struct isolated_result){ .err = &err });

@@ -35,8 +35,12 @@ static uint64_t highest_version(const struct plugin *p)
     uint64_t highest = 0;
 
     for (size_t i = 0; i < p->versions_len; i++) {
+        const char *text = p->versions[i];
         unsigned major = 0, minor = 0, patch = 0;
-        (void)sscanf(p->versions[i] + (p->versions[i][0] == 'v'), "%5u.%5u.%5u", &major, &minor, &patch);
+
+        if (*text == 'v')
+            text++;
+        (void)sscanf(text, "%5u.%5u.%5u", &major, &minor, &patch);
         const uint64_t version = (uint64_t)major << 40 | (uint64_t)minor << 20 | patch;
         if (major == 1 && version > highest)
             highest = version;

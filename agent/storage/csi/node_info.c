@@ -223,7 +223,8 @@ static struct k8s_csi_node_spec entries_after(struct csi *c, const struct k8s_cs
     list_each(d, &c->drivers, struct csi_driver, node) {
         bool is_new = find_in_run(c, d->plugin->name) == d;
         for (size_t i = 0; i < now->drivers.len; i++)
-            is_new &= !str_eq(now->drivers.items[i].name, d->plugin->name);
+            if (str_eq(now->drivers.items[i].name, d->plugin->name))
+                is_new = false;
         if (is_new)
             items[len++] = *csi_entry_of(d, arena);
     }

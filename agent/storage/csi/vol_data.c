@@ -188,7 +188,9 @@ static int scan_path(struct scan *s, struct csi_record r, const char *dir)
         err_clear(s->err);
     }
     r.data = s->data;
-    s->has_missing |= r.is_missing = !r.data.driver;
+    r.is_missing = !r.data.driver;
+    if (r.is_missing)
+        s->has_missing = true;
     *s->end = arena_copy(s->arena, &r, sizeof(r));
     s->end = &(*s->end)->next;
     return 0;

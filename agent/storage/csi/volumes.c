@@ -186,7 +186,8 @@ static struct csi_action plan_node_volume(const struct csi_node_volume *v)
 
     if (!v->driver && c->opts.client && !c->node_in_use) /* The Node may still identify its paths. */
         return (struct csi_action){ .wake_ms = CSI_NEVER };
-    f.may_unstage &= c->opts.client || v->is_ours; /* A reset spares the volumes of a kubelet. */
+    if (!c->opts.client && !v->is_ours) /* A reset spares the volumes of a kubelet. */
+        f.may_unstage = false;
     if (f.lacks_driver)
         return csi_plan(&v->state, &f);
     f.knows_drivers = k8s_watch_listed(&c->objects);
@@ -405,7 +406,8 @@ static void recover_path(struct csi *c, const struct csi_record *r, struct arena
     struct csi_mount *m = mount_new(v, r, arena, CSI_UNCERTAIN);
     struct err err = ERR_INIT;
 
-    v->is_ours |= !r->pod_uid && r->data.lifecycle; /* A kubelet omits that key from a staging record. */
+    if (!r->pod_uid && r->data.lifecycle) /* A kubelet omits that key from a staging record. */
+        v->is_ours = true;
     if (!v->state.label)
         v->state.label = xstrdup(r->data.label);
     if (r->is_orphan && c->opts.client)

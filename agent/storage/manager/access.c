@@ -179,7 +179,8 @@ void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part
             .has_content = parts[i].has_content,
             .is_image = parts[i].is_image,
         };
-        external = external || parts[i].external;
+        if (parts[i].external)
+            external = true;
     }
     a->run = subpaths_mount;
     a->finish = subpaths_finish;
