@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sim_devices.c - named scenarios with device plugins and DRA drivers. bed.h checks its invariants in each. */
+#include "base/clock.h"
 #include "bed.h"
 #include "fact.h"
+#include "pod/pinning.h"
 
 static struct world *const w = &bed.world;
 static struct bed_plugin *const gpu = &bed.plugins[GPU];
@@ -242,6 +244,65 @@ FACT(a_device_may_be_one_mib_of_a_gpu)
     plugin_set_unhealthy(gpu, 2);
     run_s(5);
     assert_int_equal(reported(a)->resources.len, 1);
+}
+
+/* ---- the order of the admission checks ---- */
+
+static size_t pinning_requests;
+
+static void ignore_stale_node(void *user)
+{
+    (void)user;
+}
+
+static void ignore_listener(struct pod_pinning *p, const struct pod_devices_listener *listener)
+{
+    (void)p, (void)listener;
+}
+
+static void ignore_liveness_change(struct pod_pinning *p)
+{
+    (void)p;
+}
+
+static struct admission_result wait_for_exclusive_cpus(struct pod_pinning *p, const struct k8s_pod *pod,
+                                                       bool is_admitted, struct arena *arena)
+{
+    (void)p, (void)pod, (void)is_admitted, (void)arena;
+    pinning_requests++;
+    return (struct admission_result){ .outcome = ADMISSION_WAITS_FOR_ALLOCATION, .message = "no free CPUs" };
+}
+
+FACT(an_admission_check_runs_only_after_those_before_it_have_passed)
+{
+    static const struct json_map no_labels;
+    static const struct pod_pinning_ops ops = { .listen = ignore_listener,
+                                                .changed = ignore_liveness_change,
+                                                .request = wait_for_exclusive_cpus };
+    static struct pod_pinning pinning = { &ops };
+
+    /* The node's check waits, because the Node has not been read yet. */
+    w->providers.pinning = &pinning;
+    w->settings.node.labels = NULL;
+    pods_on_stale_node(w->pods, ignore_stale_node, NULL);
+    const char *pod = with_gpus(1);
+    run_s(10);
+    assert_int_equal(pinning_requests, 0);
+    assert_int_equal(gpu->allocations, 0);
+
+    /* The node's check passes, and the CPU manager waits. */
+    w->settings.node.labels = &no_labels;
+    w->settings.node_read_boot_ns = clock_boot_ns();
+    pods_settings_changed(w->pods);
+    run_s(10);
+    assert_true(pinning_requests > 0);
+    assert_int_equal(gpu->allocations, 0);
+
+    w->providers.pinning = NULL;
+    pods_settings_changed(w->pods);
+    run_s(10);
+    assert_int_equal(gpu->allocations, 1);
+    assert_true(runs(pod));
 }
 
 /* ---- resource claims ---- */
