@@ -4,7 +4,7 @@
  *
  *   observe             read the pod's sandboxes and containers from the runtime
  *   update the record   admit the pod, and merge what was observed into its record
- *   plan                request what the pod depends on, and choose the next actions
+ *   plan                request what the pod depends on, admit a resize, and choose the next actions
  *   act                 start those actions
  *   report              compute and send the status, and save the record
  *

@@ -2,7 +2,8 @@
 /*
  * cleanup.c - plans the removal of containers, sandboxes, volumes and the Pod object.
  *
- * Nothing is removed from the runtime before its result is in the saved record.
+ * Nothing is removed from the runtime before its result is in the saved record, unless the pod has to go and
+ * the disk accepts no more writes.
  */
 #include "base/str.h"
 #include "planner.h"

@@ -5,6 +5,9 @@
  * A new pod passes three checks in order: the node's rules, which are here, the CPU and memory managers, and the device
  * manager. Each check returns a struct admission_result. agent/pod/manager/admission.c runs them, and stops at the
  * first that does not admit the pod. A rejected pod is Failed for good, with the result's reason and message.
+ *
+ * The kubelet's equivalents are canAdmitPod(), its PodAdmitHandlers and PodAdmitResult. It differs in two ways: it
+ * allocates CPUs and devices before it checks resources, affinity and taints, and its result cannot make a pod wait.
  */
 #pragma once
 
