@@ -71,7 +71,8 @@ static const struct cause conditions[] = {
       "kubectl apply -f manifests/cluster/network-policies.yaml" },
     { "NetworkPolicyUnavailable", "kernel module", "it cannot enforce NetworkPolicies",
       "install the module, and restart the agent" },
-    { "NetworkPolicyUnavailable", NULL, "it cannot enforce all NetworkPolicies", "see docs/network/network-policies.md" },
+    { "NetworkPolicyUnavailable", NULL, "it cannot enforce all NetworkPolicies",
+      "see docs/network/network-policies.md" },
     { "NetworkUnavailable", NULL, "its network has not been set up",
       "check the cluster's network plugin or cloud controller, which sets it up" },
 };

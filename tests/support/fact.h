@@ -59,8 +59,8 @@ void fact_file_says(const char *name, const char *content);
  * SKIP() ends the running fact. SKIP_PART() reports that the fact omits some of its checks, and returns.
  * SKIP_PROGRAM() ends the program with exit code 77, and uses the program's name as the case.
  */
-#define SKIP(...) (fact_print_skip(fact_running_name(), __VA_ARGS__), skip())
-#define SKIP_PART(...) fact_print_skip(fact_running_name(), __VA_ARGS__)
+#define SKIP(...)         (fact_print_skip(fact_running_name(), __VA_ARGS__), skip())
+#define SKIP_PART(...)    fact_print_skip(fact_running_name(), __VA_ARGS__)
 #define SKIP_PROGRAM(...) (fact_print_skip(program_invocation_short_name, __VA_ARGS__), exit(77))
 
 /* The name of the running fact, or of the program while no fact runs. */

@@ -57,11 +57,6 @@ static const char *current_image_name(const struct action_update *u)
     return current_image_want(u).image;
 }
 
-static enum pod_act *lane_of(struct pod_record *r, struct container_record *c, enum pod_act act)
-{
-    return c ? &c->live.in_flight : &r->live.in_flight[act_lane(act)];
-}
-
 /* ---- The start of an action ---- */
 
 /* Returns true if no main container keeps running or restarts, so that the whole pod ends. */
@@ -98,55 +93,88 @@ static void add_killing_event(const struct action_update *u)
     }
 }
 
-void record_action_start(struct pod_record *r, const struct k8s_pod *pod, const struct pod_action *a,
-                         const struct pod_policy *policy, const struct now *now, struct pod_events *events)
+/* A restart makes the back-off grow once, even if the container's creation has to be retried. */
+static void count_restart(const struct action_update *u)
 {
-    struct action_update u = action_update_of(r, pod, a->container, policy, now, events);
-    *lane_of(r, u.c, a->act) = a->act;
-    if (u.c)
-        u.c->live.began_boot_ns = now->boot_ns;
-    if ((a->act == ACT_IMAGE_CHECK || a->act == ACT_IMAGE_PULL) && !u.c->live.images_present)
-        record_string(&u.c->live.image_name, current_image_name(&u));
+    struct container_record *c = u->c;
+    const bool has_exited = c->current->state == RT_CONTAINER_EXITED || c->previous->state == RT_CONTAINER_EXITED;
+
+    if (!has_exited || restart_is_counted(c))
+        return;
+    restart_grow(c, u->policy, u->now);
+    record_string(&c->backoff_image, u->ref.spec ? u->ref.spec->image : NULL);
+    c->live.skips_backoff = false;
+}
+
+static void start_container_action(const struct action_update *u, const struct pod_action *a)
+{
+    struct container_live *live = &u->c->live;
+
+    live->in_flight = a->act;
+    live->began_boot_ns = u->now->boot_ns;
+
     switch (a->act) {
     case ACT_IMAGE_CHECK:
-        u.c->live.image_check_sandbox = r->next_sandbox_attempt;
-        break;
     case ACT_IMAGE_PULL:
-        CONTAINER_EVENT(&u, REASON_PULLING, current_image_name(&u));
+        if (live->images_present == 0)
+            record_string(&live->image_name, current_image_name(u));
+        if (a->act == ACT_IMAGE_CHECK)
+            live->image_check_sandbox = u->r->next_sandbox_attempt;
+        else
+            CONTAINER_EVENT(u, REASON_PULLING, current_image_name(u));
         break;
     case ACT_CONTAINER_CREATE:
-        if ((u.c->current->state == RT_CONTAINER_EXITED || u.c->previous->state == RT_CONTAINER_EXITED) &&
-            !restart_is_counted(u.c)) {
-            restart_grow(u.c, policy, now);
-            record_string(&u.c->backoff_image, u.ref.spec ? u.ref.spec->image : NULL);
-            u.c->live.skips_backoff = false;
-        }
+        count_restart(u);
         break;
     case ACT_CONTAINER_PRE_STOP:
     case ACT_CONTAINER_STOP:
         if (a->act == ACT_CONTAINER_PRE_STOP)
-            u.c->live.pre_stop_has_run = true;
-        u.c->live.in_flight_stop_ms = a->grace_ms;
-        u.c->live.stop_is_pending = false;
-        if (!u.c->live.reported_killing)
-            add_killing_event(&u);
-        u.c->live.reported_killing = true;
+            live->pre_stop_has_run = true;
+        live->in_flight_stop_ms = a->grace_ms;
+        live->stop_is_pending = false;
+        if (!live->reported_killing)
+            add_killing_event(u);
+        live->reported_killing = true;
         break;
+    default:
+        break;
+    }
+}
+
+static void start_pod_action(const struct action_update *u, const struct pod_action *a)
+{
+    struct pod_record *r = u->r;
+
+    r->live.in_flight[act_lane(a->act)] = a->act;
+
+    switch (a->act) {
     case ACT_VOLUMES_PREPARE_EARLY:
     case ACT_VOLUMES_PREPARE:
-        r->live.volumes_stale = r->live.contents_stale = false;
+        r->live.volumes_stale = false;
+        r->live.contents_stale = false;
         break;
     case ACT_VOLUMES_REFRESH:
         r->live.contents_stale = false;
         break;
     case ACT_SANDBOX_CREATE:
         if (r->had_sandbox)
-            POD_EVENT(&u, REASON_SANDBOX_CHANGED);
+            POD_EVENT(u, REASON_SANDBOX_CHANGED);
         r->had_sandbox = false;
         break;
     default:
         break;
     }
+}
+
+void record_action_start(struct pod_record *r, const struct k8s_pod *pod, const struct pod_action *a,
+                         const struct pod_policy *policy, const struct now *now, struct pod_events *events)
+{
+    const struct action_update u = action_update_of(r, pod, a->container, policy, now, events);
+
+    if (u.c)
+        start_container_action(&u, a);
+    else
+        start_pod_action(&u, a);
 }
 
 /* ---- The result of an action ---- */
@@ -202,7 +230,10 @@ static void end_image_check(const struct action_update *u, const struct pod_resu
         return;
     if (str_eq(policy, "Always")) { /* The check only validates the name. */
         u->c->live.image = IMAGE_ABSENT;
-    } else if (result->code < 0) {
+        return;
+    }
+
+    if (result->code < 0) {
         CONTAINER_EVENT(u, REASON_IMAGE_INSPECT_EVENT, current_image_name(u), or_unknown(result->message));
         record_image_failure(u, REASON_IMAGE_INSPECT, result->message);
     } else if (result->image_id) {
@@ -373,11 +404,6 @@ static void end_directory_remove(const struct action_update *u, const struct pod
     backoff_fail(&u->r->live.directory_removal, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
-static void end_resize(const struct action_update *u, const struct pod_result *result)
-{
-    resize_record_result(u->r, u->pod, result, u->policy, u->now, u->events);
-}
-
 static void end_api_delete(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code == 0)
@@ -388,41 +414,84 @@ static void end_api_delete(const struct action_update *u, const struct pod_resul
 
 static void end_container_remove(const struct action_update *u, const struct pod_result *result)
 {
-    if (result->code < 0 && u->c)
+    if (result->code < 0)
         backoff_fail(&u->c->live.stop, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
-typedef void (*end_fn)(const struct action_update *u, const struct pod_result *result);
+static void end_container_action(const struct action_update *u, const struct pod_result *result)
+{
+    const bool was_cancelled = result->code == -ECANCELED;
+
+    if (u->c->live.in_flight == result->act)
+        u->c->live.in_flight = ACT_NONE;
+
+    /* A cancelled check, pull or creation is no failure. */
+    switch (result->act) {
+    case ACT_IMAGE_CHECK:
+        if (!was_cancelled)
+            end_image_check(u, result);
+        break;
+    case ACT_IMAGE_PULL:
+        if (!was_cancelled)
+            end_image_pull(u, result);
+        break;
+    case ACT_CONTAINER_CREATE:
+        if (!was_cancelled)
+            end_container_create(u, result);
+        break;
+    case ACT_CONTAINER_START:
+        end_container_start(u, result);
+        break;
+    case ACT_CONTAINER_STOP:
+        end_container_stop(u, result);
+        break;
+    case ACT_CONTAINER_REMOVE:
+        end_container_remove(u, result);
+        break;
+    default:
+        break;
+    }
+}
+
+static void end_pod_action(const struct action_update *u, const struct pod_result *result)
+{
+    enum pod_act *lane = &u->r->live.in_flight[act_lane(result->act)];
+
+    if (*lane == result->act)
+        *lane = ACT_NONE;
+
+    switch (result->act) {
+    case ACT_SANDBOX_CREATE:
+    case ACT_SANDBOX_STOP:
+    case ACT_SANDBOX_REMOVE:
+        end_sandbox(u, result);
+        break;
+    case ACT_VOLUMES_PREPARE_EARLY:
+    case ACT_VOLUMES_PREPARE:
+    case ACT_VOLUMES_TEARDOWN:
+        end_volumes(u, result);
+        break;
+    case ACT_DIRECTORY_REMOVE:
+        end_directory_remove(u, result);
+        break;
+    case ACT_API_DELETE:
+        end_api_delete(u, result);
+        break;
+    case ACT_RESIZE:
+        resize_record_result(u->r, u->pod, result, u->policy, u->now, u->events);
+        break;
+    default:
+        break;
+    }
+}
 
 void record_action_result(struct pod_record *r, const struct k8s_pod *pod, const struct pod_result *result,
                           const struct pod_policy *policy, const struct now *now, struct pod_events *events)
 {
-    static const end_fn ends[ACT_NR] = {
-        [ACT_IMAGE_CHECK] = end_image_check,
-        [ACT_IMAGE_PULL] = end_image_pull,
-        [ACT_CONTAINER_CREATE] = end_container_create,
-        [ACT_CONTAINER_START] = end_container_start,
-        [ACT_CONTAINER_STOP] = end_container_stop,
-        [ACT_CONTAINER_REMOVE] = end_container_remove,
-        [ACT_SANDBOX_CREATE] = end_sandbox,
-        [ACT_SANDBOX_STOP] = end_sandbox,
-        [ACT_SANDBOX_REMOVE] = end_sandbox,
-        [ACT_VOLUMES_PREPARE] = end_volumes,
-        [ACT_VOLUMES_TEARDOWN] = end_volumes,
-        [ACT_VOLUMES_PREPARE_EARLY] = end_volumes,
-        [ACT_DIRECTORY_REMOVE] = end_directory_remove,
-        [ACT_API_DELETE] = end_api_delete,
-        [ACT_RESIZE] = end_resize,
-    };
-    struct action_update u = action_update_of(r, pod, result->container, policy, now, events);
-    if (result->container && !u.c)
-        return; /* The container has left the record meanwhile. */
-    enum pod_act *lane = lane_of(r, u.c, result->act);
-    if (*lane == result->act)
-        *lane = ACT_NONE;
-    bool cancelled =
-        (result->act == ACT_IMAGE_PULL || result->act == ACT_IMAGE_CHECK || result->act == ACT_CONTAINER_CREATE) &&
-        result->code == -ECANCELED;
-    if (ends[result->act] && !cancelled)
-        ends[result->act](&u, result);
+    const struct action_update u = action_update_of(r, pod, result->container, policy, now, events);
+
+    if (!result->container)
+        end_pod_action(&u, result);
+    else if (u.c) /* Otherwise the container has left the record meanwhile. */
+        end_container_action(&u, result);
 }

@@ -206,7 +206,7 @@ static void update_boot_times(struct pod_record *r, const struct now *now)
 
 static bool has_addresses_of(const struct pod_record *r, const struct observed_sandbox *sandbox)
 {
-    if (strv_len(r->pod_ips) != sandbox->ips_len)
+    if (!r->pod_ips || strv_len(r->pod_ips) != sandbox->ips_len)
         return false;
     for (size_t i = 0; i < sandbox->ips_len; i++)
         if (!str_eq(r->pod_ips[i], sandbox->ips[i]))
@@ -273,17 +273,27 @@ static bool ends_with_sandbox(const struct pod_record *r, const struct k8s_pod *
     return false;
 }
 
-static void detect_pod_stop(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *observed,
-                            const struct now *now, struct pod_events *events)
+static bool has_exceeded_deadline(const struct pod_record *r, const struct k8s_pod *pod, const struct now *now)
 {
-    if (!pod_ends(pod, r) && pod->spec.active_deadline_seconds.has && r->live.started.boot_ns &&
-        now->boot_ns - r->live.started.boot_ns >= pod->spec.active_deadline_seconds.value * NS_PER_S) {
+    if (!pod->spec.active_deadline_seconds.has || !r->live.started.boot_ns)
+        return false;
+    return now->boot_ns - r->live.started.boot_ns >= pod->spec.active_deadline_seconds.value * NS_PER_S;
+}
+
+/* Detects that a pod which is still wanted has to fail. */
+static void detect_pod_failure(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *observed,
+                               const struct now *now, struct pod_events *events)
+{
+    if (!pod || pod_ends(pod, r))
+        return;
+
+    if (has_exceeded_deadline(r, pod, now)) {
         record_stop(r, STOP_DEADLINE, spec_grace_ms(pod), now);
         pod_events_add(events, NULL, NULL, REASON_DEADLINE_EVENT);
+        return;
     }
-    if (!pod_ends(pod, r) && r->had_sandbox && !sandbox_usable(pod, observed) && ends_with_sandbox(r, pod))
+    if (r->had_sandbox && !sandbox_usable(pod, observed) && ends_with_sandbox(r, pod))
         record_stop(r, STOP_SANDBOX_LOST, spec_grace_ms(pod), now);
-    detect_deletion(r, pod, observed, now);
 }
 
 /* Starts the grace period of a pod that ends, and records why each run is stopped. */
@@ -423,7 +433,8 @@ void record_observed_state(struct pod_record *r, const struct k8s_pod *pod, cons
     update_boot_times(r, now);
     oom_add_events(r, now, events);
     merge_sandboxes(r, pod, observed);
-    detect_pod_stop(r, pod, observed, now, events);
+    detect_pod_failure(r, pod, observed, now, events);
+    detect_deletion(r, pod, observed, now);
     if (pod)
         record_restart_all(r, pod, now);
     record_run_stops(r, pod, observed, now);
