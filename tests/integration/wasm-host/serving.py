@@ -48,6 +48,13 @@ def begin(path, port=PORT):
     return client
 
 
+def has_read_all_requests(port=PORT):
+    """No connection waits in the listener's queue, and no request in a socket of the server."""
+    sockets = [line.split() for name in ("tcp", "tcp6") if os.path.exists(f"/proc/net/{name}")
+               for line in host.read(f"/proc/net/{name}").splitlines()[1:]]
+    return all(queues.endswith(":00000000") for _, local, _, _, queues, *_ in sockets if local.endswith(f":{port:04X}"))
+
+
 class Serving(Case):
     def serving(self, guest="http", **more):
         c = self.started(guest, **more)
@@ -307,6 +314,7 @@ class Limits(Serving):
         server = self.limited(requests=8, connections=100, cpu_ms=30000, answer_ms=30000, header_ms=30000)
         self.assertEqual(get("/")[0], 200)
         clients = [begin("/sleep?300") for _ in range(60)]
+        wait_for(has_read_all_requests, "the server to read all requests")  # A closed listener resets its queue.
         server.terminate()
         for client in clients:
             with client, http.client.HTTPResponse(client) as response:
