@@ -317,6 +317,8 @@ const struct setting settings[] = {
       .fallback = "0s",
       .help = "longest time that a starting container may run without its CPU limit, if an annotation "
               "requests it; 0s allows none" },
+    { OARSMAN("earlyProbes"), BOOL(early_probes), .flag = "early-probes", .fallback = "true",
+      .help = "check startup and readiness probes between their periods until they first succeed" },
     { OARSMAN("podSleep"), BOOL(pod_sleep), .flag = "pod-sleep", .fallback = "false",
       .help = "let idle pods sleep if the annotation oarsman.dev/sleep-after requests it" },
     { OARSMAN("stallTimeout"), DURATION(stall_timeout_ms, 2000, 3600000), .flag = "stall-timeout", .fallback = "1m",

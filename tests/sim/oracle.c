@@ -223,6 +223,8 @@ static void run_forget(const struct life *l, struct oracle_run *r)
     for (int kind = 0; kind < PROBE_KIND_NR; kind++) {
         r->probes[kind].in_a_row = 0;
         r->probes[kind].probed = false;
+        r->probes[kind].succeeded = false;
+        r->probes[kind].ignored = 0;
         r->probes[kind].verdict = PROBE_UNDECIDED;
     }
 }

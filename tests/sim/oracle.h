@@ -33,6 +33,8 @@ struct oracle_health { /* what a probe has said of a run */
     enum probe_verdict verdict; /* as the agent that lives has heard it */
     int64_t since_ms;
     bool passed, failed; /* ever */
+    size_t ignored;      /* the failures that the current agent has not counted */
+    bool succeeded;      /* The current agent has had a success. */
     bool probed;         /* The current agent has had a result. */
 };
 
@@ -70,8 +72,9 @@ void oracle_evicts(struct oracle *o, const char *uid, int64_t grace_ms); /* the 
 void oracle_fact(struct oracle *o, const struct rt_fake_fact *fact);
 /* id: the runtime's, of the container that is asked. */
 int64_t oracle_age_ms(const struct oracle *o, const char *id); /* since it was started */
-void oracle_asks(struct oracle *o, const char *id, enum probe_kind kind);
-void oracle_answers(struct oracle *o, const char *id, enum probe_kind kind, bool good);
+/* is_extra: the agent has said beforehand that it will ignore a failure of this check. */
+void oracle_asks(struct oracle *o, const char *id, enum probe_kind kind, bool is_extra);
+void oracle_answers(struct oracle *o, const char *id, enum probe_kind kind, bool good, bool is_extra);
 void oracle_pre_stop(struct oracle *o, const char *id);
 void oracle_post_start_failed(struct oracle *o, const char *id);
 void oracle_status(struct oracle *o, const struct k8s_pod *pod, const struct k8s_pod_status *status);

@@ -49,7 +49,7 @@ bool health_is_bad(const struct oracle_run *r)
 
 /* ---- probes ---- */
 
-void oracle_asks(struct oracle *o, const char *id, enum probe_kind kind)
+void oracle_asks(struct oracle *o, const char *id, enum probe_kind kind, bool is_extra)
 {
     struct asked a = find_asked(o, id);
     if (!a.spec || !run_lives(a.run))
@@ -58,9 +58,11 @@ void oracle_asks(struct oracle *o, const char *id, enum probe_kind kind)
         breach(a.life, a.spec->name, "a probe is asked before the container has started");
     if (sim_now_ms() - a.run->started_ms < probe_at(a.spec, kind)->initial_delay_seconds * INT64_C(1000))
         breach(a.life, a.spec->name, "a probe is asked before its initial delay is over");
+    if (is_extra && kind != PROBE_LIVENESS && a.run->probes[kind].succeeded)
+        breach(a.life, a.spec->name, "a probe gets an early check after it has succeeded");
 }
 
-void oracle_answers(struct oracle *o, const char *id, enum probe_kind kind, bool good)
+void oracle_answers(struct oracle *o, const char *id, enum probe_kind kind, bool good, bool is_extra)
 {
     struct asked a = find_asked(o, id);
     if (!a.spec)
@@ -70,8 +72,19 @@ void oracle_answers(struct oracle *o, const char *id, enum probe_kind kind, bool
     log_debug("answer", good ? "well" : "not well", "pod=%s container=%s#%u probe=%d in_a_row=%d",
               pod_heard(a.life)->metadata.name, a.spec->name, a.run->attempt, kind,
               h->good == good ? h->in_a_row + 1 : 1);
-    if (!TAKE(h->probed, true) && !good && kind != PROBE_READINESS)
-        return; /* A kubelet may not have probed yet. */
+    const bool is_first = !h->probed;
+    if (!good && is_first && kind != PROBE_READINESS && !is_extra)
+        breach(a.life, a.spec->name, "a first failure counts, although a kubelet may not have probed yet");
+    h->probed = true;
+    if (good)
+        h->succeeded = true;
+    if (!good && is_extra) {
+        /* A liveness probe is suspended while a later container is pulled or runs its hook, and then begins anew. */
+        h->ignored++;
+        if (kind == PROBE_LIVENESS && h->ignored > 2 * pod_heard(a.life)->spec.containers.len)
+            breach(a.life, a.spec->name, "the failures of a liveness probe are ignored");
+        return;
+    }
     int threshold = good ? probe->success_threshold : probe->failure_threshold;
     h->in_a_row = h->good == good ? h->in_a_row + 1 : 1;
     h->good = good;

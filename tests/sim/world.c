@@ -161,6 +161,7 @@ void world_start_agent(struct world *w)
     struct err err = ERR_INIT;
     loop_timer_stop(&w->reborn);
     w->probes = probes_new(w->loop, &w->checks, &w->cluster);
+    probes_enable_early_checks(w->probes);
     w->hooks = hooks_new(w->loop, &w->checks, &w->cluster);
     w->providers.probes = w->probes;
     w->providers.hooks = w->hooks;

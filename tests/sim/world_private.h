@@ -24,6 +24,7 @@ struct answer {
     void (*resolved)(void *user, const struct err *err, const char *text);
     check_done_fn checked; /* of a probe or a hook, uid is the container's id */
     enum probe_kind kind;
+    bool is_extra; /* See oracle_asks(). */
     bool stopping;
     bool synced; /* A power cut does not lose this save. */
     int64_t numbers[3];

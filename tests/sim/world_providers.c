@@ -563,7 +563,7 @@ static void tell_probe(struct answer *a)
         a->checked(a->user, CHECK_UNKNOWN, a->err.msg);
         return;
     }
-    oracle_answers(a->world->oracle, a->uid, a->kind, !a->err.code);
+    oracle_answers(a->world->oracle, a->uid, a->kind, !a->err.code, a->is_extra);
     a->checked(a->user, a->err.code ? CHECK_BAD : CHECK_GOOD, a->err.msg);
 }
 
@@ -590,8 +590,9 @@ static void begin_probe(struct answer *a, const struct check_question *q)
     a->tell = tell_probe;
     a->effect = apply_probe;
     a->kind = kind_of(q);
+    a->is_extra = q->failure_is_ignored;
     if (!a->world->dying)
-        oracle_asks(a->world->oracle, a->uid, a->kind);
+        oracle_asks(a->world->oracle, a->uid, a->kind, a->is_extra);
     if (a->fate.hangs || a->fate.before_ms + a->fate.after_ms > q->timeout_ms) {
         a->fate = (struct rt_fake_fate){ .hangs = true };
         loop_timer_start(&a->timer, q->timeout_ms);

@@ -194,6 +194,8 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .pinning = o->pinning,
         .network_policy = o->network_policy,
     };
+    if (o->config->early_probes)
+        probes_enable_early_checks(r->providers.probes);
     if (err->code < 0 || fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
         pod_store_new(loop, o->record_dir, &r->providers.store, err) < 0)
         return err->code;

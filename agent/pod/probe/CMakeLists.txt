@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # agent_probe: schedules and verdicts, over any loop and any implementation of checks. agent_check: the real checks.
 oarsman_component(agent_probe
-  SOURCES hooks.c probes.c
+  SOURCES early_check.c hooks.c probes.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base agent_pod_headers)
 

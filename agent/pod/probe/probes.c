@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/metric_labels.h"
 #include "base/str.h"
+#include "probe/early_check.h"
 
 #define TRIES       3 /* of a question that could not be asked */
 #define EVENT_BYTES (64 * KIB)
@@ -31,6 +32,8 @@ struct probes {
     pod_probed_fn listener;
     pod_probing_fn on_probing; /* may be NULL */
     void *listener_user;
+    bool allows_early_checks;
+    size_t early_probes[EARLY_CHECK_TYPE_NR]; /* the number of probes that have early checks */
 };
 
 struct probed_pod {
@@ -43,6 +46,13 @@ struct probed_pod {
 
 enum { RESULT_SUCCESSFUL, RESULT_FAILED, RESULT_UNKNOWN, RESULT_NR };
 
+struct early_checks {
+    bool are_on; /* The probe has never succeeded, and gets early checks. */
+    enum early_check_type type;
+    int64_t since_ms; /* the boot time from which the probe could run */
+    bool is_current;  /* The check that the timer waits for, or that is under way, is an early one. */
+};
+
 struct probe {
     struct list node;
     struct probed_pod *pod;
@@ -50,8 +60,10 @@ struct probe {
     struct probe_tally tally;
     enum probe_verdict verdict;
     struct loop_timer timer;
-    int64_t due_ms;      /* boot time */
+    int64_t due_ms;      /* of the current or the next regular check; boot time */
     struct check *check; /* under way; NULL: none */
+    int64_t check_began_ms;
+    struct early_checks early;
     int tries;
     bool has_result; /* a success or a failure, also one that did not count */
     bool is_failing; /* by its last result */
@@ -152,8 +164,35 @@ static void probed_pod_count_check(struct probed_pod *pod, bool starts)
         all->on_probing(all->listener_user, k8s_object_metadata(pod->object)->uid, starts);
 }
 
+/* A probe that has a verdict in the record has passed before, under an earlier agent. */
+static void early_checks_begin(struct probe *p)
+{
+    struct probes *all = p->pod->all;
+    const struct probe_target *t = &p->target;
+
+    if (!all->allows_early_checks || t->kind == PROBE_LIVENESS || t->verdict != PROBE_UNDECIDED)
+        return;
+
+    p->early.are_on = true;
+    p->early.type = t->probe->exec ? EARLY_CHECK_EXEC : EARLY_CHECK_NETWORK;
+    p->early.since_ms = p->due_ms;
+    /* A restart of the agent must not make the checks of a container that is never ready frequent again. */
+    if (t->started_boot_ns < all->began.boot_ns)
+        p->early.since_ms = t->started_boot_ns / NS_PER_MS + t->probe->initial_delay_seconds * INT64_C(1000);
+    all->early_probes[p->early.type]++;
+}
+
+static void early_checks_end(struct probe *p)
+{
+    if (!p->early.are_on)
+        return;
+    p->early.are_on = false;
+    p->pod->all->early_probes[p->early.type]--;
+}
+
 static struct probe *probe_free(struct probe *p)
 {
+    early_checks_end(p);
     if (p->check) {
         check_cancel(p->check);
         probed_pod_count_check(p->pod, false);
@@ -216,26 +255,83 @@ static void probe_record(struct probe *p, enum check_answer answer, const char *
 
 static void probe_ask(struct probe *p);
 
+static int64_t probe_timeout_ms(const struct k8s_probe *probe)
+{
+    return (probe->timeout_seconds > 0 ? probe->timeout_seconds : 1) * INT64_C(1000);
+}
+
+/* With early checks, the first regular check of a readiness probe is one of them in effect: it comes before any program
+ * can listen. */
+static bool probe_ignores_failure(const struct probe *p)
+{
+    if (p->early.is_current)
+        return true;
+    if (p->early.are_on && !p->has_result)
+        return true;
+    return !probe_failure_counts(p->target.kind, !p->has_result);
+}
+
+/* Starts the timer for the regular check at due_ms, or for an early one before it. */
+static void probe_schedule(struct probe *p)
+{
+    const int64_t now_ms = clock_boot_ms();
+    int64_t wait_ms = p->due_ms - now_ms;
+
+    p->early.is_current = false;
+    if (p->early.are_on) {
+        const int64_t pause_ms = early_check_pause_ms(&(struct early_check_input){
+            .type = p->early.type,
+            .waited_ms = now_ms - p->early.since_ms,
+            .duration_ms = now_ms - p->check_began_ms,
+            .timeout_ms = probe_timeout_ms(p->target.probe),
+            .waiting = p->pod->all->early_probes[p->early.type],
+        });
+
+        if (pause_ms < wait_ms) {
+            p->early.is_current = true;
+            wait_ms = pause_ms;
+        }
+    }
+    loop_timer_start(&p->timer, wait_ms);
+}
+
 static void probe_answered(void *user, enum check_answer answer, const char *text)
 {
     struct probe *p = user;
+    const bool has_succeeded = answer == CHECK_GOOD || answer == CHECK_WARNING;
 
     p->check = NULL;
-    if (answer >= CHECK_BROKEN && ++p->tries < TRIES) {
-        probe_ask(p);
-        return;
+    if (answer >= CHECK_BROKEN && !p->early.is_current) {
+        p->tries++;
+        if (p->tries < TRIES) {
+            probe_ask(p);
+            return;
+        }
     }
     p->tries = 0;
     p->is_failing = answer == CHECK_BAD;
     probed_pod_count_check(p->pod, false);
-    if (answer != CHECK_BAD || probe_failure_counts(p->target.kind, !p->has_result))
+
+    if (p->early.is_current && !has_succeeded) {
+        probe_schedule(p);
+        return;
+    }
+    if (p->early.is_current)
+        p->due_ms = p->check_began_ms; /* The periods count from this success, so the next one is a period apart. */
+
+    if (answer != CHECK_BAD || !probe_ignores_failure(p))
         probe_record(p, answer, text);
-    p->has_result |= answer < CHECK_BROKEN;
-    if (!probe_goes_on(p->target.kind, p->target.verdict))
+    if (answer < CHECK_BROKEN)
+        p->has_result = true;
+
+    const bool goes_on = probe_goes_on(p->target.kind, p->target.verdict);
+    if (has_succeeded || !goes_on)
+        early_checks_end(p);
+    if (!goes_on)
         return;
     p->due_ms = probe_next_ms(p->target.probe, p->due_ms, clock_boot_ms(),
                               answer == CHECK_GOOD && p->target.verdict == PROBE_PASSED);
-    loop_timer_start(&p->timer, p->due_ms - clock_boot_ms());
+    probe_schedule(p);
 }
 
 static void probe_ask(struct probe *p)
@@ -249,9 +345,11 @@ static void probe_ask(struct probe *p)
         .container = t->spec,
         .id = t->id,
         .address = t->address,
-        .timeout_ms = (t->probe->timeout_seconds > 0 ? t->probe->timeout_seconds : 1) * INT64_C(1000),
+        .failure_is_ignored = probe_ignores_failure(p),
+        .timeout_ms = probe_timeout_ms(t->probe),
     };
 
+    p->check_began_ms = clock_boot_ms();
     p->check = check_start(p->pod->all->checks, &question, probe_answered, p);
 }
 
@@ -280,6 +378,7 @@ static struct probe *probe_new(struct probed_pod *pod, const struct probe_target
     loop_timer_init(&p->timer, pod->all->loop, "probe", probe_on_due);
     list_push_back(&pod->probes, &p->node);
     p->due_ms = probe_first_ms(target, &now, &pod->all->began, str_hash(name, strlen(name)));
+    early_checks_begin(p);
     if (probe_goes_on(target->kind, target->verdict))
         loop_timer_start(&p->timer, p->due_ms - now.boot_ns / NS_PER_MS);
     return p;
@@ -363,6 +462,7 @@ void probes_pause(struct probes *all, const char *uid, bool is_paused)
     list_each(p, &pod->probes, struct probe, node)
         if (!is_paused && TAKE(p->is_held, false)) {
             p->due_ms = clock_boot_ms();
+            p->early.is_current = false;
             loop_timer_start(&p->timer, 0);
         }
 }
@@ -399,6 +499,11 @@ void probes_listen(struct probes *all, pod_probed_fn fn, void *user)
     all->listener_user = user;
     if (!fn)
         probes_forget(all); /* the checks may be freed next */
+}
+
+void probes_enable_early_checks(struct probes *all)
+{
+    all->allows_early_checks = true;
 }
 
 void probes_on_probing(struct probes *all, pod_probing_fn fn)

@@ -142,6 +142,7 @@ struct config {
     int64_t old_logs_bytes;
     int64_t deleted_logs_grace_ms, deleted_logs_ms, deleted_logs_bytes;
     int64_t max_boost_ms;
+    bool early_probes;
     bool pod_sleep;
     int64_t stall_timeout_ms;
     char *runtime_handler, *runtime_path, *conmon_path;

@@ -33,6 +33,7 @@ struct check_question { /* exactly one of the first four; a hook that sleeps nee
     const char *id;                        /* of the container, the runtime's */
     const char *address;                   /* of its pod; NULL: none */
     bool hook;                             /* any HTTP answer is good */
+    bool failure_is_ignored;               /* See early_check.h. This does not change the check. */
     int64_t timeout_ms;                    /* 0: none */
     int64_t listen_wait_ms;                /* An HTTP check retries a refused connection for this long. */
 };

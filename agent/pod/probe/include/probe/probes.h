@@ -20,6 +20,9 @@ struct probes *probes_new(struct loop *loop, struct checks *checks, struct pod_c
 struct probes *probes_free(struct probes *p); /* what is under way ends without an answer. NULL */
 DEFINE_CLEANUP(struct probes *, probes_free)
 
+/* Enables the checks of early_check.h for the probes that are set from now on. */
+void probes_enable_early_checks(struct probes *p);
+
 void probes_metrics(const struct probes *p, struct buf *out); /* as Prometheus reads it */
 
 struct hooks *hooks_new(struct loop *loop, struct checks *checks, struct pod_cluster *cluster);

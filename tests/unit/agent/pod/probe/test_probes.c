@@ -27,6 +27,8 @@ static struct world {
     const char *answers;
     int64_t answer_ms;
     size_t under_way;
+    size_t checks;
+    int64_t good_from_ms; /* if not 0: checks fail before this time and succeed from then on, without "ask" in the story */
     struct buf story; /* "1000 ask; 1000 passed readiness a#0" */
 } w;
 
@@ -52,8 +54,13 @@ struct check *check_start(struct checks *checks, const struct check_question *qu
     *c = (struct check){ .done = done, .user = user, .answer = w.answers[0] };
     if (w.answers[1])
         w.answers++;
+    assert_int_equal(w.under_way, 0); /* The checks of a probe never overlap. */
     w.under_way++;
-    buf_printf(&w.story, "%lld ask; ", (long long)sim_now_ms());
+    w.checks++;
+    if (w.good_from_ms)
+        c->answer = sim_now_ms() >= w.good_from_ms ? '+' : '-';
+    else
+        buf_printf(&w.story, "%lld ask; ", (long long)sim_now_ms());
     loop_timer_init(&c->timer, w.loop, "answer", on_answer);
     loop_timer_start(&c->timer, w.answer_ms);
     return c;
@@ -266,4 +273,97 @@ FACT(a_new_agent_keeps_verdicts_and_spreads_its_questions)
     assert_null(strstr(buf_str(&w.story), "100 ask"));
     assert_null(strstr(buf_str(&w.story), "readiness")); /* one bad answer of three changes nothing */
     assert_non_null(strstr(buf_str(&w.story), "ask"));
+}
+
+/* ---- early checks ---- */
+
+static void start_early(enum probe_kind kind, const char *probe, int64_t good_from_ms)
+{
+    probes_enable_early_checks(w.probes);
+    make_pod(probe);
+    w.good_from_ms = good_from_ms;
+    set(kind, 0, 0, PROBE_UNDECIDED);
+}
+
+/* Runs until the next event or verdict, which must be a verdict with this text. Returns its time. */
+static int64_t run_until_verdict(const char *text)
+{
+    char expected[64];
+
+    while (w.story.len == 0)
+        assert_true(sim_step(w.loop));
+    (void)snprintf(expected, sizeof(expected), "%lld %s a#0; ", (long long)sim_now_ms(), text);
+    expect(expected);
+    return sim_now_ms();
+}
+
+FACT(early_checks_find_a_ready_server_soon_and_report_no_failure)
+{
+    start_early(PROBE_READINESS, "'periodSeconds':10,'failureThreshold':1", 3333);
+    assert_in_range(run_until_verdict("readiness passed"), 3333, 3433);
+
+    w.checks = 0;
+    sim_run_for(w.loop, 35000);
+    assert_int_equal(w.checks, 3);
+}
+
+FACT(early_checks_wait_for_the_initial_delay)
+{
+    start_early(PROBE_STARTUP, "'initialDelaySeconds':5", 1);
+    assert_int_equal(run_until_verdict("startup passed"), 5000);
+    assert_int_equal(w.checks, 1);
+}
+
+FACT(early_failures_bring_no_restart_nearer)
+{
+    start_early(PROBE_STARTUP, "'initialDelaySeconds':5,'periodSeconds':10,'failureThreshold':2", INT64_MAX);
+    sim_run_for(w.loop, 60000);
+    expect("containers/a Unhealthy: Startup probe failed: so; "
+           "containers/a Unhealthy: Startup probe failed: so; 25000 startup failed a#0; ");
+    assert_true(w.checks > 100);
+}
+
+FACT(successes_stay_a_period_apart_after_an_early_one)
+{
+    start_early(PROBE_READINESS, "'periodSeconds':10,'successThreshold':3", 9000);
+    assert_in_range(run_until_verdict("readiness passed"), 29000, 29100);
+}
+
+FACT(a_liveness_probe_gets_no_early_checks)
+{
+    start_early(PROBE_LIVENESS, "'periodSeconds':10", INT64_MAX);
+    sim_run_for(w.loop, 25000);
+    assert_int_equal(w.checks, 3);
+}
+
+FACT(a_probe_that_has_passed_gets_no_early_checks_when_it_fails)
+{
+    start_early(PROBE_READINESS, "'periodSeconds':10", 1000);
+    (void)run_until_verdict("readiness passed");
+    w.good_from_ms = INT64_MAX;
+    w.checks = 0;
+    sim_run_for(w.loop, 55000);
+    assert_int_equal(w.checks, 5);
+}
+
+FACT(an_early_check_that_cannot_run_is_neither_retried_nor_reported)
+{
+    w.answers = "-?+";
+    start_early(PROBE_READINESS, "'periodSeconds':10", 0);
+    sim_run_for(w.loop, 1000);
+    expect("0 ask; 10 ask; 20 ask; 20 readiness passed a#0; ");
+}
+
+FACT(a_server_that_is_never_ready_is_checked_rarely_after_a_minute)
+{
+    start_early(PROBE_READINESS, "'periodSeconds':10", INT64_MAX);
+    sim_run_for(w.loop, 60100);
+    w.checks = 0;
+    sim_run_for(w.loop, 60000);
+    assert_in_range(w.checks, 6, 20);
+
+    sim_run_for(w.loop, 120000);
+    w.checks = 0;
+    sim_run_for(w.loop, 60000);
+    assert_int_equal(w.checks, 6);
 }

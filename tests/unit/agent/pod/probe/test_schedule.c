@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
+#include "probe/early_check.h"
 #include "probe/probes.h"
 
 #define U PROBE_UNDECIDED
@@ -97,5 +98,37 @@ FACT(questions_keep_to_their_time)
 
         assert_int_equal(probe_next_ms(&probe, cases[i].due_ms, cases[i].answered_ms, cases[i].settled),
                          cases[i].next_ms);
+    }
+}
+
+FACT(the_pause_before_an_early_check_grows_with_time_cost_and_load)
+{
+    static const struct {
+        enum early_check_type type;
+        int64_t waited_ms, duration_ms;
+        size_t waiting;
+        int64_t pause_ms;
+    } cases[] = {
+        { EARLY_CHECK_NETWORK, 0, 0, 1, 10 },
+        { EARLY_CHECK_NETWORK, 300, 0, 1, 30 },
+        { EARLY_CHECK_NETWORK, 59000, 0, 1, 70 },
+        { EARLY_CHECK_NETWORK, 60000, 0, 1, 3000 },
+        { EARLY_CHECK_NETWORK, 5000, 400, 1, 400 }, /* a slow response */
+        { EARLY_CHECK_NETWORK, 5000, 1000, 1, 70 }, /* a timeout */
+        { EARLY_CHECK_NETWORK, 5000, 0, 1000, 2000 },
+        { EARLY_CHECK_EXEC, 5000, 5, 1, 500 },
+        { EARLY_CHECK_EXEC, 300, 300, 1, 2700 },
+        { EARLY_CHECK_EXEC, 1000, 1000, 1, 9000 }, /* A command that times out has been running. */
+        { EARLY_CHECK_EXEC, 300, 10, 50, 1000 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct early_check_input in = { .type = cases[i].type,
+                                              .waited_ms = cases[i].waited_ms,
+                                              .duration_ms = cases[i].duration_ms,
+                                              .timeout_ms = 1000,
+                                              .waiting = cases[i].waiting };
+
+        assert_int_equal(early_check_pause_ms(&in), cases[i].pause_ms);
     }
 }
