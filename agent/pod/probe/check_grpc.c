@@ -24,6 +24,7 @@ struct grpc_check {
     struct loop_timer retry;
     char *service, *authority;
     int64_t timeout_ms, end_ms;
+    bool fails_fast;
 };
 
 static void grpc_check_free(struct check *c)
@@ -90,7 +91,7 @@ static void grpc_check_on_done(struct grpc_client_call *call, const struct grpc_
 {
     struct grpc_check *g = container_of(call, struct grpc_check, call);
 
-    if (status->error && status->error != -ETIMEDOUT && clock_boot_ms() + RETRY_MS < g->end_ms) {
+    if (!g->fails_fast && status->error && status->error != -ETIMEDOUT && clock_boot_ms() + RETRY_MS < g->end_ms) {
         loop_timer_start(&g->retry, RETRY_MS);
         return;
     }
@@ -108,6 +109,7 @@ struct check *check_grpc_start(struct checks *all, const struct check_question *
     g->service = xstrdup(q->grpc->service);
     g->authority = check_authority(q, NULL, q->grpc->port);
     g->timeout_ms = q->timeout_ms;
+    g->fails_fast = q->fails_fast;
     g->end_ms = clock_boot_ms() + q->timeout_ms;
     grpc_check_ask(g);
     return &g->check;

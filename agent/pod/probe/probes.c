@@ -33,7 +33,9 @@ struct probes {
     pod_probing_fn on_probing; /* may be NULL */
     void *listener_user;
     bool allows_early_checks;
-    size_t early_probes[EARLY_CHECK_TYPE_NR]; /* the number of probes that have early checks */
+    /* The numbers of probes with early checks that are being checked, or whose next check is an early one. */
+    size_t early_probes[EARLY_CHECK_TYPE_NR];
+    size_t late_probes[EARLY_CHECK_TYPE_NR]; /* See early_check_is_late(). These are not in early_probes. */
 };
 
 struct probed_pod {
@@ -49,8 +51,10 @@ enum { RESULT_SUCCESSFUL, RESULT_FAILED, RESULT_UNKNOWN, RESULT_NR };
 struct early_checks {
     bool are_on; /* The probe has never succeeded, and gets early checks. */
     enum early_check_type type;
-    int64_t since_ms; /* the boot time from which the probe could run */
-    bool is_current;  /* The check that the timer waits for, or that is under way, is an early one. */
+    int64_t since_ms;    /* the boot time from which the probe could run */
+    int64_t duration_ms; /* expected of the next early check */
+    size_t *counter;     /* the element of early_probes or late_probes that includes this probe, or NULL */
+    bool is_current;     /* The check that the timer waits for, or that is under way, is an early one. */
 };
 
 struct probe {
@@ -167,7 +171,7 @@ static void probed_pod_count_check(struct probed_pod *pod, bool starts)
 /* A probe that has a verdict in the record has passed before, under an earlier agent. */
 static void early_checks_begin(struct probe *p)
 {
-    struct probes *all = p->pod->all;
+    const struct probes *all = p->pod->all;
     const struct probe_target *t = &p->target;
 
     if (!all->allows_early_checks || t->kind == PROBE_LIVENESS || t->verdict != PROBE_UNDECIDED)
@@ -179,15 +183,29 @@ static void early_checks_begin(struct probe *p)
     /* A restart of the agent must not make the checks of a container that is never ready frequent again. */
     if (t->started_boot_ns < all->began.boot_ns)
         p->early.since_ms = t->started_boot_ns / NS_PER_MS + t->probe->initial_delay_seconds * INT64_C(1000);
-    all->early_probes[p->early.type]++;
+}
+
+static void early_checks_uncount(struct probe *p)
+{
+    if (p->early.counter)
+        (*p->early.counter)--;
+    p->early.counter = NULL;
+}
+
+static void early_checks_count(struct probe *p, int64_t now_ms)
+{
+    struct probes *all = p->pod->all;
+    size_t *counters = early_check_is_late(now_ms - p->early.since_ms) ? all->late_probes : all->early_probes;
+
+    early_checks_uncount(p);
+    p->early.counter = &counters[p->early.type];
+    (*p->early.counter)++;
 }
 
 static void early_checks_end(struct probe *p)
 {
-    if (!p->early.are_on)
-        return;
     p->early.are_on = false;
-    p->pod->all->early_probes[p->early.type]--;
+    early_checks_uncount(p);
 }
 
 static struct probe *probe_free(struct probe *p)
@@ -262,13 +280,23 @@ static int64_t probe_timeout_ms(const struct k8s_probe *probe)
 
 /* With early checks, the first regular check of a readiness probe is one of them in effect: it comes before any program
  * can listen. */
+static bool probe_check_is_early(const struct probe *p)
+{
+    return p->early.is_current || (p->early.are_on && !p->has_result);
+}
+
 static bool probe_ignores_failure(const struct probe *p)
 {
-    if (p->early.is_current)
-        return true;
-    if (p->early.are_on && !p->has_result)
-        return true;
-    return !probe_failure_counts(p->target.kind, !p->has_result);
+    return probe_check_is_early(p) || !probe_failure_counts(p->target.kind, !p->has_result);
+}
+
+static void early_checks_note_duration(struct probe *p)
+{
+    const int64_t duration_ms = clock_boot_ms() - p->check_began_ms;
+    const bool may_have_retried = p->target.probe->grpc && !probe_check_is_early(p);
+
+    if (!may_have_retried || duration_ms < p->early.duration_ms)
+        p->early.duration_ms = duration_ms;
 }
 
 /* Starts the timer for the regular check at due_ms, or for an early one before it. */
@@ -278,20 +306,24 @@ static void probe_schedule(struct probe *p)
     int64_t wait_ms = p->due_ms - now_ms;
 
     p->early.is_current = false;
-    if (p->early.are_on) {
-        const int64_t pause_ms = early_check_pause_ms(&(struct early_check_input){
+    if (p->early.are_on && now_ms >= p->early.since_ms) {
+        early_checks_count(p, now_ms);
+        const struct early_check_input in = {
             .type = p->early.type,
             .waited_ms = now_ms - p->early.since_ms,
-            .duration_ms = now_ms - p->check_began_ms,
+            .duration_ms = p->early.duration_ms,
             .timeout_ms = probe_timeout_ms(p->target.probe),
-            .waiting = p->pod->all->early_probes[p->early.type],
-        });
+            .waiting = *p->early.counter,
+        };
+        const int64_t pause_ms = early_check_pause_ms(&in);
 
-        if (pause_ms < wait_ms) {
+        if (pause_ms + early_check_margin_ms(&in) < wait_ms) {
             p->early.is_current = true;
             wait_ms = pause_ms;
         }
     }
+    if (!p->early.is_current)
+        early_checks_uncount(p);
     loop_timer_start(&p->timer, wait_ms);
 }
 
@@ -311,13 +343,16 @@ static void probe_answered(void *user, enum check_answer answer, const char *tex
     p->tries = 0;
     p->is_failing = answer == CHECK_BAD;
     probed_pod_count_check(p->pod, false);
+    early_checks_note_duration(p);
 
     if (p->early.is_current && !has_succeeded) {
         probe_schedule(p);
         return;
     }
-    if (p->early.is_current)
-        p->due_ms = p->check_began_ms; /* The periods count from this success, so the next one is a period apart. */
+    /* The periods count from the first success, so the next one is a period apart. That may also be the success of a
+     * regular check, which a slow early one has delayed. */
+    if (p->early.are_on && has_succeeded)
+        p->due_ms = p->check_began_ms;
 
     if (answer != CHECK_BAD || !probe_ignores_failure(p))
         probe_record(p, answer, text);
@@ -346,6 +381,7 @@ static void probe_ask(struct probe *p)
         .id = t->id,
         .address = t->address,
         .failure_is_ignored = probe_ignores_failure(p),
+        .fails_fast = probe_check_is_early(p),
         .timeout_ms = probe_timeout_ms(t->probe),
     };
 
@@ -360,6 +396,8 @@ static void probe_on_due(struct loop_timer *t)
     p->is_held = p->pod->is_paused;
     if (p->is_held)
         return;
+    if (p->early.are_on)
+        early_checks_count(p, clock_boot_ms());
     probed_pod_count_check(p->pod, true);
     probe_ask(p);
 }
@@ -380,7 +418,7 @@ static struct probe *probe_new(struct probed_pod *pod, const struct probe_target
     p->due_ms = probe_first_ms(target, &now, &pod->all->began, str_hash(name, strlen(name)));
     early_checks_begin(p);
     if (probe_goes_on(target->kind, target->verdict))
-        loop_timer_start(&p->timer, p->due_ms - now.boot_ns / NS_PER_MS);
+        probe_schedule(p); /* A new agent postpones the first regular check, so early ones may precede it. */
     return p;
 }
 
@@ -461,8 +499,8 @@ void probes_pause(struct probes *all, const char *uid, bool is_paused)
     pod->is_paused = is_paused;
     list_each(p, &pod->probes, struct probe, node)
         if (!is_paused && TAKE(p->is_held, false)) {
-            p->due_ms = clock_boot_ms();
-            p->early.is_current = false;
+            if (p->due_ms < clock_boot_ms())
+                p->due_ms = clock_boot_ms();
             loop_timer_start(&p->timer, 0);
         }
 }

@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/loop.h"
 #include "fact.h"
@@ -248,6 +249,25 @@ FACT(a_grpc_service_says_how_it_is)
     };
 
     expect(cases, ARRAY_LEN(cases), false);
+}
+
+FACT(an_early_grpc_check_does_not_retry_a_refused_connection)
+{
+    const struct k8s_grpc_action grpc = { .port = port[NOBODY] };
+    const struct check_question question = {
+        .grpc = &grpc,
+        .address = "127.0.0.1",
+        .fails_fast = true,
+        .timeout_ms = 20000,
+    };
+    const int64_t began_ms = clock_boot_ms();
+    struct told t = { .calls = 0 };
+
+    (void)check_start(checks, &question, on_answer, &t);
+    while (t.calls == 0)
+        (void)loop_once(loop, 1000);
+    assert_int_equal(t.answer, CHECK_BAD);
+    assert_in_range(clock_boot_ms() - began_ms, 0, 10000);
 }
 
 FACT(a_hook_wants_an_answer_whatever_it_is)

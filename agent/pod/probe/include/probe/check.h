@@ -34,6 +34,7 @@ struct check_question { /* exactly one of the first four; a hook that sleeps nee
     const char *address;                   /* of its pod; NULL: none */
     bool hook;                             /* any HTTP answer is good */
     bool failure_is_ignored;               /* See early_check.h. This does not change the check. */
+    bool fails_fast;                       /* A gRPC check does not retry a connection that has failed. */
     int64_t timeout_ms;                    /* 0: none */
     int64_t listen_wait_ms;                /* An HTTP check retries a refused connection for this long. */
 };

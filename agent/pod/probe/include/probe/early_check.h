@@ -7,6 +7,7 @@
  *
  * They must not slow down the start that they wait for. The pause between two of them therefore grows with the time
  * since the first, with the cost of the last one, and with the number of probes on the node that are checked early.
+ * Probes that have waited for more than a minute are counted separately, so they do not slow down a new container.
  */
 #pragma once
 
@@ -25,8 +26,14 @@ struct early_check_input {
     int64_t waited_ms;   /* since the probe could first run */
     int64_t duration_ms; /* of the check that has just failed */
     int64_t timeout_ms;  /* of the probe */
-    size_t waiting;      /* the node's probes of this type that are checked early, including this one */
+    size_t waiting;      /* the node's probes of this type and age that are checked early, including this one */
 };
+
+/* Returns true if a probe has waited for longer than most programs need to start. */
+bool early_check_is_late(int64_t waited_ms);
 
 /* Returns the time from the end of a failed check to the start of the next early one. */
 int64_t early_check_pause_ms(const struct early_check_input *in);
+
+/* Returns the time that must remain between the start of an early check and the next regular one. */
+int64_t early_check_margin_ms(const struct early_check_input *in);

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/loop.h"
+#include "base/str.h"
 #include "fact.h"
 #include "k8s/object.h"
 #include "probe/probes.h"
@@ -16,6 +17,7 @@ struct check {
     check_done_fn done;
     void *user;
     char answer;
+    bool is_other; /* See add_other_pods(). */
 };
 
 static struct world {
@@ -28,6 +30,7 @@ static struct world {
     int64_t answer_ms;
     size_t under_way;
     size_t checks;
+    size_t other_checks;
     int64_t good_from_ms; /* if not 0: checks fail before this time and succeed from then on, without "ask" in the story */
     struct buf story; /* "1000 ask; 1000 passed readiness a#0" */
 } w;
@@ -36,7 +39,8 @@ static void on_answer(struct loop_timer *t)
 {
     struct check c = *container_of(t, struct check, timer);
     free(container_of(t, struct check, timer));
-    w.under_way--;
+    if (!c.is_other)
+        w.under_way--;
     c.done(c.user,
            c.answer == '+'   ? CHECK_GOOD
            : c.answer == '!' ? CHECK_WARNING
@@ -52,6 +56,16 @@ struct check *check_start(struct checks *checks, const struct check_question *qu
     (void)checks;
     assert_non_null(question->container);
     *c = (struct check){ .done = done, .user = user, .answer = w.answers[0] };
+    loop_timer_init(&c->timer, w.loop, "answer", on_answer);
+    /* As in check_grpc.c, a refused connection is retried each second until the timeout. */
+    const bool retries = question->grpc && !question->fails_fast;
+    loop_timer_start(&c->timer, retries ? question->timeout_ms - 1000 : w.answer_ms);
+    if (str_eq(question->id, "other")) {
+        c->is_other = true;
+        c->answer = '-';
+        w.other_checks++;
+        return c;
+    }
     if (w.answers[1])
         w.answers++;
     assert_int_equal(w.under_way, 0); /* The checks of a probe never overlap. */
@@ -61,23 +75,24 @@ struct check *check_start(struct checks *checks, const struct check_question *qu
         c->answer = sim_now_ms() >= w.good_from_ms ? '+' : '-';
     else
         buf_printf(&w.story, "%lld ask; ", (long long)sim_now_ms());
-    loop_timer_init(&c->timer, w.loop, "answer", on_answer);
-    loop_timer_start(&c->timer, w.answer_ms);
     return c;
 }
 
 void check_cancel(struct check *c)
 {
     loop_timer_stop(&c->timer);
+    if (!c->is_other)
+        w.under_way--;
     free(c);
-    w.under_way--;
 }
 
 /* ---- reports ---- */
 
 static void on_event(struct pod_cluster *c, const struct k8s_pod *pod, const struct pod_event *event)
 {
-    (void)c, (void)pod;
+    (void)c;
+    if (!str_eq(pod->metadata.uid, "u"))
+        return;
     buf_printf(&w.story, "%s/%s %s: %s; ", event->kind_list, event->container, reason_name(event->reason_id),
                event->message);
 }
@@ -116,16 +131,28 @@ static void teardown(void)
 }
 EACH_FACT(setup, teardown);
 
-/* A pod with one container "a" and this probe. */
+#define EXEC "'exec':{'command':['true']},"
+#define GRPC "'grpc':{'port':80},"
+
+/* A pod with one container "a" and this probe, which is a TCP probe unless it begins with EXEC or GRPC. */
+static struct k8s_object *pod_new(const char *uid, const char *probe)
+{
+    const char *handler = strstr(probe, EXEC) || strstr(probe, GRPC) ? "" : "'tcpSocket':{'port':80},";
+    struct k8s_object *pod = NULL;
+    char text[1024];
+
+    (void)snprintf(text, sizeof(text),
+                   "{'metadata':{'name':'p','namespace':'n','uid':'%s'},'spec':{'containers':[{'name':'a',"
+                   "'livenessProbe':{%s%s}}]}}",
+                   uid, handler, probe);
+    assert_int_equal(k8s_decode(&k8s_pod_type, fact_json(text), strlen(text), &pod, NULL), 0);
+    return pod;
+}
+
 static void make_pod(const char *probe)
 {
-    char text[1024];
-    (void)snprintf(text, sizeof(text),
-                   "{'metadata':{'name':'p','namespace':'n','uid':'u'},'spec':{'containers':[{'name':'a',"
-                   "'livenessProbe':{'tcpSocket':{'port':80},%s}}]}}",
-                   probe);
-    w.pod = k8s_object_unref(w.pod);
-    assert_int_equal(k8s_decode(&k8s_pod_type, fact_json(text), strlen(text), &w.pod, NULL), 0);
+    k8s_object_unref(w.pod);
+    w.pod = pod_new("u", probe);
 }
 
 /* Sets the probes of a container that runs since started_ms (of the test's time), for the attempt-th time. */
@@ -282,7 +309,30 @@ static void start_early(enum probe_kind kind, const char *probe, int64_t good_fr
     probes_enable_early_checks(w.probes);
     make_pod(probe);
     w.good_from_ms = good_from_ms;
-    set(kind, 0, 0, PROBE_UNDECIDED);
+    set(kind, 0, sim_now_ms(), PROBE_UNDECIDED);
+}
+
+/* Starts pods with a readiness probe that always fails. They do not appear in the story. */
+static void add_other_pods(size_t count, const char *probe)
+{
+    probes_enable_early_checks(w.probes);
+    for (size_t i = 0; i < count; i++) {
+        char uid[32];
+
+        (void)snprintf(uid, sizeof(uid), "other-%zu", i);
+        struct k8s_object *pod = pod_new(uid, probe);
+        const struct k8s_container *spec = &K8S_OBJECT_AS(pod, k8s_pod)->spec.containers.items[0];
+        const struct probe_target target = {
+            .spec = spec,
+            .probe = spec->liveness_probe,
+            .kind = PROBE_READINESS,
+            .id = "other",
+            .started_boot_ns = clock_boot_ns(),
+        };
+
+        probes_set(w.probes, pod, &target, 1);
+        k8s_object_unref(pod);
+    }
 }
 
 /* Runs until the next event or verdict, which must be a verdict with this text. Returns its time. */
@@ -366,4 +416,112 @@ FACT(a_server_that_is_never_ready_is_checked_rarely_after_a_minute)
     w.checks = 0;
     sim_run_for(w.loop, 60000);
     assert_int_equal(w.checks, 6);
+}
+
+FACT(early_checks_that_time_out_delay_no_restart)
+{
+    w.answer_ms = 9000;
+    start_early(PROBE_STARTUP, "'periodSeconds':10,'timeoutSeconds':9,'failureThreshold':2", INT64_MAX);
+    sim_run_for(w.loop, 60000);
+    expect("containers/a Unhealthy: Startup probe failed: so; "
+           "containers/a Unhealthy: Startup probe failed: so; 29000 startup failed a#0; ");
+}
+
+FACT(successes_stay_a_period_apart_after_an_early_check_has_delayed_a_regular_one)
+{
+    start_early(PROBE_READINESS, "'periodSeconds':10,'timeoutSeconds':9,'successThreshold':2", 10000);
+    sim_run_for(w.loop, 9000);
+    w.answer_ms = 9000;
+    sim_run_for(w.loop, 1000);
+    w.answer_ms = 0;
+    assert_in_range(run_until_verdict("readiness passed"), 28000, 28100);
+}
+
+FACT(early_and_regular_checks_of_a_command_together_take_a_tenth_of_the_time)
+{
+    static const int64_t durations_ms[] = { 200, 350, 450, 600, 900 };
+
+    for (size_t i = 0; i < ARRAY_LEN(durations_ms); i++) {
+        w.answer_ms = durations_ms[i];
+        w.checks = 0;
+        start_early(PROBE_READINESS, EXEC "'periodSeconds':10", INT64_MAX);
+        sim_run_for(w.loop, 29999);
+        assert_in_range((int64_t)w.checks * w.answer_ms, 1, 3000);
+        probes_set(w.probes, w.pod, NULL, 0);
+    }
+}
+
+/* Starts a pod whose command takes 10 ms and can succeed after a second. */
+static void expect_prompt_readiness(void)
+{
+    const int64_t good_from_ms = sim_now_ms() + 1000;
+
+    start_early(PROBE_READINESS, EXEC "'periodSeconds':10", good_from_ms);
+    assert_in_range(run_until_verdict("readiness passed") - good_from_ms, 0, 200);
+}
+
+FACT(probes_in_their_initial_delay_slow_no_other_down)
+{
+    w.answer_ms = 10;
+    add_other_pods(45, EXEC "'initialDelaySeconds':600");
+    expect_prompt_readiness();
+}
+
+FACT(probes_that_never_succeed_slow_no_new_one_down)
+{
+    w.answer_ms = 10;
+    add_other_pods(45, EXEC "'periodSeconds':3600");
+    sim_run_for(w.loop, 70000);
+    expect_prompt_readiness();
+}
+
+FACT(the_early_checks_of_many_commands_share_a_budget)
+{
+    w.answer_ms = 10;
+    add_other_pods(50, EXEC "'periodSeconds':3600");
+    sim_run_for(w.loop, 2000);
+    w.other_checks = 0;
+    sim_run_for(w.loop, 5000);
+    assert_in_range((int64_t)w.other_checks * w.answer_ms, 1000, 2500);
+
+    sim_run_for(w.loop, 60000);
+    w.other_checks = 0;
+    sim_run_for(w.loop, 300000);
+    assert_in_range((int64_t)w.other_checks * w.answer_ms, 1, 3000);
+}
+
+FACT(a_new_agent_checks_a_starting_container_early)
+{
+    probes_enable_early_checks(w.probes);
+    make_pod("'periodSeconds':3600");
+    w.good_from_ms = 2000;
+    set(PROBE_READINESS, 0, -1000, PROBE_UNDECIDED);
+    assert_in_range(run_until_verdict("readiness passed"), 2000, 2100);
+}
+
+FACT(a_new_agent_keeps_the_initial_delay)
+{
+    probes_enable_early_checks(w.probes);
+    make_pod("'initialDelaySeconds':5");
+    w.good_from_ms = 1;
+    set(PROBE_READINESS, 0, -1000, PROBE_UNDECIDED);
+    assert_int_equal(run_until_verdict("readiness passed"), 4000);
+}
+
+FACT(the_retries_of_a_regular_grpc_check_slow_no_early_one_down)
+{
+    start_early(PROBE_READINESS, GRPC "'periodSeconds':10,'timeoutSeconds':5", 15000);
+    sim_run_for(w.loop, 14500);
+    expect("containers/a Unhealthy: Readiness probe failed: so; ");
+    assert_in_range(run_until_verdict("readiness passed"), 15000, 15100);
+}
+
+FACT(a_pause_does_not_make_an_early_failure_count)
+{
+    start_early(PROBE_STARTUP, "'periodSeconds':10,'failureThreshold':1", 5000);
+    sim_run_for(w.loop, 1000);
+    probes_pause(w.probes, "u", true);
+    sim_run_for(w.loop, 1000);
+    probes_pause(w.probes, "u", false);
+    assert_in_range(run_until_verdict("startup passed"), 5000, 5100);
 }

@@ -120,6 +120,8 @@ FACT(the_pause_before_an_early_check_grows_with_time_cost_and_load)
         { EARLY_CHECK_EXEC, 300, 300, 1, 2700 },
         { EARLY_CHECK_EXEC, 1000, 1000, 1, 9000 }, /* A command that times out has been running. */
         { EARLY_CHECK_EXEC, 300, 10, 50, 1000 },
+        { EARLY_CHECK_EXEC, 60000, 100, 1, 6000 },
+        { EARLY_CHECK_EXEC, 60000, 10, 51, 100000 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
