@@ -525,3 +525,22 @@ FACT(a_pause_does_not_make_an_early_failure_count)
     probes_pause(w.probes, "u", false);
     assert_in_range(run_until_verdict("startup passed"), 5000, 5100);
 }
+
+FACT(a_new_agent_gives_no_early_checks_to_a_probe_that_has_passed)
+{
+    probes_enable_early_checks(w.probes);
+    make_pod("'periodSeconds':10,'failureThreshold':100");
+    w.good_from_ms = INT64_MAX;
+    set(PROBE_READINESS, 0, -5000, PROBE_PASSED);
+    sim_run_for(w.loop, 29999);
+    assert_int_equal(w.checks, 3);
+}
+
+FACT(probes_whose_early_checks_have_ended_use_no_budget)
+{
+    w.answer_ms = 10;
+    add_other_pods(45, EXEC "'periodSeconds':10");
+    sim_run_for(w.loop, 205000);
+    start_early(PROBE_READINESS, EXEC "'periodSeconds':3600", 280000);
+    assert_in_range(run_until_verdict("readiness passed"), 280000, 287600);
+}
