@@ -31,7 +31,8 @@ static struct world {
     size_t under_way;
     size_t checks;
     size_t other_checks;
-    int64_t good_from_ms; /* if not 0: checks fail before this time and succeed from then on, without "ask" in the story */
+    int64_t
+        good_from_ms; /* if not 0: checks fail before this time and succeed from then on, without "ask" in the story */
     struct buf story; /* "1000 ask; 1000 passed readiness a#0" */
 } w;
 
