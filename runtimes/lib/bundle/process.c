@@ -184,13 +184,12 @@ static int compare_gids(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* As with containerd, a comment grants nothing, and neither does the user's own group, which runAsGroup replaces. */
+/* A comment grants nothing. A group that has the user's name counts like any other, although containerd skips it. */
 static bool is_member(const struct line *l, const char *name, size_t name_len)
 {
     const char *at, *end;
 
-    if (l->fields <= GROUP_MEMBERS || l->text[GROUP_NAME][0] == '#' ||
-        (l->len[GROUP_NAME] == name_len && memcmp(l->text[GROUP_NAME], name, name_len) == 0))
+    if (l->fields <= GROUP_MEMBERS || l->text[GROUP_NAME][0] == '#')
         return false;
     at = l->text[GROUP_MEMBERS];
     end = at + l->len[GROUP_MEMBERS];
