@@ -34,7 +34,7 @@
     "read write writev pwrite64 close fstat fstat64 ftruncate ftruncate64 mmap mmap2 munmap mremap mprotect madvise " \
     "brk getrandom futex futex_time64 clock_gettime clock_gettime64 getpid gettid rt_sigaction rt_sigprocmask "       \
     "rt_sigreturn sigreturn sched_yield sysinfo exit exit_group restart_syscall fstatfs fstatfs64 "
-#define CALLS_STREAM "poll ppoll ppoll_time64 eventfd2 set_robust_list rseq lseek _llseek pread64 "
+#define CALLS_STREAM "poll ppoll ppoll_time64 eventfd2 set_robust_list rseq lseek _llseek pread64 fallocate "
 #define CALLS_BELOW  "recvmsg openat openat2 newfstatat fstatat64 statx readlinkat fgetxattr flistxattr "
 #define CALLS_DIRECTORY                                                                                               \
     "fcntl fcntl64 getdents64 mkdirat mknodat linkat symlinkat unlinkat renameat renameat2 fchown fchown32 fchownat " \
@@ -49,7 +49,7 @@ static const struct profile {
     [CONFINE_DIRECTORY] = { CALLS_BASIC CALLS_STREAM CALLS_BELOW CALLS_DIRECTORY, true,
                             CAPABILITY(CAP_CHOWN) | CAPABILITY(CAP_DAC_OVERRIDE) | CAPABILITY(CAP_FOWNER) |
                                 CAPABILITY(CAP_FSETID) | CAPABILITY(CAP_SETFCAP) },
-    [CONFINE_EROFS_CONTENT] = { CALLS_BASIC CALLS_STREAM "fallocate", true, 0 },
+    [CONFINE_EROFS_CONTENT] = { CALLS_BASIC CALLS_STREAM, true, 0 },
     [CONFINE_EROFS_METADATA] = { CALLS_BASIC CALLS_BELOW, false, CAPABILITY(CAP_DAC_OVERRIDE) },
 };
 

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -55,6 +56,7 @@ static int open_staging(struct directory *d, struct err *err)
 
 int directory_init(struct directory *d, int root_fd, uint64_t min_free_bytes, struct err *err)
 {
+    struct statfs fs;
     struct stat st;
     *d = (struct directory){ .uid = geteuid(), .gid = getegid(), .fds = { root_fd }, .staging_fd = -1, .moved_fd = -1 };
     d->disk = (struct disk_budget){ .fd = root_fd, .min_free_bytes = min_free_bytes };
@@ -66,6 +68,7 @@ int directory_init(struct directory *d, int root_fd, uint64_t min_free_bytes, st
     if (fchmod(root_fd, DIRECTORY_MODE) < 0 || fstat(root_fd, &st) < 0)
         return err_errno(err, errno, "prepare the layer's directory");
     d->now = st.st_ctim;
+    d->preallocates = fstatfs(root_fd, &fs) == 0 && fs.f_type == EXT4_SUPER_MAGIC;
     return 0;
 }
 

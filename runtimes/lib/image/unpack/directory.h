@@ -22,6 +22,7 @@ struct directory {
     struct timespec now;
     uint64_t xattrs_skipped; /* The file system does not support them. */
     struct disk_budget disk;
+    bool preallocates; /* Only ext4 gains from it, and Btrfs would not compress such files. */
     /* private */
     int fds[LIMIT_IMAGE_PATH_DEPTH + 1]; /* They are the root, which is borrowed, and the components of path. */
     unsigned depth;

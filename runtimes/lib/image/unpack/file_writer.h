@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/cleanup.h"
+
 struct disk_budget;
 struct err;
 
@@ -28,5 +30,6 @@ struct file_writer { /* The caller initializes only the public members. */
 int file_writer_put(struct file_writer *w, uint64_t offset, const void *data, size_t len, struct err *err);
 int file_writer_flush(struct file_writer *w, struct err *err);
 void file_writer_done(struct file_writer *w);
+DEFINE_CLEANUP_DONE(struct file_writer, file_writer_done)
 
 int file_pwrite_all(int fd, const void *data, size_t len, uint64_t offset, struct err *err);

@@ -14,7 +14,6 @@
 /* ISA-L copies 64 KiB of history in each call, so small chunks are expensive. Large ones do not fit into the cache. */
 #define CHUNK_BYTES ((size_t)(512 * KIB))
 #define CHUNKS      3
-#define HASH_BYTES  ((size_t)(64 * KIB)) /* The reader finds this much in the cache after the hash has read it. */
 #define STACK_BYTES ((size_t)(512 * KIB))
 
 struct stream_queue {
@@ -25,8 +24,10 @@ struct stream_queue {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     /* The lock protects the following members. */
-    uint64_t produced, released; /* They count chunks. */
+    uint64_t produced, hashed, released; /* They count chunks, and each is at most the one before it. */
     bool finished, stopped;
+    bool is_hashing; /* The thread that has set it owns the digest. */
+    struct digest_state *digest;
     /* The decompressor hands these over by raising produced or by setting finished. */
     uint8_t *chunks;
     size_t chunk_len[CHUNKS];
@@ -34,13 +35,30 @@ struct stream_queue {
     struct err err;
 };
 
+/* Hashes the next chunk if that is possible, and otherwise waits for the other thread. The caller holds the lock. */
+static void hash_or_wait(struct stream_queue *q)
+{
+    if (q->is_hashing || q->hashed == q->produced) {
+        (void)pthread_cond_wait(&q->changed, &q->lock);
+        return;
+    }
+    const size_t slot = q->hashed % CHUNKS;
+    q->is_hashing = true;
+    (void)pthread_mutex_unlock(&q->lock);
+    digest_add(q->digest, q->chunks + slot * CHUNK_BYTES, q->chunk_len[slot]);
+    (void)pthread_mutex_lock(&q->lock);
+    q->is_hashing = false;
+    q->hashed++;
+    (void)pthread_cond_signal(&q->changed);
+}
+
 /* ---- the decompressor's thread ---- */
 
 static bool wait_for_free_chunk(struct stream_queue *q)
 {
     (void)pthread_mutex_lock(&q->lock);
     while (q->produced - q->released == CHUNKS && !q->stopped)
-        (void)pthread_cond_wait(&q->changed, &q->lock);
+        hash_or_wait(q);
     bool stopped = q->stopped;
     (void)pthread_mutex_unlock(&q->lock);
     return !stopped;
@@ -95,9 +113,10 @@ int stream_open(struct stream *s, const struct unpack_request *request, struct e
         .request = *request,
         .lock = PTHREAD_MUTEX_INITIALIZER,
         .changed = PTHREAD_COND_INITIALIZER,
+        .digest = digest_new(request->digest_like),
         .chunks = xmalloc(CHUNKS * CHUNK_BYTES),
     };
-    *s = (struct stream){ .queue = q, .digest = digest_new(request->digest_like) };
+    *s = (struct stream){ .queue = q };
     q->stop_fd = eventfd(0, EFD_CLOEXEC);
     if (q->stop_fd < 0)
         return err_errno(err, errno, "eventfd");
@@ -115,35 +134,23 @@ static int next_chunk(struct stream *s, struct err *err)
     (void)pthread_mutex_lock(&q->lock);
     q->released += q->holding;
     (void)pthread_cond_signal(&q->changed);
-    while (q->produced == q->released && !q->finished)
-        (void)pthread_cond_wait(&q->changed, &q->lock);
+    while (q->hashed == q->released && (q->produced > q->released || !q->finished))
+        hash_or_wait(q);
     q->holding = q->produced > q->released;
     size_t slot = q->released % CHUNKS;
     (void)pthread_mutex_unlock(&q->lock);
     if (q->holding) {
         s->at = (const char *)q->chunks + slot * CHUNK_BYTES;
-        s->unhashed = q->chunk_len[slot];
+        s->left = q->chunk_len[slot];
         return 0;
     }
     s->ended = !q->err.code;
     return q->err.code ? err_set(err, q->err.code, "%s", q->err.msg) : 0;
 }
 
-static int stream_fill(struct stream *s, struct err *err)
-{
-    if (s->left || s->ended)
-        return 0;
-    int rc = s->unhashed ? 0 : next_chunk(s, err);
-    s->left = s->unhashed < HASH_BYTES ? s->unhashed : HASH_BYTES;
-    s->unhashed -= s->left;
-    if (s->left)
-        digest_add(s->digest, s->at, s->left);
-    return rc;
-}
-
 int stream_take(struct stream *s, size_t max, const char **ret_data, size_t *ret_len, struct err *err)
 {
-    int rc = stream_fill(s, err);
+    int rc = s->left || s->ended ? 0 : next_chunk(s, err);
     size_t len = s->left < max ? s->left : max;
     *ret_data = s->at;
     *ret_len = len;
@@ -178,7 +185,7 @@ int stream_finish(struct stream *s, char ret_digest[DIGEST_TEXT_MAX], struct err
     while ((rc = stream_take(s, SIZE_MAX, &data, &len, err)) > 0)
         ;
     if (rc == 0)
-        digest_text(s->digest, ret_digest);
+        digest_text(s->queue->digest, ret_digest);
     return rc;
 }
 
@@ -196,7 +203,7 @@ void stream_done(struct stream *s)
         (void)pthread_join(q->thread, NULL);
     }
     s->used_isal = q->used_isal;
-    s->digest = digest_free(s->digest);
+    (void)digest_free(q->digest);
     cleanup_close(&q->stop_fd);
     free(q->chunks);
     free(q);

@@ -4,6 +4,9 @@
  *
  * The digest that an image configuration promises (the diff id) is that of the whole uncompressed stream, with the
  * padding and whatever else follows the archive's end: stream_finish() reads that, too.
+ *
+ * Either thread can hash a chunk. Decompression is the slower half for large files, and the reader's system calls for
+ * small ones, so the thread that would otherwise wait takes that work.
  */
 #pragma once
 
@@ -15,9 +18,8 @@
 
 struct stream {
     struct stream_queue *queue; /* A second thread fills it with decompressed chunks. */
-    struct digest_state *digest;
-    const char *at;        /* This is the next byte of the current chunk. */
-    size_t left, unhashed; /* The rest of that chunk consists of hashed bytes and then of unhashed ones. */
+    const char *at;             /* the next byte of the current chunk */
+    size_t left;                /* the rest of that chunk */
     bool ended;
     bool used_isal; /* stream_done() sets it. */
 };

@@ -19,6 +19,7 @@
 
 #define XATTR_RECORD     "SCHILY.xattr."
 #define LIST_FLUSH_BYTES (256 * KIB)
+#define LARGE_FILE_BYTES (2 * MIB)
 
 struct unpacker {
     const struct unpack_request *request;
@@ -199,6 +200,23 @@ static int copy_content(struct unpacker *u, const struct entry *e, int fd, struc
     return rc;
 }
 
+/* Aligned writes into allocated blocks cost the kernel less. For a small file, the extra calls would cost more. */
+static int copy_large_content(struct unpacker *u, const struct entry *e, int fd, struct directory *d, struct err *err)
+{
+    AUTO(file_writer_done) struct file_writer writer = { .fd = fd, .disk = &d->disk, .preallocate = d->preallocates };
+    const char *data;
+    size_t len;
+    uint64_t offset;
+    int rc = 0;
+    while (rc == 0 && (rc = read_content(u, &data, &len, &offset, err)) > 0)
+        rc = file_writer_put(&writer, offset, data, len, err);
+    if (rc == 0)
+        rc = file_writer_flush(&writer, err);
+    if (rc == 0 && ftruncate(fd, (off_t)e->size_bytes) < 0)
+        return err_errno(err, errno, "set the file size");
+    return rc;
+}
+
 static int store_in_directory(struct unpacker *u, struct entry *e, struct err *err)
 {
     struct directory *d = &container_of(u, struct directory_unpacker, base)->directory;
@@ -206,7 +224,11 @@ static int store_in_directory(struct unpacker *u, struct entry *e, struct err *e
     if (e->kind != ENTRY_FILE)
         return e->kind == ENTRY_DIRECTORY ? directory_add_directory(d, e, err) : 0;
     int rc = directory_create_file(d, e, &fd, err);
-    if (rc == 0)
+    if (rc < 0)
+        return rc;
+    if (e->size_bytes >= LARGE_FILE_BYTES)
+        rc = copy_large_content(u, e, fd, d, err);
+    else
         rc = copy_content(u, e, fd, &d->disk, err);
     return rc < 0 ? rc : directory_finish_file(d, e, fd, err);
 }
