@@ -23,8 +23,12 @@ release=
 use_release() { # use_release COMMIT : the agent is that release's until upgrade_agent
 	release=${1-}
 	grep -qxF -- "$release" <(releases) || fail "usage: ${0##*/} COMMIT, where COMMIT is listed in $upgrade/releases"
+	use_programs_of "$release"
+}
+
+use_programs_of() { # use_programs_of COMMIT : the same for a test that needs no list of the release's features
 	new_programs=$(dirname "$(realpath -e -- "$OARSMAN")")
-	old_programs=$("$upgrade/build-release" "$release")
+	old_programs=$("$upgrade/build-release" "$1")
 	OARSMAN=$old_programs/oarsman
 }
 

@@ -28,9 +28,9 @@ static enum rt_layer_format layer_format_from_name(const char *name)
         return RT_LAYERS_EROFS;
     if (str_eq(name, "erofs-loop"))
         return RT_LAYERS_EROFS_LOOP;
-    if (str_eq(name, "directory"))
-        return RT_LAYERS_DIRECTORY;
-    return RT_LAYERS_AUTO;
+    if (str_eq(name, "auto"))
+        return RT_LAYERS_AUTO;
+    return RT_LAYERS_DIRECTORY;
 }
 
 int runtime_open_images(struct loop *loop, const struct config *config, bool read_only, struct rt_images **ret,

@@ -25,5 +25,5 @@ oarsman_component(rt_image
     store/layer.c store/layer_dir.c store/manifest.c store/record.c store/store.c store/store_disk.c
     store/store_format.c
   LINK base rt_contract rt_image_names
-  LINK_PRIVATE rt_operation rt_bundle rt_digest rt_selinux base_io base_json base_http base_state_file)
+  LINK_PRIVATE rt_operation rt_bundle rt_digest rt_layer_budget rt_selinux base_io base_json base_http base_state_file)
 add_subdirectory(unpack)

@@ -10,7 +10,8 @@ get_target_property(image_sources rt_image SOURCES)
 list(TRANSFORM image_sources PREPEND ${image_dir}/)
 oarsman_program(image_tool_crash
   SOURCES image_tool.c ${image_sources} ${CMAKE_CURRENT_SOURCE_DIR}/../../../base/src/effect.c
-  LINK rt_image_names rt_operation rt_bundle rt_digest rt_selinux base_io base_json base_http base_state_file)
+  LINK rt_image_names rt_operation rt_bundle rt_digest rt_layer_budget rt_selinux base_io base_json base_http
+    base_state_file)
 target_include_directories(image_tool_crash PRIVATE ${image_dir} ${image_dir}/include)
 target_compile_definitions(image_tool_crash PRIVATE OARSMAN_CRASH_POINTS)
 
@@ -29,17 +30,17 @@ endfunction()
 set(parts Honest Refused Network Credentials Loading ByHand Local Disk Together)
 foreach(part ${parts})
   string(TOLOWER ${part} name)
-  image_test(test_images_${name} test_images.py image_tool auto ${part})
+  image_test(test_images_${name} test_images.py image_tool directory ${part})
 endforeach()
-image_test(test_images_killed test_images.py image_tool_crash auto Killed)
+image_test(test_images_killed test_images.py image_tool_crash directory Killed)
 foreach(part Formats Fallback Streaming)
   string(TOLOWER ${part} name)
   image_test(test_layers_${name} test_layers.py image_tool auto ${part})
 endforeach()
-image_test(test_layers_power_cut test_layers.py image_tool_crash auto PowerCut)
+image_test(test_layers_power_cut test_layers.py image_tool_crash directory PowerCut)
 
 # The other formats get a sample here. The test plan runs the tests named "all" only before a release.
-foreach(format erofs-loop directory)
+foreach(format erofs-loop auto)
   string(REPLACE - _ name ${format})
   image_test(test_images_sample_${name} test_images.py image_tool ${format}
     Honest.test_all_honest_images_look_as_they_should Honest.test_an_image_that_is_mounted_is_not_removed)

@@ -387,7 +387,7 @@ int main(int argc, char **argv)
 {
     struct err err = ERR_INIT;
     struct rt_images_opts opts = { .root = argc > 2 ? argv[2] : NULL, .unpack_path = argv[1] };
-    bool valid = argc >= 4 && set_layer_format(&opts, str_or(getenv("OARSMAN_TEST_LAYER_FORMAT"), "auto"));
+    bool valid = argc >= 4 && set_layer_format(&opts, str_or(getenv("OARSMAN_TEST_LAYER_FORMAT"), "directory"));
     while (valid && argv[3] && argv[3][0] == '-') {
         const int used = parse_option(argv + 3, &opts);
         valid = used > 0;

@@ -186,6 +186,35 @@ class Formats(Case):
 
         self.each_format(check, ("erofs-loop", "directory"))
 
+    def test_an_artifact_leaves_the_minimum_of_free_space(self):
+        content = b"\0asm" + bytes(40 * MIB)
+        files = images.files("model.bin")
+        files.layers = [Layer("none").bytes(content).typed("text/plain")]
+        artifact = self.faulty(files)
+        module = pathlib.Path(self.dir, "module.wasm")
+        module.write_bytes(content)
+        for pull in (("pull", artifact.image, "-o", "1"), ("-l", "pull", f"file:{module}")):
+            with self.subTest(pull=pull):
+                self.store = self.mount("-t", "tmpfs", "-o", "size=64m", "tmpfs")
+                self.assertRegex(self.bad("--min-free", str(32 * MIB), *pull), "code=-28 .*images.minFreeSpace keeps")
+                self.assert_clean()
+                self.good("--min-free", str(16 * MIB), *pull)
+
+    def test_a_large_file_takes_only_the_blocks_of_its_content(self):
+        dense = os.urandom(5 * MIB + 1)
+        layer = Layer().file("dense", dense).file("sparse", dense)
+        layer.entries[-1][0].pax_headers = {
+            "GNU.sparse.size": str(100 * MIB),
+            "GNU.sparse.map": f"0,{5 * MIB},{50 * MIB},1",
+        }
+        self.good("--format", "directory", "pull", self.faulty(Image([layer])).image)
+        (root,) = self.layer_files()
+        self.assertTrue((root / "dense").read_bytes() == dense)
+        sparse = dense[:-1].ljust(50 * MIB, b"\0") + dense[-1:].ljust(50 * MIB, b"\0")
+        self.assertTrue((root / "sparse").read_bytes() == sparse)
+        self.assertLess((root / "dense").stat().st_blocks * 512, 6 * MIB)
+        self.assertLess((root / "sparse").stat().st_blocks * 512, 11 * MIB)
+
     def test_each_format_shows_the_same_files_and_leaves_no_mount(self):
         thing = images.built("layers")
         registry = self.faulty(thing)
@@ -622,10 +651,11 @@ class PowerCut(Case):
         """Recent kernels sync a file when it gets a loop device, so only the other formats reliably tear."""
         if torn:
             return
-        if os.environ.get("OARSMAN_TEST_LAYER_FORMAT") != "erofs-loop":
+        if os.environ.get("OARSMAN_TEST_LAYER_FORMAT") == "erofs-loop":
+            self.skipTest("the layers were synced when they got their loop devices")
+        if os.environ.get("OARSMAN_TEST_LAYER_FORMAT") == "auto":
             self.need("erofs")
-            self.fail("the power cut has damaged no layer")
-        self.skipTest("the layers were synced when they got their loop devices")
+        self.fail("the power cut has damaged no layer")
 
     def crash(self, effect, *arguments):
         log = pathlib.Path(self.dir, "effects")

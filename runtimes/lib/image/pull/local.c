@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "store/manifest.h"
+#include "unpack/budget.h"
 
 #define CHUNK_BYTES (64 * KIB)
 
@@ -64,7 +65,7 @@ static int check_beginning(const char *path, const char *data, size_t len, struc
     return err_set(err, -EINVAL, "%s is not a WebAssembly module", path);
 }
 
-int local_read(const char *path, const char *copy, struct buf *ret_manifest, struct err *err)
+int local_read(const char *path, const char *copy, uint64_t min_free_bytes, struct buf *ret_manifest, struct err *err)
 {
     AUTO(close) int from = -1;
     AUTO(close) int to = -1;
@@ -80,6 +81,7 @@ int local_read(const char *path, const char *copy, struct buf *ret_manifest, str
     to = open(copy, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (to < 0)
         rc = err_errno(err, errno, "create %s", copy);
+    struct disk_budget disk = { .fd = to, .min_free_bytes = min_free_bytes };
     while (rc == 0) {
         ssize_t n = read(from, chunk, CHUNK_BYTES);
         if (n < 0 && errno == EINTR)
@@ -94,11 +96,13 @@ int local_read(const char *path, const char *copy, struct buf *ret_manifest, str
         if (rc == 0 && bytes > LIMIT_WASM_MODULE_BYTES)
             rc = module_too_large(path, err);
         if (rc == 0)
+            rc = disk_budget_take(&disk, (uint64_t)n, err);
+        if (rc == 0)
             rc = file_write_all(to, chunk, (size_t)n, err);
         digest_add(hash, chunk, (size_t)n);
     }
     if (rc == -ENOSPC || rc == -EDQUOT)
-        return err_set(err, rc, "no space left for the image on the disk of %s", copy);
+        return err_wrap(err, "no space left for the image on the disk of %s", copy);
     if (rc < 0)
         return rc;
     /* Half of the old and half of the new would be a module that never was. */

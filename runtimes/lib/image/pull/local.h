@@ -12,6 +12,6 @@
  * path: absolute, links are followed; copy: must not exist, and stays after a failure, too. Refused in words are:
  * whatever is no regular file (it is not even opened: a device may do something then), an empty file, one larger than
  * LIMIT_WASM_MODULE_BYTES, one that begins neither as a module nor ends in .wat, and one that changes while it is read.
- * Blocking.
+ * min_free_bytes is as in struct disk_budget. Blocking.
  */
-int local_read(const char *path, const char *copy, struct buf *ret_manifest, struct err *err);
+int local_read(const char *path, const char *copy, uint64_t min_free_bytes, struct buf *ret_manifest, struct err *err);

@@ -63,6 +63,7 @@ struct file_reading {
     struct pull *pull; /* NULL: cancelled; the reading then ends by itself, as files have a limit */
     struct loop *loop;
     const char *path, *copy;
+    uint64_t min_free_bytes;
     struct buf manifest;
 };
 
@@ -460,7 +461,7 @@ static void use_manifest(struct pull *p, const struct image_document *manifest, 
 static int pull_read_file(void *request, struct err *err)
 {
     struct file_reading *r = request;
-    return local_read(r->path, r->copy, &r->manifest, err);
+    return local_read(r->path, r->copy, r->min_free_bytes, &r->manifest, err);
 }
 
 static void on_file_read(void *user, const struct err *failed)
@@ -657,6 +658,7 @@ void pull_start(struct pull *p)
         r->loop = s->loop;
         r->path = arena_strdup(r->work.arena, p->opts.file);
         r->copy = arena_strdup(r->work.arena, copy);
+        r->min_free_bytes = p->opts.limits->min_free_bytes;
         work_start(&r->work, s->loop, WORKER_DISK, pull_read_file, on_file_read, r);
         return;
     }

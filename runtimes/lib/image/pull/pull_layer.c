@@ -254,6 +254,7 @@ static int start_fetch(struct pull_layer *l, int sink_fd, struct err *err)
         .digest = l->record.digest,
         .size_bytes = l->record.size > 0 ? l->record.size : -1,
         .max_bytes = p->opts.limits->layer_bytes,
+        .min_free_bytes = p->opts.limits->min_free_bytes,
     };
     const int rc = fetch_start(&l->fetch, &opts, on_fetch_progress, on_fetched, err);
     if (rc < 0)

@@ -190,6 +190,7 @@ int fetch_start(struct fetch *f, const struct fetch_opts *opts, fetch_progress_f
         .digest = opts->digest,
         .size_bytes = opts->size_bytes,
         .max_bytes = opts->max_bytes,
+        .min_free_bytes = opts->min_free_bytes,
         .on_space = fetch_on_space,
         .on_finish = fetch_on_verified,
         .user = f,

@@ -31,6 +31,7 @@ struct fetch_opts {
     const char *digest;        /* NULL: not known; copied */
     int64_t size_bytes;        /* < 0: not known, and no more than max_bytes */
     uint64_t max_bytes;
+    uint64_t min_free_bytes; /* for path, as in struct disk_budget */
 };
 
 struct fetch;

@@ -12,6 +12,7 @@
 #include "base/str.h"
 #include "base/worker.h"
 #include "digest.h"
+#include "unpack/budget.h"
 
 #define CHUNK       DOWNLOAD_CHUNK_BYTES
 #define PIPE_CHUNKS 4
@@ -41,6 +42,7 @@ struct ingest {
     struct worker_job job;
     uint64_t job_end;
     struct digest_state *hash;
+    struct disk_budget disk;
     struct err job_err;
 };
 
@@ -92,6 +94,8 @@ static void ingest_run_job(struct worker_job *job)
     for (uint64_t offset = in->hashed; offset < in->job_end;) {
         const struct iovec span = ingest_span(in, offset, in->job_end);
         if (in->path) {
+            if (disk_budget_take(&in->disk, span.iov_len, &in->job_err) < 0)
+                return;
             if (file_write_all(in->fd, span.iov_base, span.iov_len, &in->job_err) < 0)
                 return;
         }
@@ -108,7 +112,8 @@ static void ingest_job_done(struct worker_job *job)
     in->working = false;
     in->hashed = in->job_end;
     if (in->job_err.code == -ENOSPC || in->job_err.code == -EDQUOT)
-        (void)err_set(&in->err, in->job_err.code, "no space left for the image on the disk of %s", in->path);
+        (void)err_set(&in->err, in->job_err.code, "no space left for the image on the disk of %s: %s", in->path,
+                      in->job_err.msg);
     else if (in->job_err.code)
         err_copy(&in->err, &in->job_err);
     if (in->freed)
@@ -229,6 +234,7 @@ int ingest_new(const struct ingest_opts *opts, struct ingest **ret, struct err *
     in->path = xstrdup(TAKE_PTR(in->opts.path));
     in->digest = xstrdup(TAKE_PTR(in->opts.digest));
     in->fd = fd;
+    in->disk = (struct disk_budget){ .fd = fd, .min_free_bytes = opts->min_free_bytes };
     in->hash = digest_new(in->digest);
     download_account_open(&in->account, opts->budget);
     loop_defer_init(&in->advance, opts->loop, "image blob", ingest_on_defer);

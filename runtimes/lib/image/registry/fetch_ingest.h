@@ -23,6 +23,7 @@ struct ingest_opts {
     const char *digest;             /* It is NULL if it is not known. */
     int64_t size_bytes;             /* If it is negative, the size is not known and max_bytes limits it. */
     uint64_t max_bytes;
+    uint64_t min_free_bytes;      /* for path, as in struct disk_budget */
     void (*on_space)(void *user); /* The window has moved. */
     /* It runs once, and also early if a write fails. Wrong content is -EBADMSG. The descriptor is closed by then. */
     void (*on_finish)(void *user, const struct err *err);

@@ -40,10 +40,10 @@ bool rt_platform_is_wasm(const char *os, const char *architecture);
 
 /* How new layers are stored. A store reads all formats, whichever it writes. */
 enum rt_layer_format {
-    RT_LAYERS_AUTO,       /* The first of the following that works on this machine. */
+    RT_LAYERS_DIRECTORY,
     RT_LAYERS_EROFS,      /* One EROFS file per layer, mounted from the file. */
     RT_LAYERS_EROFS_LOOP, /* The same file, mounted through a loop device. */
-    RT_LAYERS_DIRECTORY,
+    RT_LAYERS_AUTO,       /* The first EROFS format that works on this machine, or else directories. */
 };
 
 /* Each member is a setting, which its errors name. 0 selects the default. */
