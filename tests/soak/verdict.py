@@ -87,7 +87,8 @@ def heap_growth(rests):
 def regressions(before, after):
     """Yields what has gone backwards between two versions of one pod."""
     old, new = (pod["status"].get("phase") for pod in (before, after))
-    if old != new and (old in ("Succeeded", "Failed") or new == "Pending"):
+    may_initialize_again = bool(after["status"].get("initContainerStatuses"))
+    if old != new and (old in ("Succeeded", "Failed") or (new == "Pending" and not may_initialize_again)):
         yield f"the phase went from {old} to {new}"
     old, new = (restart_counts(pod) for pod in (before, after))
     for name, count in old.items():

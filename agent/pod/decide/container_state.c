@@ -22,6 +22,30 @@ const struct observed_sandbox *sandbox_usable(const struct k8s_pod *pod, const s
     return needs_address && observed->sandboxes[0].ips_len == 0 ? NULL : &observed->sandboxes[0];
 }
 
+bool run_is_in_sandbox(const struct rt_container *run, const struct observed_sandbox *sandbox)
+{
+    return sandbox && run->state != RT_CONTAINER_NONE && str_eq(sandbox->id, run->sandbox_id);
+}
+
+bool container_has_run_in_sandbox(const struct container_record *rec, const struct observed_sandbox *sandbox)
+{
+    if (rec->before_restart_all)
+        return false;
+    return run_is_in_sandbox(rec->current, sandbox) || run_is_in_sandbox(rec->previous, sandbox);
+}
+
+bool pod_is_initialized(const struct k8s_pod *pod, const struct pod_record *r, const struct observed_sandbox *sandbox)
+{
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct container_ref c = containers_at(pod, i);
+        const struct container_record *rec = container_record_at(r, i, c.spec->name);
+
+        if (c.kind == CONTAINER_MAIN && rec && container_has_run_in_sandbox(rec, sandbox))
+            return true;
+    }
+    return false;
+}
+
 bool container_is_changed(const struct container_ref *c, const struct container_record *rec)
 {
     if (rec && c->kind == CONTAINER_INIT && rec->current->state == RT_CONTAINER_RUNNING)

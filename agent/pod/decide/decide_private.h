@@ -17,6 +17,12 @@ enum { EXIT_CODE_REBOOTED = 255 }; /* containerd's code for a container that was
 
 /* Returns the sandbox in which containers can be started, or NULL. pod may be NULL. */
 const struct observed_sandbox *sandbox_usable(const struct k8s_pod *pod, const struct pod_observed *observed);
+/* For these three, sandbox may be NULL. The last two ignore the runs that precede a restart of all containers. */
+bool run_is_in_sandbox(const struct rt_container *run, const struct observed_sandbox *sandbox);
+bool container_has_run_in_sandbox(const struct container_record *rec, const struct observed_sandbox *sandbox);
+/* The init containers run once in each sandbox. The pod is initialized from its first main container on, and then
+ * nothing waits for an init container or a sidecar any more. */
+bool pod_is_initialized(const struct k8s_pod *pod, const struct pod_record *r, const struct observed_sandbox *sandbox);
 /* Returns true if no more containers of the pod will be started. pod may be NULL. */
 bool pod_ends(const struct k8s_pod *pod, const struct pod_record *r);
 /* Returns true if the current run has ended and the container will not be restarted while the pod is wanted. */

@@ -447,6 +447,9 @@ static void probed_pod_take(struct probed_pod *pod, const struct map existing[PR
         free((char *)(uintptr_t)p->target.address);
         p->target.address = xstrdup(t->address);
     }
+    /* A new agent can find a later verdict in the pod's status. */
+    if (t->kind == PROBE_READINESS && probe_verdicts_differ(t->kind, p->target.verdict, t->verdict))
+        p->target.verdict = t->verdict;
     p->target.spec = t->spec;
     p->target.probe = t->probe;
     p->wanted = true;

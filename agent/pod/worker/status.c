@@ -55,7 +55,12 @@ static void on_phase_changed(struct pod_worker *w, enum pod_phase before, const 
     const struct pod_record *r = w->record;
     const int64_t arrival_ns = w->admission.arrival_boot_ns;
 
-    if (r->phase == PHASE_RUNNING && phase_from_name(worker_pod(w)->status.phase) != PHASE_RUNNING && arrival_ns) {
+    /* A pod that initializes again becomes Running a second time. */
+    const bool is_first_start = r->phase == PHASE_RUNNING && !w->has_been_running;
+
+    if (r->phase == PHASE_RUNNING)
+        w->has_been_running = true;
+    if (is_first_start && phase_from_name(worker_pod(w)->status.phase) != PHASE_RUNNING && arrival_ns) {
         const double seconds = (double)(now->boot_ns - arrival_ns) / NS_PER_S;
 
         metric_observe(&pods_start_seconds, seconds, "");

@@ -27,32 +27,6 @@ enum container_step {
 
 /* ---- Initialization ---- */
 
-static bool run_is_in_sandbox(const struct planner *p, const struct rt_container *run)
-{
-    return p->sandbox && run->state != RT_CONTAINER_NONE && str_eq(p->sandbox->id, run->sandbox_id);
-}
-
-static bool has_run_in_sandbox(const struct planner *p, const struct container_record *rec)
-{
-    if (rec->before_restart_all)
-        return false;
-    return run_is_in_sandbox(p, rec->current) || run_is_in_sandbox(p, rec->previous);
-}
-
-/* The init containers run once in each sandbox. The pod is initialized from its first main container on, and then
- * nothing waits for an init container or a sidecar any more. */
-static bool pod_is_initialized(const struct planner *p)
-{
-    for (size_t i = 0; i < containers_len(p->pod); i++) {
-        const struct container_ref c = containers_at(p->pod, i);
-        const struct container_record *rec = container_record_at(p->r, i, c.spec->name);
-
-        if (c.kind == CONTAINER_MAIN && rec && has_run_in_sandbox(p, rec))
-            return true;
-    }
-    return false;
-}
-
 /* Returns true for an init container that has exited in an earlier sandbox, or before all containers restarted. */
 static bool init_must_run_again(const struct planner *p, const struct container_ref *c,
                                 const struct container_record *rec)
@@ -61,7 +35,7 @@ static bool init_must_run_again(const struct planner *p, const struct container_
         return false;
     if (!p->sandbox || p->initialized)
         return false;
-    return rec->before_restart_all || !run_is_in_sandbox(p, rec->current);
+    return rec->before_restart_all || !run_is_in_sandbox(rec->current, p->sandbox);
 }
 
 static bool may_block_next_container(const struct planner *p, const struct container_ref *c)
@@ -84,7 +58,7 @@ static bool blocks_next_container(const struct planner *p, const struct containe
  * before it. */
 static bool has_had_its_turn(const struct planner *p, const struct container_record *rec)
 {
-    if (has_run_in_sandbox(p, rec))
+    if (container_has_run_in_sandbox(rec, p->sandbox))
         return true;
     return !rec->before_restart_all && p->sandbox && rec->live.image_check_sandbox == p->r->next_sandbox_attempt;
 }
@@ -315,7 +289,7 @@ void plan_containers(struct planner *p)
     enum progress least_progress = PROGRESS_PAST;
     bool is_blocked = false; /* by an init container or a sidecar before the current container */
 
-    p->initialized = pod_is_initialized(p);
+    p->initialized = pod_is_initialized(p->pod, p->r, p->sandbox);
     find_actions_in_flight(p);
 
     for (size_t i = 0; i < containers_len(p->pod); i++) {

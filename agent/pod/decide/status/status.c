@@ -23,6 +23,7 @@
  *
  *   any init container not over, any main container that never ran    Pending
  *   an init container failed for good                                 Failed
+ *   the init containers or sidecars run again, before the main ones   Pending
  *   something runs, or is going to run again                          Running
  *   all main containers over for good                                 Succeeded if all ended with 0, else Failed
  */
@@ -64,7 +65,28 @@ static void tally_main(struct tally *t, const struct k8s_pod *pod, const struct 
     }
 }
 
-static enum pod_phase pod_phase_derive(const struct k8s_pod *pod, const struct pod_record *r, bool will_not_restart)
+/* Returns true from the first run of an init container or a sidecar in this sandbox, until the last one is done. */
+static bool is_initializing(const struct k8s_pod *pod, const struct pod_record *r,
+                            const struct observed_sandbox *sandbox)
+{
+    bool has_begun = false;
+    bool is_complete = true;
+
+    for (size_t i = 0; i < pod->spec.init_containers.len; i++) {
+        const struct container_ref c = containers_at(pod, i);
+        const struct container_record *rec = container_record_at(r, i, c.spec->name);
+        const bool has_run = container_has_run_in_sandbox(rec, sandbox);
+
+        if (has_run)
+            has_begun = true;
+        if (!has_run || container_delays_initialization(&c, rec))
+            is_complete = false;
+    }
+    return has_begun && !is_complete && !pod_is_initialized(pod, r, sandbox);
+}
+
+static enum pod_phase pod_phase_derive(const struct k8s_pod *pod, const struct pod_record *r,
+                                       const struct pod_observed *observed, bool will_not_restart)
 {
     struct tally t = { .waiting = 0 };
     for (size_t i = 0; i < containers_len(pod); i++) {
@@ -84,7 +106,7 @@ static enum pod_phase pod_phase_derive(const struct k8s_pod *pod, const struct p
     if ((t.init_pending && !t.main_ran) || t.waiting)
         return PHASE_PENDING;
     if (t.running || (t.ended_again && !will_not_restart))
-        return PHASE_RUNNING;
+        return is_initializing(pod, r, sandbox_usable(pod, observed)) ? PHASE_PENDING : PHASE_RUNNING;
     return t.ended == t.ended_well ? PHASE_SUCCEEDED : PHASE_FAILED;
 }
 
@@ -451,7 +473,7 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     /* The control plane deallocates the claims of a pod whose phase is terminal. */
     bool alive = pod_is_alive(r, observed) || !observed->listed || observed->dependencies.has_claims ||
                  (r->restarting_all && !stopping);
-    struct ending derived = { .phase = pod_phase_derive(pod, r, stopping && !alive) }, e;
+    struct ending derived = { .phase = pod_phase_derive(pod, r, observed, stopping && !alive) }, e;
     if (!alive && ending_of(r, arena, &e)) {
         if (derived.phase == PHASE_SUCCEEDED && str_eq(e.reason, reason_name(REASON_TERMINATED)) &&
             !has_interrupted_main_container(r))

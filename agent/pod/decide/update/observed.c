@@ -445,5 +445,7 @@ void record_observed_state(struct pod_record *r, const struct k8s_pod *pod, cons
         return;
     update_backoff_exemptions(r, pod);
     reset_changed_images(r, pod);
+    record_reported_health(r, pod);
+    record_reported_errors(r, pod);
     add_waiting_events(r, pod, observed, policy, now, events);
 }

@@ -78,6 +78,95 @@ static bool has_same_exit(const struct container_record *c, uint32_t attempt,
            c->current->exit_code == end->exit_code;
 }
 
+/* Which of the two has seen the later change of the condition ContainersReady. The API has whole seconds. */
+enum later_readiness { LATER_IN_RECORD, LATER_IN_STATUS };
+
+static enum later_readiness find_later_readiness(const struct pod_record *r, const struct k8s_pod *pod)
+{
+    const struct condition_record *recorded = pod_record_condition(r, "ContainersReady");
+    const struct k8s_pod_condition *reported = condition_find(&pod->status, "ContainersReady");
+
+    if (!reported)
+        return LATER_IN_RECORD;
+    const int64_t recorded_s = recorded ? recorded->transition_wall_ns / NS_PER_S : 0;
+    const int64_t reported_s = reported->last_transition_time.unix_ns / NS_PER_S;
+
+    if (recorded_s != reported_s)
+        return reported_s > recorded_s ? LATER_IN_STATUS : LATER_IN_RECORD;
+    /* In doubt, the pod gets no traffic until its next probe. */
+    return str_eq(reported->status, "True") ? LATER_IN_RECORD : LATER_IN_STATUS;
+}
+
+/* A probe's verdict is reported at once and saved a moment later, so a killed agent may have done only the first. */
+static void adopt_health(struct container_record *c, const struct k8s_container_status *reported,
+                         enum later_readiness later)
+{
+    enum probe_verdict *verdicts = c->health.probes;
+
+    if (reported->started.value && verdicts[PROBE_STARTUP] == PROBE_UNDECIDED)
+        verdicts[PROBE_STARTUP] = PROBE_PASSED;
+    if (reported->ready && (verdicts[PROBE_READINESS] == PROBE_UNDECIDED || later == LATER_IN_STATUS))
+        verdicts[PROBE_READINESS] = PROBE_PASSED;
+    if (!reported->ready && verdicts[PROBE_READINESS] == PROBE_PASSED && later == LATER_IN_STATUS)
+        verdicts[PROBE_READINESS] = PROBE_FAILED;
+}
+
+static void adopt_healths(struct pod_record *r, const struct k8s_container_status *items, size_t len,
+                          enum later_readiness later)
+{
+    for (size_t i = 0; i < len; i++) {
+        const struct k8s_container_status *reported = &items[i];
+        struct container_record *c = pod_record_container(r, str_or(reported->name, ""));
+        struct rt_user user;
+
+        if (!c || c->live.has_own_verdict || c->current->state != RT_CONTAINER_RUNNING)
+            continue;
+        if (!reported->state.running)
+            continue;
+        if (str_eq(run_of_status(reported, 0, &user).id, c->current->id))
+            adopt_health(c, reported, later);
+    }
+}
+
+void record_reported_health(struct pod_record *r, const struct k8s_pod *pod)
+{
+    const struct k8s_pod_status *s = &pod->status;
+
+    if (r->live.has_own_status)
+        return;
+    const enum later_readiness later = find_later_readiness(r, pod);
+
+    adopt_healths(r, s->init_container_statuses.items, s->init_container_statuses.len, later);
+    adopt_healths(r, s->container_statuses.items, s->container_statuses.len, later);
+}
+
+/* Only a wait for an error has a message. */
+static void adopt_errors(struct pod_record *r, const struct k8s_container_status *items, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        struct container_record *c = pod_record_container(r, str_or(items[i].name, ""));
+        const struct k8s_container_state_waiting *waiting = items[i].state.waiting;
+
+        if (!c || c->live.began_boot_ns || c->current->state != RT_CONTAINER_NONE)
+            continue;
+        if (!waiting || str_empty(waiting->message) || c->live.create.reason)
+            continue;
+        record_string(&c->live.create.reason, waiting->reason);
+        record_string(&c->live.create.message, waiting->message);
+    }
+}
+
+void record_reported_errors(struct pod_record *r, const struct k8s_pod *pod)
+{
+    const struct k8s_pod_status *s = &pod->status;
+
+    if (r->live.has_own_status || !pod_ends(pod, r))
+        return;
+    adopt_errors(r, s->init_container_statuses.items, s->init_container_statuses.len);
+    adopt_errors(r, s->container_statuses.items, s->container_statuses.len);
+    adopt_errors(r, s->ephemeral_container_statuses.items, s->ephemeral_container_statuses.len);
+}
+
 /*
  * An agent that dies between reporting and saving leaves a record that is older than the object's status. So does a
  * power cut, and a lost disk leaves no record. In all other cases the status has nothing that the record lacks.

@@ -13,6 +13,7 @@ bool record_probe_result(struct pod_record *r, const char *container, uint32_t a
         c->health.probes[kind] == verdict)
         return false;
     c->health.probes[kind] = verdict;
+    c->live.has_own_verdict = true;
     if (c->stop == RUN_STOP_NONE && container_failed_probe(c) != PROBE_KIND_NR)
         c->stop = RUN_STOP_PROBE;
     return true;
@@ -132,6 +133,7 @@ void record_status(struct pod_record *r, const struct k8s_pod_status *status)
 {
     for (size_t i = 0; i < r->conditions_len; i++) /* A condition that is dropped loses its history. */
         record_string(&r->conditions[i].status, NULL);
+    r->live.has_own_status = true;
     r->phase = phase_from_name(status->phase);
     record_string(&r->reason, status->reason);
     record_string(&r->message, status->message);

@@ -13,6 +13,10 @@ void container_record_next_run(struct container_record *c);
 
 /* Merges the container statuses of the Pod object into the record. */
 void record_reported_statuses(struct pod_record *r, const struct k8s_pod *pod);
+/* These two follow the merge of the runtime's state. The first takes the probes' verdicts that the record has missed.
+ * A new agent learns why a container cannot be created by trying again; if the pod ends, the second takes that error. */
+void record_reported_health(struct pod_record *r, const struct k8s_pod *pod);
+void record_reported_errors(struct pod_record *r, const struct k8s_pod *pod);
 
 /* ---- restart_all.c ---- */
 

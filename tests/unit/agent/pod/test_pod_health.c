@@ -80,3 +80,47 @@ FACT(a_pod_that_is_stopped_is_asked_for_its_readiness_alone)
     record_eviction(scene.record, "Evicted", "", 1000, &now);
     assert_string_equal(health(), "2 started ready");
 }
+
+/* The record of a killed agent has this verdict, and the pod's status says whether the container is ready. Their
+ * conditions have changed at the given seconds. */
+static void recover(enum probe_verdict recorded, int recorded_s, bool is_ready, int reported_s, const char *id)
+{
+    scene_use("{'spec':{'containers':[{'name':'a','readinessProbe':{'tcpSocket':{'port':2}}}]},"
+              "'status':{'conditions':[{'type':'ContainersReady','status':'%s',"
+              "'lastTransitionTime':'1970-01-01T00:00:0%dZ'}],'containerStatuses':[{'name':'a','image':'i',"
+              "'imageID':'i','restartCount':0,'ready':%s,'containerID':'oarsman://%s','state':{'running':{}}}]}}",
+              is_ready ? "True" : "False", reported_s, is_ready ? "true" : "false", id);
+    runs(0);
+    pod_record_container(scene.record, "a")->health.probes[PROBE_READINESS] = recorded;
+    pod_record_add_condition(scene.record, "ContainersReady")->transition_wall_ns = recorded_s * NS_PER_S;
+}
+
+FACT(a_new_agent_takes_the_later_readiness_of_the_record_and_the_status)
+{
+    static const struct {
+        enum probe_verdict recorded;
+        int recorded_s;
+        bool is_ready;
+        int reported_s;
+        const char *id, *expected;
+    } cases[] = {
+        { PROBE_UNDECIDED, 1, true, 1, "a", "2 started ready" }, { PROBE_FAILED, 1, true, 2, "a", "2 started ready" },
+        { PROBE_PASSED, 1, false, 2, "a", "2 started" },         { PROBE_FAILED, 2, true, 1, "a", "2 started" },
+        { PROBE_PASSED, 2, false, 1, "a", "2 started ready" },   { PROBE_FAILED, 1, true, 1, "a", "2 started" },
+        { PROBE_PASSED, 1, false, 1, "a", "2 started" },         { PROBE_UNDECIDED, 1, true, 2, "lost", "2 started" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        recover(cases[i].recorded, cases[i].recorded_s, cases[i].is_ready, cases[i].reported_s, cases[i].id);
+        runs(0);
+        assert_string_equal(health(), cases[i].expected);
+    }
+}
+
+FACT(the_status_does_not_overrule_a_verdict_of_the_running_agent)
+{
+    recover(PROBE_PASSED, 1, true, 2, "a");
+    assert_true(record_probe_result(scene.record, "a", 0, PROBE_READINESS, PROBE_FAILED));
+    runs(0);
+    assert_string_equal(health(), "2 started");
+}

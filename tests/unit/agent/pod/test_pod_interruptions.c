@@ -329,3 +329,37 @@ FACT(a_stop_is_completed_if_it_has_begun_before_its_cause_goes_away)
         assert_string_equal(scene_plan(2000), has_begun ? "container.stop a" : "");
     }
 }
+
+FACT(a_pod_is_pending_while_it_initializes_in_a_new_sandbox)
+{
+    scene_use(POD_SPEC("Always", CONTAINER("i", "") "," CONTAINER("j", ""), CONTAINER("a", "")));
+    scene_see("s0 a=run j=exit i=exit", 1000);
+    scene_see("s1", 1000);
+    scene_tells(1000, "'phase':'Running'");
+    scene_see("s1 i.1=run", 1000);
+    scene_tells(1000, "'phase':'Pending'");
+    scene_see("s1 i.1=exit", 1000);
+    scene_tells(1000, "'phase':'Pending'");
+    scene_see("s1 j.1=exit:1 i.1=exit", 1000);
+    scene_tells(1000, "'phase':'Pending'");
+    scene_see("s1 j.2=exit i.1=exit", 1000);
+    scene_tells(1000, "'phase':'Running'");
+}
+
+FACT(a_pod_is_pending_while_it_initializes_after_all_containers_restart)
+{
+    scene_use(POD_SPEC("Always", CONTAINER("i", ""), CONTAINER("a", RULE("Always", "RestartAllContainers"))));
+    scene_see("s0 a=exit:1 i=exit", 1000);
+    scene_see("s0 i.1=run a=exit:1", 1100);
+    scene_tells(1100, "'phase':'Pending'");
+}
+
+FACT(a_sidecar_makes_its_pod_pending_only_before_the_main_containers)
+{
+    scene_use(POD_SPEC("Always", CONTAINER("c", ",'restartPolicy':'Always','startupProbe':{'tcpSocket':{'port':1}}"),
+                       CONTAINER("a", "")));
+    scene_see("s0 c.1=run a=run", 1000);
+    scene_tells(1000, "'phase':'Running'");
+    scene_see("s1 c.2=run", 1000);
+    scene_tells(1000, "'phase':'Pending'");
+}

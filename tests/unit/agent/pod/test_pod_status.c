@@ -609,3 +609,15 @@ FACT(a_status_does_not_repeat_a_huge_spec)
     scene_see("s0", 0);
     assert_true(strlen(scene_status(0)) < 10000);
 }
+
+FACT(a_new_agent_keeps_the_error_of_a_container_that_it_will_not_try_again)
+{
+    const struct now now = fixture_now(0);
+
+    scene_use("{'spec':{'containers':[{'name':'a','image':'i'}],'ephemeralContainers':[{'name':'e','image':'i'}]},"
+              "'status':{'ephemeralContainerStatuses':[{'name':'e','image':'i','imageID':'','ready':false,"
+              "'restartCount':0,'state':{'waiting':{'reason':'CreateContainerConfigError','message':'no key'}}}]}}");
+    record_eviction(scene.record, "Evicted", "", 1000, &now);
+    scene_see("s0 a=exit:1", 1000);
+    scene_tells(1000, "'phase':'Failed' & 'reason':'CreateContainerConfigError' & 'message':'no key'");
+}

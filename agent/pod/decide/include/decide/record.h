@@ -97,7 +97,8 @@ struct container_live {
     int64_t stop_boot_ns; /* when this agent recorded or first saw the reason for its stop */
     bool stop_is_pending; /* This agent has recorded the reason, but not acted on it yet. */
     bool pre_stop_has_run;
-    bool end_is_final; /* The API server shows its exit, and accepts no further run. */
+    bool has_own_verdict; /* A probe of this agent has changed its health. */
+    bool end_is_final;    /* The API server shows its exit, and accepts no further run. */
 
     /* The restart back-off */
     struct moment backoff; /* backoff_wall_ns on both clocks */
@@ -174,6 +175,7 @@ struct pod_live {
 
     bool shows_sleep; /* The status has the condition of sleep.h. */
 
+    bool has_own_status;   /* This agent has computed a status. */
     bool status_delivered; /* The API server has the latest status. */
     bool api_deleted;      /* The API server has accepted the DELETE request. */
 

@@ -90,6 +90,7 @@ struct pod_worker {
     struct status_sync status;
     struct loop_timer status_verification; /* status.c */
     bool status_is_denied;                 /* status.c: there was a 401 or 403 since the last success */
+    bool has_been_running;                 /* status.c: this agent has computed that phase */
     struct worker_admission admission;
     struct worker_backend backend;
     struct worker_boost boost;

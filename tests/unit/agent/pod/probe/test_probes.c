@@ -303,6 +303,15 @@ FACT(a_new_agent_keeps_verdicts_and_spreads_its_questions)
     assert_non_null(strstr(buf_str(&w.story), "ask"));
 }
 
+FACT(a_readiness_that_was_taken_from_the_status_is_corrected_by_the_next_answer)
+{
+    make_pod("'periodSeconds':10");
+    set(PROBE_READINESS, 0, -60000, PROBE_PASSED);
+    set(PROBE_READINESS, 0, -60000, PROBE_FAILED);
+    sim_run_for(w.loop, 11000);
+    assert_non_null(strstr(buf_str(&w.story), "readiness passed"));
+}
+
 /* ---- early checks ---- */
 
 static void start_early(enum probe_kind kind, const char *probe, int64_t good_from_ms)
