@@ -445,7 +445,9 @@ void record_observed_state(struct pod_record *r, const struct k8s_pod *pod, cons
         return;
     update_backoff_exemptions(r, pod);
     reset_changed_images(r, pod);
-    record_reported_health(r, pod);
-    record_reported_errors(r, pod);
+    if (observed->in_source) { /* A stored object's status can be much older than the record. */
+        record_reported_health(r, pod);
+        record_reported_errors(r, pod);
+    }
     add_waiting_events(r, pod, observed, policy, now, events);
 }

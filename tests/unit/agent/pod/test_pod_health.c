@@ -124,3 +124,10 @@ FACT(the_status_does_not_overrule_a_verdict_of_the_running_agent)
     runs(0);
     assert_string_equal(health(), "2 started");
 }
+
+FACT(the_status_of_a_stored_object_does_not_overrule_the_record)
+{
+    recover(PROBE_PASSED, 1, false, 1, "a");
+    scene_see("s0 a=run -source -sources", 0);
+    assert_string_equal(health(), "2 started ready");
+}
