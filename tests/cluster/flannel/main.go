@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// This program runs flannel's own Kubernetes subnet manager, its vxlan and host-gw backends, and its nftables rules, as
-// "flanneld --kube-subnet-mgr --ip-masq" does. It omits etcd and the other backends, with their dependencies.
+// This program runs flannel's own Kubernetes subnet manager, its vxlan, host-gw and wireguard backends, and its nftables
+// rules, as "flanneld --kube-subnet-mgr --ip-masq" does. It omits etcd and the other backends, with their dependencies.
 // NODE_NAME names the Node.
 package main
 
@@ -14,6 +14,7 @@ import (
 	"github.com/flannel-io/flannel/pkg/backend"
 	_ "github.com/flannel-io/flannel/pkg/backend/hostgw"
 	_ "github.com/flannel-io/flannel/pkg/backend/vxlan"
+	_ "github.com/flannel-io/flannel/pkg/backend/wireguard"
 	"github.com/flannel-io/flannel/pkg/ip"
 	"github.com/flannel-io/flannel/pkg/ipmatch"
 	"github.com/flannel-io/flannel/pkg/subnet/kube"
