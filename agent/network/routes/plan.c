@@ -227,7 +227,7 @@ static void plan_self(struct planner *p, enum rt_route_family f)
 
 static void add_peer_route(struct planner *p, const struct peer_family *to, struct ip_address node, bool is_tunneled)
 {
-    p->plan.routes[p->plan.routes_len++] = (struct rt_route){ to->pods, node, is_tunneled, to->mac };
+    p->plan.routes[p->plan.routes_len++] = (struct rt_route){ to->pods, node, is_tunneled, to->mac, false };
 }
 
 static void keep_source(struct planner *p, const struct peer_family *to)

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/worker.h"
 #include "network/network.h"
+#include "network/tunnel_table.h"
 
 #define NO_NODE_PERMISSION "nodes lack permission to watch Nodes"
 
@@ -30,7 +31,7 @@ enum {
 };
 
 /* The problems of a pass follow those of its plan. */
-enum { PROBLEM_TUNNEL = ROUTE_PROBLEM_NR, PROBLEM_ROUTES, PROBLEM_NR };
+enum { PROBLEM_TUNNEL = ROUTE_PROBLEM_NR, PROBLEM_ROUTES, PROBLEM_MTU, PROBLEM_NR };
 
 struct routes {
     struct routes_opts opts;
@@ -39,6 +40,7 @@ struct routes {
     bool is_forbidden;
     bool kernel_is_newer; /* than the snapshot that the Nodes come from */
     struct rt_route_monitor *monitor;
+    struct rt_tunnel_table *tunnel_table;
     struct loop_timer timer, join_grace;
     int64_t due_ms, pause_end_ms;
     struct route_pass *pass; /* NULL: none is running. */
@@ -145,6 +147,20 @@ static void set_problem(struct routes *r, size_t problem, const char *message)
         loop_timer_start(&r->join_grace, JOIN_GRACE_MS);
 }
 
+static void apply_tunnel_mtu(struct routes *r, const struct route_pass *p)
+{
+    const unsigned ipv4 = p->underlay.tunnel_mtu[RT_ROUTE_IPV4], ipv6 = p->underlay.tunnel_mtu[RT_ROUTE_IPV6];
+    AUTO(free) char *problem = NULL;
+
+    rt_tunnel_table_set(r->tunnel_table, &(struct rt_tunnel_rules){ .mtu = { ipv4, ipv6 } }, p->only_restores);
+    if (ipv6 && ipv6 < RT_IPV6_MTU_MIN)
+        problem =
+            xasprintf("the MTU of the interface with the address %s is too small for IPv6 through VXLAN. TCP works, "
+                      "but other IPv6 packets of more than %u bytes are lost: raise the MTU by %u",
+                      IP_ADDRESS_TEXT(&p->plan.tunnels[RT_ROUTE_IPV6].local), ipv6, RT_IPV6_MTU_MIN - ipv6);
+    set_problem(r, PROBLEM_MTU, problem);
+}
+
 static void apply_plan(struct routes *r, const struct route_pass *p)
 {
     const struct route_plan *plan = &p->plan;
@@ -153,6 +169,7 @@ static void apply_plan(struct routes *r, const struct route_pass *p)
     const struct rt_network_peers peers = { plan->own, plan->own_len, plan->unmasqueraded, plan->unmasqueraded_len };
 
     rt_network_set_overlay(r->opts.network, mtu ? r->opts.overlay_port : 0, mtu);
+    apply_tunnel_mtu(r, p);
     if (plan->filters_bridged)
         (void)rt_network_filter_bridged(r->opts.network);
     if (p->only_restores) {
@@ -289,6 +306,7 @@ struct routes *routes_new(const struct routes_opts *opts)
             r->mode = mode;
     loop_timer_init(&r->timer, k8s_client_loop(opts->client), "routes", routes_on_timer);
     loop_timer_init(&r->join_grace, k8s_client_loop(opts->client), "route warnings", routes_on_join_grace_end);
+    r->tunnel_table = rt_tunnel_table_new(k8s_client_loop(opts->client), opts->bridge, false);
     announcer_init(&r->announcer, opts->client, &r->nodes, opts->node_name);
     k8s_watch_init(&r->nodes, routes_on_node, routes_on_listed, routes_on_trouble);
     k8s_watch_start(
@@ -310,6 +328,8 @@ void routes_trouble(const struct routes *r, struct buf *ret)
         return;
     if (r->is_forbidden)
         buf_puts(ret, "pod routes: " NO_NODE_PERMISSION "\n");
+    if (rt_tunnel_table_error(r->tunnel_table))
+        buf_printf(ret, "pod routes: %s\n", rt_tunnel_table_error(r->tunnel_table));
     if (r->announcer.err.code)
         buf_printf(ret, "pod routes: cannot annotate the Node: %s\n", r->announcer.err.msg);
     for (size_t i = 0; i < PROBLEM_NR; i++)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The network against the kernel, nft and the CNI plugins. Root; everything happens in namespaces of the test's own.
-foreach(part bridge bridge_ipv6 chains cni routes services)
+foreach(part bridge bridge_ipv6 chains cni encryption mtu routes services)
   oarsman_unit_test(test_network_${part} SOURCES node.c LINK rt_network)
   set_tests_properties(test_network_${part} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 endforeach()
@@ -11,9 +11,10 @@ get_target_property(network_sources rt_network SOURCES)
 list(TRANSFORM network_sources PREPEND ${PROJECT_SOURCE_DIR}/runtimes/lib/network/)
 pkg_check_modules(MNL REQUIRED IMPORTED_TARGET libmnl)
 pkg_check_modules(NETTLE REQUIRED IMPORTED_TARGET nettle)
+pkg_check_modules(HOGWEED REQUIRED IMPORTED_TARGET hogweed)
 oarsman_unit_test(test_network_crash SOURCES node.c ${network_sources}
   INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/network ${PROJECT_SOURCE_DIR}/runtimes/lib/network/include
-  LINK rt_operation base_json base_io base_state_file PkgConfig::MNL PkgConfig::NETTLE)
+  LINK rt_operation base_json base_io base_state_file PkgConfig::MNL PkgConfig::HOGWEED PkgConfig::NETTLE)
 target_compile_definitions(test_network_crash PRIVATE OARSMAN_CRASH_POINTS)
 set_tests_properties(test_network_crash PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
 

@@ -185,6 +185,8 @@ static void mapped(struct net_op *op, const struct err *err)
     r.attached = !err;
     if (!err)
         bridge_allocator_unreserve(&op->n->bridge.allocator, r.uid);
+    if (op->link.route_mtu != op->n->bridge.tunnel_mtu)
+        bridge_lower_pod_mtu(op->n, &r);
     network_record_put(&op->n->records, &r);
     net_mode_end(op, err);
 }

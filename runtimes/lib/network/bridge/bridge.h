@@ -37,5 +37,8 @@ void bridge_watch_stop(struct rt_network *n);
 void bridge_localnet_restore(const struct rt_network *n); /* The bridge may have been recreated. */
 bool bridge_nft_is_absent(const struct rt_network *n);    /* It blocks, and returns false after an error. */
 
+/* ---- bridge/mtu.c ---- */
+void bridge_lower_pod_mtu(const struct rt_network *n, const struct network_record *r); /* in the background */
+
 /* ---- bridge/flows.c ---- */
 void bridge_sweep_sources(const struct rt_network *n); /* in the background */

@@ -22,7 +22,6 @@
 #include "bridge/rules.h"
 
 enum { MTU_USUAL = 1500, LINK_LOCAL_PREFIX_LEN = 64 };
-#define POD_INTERFACE "eth0"
 
 void bridge_link_name(const char *sandbox_id, char out[BRIDGE_LINK_NAME_BYTES])
 {
@@ -163,13 +162,14 @@ static bool bridge_is_damaged(const struct bridge_link *l, struct netlink *nl)
 static int add_default_routes(const struct bridge_link *l, struct netlink *pod, int eth, struct err *err)
 {
     const struct bridge_addresses gateways = bridge_ranges_gateways(&l->ranges);
-    const unsigned mtu = l->route_mtu < l->mtu ? l->route_mtu : 0;
     int r = 0;
 
-    for (int f = 0; r == 0 && f < BRIDGE_FAMILIES; f++)
+    for (int f = 0; r == 0 && f < BRIDGE_FAMILIES; f++) {
+        const unsigned mtu = l->route_mtu ? bridge_route_mtu(f, l->route_mtu) : l->mtu;
+
         if (l->addresses.of[f].len)
-            r = netlink_add_default_route(pod, eth, &gateways.of[f],
-                                          f == BRIDGE_IPV6 && mtu < BRIDGE_IPV6_MTU_MIN ? 0 : mtu, err);
+            r = netlink_add_default_route(pod, eth, &gateways.of[f], mtu < l->mtu ? mtu : 0, err);
+    }
     return r;
 }
 
@@ -185,7 +185,7 @@ static int set_up_inside(const struct bridge_link *l, int netns, struct err *err
     if (r == 0)
         r = netlink_set_up(pod, lo, err);
     if (r == 0)
-        r = netlink_index(pod, POD_INTERFACE, &eth, err);
+        r = netlink_index(pod, BRIDGE_POD_INTERFACE, &eth, err);
     if (r == 0 && ipv6->len)
         r = netlink_disable_ipv6_address(pod, eth, err);
     if (r == 0 && l->egress_bits)
@@ -199,7 +199,7 @@ static int set_up_inside(const struct bridge_link *l, int netns, struct err *err
     if (r == 0)
         r = add_default_routes(l, pod, eth, err);
     if (r == 0)
-        r = netlink_wait_up(pod, POD_INTERFACE, err);
+        r = netlink_wait_up(pod, BRIDGE_POD_INTERFACE, err);
     return r == 0 && ipv6->len ? netlink_wait_local(pod, ipv6, err) : r;
 }
 
@@ -221,7 +221,7 @@ static int bridge_link_attach(const struct bridge_link *l, struct netlink *nl, i
     struct netlink_veth veth = { .name = l->name,
                                  .bridge_index = bridge,
                                  .group = port_group_of(&l->addresses),
-                                 .peer_name = POD_INTERFACE,
+                                 .peer_name = BRIDGE_POD_INTERFACE,
                                  .peer_mac = mac,
                                  .peer_netns_fd = netns,
                                  .mtu = l->mtu };

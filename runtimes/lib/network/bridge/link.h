@@ -29,6 +29,14 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     struct err err;                           /* code 0: done */
 };
 
+#define BRIDGE_POD_INTERFACE "eth0"
+
+/* The MTU of a pod's default route, for a tunnel with this one. */
+static inline unsigned bridge_route_mtu(int family, unsigned tunnel_mtu)
+{
+    return family == BRIDGE_IPV6 && tunnel_mtu < BRIDGE_IPV6_MTU_MIN ? BRIDGE_IPV6_MTU_MIN : tunnel_mtu;
+}
+
 #define BRIDGE_LINK_NAME_BYTES 16
 void bridge_link_name(const char *sandbox_id, char out[BRIDGE_LINK_NAME_BYTES]); /* pure */
 void bridge_link_submit(struct bridge_link *l, struct loop *loop, worker_fn done);

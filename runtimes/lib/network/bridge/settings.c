@@ -72,7 +72,13 @@ void rt_network_set_stored_peers(struct rt_network *n, const struct rt_network_p
 
 void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu)
 {
-    n->bridge.tunnel_mtu = mtu;
+    const struct network_record *r;
+
+    if (n->bridge.tunnel_mtu != mtu) {
+        n->bridge.tunnel_mtu = mtu;
+        for (size_t i = 0; (r = network_record_next(&n->records, &i));)
+            bridge_lower_pod_mtu(n, r);
+    }
     if (n->bridge.tunnel_port == (int)port)
         return;
     n->bridge.tunnel_port = (int)port;

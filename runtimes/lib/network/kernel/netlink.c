@@ -62,6 +62,11 @@ int netlink_open(struct netlink **ret, struct err *err)
     return opened(mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC), 0, ret, err);
 }
 
+int netlink_open_generic(struct netlink **ret, struct err *err)
+{
+    return opened(mnl_socket_open2(NETLINK_GENERIC, SOCK_CLOEXEC), 0, ret, err);
+}
+
 /* ---- a socket in another namespace ---- */
 
 /* A socket stays in the namespace of the task that made it, and no thread of ours may change its namespace. So a child
@@ -584,7 +589,7 @@ int netlink_add_default_route(struct netlink *nl, int index, const struct ip_add
                        .rtm_protocol = RTPROT_STATIC,
                        .rtm_scope = RT_SCOPE_UNIVERSE,
                        .rtm_type = RTN_UNICAST };
-    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWROUTE, NLM_F_CREATE, &m, sizeof(m));
+    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &m, sizeof(m));
     mnl_attr_put(h, RTA_GATEWAY, gateway->len, gateway->bytes);
     mnl_attr_put_u32(h, RTA_OIF, (uint32_t)index);
     if (mtu) {

@@ -19,6 +19,7 @@ struct netlink;
 
 int netlink_open(struct netlink **ret, struct err *err);                  /* in the caller's namespace */
 int netlink_open_in(int netns_fd, struct netlink **ret, struct err *err); /* in another one */
+int netlink_open_generic(struct netlink **ret, struct err *err);          /* only for netlink_talk() */
 struct netlink *netlink_close(struct netlink *nl);                        /* NULL */
 DEFINE_CLEANUP(struct netlink *, netlink_close)
 
@@ -97,7 +98,7 @@ struct netlink_addresses {
     size_t len;
 };
 int netlink_global_addresses(struct netlink *nl, int index, struct netlink_addresses *ret, struct err *err);
-/* mtu 0 means that of the interface. */
+/* It replaces an existing one. mtu 0 means that of the interface. */
 int netlink_add_default_route(struct netlink *nl, int index, const struct ip_address *gateway, unsigned mtu,
                               struct err *err);
 /* Limits the packets that leave by this link, in bits a second: the rest waits for a moment, or is dropped. */

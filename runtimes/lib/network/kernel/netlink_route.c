@@ -83,26 +83,33 @@ struct entry_dump {
     struct netlink_entries *found;
 };
 
+static bool is_own_route(unsigned kind)
+{
+    return kind == NETLINK_ENTRY_ROUTE || kind == NETLINK_ENTRY_UNREACHABLE;
+}
+
 static int collect_route(const struct nlmsghdr *h, void *user)
 {
     const struct entry_dump *dump = user;
     const struct rtmsg *m = mnl_nlmsg_get_payload(h);
     const struct netlink_attrs attrs = netlink_attrs_of(h, sizeof(*m));
     const bool is_ours = m->rtm_protocol == NETLINK_ROUTE_PROTOCOL;
+    const uint8_t type = dump->kind == NETLINK_ENTRY_UNREACHABLE ? RTN_UNREACHABLE : RTN_UNICAST;
 
     if (m->rtm_family != AF_INET && m->rtm_family != AF_INET6)
         return MNL_CB_OK;
-    if (m->rtm_table != RT_TABLE_MAIN || m->rtm_type != RTN_UNICAST || m->rtm_dst_len == 0 ||
-        (m->rtm_flags & RTM_F_CLONED))
+    if (m->rtm_table != RT_TABLE_MAIN || m->rtm_type != type || m->rtm_dst_len == 0 || (m->rtm_flags & RTM_F_CLONED))
         return MNL_CB_OK;
-    if (is_ours != (dump->kind == NETLINK_ENTRY_ROUTE))
+    if (is_ours != is_own_route(dump->kind))
         return MNL_CB_OK;
     const uint32_t link = netlink_attrs_number(attrs, RTA_OIF);
+    const struct ip_address via = netlink_attrs_address(attrs, RTA_GATEWAY);
+    const bool is_tunneled = (m->rtm_flags & RTNH_F_ONLINK) || (dump->kind == NETLINK_ENTRY_ROUTE && !via.len);
     const struct netlink_entry e = { .kind = (uint8_t)dump->kind,
                                      .prefix_len = m->rtm_dst_len,
                                      .destination = netlink_attrs_address(attrs, RTA_DST),
-                                     .via = netlink_attrs_address(attrs, RTA_GATEWAY),
-                                     .link = m->rtm_flags & RTNH_F_ONLINK ? link : 0 };
+                                     .via = via,
+                                     .link = is_tunneled ? link : 0 };
     const bool is_connected = link && !e.via.len && !netlink_attrs_get(attrs, RTA_VIA).len;
     if (dump->kind != NETLINK_ENTRY_CONNECTED || is_connected)
         netlink_entries_add(dump->found, e);
@@ -157,15 +164,18 @@ int netlink_entries_list(struct netlink *nl, enum netlink_entry_kind kind, uint3
 
 /* ---- changes ---- */
 
+enum { UNREACHABLE_METRIC = INT32_MAX };
+
 static int send_route(struct netlink *nl, uint16_t type, uint16_t flags, const struct netlink_entry *e)
 {
+    const bool is_unreachable = e->kind == NETLINK_ENTRY_UNREACHABLE;
     const struct rtmsg m = { .rtm_family = netlink_address_family(&e->destination),
                              .rtm_dst_len = e->prefix_len,
                              .rtm_table = RT_TABLE_MAIN,
                              .rtm_protocol = NETLINK_ROUTE_PROTOCOL,
                              .rtm_scope = RT_SCOPE_UNIVERSE,
-                             .rtm_type = RTN_UNICAST,
-                             .rtm_flags = e->link ? RTNH_F_ONLINK : 0 };
+                             .rtm_type = is_unreachable ? RTN_UNREACHABLE : RTN_UNICAST,
+                             .rtm_flags = e->link && e->via.len ? RTNH_F_ONLINK : 0 };
     struct nlmsghdr *h = netlink_begin(nl, type, flags, &m, sizeof(m));
 
     mnl_attr_put(h, RTA_DST, e->destination.len, e->destination.bytes);
@@ -173,6 +183,8 @@ static int send_route(struct netlink *nl, uint16_t type, uint16_t flags, const s
         mnl_attr_put(h, RTA_GATEWAY, e->via.len, e->via.bytes);
     if (e->link)
         mnl_attr_put_u32(h, RTA_OIF, e->link);
+    if (is_unreachable)
+        mnl_attr_put_u32(h, RTA_PRIORITY, UNREACHABLE_METRIC);
     effect("route to other pods");
     return netlink_talk(nl, h, NULL, NULL);
 }
@@ -200,14 +212,12 @@ int netlink_entry_add(struct netlink *nl, const struct netlink_entry *e)
     const uint16_t flags = e->kind == NETLINK_ENTRY_NEIGHBOUR ? NLM_F_CREATE | NLM_F_REPLACE
                                                               : NLM_F_CREATE | NLM_F_EXCL;
 
-    return e->kind == NETLINK_ENTRY_ROUTE ? send_route(nl, RTM_NEWROUTE, flags, e)
-                                          : send_neighbour(nl, RTM_NEWNEIGH, flags, e);
+    return is_own_route(e->kind) ? send_route(nl, RTM_NEWROUTE, flags, e) : send_neighbour(nl, RTM_NEWNEIGH, flags, e);
 }
 
 int netlink_entry_delete(struct netlink *nl, const struct netlink_entry *e)
 {
-    const int r = e->kind == NETLINK_ENTRY_ROUTE ? send_route(nl, RTM_DELROUTE, 0, e)
-                                                 : send_neighbour(nl, RTM_DELNEIGH, 0, e);
+    const int r = is_own_route(e->kind) ? send_route(nl, RTM_DELROUTE, 0, e) : send_neighbour(nl, RTM_DELNEIGH, 0, e);
 
     return r == -ESRCH || r == -ENOENT ? 0 : r;
 }

@@ -9,11 +9,12 @@ enum { NETLINK_ROUTE_PROTOCOL = 0x4f }; /* "O", which is free in /etc/iproute2/r
 
 /* Each of the first three kinds needs the ones before it. */
 enum netlink_entry_kind {
-    NETLINK_ENTRY_FDB,       /* link, mac -> via */
-    NETLINK_ENTRY_NEIGHBOUR, /* link, destination -> mac */
-    NETLINK_ENTRY_ROUTE,     /* destination, prefix_len -> via. Only an onlink route has a link. */
-    NETLINK_ENTRY_FOREIGN,   /* another program's route */
-    NETLINK_ENTRY_CONNECTED, /* such a route without a gateway */
+    NETLINK_ENTRY_FDB,         /* link, mac -> via */
+    NETLINK_ENTRY_NEIGHBOUR,   /* link, destination -> mac */
+    NETLINK_ENTRY_ROUTE,       /* destination, prefix_len -> via. Only a route into a tunnel has a link. */
+    NETLINK_ENTRY_FOREIGN,     /* another program's route */
+    NETLINK_ENTRY_CONNECTED,   /* such a route without a gateway */
+    NETLINK_ENTRY_UNREACHABLE, /* destination, prefix_len. Any other route to the same destination takes precedence. */
 };
 
 /* It has no padding, and unused members are zero, so memcmp() compares entries and sorts them by kind. */

@@ -4,14 +4,20 @@
  *
  * A tunneled route takes three entries, as in flannel. The route's gateway is the network address of the pod CIDR, a
  * neighbour maps that to the MAC address of the other node's link, and an FDB entry maps that to the node's address.
+ * An encrypted route has no gateway, because WireGuard finds the node by the destination.
  */
 #include "network/routes.h"
 
 #include <errno.h>
+#include <linux/netfilter.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/str.h"
+#include "kernel/nft.h"
+#include "network/tunnel_table.h"
+#include "network/wireguard.h"
 #include "routes/overlay.h"
 
 int rt_underlay_read(const char *bridge, struct rt_underlay *ret, struct err *err)
@@ -34,7 +40,7 @@ int rt_underlay_read(const char *bridge, struct rt_underlay *ret, struct err *er
         memcpy(ret->connected[i].address, e->destination.bytes, e->destination.len);
     }
     for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
-        ret->tunnel_mtu[f] = links.own[f].is_up ? links.own[f].mtu : 0;
+        ret->tunnel_mtu[f] = overlay_vxlan_mtu(nl, &links.own[f]);
     memcpy(ret->foreign_link, links.foreign, sizeof(ret->foreign_link));
     return 0;
 }
@@ -93,12 +99,14 @@ static void expand_route(const struct rt_route *route, uint32_t link, struct net
 {
     const struct ip_address network = ip_address_from_bytes(route->pods.address, route->pods.address_len);
 
-    netlink_entries_add(ret, (struct netlink_entry){ .kind = NETLINK_ENTRY_ROUTE,
-                                                     .destination = network,
-                                                     .prefix_len = (uint8_t)route->pods.prefix_len,
-                                                     .via = link ? network : route->node,
-                                                     .link = link });
-    if (!link)
+    struct netlink_entry entry = {
+        .kind = NETLINK_ENTRY_ROUTE, .destination = network, .prefix_len = (uint8_t)route->pods.prefix_len, .link = link
+    };
+
+    if (!route->is_encrypted)
+        entry.via = link ? network : route->node;
+    netlink_entries_add(ret, entry);
+    if (!link || route->is_encrypted)
         return;
     netlink_entries_add(ret,
                         (struct netlink_entry){
@@ -129,7 +137,9 @@ static void keep_first_error(struct err *err, int r, const char *verb, const str
 {
     if (r == 0 || (err->code && err->code != -EEXIST)) /* A failure outranks a conflict. */
         return;
-    if (e->kind == NETLINK_ENTRY_ROUTE)
+    if (e->kind == NETLINK_ENTRY_UNREACHABLE || (e->kind == NETLINK_ENTRY_ROUTE && !e->via.len))
+        (void)err_errno(err, -r, "%s the route to %s/%u", verb, IP_ADDRESS_TEXT(&e->destination), e->prefix_len);
+    else if (e->kind == NETLINK_ENTRY_ROUTE)
         (void)err_errno(err, -r, "%s the route to %s/%u via %s", verb, IP_ADDRESS_TEXT(&e->destination), e->prefix_len,
                         IP_ADDRESS_TEXT(&e->via));
     else if (e->kind == NETLINK_ENTRY_NEIGHBOUR)
@@ -146,8 +156,7 @@ static void delete_stale_entries(struct netlink *nl, const struct overlay_links 
 {
     for (size_t i = installed->len; i-- > 0;) {
         const struct netlink_entry *e = &installed->items[i];
-        const bool of_other_agent = e->link && e->link != links->own[RT_ROUTE_IPV4].index &&
-                                    e->link != links->own[RT_ROUTE_IPV6].index;
+        const bool of_other_agent = e->link && !overlay_links_have(links, e->link);
         if (!of_other_agent && e->kind != NETLINK_ENTRY_FOREIGN && !has_entry(desired, e))
             keep_first_error(err, netlink_entry_delete(nl, e), "delete", e);
     }
@@ -159,9 +168,20 @@ static void add_missing_entries(struct netlink *nl, const struct netlink_entries
     for (size_t i = 0; i < desired->len; i++) {
         const struct netlink_entry *e = &desired->items[i];
         const int r = has_entry(installed, e) ? 0 : netlink_entry_add(nl, e);
-        if (r != -EEXIST || e->kind != NETLINK_ENTRY_ROUTE)
+        if (r != -EEXIST || (e->kind != NETLINK_ENTRY_ROUTE && e->kind != NETLINK_ENTRY_UNREACHABLE))
             keep_first_error(err, r, "add", e);
     }
+}
+
+static uint32_t link_of_route(const struct overlay_links *links, const struct rt_route *route)
+{
+    const enum rt_route_family f = rt_route_family_of(route->pods.address_len);
+
+    if (!route->is_tunneled)
+        return 0;
+    if (!route->is_encrypted)
+        return links->own[f].index;
+    return links->wireguard[f].index ? links->wireguard[f].index : links->wireguard[RT_ROUTE_IPV4].index;
 }
 
 static int write_routes(const char *bridge, const struct rt_route *routes, size_t len, bool replace, struct err *err)
@@ -176,9 +196,9 @@ static int write_routes(const char *bridge, const struct rt_route *routes, size_
         return err->code;
     err_clear(err);
     for (size_t i = 0; i < len; i++) {
-        const uint32_t link = routes[i].is_tunneled ? links.own[rt_route_family_of(routes[i].node.len)].index : 0;
+        const uint32_t link = link_of_route(&links, &routes[i]);
         if (routes[i].is_tunneled && !link)
-            (void)err_set(err, -ENODEV, "the VXLAN link has been deleted");
+            (void)err_set(err, -ENODEV, "the %s link has been deleted", routes[i].is_encrypted ? "WireGuard" : "VXLAN");
         else if (!has_foreign_route(&installed, &routes[i], err) &&
                  (replace || !find_route_to(&installed, NETLINK_ENTRY_ROUTE, &routes[i].pods)))
             expand_route(&routes[i], link, &desired);
@@ -200,12 +220,58 @@ int rt_routes_restore(const char *bridge, const struct rt_route *routes, size_t 
     return write_routes(bridge, routes, len, false, err);
 }
 
+int rt_routes_set_unreachable(const struct cidr *ranges, size_t len, bool replace, struct err *err)
+{
+    AUTO(netlink_close) struct netlink *nl = NULL;
+    AUTO(netlink_entries_done) struct netlink_entries installed = { .len = 0 };
+    AUTO(netlink_entries_done) struct netlink_entries desired = { .len = 0 };
+    const struct overlay_links no_links = { .foreign = "" };
+
+    if (netlink_open(&nl, err) < 0)
+        return err->code;
+    const int r = netlink_entries_list(nl, NETLINK_ENTRY_UNREACHABLE, 0, &installed);
+
+    if (r < 0)
+        return err_errno(err, -r, "list routes");
+    for (size_t i = 0; i < len; i++) {
+        const struct netlink_entry e = { .kind = NETLINK_ENTRY_UNREACHABLE,
+                                         .prefix_len = (uint8_t)ranges[i].prefix_len,
+                                         .destination =
+                                             ip_address_from_bytes(ranges[i].address, ranges[i].address_len) };
+
+        netlink_entries_add(&desired, e);
+    }
+    sort_entries(&installed);
+    sort_entries(&desired);
+    err_clear(err);
+    add_missing_entries(nl, &installed, &desired, err); /* These go first, so that no range is ever open. */
+    if (replace)
+        delete_stale_entries(nl, &no_links, &installed, &desired, err);
+    return err->code;
+}
+
+static int delete_tunnel_table(const char *bridge, struct err *err)
+{
+    AUTO(free) char *table = xasprintf("%s" RT_TUNNEL_TABLE, bridge);
+    const int r = nft_delete_table(NFPROTO_INET, table);
+
+    if (r == 0 || r == -EOPNOTSUPP || r == -EPROTONOSUPPORT) /* The last two mean a kernel without nftables. */
+        return 0;
+    return err_errno(err, -r, "delete the nftables table %s", table);
+}
+
 int rt_routes_uninstall(const char *bridge, struct err *err)
 {
     struct err cause = ERR_INIT;
+    int r = rt_wireguard_remove_links(bridge, &cause);
 
-    if (rt_tunnel_remove(bridge, RT_ROUTE_IPV4, &cause) < 0 || rt_tunnel_remove(bridge, RT_ROUTE_IPV6, &cause) < 0 ||
-        rt_routes_set(bridge, NULL, 0, &cause) < 0)
-        return err_set(err, cause.code, "remove the routes to other nodes: %s", cause.msg);
-    return 0;
+    for (enum rt_route_family f = 0; r == 0 && f < RT_ROUTE_FAMILY_NR; f++)
+        r = rt_tunnel_remove(bridge, f, &cause);
+    if (r == 0)
+        r = rt_routes_set(bridge, NULL, 0, &cause);
+    if (r == 0)
+        r = rt_routes_set_unreachable(NULL, 0, true, &cause);
+    if (r == 0)
+        r = delete_tunnel_table(bridge, &cause);
+    return r < 0 ? err_set(err, r, "remove the routes to other nodes: %s", cause.msg) : 0;
 }

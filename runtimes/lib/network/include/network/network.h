@@ -92,8 +92,8 @@ struct rt_network_peers {
 void rt_network_set_routed_peers(struct rt_network *n, const struct rt_network_peers *peers);
 /* The same for peers that may be older than those of the previous process. They apply only if its table is lost. */
 void rt_network_set_stored_peers(struct rt_network *n, const struct rt_network_peers *peers);
-/* bridge: describes the node's VXLAN tunnel; 0, 0: there is none. Pods cannot send to that UDP port beyond the bridge.
- * New pods get mtu on their default routes, and older ones learn it from ICMP errors. */
+/* bridge: describes the node's tunnel; 0, 0: there is none. Pods cannot send to that UDP port beyond the bridge, and
+ * WireGuard needs none. The default routes of new and running pods get mtu, unless they have a lower one. */
 void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu);
 /* Whether packets for this address come here: it is of the node's range, or CNI assigns the addresses. */
 bool rt_network_has_address(const struct rt_network *n, const char *address);

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* tunnel_rules.h - the text of the tunnels' table. Pure. */
+#pragma once
+
+#include "base/buf.h"
+#include "network/tunnel_table.h"
+
+#define TUNNEL_GUARD_CHAIN "guard_postrouting" /* Only a table with encryption has it. */
+
+/* These append the declarations inside the table's braces. */
+void tunnel_rules_clamp(const struct rt_tunnel_rules *rules, struct buf *ret);
+void tunnel_rules_guard(const struct rt_tunnel_rules *rules, const char *bridge, struct buf *ret);
