@@ -135,6 +135,18 @@ void pod_volumes_cancel(struct pod_volumes *v, const char *uid)
             answer_cancel(a);
 }
 
+bool pod_volumes_need_drivers(const struct pod_volumes *v, const char *uid)
+{
+    (void)v, (void)uid;
+    return false;
+}
+
+bool pod_volumes_are_unstaging(const struct pod_volumes *v)
+{
+    (void)v;
+    return false;
+}
+
 int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid)
 {
     (void)uid;

@@ -22,7 +22,8 @@ static void directory_remove_start(struct action *a)
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
 
     providers->refs->ops->release(providers->refs, w->record->uid); /* as in the kubelet's SyncTerminatedPod */
-    pod_store_remove_refs(providers->store, w->record->uid);
+    if (!w->record->end_is_tentative) /* Otherwise the pod may need them after the boot. */
+        pod_store_remove_refs(providers->store, w->record->uid);
     effect("pod directory remove");
     pod_files_remove_tree(providers->files, path_of_pod_directory(w, arena), action_on_result, a);
 }

@@ -6,7 +6,8 @@ oarsman_component(agent_decide
           spec/app_armor.c spec/containers.c spec/memory.c spec/resources.c spec/storage.c
           admission/admission.c admission/ledger.c admission/network_pods.c admission/node_selector.c
           admission/preemption.c admission/unknown_fields.c admission/unsupported.c admission/virtual_node.c
-          update/action.c update/observed.c update/oom.c update/reported_status.c update/restart_all.c update/update.c
+          update/action.c update/observed.c update/oom.c update/reported_status.c update/restart_all.c
+          update/shutdown.c update/update.c
           plan/boost.c plan/cleanup.c plan/containers.c plan/plan.c plan/resize.c plan/run_stop.c plan/sleep.c
           plan/stop.c plan/volume_readiness.c plan/volumes.c
           status/container_status.c status/pull_progress.c status/quarantine.c status/shown.c status/status.c

@@ -84,10 +84,13 @@ static void update_liveness(struct pod_worker *w, const struct pod_observed *obs
 static void pass_update_record(struct pod_worker *w, struct pod_pass *pass)
 {
     const struct pod_observed *observed = &pass->observed;
+    const bool end_was_tentative = w->record->end_is_tentative;
 
     if (w->object && observed->listed)
         worker_admit(w, &pass->now, pass->arena);
     record_observed_state(w->record, worker_pod(w), observed, &w->pods->settings->policy, &pass->now, &pass->events);
+    if (end_was_tentative && !w->record->end_is_tentative)
+        pod_store_remove_refs(w->pods->providers->store, w->record->uid);
 
     if (!observed->listed)
         return;

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/subject.h"
@@ -68,6 +69,9 @@ static void load_one(void *user, const char *uid, const char *pod_json, const ch
     w->record->live.on_disk = record;
     if (object)
         worker_set_name(w, k8s_object_metadata(object)->namespace, k8s_object_metadata(object)->name);
+    if (record_withdraw_shutdown(w->record, worker_pod(w)))
+        log_info("pod", "resuming a pod whose end in a node shutdown was never reported", "pod=%s/%s",
+                 w->record->namespace_, w->record->name);
 }
 
 int pods_load(struct pods *p, struct err *err)

@@ -2,15 +2,29 @@
 /*
  * shutdown.c - terminates the pods before the machine shuts down, in groups by priority, the least important first.
  *
- * The next group begins when the time of the previous one is over, or when its pods have ended, their statuses have
- * been sent and their volumes are unmounted: a pod of the next group may serve these volumes. A pod that uses all of
- * its grace period is killed only at the end, so a short wait for its status follows the last group. A status
- * that the API server has denied is not waited for, because the node is probably being removed.
+ * A pod of the next group may be a CSI driver or the API server. That group therefore begins when the pods of the
+ * previous one have stopped, their volumes are unstaged and their statuses have been sent, or else when the previous
+ * one's time is over.
+ *
+ * A pod that uses all of its grace period is killed only at the end of that time. So the release of CSI volumes gets
+ * some overtime, and a short wait for the statuses follows the last group. A status that the API server has denied is
+ * not waited for, because the node is probably being removed.
  */
 #include "base/clock.h"
 #include "worker/worker.h"
 
-enum { SHUTDOWN_POLL_MS = 100, LAST_STATUS_MS = 5000 };
+enum {
+    SHUTDOWN_POLL_MS = 100,
+    GROUP_STATUS_MS = 10000, /* how long a group that has stopped waits for an unreachable API server */
+    LAST_STATUS_MS = 5000,
+    OVERTIME_MS = 10000, /* for all groups together */
+};
+
+struct group_progress {
+    bool has_stopped; /* No pod has containers, volumes or devices any more. */
+    bool needs_drivers;
+    bool is_reported;
+};
 
 static size_t group_of(const struct pods *p, const struct k8s_pod *pod)
 {
@@ -31,20 +45,68 @@ static bool is_in_current_group(const struct pod_worker *w)
     return p->shutdown.group == p->shutdown.groups_len || group_of(p, worker_pod(w)) == p->shutdown.group;
 }
 
-static bool group_has_ended(const struct pods *p)
+/* The phase does not show this for a pod that has run without the API server. */
+static bool worker_has_stopped(const struct pod_worker *w)
 {
-    const struct pod_worker *w;
-    for (size_t i = 0; (w = worker_next_active(p, &i));) {
-        const struct pod_record *r = w->record;
+    const char *error = NULL;
 
+    if (!w->has_ended || w->record->may_have_volumes)
+        return false;
+    return !pod_devices_has_claims(w->pods->providers->devices, w->record->uid, &error);
+}
+
+/* The record must say that the API server has the status, or else the pod would return after the boot. */
+static bool end_is_reported(const struct pod_worker *w)
+{
+    const struct pod_record *r = w->record;
+
+    if (!r->live.saved && !r->live.save_failures)
+        return false;
+    if (w->status_is_denied)
+        return true;
+    return phase_is_terminal(r->phase) && r->live.status_delivered && !r->end_is_tentative;
+}
+
+static struct group_progress group_progress_of(const struct pods *p)
+{
+    const struct pod_volumes *volumes = p->providers->volumes;
+    const bool is_unstaging = pod_volumes_are_unstaging(volumes);
+    struct group_progress progress = { .has_stopped = !is_unstaging,
+                                       .needs_drivers = is_unstaging,
+                                       .is_reported = true };
+    const struct pod_worker *w;
+
+    for (size_t i = 0; (w = worker_next(p, &i));) {
         if (!is_in_current_group(w))
             continue;
-        if (!phase_is_terminal(r->phase) || r->may_have_volumes)
-            return false;
-        if (!r->live.status_delivered && !w->status_is_denied)
-            return false;
+        if (!worker_has_stopped(w))
+            progress.has_stopped = false;
+        if (pod_volumes_need_drivers(volumes, w->record->uid))
+            progress.needs_drivers = true;
+        if (!end_is_reported(w))
+            progress.is_reported = false;
     }
-    return true;
+    return progress;
+}
+
+/* This also moves the group's deadline, and spends the overtime. */
+static bool poll_group(struct pods *p)
+{
+    struct pods_shutdown *s = &p->shutdown;
+    const struct group_progress progress = group_progress_of(p);
+    const int64_t now_ms = clock_boot_ms();
+    const bool has_next_group = s->group + 1 < s->groups_len;
+
+    if (progress.has_stopped && progress.is_reported)
+        return true;
+    if (progress.has_stopped && s->deadline_boot_ms > now_ms + GROUP_STATUS_MS)
+        s->deadline_boot_ms = now_ms + GROUP_STATUS_MS;
+    if (now_ms < s->deadline_boot_ms)
+        return false;
+    if (!progress.needs_drivers || !has_next_group || s->overtime_ms >= OVERTIME_MS)
+        return true;
+    s->overtime_ms += SHUTDOWN_POLL_MS;
+    return false;
 }
 
 static void terminate_group(struct pods *p)
@@ -65,8 +127,8 @@ static void terminate_group(struct pods *p)
 static void shutdown_on_timer(struct loop_timer *t)
 {
     struct pods *p = container_of(t, struct pods, shutdown.poll);
-    while (group_has_ended(p) || clock_boot_ms() >= p->shutdown.deadline_boot_ms) {
-        if (p->shutdown.group == p->shutdown.groups_len) {
+    while (poll_group(p)) {
+        if (p->shutdown.group == p->shutdown.groups_len || p->shutdown.is_cancelled) {
             p->shutdown.done(p->shutdown.user);
             return;
         }
@@ -89,4 +151,9 @@ void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, si
     loop_timer_init(&p->shutdown.poll, p->providers->loop, "shutdown", shutdown_on_timer);
     terminate_group(p);
     loop_timer_start(&p->shutdown.poll, SHUTDOWN_POLL_MS);
+}
+
+void pods_set_shutdown_cancelled(struct pods *p, bool is_cancelled)
+{
+    p->shutdown.is_cancelled = is_cancelled;
 }

@@ -82,6 +82,7 @@ JSON_STRUCT(record_condition, RECORD_CONDITION_FIELDS);
     F(value, bool, may_have_volumes, "volumesMade", 0)               \
     F(value, bool, may_have_directory, "remainsMade", 0)             \
     F(value, const char *, stop, "stop", 0)                          \
+    F(value, bool, end_is_tentative, "tentativeEnd", 0)              \
     F(value, int64_t, stop_wall_ns, "stopSince", 0)                  \
     F(value, int64_t, stop_grace_ms, "stopGraceMs", 0)               \
     F(value, const char *, phase, "phase", 0)                        \
@@ -196,6 +197,7 @@ static struct record_file record_to_file(const struct pod_record *r, bool runs, 
         .may_have_volumes = r->may_have_volumes,
         .may_have_directory = r->may_have_directory,
         .stop = stop_words[r->stop],
+        .end_is_tentative = r->end_is_tentative,
         .stop_wall_ns = r->stop_wall_ns,
         .stop_grace_ms = r->stop_grace_ms,
         .phase = phase_name(r->phase),
@@ -315,6 +317,7 @@ static void record_from_file(struct pod_record *r, const struct record_file *fil
     r->may_have_volumes = file->may_have_volumes;
     r->may_have_directory = file->may_have_directory;
     r->stop = (enum stop_reason)REASON_INDEX(stop_words, file->stop);
+    r->end_is_tentative = file->end_is_tentative;
     r->stop_wall_ns = file->stop_wall_ns;
     r->stop_grace_ms = file->stop_grace_ms;
     r->phase = phase_from_name(file->phase);

@@ -541,6 +541,21 @@ void csi_in_use_settled(struct csi *c)
     }
 }
 
+bool csi_is_unstaging(const struct csi *c)
+{
+    const struct csi_node_volume *v;
+
+    if (!c->pods_known)
+        return false;
+    map_each(v, &c->volumes) {
+        if (!list_empty(&v->state.targets) || list_empty(&v->state.stagings))
+            continue;
+        if (v->driver && csi_driver_find(c, v->driver))
+            return true;
+    }
+    return false;
+}
+
 int csi_progress(const struct csi *c, struct err *err)
 {
     const struct csi_node_volume *v;

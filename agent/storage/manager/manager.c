@@ -334,6 +334,16 @@ void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn do
     step_queue(s);
 }
 
+bool pod_volumes_need_drivers(const struct pod_volumes *v, const char *uid)
+{
+    return v->csi && csi_knows(v->csi, uid);
+}
+
+bool pod_volumes_are_unstaging(const struct pod_volumes *v)
+{
+    return v->csi && csi_is_unstaging(v->csi);
+}
+
 const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, const char *volume, struct arena *arena)
 {
     const struct volume_request request = { .root_dir = root_dir, .pod = pod };

@@ -263,7 +263,7 @@ static void detect_deletion(struct pod_record *r, const struct k8s_pod *pod, con
 }
 
 /* A pod with the policy Never gets another sandbox only if it has no containers yet, or if a rule restarts them all. */
-static bool ends_with_sandbox(const struct pod_record *r, const struct k8s_pod *pod)
+bool pod_ends_with_sandbox(const struct pod_record *r, const struct k8s_pod *pod)
 {
     if (pod_restart_policy(pod) != RESTART_NEVER || restart_all_is_triggered(r, pod))
         return false;
@@ -292,7 +292,7 @@ static void detect_pod_failure(struct pod_record *r, const struct k8s_pod *pod, 
         pod_events_add(events, NULL, NULL, REASON_DEADLINE_EVENT);
         return;
     }
-    if (r->had_sandbox && !sandbox_usable(pod, observed) && ends_with_sandbox(r, pod))
+    if (r->had_sandbox && !sandbox_usable(pod, observed) && pod_ends_with_sandbox(r, pod))
         record_stop(r, STOP_SANDBOX_LOST, spec_grace_ms(pod), now);
 }
 
@@ -333,6 +333,8 @@ static void merge_pod_object(struct pod_record *r, const struct k8s_pod *pod, co
         record_string(&r->reason, pod->status.reason);
         record_string(&r->message, pod->status.message);
     }
+    if (phase_is_terminal(reported) || (phase_is_terminal(r->phase) && r->live.status_delivered))
+        r->end_is_tentative = false;
     record_reported_statuses(r, pod);
     if (r->pod_ips || pod->spec.host_network || !pod->status.pod_ips.len)
         return;

@@ -26,6 +26,7 @@ void record_admission(struct pod_record *r, const char *reason, const char *mess
     r->verdict = reason ? VERDICT_REJECTED : VERDICT_ADMITTED;
     r->may_have_volumes = r->may_have_directory = !reason; /* They are recorded before they are created. */
     r->live.on_disk = false;                               /* A record that was saved earlier lacks that. */
+    r->end_is_tentative = str_eq(reason, reason_name(REASON_NODE_SHUTDOWN));
     record_string(&r->verdict_reason, reason);
     record_string(&r->verdict_message, message);
 }
@@ -96,6 +97,8 @@ void record_replaced(struct pod_record *r, const char *message)
 
 void record_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, const struct now *now)
 {
+    if (why == STOP_DELETED || why == STOP_REMOVED)
+        r->end_is_tentative = false;
     if (r->stop == STOP_NONE || !r->live.ending_boot_ns)
         r->live.ending_boot_ns = now->boot_ns;
     if (r->stop == STOP_NONE) {
@@ -113,6 +116,7 @@ void record_eviction(struct pod_record *r, const char *reason, const char *messa
                      const struct now *now)
 {
     if (r->stop == STOP_NONE) {
+        r->end_is_tentative = str_eq(reason, reason_name(REASON_TERMINATED));
         record_string(&r->verdict_reason, reason);
         record_string(&r->verdict_message, message);
     }

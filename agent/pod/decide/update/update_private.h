@@ -8,6 +8,8 @@
 
 /* Prepares the record for a newer run. An exited current run becomes the previous one. */
 void container_record_next_run(struct container_record *c);
+/* Returns true if the pod gets no other sandbox after it has lost its current one. */
+bool pod_ends_with_sandbox(const struct pod_record *r, const struct k8s_pod *pod);
 
 /* ---- reported_status.c ---- */
 

@@ -66,6 +66,8 @@ struct pods_shutdown_group {
  * over. */
 void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, size_t len, void (*done)(void *user),
                     void *user);
+/* A cancelled shutdown calls done() after its current group, and spares the others. */
+void pods_set_shutdown_cancelled(struct pods *p, bool is_cancelled);
 
 /* ---- Callbacks. Each may be NULL. ---- */
 

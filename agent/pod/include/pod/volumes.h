@@ -29,6 +29,10 @@ void pod_volumes_cancel(struct pod_volumes *v, const char *uid);
 int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid);
 /* Removes all volumes. It needs only the UID, because the pod may be an orphan. */
 void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn done, void *user);
+/* Returns true if a CSI driver has yet to unpublish a volume of the pod. */
+bool pod_volumes_need_drivers(const struct pod_volumes *v, const char *uid);
+/* Returns true if a CSI driver has yet to unstage a volume that no pod has any more. */
+bool pod_volumes_are_unstaging(const struct pod_volumes *v);
 
 struct pod_volume_part { /* the source of one volume mount of one container */
     const char *volume;  /* the volume's path on the host */

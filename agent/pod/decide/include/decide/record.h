@@ -202,6 +202,7 @@ struct pod_record {
     bool had_sandbox;        /* The newest sandbox has been ready. */
     bool may_have_volumes;   /* set by admission, cleared by the teardown */
     bool may_have_directory; /* set by admission, cleared by its removal */
+    bool end_is_tentative;   /* A node shutdown has ended or rejected the pod, and the API server may not know. */
     enum stop_reason stop;
     int64_t stop_wall_ns;   /* the start of the stop */
     int64_t stop_grace_ms;  /* counted from live.ending_boot_ns; it is only ever shortened */

@@ -65,6 +65,10 @@ void record_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, c
 void record_eviction(struct pod_record *r, const char *reason, const char *message, int64_t grace_ms,
                      const struct now *now);
 
+/* A new agent calls this for each stored pod. If a node shutdown has ended the pod without the API server learning of
+ * it, the pod becomes active again, and the result is true. pod may be NULL. */
+bool record_withdraw_shutdown(struct pod_record *r, const struct k8s_pod *pod);
+
 /* Records the phase and the conditions of a status that is about to be reported. */
 void record_status(struct pod_record *r, const struct k8s_pod_status *status);
 

@@ -125,10 +125,11 @@ struct pods_qos_cgroups {          /* qos_cgroups.c */
 };
 
 struct pods_shutdown { /* manager/shutdown.c */
-    bool has_begun;
+    bool has_begun, is_cancelled;
     const struct pods_shutdown_group *groups;
     size_t groups_len, group; /* group: the index of the one that is being stopped */
     int64_t deadline_boot_ms;
+    int64_t overtime_ms; /* how long the release of CSI volumes has delayed groups beyond their deadlines */
     struct loop_timer poll;
     void (*done)(void *user);
     void *user;

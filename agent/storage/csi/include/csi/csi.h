@@ -39,7 +39,8 @@ bool csi_node_is_known(const struct csi *c);                   /* The agent has 
 size_t csi_volumes_in_use(const struct csi *c, const char **ret, size_t max);
 /* The last Node shows the result of all earlier updates of volumesInUse. A new volume is staged only after this. */
 void csi_in_use_settled(struct csi *c);
-void csi_pods_known(struct csi *c); /* All pods of the node are known, so unused volumes may be unstaged. */
+void csi_pods_known(struct csi *c);         /* All pods of the node are known, so unused volumes may be unstaged. */
+bool csi_is_unstaging(const struct csi *c); /* A registered driver has yet to unstage a volume that no pod has. */
 /* Returns 1 while a volume has work to do, then 0, or the last error of a teardown that waits for its retry. */
 int csi_progress(const struct csi *c, struct err *err);
 
