@@ -39,10 +39,13 @@ static bool mount_entry_parse(char *line, struct mount_entry *ret)
     char *fields[FIELDS];
 
     ret->shared = false;
+    ret->slave = false;
     for (size_t i = 0; i < FIELDS; i++)
         fields[i] = strsep(&line, " ");
-    for (const char *field; (field = strsep(&line, " ")) && !str_eq(field, "-");)
+    for (const char *field; (field = strsep(&line, " ")) && !str_eq(field, "-");) {
         ret->shared = ret->shared || str_has_prefix(field, "shared:");
+        ret->slave = ret->slave || str_has_prefix(field, "master:");
+    }
     char *type = strsep(&line, " "), *source = strsep(&line, " ");
     if (!line || str_to_u64(fields[ID], UINT64_MAX, &ret->id) < 0 ||
         str_to_u64(fields[PARENT], UINT64_MAX, &ret->parent_id) < 0)

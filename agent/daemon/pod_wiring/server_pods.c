@@ -204,7 +204,7 @@ static size_t answer_volumes(void *user, struct arena *arena, const struct serve
     for (size_t i = 0; pods_next_active(r->pods, &i, &view);)
         for (size_t k = 0; view.pod && view.sandbox_id && view.has_volumes && k < view.pod->spec.volumes.len; k++) {
             const struct k8s_volume *v = &view.pod->spec.volumes.items[k];
-            const char *path = pod_mounts_volume(view.pod, v->name)
+            const char *path = pod_uses_volume(view.pod, v->name)
                                    ? pod_volume_path(r->settings.root_dir, view.pod, v->name, arena)
                                    : NULL;
             struct volume_room room;

@@ -192,6 +192,7 @@ static int open_runtime(struct runtime_stack *s, struct loop *loop, const struct
     AUTO(free) char *oarsman_run = runtime_program("oarsman-run");
     const struct rt_oci_config c = {
         .cdi_dirs = (const char *const *)config->cdi_dirs,
+        .gives_devices_to_user = config->device_ownership,
         .handlers = handlers,
         .handlers_len = handlers_len,
         .sandboxed_handlers = config->sandboxed_handlers,

@@ -84,17 +84,45 @@ static void on_ownership_warning(struct loop_timer *t)
         worker_event(a->task.worker, REASON_OWNERSHIP_SLOW, pod_volume_to_own(action_pod(a)));
 }
 
+static void on_volume_warning(void *user, const struct err *warning)
+{
+    const struct prepare_action *p = user;
+    enum pod_reason reason = REASON_MOUNT_FAILED;
+
+    if (str_eq(warning->reason, reason_name(REASON_MAP_FAILED)))
+        reason = REASON_MAP_FAILED;
+    else if (str_eq(warning->reason, reason_name(REASON_IGNORED)))
+        reason = REASON_IGNORED;
+    if (p->base.task.worker)
+        worker_event(p->base.task.worker, reason, warning->msg);
+}
+
+/* A failure comes before a volume that is only waiting. */
+static const struct err *first_volume_error(const struct pod_volumes_request *request)
+{
+    const struct err *waiting = NULL;
+
+    for (size_t i = 0; i < request->volumes_len; i++) {
+        const struct err *err = &request->volumes[i].err;
+
+        if (err->code == -EINPROGRESS)
+            waiting = err;
+        else if (err->code)
+            return err;
+    }
+    return waiting;
+}
+
 static void on_volumes_prepared(void *user, const struct err *err)
 {
     struct prepare_action *p = user;
     struct action *a = &p->base;
     struct pod_refs *refs = action_providers(a)->refs;
 
-    for (size_t i = 0; !err && i < p->request.volumes_len; i++)
-        if (p->request.volumes[i].err.code)
-            err = &p->request.volumes[i].err;
+    if (!err)
+        err = first_volume_error(&p->request);
     /* The owner of a PersistentVolume may have corrected it since it was read. */
-    if (a->task.worker && err && err->code != -ECANCELED && refs->ops->reread_claims)
+    if (a->task.worker && err && err->code != -ECANCELED && err->code != -EINPROGRESS && refs->ops->reread_claims)
         refs->ops->reread_claims(refs, a->task.worker->record->uid);
     action_end_with(a, err,
                     (struct pod_result){ .volumes = p->request.volumes, .volumes_len = p->request.volumes_len });
@@ -104,6 +132,7 @@ static void prepare_start(struct action *a)
 {
     struct prepare_action *p = prepare_action_init(a);
 
+    p->request.warn = on_volume_warning;
     loop_timer_init(&p->ownership_warning, action_providers(a)->loop, "ownership of volumes", on_ownership_warning);
     if (pod_volume_to_own(action_pod(a)))
         loop_timer_start(&p->ownership_warning, OWNERSHIP_WARNING_MS);

@@ -193,3 +193,6 @@ int payload_add_trust_bundle(const struct payload_args *a, const struct k8s_clus
                              size_t index, struct err *err);
 int payload_add_pod_certificate(const struct payload_args *a, const struct k8s_pod_certificate_projection *source,
                                 size_t index, struct err *err);
+
+/* See volume_is_on_private_mount(). Nothing can be mounted below a file, so that never counts. */
+bool path_is_on_private_mount(const char *path);

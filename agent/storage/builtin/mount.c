@@ -2,16 +2,21 @@
 /* mount.c - recognizes mount points, mounts tmpfs and measures file systems. */
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/cached_stat.h"
 #include "base/effect.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/mount_table.h"
+#include "base/str.h"
 #include "kind.h"
 
 int is_mount_point(const char *dir, struct err *err)
@@ -69,10 +74,51 @@ static int64_t saturated_product(uint64_t count, uint64_t unit)
     return __builtin_mul_overflow(count, unit, &product) ? INT64_MAX : product;
 }
 
+bool path_is_on_private_mount(const char *path)
+{
+    AUTO(mount_table_done) struct mount_table table = { .len = 0 };
+    AUTO(free) char *existing = xstrdup(path);
+    struct statx st;
+
+    /* A missing hostPath is created later, on the mount of its parent. */
+    while (statx(AT_FDCWD, str_or(existing, "/"), AT_STATX_DONT_SYNC, STATX_MNT_ID, &st) < 0) {
+        char *slash = strrchr(existing, '/');
+
+        if (errno != ENOENT || !slash)
+            return false;
+        *slash = '\0';
+    }
+    if (!S_ISDIR(st.stx_mode) || mount_table_read(&table, NULL) < 0)
+        return false;
+    const struct mount_entry *mount = mount_table_find(&table, st.stx_mnt_id);
+    return mount && !mount->shared && !mount->slave;
+}
+
+/* The device is not opened, because that could keep its driver from detaching it. */
+static int measure_block_device(dev_t device, struct volume_room *ret)
+{
+    enum { SECTOR_BYTES = 512, SIZE_TEXT_BYTES = 32 };
+    AUTO(free) char *path = xasprintf("/sys/dev/block/%u:%u/size", major(device), minor(device));
+    AUTO(buf_done) struct buf text = BUF_INIT(SIZE_TEXT_BYTES);
+    uint64_t sectors = 0;
+    const int r = file_read(AT_FDCWD, path, &text, NULL);
+
+    if (r < 0)
+        return r;
+    AUTO(free) char *line = xstrndup(buf_str(&text), strcspn(buf_str(&text), "\n"));
+    if (str_to_u64(line, UINT64_MAX, &sectors) < 0)
+        return -EINVAL;
+    *ret = (struct volume_room){ saturated_product(sectors, SECTOR_BYTES), -1, -1, -1, -1, -1 };
+    return 0;
+}
+
 int volume_measure(const char *path, struct volume_room *ret)
 {
     struct statvfs fs;
+    struct stat st;
 
+    if (cached_stat(AT_FDCWD, path, 0, &st) == 0 && S_ISBLK(st.st_mode))
+        return measure_block_device(st.st_rdev, ret);
     if (statvfs(path, &fs) < 0)
         return -errno;
     *ret = (struct volume_room){

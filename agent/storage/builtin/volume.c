@@ -238,11 +238,27 @@ static const char *volume_source(const struct volume_request *req, const struct 
     return pv && pv->spec.host_path ? str_or(pv->spec.host_path->path, dir) : dir;
 }
 
-/* The link of a claim is created last, so its files are given to the pod's group only once. */
+/*
+ * Returns 1 if the files need no change, 0 if they do, or an error. The link of a claim is created last, so it proves
+ * that the current mount has its group. A restart of the agent then changes no modes under a running database.
+ */
+static int brought_has_group(const struct volume_request *req, const struct k8s_volume *v,
+                             const struct volume_brought *b, struct err *err)
+{
+    if (!b->to_own)
+        return 1;
+    if (v->csi || b->publication == VOLUME_REPUBLISHED)
+        return 0;
+    if (b->publication == VOLUME_OLD_MOUNT)
+        return claim_is_linked(req, v, b->path, err);
+    AUTO(free) char *link = claim_link_path(req, v);
+    return path_unlink(link, err) < 0 ? err->code : 0;
+}
+
 static int volume_take_brought(const struct volume_request *req, const struct k8s_volume *v,
                                const struct volume_brought *b, struct err *err)
 {
-    const int owned = !b->to_own ? 1 : v->csi ? 0 : claim_is_linked(req, v, b->path, err);
+    const int owned = brought_has_group(req, v, b, err);
 
     if (owned < 0)
         return owned;
@@ -329,6 +345,16 @@ int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, 
     if (check_claimed(req, v, err) < 0)
         return err->code;
     return volume_prepare(req, v, err) < 0 ? volume_set_up_failed(req, v, err) : 0;
+}
+
+bool volume_is_on_private_mount(const struct volume_request *req, const struct k8s_volume *v)
+{
+    const struct volume_kind *kind = volume_kind_of(v);
+
+    if (!kind || volume_nfs_of(req, v))
+        return false;
+    AUTO(free) char *dir = volume_dir_of(req, kind, v);
+    return path_is_on_private_mount(volume_source(req, v, dir));
 }
 
 int volumes_create_pod_dir(const struct volume_request *req, struct err *err)

@@ -91,6 +91,25 @@ void csi_volumes_done(struct csi *c);
 void csi_volumes_retry(struct csi *c, const char *driver); /* The driver has registered. */
 void csi_wake(struct csi *c);                              /* Plans all volumes, and volumesInUse, again. */
 
+struct csi_pod {
+    struct csi *csi;
+    char *uid;
+    struct list targets;
+    enum csi_goal goal; /* the goal of the pending request, or CSI_KEEP if there is none */
+    csi_done_fn done;
+    void *user;
+    struct err err;
+    bool is_detached; /* The pending set-up ends without waiting for its targets. */
+    bool has_news;    /* A target has changed outside of a request, so the pod needs another set-up. */
+    struct loop_defer check;
+};
+
+struct csi_tokens {         /* the service account tokens that a driver gets for one target */
+    char *json;             /* the members of the object that it gets; NULL: there are none yet */
+    uint64_t requests_hash; /* of the CSIDriver's tokenRequests */
+    int64_t renew_ms, expiry_ms;
+};
+
 struct csi_node_volume {
     struct csi_volume_state state;
     struct csi *csi;
@@ -120,11 +139,16 @@ struct csi_mount { /* a staging path or a target path */
     const struct k8s_persistent_volume_spec *spec;  /* It is NULL for an inline volume. */
     struct k8s_csi_persistent_volume_source source; /* An inline volume's source is converted. */
     struct k8s_secret_reference inline_secret;
-    char **names;          /* A pod can have several volumes with the same claim. */
-    struct err set_up_err; /* the result of the last set-up */
+    char **names;             /* A pod can have several volumes with the same claim. */
+    struct err set_up_err;    /* the result of the last set-up */
+    bool error_is_unreported; /* That set-up has failed after the end of its request. */
     bool is_read_only, needs_fs_group, has_stats;
+    struct csi_publication publication;
+    struct csi_tokens tokens;
     struct volume_room stats;
 };
+/* Finds a target by its path, or else by the name of a volume of the pod. */
+struct csi_mount *csi_find_target(const struct csi *c, const char *uid, const char *path, const char *name);
 
 /* ---- operation.c ---- */
 
@@ -144,9 +168,11 @@ struct csi_operation {
     struct csi_secret *secrets;
     size_t secrets_len, tokens_len;
     const char *secret_field, *tokens, *expand_error;
-    const struct k8s_persistent_volume_claim *claim; /* It is set if the file system must grow. */
+    int64_t token_life_ms;                           /* the shortest of the tokens so far */
+    const struct k8s_persistent_volume_claim *claim; /* It is set if the file system may have to grow. */
     const struct k8s_quantity *size;                 /* the new size */
     bool has_grown_elsewhere;                        /* Another node has already updated the claim. */
+    bool is_unrequested; /* No resizer has requested an expansion, so only a larger PersistentVolume causes one. */
     bool node_is_full;
 };
 
@@ -163,6 +189,8 @@ int csi_get(struct csi_operation *op, k8s_done_fn done, enum k8s_kind_id kind, c
 const char *csi_staging_path(const struct csi_node_volume *v); /* NULL: the driver does not stage. */
 bool csi_has_access_mode(const struct csi_mount *target, const char *mode);
 struct csi_volume_capability csi_capability_of(const struct csi_operation *op);
+
+int csi_get_tokens(struct csi_operation *op); /* a step that sets op->tokens (tokens.c) */
 
 /* These are the steps of CSI_EXPAND (expand.c). */
 int csi_expand_get_claim(struct csi_operation *op);

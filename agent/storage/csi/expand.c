@@ -40,6 +40,12 @@ static int64_t storage_bytes(const struct k8s_resource_list *list)
     return q ? k8s_quantity_value(q) : 0;
 }
 
+/* While a resizer is at work, or has given up, the size of the PersistentVolume is its business. */
+static bool may_be_enlarged_by_hand(const struct k8s_persistent_volume_claim_status *s)
+{
+    return storage_bytes(&s->capacity) > 0 && !json_map_get(&s->allocated_resource_statuses, "storage");
+}
+
 static bool has_grown_elsewhere(const struct csi_operation *op, const struct k8s_persistent_volume_claim *claim)
 {
     return csi_has_access_mode(op->target, "ReadWriteMany") && op->volume->size_bytes &&
@@ -58,8 +64,12 @@ static void expand_on_claim(struct k8s_call *request, const struct k8s_result *r
         op->claim = claim = json_dup(&k8s_persistent_volume_claim_type, claim, op->arena);
         op->size =
             k8s_resource_list_get(is_pending ? &claim->status.allocated_resources : &claim->status.capacity, "storage");
-    } else if (claim && !op->volume->size_bytes) {
-        op->volume->size_bytes = storage_bytes(&claim->status.capacity);
+    } else if (claim) {
+        if (!op->volume->size_bytes)
+            op->volume->size_bytes = storage_bytes(&claim->status.capacity);
+        op->is_unrequested = may_be_enlarged_by_hand(&claim->status);
+        if (op->is_unrequested)
+            op->claim = json_dup(&k8s_persistent_volume_claim_type, claim, op->arena);
     }
     csi_resume(op);
 }
@@ -77,11 +87,13 @@ static void expand_on_volume(struct k8s_call *request, const struct k8s_result *
     const struct k8s_persistent_volume *pv = K8S_OBJECT_AS(r->object, k8s_persistent_volume);
     const struct k8s_quantity *size = pv ? k8s_resource_list_get(&pv->spec.capacity, "storage") : NULL;
 
+    if (size && op->is_unrequested && k8s_quantity_value(size) <= storage_bytes(&op->claim->status.capacity))
+        size = NULL;
     op->size = size ? json_dup(&k8s_quantity_type, size, op->arena) : NULL;
     csi_resume(op);
 }
 
-/* Older resizers record the new size only in the PersistentVolume. The claim may already request more. */
+/* Older resizers and administrators record the new size only in the PersistentVolume. The claim may request more. */
 int csi_expand_get_size(struct csi_operation *op)
 {
     if (!op->claim || op->size)

@@ -14,7 +14,6 @@
 #include "base/work.h"
 #include "csi_private.h"
 #include "k8s/secret.h"
-#include "k8s/token_request.h"
 #include "volume/mount_point.h"
 
 #define POD_INFO "csi.storage.k8s.io/"
@@ -138,7 +137,7 @@ static int get_attachment(struct csi_operation *op)
     return csi_get(op, on_attachment, K8S_KIND_VOLUME_ATTACHMENT, NULL, op->target->record.data.attachment);
 }
 
-/* ---- secrets and tokens ---- */
+/* ---- secrets ---- */
 
 static void add_secret(struct csi_operation *op, const char *key, const unsigned char *value, size_t len)
 {
@@ -184,46 +183,6 @@ static int get_driver_secret(struct csi_operation *op)
         return CSI_CONTINUE;
     op->secret_field = arena_printf(op->arena, "Node%sSecretRef %s/%s", field, str_or(ref->namespace, ""), ref->name);
     return csi_get(op, on_driver_secret, K8S_KIND_SECRET, ref->namespace, ref->name);
-}
-
-/* op->tokens collects the members of {"AUDIENCE":{"token":…,"expirationTimestamp":…},…}. */
-static void on_driver_token(struct k8s_call *request, const struct k8s_result *r)
-{
-    struct csi_operation *op = container_of(request, struct csi_operation, request);
-    const struct k8s_token_request *token = K8S_OBJECT_AS(r->object, k8s_token_request);
-    AUTO(buf_done) struct buf text = BUF_TEXT;
-
-    if (token) {
-        (void)json_encode(&k8s_token_request_status_type, &token->status, &text);
-        op->tokens = arena_printf(op->arena, "%s:%s", op->tokens, buf_str(&text));
-        op->step--; /* The step runs again for the next audience. */
-    } else {
-        err_set(&op->err, -EIO, CSI_LOG "mounter.SetUpAt failed to get service accoount token attributes: %s",
-                r->err.msg);
-    }
-    csi_resume(op);
-}
-
-static int get_driver_tokens(struct csi_operation *op)
-{
-    const struct k8s_pod *pod = K8S_OBJECT_AS(op->target->pod, k8s_pod);
-    AUTO(buf_done) struct buf key = BUF_TEXT;
-
-    if (op->tokens_len >= op->driver->token_requests.len)
-        return CSI_CONTINUE;
-    const struct k8s_csi_token_request *wanted = &op->driver->token_requests.items[op->tokens_len++];
-    const char *audience = str_or(wanted->audience, "");
-    const struct k8s_token_want want = { .namespace = pod->metadata.namespace,
-                                         .account = pod->spec.service_account_name,
-                                         .pod_name = pod->metadata.name,
-                                         .pod_uid = pod->metadata.uid,
-                                         .audience = str_or(audience, NULL),
-                                         .expiration_s = wanted->expiration_seconds.value };
-    (void)json_encode(&json_string_type, &audience, &key);
-    op->tokens = arena_printf(op->arena, "%s%s%s", str_or(op->tokens, ""), op->tokens ? "," : "", buf_str(&key));
-    k8s_call_init(&op->request, on_driver_token);
-    const int r = k8s_call_for_token(&op->request, op->volume->csi->opts.client, &want, &op->err);
-    return r < 0 ? r : CSI_PENDING;
 }
 
 /* ---- records ---- */
@@ -513,7 +472,7 @@ static int (*const operation_steps[CSI_OP_NR][7])(struct csi_operation *op) = {
     [CSI_GET_ATTACHMENT] = { get_attachment },
     [CSI_SET_LABEL] = { set_mount_label },
     [CSI_STAGE] = { get_driver_secret, update_record, call_stage },
-    [CSI_PUBLISH] = { check_lifecycle_mode, get_driver_tokens, get_driver_secret, update_record, call_publish },
+    [CSI_PUBLISH] = { check_lifecycle_mode, csi_get_tokens, get_driver_secret, update_record, call_publish },
     [CSI_EXPAND] = { csi_expand_get_claim, csi_expand_get_size, csi_expand_mark_in_progress, get_driver_secret,
                      csi_expand_call, csi_expand_report },
     [CSI_GET_STATS] = { call_get_stats },

@@ -168,11 +168,11 @@ static bool plan_republish(struct csi_planner *p, struct csi_path *t)
 
 static bool plan_refresh(struct csi_planner *p, struct csi_path *t)
 {
-    if (!is_refreshed(p, t))
+    if (t->goal != CSI_KEEP || t->state != CSI_MOUNTED)
         return false;
-    if (plan_republish(p, t))
+    if (plan_republish(p, t)) /* Without its driver it fails, so that the pod gets an event. */
         return true;
-    if (!can_expand(p->v, t))
+    if (!is_refreshed(p, t) || !can_expand(p->v, t))
         return false;
     if (!has_time_come(p, t->expand_ms))
         return false;

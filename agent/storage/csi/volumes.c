@@ -13,21 +13,11 @@
 #include "base/str.h"
 #include "base/work.h"
 #include "csi_private.h"
+#include "events/events.h"
 
 #define NAME_PREFIX "kubernetes.io/csi/"
 
 enum { SCAN_RETRY_MS = 1000, REGISTRATION_MS = 30 * 1000, NEW_VOLUME_MS = 15 * 1000 };
-
-struct csi_pod {
-    struct csi *csi;
-    char *uid;
-    struct list targets;
-    enum csi_goal goal; /* the goal of the pending request, or CSI_KEEP if there is none */
-    csi_done_fn done;
-    void *user;
-    struct err err;
-    struct loop_defer check;
-};
 
 static void notify_in_use(const struct csi *c)
 {
@@ -49,15 +39,19 @@ static void csi_pod_free(struct csi_pod *pod)
     free(pod);
 }
 
-/* A set-up waits for the results of all its volumes, and a teardown ends at its first error. */
+/* A set-up waits for the results of all its volumes, unless it is detached. A teardown ends at its first error. */
 static void csi_pod_on_check(struct loop_defer *d)
 {
     struct csi_pod *pod = container_of(d, struct csi_pod, check);
     const struct csi_pod ended = *pod;
     struct csi_mount *t;
 
+    if (pod->has_news && pod->goal == CSI_KEEP) {
+        pod->has_news = false;
+        notify_retry(pod);
+    }
     list_each(t, &pod->targets, struct csi_mount, pod_node) {
-        if (pod->goal == CSI_SET_UP && t->path.goal == CSI_SET_UP)
+        if (pod->goal == CSI_SET_UP && t->path.goal == CSI_SET_UP && !pod->is_detached)
             return;
         if (pod->goal != CSI_SET_UP && !pod->err.code)
             return;
@@ -87,8 +81,7 @@ static struct csi_pod *csi_pod_get(struct csi *c, const char *uid)
     return pod;
 }
 
-/* Finds a target by its path, or by the name of a volume of the pod. */
-static struct csi_mount *find_pod_path(const struct csi *c, const char *uid, const char *path, const char *name)
+struct csi_mount *csi_find_target(const struct csi *c, const char *uid, const char *path, const char *name)
 {
     const struct csi_pod *pod = map_get(&c->pods, uid);
     struct csi_mount *t;
@@ -154,6 +147,7 @@ static void mount_free(struct csi_mount *m)
     k8s_object_unref(m->pod);
     k8s_object_unref(m->persistent);
     strv_free(m->names);
+    free(m->tokens.json);
     arena_unref(m->arena);
     free(m);
 }
@@ -268,6 +262,37 @@ static void node_volume_on_pass(struct pass *pass)
         csi_operation_start(v, &action);
 }
 
+static void report_failed_refresh(const struct csi_operation *op)
+{
+    const struct k8s_object_meta *pod = k8s_object_metadata(op->target->pod);
+    const struct k8s_object_reference about = { "Pod", pod->namespace, pod->name, pod->uid, .api_version = "v1" };
+    const char *reason = op->action.op == CSI_EXPAND ? "VolumeResizeFailed" : op->err.reason;
+
+    events_record(op->volume->csi->opts.events, &about, EVENT_WARNING, reason, "%s", op->err.msg);
+}
+
+/* Each NodePublishVolume may bring new files, which then need the pod's fsGroup. */
+static void count_publication(const struct csi_operation *op)
+{
+    struct csi_mount *t = op->target;
+    const struct k8s_pod_security_context *psc = K8S_OBJECT_AS(t->pod, k8s_pod)->spec.security_context;
+    const bool is_first = t->publication.number == 0;
+
+    if (!t->needs_fs_group || !psc || !psc->fs_group.has)
+        return;
+    t->publication.number++;
+    if (is_first && !t->record.source)
+        t->publication.kind = VOLUME_NEW_MOUNT;
+    else if (is_first && !op->driver->requires_republish.value)
+        t->publication.kind = VOLUME_OLD_MOUNT;
+    else
+        t->publication.kind = VOLUME_REPUBLISHED;
+    if (t->path.goal != CSI_KEEP)
+        return;
+    t->owner->has_news = true;
+    loop_defer_start(&t->owner->check);
+}
+
 void csi_volume_on_outcome(const struct csi_operation *op)
 {
     struct csi_node_volume *v = op->volume;
@@ -289,7 +314,16 @@ void csi_volume_on_outcome(const struct csi_operation *op)
                  "path=" LOG_Q " error=" LOG_Q, LOG_QUOTE(m->record.path), LOG_QUOTE(op->err.msg));
     if (!op->err.code && op->action.op == CSI_UNMOUNT && v->csi->opts.client && m->record.source)
         log_warn("csi", "unmounted a volume whose driver is unknown", "path=" LOG_Q, LOG_QUOTE(m->record.path));
+    if (op->err.code && op->target && op->action.op != CSI_GET_STATS && m->path.state == CSI_MOUNTED)
+        report_failed_refresh(op);
+    if (!op->err.code && op->action.op == CSI_PUBLISH)
+        count_publication(op);
+    const bool was_set_up_alone = op->target && m->path.goal == CSI_SET_UP && m->owner->goal == CSI_KEEP;
     csi_apply_outcome(&v->state, &op->action, &outcome);
+    if (was_set_up_alone && m->path.goal != CSI_SET_UP) {
+        m->error_is_unreported = m->set_up_err.code != 0;
+        m->owner->has_news = true;
+    }
     /* A directory with leftover files stays, but it is no mount, so it must not hold back the other volumes. */
     if (v == v->csi->unidentified && op->action.op == CSI_UNMOUNT && op->err.code == -ENOTEMPTY)
         mount_assign(m, node_volume_get(v->csi, &(struct csi_data){ .volume_handle = "leftovers" }));
@@ -435,7 +469,7 @@ static void recover_paths(struct loop_timer *t)
         loop_timer_start(&c->scan_retry, SCAN_RETRY_MS);
     }
     for (; r; r = r->next)
-        if (!r->pod_uid || !find_pod_path(c, r->pod_uid, r->path, NULL))
+        if (!r->pod_uid || !csi_find_target(c, r->pod_uid, r->path, NULL))
             recover_path(c, r, arena);
     notify_in_use(c);
 }
@@ -585,6 +619,8 @@ static struct csi_pod *begin_request(struct csi *c, const char *uid, enum csi_go
     pod->done = done;
     pod->user = user;
     pod->err = c->scan_err;
+    pod->is_detached = false;
+    pod->has_news = false;
     loop_defer_start(&pod->check);
     return pod;
 }
@@ -625,7 +661,7 @@ static int add_wanted_target(struct csi_pod *pod, const struct csi_volume *wante
     const struct csi_data data = volume_data_of(pod, wanted, arena);
     const struct csi_record record = csi_target_record(c->opts.root_dir, pod->uid, data.spec_name, block, arena);
     const struct csi_mount *staging = find_unidentified_staging(c, &data, block);
-    struct csi_mount *t = find_pod_path(c, pod->uid, record.path, NULL);
+    struct csi_mount *t = csi_find_target(c, pod->uid, record.path, NULL);
     struct csi_node_volume *v = node_volume_get(c, &data);
 
     const bool has_other_volume = t && t->volume != v;
@@ -679,16 +715,33 @@ void csi_set_up(struct csi *c, struct k8s_object *object, const struct csi_volum
     struct csi_pod *pod = begin_request(c, k8s_object_metadata(object)->uid, CSI_SET_UP, done, user);
 
     for (const struct csi_volume *wanted = volumes; wanted < volumes + len && !c->scan_err.code; wanted++) {
-        struct csi_mount *t = find_pod_path(c, pod->uid, NULL, wanted->volume->name);
+        struct csi_mount *t = csi_find_target(c, pod->uid, NULL, wanted->volume->name);
         if (!t) {
             if (add_wanted_target(pod, wanted, &t) < 0 || !t)
                 continue;
         }
-        err_clear(&t->set_up_err);
         update_target(t, object, wanted);
-        set_target_goal(t, CSI_SET_UP);
+        if (t->error_is_unreported) {
+            pod->err = t->set_up_err;
+        } else if (t->path.goal != CSI_SET_UP) {
+            err_clear(&t->set_up_err);
+            set_target_goal(t, CSI_SET_UP);
+        }
     }
+    struct csi_mount *target;
+    list_each(target, &pod->targets, struct csi_mount, pod_node)
+        target->error_is_unreported = false;
     pod->err.reason = "FailedMount";
+}
+
+void csi_detach_set_up(struct csi *c, const char *uid)
+{
+    struct csi_pod *pod = map_get(&c->pods, uid);
+
+    if (!pod || pod->goal != CSI_SET_UP)
+        return;
+    pod->is_detached = true;
+    loop_defer_start(&pod->check);
 }
 
 void csi_cancel(struct csi *c, const char *uid)
@@ -696,12 +749,14 @@ void csi_cancel(struct csi *c, const char *uid)
     struct csi_pod *pod = map_get(&c->pods, uid);
     struct csi_mount *t;
 
-    if (!pod || pod->goal != CSI_SET_UP)
+    if (!pod)
         return;
     list_each(t, &pod->targets, struct csi_mount, pod_node) {
         if (t->path.goal == CSI_SET_UP)
             set_target_goal(t, CSI_KEEP);
     }
+    if (pod->goal != CSI_SET_UP)
+        return;
     err_set(&pod->err, -ECANCELED, "cancelled");
     loop_defer_start(&pod->check);
 }
@@ -713,49 +768,4 @@ void csi_tear_down(struct csi *c, const char *uid, csi_done_fn done, void *user)
 
     list_each(t, &pod->targets, struct csi_mount, pod_node)
         set_target_goal(t, CSI_TEAR_DOWN);
-}
-
-bool csi_knows(const struct csi *c, const char *uid)
-{
-    return map_get(&c->pods, uid);
-}
-
-bool csi_has_target(const struct csi *c, const char *uid, const char *persistent_volume)
-{
-    const struct csi_pod *pod = map_get(&c->pods, uid);
-    struct csi_mount *t;
-
-    if (!pod)
-        return false;
-    list_each(t, &pod->targets, struct csi_mount, pod_node) {
-        if (str_eq(t->record.name, persistent_volume))
-            return true;
-    }
-    return false;
-}
-
-const struct err *csi_set_up_error(const struct csi *c, const char *uid, const char *name)
-{
-    const struct csi_mount *t = find_pod_path(c, uid, NULL, name);
-
-    return t && t->set_up_err.code ? &t->set_up_err : NULL;
-}
-
-const char *csi_published(const struct csi *c, const char *uid, const char *name, bool *ret_to_own)
-{
-    const struct csi_mount *t = find_pod_path(c, uid, NULL, name);
-
-    if (!t || t->path.state != CSI_MOUNTED || t->path.goal == CSI_TEAR_DOWN)
-        return NULL;
-    *ret_to_own = t->needs_fs_group;
-    return t->record.path;
-}
-
-bool csi_volume_stats(const struct csi *c, const char *uid, const char *name, struct volume_room *ret)
-{
-    const struct csi_mount *t = find_pod_path(c, uid, NULL, name);
-
-    if (t && t->has_stats)
-        *ret = t->stats;
-    return t && t->has_stats;
 }

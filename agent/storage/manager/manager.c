@@ -44,6 +44,10 @@ static void step_free(struct step *s)
     free(s->results);
     free(s->pending);
     free(s->task_numbers);
+    free(s->publications);
+    free(s->is_reported);
+    if (s->waiting.loop)
+        loop_timer_stop(&s->waiting);
     loop_defer_stop(&s->answer);
     programs_done(&s->programs);
     volume_tasks_done(&s->found);
@@ -294,8 +298,6 @@ static void cancel_step(struct step *s)
     s->cancelled = true;
     if (s->stage == STEP_MOUNTING)
         programs_cancel(&s->programs);
-    if (s->stage == STEP_DRIVERS)
-        csi_cancel(s->port->csi, s->uid);
     if (s->stage != STEP_QUEUED && s->stage != STEP_ISOLATED)
         return;
     isolated_cancel(&s->child);
@@ -308,6 +310,8 @@ void pod_volumes_cancel(struct pod_volumes *v, const char *uid)
 {
     struct step *s;
 
+    if (v->csi) /* Drivers may be at work without a step. */
+        csi_cancel(v->csi, uid);
     list_each(s, &v->steps, struct step, node) {
         if (!s->teardown && s->done && str_eq(s->uid, uid))
             cancel_step(s);

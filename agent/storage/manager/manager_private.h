@@ -8,7 +8,7 @@
 
 struct prepared_pod {
     uintptr_t content;       /* the hash of all sources of its volumes at the last prepare; 0: they are not complete */
-    struct map ready;        /* the set of the names of its volumes without content that are set up */
+    struct map ready;        /* its volumes without content that are set up: name → 1 + its CSI publication */
     struct map content_dirs; /* the set of the directories of those with content, unless they are external */
     int64_t written_wall_ns; /* when a worker last wrote or compared them */
 };

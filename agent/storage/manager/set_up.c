@@ -3,7 +3,9 @@
  * set_up.c - the stages of a prepare and a refresh, which manager.c lists.
  *
  * Each volume has its own result, and its error does not stop the other volumes. Volumes without content are set up
- * once, so a later prepare accesses no external volume.
+ * once, so a later prepare accesses no external volume, unless its driver has published it again.
+ *
+ * A driver can take minutes. A prepare therefore waits for it only as long as no other volume needs attention.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -27,6 +29,8 @@
 #include "volume/nested_mounts.h"
 
 static const char mod[] = "volumes";
+
+enum { WAITING_CHECK_MS = 1000 };
 
 /* ---- what is set up already ---- */
 
@@ -96,9 +100,29 @@ void prepared_pod_update(const struct step *s)
 
 static void mark_volume_set_up(const struct step *s, struct volume_result *r)
 {
+    const uintptr_t publication = s->publications[r - s->results];
+
     r->is_set_up = true;
     if (!volume_has_content(r->spec))
-        (void)map_put(&prepared_pod_of(s)->ready, r->spec->name, s->port);
+        (void)map_put(&prepared_pod_of(s)->ready, r->spec->name, (void *)(publication + 1));
+}
+
+/* The files that a republish has brought still need the pod's fsGroup. */
+static void forget_republished_volumes(const struct step *s)
+{
+    struct prepared_pod *p = prepared_pod_of(s);
+
+    if (!s->port->csi || !csi_knows(s->port->csi, s->uid))
+        return;
+    for (size_t i = 0; i < s->results_len; i++) {
+        const char *name = s->results[i].spec->name;
+        const uintptr_t ready = (uintptr_t)map_get(&p->ready, name);
+
+        if (!ready || ready - 1 == csi_last_publication(s->port->csi, s->uid, name).number)
+            continue;
+        (void)map_remove(&p->ready, name);
+        p->content = 0;
+    }
 }
 
 static void select_pending(struct step *s, bool external)
@@ -138,19 +162,47 @@ static struct volume_request step_request(const struct step *s)
 struct set_up_result { /* The child writes one for each volume that it has tried. */
     int64_t took_ns;
     bool needs_task;
+    bool lacks_propagation; /* It is mounted with HostToContainer, which cannot work. */
     struct ownership_refusals refusals;
     struct err err;
 };
 
 static void set_up_external(struct step *s);
 
+static void find_host_to_container_volumes(const struct k8s_pod *pod, struct map *ret)
+{
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_container *c = containers_at(pod, i).spec;
+
+        for (size_t k = 0; k < c->volume_mounts.len; k++)
+            if (str_eq(c->volume_mounts.items[k].mount_propagation, "HostToContainer"))
+                (void)map_put(ret, str_or(c->volume_mounts.items[k].name, ""), ret);
+    }
+}
+
+static void warn_of_private_mount(const struct step *s, const char *volume)
+{
+    struct err warning = ERR_INIT;
+
+    if (!s->warn || !s->done)
+        return;
+    err_set_reason(
+        &warning, -ENOTSUP, "SettingIgnored",
+        "mountPropagation HostToContainer: volume \"%s\" is on a private mount of the node, so it gets none of "
+        "the node's later mounts; change that mount with \"mount --make-rshared\"",
+        volume);
+    s->warn(s->user, &warning);
+}
+
 static int external_set_up_run(struct isolated *child, struct err *err)
 {
     const struct step *s = container_of(child, struct step, child);
     AUTO(nested_mounts_done) struct nested_mounts nested = { .by_volume = MAP_INIT };
+    AUTO(map_done) struct map host_to_container = MAP_INIT;
     struct volume_request request = step_request(s);
 
     (void)err;
+    find_host_to_container_volumes(request.pod, &host_to_container);
     nested_mounts_find(request.pod, &nested);
     request.nested_mounts = &nested;
     for (size_t i = 0; i < s->pending_len; i++) {
@@ -161,6 +213,8 @@ static int external_set_up_run(struct isolated *child, struct err *err)
         request.refusals = &result.refusals;
         if (volume_set_up(&request, v, &result.err) >= 0)
             result.needs_task = volume_needs_task(&request, v, &result.err) > 0;
+        if (!result.err.code && !result.needs_task && map_get(&host_to_container, v->name))
+            result.lacks_propagation = volume_is_on_private_mount(&request, v);
         result.took_ns = clock_boot_ns() - began_ns;
         isolated_write(&result, sizeof(result));
     }
@@ -194,6 +248,8 @@ static void external_on_set_up(struct isolated *child, const struct isolated_res
 
         volume_set_up_observe(volume->spec, results[i].took_ns, results[i].err.code);
         log_refusals(request.pod, volume->spec->name, &results[i].refusals);
+        if (results[i].lacks_propagation)
+            warn_of_private_mount(s, volume->spec->name);
         volume->err = results[i].err;
         if (results[i].needs_task)
             s->task_numbers[s->pending[i]] = 1 + volume_tasks_add(&s->found, &request, volume->spec);
@@ -262,10 +318,19 @@ static void drivers_on_set_up(void *user, const struct err *err)
 
         b->name = r->spec->name;
         b->path = own ? NULL : xstrdup(csi_published(s->port->csi, s->uid, b->name, &b->to_own));
-        if (b->path)
+        if (b->path) {
+            const struct csi_publication publication = csi_last_publication(s->port->csi, s->uid, b->name);
+
+            b->publication = publication.kind;
+            s->publications[r - s->results] = publication.number;
             s->brought_len++;
-        else if (own || err)
-            err_copy(&r->err, own ? own : err);
+        } else if (own) {
+            err_copy(&r->err, own);
+        } else if (csi_is_setting_up(s->port->csi, s->uid, b->name)) {
+            err_set(&r->err, -EINPROGRESS, "volume \"%s\" is waiting for its CSI driver", b->name);
+        } else if (err) {
+            err_copy(&r->err, err);
+        }
     }
     set_up_external(s);
 }
@@ -402,6 +467,52 @@ void set_up_start(struct step *s)
     worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, own_set_up_run, own_on_set_up);
 }
 
+/* ---- a prepare that takes long ---- */
+
+/* Returns true if a volume has failed, or can be set up only after the stage of the drivers. */
+static bool drivers_delay_a_volume(const struct step *s)
+{
+    for (const struct volume_result *r = s->results; r < s->results + s->results_len; r++) {
+        const char *name = r->spec->name;
+
+        if (r->err.code)
+            return true;
+        if (r->is_set_up || map_get(&prepared_pod_of(s)->ready, name))
+            continue;
+        if (!awaits_driver(s, r) || csi_set_up_error(s->port->csi, s->uid, name))
+            return true;
+    }
+    return false;
+}
+
+/* The results come only with the end of the step, which an NFS server or a disk check can delay for minutes. */
+static void report_known_errors(struct step *s)
+{
+    for (size_t i = 0; i < s->results_len; i++) {
+        const struct err *err = &s->results[i].err;
+
+        if (s->stage == STEP_MOUNTING && s->task_numbers[i])
+            err = &s->programs.todo.items[s->task_numbers[i] - 1].err;
+        if (!err->code || err->code == -EINPROGRESS || s->is_reported[i])
+            continue;
+        s->is_reported[i] = true;
+        s->warn(s->user, err);
+    }
+}
+
+static void on_prepare_waiting(struct loop_timer *t)
+{
+    struct step *s = container_of(t, struct step, waiting);
+
+    if (s->cancelled || !s->done)
+        return;
+    if (s->stage == STEP_DRIVERS && drivers_delay_a_volume(s))
+        csi_detach_set_up(s->port->csi, s->uid);
+    if (s->warn && (s->stage == STEP_ISOLATED || s->stage == STEP_MOUNTING))
+        report_known_errors(s);
+    loop_timer_start(t, WAITING_CHECK_MS);
+}
+
 /* ---- new steps ---- */
 
 /* The labels are the loop's: a worker may not read them. */
@@ -445,6 +556,9 @@ static struct step *set_up_step_new(struct pod_volumes *v, struct pod_volumes_re
     s->results = xcalloc(s->results_len + 1, sizeof(*s->results));
     s->pending = xcalloc(s->results_len + 1, sizeof(*s->pending));
     s->task_numbers = xcalloc(s->results_len + 1, sizeof(*s->task_numbers));
+    s->publications = xcalloc(s->results_len + 1, sizeof(*s->publications));
+    s->is_reported = xcalloc(s->results_len + 1, sizeof(*s->is_reported));
+    s->warn = request->warn;
     memcpy(s->results, request->volumes, s->results_len * sizeof(*s->results));
     return s;
 }
@@ -454,8 +568,11 @@ void pod_volumes_prepare(struct pod_volumes *v, struct pod_volumes_request *requ
     struct step *s = set_up_step_new(v, request, done, user);
 
     note_elsewhere(s);
+    forget_republished_volumes(s);
     s->content = s->tokens_follow || s->objects.remembered || step_has_error(s) ? 0 : content_hash(s);
     if (!s->content || s->content != prepared_pod_of(s)->content) {
+        loop_timer_init(&s->waiting, v->loop, "slow volumes", on_prepare_waiting);
+        loop_timer_start(&s->waiting, WAITING_CHECK_MS);
         step_queue(s);
         return;
     }

@@ -47,6 +47,10 @@ struct step {
     char **old_contents;            /* The worker adds the versions of content that it has replaced. */
     struct volume_brought *brought; /* by drivers */
     size_t brought_len;
+    uint32_t *publications;    /* for each result: the number of the CSI publication that it sets up, or 0 */
+    struct loop_timer waiting; /* It repeats while a prepare takes long. */
+    bool *is_reported;         /* for each result: warn() has got its error */
+    pod_volumes_warn_fn warn;
 
     /* A teardown */
     bool released;     /* All but the volumes of drivers are unmounted. */

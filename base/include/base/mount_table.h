@@ -17,6 +17,7 @@ struct mount_entry {
     const char *point, *type, *source;
     const char *options; /* of the file system; the only field whose octal escapes remain, because "," separates */
     bool shared;         /* The mount is in a peer group. */
+    bool slave;          /* It receives the mounts of another peer group. */
 };
 
 /* Calls fn for each mount on or below dir, or for all if dir is NULL. A missing directory has no mounts.

@@ -91,6 +91,7 @@ struct oci {
     struct loop *loop;
     char *run_dir, *state_dir;
     char **cdi_dirs;
+    bool gives_devices_to_user;
     char *oarsman_run; /* the read-only mount of oarsman-run; NULL: the node cannot run it */
     bool oarsman_run_is_default;
     int empty_ns_fd;                             /* for oarsman-run; -1: there is none */

@@ -321,6 +321,17 @@ static int add_cdi_devices(struct request *q, struct arena *a, struct err *err)
     return 0;
 }
 
+/* Only the container's own device node changes. For root, it keeps the owner that it has on the node. */
+static void give_device_to_user(const struct request *q, struct spec_device *d)
+{
+    if (d->of_node)
+        return;
+    if (q->user.uid != 0)
+        d->uid = (uid_t)q->user.uid;
+    if (q->config->security.has_gid && q->user.gid != 0)
+        d->gid = (gid_t)q->user.gid;
+}
+
 static int find_devices(struct request *q, struct arena *a, struct err *err)
 {
     const struct spec_device *found;
@@ -331,6 +342,8 @@ static int find_devices(struct request *q, struct arena *a, struct err *err)
     struct spec_device *all = array_join(a, found, len, q->cdi.devices, q->cdi.devices_len, sizeof(*found));
     if (!all)
         return err_set(err, -E2BIG, "too many devices");
+    for (size_t i = 0; q->oci->gives_devices_to_user && i < len; i++)
+        give_device_to_user(q, &all[i]);
     q->spec.devices = all;
     q->spec.devices_len = q->cdi.devices_len ? cdi_replace_devices(all, len + q->cdi.devices_len) : len;
     return 0;

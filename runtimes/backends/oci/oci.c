@@ -164,6 +164,7 @@ int rt_oci_new(struct loop *loop, const struct rt_oci_config *config, struct rt_
     oci->loop = loop;
     oci->run_dir = xstrdup(config->run_dir);
     oci->state_dir = xstrdup(config->state_dir);
+    oci->gives_devices_to_user = config->gives_devices_to_user;
     oci->cdi_dirs = config->cdi_dirs ? strv_copy(config->cdi_dirs) : NULL;
     oci->cgroups = config->cgroups;
     oci->oom_group = config->oom_group;

@@ -448,6 +448,21 @@ FACT(a_csi_claim_gets_its_group_once_also_if_an_earlier_release_has_linked_it)
     assert_int_equal(group_of("media/file"), 0);
 }
 
+FACT(a_csi_claim_gets_its_group_again_with_each_new_mount_and_each_republish)
+{
+    static const enum volume_publication kinds[] = { VOLUME_NEW_MOUNT, VOLUME_NEW_MOUNT, VOLUME_REPUBLISHED };
+    AUTO(free) char *path = xstrdup(fact_path("media"));
+
+    use_volume("", "csi");
+    for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+        published = (struct volume_brought){ .name = "v", .path = path, .to_own = true, .publication = kinds[i] };
+        assert_int_equal(chown(fact_path("media/file"), 0, 0), 0);
+        set_up("a");
+        assert_int_equal(group_of("media/file"), FS_GROUP);
+        fact_file_says("root/pods/a/claims/v/file", "precious");
+    }
+}
+
 FACT(the_mounts_of_a_kubelet_are_reused_and_removed_without_their_files)
 {
     (void)fact_file("root/pods/a/plugins/kubernetes.io~empty-dir/memory/ready", "");

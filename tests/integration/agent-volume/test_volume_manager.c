@@ -78,6 +78,29 @@ void csi_set_up(struct csi *c, struct k8s_object *pod, const struct csi_volume *
     done(user, &(struct err){ .code = -EIO, .msg = "the first error" });
 }
 
+struct csi_publication csi_last_publication(const struct csi *c, const char *uid, const char *name)
+{
+    (void)c, (void)uid, (void)name;
+    return (struct csi_publication){ .number = 0 };
+}
+
+bool csi_is_setting_up(const struct csi *c, const char *uid, const char *name)
+{
+    (void)c, (void)uid, (void)name;
+    return false;
+}
+
+bool csi_is_unstaging(const struct csi *c)
+{
+    (void)c;
+    return false;
+}
+
+void csi_detach_set_up(struct csi *c, const char *uid)
+{
+    (void)c, (void)uid;
+}
+
 void csi_cancel(struct csi *c, const char *uid)
 {
     (void)c, (void)uid;

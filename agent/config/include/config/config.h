@@ -153,6 +153,7 @@ struct config {
     char **sandboxed_handlers, **writable_cgroup_handlers;
     struct config_map rlimits, max_rlimits; /* see config_rlimits() */
     char **cdi_dirs;
+    bool device_ownership;
     char *nri_socket, *nri_plugin_dir, *nri_config_dir, *nri_toleration;
     char **nri_required_plugins, **nri_rejected_adjustments;
     int64_t nri_registration_ms, nri_request_ms;

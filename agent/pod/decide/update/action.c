@@ -362,7 +362,9 @@ static void report_volume_errors(const struct action_update *u, const struct pod
     for (size_t i = 0; i < result->volumes_len; i++) {
         const struct err *err = &result->volumes[i].err;
 
-        if (!err->code || str_eq(err->msg, result->message) || str_eq(err->msg, last))
+        if (!err->code || err->code == -EINPROGRESS)
+            continue;
+        if (str_eq(err->msg, result->message) || str_eq(err->msg, last))
             continue;
         report_volume_error(u, err->reason, err->msg);
         last = err->msg;
@@ -388,7 +390,7 @@ static void end_volumes(const struct action_update *u, const struct pod_result *
         retry_clear(retry);
         return;
     }
-    if (is_set_up && result->code != -ECANCELED)
+    if (is_set_up && result->code != -ECANCELED && result->code != -EINPROGRESS)
         report_volume_errors(u, result);
     backoff_fail(retry, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }

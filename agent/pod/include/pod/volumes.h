@@ -11,16 +11,20 @@ struct arena;
 struct pod_volumes;
 struct volume_result;
 
+/* Gets the reason and the message of an event, before the prepare ends. user is that of done(). */
+typedef void (*pod_volumes_warn_fn)(void *user, const struct err *warning);
+
 struct pod_volumes_request {
     struct k8s_object *pod;
     struct fetched_set objects;
     struct volume_result *volumes; /* Each is set up independently. One that already has an error is left out. */
     size_t volumes_len;
-    bool tokens_follow; /* The objects lack the tokens, and the volumes are written without them. */
+    bool tokens_follow;       /* The objects lack the tokens, and the volumes are written without them. */
+    pod_volumes_warn_fn warn; /* It may be NULL. */
 };
 /* Sets up or updates volumes. It takes the objects. Just before done(), it stores the results in request->volumes;
  * done() gets only an error that belongs to no single volume. A teardown or pod_volumes_cancel() ends it early with
- * -ECANCELED. */
+ * -ECANCELED. A volume with -EINPROGRESS has not failed: its driver goes on, and a later prepare gets the result. */
 void pod_volumes_prepare(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user);
 /* The same for volumes with content. It does not wait for the drivers or the external volumes of a prepare. */
 void pod_volumes_refresh(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user);

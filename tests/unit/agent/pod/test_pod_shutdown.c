@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "fixture.h"
 
-EACH_FACT(scene_setup, scene_done)
+EACH_FACT(scene_setup, scene_done);
 
 #define ONE_CONTAINER "{'spec':{'restartPolicy':'%s','containers':[{'name':'a','image':'i'}]}}"
 

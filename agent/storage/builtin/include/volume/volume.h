@@ -24,10 +24,17 @@ struct buf;
 struct k8s_volume;
 struct nested_mounts;
 
+enum volume_publication {
+    VOLUME_OLD_MOUNT, /* It was mounted before this agent started. */
+    VOLUME_NEW_MOUNT,
+    VOLUME_REPUBLISHED, /* Its driver may have added files while the pod runs. */
+};
+
 struct volume_brought { /* by a CSI driver, before the volumes are prepared */
     const char *name;   /* of the pod's volume; borrowed */
     char *path;         /* where it is mounted, or its device */
     bool to_own;        /* its files go to the pod's group */
+    enum volume_publication publication;
 };
 
 struct ownership_refusals { /* the changes for fsGroup that a file system has refused */
@@ -66,6 +73,9 @@ int volumes_prepare(const struct volume_request *req, struct err *err);
 int volumes_create_pod_dir(const struct volume_request *req, struct err *err);
 /* The same for one volume, in a pod directory that exists. It updates no metric, so a child process can call it. */
 int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
+/* Returns true if the node's later mounts cannot reach the volume, because its source is on a private mount. If that is
+ * unknown, the result is false. */
+bool volume_is_on_private_mount(const struct volume_request *req, const struct k8s_volume *v);
 void volume_set_up_observe(const struct k8s_volume *v, int64_t took_ns, bool failed);
 /* Removes one of the old_contents of a request, except the entries that a subPath has mounted. */
 int volume_remove_old_content(const char *path, struct err *err);
@@ -158,7 +168,7 @@ struct volume_room { /* -1: its file system does not say */
     int64_t bytes, available_bytes, used_bytes;
     int64_t inodes, inodes_free, inodes_used;
 };
-/* Of the file system mounted there. For a path that can hang, use volume/stats.h. */
+/* Of the file system mounted there, or only the size of a block device. For a path that can hang, use volume/stats.h. */
 int volume_measure(const char *path, struct volume_room *ret);
 
 /* Calls volumes_unmount() without flags, and removes ROOT/pods/UID if that returns 0. Not there: done. A uid that is

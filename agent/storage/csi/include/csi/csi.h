@@ -25,7 +25,7 @@ struct csi_opts { /* All of it is borrowed until csi_free(). */
     struct events *events;
     const char *root_dir, *node_name;
     void (*in_use_changed)(void *user);         /* The Node's status is out of date. It may be NULL. */
-    void (*retry)(void *user, const char *uid); /* A failed request of the pod may succeed now. It may be NULL. */
+    void (*retry)(void *user, const char *uid); /* The pod should repeat its request now. It may be NULL. */
     void *user;
 };
 struct csi *csi_new(const struct csi_opts *opts); /* It blocks while it reads the records of the node's volumes. */
@@ -60,11 +60,20 @@ typedef void (*csi_done_fn)(void *user, const struct err *err); /* err has the r
  * array is borrowed during the call. */
 void csi_set_up(struct csi *c, struct k8s_object *pod, const struct csi_volume *volumes, size_t len, csi_done_fn done,
                 void *user);
-void csi_cancel(struct csi *c, const char *uid); /* A pending set-up ends with -ECANCELED. */
+/* A pending set-up ends without waiting for its remaining volumes, which are then neither published nor failed. They
+ * go on, retry() announces each result, and the next csi_set_up() reports it. */
+void csi_detach_set_up(struct csi *c, const char *uid);
+bool csi_is_setting_up(const struct csi *c, const char *uid, const char *name); /* It is such a volume. */
+void csi_cancel(struct csi *c, const char *uid); /* No volume is set up any more. A pending set-up gets -ECANCELED. */
 /* Returns the borrowed error of a volume's last set-up. It is NULL after success, and if the set-up could not begin. */
 const struct err *csi_set_up_error(const struct csi *c, const char *uid, const char *name);
 /* Returns the borrowed target path, or NULL. *ret_to_own is true if the agent must apply the pod's fsGroup. */
 const char *csi_published(const struct csi *c, const char *uid, const char *name, bool *ret_to_own);
+struct csi_publication { /* the last NodePublishVolume after which the agent must apply the pod's fsGroup */
+    uint32_t number;     /* It counts from 1, and retry() announces each republish. 0: there was none. */
+    enum volume_publication kind;
+};
+struct csi_publication csi_last_publication(const struct csi *c, const char *uid, const char *name);
 /* Returns the last result of NodeGetVolumeStats, which is called about once a minute, or false if there is none. */
 bool csi_volume_stats(const struct csi *c, const char *uid, const char *name, struct volume_room *ret);
 /* Unpublishes all volumes of a pod whose containers are gone. After an error, the retries continue. */

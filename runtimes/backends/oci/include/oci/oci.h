@@ -41,6 +41,7 @@ struct rt_oci_config {
     const char *conmon;                    /* program; NULL: "conmon" where programs are */
     const char *runtime;                   /* program; NULL: "crun", else "runc" */
     const char *const *cdi_dirs;           /* folders that describe devices; copied */
+    bool gives_devices_to_user;            /* A container's named devices belong to its user and its runAsGroup. */
     const struct rt_oci_handler *handlers; /* copied */
     size_t handlers_len;
     /* The names of the handlers that have these options. Both are NULL-terminated, and may be NULL. */
