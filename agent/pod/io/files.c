@@ -314,7 +314,8 @@ void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const st
 
 /* ---- rotation of logs ---- */
 
-/* The compression of a larger file would fall behind the container, whose log would then grow without bounds. */
+/* A larger file stays uncompressed. Its compression would delay the next rotation, so each file would be larger than
+ * the one before. */
 #define LOG_FLOOD_BYTES ((int64_t)(64 * MIB))
 
 struct rotated_logs {
@@ -387,8 +388,8 @@ static void compress_log(const char *path, int64_t max_bytes, int64_t max_files)
     if (in < 0 || fstat(in, &st) < 0 || !S_ISREG(st.st_mode))
         return;
     if (st.st_size > LOG_FLOOD_BYTES && st.st_size / max_files > max_bytes)
-        log_warn("pod", "a container floods its log; removing a rotated file", "path=" LOG_Q, LOG_QUOTE(path));
-    else if (copy_compressed(in, tmp, st.st_mode & 0666, &err) < 0 || rename(tmp, gz) < 0)
+        return;
+    if (copy_compressed(in, tmp, st.st_mode & 0666, &err) < 0 || rename(tmp, gz) < 0)
         path = tmp;
     (void)unlink(path);
 }

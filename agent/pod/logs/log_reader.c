@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * log_reader.c - reads a file in pieces of LOG_PIECE_BYTES and cuts them into records; an incomplete one waits. At the
- * end of the file there are three cases: the file was rotated, the log goes on, or it is over.
+ * end of the file there are three cases: the file was rotated or truncated, the log goes on, or it is over.
  *
  * After a rotation the path names another file, which the writer creates after its last write to the old one: the rest
  * of the old file comes first, then the new one from its start. The reader trusts a rotation only at the second end of
@@ -211,6 +211,20 @@ static void put_rest(struct log_reader *r, struct buf *out, bool ended)
     buf_clear(&r->pending);
 }
 
+/* If another program has truncated the file, its writer continues at the start. Returns true if the reader does so. */
+static bool rewind_if_truncated(struct log_reader *r)
+{
+    struct stat st;
+
+    if (fstat(r->fd, &st) < 0 || st.st_size >= r->offset + (off_t)r->pending.len)
+        return false;
+    if (lseek(r->fd, 0, SEEK_SET) < 0)
+        return false;
+    buf_clear(&r->pending);
+    r->offset = r->from[0] = r->from[1] = 0;
+    return true;
+}
+
 /* Returns 0 to go on reading, else what log_reader_read() returns. */
 static int at_end(struct log_reader *r, bool running, bool impatient, struct buf *out)
 {
@@ -219,6 +233,8 @@ static int at_end(struct log_reader *r, bool running, bool impatient, struct buf
     const bool over = !r->options.follow || !running;
 
     if (r->options.follow && r->fd < 0 && open_file(r, NULL))
+        return 0;
+    if (r->options.follow && r->fd >= 0 && rewind_if_truncated(r))
         return 0;
     if (r->options.follow && r->fd >= 0 && fstat(r->fd, &opened) == 0 && stat(r->path, &named) == 0 &&
         !file_is_same(&opened, &named)) {

@@ -86,7 +86,7 @@ FACT(bursts_are_kept_with_the_mode_of_their_log)
     assert_int_equal(st.st_mode & 0777, 0600);
 }
 
-FACT(a_flood_is_removed_instead_of_compressed)
+FACT(a_flood_is_kept_uncompressed)
 {
     put("0.log", MAX_BYTES + 1);
     put("0.log.20200101-000000.gz", 10);
@@ -94,7 +94,8 @@ FACT(a_flood_is_removed_instead_of_compressed)
     assert_int_equal(truncate(fact_path("0.log.20200102-000000"), 300 << 20), 0);
     assert_int_equal(rotate(), 0);
     assert_true(there("0.log.20200101-000000.gz"));
-    assert_int_equal(files(), 2);
+    assert_int_equal(file_stamp(fact_path("0.log.20200102-000000")).size_bytes, 300 << 20);
+    assert_int_equal(files(), 3);
 }
 
 FACT(leftovers_of_a_compression_displace_no_log)
