@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "pod/pinning.h"
 #include "story.h"
 
 static const struct json_pair gpu[] = { { "gpu", "yes" } };
@@ -158,6 +159,30 @@ FACT(pods_that_arrive_during_a_preemption_get_only_what_it_leaves)
     assert_string_equal(world_phase(&world, critical), "Running");
     assert_string_equal(world_phase(&world, fits), "Running");
     assert_int_equal(world_count_events(&world, "Preempting"), 1);
+}
+
+static struct admission_result refuse_alignment(struct pod_pinning *p, const struct k8s_pod *pod,
+                                                const struct pod_ledger *l, struct arena *arena)
+{
+    (void)p, (void)pod, (void)arena;
+    assert_true(l->len == 1 && l->entries[0].is_victim);
+    world.providers.pinning = NULL; /* This provider has no other operation. */
+    return admission_rejected("TopologyAffinityError", "no NUMA node has room");
+}
+
+FACT(nobody_is_preempted_for_a_pod_that_would_fail_the_topology_check)
+{
+    static const struct pod_pinning_ops ops = { .check_preemption = refuse_alignment };
+    static struct pod_pinning pinning = { &ops };
+
+    use_4_cpus();
+    const char *other = pod_with_cpus("other", 3, false);
+    world.providers.pinning = &pinning;
+    const char *critical = pod_with_cpus("critical", 2, true);
+
+    assert_string_equal(world_status(&world, critical)->reason, "TopologyAffinityError");
+    assert_string_equal(world_phase(&world, other), "Running");
+    assert_int_equal(world_count_events(&world, "Preempting"), 0);
 }
 
 bool pod_devices_provides(const struct devices *d, const char *resource)

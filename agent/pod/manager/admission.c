@@ -32,17 +32,24 @@ static void preempt(struct pod_worker *victim, struct pod_worker *claimant)
     worker_dirty(claimant); /* Its next pass sets the deadline for the victim's end. */
 }
 
-/* Devices are allocated only after the victims have ended. No pod is stopped for one that would then lack them. */
-static const char *choose_victims(const struct pods *p, const struct pod_ledger *l, const struct k8s_pod *pod,
-                                  struct arena *arena)
+/* CPUs and devices are allocated only after the victims have ended. No pod is stopped for one that would then be
+ * rejected. A resize keeps the pod's CPUs. */
+static struct admission_result choose_victims(const struct pods *p, const struct pod_ledger *l,
+                                              const struct k8s_pod *pod, struct arena *arena)
 {
+    struct pod_pinning *pinning = p->providers->pinning;
     const char *obstacle = preemption_choose(l, pod, arena);
     struct pod_ledger with_devices = *l;
 
+    if (!obstacle) {
+        with_devices.allocatable = pods_allocatable(p, true, arena);
+        obstacle = preemption_find_shortage(&with_devices, pod, arena);
+    }
     if (obstacle)
-        return obstacle;
-    with_devices.allocatable = pods_allocatable(p, true, arena);
-    return preemption_find_shortage(&with_devices, pod, arena);
+        return admission_rejected(reason_name(REASON_ADMISSION_ERROR), obstacle);
+    if (!pinning || l->is_resize)
+        return admission_admitted();
+    return pinning->ops->check_preemption(pinning, pod, l, arena);
 }
 
 static void wait_for_terminations(struct pod_worker *w, const struct pod_ledger *l, const struct now *now)
@@ -76,10 +83,10 @@ static struct admission_result run_node_check(struct pod_worker *w, const struct
     if (result.outcome == ADMISSION_NEEDS_FRESH_NODE && p->on_stale_node)
         p->on_stale_node(p->stale_node_user);
     if (result.outcome == ADMISSION_NEEDS_PREEMPTION) {
-        const char *obstacle = choose_victims(p, &ledger, pod, arena);
+        const struct admission_result preemption = choose_victims(p, &ledger, pod, arena);
 
-        if (obstacle)
-            return admission_rejected(reason_name(REASON_ADMISSION_ERROR), obstacle);
+        if (preemption.outcome == ADMISSION_REJECTED)
+            return preemption;
     }
     if (result.outcome == ADMISSION_NEEDS_PREEMPTION || result.outcome == ADMISSION_WAITS_FOR_TERMINATION)
         wait_for_terminations(w, &ledger, now);

@@ -32,20 +32,31 @@ static struct admission_result pinning_wait(const char *why)
     return (struct admission_result){ .outcome = ADMISSION_WAITS_FOR_ALLOCATION, .message = why };
 }
 
+/* Fills the ledger with the assignments of the pods that are neither stopping nor, by their UIDs, in victims. */
+static void charge_staying_pods(const struct pinning *p, const struct map *victims, struct ledger *ret)
+{
+    const struct pinned_pod *other;
+
+    ledger_init(ret, &p->topology, &p->policy);
+    map_each(other, &p->pods) {
+        if (!other->assignment || map_get(victims, other->assignment->uid))
+            continue;
+        if (p->listener.liveness(p->listener.user, other->assignment->uid) == POD_ACTIVE)
+            (void)ledger_charge(ret, other->assignment);
+    }
+}
+
 /* The scheduler counts the resources of a force-deleted pod as free, although its containers may still run. */
 static bool fits_after_terminations(const struct pinning *p, const struct k8s_pod *pod,
                                     const struct device_pools *devices, struct arena *arena)
 {
     struct device_pool *pools = arena_copy(arena, devices->items, devices->len * sizeof(*pools));
-    const struct pinned_pod *other;
+    const struct map no_victims = MAP_INIT;
     struct pod_assignment assignment;
     struct err err = ERR_INIT;
     struct ledger ledger;
 
-    ledger_init(&ledger, &p->topology, &p->policy);
-    map_each(other, &p->pods)
-        if (other->assignment && p->listener.liveness(p->listener.user, other->assignment->uid) == POD_ACTIVE)
-            (void)ledger_charge(&ledger, other->assignment);
+    charge_staying_pods(p, &no_victims, &ledger);
     for (size_t i = 0; i < devices->len; i++)
         for (size_t k = 0; k < pools[i].len; k++)
             pools[i].groups[k].free += pools[i].groups[k].ending;
@@ -125,6 +136,64 @@ struct admission_result pinning_request(struct pod_pinning *port, const struct k
         pass_set_deadline(&p->pass, &entry->retry_deadline, DEVICE_POLL_MS);
     result.message = arena_strdup(arena, result.message);
     return result;
+}
+
+/* The pools do not say on which NUMA nodes a victim's devices are, so each group gets the benefit of all of them. */
+static struct device_pools pools_after_preemption(const struct device_pools *devices, const struct pod_ledger *l,
+                                                  struct arena *arena)
+{
+    struct device_pool *pools = arena_copy(arena, devices->items, devices->len * sizeof(*pools));
+
+    for (size_t i = 0; i < devices->len; i++) {
+        int64_t released = 0;
+
+        for (size_t k = 0; k < l->len; k++)
+            if (l->entries[k].is_victim)
+                released += ledger_amount(&l->entries[k], pools[i].resource);
+        for (size_t k = 0; k < pools[i].len; k++) {
+            struct device_group *group = &pools[i].groups[k];
+
+            group->free += group->ending + released;
+            if (group->free > group->total)
+                group->free = group->total;
+        }
+    }
+    return (struct device_pools){ pools, devices->len };
+}
+
+struct admission_result pinning_check_preemption(struct pod_pinning *port, const struct k8s_pod *pod,
+                                                 const struct pod_ledger *l, struct arena *arena)
+{
+    struct pinning *p = pinning_of(port);
+    const struct pinned_pod *entry = map_get(&p->pods, pod->metadata.uid);
+
+    if ((entry && entry->assignment) || !assignment_is_needed(&p->policy, pod))
+        return admission_admitted();
+
+    AUTO(arena_unref) struct arena *scratch = arena_new(SIZE_MAX);
+    AUTO(map_done) struct map victims = MAP_INIT;
+    const int64_t began_ns = clock_boot_ns();
+    struct device_pools devices = { .len = 0 };
+    struct pod_assignment assignment;
+    struct err err = ERR_INIT;
+    struct ledger ledger;
+    const char *why = NULL;
+
+    if (p->policy.topology != TOPOLOGY_NONE) {
+        if (!p->opts.devices(p->opts.user, pod, scratch, &devices, &why))
+            devices.len = 0; /* The CPUs and the memory are checked without them. */
+    }
+    for (size_t i = 0; i < l->len; i++)
+        if (l->entries[i].is_victim)
+            (void)map_put(&victims, l->entries[i].pod->metadata.uid, &l->entries[i]);
+    charge_staying_pods(p, &victims, &ledger);
+    devices = pools_after_preemption(&devices, l, scratch);
+
+    const enum assign_failure failure = assign_pod(&ledger, pod, &devices, scratch, &assignment, &err);
+    if (!failure)
+        return admission_admitted();
+    pinning_count_admission(p, &assignment, failure, clock_boot_ns() - began_ns);
+    return admission_rejected(arena_strdup(arena, err.reason), arena_strdup(arena, err.msg));
 }
 
 static bool any_request_differs(const struct k8s_pod *from, const struct k8s_pod *to, const char *resource)

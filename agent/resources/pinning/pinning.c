@@ -210,6 +210,7 @@ static const struct pod_pinning_ops pinning_ops = {
     .listen = pinning_listen,
     .changed = pinning_on_liveness,
     .request = pinning_request,
+    .check_preemption = pinning_check_preemption,
     .has_exclusive_cpus = pinning_has_exclusive_cpus,
     .fill_cpuset = pinning_fill_cpuset,
     .may_start = pinning_may_start,

@@ -67,6 +67,8 @@ void pinning_release_ended(struct pinning *p);
 
 struct admission_result pinning_request(struct pod_pinning *port, const struct k8s_pod *pod, bool is_admitted,
                                         struct arena *arena);
+struct admission_result pinning_check_preemption(struct pod_pinning *port, const struct k8s_pod *pod,
+                                                 const struct pod_ledger *l, struct arena *arena);
 const char *pinning_resize_refusal(struct pod_pinning *port, const struct k8s_pod *from, const struct k8s_pod *to);
 
 /* ---- enforce.c ---- */

@@ -17,6 +17,10 @@ struct pod_pinning_ops {
      * of a pod that is being stopped. */
     struct admission_result (*request)(struct pod_pinning *p, const struct k8s_pod *pod, bool is_admitted,
                                        struct arena *arena);
+    /* Rejects a new pod that would get no assignment even after the ledger's victims and all stopping pods have ended.
+     * It assigns nothing. */
+    struct admission_result (*check_preemption)(struct pod_pinning *p, const struct k8s_pod *pod,
+                                                const struct pod_ledger *l, struct arena *arena);
     bool (*has_exclusive_cpus)(struct pod_pinning *p, const char *uid);
     /* Sets the cpuset of a new container. The strings are in the arena. */
     void (*fill_cpuset)(struct pod_pinning *p, const char *uid, const char *container, struct arena *arena,

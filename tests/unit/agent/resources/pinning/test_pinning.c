@@ -279,6 +279,28 @@ FACT(a_new_pod_waits_only_for_pods_that_are_being_stopped)
     assert_int_equal(bed_request(POD_B, "m1", false), ADMISSION_ADMITTED);
 }
 
+/* Checks a new pod B, for which pod A is preempted or not. */
+static enum admission_outcome bed_check_preemption(const char *containers, bool preempts_a)
+{
+    AUTO(k8s_object_unref) struct k8s_object *a = scenario_pod(uids[POD_A], "m2");
+    AUTO(k8s_object_unref) struct k8s_object *b = scenario_pod(uids[POD_B], containers);
+    struct ledger_entry entry = { .pod = K8S_OBJECT_AS(a, k8s_pod), .role = LEDGER_HOLDS, .is_victim = preempts_a };
+    const struct pod_ledger ledger = { .entries = &entry, .len = 1 };
+
+    return pinning_check_preemption(&bed.pinning->port, K8S_OBJECT_AS(b, k8s_pod), &ledger, bed.arena).outcome;
+}
+
+FACT(a_preemption_is_checked_as_if_its_victims_had_ended)
+{
+    bed_pin(POD_A, "m2", RT_CONTAINER_RUNNING);
+    assert_int_equal(bed_check_preemption("m2", false), ADMISSION_REJECTED);
+    assert_int_equal(bed_check_preemption("m2", true), ADMISSION_ADMITTED);
+    assert_int_equal(bed_check_preemption("m4", true), ADMISSION_REJECTED);
+    assert_null(pinning_find(bed.pinning, uids[POD_B], "c0"));
+    bed.liveness[POD_A] = POD_UNCERTAIN;
+    assert_int_equal(bed_check_preemption("m2", false), ADMISSION_ADMITTED);
+}
+
 FACT(a_pod_that_loses_a_cpu_shares_until_there_is_another)
 {
     bed_pin(POD_A, "m1", RT_CONTAINER_RUNNING);
