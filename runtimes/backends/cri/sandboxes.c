@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sandboxes.c - the operations on sandboxes. They are serialized per pod, because its sandboxes share a cgroup. */
 #include <errno.h>
+#include <string.h>
 
 #include "backend.h"
 #include "base/effect.h"
@@ -13,6 +14,7 @@ struct sandbox_task {
     const char *pod_uid, *cgroup_file;
     struct cri_cgroup cgroup;
     struct rt_resources resources;
+    struct err cgroup_err; /* of a resize that is being reverted */
     const struct cri_run_pod_sandbox_request *request;
 };
 #define SANDBOX_TASK(task) container_of(task, struct sandbox_task, t)
@@ -301,32 +303,43 @@ static struct rt_op *cri_op_remove_sandbox(struct rt_sandboxes *sandboxes, const
 
 /* ---- Resources ---- */
 
-/* The request only informs the runtime and its NRI plugins. The cgroup has changed, so its failure is ignored. */
-static void resize_sandbox_on_response(struct cri_task *t, const void *response)
+/* Sends the pod's resources, with change applied to them unless it is NULL. */
+static void resize_sandbox_call(struct cri_task *t, const struct cri_entry *entry, const struct rt_resources *change,
+                                cri_response_fn on_response)
 {
-    (void)response;
-    err_clear(&t->err);
-    cri_task_finish(t);
-}
+    struct rt_resources resources = *cri_entry_resources(entry);
 
-static void resize_sandbox_notify(struct cri_task *t)
-{
-    struct cri_entry *entry = cri_cache_find(t->client, CRI_SANDBOX, t->id);
-
-    if (t->err.code || !entry) {
-        cri_task_finish(t);
-        return;
-    }
-    if (cri_cache_resize(entry, &SANDBOX_TASK(t)->resources, &t->err) < 0) {
-        cri_task_finish(t);
-        return;
-    }
+    if (change)
+        rt_resources_change(&resources, change);
     const struct cri_update_pod_sandbox_resources_request request =
-        cri_translate_sandbox_resize(t->id, cri_entry_resources(entry), &entry->view.sandbox_config.linux_.overhead);
+        cri_translate_sandbox_resize(t->id, &resources, &entry->view.sandbox_config.linux_.overhead);
     cri_task_call(t,
                   RUNTIME_RPC("UpdatePodSandboxResources", cri_update_pod_sandbox_resources_request, protobuf_nothing,
                               CRI_QUERY_MS),
-                  &request, resize_sandbox_on_response);
+                  &request, on_response);
+}
+
+static void resize_sandbox_on_reverted(struct cri_task *t, const void *response)
+{
+    (void)response;
+    err_copy(&t->err, &SANDBOX_TASK(t)->cgroup_err);
+    cri_task_finish(t);
+}
+
+static void resize_sandbox_on_applied(struct cri_task *t)
+{
+    struct sandbox_task *s = SANDBOX_TASK(t);
+    struct cri_entry *entry = cri_cache_find(t->client, CRI_SANDBOX, t->id);
+
+    if (entry && t->err.code) { /* The runtime and its plugins must not count on the new resources. */
+        err_copy(&s->cgroup_err, &t->err);
+        err_clear(&t->err);
+        resize_sandbox_call(t, entry, NULL, resize_sandbox_on_reverted);
+        return;
+    }
+    if (entry)
+        (void)cri_cache_resize(entry, &s->resources, &t->err);
+    cri_task_finish(t);
 }
 
 static void apply_cgroup_work(struct cri_task *t)
@@ -336,10 +349,30 @@ static void apply_cgroup_work(struct cri_task *t)
     (void)cri_cgroup_apply(t->client->config.cgroups, &s->cgroup, &s->resources, &t->err);
 }
 
+/* containerd 2.2 has the method, but responds with the code Unknown and this text. */
+static bool is_unimplemented(const struct err *err)
+{
+    return err->code == -ENOTSUP || (err->code == -EIO && strstr(err->msg, "not implemented"));
+}
+
+static void resize_sandbox_on_response(struct cri_task *t, const void *response)
+{
+    if (!response && !is_unimplemented(&t->err)) {
+        (void)err_wrap(&t->err, "the runtime has not accepted the pod's new resources");
+        cri_task_finish(t);
+        return;
+    }
+    err_clear(&t->err);
+    cri_task_work(t, WORKER_RUNTIME, apply_cgroup_work, resize_sandbox_on_applied);
+}
+
+/* The runtime is called before the cgroup changes, because its NRI plugins may refuse the resize. */
 static void resize_sandbox_begin(struct cri_task *t)
 {
-    if (cri_cache_find(t->client, CRI_SANDBOX, t->id))
-        cri_task_work(t, WORKER_RUNTIME, apply_cgroup_work, resize_sandbox_notify);
+    const struct cri_entry *entry = cri_cache_find(t->client, CRI_SANDBOX, t->id);
+
+    if (entry)
+        resize_sandbox_call(t, entry, &SANDBOX_TASK(t)->resources, resize_sandbox_on_response);
     else
         cri_task_fail(t, -ENOENT, "sandbox", "does not exist");
 }
