@@ -495,6 +495,15 @@ int proc_start(struct proc *p, const struct proc_spec *spec, const struct proc_o
     return 0;
 }
 
+int proc_capture_fd(const struct proc *p, int child_fd)
+{
+    const struct proc_impl *impl = p->impl;
+
+    if (!impl)
+        return -1;
+    return child_fd == STDOUT_FILENO ? impl->out_fd : impl->error_fd;
+}
+
 void proc_kill(struct proc *p, int signum)
 {
     if (p->impl)

@@ -90,6 +90,8 @@ void proc_init(struct proc *p, struct loop *loop, const char *name, proc_exit_fn
 int proc_start(struct proc *p, const struct proc_spec *spec, const struct proc_opts *opts, struct err *err);
 void proc_kill(struct proc *p, int signum); /* no effect once ended */
 void proc_done(struct proc *p);             /* frees; a running child is killed, and reaped without a call */
+/* Returns our end of the pipe that captures descriptor 1 or 2 of a running child, or -1. It is borrowed. */
+int proc_capture_fd(const struct proc *p, int child_fd);
 
 /* Takes the non-blocking read end of a pipe, and discards its data until the last writer has closed it or the loop is
  * freed, so that the writers get no SIGPIPE. Beyond LIMIT_PROC_DISCARDS_EACH pipes of one owner, or LIMIT_PROC_DISCARDS

@@ -74,6 +74,7 @@ struct rt_container_manager {
     void *event_user;
     struct list execs; /* exec.c: the running streaming execs */
     struct list kills; /* gvisor.c: the running "runsc kill" commands */
+    int agent_pipe[2]; /* supervisor.c: see RT_EXEC_PIPE_AGENT; -1 until it is needed */
     int null_fd;       /* exec.c: /dev/null on a read-only mount; -1 until it is needed */
 };
 
@@ -177,6 +178,9 @@ int supervisor_proceed(struct supervisor_launch *l, supervisor_fn fn, struct err
 void supervisor_launch_done(struct supervisor_launch *l);
 /* Writes the request to DIR/ctl without blocking. Returns -ENXIO if no supervisor is reading. */
 int supervisor_reopen_log(const char *dir, struct err *err);
+/* Sends the read end of a command's output pipe to the supervisor (rt/exec_pipes.h), without blocking. After a failure,
+ * only the agent has the pipe. fd is borrowed, and may be -1. */
+void supervisor_share_pipe(const struct container *c, int fd);
 
 /* ---- operations ---- */
 

@@ -343,9 +343,12 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
     spec.fds_len = add_null(x->s, opts, all, spec.fds_len);
     effect("exec");
     int r = proc_start(&x->proc, &spec, opts, err);
-    if (r == 0)
-        container_chown_pipes(c, x->proc.pid);
-    return r;
+    if (r < 0)
+        return r;
+    container_chown_pipes(c, x->proc.pid);
+    supervisor_share_pipe(c, proc_capture_fd(&x->proc, STDOUT_FILENO));
+    supervisor_share_pipe(c, proc_capture_fd(&x->proc, STDERR_FILENO));
+    return 0;
 }
 
 static int exec_command_start(struct exec_command *x, const struct proc_fd *fds, size_t fds_len, bool terminal,
@@ -709,6 +712,10 @@ static void exec_run(struct rt_task *t)
     if (r == 0)
         r = exec_command_start(&e->x, fds, fds_len, e->tty, &opts, &err);
     close_fds(theirs, 3);
+    if (r == 0 && !e->tty) {
+        supervisor_share_pipe(c, s.stdout_fd);
+        supervisor_share_pipe(c, s.stderr_fd);
+    }
     e->running = r == 0;
     if (r == 0)
         list_push_back(&e->x.s->execs, &e->node);

@@ -218,6 +218,7 @@ static struct rt_container_manager *copy_config(struct loop *loop, const struct 
     s->bundlers_len = config->bundlers_len;
     s->exits_fd = -1;
     s->null_fd = -1;
+    s->agent_pipe[0] = s->agent_pipe[1] = -1;
     list_init(&s->execs);
     list_init(&s->kills);
     return s;
@@ -265,6 +266,11 @@ bool rt_container_stop_signal_was_sent(const struct rt_container_manager *s, con
     return c && c->record.stop_signal_sent;
 }
 
+bool rt_containers_are_busy(struct rt_containers *containers)
+{
+    return rt_objects_are_busy(&manager_of(containers)->objects);
+}
+
 struct rt_container_manager *rt_container_manager_free(struct rt_container_manager *s)
 {
     if (!s)
@@ -274,6 +280,8 @@ struct rt_container_manager *rt_container_manager_free(struct rt_container_manag
     exits_unwatch(s);
     rt_objects_done(&s->objects);
     free(s->listed);
+    cleanup_close(&s->agent_pipe[0]);
+    cleanup_close(&s->agent_pipe[1]);
     if (s->null_fd >= 0)
         (void)close(s->null_fd);
     arena_unref(s->arena);

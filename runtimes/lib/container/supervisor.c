@@ -20,6 +20,7 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/effect.h"
@@ -30,6 +31,7 @@
 #include "base/str.h"
 #include "container_private.h"
 #include "init/init.h"
+#include "rt/exec_pipes.h"
 
 #define SYNC_CHILD_FD      3
 #define SYNC_MAX_BYTES     (64 * KIB)
@@ -285,6 +287,45 @@ int supervisor_reopen_log(const char *dir, struct err *err)
     if (write(fd, request, sizeof(request) - 1) != (ssize_t)sizeof(request) - 1)
         return err_errno(err, errno, "write to %s", path);
     return 0;
+}
+
+static void send_exec_pipe(int socket_fd, int dir_fd, const int fds[RT_EXEC_PIPE_FDS])
+{
+    enum { FDS_BYTES = RT_EXEC_PIPE_FDS * sizeof(int) };
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    union {
+        struct cmsghdr header;
+        char bytes[CMSG_SPACE(FDS_BYTES)];
+    } control = { .bytes = { 0 } };
+    const struct msghdr message = {
+        .msg_name = &address, .msg_namelen = sizeof(address), .msg_control = &control, .msg_controllen = sizeof(control)
+    };
+
+    /* The bundle's path may not fit into a socket address. */
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" RT_EXEC_PIPES_SOCKET, dir_fd);
+    control.header.cmsg_level = SOL_SOCKET;
+    control.header.cmsg_type = SCM_RIGHTS;
+    control.header.cmsg_len = CMSG_LEN(FDS_BYTES);
+    (void)memcpy(CMSG_DATA(&control.header), fds, FDS_BYTES);
+    (void)sendmsg(socket_fd, &message, MSG_NOSIGNAL);
+}
+
+void supervisor_share_pipe(const struct container *c, int fd)
+{
+    int *agent_pipe = c->s->agent_pipe;
+
+    if (fd < 0 || container_method(c)->supervisor != RT_SUPERVISOR_OARSMAN_RUN)
+        return;
+    if (agent_pipe[0] < 0) {
+        if (pipe2(agent_pipe, O_CLOEXEC) < 0)
+            return;
+    }
+    AUTO(close) int dir_fd = open(c->object.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    AUTO(close) int socket_fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int fds[RT_EXEC_PIPE_FDS] = { [RT_EXEC_PIPE_OUTPUT] = fd, [RT_EXEC_PIPE_AGENT] = agent_pipe[0] };
+
+    if (dir_fd >= 0 && socket_fd >= 0)
+        send_exec_pipe(socket_fd, dir_fd, fds);
 }
 
 /* ---- commands of the OCI runtime ---- */

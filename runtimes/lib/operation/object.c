@@ -172,6 +172,16 @@ static void objects_drop(struct rt_objects *all)
         object_drop(x);
 }
 
+bool rt_objects_are_busy(const struct rt_objects *all)
+{
+    const struct rt_object *x;
+
+    map_each(x, &all->by_id)
+        if (x->lane.users > 0)
+            return true;
+    return false;
+}
+
 void rt_objects_done(struct rt_objects *all)
 {
     objects_drop(all);

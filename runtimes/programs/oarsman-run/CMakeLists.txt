@@ -10,8 +10,8 @@ endforeach()
 add_library(run_static STATIC ${objects}) # the linker takes only what is used
 
 oarsman_program(oarsman-run
-  SOURCES config.c confine.c create.c delegate.c devices.c exec.c exit_file.c hook.c init.c lifecycle.c log.c main.c
-          gvisor_proxy.c rootfs.c supervisor_loop.c)
+  SOURCES config.c confine.c create.c delegate.c devices.c exec.c exec_pipes.c exit_file.c hook.c init.c lifecycle.c
+          log.c main.c gvisor_proxy.c rootfs.c supervisor_loop.c)
 foreach(part ${parts})
   target_include_directories(oarsman-run PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
 endforeach()

@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
+#include "base/limits.h"
 #include "init/init.h"
 
 /* ---- config.c: reads config.json, and rejects what this program does not support ---- */
@@ -191,6 +192,24 @@ int run_log_open(struct run_log *log, struct err *err); /* Also reopens the log 
 void run_log_write(struct run_log *log, enum run_log_stream stream, const char *data, size_t len);
 /* Writes the rest as a partial record, and reports lost bytes, at the end of the stream. */
 void run_log_flush(struct run_log *log, enum run_log_stream stream);
+
+/* ---- exec_pipes.c: keeps the background jobs of commands from getting SIGPIPE when the agent ends ---- */
+struct pollfd;
+struct run_exec_pipe {
+    int fd;
+    int agent_fd; /* -1: the agent has ended */
+};
+struct run_exec_pipes {
+    int socket_fd;
+    int64_t resume_boot_ms; /* No pipe is read before then. */
+    size_t len;
+    struct run_exec_pipe items[LIMIT_PROC_DISCARDS_EACH];
+};
+enum { RUN_EXEC_PIPES_WATCHES_MAX = 1 + 2 * LIMIT_PROC_DISCARDS_EACH };
+int run_exec_pipes_open(struct run_exec_pipes *pipes, struct err *err); /* in the working directory */
+/* Fills p for poll(), and may shorten its timeout. Returns the number of entries. */
+size_t run_exec_pipes_watch(const struct run_exec_pipes *pipes, struct pollfd *p, int *timeout_ms);
+void run_exec_pipes_handle(struct run_exec_pipes *pipes, const struct pollfd *p);
 
 /*
  * ---- supervisor_loop.c ----

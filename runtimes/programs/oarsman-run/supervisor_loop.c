@@ -42,7 +42,7 @@ enum { CLIENTS_MAX = LIMIT_ATTACH_CLIENTS, CHUNK_BYTES = RT_PACKET_BYTES, HANGUP
 enum { CALL_BYTES = 512, STACK_BYTES = 64 * KIB };
 enum { STREAM_IN, STREAM_OUT, STREAM_ERR, STREAMS };
 
-/* Indexes into the array for poll(). The clients come last. */
+/* Indexes into the array for poll(). The clients follow, and then the entries of exec_pipes.c. */
 enum { AT_EXIT, AT_OUT, AT_ERR, AT_IN, AT_CONTROL, AT_ATTACH, AT_START, AT_CLIENTS };
 
 struct client {
@@ -69,6 +69,7 @@ struct supervisor {
     int64_t stall_deadline_ms; /* boot time at which full clients are disconnected; 0: output is not stalled */
     char *input;               /* CHUNK_BYTES: input that the container has not read yet */
     size_t input_at, input_len;
+    struct run_exec_pipes exec_pipes;
 };
 
 /* ---- clients ---- */
@@ -323,12 +324,16 @@ static int poll_events(struct supervisor *v, struct pollfd *p)
 
         p[AT_CLIENTS + i] = (struct pollfd){ .fd = skip ? -1 : c->fd, .events = (short)events };
     }
-    return poll(p, AT_CLIENTS + v->clients_len, poll_timeout_ms(v));
+    int timeout_ms = poll_timeout_ms(v);
+    size_t len = AT_CLIENTS + v->clients_len;
+
+    len += run_exec_pipes_watch(&v->exec_pipes, &p[len], &timeout_ms);
+    return poll(p, len, timeout_ms);
 }
 
 static void supervisor_until_exit(struct supervisor *v)
 {
-    struct pollfd p[AT_CLIENTS + CLIENTS_MAX];
+    struct pollfd p[AT_CLIENTS + CLIENTS_MAX + RUN_EXEC_PIPES_WATCHES_MAX];
 
     do {
         int n = poll_events(v, p);
@@ -338,6 +343,7 @@ static void supervisor_until_exit(struct supervisor *v)
             p[AT_EXIT].revents = 0;
             continue;
         }
+        run_exec_pipes_handle(&v->exec_pipes, &p[AT_CLIENTS + v->clients_len]);
         for (size_t i = v->clients_len; i-- > 0;)
             handle_client(v, i, p[AT_CLIENTS + i].revents);
         if (p[AT_IN].revents)
@@ -465,7 +471,7 @@ static void forward_signals(pid_t pid)
     (void)signal(SIGPIPE, SIG_IGN);
 }
 
-/* Creates ctl and attach in the bundle, which is the working directory. */
+/* Creates the FIFO ctl and the sockets in the bundle, which is the working directory. */
 static int open_sockets(struct supervisor *v, struct err *err)
 {
     const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = "attach" };
@@ -480,7 +486,7 @@ static int open_sockets(struct supervisor *v, struct err *err)
         return err_errno(err, errno, "open ctl and attach");
     if (listen(v->attach_fd, CLIENTS_MAX) < 0)
         return err_errno(err, errno, "open ctl and attach");
-    return 0;
+    return run_exec_pipes_open(&v->exec_pipes, err);
 }
 
 static int open_pipes(struct supervisor *v, struct run_init_args *plan, struct err *err)

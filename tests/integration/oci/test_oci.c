@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "base/file.h"
+#include "base/limits.h"
 #include "fact.h"
 #include "world.h"
 
@@ -405,6 +406,52 @@ FACT(a_command_past_its_deadline_is_killed)
     assert_int_equal(x.code, -ETIMEDOUT);
     execute(a.id, 0, "sh", "while kill -0 $(cat /tmp/pid); do sleep 0.1; done", &x);
     assert_non_null(strstr(x.output, "No such process"));
+    assert_int_equal(world_remove(&w, a.id).code, 0);
+}
+
+static void on_exec_started(void *user, const struct err *err, const void *result)
+{
+    assert_null(err);
+    *(struct rt_streams *)user = *(const struct rt_streams *)result;
+}
+
+/* Waits for /tmp/go, writes more than a pipe holds to both streams, and then creates /tmp/NAME. */
+#define WRITING_JOB(name) \
+    "(until [ -e /tmp/go ]; do sleep 0.05; done; head -c 300000 /dev/zero && echo >&2; echo $? >/tmp/" name ") &"
+
+FACT(background_jobs_can_write_after_the_agent_has_ended)
+{
+    const char *const words[] = { "sh", "-c", WRITING_JOB("of-session") " echo started; sleep 1000" };
+    struct rt_container_config c = world_shell(&w, "jobs", "sleep 1000");
+    struct rt_streams streams = { .stdout_fd = -1 };
+    struct executed x;
+    char byte;
+
+    if (getenv("OARSMAN_TEST_RUNTIME"))
+        SKIP("only oarsman-run does this");
+    const struct answer a = world_create(&w, &c);
+    const struct rt_exec_request session = {
+        .container_id = a.id, .command = { words, 3 }, .stdout_open = true, .stderr_open = true
+    };
+
+    assert_int_equal(world_start(&w, a.id).code, 0);
+    for (int i = 0; i <= LIMIT_PROC_DISCARDS_EACH / 2; i++) { /* The pipes of finished commands use up no slots. */
+        execute(a.id, 0, "sh", "echo out", &x);
+        assert_string_equal(x.output, "out\n");
+    }
+    execute(a.id, 0, "sh", WRITING_JOB("of-hook"), &x);
+    (void)w.rt->containers->ops->exec(w.rt->containers, &session,
+                                      &(struct rt_call){ .done = on_exec_started, .user = &streams });
+    while (streams.stdout_fd < 0 || read(streams.stdout_fd, &byte, 1) != 1)
+        (void)loop_once(w.loop, 10);
+
+    world_close(&w);
+    (void)close(streams.stdout_fd);
+    (void)close(streams.stderr_fd);
+    world_open(&w);
+    execute(a.id, 60000, "sh",
+            "cd /tmp; touch go; until [ -s of-hook -a -s of-session ]; do sleep 0.05; done; cat of-*", &x);
+    assert_string_equal(x.output, "0\n0\n");
     assert_int_equal(world_remove(&w, a.id).code, 0);
 }
 

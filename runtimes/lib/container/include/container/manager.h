@@ -128,6 +128,7 @@ int rt_container_manager_new(struct loop *loop, const struct rt_container_manage
 /* Rereads the containers of an observing manager. It blocks like rt_container_manager_new(). */
 int rt_container_manager_reload(struct rt_container_manager *s, struct err *err);
 bool rt_container_stop_signal_was_sent(const struct rt_container_manager *s, const char *id);
+bool rt_containers_are_busy(struct rt_containers *containers); /* An operation of their manager is in progress. */
 /* The containers keep running. No operation may be in progress. Returns NULL. */
 struct rt_container_manager *rt_container_manager_free(struct rt_container_manager *s);
 struct rt_containers *rt_container_manager_containers(struct rt_container_manager *s); /* borrowed */

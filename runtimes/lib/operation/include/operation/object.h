@@ -112,7 +112,8 @@ int rt_objects_init(struct rt_objects *all, const struct rt_kind *kind, struct l
 /* Reads every record below dir. An I/O error or a newer format is an error that names its file. Blocking. */
 int rt_objects_adopt(struct rt_objects *all, struct err *err);
 int rt_objects_reload(struct rt_objects *all, struct err *err); /* An observer rereads the changed records. */
-void rt_objects_done(struct rt_objects *all);                   /* Frees memory, but destroys no object. */
+bool rt_objects_are_busy(const struct rt_objects *all); /* An operation on one of them is in progress or queued. */
+void rt_objects_done(struct rt_objects *all);           /* Frees memory, but destroys no object. */
 
 int rt_object_save(const void *object, struct err *err); /* writes the record */
 uint64_t rt_object_subject(const struct rt_object *x);   /* of its pod; see base/subject.h */

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * exec_pipes.c - holds the output pipes of the container's commands, as rt/exec_pipes.h describes.
+ *
+ * A pipe is not read while the agent that has sent it runs. It is closed when its last writer has gone.
+ */
+#include "rt/exec_pipes.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/cleanup.h"
+#include "base/clock.h"
+#include "run.h"
+
+/* The supervisor is outside the container's cgroup, so a pause after each round bounds what the writers can cost. */
+enum { DISCARD_READ_BYTES = 8 * KIB, DISCARD_READS = 8, DISCARD_PAUSE_MS = 20 };
+
+int run_exec_pipes_open(struct run_exec_pipes *pipes, struct err *err)
+{
+    const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = RT_EXEC_PIPES_SOCKET };
+    AUTO(close) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    if (fd < 0 || fchmod(fd, 0600) < 0) /* bind() gives this mode to the file. */
+        return err_errno(err, errno, "create the socket " RT_EXEC_PIPES_SOCKET);
+    if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
+        return err_errno(err, errno, "create the socket " RT_EXEC_PIPES_SOCKET);
+    pipes->socket_fd = TAKE_FD(fd);
+    return 0;
+}
+
+size_t run_exec_pipes_watch(const struct run_exec_pipes *pipes, struct pollfd *p, int *timeout_ms)
+{
+    const int64_t pause_ms = pipes->resume_boot_ms - clock_boot_ms();
+    size_t len = 0;
+
+    p[len++] = (struct pollfd){ .fd = pipes->socket_fd, .events = POLLIN };
+    for (size_t i = 0; i < pipes->len; i++) {
+        const struct run_exec_pipe *held = &pipes->items[i];
+        const bool is_read = held->agent_fd < 0 && pause_ms <= 0;
+
+        /* A hangup is reported even without any events. */
+        p[len++] = (struct pollfd){ .fd = held->fd, .events = is_read ? POLLIN : 0 };
+        p[len++] = (struct pollfd){ .fd = held->agent_fd };
+    }
+    if (pause_ms > 0 && (*timeout_ms < 0 || pause_ms < *timeout_ms))
+        *timeout_ms = (int)pause_ms;
+    return len;
+}
+
+static void receive_exec_pipe(struct run_exec_pipes *pipes)
+{
+    int fds[RT_EXEC_PIPE_FDS] = { -1, -1 };
+    union {
+        struct cmsghdr header;
+        char bytes[CMSG_SPACE(sizeof(fds))];
+    } control = { .bytes = { 0 } };
+    struct msghdr message = { .msg_control = &control, .msg_controllen = CMSG_LEN(sizeof(fds)) };
+
+    if (recvmsg(pipes->socket_fd, &message, MSG_CMSG_CLOEXEC) < 0)
+        return;
+    const struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+    if (!header || header->cmsg_level != SOL_SOCKET || header->cmsg_type != SCM_RIGHTS)
+        return;
+    (void)memcpy(fds, CMSG_DATA(header), header->cmsg_len - CMSG_LEN(0));
+
+    AUTO(close) int fd = fds[RT_EXEC_PIPE_OUTPUT];
+    AUTO(close) int agent_fd = fds[RT_EXEC_PIPE_AGENT];
+    if (agent_fd < 0 || pipes->len == LIMIT_PROC_DISCARDS_EACH)
+        return;
+    if (fcntl(fd, F_SETFL, O_NONBLOCK) < 0)
+        return;
+    pipes->items[pipes->len++] = (struct run_exec_pipe){ .fd = TAKE_FD(fd), .agent_fd = TAKE_FD(agent_fd) };
+}
+
+static void discard_exec_output(int fd)
+{
+    char data[DISCARD_READ_BYTES];
+
+    for (int i = 0; i < DISCARD_READS; i++)
+        if (read(fd, data, sizeof(data)) < (ssize_t)sizeof(data))
+            return;
+}
+
+void run_exec_pipes_handle(struct run_exec_pipes *pipes, const struct pollfd *p)
+{
+    for (size_t i = pipes->len; i-- > 0;) {
+        struct run_exec_pipe *held = &pipes->items[i];
+        const short output_events = p[1 + 2 * i].revents;
+        const short agent_events = p[2 + 2 * i].revents;
+
+        if (output_events & ~POLLIN) {
+            cleanup_close(&held->fd);
+            cleanup_close(&held->agent_fd);
+            *held = pipes->items[--pipes->len];
+        } else if (output_events) {
+            discard_exec_output(held->fd);
+            pipes->resume_boot_ms = clock_boot_ms() + DISCARD_PAUSE_MS;
+        } else if (agent_events) {
+            cleanup_close(&held->agent_fd);
+        }
+    }
+    if (p[0].revents)
+        receive_exec_pipe(pipes);
+}
