@@ -51,6 +51,7 @@ struct reset {
     char **seen;       /* a line for each place */
     size_t found, pods_ended;
     bool failed;
+    bool has_abandoned; /* The runtime of an instance was still busy, so its memory has not been freed. */
 };
 
 /* ---- one place: ends its pods as an agent ends those that no source lists, then removes what it made around them ----
@@ -240,7 +241,6 @@ static void remove_logs_in_grace_period(const char *logs_dir)
 /* What a node has beside its pods. Folders that a kubelet shares go only when they are empty. */
 static void clear_node(const struct config *config)
 {
-    AUTO(free) char *certificates = config_cert_dir(config);
     AUTO(free) char *devices = xasprintf("%s/devices.json", config->state_dir);
     AUTO(free) char *range = xasprintf("%s/pod-cidr", config->state_dir);
     AUTO(free) char *drivers = xasprintf("%s/plugins/kubernetes.io/csi", config->root_dir);
@@ -264,7 +264,6 @@ static void clear_node(const struct config *config)
     (void)policy_agent_uninstall(NULL, config->state_dir, &(struct err)ERR_INIT);
     state_file_remove(devices);
     state_file_remove(range);
-    certificate_forget_self_signed(certificates);
     remove_logs_in_grace_period(config->pod_logs_dir);
     (void)path_each(LINKS_DIR, remove_dead_link, NULL, NULL);
     (void)path_each(block_volumes, remove_empty_directory, NULL, NULL);
@@ -280,6 +279,41 @@ static void clear_node(const struct config *config)
     (void)path_remove_tree(deleted_logs, NULL);
     (void)rmdir(config->pod_logs_dir);
     (void)rmdir(LINKS_DIR);
+}
+
+static bool clear_serving_key(struct clear *c, const struct config *config)
+{
+    AUTO(free) char *certificates = config_cert_dir(config);
+    struct err err = ERR_INIT;
+
+    if (certificate_forget_self_signed(certificates, &err) == 0)
+        return true;
+    clear_failed(c, err.msg);
+    return false;
+}
+
+/* Returns false if the runtime is still busy. Nothing is freed then, and the loop must not run again. */
+static bool clear_end(struct clear *c, const struct config *config)
+{
+    const bool has_pods = c->runner && pods_len(c->runner->pods) > 0; /* They have used up the patience. */
+
+    if (!runtime_stack_settle(c->stack, has_pods ? 0 : PATIENCE_MS)) {
+        clear_failed(c, "an operation of the container runtime has not finished");
+        return false;
+    }
+    const bool keeps_key = !*c->failures && !clear_serving_key(c, config);
+
+    if (c->runner && !has_pods && !keeps_key) /* The next reset finds only an instance that is still registered. */
+        runtime_stack_remove(c->stack);
+    else
+        runtime_stack_close(c->stack);
+    if (!*c->failures)
+        clear_node(config);
+    runner_free(c->runner);
+    csi_free(c->csi);
+    refs_static_free(c->refs);
+    loop_free(c->loop);
+    return true;
 }
 
 static int clear_place(void *user, const struct instance_info *place)
@@ -300,16 +334,8 @@ static int clear_place(void *user, const struct instance_info *place)
         leftovers_free(c.leftovers);
         pods_stop(c.runner->pods);
     }
-    if (c.runner && pods_len(c.runner->pods) == 0)
-        runtime_stack_remove(c.stack);
-    else
-        runtime_stack_close(c.stack);
-    if (!*c.failures)
-        clear_node(config);
-    runner_free(c.runner);
-    csi_free(c.csi);
-    refs_static_free(c.refs);
-    loop_free(c.loop);
+    if (!clear_end(&c, config))
+        r->has_abandoned = true;
     r->pods_ended += c.ended;
     for (char **line = c.failures; *line; line++)
         r->failed = command_fail("reset", "%s: %s", config->run_dir, *line);
@@ -453,6 +479,10 @@ static int run_reset(int argc, char **argv)
                                        : reset_all(&r);
         strv_free(r.state_dirs);
         strv_free(r.seen);
+    }
+    if (r.has_abandoned) { /* Its threads and its memory are still there, as when the agent exits. */
+        (void)fflush(NULL);
+        _exit(r.line.code);
     }
     command_line_done(&r.line);
     return r.line.code;

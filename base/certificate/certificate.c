@@ -301,12 +301,14 @@ int certificate_self_signed(const char *dir, const char *name, const char *const
     return r < 0 ? CERTIFICATE_NOT_STORED : 0;
 }
 
-void certificate_forget_self_signed(const char *dir)
+int certificate_forget_self_signed(const char *dir, struct err *err)
 {
     AUTO(free) char *cert_path = xasprintf("%s/oarsman.crt", dir);
     AUTO(free) char *key_path = xasprintf("%s/oarsman.key", dir);
 
-    state_file_remove(cert_path);
-    state_file_remove(key_path);
+    int r = state_file_unlink(key_path, err);
+    if (r == 0)
+        r = state_file_unlink(cert_path, err);
     (void)rmdir(dir);
+    return r;
 }

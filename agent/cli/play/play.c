@@ -34,7 +34,7 @@
 #include "sources/manifest.h"
 #include "terminal.h"
 
-enum { EXIT_REFUSED = 125, CHECK_MS = 20, CREATE_PATIENCE_MS = 5000 /* three tries */ };
+enum { EXIT_REFUSED = 125, CHECK_MS = 20, SETTLE_MS = 20000, CREATE_PATIENCE_MS = 5000 /* three tries */ };
 
 static const int play_signals[] = { SIGINT, SIGTERM, SIGHUP };
 struct play_signal {
@@ -353,6 +353,14 @@ static int play_start(struct play *p, struct err *err)
     return 0;
 }
 
+/* Nothing may be freed under an operation of the runtime. What is left is recorded, as after a kill. */
+static _Noreturn void play_exit_at_once(const struct play *p)
+{
+    terminal_note("the container runtime has not finished its work; oarsman reset removes what is left");
+    (void)fflush(NULL);
+    _exit(p->code);
+}
+
 static void play_finish(struct play *p)
 {
     bool clean = p->runner && pods_len(p->runner->pods) == 0;
@@ -370,6 +378,8 @@ static void play_finish(struct play *p)
     leftovers_free(p->leftovers);
     if (p->runner)
         pods_stop(p->runner->pods);
+    if (!runtime_stack_settle(p->stack, SETTLE_MS))
+        play_exit_at_once(p);
     if (clean)
         runtime_stack_remove(p->stack);
     else

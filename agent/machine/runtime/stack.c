@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "backends.h"
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
@@ -14,6 +15,7 @@
 #include "base/str.h"
 #include "base/worker.h"
 #include "cgroups/cgroups.h"
+#include "container/manager.h"
 #include "container/plugins.h"
 #include "image/image.h"
 #include "instance/instance.h"
@@ -284,6 +286,30 @@ int runtime_stack_open(struct loop *loop, const struct config *config, const str
     }
     *ret = TAKE_PTR(s);
     return 0;
+}
+
+static bool runtime_stack_is_busy(const struct runtime_stack *s)
+{
+    if (s->backends.builtin && rt_containers_are_busy(s->backends.builtin->containers))
+        return true;
+    return s->sandboxes && rt_sandboxes_are_busy(s->sandboxes);
+}
+
+bool runtime_stack_settle(struct runtime_stack *s, int64_t patience_ms)
+{
+    enum { POLL_MS = 100 };
+    const int64_t deadline_ms = clock_boot_ms() + patience_ms;
+
+    if (!s)
+        return true;
+    for (;;) {
+        worker_drain(s->loop); /* Even an abandoned stack must have no job that reads its configuration. */
+        if (!runtime_stack_is_busy(s))
+            return true;
+        if (clock_boot_ms() >= deadline_ms)
+            return false;
+        (void)loop_once(s->loop, POLL_MS);
+    }
 }
 
 static void runtime_stack_close_layers(struct runtime_stack *s)

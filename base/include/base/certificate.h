@@ -45,4 +45,5 @@ int certificate_make(const char *name, const char *const *addresses, int64_t now
 enum { CERTIFICATE_NOT_STORED = 1 };
 int certificate_self_signed(const char *dir, const char *name, const char *const *addresses, int64_t now_s,
                             struct certificate *ret, struct err *err);
-void certificate_forget_self_signed(const char *dir); /* removes the files, and the folder if it is empty */
+/* Removes the files, and the directory if it is empty. */
+int certificate_forget_self_signed(const char *dir, struct err *err);

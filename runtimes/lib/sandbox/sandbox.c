@@ -441,6 +441,11 @@ int rt_sandboxes_look(struct rt_sandboxes *h, struct err *err)
     return rt_objects_reload(&container_of(h, struct sandboxes, handle)->objects, err);
 }
 
+bool rt_sandboxes_are_busy(struct rt_sandboxes *h)
+{
+    return rt_objects_are_busy(&container_of(h, struct sandboxes, handle)->objects);
+}
+
 struct rt_sandboxes *rt_sandboxes_free(struct rt_sandboxes *h)
 {
     struct sandboxes *s = h ? container_of(h, struct sandboxes, handle) : NULL;

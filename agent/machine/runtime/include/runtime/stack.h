@@ -23,7 +23,13 @@ struct runtime_stack;
  * so call it only at startup. */
 int runtime_stack_open(struct loop *loop, const struct config *config, const struct config_warn *warn,
                        struct runtime_stack **ret, struct err *err);
-/* Ends the outstanding operations. Containers keep running. s may be NULL. */
+/*
+ * Runs the loop until no container or sandbox has an operation in progress, or for patience_ms. An operation can outlast
+ * its caller, and one that waits for a child process cannot be ended. If this returns false, the stack must therefore
+ * stay open: the caller frees nothing that the loop refers to, and never runs the loop again. s may be NULL.
+ */
+bool runtime_stack_settle(struct runtime_stack *s, int64_t patience_ms);
+/* Ends the pulls and the calls to CRI runtimes. Containers keep running. s may be NULL, or must have settled. */
 struct runtime_stack *runtime_stack_close(struct runtime_stack *s);
 DEFINE_CLEANUP(struct runtime_stack *, runtime_stack_close)
 /* Closes the stack and removes its bridge, cgroups and run directory. Images stay. No pod may be left. Failures go to

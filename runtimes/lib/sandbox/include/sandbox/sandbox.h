@@ -39,6 +39,7 @@ int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config
                      struct err *err);
 /* For one that observes: reads anew what there is. Blocking, as the beginning. */
 int rt_sandboxes_look(struct rt_sandboxes *s, struct err *err);
+bool rt_sandboxes_are_busy(struct rt_sandboxes *s);             /* An operation is in progress. */
 struct rt_sandboxes *rt_sandboxes_free(struct rt_sandboxes *s); /* sandboxes stay; no operation under way. NULL */
 void rt_sandboxes_set_events(struct rt_sandboxes *s, rt_event_fn fn, void *user);
 /* As rt_network_set_cidr(). Sandboxes with an address that is not of this range are no longer ready, and events say so:
