@@ -16,7 +16,7 @@ bool pod_ends_with_sandbox(const struct pod_record *r, const struct k8s_pod *pod
 /* Merges the container statuses of the Pod object into the record. */
 void record_reported_statuses(struct pod_record *r, const struct k8s_pod *pod);
 /* These two follow the merge of the runtime's state. The first takes the probes' verdicts that the record has missed.
- * A new agent learns why a container cannot be created by trying again; if the pod ends, the second takes that error. */
+ * A new agent learns why a container cannot be created by trying again; if the pod ends, the second takes the error. */
 void record_reported_health(struct pod_record *r, const struct k8s_pod *pod);
 void record_reported_errors(struct pod_record *r, const struct k8s_pod *pod);
 

@@ -24,8 +24,8 @@ struct runtime_stack;
 int runtime_stack_open(struct loop *loop, const struct config *config, const struct config_warn *warn,
                        struct runtime_stack **ret, struct err *err);
 /*
- * Runs the loop until no container or sandbox has an operation in progress, or for patience_ms. An operation can outlast
- * its caller, and one that waits for a child process cannot be ended. If this returns false, the stack must therefore
+ * Runs the loop until no container or sandbox has an operation in progress, or for patience_ms. An operation can
+ * outlast its caller, and one that waits for a child process cannot be ended. If this returns false, the stack must
  * stay open: the caller frees nothing that the loop refers to, and never runs the loop again. s may be NULL.
  */
 bool runtime_stack_settle(struct runtime_stack *s, int64_t patience_ms);
