@@ -56,8 +56,10 @@ static const struct cause failed[] = {
 
 /* Conditions of the node that are not in their healthy state. */
 static const struct cause conditions[] = {
-    { "Ready", "no address range", "pods have no addresses: the cluster assigns no podCIDR to its nodes",
-      "set podCIDR (--pod-cidr) to an unused range, such as 10.85.0.0/24" },
+    { "Ready", "no address range", "pods have no addresses: the cluster has assigned no podCIDR to this node",
+      "check the controller manager, and the Node's events; if it assigns none, set --pod-cidr to an unused range" },
+    { "Ready", " is refused, because ", "it takes no pods, because their addresses would not be unique",
+      "follow the advice at the end of that message" },
     { "Ready", "failed (status)", "the CNI plugin reports that it is not ready",
       "check the plugin's pod on this node" },
     { "Ready", "network not ready", "the pod network is not ready",
@@ -73,6 +75,10 @@ static const struct cause conditions[] = {
       "install the module, and restart the agent" },
     { "NetworkPolicyUnavailable", NULL, "it cannot enforce all NetworkPolicies",
       "see docs/network/network-policies.md" },
+    { "NetworkUnavailable", "no other node", "it takes no new pods, because it is cut off from the other nodes' pods",
+      "repair one of the paths above; the node then returns to service by itself" },
+    { "NetworkUnavailable", "need a tunnel", "it takes no new pods, because it cannot create its tunnel",
+      "install the kernel module, or stop the program that has the UDP port (ss -ulnp); the agent retries" },
     { "NetworkUnavailable", NULL, "its network has not been set up",
       "check the cluster's network plugin or cloud controller, which sets it up" },
 };
@@ -98,6 +104,24 @@ static const struct cause reaching[] = {
       "kubectl apply -f manifests/cluster/services.yaml" },
     { "", "permission to watch Nodes", "pods cannot reach the pods of other nodes",
       "kubectl apply -f manifests/cluster/services.yaml" },
+    { "", "pod addresses: ", "the node's pod CIDR collides with other addresses",
+      "see \"Pod addresses\" in docs/network/routing.md" },
+    { "", "not respond through the tunnel", "pods cannot reach the pods of another node",
+      "allow the tunnel's UDP port (8472 for VXLAN) in both directions, in the nodes' firewalls and between them" },
+    { "", "not respond over the direct route", "pods cannot reach the pods of another node",
+      "check that node's agent; if the network drops pod addresses and the nodes do not change to the tunnel by "
+      "themselves, allow UDP port 8472 and set network.overlay.mode: always" },
+    { "", "no router leads to", "pods cannot reach the pods of another node",
+      "add routes to the pod CIDRs on your routers, or let both nodes use the tunnel: check network.overlay.mode and "
+      "network.bridge.nonMasqueradeCIDRs on both" },
+    { "", "responds neither at", "another node is down, or cut off from this one",
+      "check that machine, and the routes and firewalls between the two" },
+    { "", "although small ones arrive", "large transfers to the pods of another node hang",
+      "set network.bridge.mtu to what the path carries, or let the network pass ICMP errors" },
+    { "", "cannot send probes", "the node cannot test its paths to other nodes",
+      "check that the bridge has that address: ip address" },
+    { "", "no route back", "the pods of a flannel node cannot reach the pods of this one",
+      "see \"With flannel\" in docs/network/routing.md" },
     { "", "pod routes: ", "pods on other nodes may be unreachable", "see docs/network/routing.md" },
     { "", NULL, "the API server cannot be reached",
       "check its address in the kubeconfig, routes, firewalls and proxies" },
@@ -236,6 +260,11 @@ size_t check_node(const struct k8s_node *node, struct buf *out)
         found++;
     }
     return found;
+}
+
+const char *cluster_problem_remedy(const char *line)
+{
+    return find_cause(reaching, ARRAY_LEN(reaching), "", line)->help;
 }
 
 size_t check_cluster(const char *trouble, struct buf *out)

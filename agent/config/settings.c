@@ -391,6 +391,13 @@ const struct setting settings[] = {
     { OARSMAN("network.services"), STRING(network_services), .flag = "network-services", .fallback = "external",
       .choices = "external|builtin",
       .help = "Services, pod routes and policies: external (add-ons), or builtin (the agent; requires mode bridge)" },
+    { OARSMAN("network.podCIDRPool"), STRING(pod_cidr_pool), .flag = "pod-cidr-pool",
+      .fallback = "10.244.0.0/16,fd00:10:244::/48",
+      .help = "ranges in which the built-in network finds a free pod CIDR if the node is given none; empty means that "
+              "it waits" },
+    { OARSMAN("network.testPaths"), BOOL(network_test_paths), .flag = "network-test-paths", .fallback = "true",
+      .help = "test the built-in network's paths to other nodes, tunnel where a direct route fails, and take no pods "
+              "while no node is reachable" },
     { OARSMAN("network.bridge.name"), STRING(bridge_name), .flag = "bridge-name", .fallback = "oarsman0",
       .help = "interface name of the built-in bridge" },
     { OARSMAN("network.bridge.cidr"), STRING(bridge_cidr), .flag = "bridge-cidr",

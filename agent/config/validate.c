@@ -74,6 +74,23 @@ static char *find_no_cidr(const char *text)
     return NULL;
 }
 
+static void check_pod_cidr_pool(const struct check *k)
+{
+    AUTO(strv_free) char **parts = strv_split(str_or(k->c->pod_cidr_pool, ""), ',');
+    size_t previous_len = 0;
+
+    for (size_t i = 0; parts[i]; i++) {
+        struct cidr range = { .address_len = 0 };
+        const bool is_cidr = cidr_parse(parts[i], &range) == 0;
+
+        if (!is_cidr || range.prefix_len < 8 || range.prefix_len > (range.address_len == 4 ? 24 : 64))
+            REFUSE(k, pod_cidr_pool, "expected a range between /8 and /24, or /64 for IPv6, got \"%s\"", parts[i]);
+        else if (i > 1 || range.address_len == previous_len)
+            REFUSE(k, pod_cidr_pool, "expected at most one range of each IP family, got \"%s\"", k->c->pod_cidr_pool);
+        previous_len = range.address_len;
+    }
+}
+
 static void check_network(const struct check *k)
 {
     const struct config *c = k->c;
@@ -89,6 +106,7 @@ static void check_network(const struct check *k)
         REFUSE(k, bridge_cidr, "expected a range such as 10.85.0.0/16, got \"%s\"", bridge_cidr);
     if (pod_cidr)
         REFUSE(k, pod_cidr, "expected a range such as 10.85.0.0/16, got \"%s\"", pod_cidr);
+    check_pod_cidr_pool(k);
     for (char **cidr = c->bridge_non_masquerade_cidrs; cidr && *cidr; cidr++) {
         AUTO(free) char *invalid = find_no_cidr(*cidr);
         if (invalid || !**cidr || strchr(*cidr, ','))

@@ -91,9 +91,19 @@ struct daemon_pod {
     struct leftovers *leftovers;     /* Removes what the pods of an earlier boot have left on disk. */
 };
 
+/* The pod CIDRs of the bridge, each time separated by commas. Any string may be NULL. See pod_cidrs.c. */
+struct daemon_ranges {
+    char *applied;                   /* Those that replace the configured ones, and are stored on disk. */
+    char *refused, *local_refusal;   /* Those that collide with this machine's network, and the message. */
+    char *cluster_refusal;           /* The message about a collision with another node. */
+    bool awaits_claim;               /* The configured ones have not been compared with those of other nodes yet. */
+    struct loop_timer retry;         /* Checks the refused ones again. */
+    struct loop_timer claim_timeout; /* Ends awaits_claim. */
+};
+
 /* The components of agent/network. See network.c and pod_cidrs.c. */
 struct daemon_network {
-    char *pod_cidrs;                    /* The spec.podCIDRs that the bridge uses, separated by commas, or NULL. */
+    struct daemon_ranges ranges;
     uint64_t skipped_cni_config_hash;   /* The hash of the logged error in a CNI configuration, or 0. */
     bool reported_spoofable_addresses;  /* The log says that pods can use each other's addresses. */
     struct rt_util_chains *util_chains; /* NULL while the agent maintains no iptables chains. */
@@ -238,6 +248,7 @@ void daemon_on_refs_changed(void *user, const char *uid);
 int daemon_open_policy(struct daemon *d, struct err *err);
 void daemon_start_policy(struct daemon *d);
 void daemon_open_proxy_and_routes(struct daemon *d);
+void daemon_put_path_metrics(const struct daemon *d, struct buf *out);
 void daemon_report_skipped_cni_config(struct daemon *d);
 void daemon_on_network_changed(void *user);
 /* Starts to maintain the iptables chains, once. It is called when the node is known to be part of a cluster, because
@@ -246,11 +257,17 @@ void daemon_maintain_util_chains(struct daemon *d);
 void daemon_restore_util_chains(struct daemon *d);
 
 /* ---- pod_cidrs.c ---- */
-/* Returns the path of the file with the last spec.podCIDRs. The caller frees it. */
+/* Returns the path of the file with the last pod CIDRs. The caller frees it. */
 char *daemon_pod_cidrs_path(const struct daemon *d);
 /* Gives the bridge its stored CIDRs, and reserves the recorded pods' addresses. Call it before any pod starts. */
 int daemon_restore_pod_addresses(struct daemon *d, struct err *err);
 void daemon_use_pod_cidrs(struct daemon *d, const struct k8s_node *node);
+/* Both return NULL if there are none. */
+const char *daemon_configured_pod_cidrs(const struct daemon *d);
+const char *daemon_pod_cidrs_in_use(const struct daemon *d);
+void daemon_on_range_claim(void *user, const char *usable, const char *refusal); /* see struct routes_opts */
+bool daemon_pod_cidrs_are_refused(const struct daemon *d);
+void daemon_pod_cidrs_trouble(const struct daemon *d, struct buf *ret); /* Appends a line if they collide. */
 
 /* ---- storage.c ---- */
 void daemon_open_csi(struct daemon *d);

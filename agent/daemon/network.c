@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/metrics.h"
 #include "base/str.h"
 #include "daemon_private.h"
 #include "network/services.h"
@@ -111,7 +112,28 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                           .mtu = (unsigned)d->config->bridge_mtu,
                                           .non_masquerade_cidrs = d->config->bridge_non_masquerade_cidrs,
                                           .overlay_mode = d->config->overlay_mode,
-                                          .overlay_port = (uint16_t)d->config->overlay_port });
+                                          .overlay_port = (uint16_t)d->config->overlay_port,
+                                          .events = d->cluster.events,
+                                          .tests_paths = d->config->network_test_paths,
+                                          .configured_cidrs = daemon_configured_pod_cidrs(d),
+                                          .overrides_spec = !str_empty(d->config->bridge_cidr),
+                                          .cidr_pool = d->config->pod_cidr_pool,
+                                          .on_claim = daemon_on_range_claim,
+                                          .user = d });
+    routes_set_ranges_in_use(d->network.routes, daemon_pod_cidrs_in_use(d));
+}
+
+void daemon_put_path_metrics(const struct daemon *d, struct buf *out)
+{
+    if (!d->network.routes)
+        return;
+    const bool is_checked = daemon_pod_cidrs_are_refused(d) || routes_are_checked(d->network.routes);
+    metric_head(out, "oarsman_network_checked", "gauge",
+                "Whether the pod CIDR and the paths to other nodes have been checked, with any result.");
+    buf_printf(out, "oarsman_network_checked %d\n", is_checked);
+    metric_head(out, "oarsman_network_unreachable_peers", "gauge",
+                "Tested nodes whose pod network does not respond, or loses full-sized packets.");
+    buf_printf(out, "oarsman_network_unreachable_peers %zu\n", routes_unreachable_peers(d->network.routes));
 }
 
 /* ---- makeIPTablesUtilChains ---- */

@@ -56,6 +56,7 @@ static void serve_trouble(struct server *s, struct httpd_request *r)
     if (trouble)
         buf_printf(&out, "%s\n", trouble);
     api_servers_trouble(d->cluster.api_servers, &out);
+    daemon_pod_cidrs_trouble(d, &out);
     routes_trouble(d->network.routes, &out);
     if (d->cluster.certificates.ahead_s)
         buf_printf(&out, "this machine's clock is %lld s %s the API server's\n", llabs(d->cluster.certificates.ahead_s),

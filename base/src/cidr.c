@@ -2,6 +2,7 @@
 #include "base/cidr.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "base/ip.h"
 #include "base/mem.h"
@@ -55,4 +56,32 @@ bool cidr_contains(const struct cidr *range, const unsigned char *address, size_
     if (address_len != range->address_len || memcmp(address, range->address, bytes) != 0)
         return false;
     return bits == 0 || (address[bytes] ^ range->address[bytes]) >> (8 - bits) == 0;
+}
+
+bool cidr_overlaps(const struct cidr *a, const struct cidr *b)
+{
+    if (!a->address_len)
+        return false;
+    return cidr_contains(a, b->address, b->address_len) || cidr_contains(b, a->address, a->address_len);
+}
+
+bool cidr_equal(const struct cidr *a, const struct cidr *b)
+{
+    return a->prefix_len == b->prefix_len && cidr_contains(a, b->address, b->address_len);
+}
+
+struct cidr cidr_of_address(const struct ip_address *address)
+{
+    struct cidr range = { .address_len = address->len, .prefix_len = 8U * address->len };
+
+    memcpy(range.address, address->bytes, address->len);
+    return range;
+}
+
+const char *cidr_to_text(const struct cidr *range, char ret[CIDR_TEXT_BYTES])
+{
+    const struct ip_address address = ip_address_from_bytes(range->address, range->address_len);
+
+    (void)snprintf(ret, CIDR_TEXT_BYTES, "%s/%u", IP_ADDRESS_TEXT(&address), range->prefix_len);
+    return ret;
 }

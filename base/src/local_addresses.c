@@ -114,6 +114,14 @@ bool local_address_covers(const struct local_address *a, const unsigned char *by
     return true;
 }
 
+struct cidr local_address_subnet(const struct local_address *a)
+{
+    struct cidr subnet = { .address_len = a->family == AF_INET ? 4 : 16, .prefix_len = a->prefix_len };
+
+    memcpy(subnet.address, a->bytes, subnet.address_len);
+    return subnet;
+}
+
 void local_addresses_done(struct local_addresses *a)
 {
     free(a->items);

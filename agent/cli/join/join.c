@@ -23,6 +23,7 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "join/files.h"
+#include "k8s/subject_access_review.h"
 #include "node/registration.h"
 #include "pki/pki.h"
 #include "service_flags.h"
@@ -235,12 +236,45 @@ static int join_choose_by_probe(struct join *j, const char *kubeconfig, const st
     return write_settings(j, &ret->settings, err);
 }
 
-static void join_print_network(const struct join *j, const struct network_choice *choice)
+/* The two kinds of review have the same fields, but only this one needs no permission. */
+static bool join_may_watch(struct join *j, const struct join_target *node, const char *group, const char *resource)
+{
+    const struct k8s_resource_attributes attributes = { .verb = "watch", .group = group, .resource = resource };
+    const struct k8s_subject_access_review review = { .kind = "SelfSubjectAccessReview",
+                                                      .api_version = "authorization.k8s.io/v1",
+                                                      .spec.resource_attributes = &attributes };
+    const struct k8s_request request = { .verb = K8S_CREATE,
+                                         .kind = K8S_KIND_SUBJECT_ACCESS_REVIEW,
+                                         .api_version = review.api_version,
+                                         .resource = "selfsubjectaccessreviews",
+                                         .object = &review };
+    AUTO(k8s_object_unref) struct k8s_object *response = join_read(j, node, &request, NULL, &(struct err)ERR_INIT);
+    const struct k8s_subject_access_review *result = K8S_OBJECT_AS(response, k8s_subject_access_review);
+
+    return result && result->status.allowed;
+}
+
+static struct network_permissions join_read_permissions(struct join *j, const char *kubeconfig)
+{
+    struct join_target node;
+
+    if (j->network.has_permissions)
+        return (struct network_permissions){ .services = true, .policies = true };
+    if (join_target_parse(j->kubeconfig, kubeconfig, strlen(kubeconfig), j->arena, &node, &(struct err)ERR_INIT) < 0)
+        return (struct network_permissions){ .services = false };
+    return (struct network_permissions){ .services = join_may_watch(j, &node, "discovery.k8s.io", "endpointslices"),
+                                         .policies = join_may_watch(j, &node, "networking.k8s.io", "networkpolicies") };
+}
+
+static void join_print_network(struct join *j, const struct network_choice *choice, const char *kubeconfig)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;
     const bool is_cni = str_eq(choice->settings.mode, "cni");
+    struct network_permissions granted = { .services = false };
 
-    join_network_describe(choice, &text);
+    if (str_eq(choice->settings.services, "builtin"))
+        granted = join_read_permissions(j, kubeconfig);
+    join_network_describe(choice, granted, &text);
     if (is_cni)
         join_describe_prerequisites(&j->network, &text);
     else if (j->network.embeds_proxy && j->network.plugin && strstr(j->network.plugin, "flannel"))
@@ -319,7 +353,7 @@ static int join_finish(struct join *j, const char *pending, const struct network
         return err->code;
     (void)printf("joined %s as node %s: %s, %s\n", j->target.server + strlen("https://"), j->facts.name, j->kubeconfig,
                  j->config);
-    join_print_network(j, choice ? choice : &probed);
+    join_print_network(j, choice ? choice : &probed, buf_str(&kubeconfig));
     return join_start(j, &node, err);
 }
 

@@ -59,14 +59,13 @@ bool join_network_choose(const struct network_evidence *e, struct network_choice
         choose_by_probe(e, ret);
     else
         return false;
-    ret->has_permissions = e->has_permissions;
     const char *usual = str_eq(ret->settings.mode, "bridge") ? "builtin" : "external";
     const char *earlier = str_eq(ret->settings.mode, e->earlier.mode) ? e->earlier.services : NULL;
     ret->settings.services = str_or(e->requested.services, str_or(earlier, usual));
     return true;
 }
 
-void join_network_describe(const struct network_choice *choice, struct buf *out)
+void join_network_describe(const struct network_choice *choice, struct network_permissions granted, struct buf *out)
 {
     const bool is_bridge = str_eq(choice->settings.mode, "bridge");
 
@@ -77,21 +76,22 @@ void join_network_describe(const struct network_choice *choice, struct buf *out)
         buf_puts(out, "  The node becomes Ready when its CNI plugin is configured.\n");
         return;
     }
-    if (str_eq(choice->settings.services, "builtin") && choice->has_permissions)
-        return;
-    if (str_eq(choice->settings.services, "builtin"))
-        buf_puts(
-            out,
-            "  Services need this once in each cluster: kubectl create clusterrolebinding oarsman:services "
-            "--clusterrole=system:node-proxier --group=system:nodes\n"
-            "  NetworkPolicy is not enforced without this, once in each cluster: "
-            "kubectl apply -f manifests/cluster/network-policies.yaml\n"
-            "  Other nodes reach its pods if they use the built-in network or flannel, or have a route to its pod CIDR.\n");
-    else
+    if (str_eq(choice->settings.services, "builtin")) {
+        if (granted.services && granted.policies)
+            return;
+        if (!granted.services)
+            buf_puts(out,
+                     "  Services and routes to other nodes need this once in each cluster: kubectl create "
+                     "clusterrolebinding oarsman:services --clusterrole=system:node-proxier --group=system:nodes\n");
+        if (!granted.policies)
+            buf_puts(out, "  NetworkPolicy is not enforced without this, once in each cluster: "
+                          "kubectl apply -f manifests/cluster/network-policies.yaml\n");
+    } else {
         buf_puts(
             out,
             "  NetworkPolicy is not enforced by the agent with external Services.\n"
             "  Other nodes reach its pods only if they have a route to its pod CIDR. An overlay network gives them none.\n");
+    }
     buf_puts(out, "  To use a CNI plugin instead, run oarsman reset and join again with --network-mode cni.\n");
 }
 

@@ -14,6 +14,11 @@ struct network_settings {
     const char *mode, *services;
 };
 
+/* What the built-in network may read. */
+struct network_permissions {
+    bool services, policies;
+};
+
 struct network_evidence {
     struct network_settings requested; /* on the command line */
     struct network_settings earlier;   /* of this machine's earlier join */
@@ -29,7 +34,6 @@ struct network_evidence {
 
 struct network_choice {
     struct network_settings settings;
-    bool has_permissions;
     char reason[ERR_MSG_MAX];
 };
 
@@ -37,8 +41,8 @@ struct network_choice {
 
 /* Returns false if the choice needs a probe of the cluster. */
 bool join_network_choose(const struct network_evidence *e, struct network_choice *ret);
-/* Writes the choice, its reason, and what the built-in network gives up. */
-void join_network_describe(const struct network_choice *choice, struct buf *out);
+/* Writes the choice, its reason, and what the built-in network lacks or gives up. */
+void join_network_describe(const struct network_choice *choice, struct network_permissions granted, struct buf *out);
 /* server is the URL in the ConfigMap cluster-info, and kubelet_config the cluster's KubeletConfiguration. Either may
  * be NULL. */
 bool join_is_kind(const char *server, const char *kubelet_config);

@@ -16,8 +16,9 @@
 #include "firewall.h"
 #include "join/join.h"
 #include "pki/pki.h"
+#include "pods.h"
 
-enum { POLL_MS = 250, START_MS = 10000, SETTLE_MS = 30000, LIMIT_PAGE_BYTES = 16 * MIB };
+enum { POLL_MS = 250, START_MS = 10000, SETTLE_MS = 45000, LIMIT_PAGE_BYTES = 16 * MIB };
 
 static void join_warn(const char *text)
 {
@@ -71,6 +72,14 @@ static bool join_tunnel_is_up(const struct config *c)
     return false;
 }
 
+/* Only a node with the built-in network has this metric. */
+static bool join_network_is_unchecked(const struct config *c)
+{
+    AUTO(free) char *metrics = join_agent_page(c, "/metrics");
+
+    return metrics && strstr(metrics, "\noarsman_network_checked 0\n");
+}
+
 /* Returns the first step that the running agent has not completed, or NULL. */
 static const char *join_missing_step(const struct join *j, const struct config *c)
 {
@@ -84,7 +93,21 @@ static const char *join_missing_step(const struct join *j, const struct config *
     if (!str_empty(c->api_server_tunnel_url) && !join_tunnel_is_up(c))
         return "the tunnel to the server is down, so kubectl logs and exec fail\n"
                "    → a load balancer or proxy in between must pass TLS through";
+    if (node && join_network_is_unchecked(c))
+        return "the node has no pod CIDR yet, or has not tested its paths to other nodes\n    → oarsman diagnose node";
     return NULL;
+}
+
+/* The page is read after all steps, because a node that is still starting has problems that pass. */
+static void join_warn_about_trouble(const struct config *c)
+{
+    AUTO(free) char *trouble = join_agent_page(c, "/trouble");
+    AUTO(strv_free) char **lines = strv_split(str_or(trouble, ""), '\n');
+
+    for (char **line = lines; *line; line++) {
+        AUTO(free) char *warning = **line ? xasprintf("%s\n    → %s", *line, cluster_problem_remedy(*line)) : NULL;
+        join_warn(warning);
+    }
 }
 
 void join_verify_agent(struct join *j, const struct config *c)
@@ -102,9 +125,7 @@ void join_verify_agent(struct join *j, const struct config *c)
                           : arena_printf(j->arena, "the agent does not respond\n    → %s", agent_service_log_command());
     } while (missing && clock_boot_ms() - start_ms < (trouble ? SETTLE_MS : START_MS));
     join_warn(missing);
-    AUTO(strv_free) char **lines = strv_split(str_or(trouble, ""), '\n');
-    for (char **line = lines; *line; line++)
-        join_warn(*line);
+    join_warn_about_trouble(c);
     if (missing)
         return;
     const char *certificate = c->server_tls_bootstrap ? ", and has a serving certificate" : "";

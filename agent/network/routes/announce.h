@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* announce.h - writes this node's routing annotations, and clears the condition NetworkUnavailable as flanneld does. */
+/* announce.h - writes this node's routing annotations, and its condition NetworkUnavailable. */
 #pragma once
 
 #include "base/loop.h"
@@ -13,7 +13,11 @@ struct announcer {
     const char *node_name;
     struct arena *arena;
     const struct route_announcement *desired; /* NULL: nothing is written. */
-    bool joined_flannel, network_unavailable;
+    struct network_condition {
+        bool is_known;
+        char *reason; /* NULL: the network is available. */
+    } stored, wanted;
+    char *message; /* of the wanted condition */
     struct k8s_writer writer;
     struct k8s_call call;
     struct loop_timer timer;
@@ -24,4 +28,6 @@ struct announcer {
 void announcer_init(struct announcer *a, struct k8s_client *client, const struct k8s_watch *nodes,
                     const char *node_name);
 void announcer_set_plan(struct announcer *a, const struct route_plan *plan);
+/* reason is NULL if the network is available. An available network adds no condition. The strings are copied. */
+void announcer_set_condition(struct announcer *a, const char *reason, const char *message);
 void announcer_set_node(struct announcer *a, const struct k8s_node *node);

@@ -6,6 +6,12 @@
 #include "base/arena.h"
 #include "base/limits.h"
 
+static const char *const condition_kinds[] = { [ROUTE_CONDITION_OTHER] = "", [ROUTE_CONDITION_READY] = "Ready" };
+static const char *const condition_statuses[] = { [ROUTE_CONDITION_NOT_TRUE] = "", [ROUTE_CONDITION_TRUE] = "True" };
+JSON_WORDS_TYPE(route_condition_kind, condition_kinds);
+JSON_WORDS_TYPE(route_condition_status, condition_statuses);
+
+JSON_TYPE(route_condition, ROUTE_CONDITION_FIELDS);
 JSON_TYPE(route_announcement, ROUTE_ANNOUNCEMENT_FIELDS);
 JSON_TYPE(route_annotations, ROUTE_ANNOTATIONS_FIELDS);
 JSON_TYPE(route_node_meta, ROUTE_NODE_META_FIELDS);
@@ -18,14 +24,37 @@ JSON_TYPE(route_node, ROUTE_NODE_FIELDS);
     F(value, const char *, mac, "VtepMAC", 0)
 JSON_DEFINE(flannel_vtep, FLANNEL_VTEP_FIELDS);
 
-enum { VNI_MAX = 0xffffff, POD_PREFIX_MIN = 8 };
+enum { VNI_MAX = 0xffffff };
+
+static enum peer_readiness node_readiness_of(const struct route_node *node)
+{
+    for (size_t i = 0; i < node->status.conditions.len; i++) {
+        const struct route_condition *c = &node->status.conditions.items[i];
+        if (c->type == ROUTE_CONDITION_READY)
+            return c->status == ROUTE_CONDITION_TRUE ? PEER_READY : PEER_NOT_READY;
+    }
+    return PEER_UNREPORTED;
+}
 
 bool route_node_equal(const struct route_node *a, const struct route_node *b)
 {
     struct route_node same_version = *b;
 
     same_version.metadata.resource_version = a->metadata.resource_version;
-    return json_equal(&route_node_type, a, &same_version);
+    same_version.status.conditions = a->status.conditions;
+    return node_readiness_of(a) == node_readiness_of(b) && json_equal(&route_node_type, a, &same_version);
+}
+
+int peer_compare_rank(const void *a, const void *b)
+{
+    const struct peer *first = a, *second = b;
+    const struct route_node_meta *x = &first->node->metadata, *y = &second->node->metadata;
+
+    if (first->has_spec_ranges != second->has_spec_ranges)
+        return first->has_spec_ranges ? -1 : 1;
+    if (x->created.unix_ns != y->created.unix_ns)
+        return x->created.unix_ns < y->created.unix_ns ? -1 : 1;
+    return strcmp(str_or(x->name, ""), str_or(y->name, ""));
 }
 
 /* Excludes unspecified, loopback and multicast addresses, and the link-local ones of IPv6. */
@@ -50,13 +79,29 @@ struct ip_address peer_parse_address(const char *text, enum rt_route_family fami
     return a;
 }
 
-static void parse_pod_cidr(struct peer *p, const char *text)
+struct ip_address peer_internal_ip(const struct k8s_node_address *addresses, size_t len, enum rt_route_family family)
 {
-    struct cidr cidr;
+    struct ip_address address = { .len = 0 };
 
-    if (cidr_parse_network(text, &cidr) == 0 && cidr.prefix_len >= POD_PREFIX_MIN &&
-        cidr.prefix_len + 2 <= 8 * cidr.address_len)
-        p->family[rt_route_family_of(cidr.address_len)].pods = cidr;
+    for (size_t i = 0; i < len && !address.len; i++)
+        if (str_eq(addresses[i].type, "InternalIP"))
+            address = peer_parse_address(addresses[i].address, family);
+    return address;
+}
+
+static void parse_pod_cidrs(struct peer *p)
+{
+    const struct route_node_spec *spec = &p->node->spec;
+    const struct route_annotations *a = &p->node->metadata.annotations;
+
+    pod_ranges_add(&p->ranges, spec->pod_cidr);
+    for (size_t i = 0; i < spec->pod_cidrs.len; i++)
+        pod_ranges_add(&p->ranges, spec->pod_cidrs.items[i]);
+    p->has_spec_ranges = !str_empty(spec->pod_cidr) || spec->pod_cidrs.len > 0;
+    if (!p->has_spec_ranges && str_eq(a->pod_routes, "true"))
+        p->ranges = pod_ranges_parse(a->announced.pod_cidrs);
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        p->family[f].pods = p->ranges.of[f];
 }
 
 static void parse_subnets(struct peer *p, const char *text)
@@ -120,15 +165,11 @@ static void parse_flannel(struct peer *p, const struct route_announcement *a)
 struct peer peer_parse(const struct route_node *node)
 {
     const struct route_annotations *a = &node->metadata.annotations;
-    struct peer p = { .node = node };
+    struct peer p = { .node = node, .readiness = node_readiness_of(node) };
 
-    parse_pod_cidr(&p, node->spec.pod_cidr);
-    for (size_t i = 0; i < node->spec.pod_cidrs.len; i++)
-        parse_pod_cidr(&p, node->spec.pod_cidrs.items[i]);
+    parse_pod_cidrs(&p);
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
-        for (size_t i = 0; i < node->status.addresses.len && !p.family[f].address.len; i++)
-            if (str_eq(node->status.addresses.items[i].type, "InternalIP"))
-                p.family[f].address = peer_parse_address(node->status.addresses.items[i].address, f);
+        p.family[f].address = peer_internal_ip(node->status.addresses.items, node->status.addresses.len, f);
     if (str_eq(a->announced.managed, "true"))
         parse_flannel(&p, &a->announced);
     if (str_eq(a->pod_routes, "true")) {

@@ -4,6 +4,7 @@
 
 #include "k8s/node_network.h"
 #include "network/routes.h"
+#include "routes/pod_ranges.h"
 
 #define FLANNEL_KEY(name) "flannel.alpha.coreos.com/" name
 
@@ -11,9 +12,12 @@
  * The annotations that this component writes. "subnets" has one CIDR for each family, separated by a comma. It means
  * that the node wants a tunnel to nodes outside of them, and lets both ends of a route reach the same decision.
  * The prefix length 0 means that routers know the pod CIDRs, and declines all tunnels from built-in nodes.
+ * claim.h explains "pod_cidrs", and fallback.h "tunnel_to".
  */
 #define ROUTE_ANNOUNCEMENT_FIELDS(F)                                       \
     F(value, const char *, subnets, "node.oarsman.dev/direct-subnets", 0)  \
+    F(value, const char *, pod_cidrs, "node.oarsman.dev/pod-cidrs", 0)     \
+    F(value, const char *, tunnel_to, "node.oarsman.dev/tunnel-to", 0)     \
     F(value, const char *, managed, FLANNEL_KEY("kube-subnet-manager"), 0) \
     F(value, const char *, backend, FLANNEL_KEY("backend-type"), 0)        \
     F(value, const char *, public_ip, FLANNEL_KEY("public-ip"), 0)         \
@@ -45,7 +49,21 @@ JSON_STRUCT(route_node_meta, ROUTE_NODE_META_FIELDS);
     F(values, const char *, pod_cidrs, "podCIDRs", 0)
 JSON_STRUCT(route_node_spec, ROUTE_NODE_SPEC_FIELDS);
 
-#define ROUTE_NODE_STATUS_FIELDS(F) F(objects, k8s_node_address, addresses, "addresses", 0)
+/* Words take less memory than strings, in a watch of thousands of Nodes. */
+enum route_condition_kind { ROUTE_CONDITION_OTHER, ROUTE_CONDITION_READY };
+JSON_WORDS(route_condition_kind);
+enum route_condition_status { ROUTE_CONDITION_NOT_TRUE, ROUTE_CONDITION_TRUE };
+JSON_WORDS(route_condition_status);
+
+#define ROUTE_CONDITION_FIELDS(F)                  \
+    F(word, route_condition_kind, type, "type", 0) \
+    F(word, route_condition_status, status, "status", 0)
+JSON_STRUCT(route_condition, ROUTE_CONDITION_FIELDS);
+
+#define ROUTE_NODE_STATUS_FIELDS(F)                          \
+    F(objects, k8s_node_address, addresses, "addresses", 0)  \
+    F(objects, route_condition, conditions, "conditions", 0) \
+    F(embed, k8s_node_daemon_endpoints, daemon_endpoints, "daemonEndpoints", 0)
 JSON_STRUCT(route_node_status, ROUTE_NODE_STATUS_FIELDS);
 
 #define ROUTE_NODE_FIELDS(F)                           \
@@ -54,7 +72,7 @@ JSON_STRUCT(route_node_status, ROUTE_NODE_STATUS_FIELDS);
     F(embed, route_node_status, status, "status", 0)
 JSON_STRUCT(route_node, ROUTE_NODE_FIELDS);
 
-/* Ignores the resourceVersion, which is all that a periodic status report changes here. */
+/* Ignores the resourceVersion and the conditions other than Ready, so a periodic status report is no change. */
 bool route_node_equal(const struct route_node *a, const struct route_node *b);
 
 enum peer_kind {
@@ -63,6 +81,8 @@ enum peer_kind {
     PEER_FLANNEL,
 };
 
+enum peer_readiness { PEER_UNREPORTED, PEER_READY, PEER_NOT_READY };
+
 enum flannel_backend { BACKEND_NONE, BACKEND_VXLAN, BACKEND_HOST_GW, BACKEND_UNSUPPORTED };
 enum { FLANNEL_DEFAULT_VNI = 1 };
 
@@ -70,6 +90,9 @@ struct peer {
     const struct route_node *node;
     enum peer_kind kind;
     bool predates_overlay; /* see NODE_NETWORK_REVISION */
+    enum peer_readiness readiness;
+    struct pod_ranges ranges; /* from its spec, or else from its announcement */
+    bool has_spec_ranges;
     enum flannel_backend backend;
     uint32_t vni;
     struct peer_family { /* An absent or invalid value has the length 0. */
@@ -80,5 +103,9 @@ struct peer {
     } family[RT_ROUTE_FAMILY_NR];
 };
 struct peer peer_parse(const struct route_node *node);
+/* Orders two nodes by their right to a pod CIDR that both have: one from the spec is first, and then the older node. */
+int peer_compare_rank(const void *a, const void *b);
 /* Returns an address of length 0 unless the text is an address of this family that a node can have. */
 struct ip_address peer_parse_address(const char *text, enum rt_route_family family);
+/* Returns the first InternalIP for which that holds. */
+struct ip_address peer_internal_ip(const struct k8s_node_address *addresses, size_t len, enum rt_route_family family);

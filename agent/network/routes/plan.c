@@ -13,6 +13,8 @@
 #include "base/arena.h"
 #include "base/mem.h"
 
+enum { USUAL_POD_MTU = 1500, USUAL_KUBELET_PORT = 10250, BRIDGE_ADDRESS_OFFSET = 1 };
+
 struct planner {
     const struct route_plan_input *in;
     struct route_plan plan;
@@ -23,18 +25,12 @@ struct planner {
     uint32_t vni;
     bool can_announce[RT_ROUTE_FAMILY_NR], announces[RT_ROUTE_FAMILY_NR];
     bool is_routed[RT_ROUTE_FAMILY_NR]; /* The configuration states that other nodes have a route to our pods. */
+    struct path_sample sample;
 };
 
 static bool covers(const struct cidr *range, const struct ip_address *a)
 {
     return a->len && cidr_contains(range, a->bytes, a->len);
-}
-
-static bool overlap(const struct cidr *a, const struct cidr *b)
-{
-    if (!a->address_len || !b->address_len)
-        return false;
-    return cidr_contains(a, b->address, b->address_len) || cidr_contains(b, a->address, a->address_len);
 }
 
 static const struct local_address *find_local(const struct rt_underlay *u, const struct ip_address *a)
@@ -67,6 +63,8 @@ static const char *describe_problem(struct planner *p, enum route_problem proble
                                   "pass both addresses to --node-ip",
         [ROUTE_CIDR_CONFLICT] = "gets no route, because its pod CIDR overlaps another one, or the address of that "
                                 "node, this node or the API server",
+        [ROUTE_OTHER_OWN_CIDR] = "routes to this Node's spec.podCIDR, but the pods here have other addresses: remove "
+                                 "network.bridge.cidr",
         [ROUTE_PEER_WITHOUT_TUNNEL] = "has not announced its end of the VXLAN tunnel",
         [ROUTE_OFF_LINK] = "gets no route, because it is not on the same link and there is no tunnel to it",
     };
@@ -95,16 +93,6 @@ static void report_problem(struct planner *p, enum route_problem problem, const 
 
 /* ---- the cluster ---- */
 
-static int compare_age(const void *a, const void *b)
-{
-    const struct route_node_meta *x = &((const struct peer *)a)->node->metadata,
-                                 *y = &((const struct peer *)b)->node->metadata;
-
-    if (x->created.unix_ns != y->created.unix_ns)
-        return x->created.unix_ns < y->created.unix_ns ? -1 : 1;
-    return strcmp(str_or(x->name, ""), str_or(y->name, ""));
-}
-
 static void parse_nodes(struct planner *p)
 {
     p->peers = xcalloc(p->in->nodes_len + 1, sizeof(*p->peers));
@@ -115,7 +103,7 @@ static void parse_nodes(struct planner *p)
         else
             p->peers[p->peers_len++] = peer;
     }
-    qsort(p->peers, p->peers_len, sizeof(*p->peers), compare_age);
+    qsort(p->peers, p->peers_len, sizeof(*p->peers), peer_compare_rank);
 }
 
 static bool has_public_ip(const struct peer *peer)
@@ -189,7 +177,7 @@ static bool is_routed_by_network(const struct route_plan_input *in, const struct
     struct cidr range;
 
     for (char *const *text = in->routed_cidrs; text && *text; text++)
-        if (cidr_parse_network(*text, &range) == 0 && overlap(&range, pods))
+        if (cidr_parse_network(*text, &range) == 0 && cidr_overlaps(&range, pods))
             return in->mode == OVERLAY_AUTO;
     return false;
 }
@@ -268,7 +256,7 @@ static bool route_to_flannel(struct planner *p, const struct peer *peer, enum rt
                            is_on_link(p->in->underlay, &to->public_ip);
     if (!is_direct && p->backend == BACKEND_HOST_GW)
         return false;
-    p->plan.joined_flannel = p->announces[f] = true;
+    p->announces[f] = true;
     if (!is_direct)
         p->plan.needs_tunnel[f] = true;
     add_peer_route(p, to, to->public_ip, !is_direct);
@@ -276,15 +264,34 @@ static bool route_to_flannel(struct planner *p, const struct peer *peer, enum rt
     return true;
 }
 
-static bool tunnel_to_builtin(struct planner *p, const struct peer *peer, enum rt_route_family f)
+static bool both_accept_tunnel(const struct planner *p, const struct peer *peer, enum rt_route_family f)
 {
     const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
 
     if (p->self.predates_overlay && peer->predates_overlay)
         return false;
-    if (p->backend != BACKEND_VXLAN || !to->subnet.prefix_len || p->is_routed[f] || !own->subnet.address_len)
+    return p->backend == BACKEND_VXLAN && to->subnet.prefix_len && !p->is_routed[f] && own->subnet.address_len;
+}
+
+static bool has_fallen_back(const struct peer *from, const struct peer *to, enum rt_route_family f)
+{
+    return fallback_lists(from->node->metadata.annotations.announced.tunnel_to, &to->family[f].address);
+}
+
+static bool prefers_direct_route(const struct planner *p, const struct peer *peer, enum rt_route_family f)
+{
+    const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
+
+    if (p->in->mode == OVERLAY_ALWAYS || !covers(&own->subnet, &to->address) || !covers(&to->subnet, &own->address))
         return false;
-    if (p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address) && covers(&to->subnet, &own->address))
+    return !has_fallen_back(&p->self, peer, f) && !has_fallen_back(peer, &p->self, f);
+}
+
+static bool tunnel_to_builtin(struct planner *p, const struct peer *peer, enum rt_route_family f)
+{
+    const struct peer_family *to = &peer->family[f];
+
+    if (!both_accept_tunnel(p, peer, f) || prefers_direct_route(p, peer, f))
         return false;
     if (*p->in->underlay->foreign_link)
         report_problem(p, ROUTE_FOREIGN_LINK, peer);
@@ -331,9 +338,85 @@ static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_ro
         keep_source(p, to);
 }
 
+/* ---- paths to test ---- */
+
+static struct ip_address address_in_range(const struct cidr *range, unsigned char offset)
+{
+    struct ip_address address = ip_address_from_bytes(range->address, range->address_len);
+
+    address.bytes[address.len - 1] |= offset;
+    return address;
+}
+
+/* route is NULL if there is none. */
+static struct route_path describe_path(const struct planner *p, const struct peer *peer, enum rt_route_family f,
+                                       const struct rt_route *route)
+{
+    const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
+    const int32_t port = peer->node->status.daemon_endpoints.kubelet_endpoint.port;
+    struct route_path path = {
+        .name = str_or(peer->node->metadata.name, ""),
+        .ends = { .source = address_in_range(&own->pods, BRIDGE_ADDRESS_OFFSET),
+                  .pods = to->pods,
+                  .target = address_in_range(&to->pods, BRIDGE_ADDRESS_OFFSET),
+                  .node = to->address,
+                  .port = port > 0 && port <= UINT16_MAX ? (uint16_t)port : USUAL_KUBELET_PORT,
+                  .max_size = p->in->pod_mtu ? p->in->pod_mtu : USUAL_POD_MTU },
+        .kind = PATH_UNROUTED,
+        .is_on_link = is_on_link(p->in->underlay, &to->address),
+        .is_primary = f == p->self.ranges.primary,
+        .is_ready = peer->readiness == PEER_READY,
+        .is_known = peer->kind == PEER_BUILTIN || (peer->kind == PEER_FLANNEL && p->backend != BACKEND_NONE),
+    };
+
+    if (route)
+        path.kind = route->is_tunneled ? PATH_TUNNEL : PATH_DIRECT;
+    if (peer->kind == PEER_BUILTIN && both_accept_tunnel(p, peer, f)) {
+        path.can_fall_back = p->can_announce[f] && p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address);
+        path.is_fallback = path.can_fall_back && has_fallen_back(&p->self, peer, f);
+        path.lacks_its_tunnel = !route && p->announces[f];
+    }
+    if (route && !path.can_fall_back)
+        path.ends.node = route->node;
+    /* flannel has no bridge before its first pod, but its tunnel always has an address. */
+    if (peer->kind == PEER_FLANNEL && path.kind == PATH_TUNNEL)
+        path.ends.target = address_in_range(&to->pods, 0);
+    return path;
+}
+
+static void plan_path(struct planner *p, const struct peer *peer, enum rt_route_family f)
+{
+    const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
+    const size_t routes_len = p->plan.routes_len, unmasqueraded_len = p->plan.unmasqueraded_len;
+
+    route_to_peer(p, peer, f);
+    const struct rt_route *route = p->plan.routes_len > routes_len ? &p->plan.routes[routes_len] : NULL;
+    if (!own->pods.address_len)
+        return;
+    if (!route && (!to->address.len || find_local(p->in->underlay, &to->address)))
+        return;
+    struct route_path path = describe_path(p, peer, f, route);
+    const bool is_masqueraded = p->plan.unmasqueraded_len == unmasqueraded_len;
+    path.is_one_way = route && is_masqueraded && peer->kind == PEER_FLANNEL && path.is_known;
+    if (p->in->tunnel_failed[f] && path.is_primary && path.is_known && (!route || path.is_one_way))
+        p->plan.lacks_tunnel = true;
+    if (!cidr_equal(&own->pods, &p->in->ranges.in_use.of[f])) {
+        if (p->in->ranges.overrides_spec && p->self.has_spec_ranges && path.is_primary)
+            report_problem(p, ROUTE_OTHER_OWN_CIDR, peer);
+        return;
+    }
+    /* The configuration says that routers know the way, and another plugin's node need not respond. */
+    if (!route && !path.is_known && (p->in->mode == OVERLAY_NEVER || p->is_routed[f]))
+        return;
+    if (peer->readiness != PEER_NOT_READY)
+        path_sample_offer(&p->sample, p->in->node_name, &path);
+}
+
+/* ---- all nodes ---- */
+
 struct destination {
     const struct cidr *pods;
-    const struct peer *peer; /* An older node has a lower address. */
+    const struct peer *peer; /* The peers are in the order of their rank. */
 };
 
 static int compare_destinations(const void *a, const void *b)
@@ -346,8 +429,8 @@ static int compare_destinations(const void *a, const void *b)
 
 static bool conflicts_with_ends(const struct peer_family *own, const struct peer_family *to)
 {
-    return overlap(&to->pods, &own->pods) || covers(&to->pods, &own->address) || covers(&to->pods, &to->address) ||
-           covers(&to->pods, &to->public_ip);
+    return cidr_overlaps(&to->pods, &own->pods) || covers(&to->pods, &own->address) ||
+           covers(&to->pods, &to->address) || covers(&to->pods, &to->public_ip);
 }
 
 /* With such a route, the agent could never learn that the node has been deleted. */
@@ -377,8 +460,8 @@ static void route_family(struct planner *p, enum rt_route_family f)
             all[len++] = (struct destination){ &to->pods, &p->peers[i] };
     }
     qsort(all, len, sizeof(*all), compare_destinations);
-    for (size_t i = 0; i < len; i++) { /* Of two nodes whose pod CIDRs overlap, the older one gets the route. */
-        if (kept == 0 || !overlap(all[kept - 1].pods, all[i].pods)) {
+    for (size_t i = 0; i < len; i++) { /* Of two nodes whose pod CIDRs overlap, the first in rank gets the route. */
+        if (kept == 0 || !cidr_overlaps(all[kept - 1].pods, all[i].pods)) {
             all[kept++] = all[i];
         } else if (all[kept - 1].peer < all[i].peer) {
             report_problem(p, ROUTE_CIDR_CONFLICT, all[i].peer);
@@ -388,23 +471,23 @@ static void route_family(struct planner *p, enum rt_route_family f)
         }
     }
     for (size_t i = 0; i < kept; i++)
-        route_to_peer(p, all[i].peer, f);
+        plan_path(p, all[i].peer, f);
 }
 
 /* ---- annotations ---- */
 
 /* A failed tunnel does not withdraw them. Two such nodes would stop needing a tunnel, and start again without end. */
-static const char *format_subnets(const struct planner *p)
+static const char *format_subnets(const struct planner *p, const char *tunnel_to)
 {
     const char *text = NULL;
 
-    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
         const struct peer_family *own = &p->self.family[f];
 
         if (!p->can_announce[f] || !own->subnet.address_len)
             continue;
         unsigned prefix_len = p->is_routed[f] ? 0 : own->subnet.prefix_len;
-        if (p->in->mode == OVERLAY_ALWAYS)
+        if (p->in->mode == OVERLAY_ALWAYS || (!p->is_routed[f] && fallback_lists_all(tunnel_to, f)))
             prefix_len = 8u * own->address.len;
         text = arena_printf(p->plan.arena, "%s%s%s/%u", str_or(text, ""), text ? "," : "",
                             IP_ADDRESS_TEXT(&own->address), prefix_len);
@@ -441,8 +524,25 @@ static const struct route_announcement *plan_announcement(const struct planner *
                                 p->self.backend == BACKEND_UNSUPPORTED;
     if (!a.managed && may_be_foreign)
         a = *stored;
-    a.subnets = format_subnets(p);
+    a.pod_cidrs = p->plan.claim.announced;
+    a.tunnel_to = fallback_update(stored->tunnel_to, p->in->fallback_changes, p->in->fallback_changes_len, p->peers,
+                                  p->peers_len, p->plan.arena);
+    a.subnets = format_subnets(p, a.tunnel_to);
     return json_dup(&route_announcement_type, &a, p->plan.arena);
+}
+
+static struct claim plan_claim(const struct planner *p)
+{
+    const struct claim_input in = { .settings = &p->in->ranges,
+                                    .node_name = p->in->node_name,
+                                    .self = &p->self,
+                                    .peers = p->peers,
+                                    .peers_len = p->peers_len,
+                                    .addresses = &p->in->underlay->addresses,
+                                    .api_servers = p->in->api_servers,
+                                    .api_servers_len = p->in->api_servers_len };
+
+    return claim_decide(&in, p->plan.arena);
 }
 
 struct route_plan route_plan(const struct route_plan_input *in)
@@ -453,6 +553,7 @@ struct route_plan route_plan(const struct route_plan_input *in)
     p.plan.routes = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.routes));
     p.plan.unmasqueraded = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.unmasqueraded));
     if (p.self.node) {
+        p.plan.claim = plan_claim(&p);
         if (in->mode != OVERLAY_NEVER)
             choose_backend(&p);
         for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
@@ -462,6 +563,7 @@ struct route_plan route_plan(const struct route_plan_input *in)
         route_family(&p, f);
     if (p.self.node)
         p.plan.announcement = plan_announcement(&p);
+    p.plan.paths_len = path_sample_list(&p.sample, p.plan.arena, &p.plan.paths);
     p.plan.filters_bridged = p.self.kind == PEER_BUILTIN && !p.self.predates_overlay;
     free(p.peers);
     return p.plan;

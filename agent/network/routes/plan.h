@@ -2,7 +2,10 @@
 /* plan.h - decides how this node reaches the pods of each other node, and what it announces to them. Pure. */
 #pragma once
 
+#include "claim.h"
+#include "fallback.h"
 #include "peer.h"
+#include "sample.h"
 
 enum overlay_mode { OVERLAY_AUTO, OVERLAY_CROSS_SUBNET, OVERLAY_ALWAYS, OVERLAY_NEVER, OVERLAY_MODE_NR };
 
@@ -17,6 +20,10 @@ struct route_plan_input {
     char *const *routed_cidrs; /* nonMasqueradeCIDRs, NULL-terminated; may be NULL */
     const struct ip_endpoint *api_servers;
     size_t api_servers_len;
+    struct claim_settings ranges;
+    const struct fallback_change *fallback_changes;
+    size_t fallback_changes_len;
+    unsigned pod_mtu; /* network.bridge.mtu */
 };
 
 enum route_problem {
@@ -27,6 +34,7 @@ enum route_problem {
     ROUTE_MISSING_FAMILY,
     ROUTE_MISSING_ADDRESS,
     ROUTE_CIDR_CONFLICT,
+    ROUTE_OTHER_OWN_CIDR,
     ROUTE_PEER_WITHOUT_TUNNEL,
     ROUTE_OFF_LINK, /* The network's routers may know the way, so this need not be a fault. */
     ROUTE_PROBLEM_NR,
@@ -44,8 +52,11 @@ struct route_plan {
     struct rt_tunnel tunnels[RT_ROUTE_FAMILY_NR];
     const struct route_announcement *announcement; /* NULL: this node has no Node. */
     bool filters_bridged;                          /* for rt_network_filter_bridged() */
-    bool joined_flannel;                           /* A node that runs flannel has a route back. */
-    const char *problems[ROUTE_PROBLEM_NR];        /* a message about the first node that has each, or NULL */
+    bool lacks_tunnel; /* A node is out of reach in the primary family, because the tunnel has failed. */
+    struct claim claim;
+    const struct route_path *paths; /* those to test */
+    size_t paths_len;
+    const char *problems[ROUTE_PROBLEM_NR]; /* a message about the first node that has each, or NULL */
 };
 struct route_plan route_plan(const struct route_plan_input *in);
 void route_plan_done(struct route_plan *plan);

@@ -15,8 +15,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "claimant.h"
+#include "events/events.h"
 #include "network/network.h"
 #include "network/tunnel_table.h"
+#include "tester.h"
 
 #define NO_NODE_PERMISSION "nodes lack permission to watch Nodes"
 
@@ -46,6 +49,12 @@ struct routes {
     struct route_pass *pass; /* NULL: none is running. */
     struct announcer announcer;
     char *problems[PROBLEM_NR];
+    struct claimant claimant;
+    bool is_planned; /* The last pass had the current Nodes, and the pod CIDRs that the bridge has. */
+    bool lacks_tunnel;
+    struct path_tester tester;
+    struct path_verdict verdict;
+    uint64_t reported_paths; /* the hash of the logged problems */
 };
 
 struct route_pass {
@@ -57,6 +66,8 @@ struct route_pass {
     struct route_plan_input input;
     char **routed_cidrs;
     struct ip_endpoint api_servers[K8S_PEERS_MAX];
+    struct fallback_change fallback_changes[SAMPLE_PATHS];
+    bool is_listed; /* The Nodes are not from a snapshot. */
     unsigned max_mtu;
     bool only_restores; /* The pass adds what is missing, and changes nothing that exists. */
     /* results */
@@ -161,6 +172,115 @@ static void apply_tunnel_mtu(struct routes *r, const struct route_pass *p)
     set_problem(r, PROBLEM_MTU, problem);
 }
 
+/* ---- the tests of the paths ---- */
+
+static bool path_has_problem(const struct path_health *h)
+{
+    return h->state != PATH_UNTESTED && h->state != PATH_WORKS;
+}
+
+/* A fault that both families of a node share gets one line. */
+static void describe_paths(const struct routes *r, const char *prefix, struct buf *ret)
+{
+    const struct path_table *t = &r->tester.table;
+
+    for (const struct path_health *h = t->items; h < t->items + t->len; h++) {
+        const bool is_repeated = h > t->items && str_eq(h[-1].path.name, h->path.name) && h[-1].state == h->state &&
+                                 h[-1].tested_kind == h->tested_kind;
+        if (!path_has_problem(h) || is_repeated)
+            continue;
+        buf_puts(ret, prefix);
+        path_describe_problem(h, ret);
+        buf_putc(ret, '\n');
+    }
+}
+
+static void report_paths(struct routes *r, const char *problems)
+{
+    const struct k8s_object_reference node = { .kind = "Node", .name = r->opts.node_name, .uid = r->opts.node_name };
+    const uint64_t hash = *problems ? str_hash(problems, strlen(problems)) : 0;
+
+    if (hash == r->reported_paths)
+        return;
+    r->reported_paths = hash;
+    if (!hash) {
+        log_info(mod, "no tested path fails any more", "paths=%zu", r->tester.table.len);
+        return;
+    }
+    log_problem(problems);
+    events_record(r->opts.events, &node, EVENT_WARNING, "PodNetworkUnreachable", "%s", problems);
+}
+
+static void update_network_condition(struct routes *r, const char *problems)
+{
+    AUTO(free) char *message = NULL;
+
+    if (r->lacks_tunnel) {
+        message = xasprintf("Other nodes need a tunnel: %s", str_or(r->problems[PROBLEM_TUNNEL], "it is missing"));
+        announcer_set_condition(&r->announcer, NODE_TUNNEL_FAILED, message);
+    } else if (r->verdict.reach == REACH_NONE) {
+        message = xasprintf("The pods of no other node are reachable: %.*s", (int)strcspn(problems, ";"), problems);
+        announcer_set_condition(&r->announcer, NODE_NO_PEER_REACHABLE, message);
+    } else if (r->mode == OVERLAY_NEVER && str_eq(r->announcer.stored.reason, "NoRouteCreated")) {
+        r->announcer.wanted.is_known = false; /* This node depends on the routes of that cloud controller. */
+    } else if (r->verdict.reach == REACH_SOME) {
+        announcer_set_condition(&r->announcer, NULL, NULL);
+    }
+}
+
+static void evaluate_paths(struct routes *r)
+{
+    AUTO(buf_done) struct buf lines = BUF_TEXT;
+
+    if (!k8s_watch_listed(&r->nodes) || k8s_client_trouble(r->opts.client))
+        path_tester_distrust_nodes(&r->tester);
+    path_table_evaluate(&r->tester.table, clock_boot_ms(), &r->verdict);
+    describe_paths(r, " ", &lines);
+    for (size_t i = 0; i < lines.len; i++)
+        if (lines.data[i] == '\n')
+            lines.data[i] = i + 1 < lines.len ? ';' : '\0';
+    const char *problems = lines.len ? buf_str(&lines) + 1 : "";
+    report_paths(r, problems);
+    if (r->is_planned)
+        update_network_condition(r, problems);
+}
+
+static void routes_on_round(struct path_tester *t)
+{
+    struct routes *r = container_of(t, struct routes, tester);
+
+    evaluate_paths(r);
+    if (r->verdict.changes_len > 0)
+        schedule_pass(r, 0);
+}
+
+/* ---- the result of a pass ---- */
+
+static bool plan_has_ranges_in_use(const struct routes *r, const struct route_pass *p)
+{
+    const struct claim_settings *used = &p->input.ranges;
+
+    if (!pod_ranges_equal(&used->in_use, &r->claimant.settings.in_use))
+        return false;
+    for (size_t i = 0; i < p->plan.own_len && !used->overrides_spec; i++)
+        if (!cidr_equal(&p->plan.own[i], &used->in_use.of[rt_route_family_of(p->plan.own[i].address_len)]))
+            return false;
+    return p->plan.own_len > 0;
+}
+
+static void apply_claim_and_paths(struct routes *r, const struct route_pass *p)
+{
+    const struct route_plan *plan = &p->plan;
+    const bool tests_paths = r->opts.tests_paths && !plan->claim.refusal;
+
+    r->is_planned = p->is_listed && !plan->claim.refusal && plan_has_ranges_in_use(r, p);
+    r->lacks_tunnel = plan->lacks_tunnel;
+    path_tester_set_paths(&r->tester, plan->paths, tests_paths ? plan->paths_len : 0);
+    evaluate_paths(r);
+    if (p->is_listed && plan->announcement)
+        claimant_apply(&r->claimant, &plan->claim);
+}
+
 static void apply_plan(struct routes *r, const struct route_pass *p)
 {
     const struct route_plan *plan = &p->plan;
@@ -181,6 +301,7 @@ static void apply_plan(struct routes *r, const struct route_pass *p)
     for (size_t i = 0; i < ROUTE_PROBLEM_NR; i++)
         set_problem(r, i, plan->problems[i]);
     set_problem(r, PROBLEM_TUNNEL, p->tunnel_err.code ? p->tunnel_err.msg : NULL);
+    apply_claim_and_paths(r, p);
     log_debug(mod, "synced", "nodes=%zu routes=%zu tunnel_mtu=%u", p->input.nodes_len, plan->routes_len, mtu);
 }
 
@@ -242,7 +363,13 @@ static void routes_on_timer(struct loop_timer *t)
                                           .mode = r->mode,
                                           .port = r->opts.overlay_port,
                                           .routed_cidrs = p->routed_cidrs,
-                                          .api_servers = p->api_servers };
+                                          .api_servers = p->api_servers,
+                                          .ranges = r->claimant.settings,
+                                          .fallback_changes = p->fallback_changes,
+                                          .fallback_changes_len = r->verdict.changes_len,
+                                          .pod_mtu = r->opts.mtu };
+    memcpy(p->fallback_changes, r->verdict.changes, sizeof(p->fallback_changes));
+    p->is_listed = k8s_watch_listed(&r->nodes);
     const struct ip_endpoint *servers = k8s_client_peers(r->opts.client, &p->input.api_servers_len);
     memcpy(p->api_servers, servers, p->input.api_servers_len * sizeof(*servers));
     for (size_t i = 0; k8s_watch_next(&r->nodes, &i, &o); p->input.nodes_len++) {
@@ -283,7 +410,12 @@ static void routes_on_restored(struct k8s_watch *w, bool listed_this_boot)
 
 static void routes_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
-    container_of(w, struct routes, nodes)->is_forbidden = outcome == K8S_FORBIDDEN && !k8s_watch_listed(w);
+    struct routes *r = container_of(w, struct routes, nodes);
+
+    r->is_forbidden = outcome == K8S_FORBIDDEN && !k8s_watch_listed(w);
+    if (r->is_forbidden)
+        claimant_decide_alone(&r->claimant);
+    path_tester_distrust_nodes(&r->tester);
     if (log_is_news(clock_boot_ms(), "watch nodes %d %d", outcome, err->code))
         log_warn(mod, outcome == K8S_FORBIDDEN ? NO_NODE_PERMISSION : "cannot watch Nodes",
                  "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms,
@@ -307,6 +439,8 @@ struct routes *routes_new(const struct routes_opts *opts)
     loop_timer_init(&r->timer, k8s_client_loop(opts->client), "routes", routes_on_timer);
     loop_timer_init(&r->join_grace, k8s_client_loop(opts->client), "route warnings", routes_on_join_grace_end);
     r->tunnel_table = rt_tunnel_table_new(k8s_client_loop(opts->client), opts->bridge, false);
+    claimant_init(&r->claimant, &r->opts);
+    path_tester_init(&r->tester, k8s_client_loop(opts->client), routes_on_round);
     announcer_init(&r->announcer, opts->client, &r->nodes, opts->node_name);
     k8s_watch_init(&r->nodes, routes_on_node, routes_on_listed, routes_on_trouble);
     k8s_watch_start(
@@ -318,8 +452,35 @@ struct routes *routes_new(const struct routes_opts *opts)
 
 void routes_set_node(struct routes *r, const struct k8s_node *node)
 {
-    if (r)
-        announcer_set_node(&r->announcer, node);
+    if (!r || !node)
+        return;
+    announcer_set_node(&r->announcer, node);
+    claimant_set_node(&r->claimant, node);
+    if (r->is_forbidden)
+        claimant_decide_alone(&r->claimant);
+}
+
+void routes_set_ranges_in_use(struct routes *r, const char *cidrs)
+{
+    if (!r)
+        return;
+    r->claimant.settings.in_use = pod_ranges_parse(cidrs);
+    r->is_planned = false;
+    schedule_pass(r, 0);
+}
+
+bool routes_are_checked(const struct routes *r)
+{
+    if (!r)
+        return true;
+    if (r->is_forbidden)
+        return !pod_ranges_are_empty(&r->claimant.settings.in_use);
+    return r->is_planned && (r->lacks_tunnel || r->verdict.is_settled);
+}
+
+size_t routes_unreachable_peers(const struct routes *r)
+{
+    return r ? r->verdict.unreachable_peers : 0;
 }
 
 void routes_trouble(const struct routes *r, struct buf *ret)
@@ -332,7 +493,10 @@ void routes_trouble(const struct routes *r, struct buf *ret)
         buf_printf(ret, "pod routes: %s\n", rt_tunnel_table_error(r->tunnel_table));
     if (r->announcer.err.code)
         buf_printf(ret, "pod routes: cannot annotate the Node: %s\n", r->announcer.err.msg);
+    /* The tests show whether routers make up for a missing route. With the mode "never", they are expected to. */
+    const bool reports_off_link = !r->opts.tests_paths && r->mode != OVERLAY_NEVER;
     for (size_t i = 0; i < PROBLEM_NR; i++)
-        if (r->problems[i] && i != ROUTE_OFF_LINK)
+        if (r->problems[i] && (i != ROUTE_OFF_LINK || reports_off_link))
             buf_printf(ret, "pod routes: %s\n", r->problems[i]);
+    describe_paths(r, "pod network: ", ret);
 }

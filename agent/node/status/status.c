@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/version.h"
+#include "k8s/node_network.h"
 #include "k8s/version.h"
 
 enum { OURS_READY = NODE_PRESSURE_NR, OURS_NR };
@@ -134,8 +135,13 @@ static struct k8s_node_condition network_policy_condition(const struct k8s_node_
                                         .message = arena_strdup(arena, c->message) };
 }
 
-static bool keeps_stored_condition(const struct node_status_in *in, const char *type)
+static bool keeps_stored_condition(const struct node_status_in *in, const struct k8s_node_condition *stored)
 {
+    const char *type = stored->type;
+
+    /* Only the built-in network would clear these. */
+    if (str_eq(stored->reason, NODE_NO_PEER_REACHABLE) || str_eq(stored->reason, NODE_TUNNEL_FAILED))
+        return str_eq(in->config->network_services, "builtin");
     if (str_eq(type, NETWORK_POLICY_UNAVAILABLE))
         return in->network_policy && !in->network_policy->status;
     return !node_status_is_ours(type) && !(in->config->virtual_node && str_eq(type, POD_NETWORK_ISOLATED));
@@ -149,7 +155,7 @@ static void set_conditions(const struct node_status_in *in, const struct k8s_nod
     if (!items)
         return;
     for (size_t i = 0; i < before->conditions.len; i++)
-        if (keeps_stored_condition(in, before->conditions.items[i].type))
+        if (keeps_stored_condition(in, &before->conditions.items[i]))
             items[n++] = before->conditions.items[i];
     if (in->network_policy && in->network_policy->status)
         items[n++] = condition_with_times(in, network_policy_condition(in->network_policy, arena), before);

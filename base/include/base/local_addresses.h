@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/cidr.h"
 #include "base/cleanup.h"
 
 struct err;
@@ -32,5 +33,7 @@ int local_addresses_list(int family, struct local_addresses *ret, struct err *er
 int local_addresses_parse(const void *datagram, size_t len, struct local_addresses *ret);
 /* Whether the subnet of an address contains another address of its family, given in network order. Pure. */
 bool local_address_covers(const struct local_address *a, const unsigned char *bytes);
+/* Returns the address with its prefix length. Pure. */
+struct cidr local_address_subnet(const struct local_address *a);
 void local_addresses_done(struct local_addresses *a);
 DEFINE_CLEANUP_DONE(struct local_addresses, local_addresses_done)

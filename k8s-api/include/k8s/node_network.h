@@ -13,3 +13,8 @@
 /* A Node that began to use the built-in network before 0.3.0 lacks this annotation. Its firewalls may not expect
  * tunnels or bridged packets, so it keeps the paths that it had. */
 #define NODE_NETWORK_REVISION "node.oarsman.dev/network-revision"
+
+/* The built-in network sets this condition to True for these two reasons, and clears it whoever has set it. */
+#define NODE_NETWORK_UNAVAILABLE "NetworkUnavailable"
+#define NODE_NO_PEER_REACHABLE   "NoPeerReachable"
+#define NODE_TUNNEL_FAILED       "TunnelFailed"

@@ -13,7 +13,7 @@ oarsman_component(rt_network
           kernel/nft.c kernel/nft_transaction.c kernel/nft_watch.c kernel/util_chains.c
           policy/commit.c policy/namespace.c policy/policy.c policy/queue.c policy/ranges.c policy/rules.c
           policy/steps.c policy/table.c
-          routes/overlay.c routes/routes.c routes/tunnel_rules.c routes/tunnel_table.c routes/wireguard.c
+          routes/overlay.c routes/probe.c routes/routes.c routes/tunnel_rules.c routes/tunnel_table.c routes/wireguard.c
           routes/wireguard_key.c routes/wireguard_netlink.c
           services/dns_redirect.c services/elements.c services/rules.c services/services.c services/table.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include

@@ -146,6 +146,7 @@ static void network_free_now(struct loop_defer *d)
     bridge_allocator_done(&n->bridge.allocator);
     bridge_masquerade_done(&n->bridge.masquerade);
     free(n->bridge.host);
+    free(n->bridge.hold_reason);
     free(n->bridge.cursor_path);
     free(n->bridge.name);
     free(n->bridge.table);

@@ -61,6 +61,7 @@ struct rt_network {
         int tunnel_port;                       /* 0: none; -1: not known yet */
         unsigned tunnel_mtu;
         const char *ipv6_error; /* static */
+        char *hold_reason;      /* see rt_network_hold_range() */
         struct nft_watch watch;
         struct loop_timer settling; /* another program's firewall */
         struct loop_timer repair_retry;

@@ -193,9 +193,9 @@ reboot() {
 	agent again
 }
 
-begin() { # a cluster, a registry with images, the agent as node n1
+begin() { # a cluster, a registry with images, the agent as node n1. A test may name more nodes in cluster_nodes.
 	require_root
-	S=$("$tests/cluster/cluster" up --nodes "n1 n2")
+	S=$("$tests/cluster/cluster" up --nodes "${cluster_nodes:-n1 n2}")
 	node_dir=$S/$node_kind-n1
 	agent_log=$node_dir/$agent_name.log
 	# shellcheck disable=SC2034 # for the tests: the directory of --root-dir

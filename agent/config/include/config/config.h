@@ -161,6 +161,8 @@ struct config {
     bool wasm_text_format, wasm_local_modules, wasm_krustlet;
     int64_t wasm_compile_bytes, wasm_compile_ms;
     char *network_mode, *network_services;
+    char *pod_cidr_pool;
+    bool network_test_paths;
     char *bridge_name, *bridge_cidr;
     int64_t bridge_mtu; /* 0: as the link with the node's address */
     bool guest;         /* no setting: the machine also has other uses (struct rt_network_config) */

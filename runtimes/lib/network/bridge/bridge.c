@@ -45,6 +45,8 @@ static bool program_exists(const char *program)
 
 static struct rt_network_health bridge_health(struct rt_network *n)
 {
+    if (n->bridge.hold_reason)
+        return (struct rt_network_health){ false, n->bridge.hold_reason };
     if (!n->bridge.has_range && n->bridge.ipv6_error) {
         (void)snprintf(n->message, sizeof(n->message), "bridge network: the only pod CIDR is IPv6, but %s",
                        n->bridge.ipv6_error);

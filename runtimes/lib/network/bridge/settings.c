@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/str.h"
 #include "bridge/bridge.h"
 #include "bridge/host.h"
 #include "network/services.h"
@@ -29,10 +30,22 @@ int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err)
         return 0;
     n->bridge.ipv6_error = ipv6_error;
     n->bridge.ranges = ranges;
-    n->bridge.has_range = bridge_ranges_have(&ranges, ranges.primary);
+    n->bridge.has_range = !n->bridge.hold_reason && bridge_ranges_have(&ranges, ranges.primary);
     bridge_follow_range(n);
     network_changed(n);
     return 0;
+}
+
+void rt_network_hold_range(struct rt_network *n, const char *reason)
+{
+    if (str_eq(str_or(reason, ""), str_or(n->bridge.hold_reason, "")))
+        return;
+    free(n->bridge.hold_reason);
+    n->bridge.hold_reason = xstrdup(reason);
+    n->bridge.has_range = !reason && bridge_ranges_have(&n->bridge.ranges, n->bridge.ranges.primary);
+    if (n->bridge.has_range)
+        bridge_follow_range(n);
+    network_changed(n);
 }
 
 const char *rt_network_ipv6_error(const struct rt_network *n)
@@ -44,7 +57,9 @@ bool rt_network_has_address(const struct rt_network *n, const char *address)
 {
     const struct ip_address a = ip_address_parse(address);
 
-    return n->mode != &network_bridge || !n->bridge.has_range || bridge_ranges_offset(&n->bridge.ranges, &a) > 0;
+    if (n->mode != &network_bridge || !bridge_ranges_have(&n->bridge.ranges, n->bridge.ranges.primary))
+        return true;
+    return bridge_ranges_offset(&n->bridge.ranges, &a) > 0;
 }
 
 void rt_network_set_host(struct rt_network *n, const char *address)

@@ -36,9 +36,23 @@ FACT(the_mode_follows_the_strongest_evidence)
         assert_true(join_network_choose(&choices[i].evidence, &choice));
         assert_string_equal(choice.settings.mode, choices[i].mode);
         assert_string_equal(choice.settings.services, choices[i].services);
-        join_network_describe(&choice, &text);
+        join_network_describe(&choice, (struct network_permissions){ .services = false }, &text);
         assert_non_null(strstr(buf_str(&text), choices[i].reason));
         assert_int_equal(strstr(buf_str(&text), "NetworkPolicy") != NULL, str_eq(choices[i].mode, "bridge"));
+    }
+}
+
+FACT(only_missing_permissions_are_named)
+{
+    const struct network_choice choice = { .settings = { "bridge", "builtin" } };
+
+    for (int granted = 0; granted < 4; granted++) {
+        const struct network_permissions permissions = { .services = granted & 1, .policies = granted & 2 };
+        AUTO(buf_done) struct buf text = BUF_TEXT;
+
+        join_network_describe(&choice, permissions, &text);
+        assert_int_equal(!strstr(buf_str(&text), "oarsman:services"), permissions.services);
+        assert_int_equal(!strstr(buf_str(&text), "network-policies.yaml"), permissions.policies);
     }
 }
 

@@ -2,9 +2,12 @@
 /* routes.h - connects the bridge to the pods of other nodes, as flanneld does. See docs/network/routing.md. */
 #pragma once
 
+#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct buf;
+struct events;
 struct k8s_client;
 struct k8s_node;
 struct routes;
@@ -20,6 +23,14 @@ struct routes_opts { /* all borrowed */
     uint16_t overlay_port;
     unsigned mtu; /* network.bridge.mtu */
     char *const *non_masquerade_cidrs;
+    struct events *events;
+    bool tests_paths;
+    const char *configured_cidrs; /* network.bridge.cidr, or else podCIDR; may be NULL */
+    bool overrides_spec;          /* They are from network.bridge.cidr. */
+    const char *cidr_pool;
+    /* Reports pod CIDRs that no other node has, or why those of this node are refused. Both may be NULL. */
+    void (*on_claim)(void *user, const char *usable, const char *refusal);
+    void *user;
 };
 struct routes *routes_new(const struct routes_opts *opts);
 
@@ -27,5 +38,10 @@ struct routes *routes_new(const struct routes_opts *opts);
 
 /* Call it with each version of this node's Node. */
 void routes_set_node(struct routes *r, const struct k8s_node *node);
+/* Call it with the pod CIDRs that the bridge has. */
+void routes_set_ranges_in_use(struct routes *r, const char *cidrs);
+/* Returns whether the node has its pod CIDRs, and each tested path has a result that is not about to change. */
+bool routes_are_checked(const struct routes *r);
+size_t routes_unreachable_peers(const struct routes *r);
 /* Appends one line for each current problem. */
 void routes_trouble(const struct routes *r, struct buf *ret);

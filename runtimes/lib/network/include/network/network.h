@@ -77,6 +77,9 @@ DEFINE_CLEANUP(struct rt_network *, rt_network_free)
  * are detached, but the cluster does not reach them any more: see rt_sandboxes_set_cidr().
  * -EINVAL. */
 int rt_network_set_cidr(struct rt_network *n, const char *cidr, struct err *err);
+/* bridge: while there is a reason, the bridge acts as if it had no range. It is not set up, and no pod gets
+ * an address. Attached pods stay. The reason is copied, and becomes the health's message; NULL ends the hold. */
+void rt_network_hold_range(struct rt_network *n, const char *reason);
 /* bridge: the machine's own address. Where the configuration sets no MTU, pods get 1500, or that of the link with
  * this address, if it is less. It is read at each attachment. Copied. */
 void rt_network_set_host(struct rt_network *n, const char *address);

@@ -82,7 +82,17 @@ static struct route_plan plan_case(const struct test_case *c)
     for (size_t i = 0; i < len; i++)
         nodes[i] = k8s_object_get(objects[len - 1 - i]);
     const struct route_plan plan = route_plan(&(struct route_plan_input){
-        nodes, len, "n0", &underlay, c->mode, 8472, { c->tunnel_failed }, routed, &server, 1 });
+        .nodes = nodes,
+        .nodes_len = len,
+        .node_name = "n0",
+        .underlay = &underlay,
+        .mode = c->mode,
+        .port = 8472,
+        .tunnel_failed = { c->tunnel_failed },
+        .routed_cidrs = routed,
+        .api_servers = &server,
+        .api_servers_len = 1,
+        .ranges.in_use = pod_ranges_parse(c->self.ip6 ? "fd01::/64,10.1.0.0/24" : "10.1.0.0/24") });
     for (size_t i = 0; i < len; i++)
         k8s_object_unref(objects[i]);
     return plan;
@@ -216,15 +226,62 @@ FACT(the_announcement_follows_the_administrators_annotations)
     assert_string_equal(plan.announcement->data, VTEP("1", "0a:0f:65:50:b5:07"));
 }
 
+#define TUNNEL_TO(list) "node.oarsman.dev/tunnel-to: '" list "', "
+
+FACT(either_end_can_ask_for_the_tunnel)
+{
+    static const struct test_case ours = { .self.meta = TUNNEL_TO("0.0.0.0/0"),
+                                           .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") VXLAN(NEAR) } } };
+    static const struct test_case theirs = {
+        .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") VXLAN(NEAR) TUNNEL_TO("192.0.2.1/32") },
+                   { NEAR "0", .meta = SUBNETS(NEAR "0/24") VXLAN(NEAR "0") TUNNEL_TO(NEAR "/32") } }
+    };
+    AUTO(route_plan_done) struct route_plan all = plan_case(&ours);
+    AUTO(route_plan_done) struct route_plan one = plan_case(&theirs);
+
+    assert_true(all.routes[0].is_tunneled && all.paths[0].is_fallback);
+    assert_string_equal(all.announcement->subnets, "192.0.2.1/32"); /* for 0.3.0 */
+    assert_true(one.routes[0].is_tunneled && !one.paths[0].is_fallback);
+    assert_false(one.routes[1].is_tunneled);
+}
+
+FACT(each_kind_of_node_is_tested_at_an_address_that_it_has)
+{
+    static const struct test_case c = { .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") },
+                                                   { FAR, .meta = VXLAN(FAR) },
+                                                   { FAR "0", .meta = SUBNETS(FAR "0/24") } } };
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+
+    assert_int_equal(plan.paths_len, 3);
+    assert_string_equal(IP_ADDRESS_TEXT(&plan.paths[0].ends.source), "10.1.0.1");
+    assert_string_equal(IP_ADDRESS_TEXT(&plan.paths[0].ends.target), "10.1.1.1");
+    assert_true(plan.paths[0].can_fall_back);
+    assert_string_equal(IP_ADDRESS_TEXT(&plan.paths[1].ends.target), "10.1.2.0");
+    assert_true(plan.paths[2].kind == PATH_UNROUTED && plan.paths[2].lacks_its_tunnel);
+    assert_false(plan.lacks_tunnel);
+}
+
+FACT(without_its_tunnel_a_node_is_out_of_reach_for_flannel)
+{
+    static const struct test_case c = { .tunnel_failed = true, .peers = { { NEAR, .meta = VXLAN(NEAR) } } };
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+
+    assert_true(plan.lacks_tunnel && plan.paths[0].is_one_way);
+}
+
 FACT(a_status_report_is_no_change)
 {
     AUTO(k8s_object_unref) struct k8s_object *before = decode_node("metadata: {name: a, resourceVersion: '1'}");
     AUTO(k8s_object_unref)
     struct k8s_object *report = decode_node("metadata: {name: a, resourceVersion: '2', annotations: {a: b}}\n"
-                                            "status: {conditions: [{type: Ready, status: 'True'}]}");
+                                            "status: {conditions: [{type: DiskPressure, status: 'True'}]}");
+    AUTO(k8s_object_unref)
+    struct k8s_object *down =
+        decode_node("metadata: {name: a}\nstatus: {conditions: [{type: Ready, status: Unknown}]}");
     AUTO(k8s_object_unref)
     struct k8s_object *moved = decode_node("metadata: {name: a, annotations: {" KEY("public-ip", FAR) "a: b}}");
 
     assert_true(route_node_equal(k8s_object_get(before), k8s_object_get(report)));
     assert_false(route_node_equal(k8s_object_get(before), k8s_object_get(moved)));
+    assert_false(route_node_equal(k8s_object_get(before), k8s_object_get(down)));
 }
