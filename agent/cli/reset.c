@@ -34,6 +34,7 @@
 #include "pinning/pinning.h"
 #include "policy/policy.h"
 #include "refs/refs.h"
+#include "routes/routes.h"
 #include "runner/runner.h"
 #include "runtime/stack.h"
 
@@ -262,6 +263,7 @@ static void clear_node(const struct config *config)
 
     (void)pinning_remove_files(config, NULL);
     (void)policy_agent_uninstall(NULL, config->state_dir, &(struct err)ERR_INIT);
+    (void)routes_remove_encryption(NULL, config->state_dir, &(struct err)ERR_INIT);
     state_file_remove(devices);
     state_file_remove(range);
     remove_logs_in_grace_period(config->pod_logs_dir);

@@ -91,6 +91,35 @@ static void check_pod_cidr_pool(const struct check *k)
     }
 }
 
+static void check_cidr_list(const struct check *k, char **const *setting)
+{
+    struct cidr range;
+
+    for (char **cidr = *setting; cidr && *cidr; cidr++)
+        if (cidr_parse(*cidr, &range) < 0)
+            findings_refuse_value(k->findings, k->c, setting, "expected a CIDR such as 10.244.0.0/16, got \"%s\"",
+                                  *cidr);
+}
+
+static void check_encryption(const struct check *k)
+{
+    const struct config *c = k->c;
+
+    check_cidr_list(k, &c->wireguard_cluster_cidrs);
+    if (!str_eq(c->network_encryption, "wireguard")) {
+        if (!str_empty(c->wireguard_preshared_key_file))
+            findings_warn_value(k->findings, c, &c->wireguard_preshared_key_file,
+                                "not honoured: network.encryption is not wireguard");
+        return;
+    }
+    if (!str_eq(c->network_services, "builtin"))
+        REFUSE(k, network_encryption, "wireguard needs network.services builtin, got %s",
+               str_or(c->network_services, "none"));
+    if (str_eq(c->overlay_mode, "never") || str_eq(c->overlay_mode, "cross-subnet"))
+        REFUSE(k, network_encryption, "wireguard tunnels to all nodes, but network.overlay.mode is %s",
+               c->overlay_mode);
+}
+
 static void check_network(const struct check *k)
 {
     const struct config *c = k->c;
@@ -107,11 +136,8 @@ static void check_network(const struct check *k)
     if (pod_cidr)
         REFUSE(k, pod_cidr, "expected a range such as 10.85.0.0/16, got \"%s\"", pod_cidr);
     check_pod_cidr_pool(k);
-    for (char **cidr = c->bridge_non_masquerade_cidrs; cidr && *cidr; cidr++) {
-        AUTO(free) char *invalid = find_no_cidr(*cidr);
-        if (invalid || !**cidr || strchr(*cidr, ','))
-            REFUSE(k, bridge_non_masquerade_cidrs, "expected a CIDR such as 10.244.0.0/16, got \"%s\"", *cidr);
-    }
+    check_cidr_list(k, &c->bridge_non_masquerade_cidrs);
+    check_encryption(k);
     for (char **r = c->insecure_registries; r && *r; r++)
         if (!**r || strpbrk(*r, "/ \t"))
             REFUSE(k, insecure_registries, "expected host[:port], got \"%s\"", *r);

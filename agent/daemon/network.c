@@ -84,8 +84,18 @@ static void on_proxy_failure(void *user, const char *message)
 
 void daemon_open_proxy_and_routes(struct daemon *d)
 {
-    if (!str_eq(d->config->network_services, "builtin"))
+    const struct routes_wireguard_opts wireguard = { .is_on = str_eq(d->config->network_encryption, "wireguard"),
+                                                     .mode = d->config->wireguard_mode,
+                                                     .preshared_key_file = d->config->wireguard_preshared_key_file,
+                                                     .port = (uint16_t)d->config->wireguard_port,
+                                                     .cluster_cidrs = d->config->wireguard_cluster_cidrs };
+    struct err err = ERR_INIT;
+
+    if (!str_eq(d->config->network_services, "builtin")) {
+        if (routes_remove_encryption(d->config->bridge_name, d->config->state_dir, &err) < 0)
+            log_warn(mod, "cannot remove the encryption of the built-in network", "error=" LOG_Q, LOG_QUOTE(err.msg));
         return;
+    }
     AUTO(free) char *table = xasprintf("%s" RT_SERVICES_TABLE, d->config->bridge_name);
     d->network.dns_program = runtime_program("oarsman-dns");
     const struct offline_dns_config dns = { .program = d->network.dns_program,
@@ -113,6 +123,8 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                           .non_masquerade_cidrs = d->config->bridge_non_masquerade_cidrs,
                                           .overlay_mode = d->config->overlay_mode,
                                           .overlay_port = (uint16_t)d->config->overlay_port,
+                                          .state_dir = d->config->state_dir,
+                                          .wireguard = wireguard,
                                           .events = d->cluster.events,
                                           .tests_paths = d->config->network_test_paths,
                                           .configured_cidrs = daemon_configured_pod_cidrs(d),

@@ -44,7 +44,8 @@ static int write_settings(const struct join *j, const struct network_settings *n
                "---\napiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\n%s",
                header, client_ca, buf_str(&j->settings.kubelet), buf_str(&j->settings.own));
     if (network)
-        buf_printf(&text, "network: {mode: %s, services: %s}\n", network->mode, network->services);
+        buf_printf(&text, "network: {mode: %s, services: %s%s}\n", network->mode, network->services,
+                   str_eq(network->services, "builtin") ? buf_str(&j->settings.builtin) : "");
     return join_write_file(j->config, buf_str(&text), err);
 }
 
@@ -431,6 +432,25 @@ static int join_run(struct join *j)
     return join_or_withdraw(j, &config, &err) < 0 ? command_fail("join", "%s", err.msg) : 0;
 }
 
+static bool has_join_flag(char *const *flags, const char *prefix)
+{
+    for (; *flags; flags++)
+        if (str_has_prefix(*flags, prefix))
+            return true;
+    return false;
+}
+
+/* Only the built-in network can encrypt, so that flag also chooses the network. */
+static void imply_builtin_network(char ***flags)
+{
+    if (!has_join_flag(*flags, "--network-encryption=wireguard"))
+        return;
+    if (!has_join_flag(*flags, "--network-mode="))
+        strv_push(flags, "--network-mode=bridge");
+    if (!has_join_flag(*flags, "--network-services="))
+        strv_push(flags, "--network-services=builtin");
+}
+
 static int run_join(int argc, char **argv)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
@@ -446,6 +466,7 @@ static int run_join(int argc, char **argv)
         AUTO(free) char *kubeconfig = path_absolute(j.kubeconfig), *config = path_absolute(j.config);
         AUTO(strv_free) char **typed = j.line.settings;
         j.line.settings = config_flags_normalize(typed);
+        imply_builtin_network(&j.line.settings);
         j.kubeconfig = kubeconfig;
         j.config = config;
         j.line.code = join_run(&j);

@@ -206,12 +206,16 @@ static int k3s_read_settings(struct join *j, struct err *err)
         return err_wrap(err, "read the client CA");
     e->has_permissions = true;
     e->embeds_proxy = !config->disables_kube_proxy;
-    e->embeds_flannel = str_eq(backend, "vxlan") || str_eq(backend, "host-gw");
+    e->embeds_flannel = str_eq(backend, "vxlan") || str_eq(backend, "host-gw") ||
+                        str_eq(backend, K3S_BACKEND_WIREGUARD);
     if (!e->embeds_flannel && !str_eq(backend, "none") && !e->requested.mode && !e->earlier.mode)
         return err_set(err, -ENOTSUP,
-                       "the flannel backend %s is not supported, only vxlan and host-gw: with "
+                       "the flannel backend %s is not supported, only vxlan, host-gw and " K3S_BACKEND_WIREGUARD
+                       ": with "
                        "--network-mode bridge the node joins, but its pods cannot reach other nodes' pods",
                        backend);
+    if (str_eq(backend, K3S_BACKEND_WIREGUARD))
+        (void)puts("note: the cluster encrypts the traffic of pods with WireGuard, and so does the built-in network");
     if (e->embeds_flannel && config->disables_policies)
         (void)puts("note: the cluster disables NetworkPolicies, but the built-in network enforces them on this node");
     if (e->embeds_flannel && config->flannel_uses_external_ip)

@@ -5,18 +5,56 @@
 
 #include "base/ip.h"
 #include "base/json_write.h"
+#include "base/mem.h"
 #include "base/str.h"
 
 void join_settings_done(struct join_settings *s)
 {
     buf_done(&s->kubelet);
     buf_done(&s->own);
+    buf_done(&s->builtin);
 }
 
 /* ---- k3s ---- */
 
 JSON_TYPE(k3s_range, K3S_RANGE_FIELDS);
 JSON_TYPE(k3s_config, K3S_CONFIG_FIELDS);
+
+/* Go encodes the bytes of a mask in base64. Returns the prefix length, or -EINVAL. */
+static int k3s_range_prefix_len(const struct k3s_range *range)
+{
+    const struct ip_address network = ip_address_parse(range->ip);
+    AUTO(free) unsigned char *mask = NULL;
+    size_t len = 0;
+    int bits = 0;
+
+    if (!network.len || !range->mask)
+        return -EINVAL;
+    if (str_base64_decode(range->mask, strlen(range->mask), &mask, &len) < 0)
+        return -EINVAL;
+    if (len != network.len)
+        return -EINVAL;
+    for (size_t i = 0; i < len; i++)
+        bits += __builtin_popcount(mask[i]);
+    return bits;
+}
+
+static bool k3s_encrypts(const struct k3s_config *config)
+{
+    return str_eq(config->flannel_backend, K3S_BACKEND_WIREGUARD);
+}
+
+static void k3s_translate_encryption(const struct k3s_config *config, struct buf *out)
+{
+    buf_puts(out, ", encryption: wireguard, wireguard: {clusterCIDRs: [");
+    for (size_t i = 0; i < config->pod_ranges.len; i++) {
+        const struct k3s_range *range = &config->pod_ranges.items[i];
+        const struct ip_address network = ip_address_parse(range->ip);
+
+        buf_printf(out, "%s\"%s/%d\"", i ? ", " : "", IP_ADDRESS_TEXT(&network), k3s_range_prefix_len(range));
+    }
+    buf_puts(out, "]}");
+}
 
 int k3s_config_parse(const char *text, size_t len, struct arena *arena, struct k3s_config *ret, struct err *err)
 {
@@ -29,6 +67,9 @@ int k3s_config_parse(const char *text, size_t len, struct arena *arena, struct k
     for (size_t i = 0; i < config.dns.len; i++)
         if (!ip_address_parse(config.dns.items[i]).len)
             return err_set(err, -EINVAL, "ClusterDNSs[%zu]: expected an IP address", i);
+    for (size_t i = 0; k3s_encrypts(&config) && i < config.pod_ranges.len; i++)
+        if (k3s_range_prefix_len(&config.pod_ranges.items[i]) < 0)
+            return err_set(err, -EINVAL, "ClusterIPRanges[%zu]: expected an IP address and its mask", i);
     *ret = config;
     return 0;
 }
@@ -48,6 +89,8 @@ void k3s_config_translate(const struct k3s_config *config, const char *url, stru
         buf_puts(&out->kubelet, "allowedUnsafeSysctls: [net.ipv4.ip_forward, net.ipv6.conf.all.forwarding]\n");
     /* Like k3s's agent, the node opens the tunnel in every egress mode, so the servers can change theirs. */
     buf_printf(&out->own, "k3sURL: \"%s\"\napiServer: {discovery: true, tunnelURL: \"%s/connect\"}\n", url, url);
+    if (k3s_encrypts(config))
+        k3s_translate_encryption(config, &out->builtin);
     out->is_dual_stack = config->pod_ranges.len > 1;
     out->has_tunnel = !str_eq(config->egress_mode, "disabled");
 }

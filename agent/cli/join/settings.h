@@ -7,18 +7,21 @@
 
 struct join_settings {
     struct buf kubelet, own; /* lines of the KubeletConfiguration and of the OarsmanConfiguration */
+    struct buf builtin;      /* further members of "network" for the built-in one, each after a comma */
     bool is_dual_stack;
     bool has_tunnel; /* The API server reaches the node through a connection that the node opens. */
 };
-#define JOIN_SETTINGS_INIT                                       \
-    {                                                            \
-        .kubelet = BUF_INIT(LIMIT_CONFIG_BYTES), .own = BUF_TEXT \
+#define JOIN_SETTINGS_INIT                                                            \
+    {                                                                                 \
+        .kubelet = BUF_INIT(LIMIT_CONFIG_BYTES), .own = BUF_TEXT, .builtin = BUF_TEXT \
     }
 void join_settings_done(struct join_settings *s);
 DEFINE_CLEANUP_DONE(struct join_settings, join_settings_done)
 
-#define K3S_RANGE_FIELDS(F) F(value, const char *, ip, "IP", 0)
+#define K3S_RANGE_FIELDS(F) F(value, const char *, ip, "IP", 0) F(value, const char *, mask, "Mask", 0)
 JSON_STRUCT(k3s_range, K3S_RANGE_FIELDS);
+
+#define K3S_BACKEND_WIREGUARD "wireguard-native"
 
 /* This is the response to /v1-k3s/config. */
 #define K3S_CONFIG_FIELDS(F)                                         \

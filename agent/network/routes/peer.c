@@ -24,6 +24,11 @@ JSON_TYPE(route_node, ROUTE_NODE_FIELDS);
     F(value, const char *, mac, "VtepMAC", 0)
 JSON_DEFINE(flannel_vtep, FLANNEL_VTEP_FIELDS);
 
+#define FLANNEL_WIREGUARD_FIELDS(F)             \
+    F(value, const char *, key, "PublicKey", 0) \
+    F(value, uint32_t, port, "Port", 0)
+JSON_DEFINE(flannel_wireguard, FLANNEL_WIREGUARD_FIELDS);
+
 enum { VNI_MAX = 0xffffff };
 
 static enum peer_readiness node_readiness_of(const struct route_node *node)
@@ -138,6 +143,28 @@ static bool parse_vtep(const char *data, uint32_t *ret_vni, struct rt_mac *ret_m
     return true;
 }
 
+/* flannel uses one key for both families. */
+static bool parse_wireguard_data(struct peer *p, const char *data, enum rt_route_family f)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
+    struct flannel_wireguard announced;
+    struct rt_wireguard_key key;
+    struct err err = ERR_INIT;
+
+    if (!data)
+        return false;
+    if (json_decode(&flannel_wireguard_type, data, strlen(data), JSON_LIKE_GO, arena, &announced, &err) < 0)
+        return false;
+    if (announced.port > UINT16_MAX || rt_wireguard_key_parse(announced.key, &key) < 0)
+        return false;
+    if (p->has_key && memcmp(&key, &p->key, sizeof(key)) != 0)
+        return false;
+    p->key = key;
+    p->has_key = true;
+    p->family[f].port = (uint16_t)announced.port;
+    return true;
+}
+
 static void parse_flannel(struct peer *p, const struct route_announcement *a)
 {
     const char *const addresses[] = { a->public_ip, a->public_ipv6 }, *const data[] = { a->data, a->data_v6 };
@@ -147,6 +174,8 @@ static void parse_flannel(struct peer *p, const struct route_announcement *a)
         p->backend = BACKEND_VXLAN;
     else if (str_eq(a->backend, "host-gw"))
         p->backend = BACKEND_HOST_GW;
+    else if (str_eq(a->backend, "wireguard"))
+        p->backend = BACKEND_WIREGUARD;
     else
         p->backend = BACKEND_UNSUPPORTED;
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
@@ -156,6 +185,10 @@ static void parse_flannel(struct peer *p, const struct route_announcement *a)
             continue;
         if (p->backend == BACKEND_VXLAN) {
             if (!parse_vtep(data[f], &p->vni, &p->family[f].mac))
+                continue;
+        }
+        if (p->backend == BACKEND_WIREGUARD) {
+            if (!parse_wireguard_data(p, data[f], f))
                 continue;
         }
         p->family[f].public_ip = address;

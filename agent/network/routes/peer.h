@@ -4,6 +4,7 @@
 
 #include "k8s/node_network.h"
 #include "network/routes.h"
+#include "network/wireguard.h"
 #include "routes/pod_ranges.h"
 
 #define FLANNEL_KEY(name) "flannel.alpha.coreos.com/" name
@@ -83,7 +84,7 @@ enum peer_kind {
 
 enum peer_readiness { PEER_UNREPORTED, PEER_READY, PEER_NOT_READY };
 
-enum flannel_backend { BACKEND_NONE, BACKEND_VXLAN, BACKEND_HOST_GW, BACKEND_UNSUPPORTED };
+enum flannel_backend { BACKEND_NONE, BACKEND_VXLAN, BACKEND_HOST_GW, BACKEND_WIREGUARD, BACKEND_UNSUPPORTED };
 enum { FLANNEL_DEFAULT_VNI = 1 };
 
 struct peer {
@@ -95,11 +96,15 @@ struct peer {
     bool has_spec_ranges;
     enum flannel_backend backend;
     uint32_t vni;
+    struct rt_wireguard_key key;
+    bool has_key;
+    bool shares_key;     /* encryption_mark_shared_keys() sets it. */
     struct peer_family { /* An absent or invalid value has the length 0. */
         struct cidr pods, subnet;
         struct ip_address address;   /* the first InternalIP */
-        struct ip_address public_ip; /* With VXLAN, it is set only together with the MAC address. */
+        struct ip_address public_ip; /* With a tunnel, it is set only together with the MAC address or key. */
         struct rt_mac mac;
+        uint16_t port; /* of WireGuard */
     } family[RT_ROUTE_FAMILY_NR];
 };
 struct peer peer_parse(const struct route_node *node);

@@ -4,7 +4,8 @@
  *
  * Two built-in nodes therefore decide by the subnets that both announce. flannel tunnels even within a subnet, unless
  * it has the option DirectRouting, which no annotation shows. Where no common path exists, a node on the same link
- * still gets a direct route, and masquerading brings the replies back.
+ * still gets a direct route, and masquerading brings the replies back. With encryption there is no such
+ * choice: a node is reached through WireGuard or not at all.
  */
 #include "plan.h"
 
@@ -66,6 +67,14 @@ static const char *describe_problem(struct planner *p, enum route_problem proble
         [ROUTE_OTHER_OWN_CIDR] = "routes to this Node's spec.podCIDR, but the pods here have other addresses: remove "
                                  "network.bridge.cidr",
         [ROUTE_PEER_WITHOUT_TUNNEL] = "has not announced its end of the VXLAN tunnel",
+        [ROUTE_PEER_ENCRYPTS] =
+            "encrypts the traffic of pods, but this node does not: set network.encryption to wireguard",
+        [ROUTE_PEER_WITHOUT_KEY] =
+            "has announced no WireGuard key, so its pods are unreachable: turn encryption on there",
+        [ROUTE_SHARED_KEY] = "has the WireGuard key of another Node: delete the Node if it is stale, or on a cloned "
+                             "machine delete " RT_WIREGUARD_KEY_FILE " and restart the agent",
+        [ROUTE_NO_WIREGUARD_ADDRESS] =
+            "has announced no WireGuard address in an IP family that its pods or network.wireguard.mode need",
         [ROUTE_OFF_LINK] = "gets no route, because it is not on the same link and there is no tunnel to it",
     };
     const char *backend = str_or(peer->node->metadata.annotations.announced.backend, "");
@@ -74,7 +83,7 @@ static const char *describe_problem(struct planner *p, enum route_problem proble
     if (problem == ROUTE_UNSUPPORTED_BACKEND)
         return arena_printf(
             p->plan.arena,
-            "uses the flannel backend \"%.*s\", but the built-in network supports only vxlan and host-gw: use network.mode cni",
+            "uses the flannel backend \"%.*s\", but the built-in network supports only vxlan, host-gw and wireguard: use network.mode cni",
             printable < 32 ? (int)printable : 32, backend);
     if (problem == ROUTE_FOREIGN_LINK)
         return arena_printf(
@@ -202,13 +211,17 @@ static void plan_self(struct planner *p, enum rt_route_family f)
         memcpy(own->subnet.address, own->address.bytes, own->address.len);
     }
     own->public_ip = address_or(f == RT_ROUTE_IPV4 ? a->overwrite_ip : a->overwrite_ipv6, f, local);
-    const bool has_backend = p->backend == BACKEND_VXLAN || p->backend == BACKEND_HOST_GW;
+    const bool has_backend = p->backend == BACKEND_VXLAN || p->backend == BACKEND_HOST_GW || p->in->encryption.is_on;
     p->can_announce[f] = find_local(u, &local) && !*u->foreign_link && has_backend;
     p->plan.tunnels[f] = (struct rt_tunnel){ .local = local,
                                              .address = ip_address_from_bytes(own->pods.address, own->pods.address_len),
                                              .mac = derive_mac(p->in->node_name, f),
                                              .vni = p->vni,
                                              .port = p->in->port };
+    if (!p->in->encryption.is_on || !find_local(u, &local))
+        return;
+    encryption_add_own(&p->plan.encryption, &p->in->encryption, &p->plan.tunnels[f]);
+    p->announces[f] = p->can_announce[f] && p->in->encryption.has_key;
 }
 
 /* ---- routes ---- */
@@ -229,6 +242,8 @@ static bool flannel_accepts_us(struct planner *p, const struct peer *peer)
 
     if (peer->backend == BACKEND_UNSUPPORTED)
         problem = ROUTE_UNSUPPORTED_BACKEND;
+    else if (peer->backend == BACKEND_WIREGUARD && !p->in->encryption.is_on)
+        problem = ROUTE_PEER_ENCRYPTS;
     else if (!has_public_ip(peer))
         problem = ROUTE_INVALID_ANNOTATIONS;
     else if (!has_our_backend(p, peer))
@@ -307,6 +322,30 @@ static bool tunnel_to_builtin(struct planner *p, const struct peer *peer, enum r
     return true;
 }
 
+static void encrypt_to_peer(struct planner *p, const struct peer *peer, enum rt_route_family f)
+{
+    const struct peer_family *to = &peer->family[f];
+
+    encryption_guard_peer(&p->plan.encryption, &to->pods);
+    if (!peer->has_key || peer->shares_key) {
+        report_problem(p, peer->has_key ? ROUTE_SHARED_KEY : ROUTE_PEER_WITHOUT_KEY, peer);
+        return;
+    }
+    if (peer->kind == PEER_FLANNEL && !flannel_accepts_us(p, peer))
+        return;
+    if (*p->in->underlay->foreign_link)
+        report_problem(p, ROUTE_FOREIGN_LINK, peer);
+    if (!p->can_announce[f] || p->in->tunnel_failed[f])
+        return;
+    if (!encryption_add_peer(&p->plan.encryption, &p->in->encryption, &p->self, peer, f)) {
+        report_problem(p, ROUTE_NO_WIREGUARD_ADDRESS, peer);
+        return;
+    }
+    p->plan.routes[p->plan.routes_len++] =
+        (struct rt_route){ .pods = to->pods, .node = to->public_ip, .is_tunneled = true, .is_encrypted = true };
+    keep_source(p, to);
+}
+
 static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_route_family f)
 {
     const struct peer_family *to = &peer->family[f];
@@ -317,6 +356,14 @@ static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_ro
     if (find_local(p->in->underlay, &to->address) && !has_remote_public_ip) {
         if (peer->kind == PEER_BUILTIN)
             keep_source(p, to);
+        return;
+    }
+    if (p->in->encryption.is_on) {
+        encrypt_to_peer(p, peer, f);
+        return;
+    }
+    if (peer->kind == PEER_BUILTIN && peer->backend == BACKEND_WIREGUARD) { /* It would drop our packets. */
+        report_problem(p, ROUTE_PEER_ENCRYPTS, peer);
         return;
     }
     if (peer->kind == PEER_FLANNEL) {
@@ -364,6 +411,7 @@ static struct route_path describe_path(const struct planner *p, const struct pee
                   .max_size = p->in->pod_mtu ? p->in->pod_mtu : USUAL_POD_MTU },
         .kind = PATH_UNROUTED,
         .is_on_link = is_on_link(p->in->underlay, &to->address),
+        .lacks_wireguard = !route && (p->in->encryption.is_on || peer->backend == BACKEND_WIREGUARD),
         .is_primary = f == p->self.ranges.primary,
         .is_ready = peer->readiness == PEER_READY,
         .is_known = peer->kind == PEER_BUILTIN || (peer->kind == PEER_FLANNEL && p->backend != BACKEND_NONE),
@@ -501,12 +549,17 @@ static const char *format_backend_data(const struct planner *p, size_t f)
 
     if (p->backend == BACKEND_HOST_GW)
         return "null";
+    if (p->backend == BACKEND_WIREGUARD)
+        return encryption_format_data(&p->in->encryption, (enum rt_route_family)f, p->plan.arena);
     return arena_printf(p->plan.arena, "{\"VNI\":%u,\"VtepMAC\":\"%02x:%02x:%02x:%02x:%02x:%02x\"}", p->vni, m[0], m[1],
                         m[2], m[3], m[4], m[5]);
 }
 
 static const struct route_announcement *plan_announcement(const struct planner *p)
 {
+    static const char *const backend_names[] = {
+        [BACKEND_VXLAN] = "vxlan", [BACKEND_HOST_GW] = "host-gw", [BACKEND_WIREGUARD] = "wireguard"
+    };
     const struct route_announcement *stored = &p->self.node->metadata.annotations.announced;
     struct route_announcement a = { .managed = NULL };
     const char **addresses[] = { &a.public_ip, &a.public_ipv6 }, **data[] = { &a.data, &a.data_v6 };
@@ -515,7 +568,7 @@ static const struct route_announcement *plan_announcement(const struct planner *
         if (!p->announces[f])
             continue;
         a.managed = "true";
-        a.backend = p->backend == BACKEND_HOST_GW ? "host-gw" : "vxlan";
+        a.backend = backend_names[p->backend];
         *addresses[f] = arena_strdup(p->plan.arena, IP_ADDRESS_TEXT(&p->self.family[f].public_ip));
         *data[f] = format_backend_data(p, f);
     }
@@ -545,6 +598,27 @@ static struct claim plan_claim(const struct planner *p)
     return claim_decide(&in, p->plan.arena);
 }
 
+static void begin_encryption(struct planner *p)
+{
+    p->backend = BACKEND_WIREGUARD;
+    encryption_mark_shared_keys(&p->in->encryption, p->peers, p->peers_len);
+    encryption_plan_init(&p->plan.encryption, p->peers_len, p->plan.arena);
+}
+
+static void finish_encryption(struct planner *p)
+{
+    const struct encryption_input in = { .settings = &p->in->encryption,
+                                         .self = &p->self,
+                                         .peers = p->peers,
+                                         .peers_len = p->peers_len,
+                                         .pool = &p->in->ranges.pool,
+                                         .underlay = p->in->underlay,
+                                         .api_servers = p->in->api_servers,
+                                         .api_servers_len = p->in->api_servers_len };
+
+    encryption_plan_finish(&p->plan.encryption, &in, p->plan.arena);
+}
+
 struct route_plan route_plan(const struct route_plan_input *in)
 {
     struct planner p = { .in = in, .plan.arena = arena_new(SIZE_MAX) };
@@ -552,15 +626,19 @@ struct route_plan route_plan(const struct route_plan_input *in)
     parse_nodes(&p);
     p.plan.routes = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.routes));
     p.plan.unmasqueraded = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.unmasqueraded));
+    if (in->encryption.is_on)
+        begin_encryption(&p);
     if (p.self.node) {
         p.plan.claim = plan_claim(&p);
-        if (in->mode != OVERLAY_NEVER)
+        if (in->mode != OVERLAY_NEVER && !in->encryption.is_on)
             choose_backend(&p);
         for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
             plan_self(&p, f);
     }
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
         route_family(&p, f);
+    if (in->encryption.is_on)
+        finish_encryption(&p);
     if (p.self.node)
         p.plan.announcement = plan_announcement(&p);
     p.plan.paths_len = path_sample_list(&p.sample, p.plan.arena, &p.plan.paths);

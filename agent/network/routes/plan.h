@@ -3,6 +3,7 @@
 #pragma once
 
 #include "claim.h"
+#include "encryption.h"
 #include "fallback.h"
 #include "peer.h"
 #include "sample.h"
@@ -24,6 +25,7 @@ struct route_plan_input {
     const struct fallback_change *fallback_changes;
     size_t fallback_changes_len;
     unsigned pod_mtu; /* network.bridge.mtu */
+    struct encryption_settings encryption;
 };
 
 enum route_problem {
@@ -36,6 +38,10 @@ enum route_problem {
     ROUTE_CIDR_CONFLICT,
     ROUTE_OTHER_OWN_CIDR,
     ROUTE_PEER_WITHOUT_TUNNEL,
+    ROUTE_PEER_ENCRYPTS,
+    ROUTE_PEER_WITHOUT_KEY,
+    ROUTE_SHARED_KEY,
+    ROUTE_NO_WIREGUARD_ADDRESS,
     ROUTE_OFF_LINK, /* The network's routers may know the way, so this need not be a fault. */
     ROUTE_PROBLEM_NR,
 };
@@ -53,6 +59,7 @@ struct route_plan {
     const struct route_announcement *announcement; /* NULL: this node has no Node. */
     bool filters_bridged;                          /* for rt_network_filter_bridged() */
     bool lacks_tunnel; /* A node is out of reach in the primary family, because the tunnel has failed. */
+    struct encryption_plan encryption;
     struct claim claim;
     const struct route_path *paths; /* those to test */
     size_t paths_len;

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/worker.h"
 #include "claimant.h"
+#include "encryptor.h"
 #include "events/events.h"
 #include "network/network.h"
 #include "network/tunnel_table.h"
@@ -44,6 +45,7 @@ struct routes {
     bool kernel_is_newer; /* than the snapshot that the Nodes come from */
     struct rt_route_monitor *monitor;
     struct rt_tunnel_table *tunnel_table;
+    struct encryptor *encryptor;
     struct loop_timer timer, join_grace;
     int64_t due_ms, pause_end_ms;
     struct route_pass *pass; /* NULL: none is running. */
@@ -60,6 +62,7 @@ struct routes {
 struct route_pass {
     struct worker_job job;
     struct routes *owner;
+    struct encryptor *encryptor; /* borrowed */
     char *bridge, *node_name;
     struct k8s_object **objects;
     const struct route_node **nodes;
@@ -99,10 +102,19 @@ static void route_pass_run(struct worker_job *job)
 
     if (rt_underlay_read(p->bridge, &p->underlay, &p->err) < 0)
         return;
+    encryptor_load_keys(p->encryptor);
+    p->input.encryption = p->encryptor->settings;
     p->plan = route_plan(&p->input);
     sync_tunnels(p);
-    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
-        p->input.tunnel_failed[f] = p->plan.needs_tunnel[f] && !p->underlay.tunnel_mtu[f];
+    encryptor_sync(p->encryptor, &p->plan.encryption, &p->underlay, p->only_restores);
+    if (p->encryptor->err.code)
+        err_copy(&p->tunnel_err, &p->encryptor->err);
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
+        if (p->input.encryption.is_on)
+            p->input.tunnel_failed[f] = p->encryptor->has_failed && !p->encryptor->mtu[f];
+        else
+            p->input.tunnel_failed[f] = p->plan.needs_tunnel[f] && !p->underlay.tunnel_mtu[f];
+    }
     if (p->input.tunnel_failed[RT_ROUTE_IPV4] || p->input.tunnel_failed[RT_ROUTE_IPV6]) {
         route_plan_done(&p->plan);
         p->plan = route_plan(&p->input);
@@ -134,7 +146,7 @@ static void log_problem(const char *message)
 /* Every new node in another subnet has these problems until it has written its annotations. */
 static bool is_normal_while_joining(size_t problem)
 {
-    return problem == ROUTE_OFF_LINK || problem == ROUTE_PEER_WITHOUT_TUNNEL;
+    return problem == ROUTE_OFF_LINK || problem == ROUTE_PEER_WITHOUT_TUNNEL || problem == ROUTE_PEER_WITHOUT_KEY;
 }
 
 static void routes_on_join_grace_end(struct loop_timer *t)
@@ -158,12 +170,25 @@ static void set_problem(struct routes *r, size_t problem, const char *message)
         loop_timer_start(&r->join_grace, JOIN_GRACE_MS);
 }
 
-static void apply_tunnel_mtu(struct routes *r, const struct route_pass *p)
+static unsigned smaller_mtu(unsigned a, unsigned b) /* 0 means no tunnel. */
+{
+    return a && (!b || a < b) ? a : b;
+}
+
+static void apply_tunnels(struct routes *r, const struct route_pass *p)
 {
     const unsigned ipv4 = p->underlay.tunnel_mtu[RT_ROUTE_IPV4], ipv6 = p->underlay.tunnel_mtu[RT_ROUTE_IPV6];
+    const struct rt_tunnel_rules rules = { .mtu = { smaller_mtu(ipv4, p->encryptor->mtu[RT_ROUTE_IPV4]),
+                                                    smaller_mtu(ipv6, p->encryptor->mtu[RT_ROUTE_IPV6]) },
+                                           .peers = p->plan.encryption.peers,
+                                           .cluster = p->plan.encryption.cluster,
+                                           .routed = p->encryptor->routed };
+    const unsigned mtu = smaller_mtu(rules.mtu[RT_ROUTE_IPV4], rules.mtu[RT_ROUTE_IPV6]);
     AUTO(free) char *problem = NULL;
 
-    rt_tunnel_table_set(r->tunnel_table, &(struct rt_tunnel_rules){ .mtu = { ipv4, ipv6 } }, p->only_restores);
+    rt_network_set_overlay(r->opts.network, ipv4 || ipv6 ? r->opts.overlay_port : 0, mtu);
+    rt_tunnel_table_set(r->tunnel_table, &rules, p->only_restores);
+    log_debug(mod, "synced", "nodes=%zu routes=%zu tunnel_mtu=%u", p->input.nodes_len, p->plan.routes_len, mtu);
     if (ipv6 && ipv6 < RT_IPV6_MTU_MIN)
         problem =
             xasprintf("the MTU of the interface with the address %s is too small for IPv6 through VXLAN. TCP works, "
@@ -214,8 +239,13 @@ static void report_paths(struct routes *r, const char *problems)
 static void update_network_condition(struct routes *r, const char *problems)
 {
     AUTO(free) char *message = NULL;
+    const char *rules_error = r->opts.wireguard.is_on ? rt_tunnel_table_error(r->tunnel_table) : NULL;
 
-    if (r->lacks_tunnel) {
+    if (r->opts.wireguard.is_on && (r->lacks_tunnel || rules_error)) {
+        message = xasprintf("The traffic of pods cannot be encrypted: %s",
+                            str_or(rules_error, str_or(r->problems[PROBLEM_TUNNEL], "the tunnel is missing")));
+        announcer_set_condition(&r->announcer, NODE_TUNNEL_FAILED, message);
+    } else if (r->lacks_tunnel) {
         message = xasprintf("Other nodes need a tunnel: %s", str_or(r->problems[PROBLEM_TUNNEL], "it is missing"));
         announcer_set_condition(&r->announcer, NODE_TUNNEL_FAILED, message);
     } else if (r->verdict.reach == REACH_NONE) {
@@ -274,7 +304,7 @@ static void apply_claim_and_paths(struct routes *r, const struct route_pass *p)
     const bool tests_paths = r->opts.tests_paths && !plan->claim.refusal;
 
     r->is_planned = p->is_listed && !plan->claim.refusal && plan_has_ranges_in_use(r, p);
-    r->lacks_tunnel = plan->lacks_tunnel;
+    r->lacks_tunnel = plan->lacks_tunnel || p->encryptor->has_failed;
     path_tester_set_paths(&r->tester, plan->paths, tests_paths ? plan->paths_len : 0);
     evaluate_paths(r);
     if (p->is_listed && plan->announcement)
@@ -284,12 +314,9 @@ static void apply_claim_and_paths(struct routes *r, const struct route_pass *p)
 static void apply_plan(struct routes *r, const struct route_pass *p)
 {
     const struct route_plan *plan = &p->plan;
-    const unsigned ipv4 = p->underlay.tunnel_mtu[RT_ROUTE_IPV4], ipv6 = p->underlay.tunnel_mtu[RT_ROUTE_IPV6];
-    const unsigned mtu = ipv4 && (!ipv6 || ipv4 < ipv6) ? ipv4 : ipv6;
     const struct rt_network_peers peers = { plan->own, plan->own_len, plan->unmasqueraded, plan->unmasqueraded_len };
 
-    rt_network_set_overlay(r->opts.network, mtu ? r->opts.overlay_port : 0, mtu);
-    apply_tunnel_mtu(r, p);
+    apply_tunnels(r, p);
     if (plan->filters_bridged)
         (void)rt_network_filter_bridged(r->opts.network);
     if (p->only_restores) {
@@ -302,7 +329,6 @@ static void apply_plan(struct routes *r, const struct route_pass *p)
         set_problem(r, i, plan->problems[i]);
     set_problem(r, PROBLEM_TUNNEL, p->tunnel_err.code ? p->tunnel_err.msg : NULL);
     apply_claim_and_paths(r, p);
-    log_debug(mod, "synced", "nodes=%zu routes=%zu tunnel_mtu=%u", p->input.nodes_len, plan->routes_len, mtu);
 }
 
 static void route_pass_free(struct route_pass *p)
@@ -350,6 +376,7 @@ static void routes_on_timer(struct loop_timer *t)
     if (!r->monitor) /* Without a monitor, passes are frequent instead. */
         (void)rt_route_monitor_new(loop, routes_on_kernel_change, r, &r->monitor, NULL);
     p->owner = r;
+    p->encryptor = r->encryptor;
     p->bridge = xstrdup(r->opts.bridge);
     p->node_name = xstrdup(r->opts.node_name);
     p->only_restores = r->kernel_is_newer;
@@ -438,7 +465,8 @@ struct routes *routes_new(const struct routes_opts *opts)
             r->mode = mode;
     loop_timer_init(&r->timer, k8s_client_loop(opts->client), "routes", routes_on_timer);
     loop_timer_init(&r->join_grace, k8s_client_loop(opts->client), "route warnings", routes_on_join_grace_end);
-    r->tunnel_table = rt_tunnel_table_new(k8s_client_loop(opts->client), opts->bridge, false);
+    r->tunnel_table = rt_tunnel_table_new(k8s_client_loop(opts->client), opts->bridge, opts->wireguard.is_on);
+    r->encryptor = encryptor_new(opts);
     claimant_init(&r->claimant, &r->opts);
     path_tester_init(&r->tester, k8s_client_loop(opts->client), routes_on_round);
     announcer_init(&r->announcer, opts->client, &r->nodes, opts->node_name);
@@ -489,6 +517,8 @@ void routes_trouble(const struct routes *r, struct buf *ret)
         return;
     if (r->is_forbidden)
         buf_puts(ret, "pod routes: " NO_NODE_PERMISSION "\n");
+    if (r->is_forbidden && r->opts.wireguard.is_on)
+        buf_puts(ret, "pod routes: with encryption, pods can reach no other machine until the Nodes are known\n");
     if (rt_tunnel_table_error(r->tunnel_table))
         buf_printf(ret, "pod routes: %s\n", rt_tunnel_table_error(r->tunnel_table));
     if (r->announcer.err.code)

@@ -32,6 +32,7 @@ struct route_path {
     bool is_known;         /* The other node has a network that we know, so it has to respond. */
     bool is_one_way;       /* It has no route back, whatever a masqueraded packet finds. */
     bool lacks_its_tunnel; /* It has not announced its end, which is not the fault of this node. */
+    bool lacks_wireguard;  /* One of the two nodes encrypts, but they have no tunnel. */
     bool can_fall_back;    /* Both nodes could use either a direct route or the tunnel. */
     bool is_fallback;      /* This node has asked for the tunnel. */
 };

@@ -142,6 +142,9 @@ void path_describe_problem(const struct path_health *h, struct buf *ret)
     else if (h->state == PATH_SILENT)
         buf_printf(ret, "node %s responds neither at %s nor in its pod network %s", path->name,
                    IP_ADDRESS_TEXT(&ends->node), CIDR_TEXT(&ends->pods));
+    else if (path->lacks_wireguard)
+        buf_printf(ret, "node %s has no WireGuard tunnel with this node, so its pod network %s is unreachable",
+                   path->name, CIDR_TEXT(&ends->pods));
     else if (h->tested_kind == PATH_UNROUTED)
         buf_printf(ret, "node %s is not on this link and has no tunnel, and no router leads to its pod network %s",
                    path->name, CIDR_TEXT(&ends->pods));

@@ -163,7 +163,9 @@ struct json_map node_annotations_missing(const struct node_annotations *w, const
     const char *was_compiled = json_map_get(before, "hooks.oarsman.dev/compiled");
     const bool adds_routes = str_eq(config->network_services, "builtin");
     const bool is_new_network = (!ran_release_0_1 && !str_eq(json_map_get(before, NODE_POD_ROUTES), "true")) ||
-                                str_eq(config->overlay_mode, "cross-subnet") || str_eq(config->overlay_mode, "always");
+                                str_eq(config->overlay_mode, "cross-subnet") ||
+                                str_eq(config->overlay_mode, "always") ||
+                                str_eq(config->network_encryption, "wireguard");
     const struct json_pair all[] = {
         { NODE_PROVIDED_IPS, node_provided_ips(config, arena) },
         { "hooks.oarsman.dev/compiled", *compiled || was_compiled ? compiled : NULL },

@@ -4,6 +4,7 @@
  *
  *   - No route overlaps another one or this node's pods, or covers the API server or its own gateway.
  *   - A tunneled route has a tunnel, and a unicast MAC address.
+ *   - With encryption, each route is encrypted and guarded, a key has one peer, and the API server is not guarded.
  *   - The plan does not depend on the order of the Nodes.
  */
 #include "base/map.h"
@@ -31,8 +32,36 @@ static void check_route(const struct route_plan *plan, size_t index)
         assert(!overlap(&route->pods, &plan->routes[i].pods));
     for (size_t i = 0; i < plan->own_len; i++)
         assert(!overlap(&route->pods, &plan->own[i]));
-    if (route->is_tunneled)
+    if (route->is_tunneled && !route->is_encrypted)
         assert(plan->needs_tunnel[rt_route_family_of(route->node.len)] && !(route->mac.bytes[0] & 1));
+}
+
+static bool any_range_contains(const struct rt_cidrs *ranges, const unsigned char *address, size_t len)
+{
+    for (size_t i = 0; i < ranges->len; i++)
+        if (cidr_contains(&ranges->items[i], address, len))
+            return true;
+    return false;
+}
+
+static void check_encrypted_plan(const struct route_plan *plan)
+{
+    const struct ip_address *server = &routes_driver_api_server.address;
+    const struct encryption_plan *e = &plan->encryption;
+
+    assert(!plan->needs_tunnel[RT_ROUTE_IPV4] && !plan->needs_tunnel[RT_ROUTE_IPV6]);
+    assert(!any_range_contains(&e->peers, server->bytes, server->len));
+    for (size_t i = 0; i < plan->routes_len; i++) {
+        const struct rt_route *route = &plan->routes[i];
+
+        assert(route->is_tunneled && route->is_encrypted);
+        assert(any_range_contains(&e->peers, route->pods.address, route->pods.address_len));
+    }
+    for (const struct rt_wireguard_link *link = e->links; link < e->links + ARRAY_LEN(e->links); link++) {
+        assert(link->port || link->peers_len == 0);
+        for (size_t i = 1; i < link->peers_len; i++)
+            assert(memcmp(&link->peers[i - 1].key, &link->peers[i].key, sizeof(link->peers[i].key)) < 0);
+    }
 }
 
 static void check_same_plan(const struct route_plan *a, const struct route_plan *b)
@@ -72,7 +101,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const struct routes_setting setting = { .mode = data[0] % OVERLAY_MODE_NR,
                                             .has_foreign_link = data[0] & 4,
                                             .tunnel_failed = data[0] & 8,
-                                            .is_routed = data[0] & 16 };
+                                            .is_routed = data[0] & 16,
+                                            .encrypts = data[0] & 32 };
     AUTO(free) char *text = xstrndup((const char *)data + 1, len - 1);
 
     decode_nodes(text, &by_name);
@@ -86,6 +116,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     map_destroy(&by_name, k8s_object_unref); /* A plan does not refer to its input. */
     for (size_t i = 0; i < plan.routes_len; i++)
         check_route(&plan, i);
+    if (setting.encrypts)
+        check_encrypted_plan(&plan);
     check_same_plan(&plan, &other);
     return 0;
 }

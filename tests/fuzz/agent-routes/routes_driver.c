@@ -38,5 +38,9 @@ struct route_plan routes_driver_plan(struct k8s_object *const *nodes, size_t len
                                                   .tunnel_failed = { setting->tunnel_failed },
                                                   .routed_cidrs = routed,
                                                   .api_servers = &routes_driver_api_server,
+                                                  .encryption = { .is_on = setting->encrypts,
+                                                                  .mode = (enum wireguard_mode)setting->mode,
+                                                                  .port = 51820,
+                                                                  .has_key = true },
                                                   .api_servers_len = 1 });
 }

@@ -12,7 +12,7 @@
 /* The machine has 192.0.2.1/24 and fd00::1/128 on the link fd00::/64. */
 struct routes_setting {
     enum overlay_mode mode;
-    bool has_foreign_link, tunnel_failed, is_routed;
+    bool has_foreign_link, tunnel_failed, is_routed, encrypts;
 };
 extern const struct ip_endpoint routes_driver_api_server;
 

@@ -169,6 +169,10 @@ struct config {
     char **bridge_non_masquerade_cidrs;
     char *overlay_mode;
     int64_t overlay_port;
+    char *network_encryption;
+    char *wireguard_mode, *wireguard_preshared_key_file;
+    char **wireguard_cluster_cidrs;
+    int64_t wireguard_port;
     char *cni_conf_dir;
     char **cni_bin_dirs;
     char **insecure_registries;

@@ -237,6 +237,8 @@ static int set_only_address(struct netlink *nl, const struct overlay_link *link,
         return r;
     for (size_t i = 0; r == 0 && i < all.len; i++) {
         const struct ip_address found = ip_address_from_bytes(all.items[i].bytes, family == AF_INET ? 4 : 16);
+        if (all.items[i].family != family) /* A kernel without IPv6 lists all families instead. */
+            continue;
         if (all.items[i].interface_index != link->index)
             continue;
         if (ip_address_compare(&found, address) == 0)

@@ -39,8 +39,10 @@ int rt_underlay_read(const char *bridge, struct rt_underlay *ret, struct err *er
         ret->connected[i] = (struct cidr){ .address_len = e->destination.len, .prefix_len = e->prefix_len };
         memcpy(ret->connected[i].address, e->destination.bytes, e->destination.len);
     }
-    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
         ret->tunnel_mtu[f] = overlay_vxlan_mtu(nl, &links.own[f]);
+        ret->wireguard_mtu[f] = links.wireguard[f].is_up ? links.wireguard[f].mtu : 0;
+    }
     memcpy(ret->foreign_link, links.foreign, sizeof(ret->foreign_link));
     return 0;
 }
@@ -168,8 +170,11 @@ static void add_missing_entries(struct netlink *nl, const struct netlink_entries
     for (size_t i = 0; i < desired->len; i++) {
         const struct netlink_entry *e = &desired->items[i];
         const int r = has_entry(installed, e) ? 0 : netlink_entry_add(nl, e);
-        if (r != -EEXIST || (e->kind != NETLINK_ENTRY_ROUTE && e->kind != NETLINK_ENTRY_UNREACHABLE))
-            keep_first_error(err, r, "add", e);
+        if (r == -EEXIST && (e->kind == NETLINK_ENTRY_ROUTE || e->kind == NETLINK_ENTRY_UNREACHABLE))
+            continue;
+        if (r == -EOPNOTSUPP && e->kind == NETLINK_ENTRY_UNREACHABLE) /* The kernel has no IPv6. */
+            continue;
+        keep_first_error(err, r, "add", e);
     }
 }
 

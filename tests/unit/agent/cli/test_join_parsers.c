@@ -129,6 +129,25 @@ FACT(the_settings_of_k3s_are_translated)
     assert_non_null(
         strstr(buf_str(&s.kubelet), fact_json("['10.43.0.10','fd00::a']\nclusterDomain: 'home'\nallowedUnsafe")));
     assert_true(s.is_dual_stack && s.has_tunnel);
+    assert_int_equal(s.builtin.len, 0);
+}
+
+FACT(the_wireguard_backend_of_k3s_turns_encryption_on)
+{
+    const char *text =
+        fact_json("{'HTTPSPort':6443,'FlannelBackend':'wireguard-native','ClusterIPRanges':["
+                  "{'IP':'10.40.0.0','Mask':'//wAAA=='},{'IP':'fd01::','Mask':'/////////wAAAAAAAAAAAA=='}]}");
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(join_settings_done) struct join_settings s = JOIN_SETTINGS_INIT;
+    struct k3s_config config;
+    struct err err = ERR_INIT;
+
+    assert_int_equal(k3s_config_parse(text, strlen(text), arena, &config, &err), 0);
+    k3s_config_translate(&config, "https://a/v1-k3s", &s);
+    assert_string_equal(buf_str(&s.builtin),
+                        ", encryption: wireguard, wireguard: {clusterCIDRs: [\"10.40.0.0/14\", \"fd01::/56\"]}");
+    text = fact_json("{'HTTPSPort':6443,'FlannelBackend':'wireguard-native','ClusterIPRanges':[{'IP':'fd01::'}]}");
+    assert_int_equal(k3s_config_parse(text, strlen(text), arena, &config, &err), -EINVAL);
 }
 
 FACT(the_load_balancer_of_k0s_becomes_loopback_ports)

@@ -7,11 +7,19 @@
 #include <stdint.h>
 
 struct buf;
+struct err;
 struct events;
 struct k8s_client;
 struct k8s_node;
 struct routes;
 struct rt_network;
+
+struct routes_wireguard_opts { /* network.encryption and network.wireguard */
+    bool is_on;
+    const char *mode, *preshared_key_file;
+    uint16_t port;
+    char *const *cluster_cidrs;
+};
 
 struct routes_opts { /* all borrowed */
     struct k8s_client *client;
@@ -23,6 +31,8 @@ struct routes_opts { /* all borrowed */
     uint16_t overlay_port;
     unsigned mtu; /* network.bridge.mtu */
     char *const *non_masquerade_cidrs;
+    const char *state_dir;
+    struct routes_wireguard_opts wireguard;
     struct events *events;
     bool tests_paths;
     const char *configured_cidrs; /* network.bridge.cidr, or else podCIDR; may be NULL */
@@ -32,7 +42,11 @@ struct routes_opts { /* all borrowed */
     void (*on_claim)(void *user, const char *usable, const char *refusal);
     void *user;
 };
+/* With encryption, call it before the loop runs. It then blocks until no pod or Service can send in clear. */
 struct routes *routes_new(const struct routes_opts *opts);
+/* For a node that stops using this component: if it has encrypted, this removes the key, the tunnels and their rules.
+ * Without a bridge it removes only the key. Blocking. */
+int routes_remove_encryption(const char *bridge, const char *state_dir, struct err *err);
 
 /* The remaining functions accept NULL. */
 

@@ -38,8 +38,9 @@ struct rt_underlay {
     struct local_addresses addresses;
     struct cidr *connected; /* the destinations of routes without a gateway */
     size_t connected_len;
-    unsigned tunnel_mtu[RT_ROUTE_FAMILY_NR]; /* as from rt_tunnel_set(); 0: there is no VXLAN link, or it is down */
-    char foreign_link[RT_LINK_NAME_BYTES];   /* a tunnel of flanneld or of another agent; "": none */
+    unsigned tunnel_mtu[RT_ROUTE_FAMILY_NR];    /* as from rt_tunnel_set(); 0: there is no VXLAN link, or it is down */
+    unsigned wireguard_mtu[RT_ROUTE_FAMILY_NR]; /* of the links in wireguard.h; likewise */
+    char foreign_link[RT_LINK_NAME_BYTES];      /* a tunnel of flanneld or of another agent; "": none */
 };
 /* ret must be zeroed, and needs rt_underlay_done() even after an error. */
 int rt_underlay_read(const char *bridge, struct rt_underlay *ret, struct err *err);

@@ -18,6 +18,13 @@
 #define NEAR              "192.0.2.2"
 #define FAR               "198.51.100.2"
 
+#define KEY_OWN                   "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
+#define KEY_B                     "BAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
+#define KEY_C                     "CAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
+#define WIREGUARD_DATA(key, port) "{\"PublicKey\":\"" key "\",\"Port\":" port "}"
+#define WIREGUARD(ip, key)        BACKEND("wireguard", ip) KEY("backend-data", WIREGUARD_DATA(key, "4000"))
+#define WIREGUARD6(ip, key)       KEY("public-ipv6", ip) KEY("backend-v6-data", WIREGUARD_DATA(key, "4001"))
+
 struct test_node {
     const char *ip, *meta, *ip6;
     const char *cidr; /* NULL: 10.1.N.0/24 and fd01:N::/64 for the node nN. This node is n0. */
@@ -27,7 +34,9 @@ struct test_case {
     const char *name;
     struct test_node self, peers[3];
     enum overlay_mode mode;
-    bool foreign_link, tunnel_failed, is_routed;
+    bool foreign_link, tunnel_failed, is_routed, encrypts;
+    enum wireguard_mode wireguard_mode;
+    struct rt_cidrs cluster;
     const char *routes;  /* "=" marks a route that keeps the source address. */
     const char *state;   /* the tunnels, and the announced backend and addresses */
     const char *problem; /* a part of the messages; NULL: there are none */
@@ -89,6 +98,11 @@ static struct route_plan plan_case(const struct test_case *c)
         .mode = c->mode,
         .port = 8472,
         .tunnel_failed = { c->tunnel_failed },
+        .encryption = { .is_on = c->encrypts,
+                        .mode = c->wireguard_mode,
+                        .port = 51820,
+                        .cluster = c->cluster,
+                        .has_key = true },
         .routed_cidrs = routed,
         .api_servers = &server,
         .api_servers_len = 1,
@@ -108,7 +122,8 @@ static void describe(const struct route_plan *plan, struct buf *routes, struct b
         for (size_t k = 0; k < plan->unmasqueraded_len; k++)
             if (cidr_contains(&plan->unmasqueraded[k], r->pods.address, r->pods.address_len))
                 buf_puts(routes, "=");
-        buf_printf(routes, "%s %s", r->is_tunneled ? "tunnel" : "via", IP_ADDRESS_TEXT(&r->node));
+        const char *tunnel = r->is_encrypted ? "wireguard" : "tunnel";
+        buf_printf(routes, "%s %s", r->is_tunneled ? tunnel : "via", IP_ADDRESS_TEXT(&r->node));
     }
     for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
         if (plan->needs_tunnel[f])
@@ -161,8 +176,33 @@ static const struct test_case cases[] = {
     { "host-gw", .peers = { { FAR, .meta = BACKEND("host-gw", NEAR) } }, .routes = "=via " NEAR,
       .state = "host-gw v4" },
     { "host-gw, far", .peers = { { FAR, .meta = BACKEND("host-gw", FAR) } }, .problem = "no route" },
-    { "wireguard", .peers = { { NEAR, .meta = BACKEND("wireguard", NEAR) }, { FAR, .meta = SUBNETS(FAR "/24") } },
-      .routes = "via " NEAR, .problem = "n1 uses the flannel backend \"wireguard\"" },
+    { "wireguard", .peers = { { NEAR, .meta = WIREGUARD(NEAR, KEY_B) }, { FAR, .meta = SUBNETS(FAR "/24") } },
+      .routes = "via " NEAR, .problem = "n1 encrypts" },
+    { "ipip", .peers = { { NEAR, .meta = BACKEND("ipip", NEAR) } }, .routes = "via " NEAR,
+      .problem = "n1 uses the flannel backend \"ipip\"" },
+    { "built-in, encrypting", .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") WIREGUARD(NEAR, KEY_B) } },
+      .problem = "n1 encrypts" },
+    { "no longer encrypting", .self.meta = SUBNETS("192.0.2.1/24") WIREGUARD("192.0.2.1", KEY_OWN) },
+    { "encrypting alone", .encrypts = true, .state = "wireguard v4" },
+    { "encrypting", .encrypts = true,
+      .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") WIREGUARD(NEAR, KEY_B) }, { FAR, .meta = WIREGUARD(FAR, KEY_C) } },
+      .routes = "=wireguard " NEAR ", =wireguard " FAR, .state = "wireguard v4" },
+    { "encrypting, without a fallback", .encrypts = true,
+      .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") }, { FAR, .meta = VXLAN(FAR) }, { .ip = NEAR "0" } },
+      .state = "wireguard v4", .problem = "n1 has announced no WireGuard key" },
+    { "encrypting, without a link", .encrypts = true, .tunnel_failed = true,
+      .peers = { { NEAR, .meta = WIREGUARD(NEAR, KEY_B) }, { NEAR "0", .meta = BUILTIN WIREGUARD(NEAR "0", KEY_C) } },
+      .state = "wireguard v4" },
+    { "a short key", .encrypts = true, .peers = { { NEAR, .meta = WIREGUARD(NEAR, "AAAA") } }, .state = "wireguard v4",
+      .problem = "no WireGuard key" },
+    { "one key twice", .encrypts = true,
+      .peers = { { NEAR, .meta = WIREGUARD(NEAR, KEY_B) }, { FAR, .meta = WIREGUARD(FAR, KEY_B) } },
+      .routes = "=wireguard " NEAR, .state = "wireguard v4", .problem = "n2 has the WireGuard key of another" },
+    { "our own key", .encrypts = true, .peers = { { NEAR, .meta = WIREGUARD(NEAR, KEY_OWN) } }, .state = "wireguard v4",
+      .problem = "n1 has the WireGuard key of another" },
+    { "a mode without its address", .encrypts = true, .wireguard_mode = WIREGUARD_IPV6,
+      .peers = { { NEAR, .meta = WIREGUARD(NEAR, KEY_B) } }, .state = "wireguard v4",
+      .problem = "no WireGuard address" },
     { "the majority's VNI",
       .peers = { { NEAR, .meta = VXLAN(NEAR) },
                  { FAR, .meta = VNI("4096", FAR) },
@@ -267,6 +307,80 @@ FACT(without_its_tunnel_a_node_is_out_of_reach_for_flannel)
     AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
 
     assert_true(plan.lacks_tunnel && plan.paths[0].is_one_way);
+}
+
+static void describe_wireguard_links(const struct encryption_plan *plan, struct buf *ret)
+{
+    for (size_t i = 0; i < ARRAY_LEN(plan->links); i++) {
+        for (size_t k = 0; k < plan->links[i].peers_len; k++) {
+            const struct rt_wireguard_peer *peer = &plan->links[i].peers[k];
+
+            buf_printf(ret, "%u>%s#%u", plan->links[i].port, IP_ADDRESS_TEXT(&peer->endpoint.address),
+                       peer->endpoint.port);
+            for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+                if (peer->pods[f].address_len)
+                    buf_printf(ret, " %s", CIDR_TEXT(&peer->pods[f]));
+            buf_putc(ret, ';');
+        }
+    }
+}
+
+FACT(wireguard_has_the_links_and_ports_of_flannels_modes)
+{
+    static const char *const expected[WIREGUARD_MODE_NR] = {
+        [WIREGUARD_SEPARATE] = "51820>" NEAR "#4000 10.1.1.0/24;51821>fd00::2#4001 fd01:1::/64;",
+        [WIREGUARD_AUTO] = "51820>" NEAR "#4000 10.1.1.0/24 fd01:1::/64;",
+        [WIREGUARD_IPV4] = "51820>" NEAR "#4000 10.1.1.0/24 fd01:1::/64;",
+        [WIREGUARD_IPV6] = "51820>fd00::2#4000 10.1.1.0/24 fd01:1::/64;",
+    };
+
+    for (enum wireguard_mode mode = 0; mode < WIREGUARD_MODE_NR; mode++) {
+        const struct test_case c = { .self.ip6 = "fd00::1",
+                                     .encrypts = true,
+                                     .wireguard_mode = mode,
+                                     .peers = {
+                                         { NEAR, .meta = WIREGUARD(NEAR, KEY_B) WIREGUARD6("fd00::2", KEY_B) } } };
+        AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+        AUTO(buf_done) struct buf links = BUF_TEXT;
+
+        describe_wireguard_links(&plan.encryption, &links);
+        assert_string_equal(buf_str(&links), expected[mode]);
+        assert_string_equal(plan.announcement->data, WIREGUARD_DATA(KEY_OWN, "51820"));
+        assert_string_equal(plan.announcement->data_v6,
+                            mode == WIREGUARD_SEPARATE ? WIREGUARD_DATA(KEY_OWN, "51821") : plan.announcement->data);
+    }
+}
+
+static void expect_guarded(struct test_case c, const char *peers, const char *cluster)
+{
+    c.encrypts = true;
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+    const struct rt_cidrs *lists[] = { &plan.encryption.peers, &plan.encryption.cluster };
+
+    for (size_t i = 0; i < ARRAY_LEN(lists); i++) {
+        AUTO(buf_done) struct buf text = BUF_TEXT;
+
+        for (size_t k = 0; k < lists[i]->len; k++)
+            buf_printf(&text, "%s%s", k ? " " : "", CIDR_TEXT(&lists[i]->items[k]));
+        assert_string_equal(buf_str(&text), i == 0 ? peers : cluster);
+    }
+}
+
+FACT(encryption_guards_the_pods_of_unknown_nodes_but_no_machine)
+{
+    struct cidr configured = { { 10, 8 }, 4, 13 };
+
+    expect_guarded((struct test_case){ .peers = { { NEAR, .ip6 = "fd00::2" } } }, "10.1.1.0/24 fd01:1::/64",
+                   "10.1.0.0/16 fd01:1::/56");
+    expect_guarded((struct test_case){ .peers = { { "10.1.200.1", .cidr = "10.1.1.0/24" } } }, "10.1.1.0/24",
+                   "10.1.0.0/17");
+    /* The API server is 10.9.0.1, and 172.16.0.0/16 is a connected network. */
+    expect_guarded((struct test_case){ .peers = { { NEAR, .cidr = "10.9.5.0/24" }, { FAR, .cidr = "10.9.0.0/24" } } },
+                   "10.9.5.0/24", "10.1.0.0/16 10.9.4.0/22");
+    expect_guarded((struct test_case){ .self.cidr = "172.16.2.0/24" }, "", "172.16.2.0/23");
+    expect_guarded((struct test_case){ .cluster = { &configured, 1 }, .peers = { { NEAR, .cidr = "10.2.0.0/24" } } },
+                   "10.2.0.0/24", "10.1.0.0/24 10.2.0.0/24 10.8.0.0/13");
+    expect_guarded((struct test_case){ .self.cidr = "none" }, "", "0.0.0.0/0 ::/0");
 }
 
 FACT(a_status_report_is_no_change)
