@@ -160,6 +160,7 @@ struct tmpfs_opts {
     unsigned files;     /* 0: the kernel's default */
     mode_t mode;
     gid_t gid;
+    bool allows_suid_and_devices;
 };
 /* Mounts a tmpfs on dir unless there is one. */
 int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err);

@@ -120,7 +120,8 @@ static int empty_dir_fill(const struct volume_request *req, const struct k8s_vol
     const struct k8s_empty_dir_volume_source *s = v->empty_dir;
 
     struct tmpfs_opts root = { .size_bytes = s->size_limit.has ? k8s_quantity_value(&s->size_limit) : 0,
-                               .mode = mode(v) };
+                               .mode = mode(v),
+                               .allows_suid_and_devices = true };
 
     if (volume_group_of(req->pod, &root.gid))
         root.mode = volume_group_mode(S_IFDIR | root.mode, false) & 07777;

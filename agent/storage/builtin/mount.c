@@ -50,6 +50,7 @@ int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err)
     AUTO(free) char *size = o->size_bytes > 0 ? xasprintf(",size=%lld", (long long)o->size_bytes) : xstrdup("");
     AUTO(free) char *files = o->files > 0 ? xasprintf(",nr_inodes=%u", o->files) : xstrdup("");
     AUTO(free) char *data = xasprintf("mode=%o,gid=%u%s%s", o->mode & 07777, (unsigned)o->gid, size, files);
+    const unsigned long flags = o->allows_suid_and_devices ? 0 : MS_NOSUID | MS_NODEV;
     const int mounted = is_mount_point(dir, err);
 
     if (mounted != 0) /* A second mount would hide the files of the first. */
@@ -57,9 +58,9 @@ int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err)
     effect("mount tmpfs");
     /* What is kept in memory, secrets above all, is not to be written to a disk. Kernels before 6.4 do not know it. */
     AUTO(free) char *noswap = xasprintf("%s,noswap", data);
-    if (mount("tmpfs", dir, "tmpfs", MS_NOSUID | MS_NODEV, noswap) == 0)
+    if (mount("tmpfs", dir, "tmpfs", flags, noswap) == 0)
         return 0;
-    if (errno != EINVAL || mount("tmpfs", dir, "tmpfs", MS_NOSUID | MS_NODEV, data) < 0)
+    if (errno != EINVAL || mount("tmpfs", dir, "tmpfs", flags, data) < 0)
         return err_errno(err, errno, "mount tmpfs on %s", dir);
     return 0;
 }
