@@ -111,8 +111,25 @@ static const char *creation_waits_for(const struct planner *p)
     return NULL;
 }
 
+/* An ephemeral container needs a target that has started. To join the target's PID namespace, it needs one that runs. */
+static bool target_is_unusable(const struct planner *p, const struct container_ref *c)
+{
+    const struct container_record *target = c->target ? pod_record_container(p->r, c->target) : NULL;
+
+    if (!target)
+        return false;
+    if (target->current->state == RT_CONTAINER_EXITED)
+        return !p->pod->spec.host_pid && !p->pod->spec.share_process_namespace.value;
+    return target->current->state != RT_CONTAINER_RUNNING;
+}
+
 static void plan_create(struct planner *p, const struct container_ref *c, const struct container_record *rec)
 {
+    /* The first attempt has reported the error. Further ones would only grow the back-off. */
+    if (rec->live.create.reason && target_is_unusable(p, c)) {
+        planner_wait(p, rec, "the start of its target container");
+        return;
+    }
     /* Each attempt begins with its images, so they wait for the retry too. */
     if (!planner_may_try(p, &rec->live.create)) {
         planner_wait(p, rec, "a retry, because it could not be created");

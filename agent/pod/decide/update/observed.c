@@ -138,6 +138,16 @@ static bool runs_at_most_once(const struct k8s_pod *pod, const struct container_
            !(container_restarts(pod, &ref, EXIT_CODE_KILLED) && container_restarts(pod, &ref, EXIT_CODE_REBOOTED));
 }
 
+/* The record shows such a container as only created for as long as the hook runs. pod may be NULL. */
+static bool has_post_start_hook(const struct k8s_pod *pod, const struct container_record *c)
+{
+    struct container_ref ref;
+
+    if (!pod || !containers_find(pod, c->name, &ref))
+        return false;
+    return ref.spec->lifecycle && ref.spec->lifecycle->post_start;
+}
+
 /* A run that the runtime lists no longer. If it has gone with its sandbox before this agent has acted on it, the
  * machine has been restarted. */
 static void handle_missing_run(const struct pod_record *r, const struct k8s_pod *pod, struct container_record *c,
@@ -146,7 +156,8 @@ static void handle_missing_run(const struct pod_record *r, const struct k8s_pod 
     const bool created = c->current->state == RT_CONTAINER_CREATED;
     const bool may_have_run = created && r->stop == STOP_NONE && !c->live.began_boot_ns &&
                               !sandbox_usable(pod, observed);
-    if (c->current->state == RT_CONTAINER_RUNNING || (may_have_run && runs_at_most_once(pod, c))) {
+    const bool counts_as_run = may_have_run && (runs_at_most_once(pod, c) || has_post_start_hook(pod, c));
+    if (c->current->state == RT_CONTAINER_RUNNING || counts_as_run) {
         end_lost_run(c, observed, now);
     } else if (created && (pod || !may_have_run)) { /* Otherwise the decision waits for the pod's object. */
         c->next_attempt = c->current->attempt;

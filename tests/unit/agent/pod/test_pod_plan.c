@@ -216,6 +216,29 @@ FACT(a_volume_that_only_an_ephemeral_container_uses_holds_back_only_that_contain
     expect("s0 a=run f=run", 0, "volumes.prepare");
 }
 
+FACT(an_ephemeral_container_is_retried_only_when_its_target_has_started)
+{
+    scene_use(SPEC("'initContainers':[{'name':'i','image':'i'}],'containers':[{'name':'a','image':'i'}],"
+                   "'ephemeralContainers':[{'name':'e','image':'i','targetContainerName':'a'}]"));
+    expect("s0 i=run +images", 0, "container.create e");
+    scene_end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .container = "e", .code = -EIO, .message = "no" }, 0);
+    expect("s0 i=run +images", 60000, "");
+    expect("s0 i=exit a=run +images", 60000, "container.create e");
+    scene_see("s0 i=exit a=exit:1 +images", 60000);
+    assert_null(strstr(scene_plan(60000), "container.create e"));
+}
+
+FACT(a_run_that_a_reboot_has_ended_during_its_post_start_hook_counts)
+{
+    scene_use(SPEC("'containers':[{'name':'a','image':'i','lifecycle':{'postStart':{'sleep':{'seconds':9}}}},"
+                   "{'name':'b','image':'i'}]"));
+    scene_see("s0 a=made b=made", 0);
+    scene_see("", 1000);
+    assert_int_equal(scene.record->containers[0].next_attempt, 1);
+    assert_int_equal(scene.record->containers[0].current->exit_code, 255);
+    assert_int_equal(scene.record->containers[1].next_attempt, 0);
+}
+
 FACT(no_folder_is_made_before_the_record_is_on_disk)
 {
     scene.record->live.on_disk = false;
