@@ -16,6 +16,10 @@ LATE = "delayed"
 IMAGE = f"{REGISTRY}/workload"
 # With this grace period, no container is killed while a history holds it in a hook or after a signal.
 LONG_GRACE_S = 900
+# A readiness probe with this period shows whether a node waits for the next period to make a pod ready.
+LONG_PERIOD_S = 12
+# The values of the action "reboot". "Offline" means that the API server is unreachable until after the boot.
+REBOOTS = "power cut", "offline power cut", "shutdown", "offline shutdown"
 
 
 class Step(TypedDict):
@@ -34,6 +38,12 @@ class Case(TypedDict):
     pod: Object
     on_signal: dict[str, int | None]  # A container's exit code after a signal; by default 0. None ignores the signal.
     steps: list[Step]
+
+
+def interruption_of(steps: list[Step]) -> str:
+    """Returns the action that affects the whole node: "restart-agent" or one of REBOOTS. A history has at most one."""
+    return next((step.get("value", step["action"]) for step in steps if step["action"] in ("restart-agent", "reboot")),
+                "")
 
 
 def containers_of(spec: Object) -> list[Object]:
@@ -56,7 +66,7 @@ def success_is_final(spec: Object, container: Object) -> bool:
 class Dice(random.Random):
     """The source of all choices. Some seeds give sparse pods and others crowded ones."""
 
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int | str) -> None:
         super().__init__(seed)
         self.density = self.pick(0.05, 0.12, 0.25)
 

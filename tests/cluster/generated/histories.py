@@ -4,7 +4,8 @@
 import json
 
 import pods
-from case import IMAGE, LATE, LONG_GRACE_S, Case, Dice, Step, containers_of, runs_to_completion
+import volumes
+from case import IMAGE, LATE, LONG_GRACE_S, REBOOTS, Case, Dice, Step, containers_of, runs_to_completion
 from testkit.api import Object
 
 ANY_STATE = "delete", "image", "image", "resize", "resize", "lose-sandbox", "restart-agent", "supply", "debug"
@@ -18,6 +19,7 @@ ACTIONS = {
     "exited": ANY_STATE,
 }
 STOPS_CONTAINER = "delete", "deadline", "image", "fail"
+STOPPING = "preStop", "signalled"
 
 
 class History:
@@ -137,6 +139,35 @@ class History:
             self.add(dice.choice(lasting), "running", "delete")
 
 
+def add_reboot(dice: Dice, spec: Object, steps: list[Step]) -> None:
+    """Replaces some restarts of the agent, and adds a reboot to some other histories."""
+    at = next((index for index, step in enumerate(steps) if step["action"] == "restart-agent"), None)
+    if not dice.chance(0.11 if at is None else 0.5):
+        return
+    if at is None:
+        moments = [index for index, step in enumerate(steps) if step["state"] == "running"]
+        at = dice.choice(moments or [len(steps)])
+        name = steps[at]["container"] if moments else spec["containers"][-1]["name"]
+        steps.insert(at, Step(action="reboot", container=name, state="running"))
+    # A shutdown waits for all pods, so no container may be held in a hook or in its stop.
+    is_held = steps[at]["state"] in ("postStart", *STOPPING) or any(
+        step["state"] in STOPPING for step in steps[at + 1:at + 2])
+    kind = dice.choice([each for each in REBOOTS if not is_held or "shutdown" not in each])
+    steps[at]["action"], steps[at]["value"] = "reboot", kind
+    if kind == "shutdown":  # It ends the pod.
+        del steps[at + 1:]
+
+
+def add_extras(dice: Dice, case: Case) -> None:
+    """These have dice of their own, so they do not change the rest of a seed's case."""
+    spec = case["pod"]["spec"]
+    add_reboot(dice, spec, case["steps"])
+    if dice.chance(0.4 if any(step["action"] == "reboot" for step in case["steps"]) else 0.1):
+        volumes.add_csi_volume(dice, spec)
+    if dice.chance(0.08):
+        pods.add_slow_probe(dice, spec)
+
+
 def generate(seed: int) -> Case:
     dice = Dice(seed)
     pod = pods.pod(dice)
@@ -145,4 +176,6 @@ def generate(seed: int) -> Case:
     history.add_rest()
     may_ignore = [None] * 4 if pod["spec"]["terminationGracePeriodSeconds"] < LONG_GRACE_S else []
     on_signal = {each["name"]: dice.pick(*pods.EXIT_CODES, *may_ignore) for each in containers_of(pod["spec"])}
-    return Case(pod=pod, on_signal=on_signal, steps=history.steps)
+    case = Case(pod=pod, on_signal=on_signal, steps=history.steps)
+    add_extras(Dice(f"extras {seed}"), case)
+    return case

@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turns a pod's runs, status and processes into facts that can be compared between the nodes.
 
-A fact's name is "KIND [CONTAINER] [DETAIL]". Processes are examined from outside, through /proc.
+A fact's name is "KIND [CONTAINER] [DETAIL]". Processes are examined from outside, through /proc. The name of a mount or
+a file in a volume ends with the kind of that volume, such as "(secret)" or "(secret subPath)".
 """
 
 import base64
 import contextlib
+import dataclasses
 import json
 import os
+import posixpath
 import re
 import stat
 from collections.abc import Iterator
@@ -71,18 +74,41 @@ def content_of(path: str) -> str:
     return "a program" if text.startswith("\x7fELF") else text
 
 
-def file_facts(container: str, root: str, path: str) -> Facts:
-    """Lists a tree without following its links."""
+def file_facts(name: str, path: str, suffix: str) -> Facts:
+    """Lists the tree at the path without following its links."""
     with contextlib.suppress(OSError):
-        info = os.lstat(root + path)
-        content = (content_of(root + path) if stat.S_ISREG(info.st_mode)
-                   else os.readlink(root + path) if stat.S_ISLNK(info.st_mode) else "")
-        yield f"file {container} {path}", f"{stat.filemode(info.st_mode)} {info.st_uid}:{info.st_gid} {content}"
-        for name in entries(root + path) if stat.S_ISDIR(info.st_mode) else []:
-            yield from file_facts(container, root, f"{path}/{name}")
+        info = os.lstat(path)
+        content = (content_of(path) if stat.S_ISREG(info.st_mode)
+                   else os.readlink(path) if stat.S_ISLNK(info.st_mode) else "")
+        yield f"file {name}{suffix}", f"{stat.filemode(info.st_mode)} {info.st_uid}:{info.st_gid} {content}"
+        for entry in entries(path) if stat.S_ISDIR(info.st_mode) else []:
+            yield from file_facts(f"{name}/{entry}", f"{path}/{entry}", suffix)
 
 
-def mount_facts(container: str, pid: int) -> Facts:
+@dataclasses.dataclass(frozen=True)
+class Mount:
+    volume: str
+    kind: str
+    sub_path: str
+
+    @property
+    def suffix(self) -> str:
+        return f" ({self.kind} subPath)" if self.sub_path else f" ({self.kind})"
+
+
+def mounts_of(spec: Object, container: Object) -> dict[str, Mount]:
+    """Returns a container's volume mounts by their paths, with the image's links resolved."""
+    kinds = {each["name"]: next(iter(each.keys() - {"name"})) for each in spec["volumes"]}
+    mounts = {}
+    for each in container.get("volumeMounts", []):
+        point = posixpath.normpath("/" + each["mountPath"].lstrip("/"))
+        point = re.sub("^/device-link/", "/dev/", re.sub("^/link/", "/mnt/", point))
+        sub_path = each.get("subPath") or each.get("subPathExpr", "").replace("$(A)", "data")
+        mounts[point] = Mount(each["name"], kinds[each["name"]], sub_path)
+    return mounts
+
+
+def mount_facts(container: str, pid: int, mounts: dict[str, Mount]) -> Facts:
     for fields in map(str.split, read(f"/proc/{pid}/mountinfo").splitlines()):
         point = re.sub(r"\\(\d{3})", lambda escape: chr(int(escape[1], 8)), fields[4])
         if point.startswith("/sys/fs/cgroup"):
@@ -90,11 +116,12 @@ def mount_facts(container: str, pid: int) -> Facts:
         access, *flags = (flag for flag in fields[5].split(",") if "time" not in flag)
         end = fields.index("-")
         propagation = [tag.partition(":")[0] for tag in fields[6:end]]
-        yield f"mount {container} {point}", " ".join([access, *propagation])
-        yield f"mount.flags {container} {point}", " ".join([*flags, "on", fields[end + 1]] if flags else [])
+        name, suffix = f"{container} {point}", mounts[point].suffix if point in mounts else ""
+        yield f"mount {name}{suffix}", " ".join([access, *propagation])
+        yield f"mount.flags {name}{suffix}", " ".join([*flags, "on", fields[end + 1]] if flags else [])
         if not NOT_LISTED.fullmatch(point):
-            yield f"mount.size {container} {point}", "".join(re.findall(r"size=(\w+)", fields[-1]))
-            yield from file_facts(container, f"/proc/{pid}/root", point)
+            yield f"mount.size {name}{suffix}", "".join(re.findall(r"size=(\w+)", fields[-1]))
+            yield from file_facts(name, f"/proc/{pid}/root{point}", suffix)
 
 
 def cgroup_facts(container: str, pid: int) -> Facts:
@@ -106,7 +133,7 @@ def cgroup_facts(container: str, pid: int) -> Facts:
                     yield f"cgroup {container} {level} {name}", value.strip()
 
 
-def process_facts(container: str, run: Run) -> Facts:
+def process_facts(container: str, run: Run, mounts: dict[str, Mount]) -> Facts:
     proc = f"/proc/{run.pid}"
     status = dict(line.split(":", 1) for line in read(f"{proc}/status").splitlines())
     for key in STATUS_LINES:
@@ -126,4 +153,4 @@ def process_facts(container: str, run: Run) -> Facts:
     for kind, request in run.requests.items():
         yield f"request {container} {kind}", sorted(filter(HEADERS.match, request.split("\t")))
     yield from cgroup_facts(container, run.pid)
-    yield from mount_facts(container, run.pid)
+    yield from mount_facts(container, run.pid, mounts)

@@ -2,7 +2,7 @@
 """Generates valid pods. They run only the workload program, and reach only their own directory on the node."""
 
 import volumes
-from case import IMAGE, LONG_GRACE_S, POD, Dice, containers_of, runs_to_completion
+from case import IMAGE, LONG_GRACE_S, LONG_PERIOD_S, POD, Dice, containers_of, runs_to_completion
 from testkit.api import Object
 
 EXIT_CODES = 0, 0, 0, 1, 1, 42, 137, 143, 255
@@ -55,6 +55,13 @@ def add_handlers(dice: Dice, spec: Object, container: Object) -> None:
         container["readinessProbe"] = {"periodSeconds": 1, "timeoutSeconds": 30, **dice.pick(
             {"tcpSocket": {"port": port_of(container)}}, {"tcpSocket": {"port": CLOSED_PORT}},
             {"grpc": {"port": CLOSED_PORT, "service": "some"}})}
+
+
+def add_slow_probe(dice: Dice, spec: Object) -> None:
+    container = dice.choice([each for each in containers_of(spec) if not runs_to_completion(spec, each)])
+    if not container.keys() & {"readinessProbe", "startupProbe"}:
+        container["readinessProbe"] = {**handler(dice, container, "readiness"), "periodSeconds": LONG_PERIOD_S,
+                                       "timeoutSeconds": LONG_GRACE_S}
 
 
 def identity(dice: Dice) -> Object:

@@ -17,7 +17,8 @@ from typing import Any
 
 import observe
 import volumes
-from case import HOST, LATE, POD, Case, Step, containers_of, runs_to_completion, success_is_final
+from case import HOST, LATE, LONG_PERIOD_S, POD, Case, Step, containers_of, runs_to_completion, success_is_final
+from expected import Expected
 from testbed import TOLERATIONS, Testbed, Watched
 from testkit.api import Object
 from testkit.system import HarnessError, all_pids, read
@@ -30,6 +31,8 @@ SELF_EXPLANATORY = "Completed", "Error", "ContainerStatusUnknown", "RestartingAl
 VARYING = {r"\.\.\d{4}_[\d_.]+": "..TIME", r"\d{4}-\d\d-\d\dT[\d:.]+Z": "TIME", r"\b10\.10\d\.\d+\.\d+\b": "POD-IP",
            r"\b10\.77\.0\.[12]\b": "NODE-IP", r"kube-api-access-\w+": "kube-api-access", r"\bnode-[ko]\b": "NODE",
            r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}": "UID"}
+# Without the API server, a pod with one of these may have to wait, or does not run again.
+NEEDS_API = re.compile(f'secret|"csi"|TrustBundle|missing|{LATE}|"Never"|"OnFailure"', re.IGNORECASE)
 _serial = itertools.count()
 
 
@@ -47,6 +50,7 @@ def normalized_text(text: str) -> str:
 class Replica:
     def __init__(self, testbed: Testbed, case: Case, kind: str, prefix: str) -> None:
         self.testbed, self.node, self.prefix = testbed, testbed.nodes[kind], prefix
+        self.machine = testbed.machines[kind]
         self.directory = testbed.cluster.directory / "pods" / self.node.name / prefix
         # Only a Unix socket identifies a process. But its hostPath costs a sanitized agent a slow fork for each run.
         self._listener = None if "kubelet" in testbed.nodes else socket.create_server((self.node.address, 0))
@@ -59,7 +63,10 @@ class Replica:
             each["name"]: each.get("terminationMessagePath", "/dev/termination-log")
             for each in containers_of(self.manifest["spec"])})
         self.is_deleted = self.is_supplied = self.has_lost_sandbox = False
+        self.last_changes: list[str] = []  # the facts of the status that changed last
         self._generation = 1
+        self._actions: set[str] = set()
+        self._specs: list[Object] = []
         self._status: tuple[int, dict[str, str], float] = (-1, {}, 0)
         self._server: asyncio.Server | None = None
 
@@ -100,18 +107,32 @@ class Replica:
         else:
             self._server = await asyncio.start_unix_server(self.workload.accept, self.directory / "control/socket")
             (self.directory / "control/socket").chmod(0o666)
+        for volume in self.manifest["spec"]["volumes"]:
+            if claim := volume.get("persistentVolumeClaim"):
+                await asyncio.to_thread(self.machine.driver.create_claim, claim["claimName"])
         self.manifest["spec"] |= {"nodeName": self.node.name, "tolerations": TOLERATIONS}
         response = await self.call("POST", f"{self.namespace}/pods?fieldValidation=Strict", self.manifest)
         self.watched.is_gone = response["kind"] == "Status"
+        self._record_spec(response)
         # Without these, the API server saves the work of tracking field owners.
         await self.call("PATCH", self.url, {"metadata": {"managedFields": [{}]}})
         return str(response.get("message", ""))
 
+    def _record_spec(self, response: Object) -> None:
+        if response["kind"] == "Pod" and not self._actions & {"delete", "deadline"}:
+            self._specs.append(response["spec"])
+
     async def apply(self, step: Step) -> None:
+        """The testbed performs a restart or a reboot afterwards."""
         action, current = step["action"], self.workload.live(step["container"])
+        self._actions.add(action)
         if action in SUBRESOURCES:
             response = await self.call("PATCH", self.url + SUBRESOURCES[action], {"spec": self.bind(step["value"])})
             self._generation = response["metadata"].get("generation", self._generation)
+            self._record_spec(response)
+        elif action == "reboot":
+            self.has_lost_sandbox = True
+            self._actions.add(step["value"])
         elif action == "delete":
             self.is_deleted = True
             await self.call("DELETE", self.url)
@@ -124,14 +145,14 @@ class Replica:
             self.workload.exit(step["container"], current, step["value"])
         elif action == "fail" and current:
             current.failing.add(step["value"])
-        elif action not in ("wait", "exit", "fail"):
+        elif action not in ("wait", "exit", "fail", "restart-agent"):
             raise HarnessError(f'unknown action "{action}"')
 
     async def supply(self) -> None:
         """Creates the late sources, as an init container or a daemon would. One may already be a directory."""
         files, uid = self.directory / "files", self.watched.pod["metadata"]["uid"]
         (files / f"{LATE}-directory").mkdir(exist_ok=True)
-        root = self.node.path(self.node.directory / ("root" if self.node.kind == "oarsman" else "kubelet"))
+        root = self.node.path(self.machine.root)
         empty_dirs = root.glob(f"pods/{uid}/volumes/kubernetes.io~empty-dir/*") if self.has_volumes() else ()
         for path in files / f"{LATE}-file", files / "tree" / LATE, *(each / LATE for each in empty_dirs):
             with contextlib.suppress(IsADirectoryError, FileNotFoundError):
@@ -209,23 +230,57 @@ class Replica:
         if version != self.watched.version:
             latest = {name: normalized(value) for name, value in observe.status_facts(self.watched.pod)}
             latest["object"] = "deleted" if self.watched.is_gone else "exists"
-            self._status = self.watched.version, latest, changed_at if latest == facts else time.monotonic()
+            if changes := [f"{name}: {value}" for name, value in latest.items() if facts.get(name) != value]:
+                self.last_changes, changed_at = changes, self.watched.changed_at
+            self._status = self.watched.version, latest, changed_at
         return self._status[1]
 
     def changed_at(self) -> float:
         self.status_facts()
         return max(self._status[2], self.workload.changed_at)
 
-    def facts(self, with_processes: bool) -> dict[str, str]:
-        facts = {name: str(value) for name, value in observe.run_facts(self.workload)}
-        if not self.is_held() and not self.hidden_runs():
-            facts |= self.status_facts()
-            for name, runs in self.workload.runs.items():
-                if facts.get(f"status.restartCount {name}") == str(len(runs) - 1):
-                    facts[f"status.restartCount {name}"] = "as observed"
-            for name, run in self.workload.live_runs().items() if with_processes else ():
-                facts |= {normalized(fact): normalized(value) for fact, value in observe.process_facts(name, run)}
+    def counted_status(self) -> dict[str, str]:
+        """A restart count is compared with the node's own runs first."""
+        facts = dict(self.status_facts())
+        for name, runs in self.workload.runs.items():
+            if facts.get(f"status.restartCount {name}") == str(len(runs) - 1):
+                facts[f"status.restartCount {name}"] = "as observed"
         return facts
+
+    def facts(self, with_processes: bool) -> dict[str, dict[str, str]]:
+        """Returns the facts by subject. A subject is compared only if both nodes have it."""
+        subjects = {"runs": {name: str(value) for name, value in observe.run_facts(self.workload)}}
+        if self.is_held() or self.hidden_runs() or not self.watched.pod:
+            return subjects
+        subjects["status"] = self.counted_status()
+        spec = self.watched.pod["spec"]
+        for volume in (each for each in spec["volumes"] if each.keys() & {"csi", "persistentVolumeClaim"}):
+            requests = self.machine.driver.requests(self.watched.pod, volume)
+            states = [state for kind, state in (("stage", "staged"), ("publish", "published")) if kind in requests]
+            subjects["status"][f"volume {volume['name']}"] = ", ".join(states) or "released"
+            for kind, request in requests.items():
+                subjects[f"{kind} {volume['name']}"] = {f"csi {volume['name']} {kind}": normalized(request)}
+        for container in containers_of(spec) if with_processes else ():
+            if run := self.workload.live(container["name"]):
+                facts = observe.process_facts(container["name"], run, observe.mounts_of(spec, container))
+                subjects[f"process {container['name']}"] = {normalized(fact): normalized(each) for fact, each in facts}
+        return subjects
+
+    def sub_path_sources(self) -> set[tuple[str, str]]:
+        """Returns the facts that each subPath of a volume of API objects would have if it were mounted now."""
+        spec, facts = self.watched.pod["spec"], set()
+        directory = self.node.path(self.machine.root) / "pods" / self.watched.pod["metadata"]["uid"] / "volumes"
+        for container in containers_of(spec):
+            for point, mount in observe.mounts_of(spec, container).items():
+                for volume in directory.glob(f"*/{mount.volume}") if mount.sub_path else ():
+                    below = "." if mount.sub_path == "." else f"..data/{mount.sub_path.replace('..data', '.')}"
+                    found = observe.file_facts(f"{container['name']} {point}", f"{volume}/{below}", mount.suffix)
+                    facts |= {(normalized(fact), normalized(value)) for fact, value in found}
+        return facts
+
+    def expected(self, files: set[tuple[str, str]]) -> Expected:
+        return Expected(self.watched.pod, self._specs, self.workload.runs, self.counted_status(), self._actions, files,
+                        self.testbed.allocatable)
 
     def awaits_retry(self) -> bool:
         """Returns whether the pod shows an error whose cause may be gone: a late source, or a debugger's target."""
@@ -247,6 +302,19 @@ class Replica:
         return {each["name"] for each in observe.container_statuses(self.watched.pod)
                 if each["restartCount"] and each["name"] not in self.workload.live_runs()
                 and each.get("lastState", {}).get("terminated", {}).get("reason") == "StartError"}
+
+    def slowly_probed(self) -> set[str]:
+        """Returns the running containers whose readiness can take longer than the nodes are given to come to rest."""
+        return {each["name"] for each in containers_of(self.manifest["spec"]) if self.workload.live(each["name"])
+                and each.get("readinessProbe", {}).get("periodSeconds") == LONG_PERIOD_S}
+
+    def is_over(self) -> bool:
+        return self.watched.is_gone or self.watched.pod.get("status", {}).get("phase") in ("Succeeded", "Failed")
+
+    def can_start_offline(self) -> bool:
+        """Returns whether oarsman must start the pod again after a reboot without the API server."""
+        is_running = bool(self.workload.live_runs()) and not self._actions & {"delete", "deadline"}
+        return is_running and not NEEDS_API.search(json.dumps(self.watched.pod["spec"]))
 
     def pending_work(self) -> str:
         """Names something that the node must still do, whatever the pod's policies are."""
@@ -272,6 +340,8 @@ class Replica:
             each["name"] in live and runs_to_completion(spec, each) for each in containers_of(spec))
         if not is_blocked and (not live or "CrashLoopBackOff" in reasons or (any(reasons) and not is_initializing)):
             return "a container does not start"
+        if names := self.slowly_probed() & {each["name"] for each in statuses if not each["ready"]}:
+            return f"{min(names)} is not ready"
         if not is_blocked and status.get("observedGeneration", 0) < self._generation:
             return "the status is of an older spec"
         return ""

@@ -7,25 +7,28 @@ import json
 import time
 
 import accepted
-from case import LATE, Case, Step, containers_of, runs_to_completion
+from case import LATE, Case, Step, containers_of, interruption_of, runs_to_completion
 from replica import Replica
 from testbed import Testbed
 from testkit.system import TIME_SCALE
 
 QUIET_S = 2.5  # longer than the back-off of a restart, and than the period of a probe
 PATIENCE_S = 20 * TIME_SCALE  # without any change, before the nodes count as different; longer than a retry takes
+LATE_S = 3 * TIME_SCALE  # by which oarsman may come to rest after the kubelet; longer than a back-off and a probe
 STALL_S = 60 * TIME_SCALE
 INIT_RUNS = 4  # A rule can restart all containers after each success of an init container.
 
 
 @dataclasses.dataclass
 class Outcome(Exception):
-    """The verdict is "same", "accepted", or one of the failures "different", "stall", "crash" and "invalid"."""
+    """The verdict is "same", "accepted", or one of the failures "different", "late", "stall", "crash" and "invalid".
+    """
 
     verdict: str
     detail: str = ""
     differences: list[accepted.Difference] = dataclasses.field(default_factory=list)
     steps: list[str] = dataclasses.field(default_factory=list)
+    runs: dict[str, str] = dataclasses.field(default_factory=dict)  # on oarsman
 
     @property
     def failed(self) -> bool:
@@ -44,6 +47,8 @@ class Trial:
         self.applied: list[str] = []
         self.created_at = self.acted_at = time.monotonic()
         self.needs_supply = LATE in self.text
+        self._kubelet_files: set[tuple[str, str]] = set()  # all that its containers have had
+        self._awaits_offline_start = False
 
     def history(self) -> str:
         """The first line has the containers' present states. Each further line is a step."""
@@ -53,17 +58,45 @@ class Trial:
 
     def situation(self) -> accepted.Situation:
         kubelet, oarsman = self.replicas
-        facts = [f"{name}: {value}" for name, value in (oarsman.status_facts() | oarsman.facts(False)).items()]
+        known = oarsman.counted_status() | oarsman.facts(False)["runs"]
+        facts = [f"{name}: {value}" for name, value in known.items()]
         hints = [*kubelet.errors(), f"kubelet: {kubelet.pending_work()}"]
         if kubelet.awaits_volume():
             hints.append("kubelet: a volume may be missing")
-        return accepted.Situation(self.history(), self.text, "\n".join(facts + hints))
+        files = self._kubelet_files | (kubelet.sub_path_sources() if '"subPath' in self.text else set())
+        return accepted.Situation(self.history(), self.text, "\n".join(facts + hints), oarsman.expected(files))
 
     def compare(self, with_processes: bool) -> list[accepted.Difference]:
         if not self.is_compared:
             return []
         kubelet, oarsman = (each.facts(with_processes) for each in self.replicas)
-        return accepted.compare(kubelet, oarsman, self.situation())
+        shared = [subject for subject in kubelet if subject in oarsman]
+        theirs, ours = ({fact: value for subject in shared for fact, value in each[subject].items()}
+                        for each in (kubelet, oarsman))
+        self._kubelet_files |= {each for each in theirs.items() if each[0].startswith("file ")}
+        return accepted.compare(theirs, ours, self.situation()) if theirs != ours else []
+
+    def judge(self, pending: list[str]) -> Outcome:
+        """The nodes have come to rest in different states."""
+        kubelet, oarsman = self.replicas
+        situation, differences = self.situation(), self.compare(True)
+        rules, rest = accepted.match(differences, situation)
+        if rules and not rest and not oarsman.pending_work():
+            return Outcome("accepted", rules[0].name)
+        hints = [*pending, *kubelet.errors(), *oarsman.errors(), *(f"partly matches {rule.name}" for rule in rules)]
+        if unexpected := [each.fact for each in rest if each.kind.startswith(("status.", "phase", "condition"))
+                          and not situation.is_expected(each.fact, each.oarsman)]:
+            hints.append(f"not what oarsman's own runs imply: {', '.join(unexpected)}")
+        return Outcome("different", "".join(f"\n  {hint}" for hint in hints), rest or differences)
+
+    def check_delay(self) -> None:
+        """Both nodes share the CPUs, so the kubelet's time is the measure, and not a fixed one."""
+        kubelet, oarsman = self.replicas
+        kubelet_s, oarsman_s = (max(0, each.changed_at() - self.acted_at) for each in self.replicas)
+        if oarsman_s - kubelet_s > LATE_S:
+            changes = "".join(f"\n  last change on {each.node.kind}: {'; '.join(each.last_changes)}"
+                              for each in (kubelet, oarsman))
+            raise Outcome("late", f"(at rest after {oarsman_s:.1f} s, the kubelet after {kubelet_s:.1f} s){changes}")
 
     def set_busy(self, is_busy: bool) -> None:
         if is_busy and self.is_compared:
@@ -94,13 +127,11 @@ class Trial:
             has_waited = is_overdue or quiet_s > patience_s * (2 if pending else 1)
             if not has_waited and (pending or quiet_s < QUIET_S or any(map(Replica.awaits_retry, self.replicas))):
                 continue
-            if not (differences := self.compare(False) or self.compare(True)):
+            if not self.compare(False) and not self.compare(True):
+                self.check_delay()
                 return
             if has_waited:
-                kubelet, oarsman = self.replicas
-                rule = None if oarsman.pending_work() else accepted.explanation(differences, self.situation())
-                hints = "".join(f"\n  {hint}" for hint in pending + kubelet.errors() + oarsman.errors())
-                raise Outcome("accepted", rule.name) if rule else Outcome("different", hints, differences)
+                raise self.judge(pending)
             await asyncio.sleep(max(1, quiet_s / 4))
 
     async def apply(self, step: Step) -> None:
@@ -108,13 +139,29 @@ class Trial:
         phase = self.replicas[0].watched.pod.get("status", {}).get("phase")
         moment = f"{step['container']} {step['state']}" if step["container"] else "the pod rests"
         self.applied.append(f"{step['action']}{value} while {moment} ({phase})")
-        self.set_busy(step["action"] != "restart-agent")
-        if step["action"] == "restart-agent":
-            await self.testbed.restart_agents()
-        else:
-            await asyncio.gather(*(each.apply(step) for each in self.replicas))
+        interruption = interruption_of([step])
+        self.set_busy(not interruption)
+        await asyncio.gather(*(each.apply(step) for each in self.replicas))
+        if interruption:
+            await self.interrupt(interruption)
         self.needs_supply &= step["action"] != "supply"
         self.acted_at = time.monotonic()
+
+    async def interrupt(self, interruption: str) -> None:
+        self._awaits_offline_start = "offline" in interruption and self.replicas[-1].can_start_offline()
+        await self.testbed.interrupt(interruption, self)
+        self.testbed.coverage[f"steps with {interruption}"] += 1
+        if self._awaits_offline_start and not self.testbed.has_crashed():
+            raise Outcome("stall", "oarsman does not start the pod without the API server")
+
+    def has_shut_down(self, is_offline: bool) -> bool:
+        return all(not each.workload.live_runs() and (is_offline or each.is_over()) for each in self.replicas)
+
+    def check_offline_start(self) -> bool:
+        """Returns whether oarsman has done what it must do after a boot without the API server."""
+        if self.replicas[-1].workload.live_runs():
+            self._awaits_offline_start = False
+        return not self._awaits_offline_start
 
     async def settle_after(self, step: Step) -> None:
         """The retries of a mount back off, so the wait for a late source grows with the pod's age."""
@@ -156,6 +203,7 @@ class Trial:
         for refusal in await asyncio.gather(*(each.create() for each in self.replicas)):
             if refusal:
                 raise Outcome("invalid", refusal)
+        self.acted_at = time.monotonic()
         await self.settle()
         for index, step in enumerate(steps):
             is_reached = await self.reach(step)
@@ -184,7 +232,7 @@ def millicores(case: Case) -> int:
 
 async def run_trial(testbed: Testbed, case: Case, alone: bool = False) -> Outcome:
     """A trial that runs alone looks for a crash, and so does without the kubelet."""
-    async with testbed.turn(millicores(case), alone):
+    async with testbed.turn(millicores(case), alone, interruption_of(case["steps"])):
         replicas = Replica.for_nodes(testbed, case, ["oarsman"] if alone else list(testbed.nodes))
         trial, outcome = Trial(testbed, case, replicas), Outcome("same")
         trial.set_busy(True)
@@ -194,7 +242,10 @@ async def run_trial(testbed: Testbed, case: Case, alone: bool = False) -> Outcom
             outcome = early
         trial.set_busy(False)
         outcome.steps = trial.applied
+        outcome.runs = replicas[-1].facts(False)["runs"]
         testbed.coverage["pods ran" if replicas[-1].workload.runs else "pods never ran"] += 1
+        if replicas[-1].workload.runs and '"mountPath": "/csi"' in trial.text:
+            testbed.coverage["pods ran with a CSI volume"] += 1
         removed = await asyncio.gather(*(each.remove(STALL_S) for each in replicas))
         if testbed.has_crashed():
             return Outcome("crash", steps=trial.applied)

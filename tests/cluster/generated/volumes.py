@@ -5,7 +5,7 @@ import json
 import posixpath
 import re
 
-from case import HOST, IMAGE, LATE, POD, Dice
+from case import HOST, IMAGE, LATE, POD, Dice, containers_of
 from testkit.api import Object
 
 # The content of every ConfigMap and Secret.
@@ -13,6 +13,16 @@ DATA = {"key": "value", "other.key": "two\nlines\n", ".hidden": "", "UPPER_1": "
 CONTROL_VOLUME = {"name": "control", "hostPath": {"path": f"{HOST}/control"}}
 CONTROL_MOUNT = {"name": "control", "mountPath": "/control"}
 
+DRIVER = "test.csi.oarsman.dev"
+# The PersistentVolumes that a claim can have. Only the first gets a pod's fsGroup.
+CLAIMS: dict[str, Object] = {
+    "disk": {"accessModes": ["ReadWriteOnce"], "csi": {"fsType": "ext4"}},
+    "shared": {"accessModes": ["ReadWriteMany"], "mountOptions": ["noatime"],
+               "csi": {"fsType": "ext4", "volumeAttributes": {"a": "b"}}},
+    "locked": {"accessModes": ["ReadOnlyMany"], "csi": {"readOnly": True}},
+}
+
+DIVISORS = ("cpu", "1m"), ("memory", "1Mi"), ("memory", "1k"), ("ephemeral-storage", "1Gi")
 MODES = 0, 0o400, 0o440, 0o644, 0o755, 0o777
 FIELDS = ("metadata.name", "metadata.namespace", "metadata.uid", "metadata.labels['app']",
           "metadata.annotations['note']", "metadata.annotations['missing']")
@@ -57,7 +67,7 @@ def keys(dice: Dice, prefix: str) -> Object:
 
 
 def resource_field(dice: Dice, container: str) -> Object:
-    resource, divisor = dice.pick(("cpu", "1m"), ("memory", "1Mi"), ("memory", "1k"), ("ephemeral-storage", "1Gi"))
+    resource, divisor = dice.pick(*DIVISORS)
     return {"containerName": container, "resource": f"{dice.pick('limits', 'requests')}.{resource}",
             **dice.often(divisor=divisor)}
 
@@ -141,6 +151,22 @@ def mounts(dice: Dice, volumes: list[Object], privileged: bool) -> list[Object]:
             parents.append(posixpath.join(path, "nested{}"))
     dice.shuffle(result)
     return result
+
+
+def add_csi_volume(dice: Dice, spec: Object) -> None:
+    """Adds a claim or an inline volume, which most containers mount."""
+    if dice.chance(0.75):
+        source = {"persistentVolumeClaim": {"claimName": f"{POD}-{dice.pick('disk', 'disk', *CLAIMS)}",
+                                            **dice.optional(readOnly=True)}}
+    else:
+        source = {"csi": {"driver": DRIVER, **dice.optional(readOnly=True), **dice.often(
+            fsType="ext4", volumeAttributes={"a": "b"}, nodePublishSecretRef={"name": "present"})}}
+    spec["volumes"].append({"name": "csi", **source})
+    for each in containers_of(spec):
+        if dice.chance(0.7):
+            each["volumeMounts"].append(mount(dice, spec["volumes"][-1], "/csi", privileged=False))
+    if dice.chance(0.4):
+        spec.setdefault("securityContext", {}).setdefault("fsGroup", 1000)
 
 
 def variable(dice: Dice, container: str, volumes: list[Object]) -> Object:

@@ -17,6 +17,9 @@ from testkit.cluster import REGISTRY
 from testkit.system import run
 
 HANDLERS = re.compile("postStart|preStop|startup|liveness|readiness")
+WARM_UP_S = 0.2  # Like a real server, a new run fails its readiness probe for a moment.
+SO_PEERGROUPS = 59
+ODD_GROUP = 2000  # "extra", the group in the USER of the image "odd"
 TAGS: dict[str, Object] = {
     "1": {},
     "2": {"Env": ["FROM_IMAGE=2"], "User": "user", "WorkingDir": "/tmp"},
@@ -32,7 +35,7 @@ def push_images(directory: pathlib.Path) -> None:
              .dir("data", uid=1000).file("data/key", "from the image").symlink("link", "mnt")
              .symlink("device-link", "/dev")
              .file("etc/passwd", "root:x:0:0::/root:/\nuser:x:1000:1000::/home/user:/\n")
-             .file("etc/group", "root:x:0:\nuser:x:1000:\nextra:x:2000:user\r\nmore:x:3000:root,user\n"))
+             .file("etc/group", "root:x:0:\nuser:x:1000:user\nextra:x:2000:user\r\nmore:x:3000:root,user\n"))
     for tag, config in TAGS.items():
         blobs = Blobs()
         image = Image([layer], {"Entrypoint": ["/workload"], **config})
@@ -46,6 +49,8 @@ class Run:
     pid: int
     greeting: str
     writer: asyncio.StreamWriter
+    user: tuple[int, int, list[int]] = (0, 0, [])  # the UID, the GID and the sorted groups
+    started_at: float = dataclasses.field(default_factory=time.monotonic)
     alive: bool = True
     events: list[str] = dataclasses.field(default_factory=list)  # hooks, signals and the end
     requests: dict[str, str] = dataclasses.field(default_factory=dict)  # the last one of each hook and probe
@@ -125,7 +130,8 @@ class Workload:
             if kind in ("postStart", "preStop"):
                 self._record(current, kind)
             await self._pass(container, current, kind)
-            writer.write(b"1\n" if kind in current.failing else b"0\n")
+            is_warming_up = kind == "readiness" and time.monotonic() - current.started_at < WARM_UP_S
+            writer.write(b"1\n" if kind in current.failing or is_warming_up else b"0\n")
 
     async def _serve_run(self, container: str, greeting: str, reader: asyncio.StreamReader,
                          writer: asyncio.StreamWriter) -> None:
@@ -134,8 +140,10 @@ class Workload:
             if (code := self.on_signal.get(container, 0)) is not None:
                 self.exit(container, current, code)
 
-        credentials = writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
-        current = Run(struct.unpack("3i", credentials)[0], greeting, writer)
+        peer = writer.get_extra_info("socket")
+        pid, uid, gid = struct.unpack("3i", peer.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+        groups = peer.getsockopt(socket.SOL_SOCKET, SO_PEERGROUPS, 256) if peer.family == socket.AF_UNIX else b""
+        current = Run(pid, greeting, writer, (uid, gid, sorted(memoryview(groups).cast("i"))))
         self.runs.setdefault(container, []).append(current)
         self._record(current, "start")
         try:
