@@ -111,7 +111,7 @@ static const char *creation_waits_for(const struct planner *p)
     return NULL;
 }
 
-/* An ephemeral container needs a target that has started. To join the target's PID namespace, it needs one that runs. */
+/* An ephemeral container needs a target that has started, and a running one to join its PID namespace. */
 static bool target_is_unusable(const struct planner *p, const struct container_ref *c)
 {
     const struct container_record *target = c->target ? pod_record_container(p->r, c->target) : NULL;
