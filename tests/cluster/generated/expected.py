@@ -81,7 +81,7 @@ class Expected:
 
     def __call__(self, fact: str, value: str) -> bool:
         kind, _, rest = fact.partition(" ")
-        if self._is_rejected():
+        if self._is_rejected() and kind not in ("object", "volume"):
             return value in (ABSENT, "null") or (fact, value) == ("pod.observedGeneration", "1")
         if kind == "file":
             return (fact, value) in self.files

@@ -19,9 +19,9 @@ USER = '{"linux": {"gid": %d, "supplementalGroups": %s, "uid": %d}}'
 LOST = "now: main0 running\nlose-sandbox while main0 running (Running)"
 
 
-def container(name, **fields):
+def container(name):
     resources = {"requests": {"cpu": "5m", "memory": "8Mi"}, "limits": {"cpu": "500m", "memory": "64Mi"}}
-    return {"name": name, "image": "r/workload:odd", "resources": resources, "volumeMounts": [{"name": "csi"}], **fields}
+    return {"name": name, "image": "r/workload:odd", "resources": resources, "volumeMounts": [{"name": "csi"}]}
 
 
 def run(events):
@@ -54,8 +54,9 @@ FACTS = [
     ("status.state main0", "running", ["waiting ContainerCreating", "waiting CrashLoopBackOff", "terminated Error 42",
                                        ("terminated StartError 128", "waiting ContainerCreating"),
                                        ("waiting CreateContainerError", "terminated Completed 0")]),
-    ("status.lastState main0", "terminated Error 42", ["none", "terminated Completed 0", "terminated Error 137",
-                                                       ("terminated RestartingAllContainers 137", "terminated Error 1")]),
+    ("status.lastState main0", "terminated Error 42",
+     ["none", "terminated Completed 0", "terminated Error 137",
+      ("terminated RestartingAllContainers 137", "terminated Error 1")]),
     ("status.state init0", "terminated Completed 0", ["running", "terminated Error 1"]),
     ("status.lastState init0", "none", ["terminated Error 1"]),
     ("status.restartCount main0", "as observed", ["0", "7"]),
@@ -65,7 +66,8 @@ FACTS = [
     ("status.user main0", USER % (2000, [2000], 4242),
      ["null", ("{}", USER % (0, [0], 0)), (USER % (0, [0], 4242), USER % (2000, [0, 2000], 4242))]),
     ("status.allocatedResources main0", '{"cpu": "5m", "memory": "8Mi"}', ["null", '{"cpu": "5m", "memory": "1Gi"}']),
-    ("status.resources main0", '{"limits": {"cpu": "500m", "memory": "64Mi"}, "requests": {"cpu": "5m", "memory": "8Mi"}}',
+    ("status.resources main0",
+     '{"limits": {"cpu": "500m", "memory": "64Mi"}, "requests": {"cpu": "5m", "memory": "8Mi"}}',
      ["{}", '{"requests": {"cpu": "5m", "memory": "8Mi"}}']),
     ("cgroup main0 pod memory.limit_in_bytes", "67108864", [NO_LIMIT, ("536870912", "629145600")]),
     ("cgroup main0 container memory.limit_in_bytes", "67108864", [NO_LIMIT]),

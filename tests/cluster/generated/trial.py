@@ -89,11 +89,11 @@ class Trial:
             hints.append(f"not what oarsman's own runs imply: {', '.join(unexpected)}")
         return Outcome("different", "".join(f"\n  {hint}" for hint in hints), rest or differences)
 
-    def check_delay(self) -> None:
+    def check_delay(self, retry_s: float = 0) -> None:
         """Both nodes share the CPUs, so the kubelet's time is the measure, and not a fixed one."""
         kubelet, oarsman = self.replicas
         kubelet_s, oarsman_s = (max(0, each.changed_at() - self.acted_at) for each in self.replicas)
-        if oarsman_s - kubelet_s > LATE_S:
+        if oarsman_s - kubelet_s > LATE_S + retry_s:
             changes = "".join(f"\n  last change on {each.node.kind}: {'; '.join(each.last_changes)}"
                               for each in (kubelet, oarsman))
             raise Outcome("late", f"(at rest after {oarsman_s:.1f} s, the kubelet after {kubelet_s:.1f} s){changes}")
@@ -104,9 +104,9 @@ class Trial:
         else:
             self.testbed.busy.discard(self)
 
-    async def settle(self, patience_s: float = PATIENCE_S) -> None:
-        """Returns when the nodes are at rest and agree. Otherwise it ends the trial."""
-        started = time.monotonic()
+    async def settle(self, retry_s: float = 0) -> None:
+        """Returns when the nodes are at rest and agree, or ends the trial. A node may wait retry_s for a retry."""
+        started, patience_s = time.monotonic(), PATIENCE_S + retry_s
         while True:
             await asyncio.sleep(0.4 if self.is_compared else 0.2)
             if self.testbed.has_crashed():
@@ -128,7 +128,7 @@ class Trial:
             if not has_waited and (pending or quiet_s < QUIET_S or any(map(Replica.awaits_retry, self.replicas))):
                 continue
             if not self.compare(False) and not self.compare(True):
-                self.check_delay()
+                self.check_delay(retry_s)
                 return
             if has_waited:
                 raise self.judge(pending)
@@ -165,7 +165,7 @@ class Trial:
 
     async def settle_after(self, step: Step) -> None:
         """The retries of a mount back off, so the wait for a late source grows with the pod's age."""
-        await self.settle(PATIENCE_S + (time.monotonic() - self.created_at if step["action"] == "supply" else 0))
+        await self.settle(time.monotonic() - self.created_at if step["action"] == "supply" else 0)
 
     async def advance(self) -> bool:
         """Lets the running init container succeed, or supplies the late sources. Returns false if neither applies."""

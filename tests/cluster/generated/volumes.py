@@ -163,8 +163,13 @@ def add_csi_volume(dice: Dice, spec: Object) -> None:
             fsType="ext4", volumeAttributes={"a": "b"}, nodePublishSecretRef={"name": "present"})}}
     spec["volumes"].append({"name": "csi", **source})
     for each in containers_of(spec):
-        if dice.chance(0.7):
-            each["volumeMounts"].append(mount(dice, spec["volumes"][-1], "/csi", privileged=False))
+        if not dice.chance(0.7):
+            continue
+        added = mount(dice, spec["volumes"][-1], "/csi", privileged=False)
+        if re.search("readOnly|locked", json.dumps(source)):
+            # The driver's read-only remount does not reach the kubelet's mount namespace, so it could create a subPath.
+            added = {key: value for key, value in added.items() if not key.startswith("subPath")}
+        each["volumeMounts"].append(added)
     if dice.chance(0.4):
         spec.setdefault("securityContext", {}).setdefault("fsGroup", 1000)
 
