@@ -209,10 +209,16 @@ static struct claim check_ranges_of_cluster(const struct claim_input *in, struct
 {
     const bool is_assigned = in->self->has_spec_ranges;
     const struct rival rival = find_rival(in, is_assigned ? &in->self->ranges : &in->settings->in_use, is_assigned);
-    const char *remedy = is_assigned ? "delete the Node that is stale, or delete this one to have it get another range"
-                                     : "the cluster must assign a spec.podCIDR to this Node";
 
-    return (struct claim){ .refusal = rival.peer ? describe_rival(&rival, remedy, arena) : NULL };
+    if (!rival.peer)
+        return (struct claim){ .refusal = NULL };
+    if (is_assigned)
+        return (struct claim){
+            .duplicate = describe_rival(
+                &rival, "delete the Node that is stale, or delete this one to have it get another range", arena)
+        };
+    return (struct claim){ .refusal =
+                               describe_rival(&rival, "the cluster must assign a spec.podCIDR to this Node", arena) };
 }
 
 /* Other network plugins would not route to a range from our pool. */

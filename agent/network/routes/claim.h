@@ -33,6 +33,9 @@ struct claim {
     const char *announced; /* the value of the annotation, or NULL */
     const char *usable;    /* The bridge may take these ranges. NULL: it keeps what it has. */
     const char *refusal;   /* why the node must start no pods, with the remedy; or NULL */
+    /* Instead of a refusal, if the cluster itself has given the range to an older node too. That is mostly a stale
+     * Node, and NotReady would have the running pods evicted. */
+    const char *duplicate;
 };
 /* The strings are in the arena. */
 struct claim claim_decide(const struct claim_input *in, struct arena *arena);

@@ -201,6 +201,8 @@ static void plan_self(struct planner *p, enum rt_route_family f)
     const struct ip_address local = address_or(f == RT_ROUTE_IPV4 ? a->local_ip : a->local_ipv6, f, own->address);
 
     own->subnet = (struct cidr){ .address_len = 0 };
+    if (covers(&own->pods, &own->address)) /* The range is refused, so no tunnel may take an address from it. */
+        own->pods = (struct cidr){ .address_len = 0 };
     if (!own->pods.address_len)
         return;
     p->plan.own[p->plan.own_len++] = own->pods;

@@ -54,6 +54,7 @@ struct routes {
     struct claimant claimant;
     bool is_planned; /* The last pass had the current Nodes, and the pod CIDRs that the bridge has. */
     bool lacks_tunnel;
+    char *duplicate_range; /* see struct claim */
     struct path_tester tester;
     struct path_verdict verdict;
     uint64_t reported_paths; /* the hash of the logged problems */
@@ -241,7 +242,9 @@ static void update_network_condition(struct routes *r, const char *problems)
     AUTO(free) char *message = NULL;
     const char *rules_error = r->opts.wireguard.is_on ? rt_tunnel_table_error(r->tunnel_table) : NULL;
 
-    if (r->opts.wireguard.is_on && (r->lacks_tunnel || rules_error)) {
+    if (r->duplicate_range) {
+        announcer_set_condition(&r->announcer, NODE_POD_CIDR_CONFLICT, r->duplicate_range);
+    } else if (r->opts.wireguard.is_on && (r->lacks_tunnel || rules_error)) {
         message = xasprintf("The traffic of pods cannot be encrypted: %s",
                             str_or(rules_error, str_or(r->problems[PROBLEM_TUNNEL], "the tunnel is missing")));
         announcer_set_condition(&r->announcer, NODE_TUNNEL_FAILED, message);
@@ -301,10 +304,12 @@ static bool plan_has_ranges_in_use(const struct routes *r, const struct route_pa
 static void apply_claim_and_paths(struct routes *r, const struct route_pass *p)
 {
     const struct route_plan *plan = &p->plan;
-    const bool tests_paths = r->opts.tests_paths && !plan->claim.refusal;
+    const bool tests_paths = r->opts.tests_paths && !plan->claim.refusal && !plan->claim.duplicate;
 
     r->is_planned = p->is_listed && !plan->claim.refusal && plan_has_ranges_in_use(r, p);
     r->lacks_tunnel = plan->lacks_tunnel || p->encryptor->has_failed;
+    free(r->duplicate_range);
+    r->duplicate_range = xstrdup(plan->claim.duplicate);
     path_tester_set_paths(&r->tester, plan->paths, tests_paths ? plan->paths_len : 0);
     evaluate_paths(r);
     if (p->is_listed && plan->announcement)
@@ -521,6 +526,8 @@ void routes_trouble(const struct routes *r, struct buf *ret)
         buf_puts(ret, "pod routes: with encryption, pods can reach no other machine until the Nodes are known\n");
     if (rt_tunnel_table_error(r->tunnel_table))
         buf_printf(ret, "pod routes: %s\n", rt_tunnel_table_error(r->tunnel_table));
+    if (r->duplicate_range)
+        buf_printf(ret, "pod addresses: %s\n", r->duplicate_range);
     if (r->announcer.err.code)
         buf_printf(ret, "pod routes: cannot annotate the Node: %s\n", r->announcer.err.msg);
     /* The tests show whether routers make up for a missing route. With the mode "never", they are expected to. */

@@ -140,7 +140,8 @@ static bool keeps_stored_condition(const struct node_status_in *in, const struct
     const char *type = stored->type;
 
     /* Only the built-in network would clear these. */
-    if (str_eq(stored->reason, NODE_NO_PEER_REACHABLE) || str_eq(stored->reason, NODE_TUNNEL_FAILED))
+    if (str_eq(stored->reason, NODE_NO_PEER_REACHABLE) || str_eq(stored->reason, NODE_TUNNEL_FAILED) ||
+        str_eq(stored->reason, NODE_POD_CIDR_CONFLICT))
         return str_eq(in->config->network_services, "builtin");
     if (str_eq(type, NETWORK_POLICY_UNAVAILABLE))
         return in->network_policy && !in->network_policy->status;

@@ -14,7 +14,8 @@
  * tunnels or bridged packets, so it keeps the paths that it had. */
 #define NODE_NETWORK_REVISION "node.oarsman.dev/network-revision"
 
-/* The built-in network sets this condition to True for these two reasons, and clears it whoever has set it. */
+/* The built-in network sets this condition to True for these reasons, and clears it whoever has set it. */
 #define NODE_NETWORK_UNAVAILABLE "NetworkUnavailable"
 #define NODE_NO_PEER_REACHABLE   "NoPeerReachable"
 #define NODE_TUNNEL_FAILED       "TunnelFailed"
+#define NODE_POD_CIDR_CONFLICT   "PodCIDRConflict"

@@ -18,7 +18,7 @@ struct claim_case {
     const char *name;
     struct claim_node self, peers[2];
     const char *configured, *pool, *in_use;
-    bool is_unverified;
+    bool is_unverified, is_duplicate;
     const char *announces, *uses, *refusal; /* refusal: a part of the message */
 };
 
@@ -66,7 +66,7 @@ static struct claim decide_case(const struct claim_case *c, struct arena *arena)
 static const struct claim_case claim_cases[] = {
     { "the spec needs no announcement", .self.spec = RANGE, .configured = "10.86.0.0/24", .pool = POOL },
     { "an older node has the same spec", .self.spec = RANGE, .peers = { { PEER, 1, .spec = RANGE } },
-      .refusal = "overlaps " RANGE " of node n1" },
+      .refusal = "overlaps " RANGE " of node n1", .is_duplicate = true },
     { "a younger node has the same spec", .self.spec = RANGE, .peers = { { PEER, -1, .spec = RANGE } } },
     { "an announcement does not displace a spec", .self.spec = RANGE, .peers = { { PEER, 1, NULL, "10.0.0.0/8" } } },
     { "a configured range is announced first", .configured = RANGE, .announces = RANGE },
@@ -103,8 +103,10 @@ FACT(each_source_of_a_range_gets_its_decision)
     for (const struct claim_case *c = claim_cases; c < claim_cases + ARRAY_LEN(claim_cases); c++) {
         AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
         const struct claim claim = decide_case(c, arena);
-        const bool refusal_fits = c->refusal ? strstr(str_or(claim.refusal, ""), c->refusal) != NULL : !claim.refusal;
+        const char *message = c->is_duplicate ? claim.duplicate : claim.refusal;
+        const bool refusal_fits = c->refusal ? strstr(str_or(message, ""), c->refusal) != NULL : !message;
 
+        assert_null(c->is_duplicate ? claim.refusal : claim.duplicate);
         if (!str_eq(claim.announced, c->announces) || !str_eq(claim.usable, c->uses) || !refusal_fits)
             fail_msg("%s: %s; %s; %s", c->name, str_or(claim.announced, "-"), str_or(claim.usable, "-"),
                      str_or(claim.refusal, "-"));
