@@ -34,6 +34,10 @@ enum usage_kind { RESOURCE, CADVISOR };
 
 enum { MACHINE = 1, GROUPS = 2, PODS = 4, CONTAINERS = 8, BELOW = 14, ALL = 15 };
 
+struct disk_times { /* of a block device */
+    uint64_t read_ms, write_ms, in_flight, busy_ms, weighted_ms;
+};
+
 struct usage_row { /* whom rows are about */
     int of;        /* MACHINE … */
     const char *labels, *interface_labels;
@@ -41,11 +45,15 @@ struct usage_row { /* whom rows are about */
     struct rt_cgroup_usage used;
     uint64_t started_ns, seen_ns, tells_pressure; /* tells_pressure: whether the kernel does */
     uint64_t cpu_quota_us, cpu_period_us, cpu_shares, memory_limit_bytes, swap_limit_bytes;
+    uint64_t memory_reserved_bytes, threads_max, processes;
+    uint64_t has_files; /* whether the next three are known */
+    uint64_t descriptors, sockets, open_files_limit;
     const struct rt_cgroup_io *io;
     size_t io_len;
     const struct rt_usage_interface *interfaces;
     size_t interfaces_len;
     const struct volume_room *rooms; /* of the machine: the file system on each device of io */
+    const struct disk_times *times;  /* likewise */
 };
 
 struct usage_rows {
@@ -57,7 +65,7 @@ struct usage_rows {
 
 /* ---- the series ---- */
 
-enum { NS = 1000000000, US = 1000000 };
+enum { NS = 1000000000, US = 1000000, MS = 1000 };
 
 #define AT(member)   offsetof(struct usage_row, member)
 #define USED(member) offsetof(struct usage_row, used.member)
@@ -113,11 +121,23 @@ static const struct {
     { CADVISOR, ALL, "container_memory_cache", "gauge", "Page cache size.", .value = USED(memory_cache_bytes) },
     { CADVISOR, ALL, "container_memory_mapped_file", "gauge", "Size of memory-mapped files.",
       .value = USED(memory_mapped_bytes) },
+    { CADVISOR, BELOW, "container_memory_total_active_file_bytes", "gauge", "Page cache that was used recently.",
+      .value = USED(memory_active_file_bytes) },
+    { CADVISOR, BELOW, "container_memory_total_inactive_file_bytes", "gauge", "Page cache that is reclaimed first.",
+      .value = USED(memory_inactive_file_bytes) },
+    { CADVISOR, BELOW, "container_memory_kernel_usage", "gauge", "Kernel memory in bytes.",
+      .value = USED(memory_kernel_bytes) },
+    { CADVISOR, BELOW, "container_memory_failcnt", "counter", "Times that the memory usage has reached the limit.",
+      .value = USED(memory_limit_hits) },
     { CADVISOR, ALL, "container_memory_swap", "gauge", "Swap usage in bytes.", .value = USED(memory_swap_bytes) },
     { CADVISOR, ALL, "container_memory_failures_total", "counter", "Page faults.", .value = USED(page_faults),
       .more = { "failure_type", "pgfault", "scope", "hierarchy" } },
     { CADVISOR, ALL, "container_memory_failures_total", "counter", "Page faults.", .value = USED(major_page_faults),
       .more = { "failure_type", "pgmajfault", "scope", "hierarchy" } },
+    { CADVISOR, CONTAINERS, "container_memory_failures_total", "counter", "Page faults.", .value = USED(page_faults),
+      .more = { "failure_type", "pgfault", "scope", "container" } },
+    { CADVISOR, CONTAINERS, "container_memory_failures_total", "counter", "Page faults.",
+      .value = USED(major_page_faults), .more = { "failure_type", "pgmajfault", "scope", "container" } },
     { CADVISOR, ALL, "container_oom_events_total", "counter", "Processes killed by the OOM killer.",
       .value = USED(oom_kills) },
     { CADVISOR, ALL, "container_pressure_cpu_waiting_seconds_total", "counter", "Time some tasks waited for CPU.",
@@ -132,8 +152,16 @@ static const struct {
       .value = USED(io_pressure.some.total_us), .per = US, .when = AT(tells_pressure) },
     { CADVISOR, ALL, "container_pressure_io_stalled_seconds_total", "counter", "Time all tasks waited for I/O.",
       .value = USED(io_pressure.full.total_us), .per = US, .when = AT(tells_pressure) },
-    { CADVISOR, PODS | CONTAINERS, "container_processes", "gauge", "Processes.", .value = USED(pids) },
+    { CADVISOR, PODS | CONTAINERS, "container_processes", "gauge", "Processes.", .value = AT(processes) },
     { CADVISOR, PODS | CONTAINERS, "container_threads", "gauge", "Threads.", .value = USED(pids) },
+    { CADVISOR, PODS | CONTAINERS, "container_threads_max", "gauge", "Limit of threads, or 0 if unlimited.",
+      .value = AT(threads_max) },
+    { CADVISOR, CONTAINERS, "container_file_descriptors", "gauge", "Open file descriptors.", .value = AT(descriptors),
+      .when = AT(has_files) },
+    { CADVISOR, CONTAINERS, "container_sockets", "gauge", "Open sockets.", .value = AT(sockets),
+      .when = AT(has_files) },
+    { CADVISOR, CONTAINERS, "container_ulimits_soft", "gauge", "Soft limit of the first process.",
+      .value = AT(open_files_limit), .when = AT(open_files_limit), .more = { "ulimit", "max_open_files" } },
     { CADVISOR, ALL, "container_start_time_seconds", "gauge", "Start time (Unix time).", .value = AT(started_ns),
       .per = NS, .when = AT(started_ns) },
     { CADVISOR, ALL, "container_last_seen", "gauge", "Time of the measurement.", .value = AT(seen_ns), .per = NS },
@@ -145,6 +173,10 @@ static const struct {
       .value = AT(cpu_shares) },
     { CADVISOR, ALL, "container_spec_memory_limit_bytes", "gauge", "Memory limit, or 0 if unlimited.",
       .value = AT(memory_limit_bytes) },
+    { CADVISOR, PODS | CONTAINERS, "container_spec_memory_swap_limit_bytes", "gauge", "Swap limit in bytes.",
+      .value = AT(swap_limit_bytes) },
+    { CADVISOR, PODS | CONTAINERS, "container_spec_memory_reservation_limit_bytes", "gauge",
+      "Memory that is protected from reclaim.", .value = AT(memory_reserved_bytes) },
 };
 
 static const struct {
@@ -171,6 +203,20 @@ static const struct {
     { "container_network_transmit_packets_dropped_total", "Packets dropped before they were sent.",
       offsetof(struct rt_usage_interface, tx_dropped) },
     { "container_network_transmit_errors_total", "Transmit errors.", offsetof(struct rt_usage_interface, tx_errors) },
+};
+
+static const struct {
+    const char *name, *type, *help;
+    size_t value;
+    unsigned per;
+} of_disk_times[] = {
+    { "container_fs_read_seconds_total", "counter", "Time spent reading.", offsetof(struct disk_times, read_ms), MS },
+    { "container_fs_write_seconds_total", "counter", "Time spent writing.", offsetof(struct disk_times, write_ms), MS },
+    { "container_fs_io_current", "gauge", "Requests in progress.", offsetof(struct disk_times, in_flight), 1 },
+    { "container_fs_io_time_seconds_total", "counter", "Time with a request in progress.",
+      offsetof(struct disk_times, busy_ms), MS },
+    { "container_fs_io_time_weighted_seconds_total", "counter", "The same, weighted by the number of requests.",
+      offsetof(struct disk_times, weighted_ms), MS },
 };
 
 static uint64_t number_in(const void *of, size_t offset)
@@ -274,6 +320,41 @@ static void write_row_sample(struct buf *out, const char *name, const struct usa
     write_sample_end(out, row, number, 1);
 }
 
+static void write_disk_times(const struct usage_row *machine, struct device_names *names, struct buf *out)
+{
+    for (size_t n = 0; n < ARRAY_LEN(of_disk_times); n++) {
+        metric_head(out, of_disk_times[n].name, of_disk_times[n].type, of_disk_times[n].help);
+        for (size_t k = 0; k < machine->io_len; k++) {
+            buf_printf(out, "%s{%s,", of_disk_times[n].name, machine->labels);
+            metric_labels(out, "device", device_name(names, machine->io[k].major, machine->io[k].minor));
+            buf_putc(out, '}');
+            write_sample_end(out, machine, number_in(&machine->times[k], of_disk_times[n].value), of_disk_times[n].per);
+        }
+    }
+}
+
+static void write_blkio_sample(const struct usage_row *row, const struct rt_cgroup_io *io, const char *device,
+                               const char *operation, uint64_t bytes, struct buf *out)
+{
+    buf_printf(out, "container_blkio_device_usage_total{%s,major=\"%u\",minor=\"%u\",", row->labels, io->major,
+               io->minor);
+    metric_labels(out, "device", device, "operation", operation);
+    buf_putc(out, '}');
+    write_sample_end(out, row, bytes, 1);
+}
+
+static void write_blkio(const struct usage_rows *q, struct device_names *names, struct buf *out)
+{
+    metric_head(out, "container_blkio_device_usage_total", "counter", "Bytes transferred with a block device.");
+    for (size_t i = 0; i < q->len; i++)
+        for (size_t k = 0; k < q->rows[i].io_len; k++) {
+            const struct rt_cgroup_io *io = &q->rows[i].io[k];
+            const char *device = device_name(names, io->major, io->minor);
+            write_blkio_sample(&q->rows[i], io, device, "Read", io->read_bytes, out);
+            write_blkio_sample(&q->rows[i], io, device, "Write", io->written_bytes, out);
+        }
+}
+
 static void write_devices(const struct usage_rows *q, struct buf *out)
 {
     struct device_names names = { .len = 0 };
@@ -296,6 +377,8 @@ static void write_devices(const struct usage_rows *q, struct buf *out)
                                  device_name(&names, machine->io[k].major, machine->io[k].minor),
                                  number_in(&machine->rooms[k], of_rooms[n].value));
     }
+    write_disk_times(&q->rows[0], &names, out);
+    write_blkio(q, &names, out);
     for (size_t i = 0; i < names.len; i++)
         free(names.items[i].name);
     free(names.items);
@@ -377,6 +460,8 @@ static void set_limits(struct usage_row *row, const struct rt_resources *r, int6
     row->cpu_period_us = r->cpu_period_us;
     row->cpu_shares = r->cpu_shares;
     row->swap_limit_bytes = r->swap_bytes > 0 ? (uint64_t)r->swap_bytes : 0;
+    row->memory_reserved_bytes = r->memory_min_bytes > 0 ? (uint64_t)r->memory_min_bytes : 0;
+    row->threads_max = r->pids > 0 ? (uint64_t)r->pids : 0;
 }
 
 static uint64_t known_number(int64_t value)
@@ -422,18 +507,21 @@ size_t usage_machine_interfaces(struct arena *arena, const struct rt_usage_inter
 }
 
 /* All zero where the file system has no block device. */
-static struct rt_cgroup_io disk_io(dev_t device)
+static struct rt_cgroup_io disk_io(dev_t device, struct disk_times *ret_times)
 {
-    enum { READS = 0, SECTORS_READ = 2, WRITES = 4, SECTORS_WRITTEN = 6, SECTOR_BYTES = 512 };
+    enum { READS = 0, SECTORS_READ = 2, READ_MS, WRITES, SECTORS_WRITTEN = 6, WRITE_MS, IN_FLIGHT, BUSY_MS, QUEUE_MS };
+    enum { SECTOR_BYTES = 512 };
     AUTO(free) char *path = xasprintf("/sys/dev/block/%u:%u/stat", major(device), minor(device));
     AUTO(buf_done) struct buf text = BUF_INIT(4 * KIB);
-    uint64_t column[SECTORS_WRITTEN + 1] = { 0 };
+    uint64_t column[QUEUE_MS + 1] = { 0 };
     size_t len = 0;
 
     (void)file_read(AT_FDCWD, path, &text, NULL);
     AUTO(strv_free) char **words = strv_split(buf_str(&text), ' ');
     for (char **word = words; *word && len < ARRAY_LEN(column); word++)
         len += str_to_u64(*word, UINT64_MAX, &column[len]) == 0;
+    *ret_times =
+        (struct disk_times){ column[READ_MS], column[WRITE_MS], column[IN_FLIGHT], column[BUSY_MS], column[QUEUE_MS] };
     return (struct rt_cgroup_io){ .major = major(device),
                                   .minor = minor(device),
                                   .reads = column[READS],
@@ -448,12 +536,24 @@ static void add_disks(const struct page *p, struct usage_row *machine)
     const char *const folders[] = { p->usage.config->root_dir, str_or(p->usage.pods->images_dir, "") };
     struct rt_cgroup_io *io = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*io));
     struct volume_room *rooms = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*rooms));
+    struct disk_times *times = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*times));
     struct stat st;
 
-    for (size_t i = 0; io && rooms && i < ARRAY_LEN(folders); i++)
-        if (stat(folders[i], &st) == 0 && (machine->io_len == 0 || st.st_dev != makedev(io[0].major, io[0].minor)) &&
-            volume_measure(folders[i], &rooms[machine->io_len]) == 0)
-            io[machine->io_len++] = disk_io(st.st_dev);
+    if (!io || !rooms || !times)
+        return;
+    for (size_t i = 0; i < ARRAY_LEN(folders); i++) {
+        const size_t next = machine->io_len;
+
+        if (stat(folders[i], &st) < 0)
+            continue;
+        if (next > 0 && st.st_dev == makedev(io[0].major, io[0].minor))
+            continue;
+        if (volume_measure(folders[i], &rooms[next]) != 0)
+            continue;
+        io[next] = disk_io(st.st_dev, &times[next]);
+        machine->io_len++;
+    }
+    machine->times = times;
     machine->io = io;
     machine->rooms = rooms;
 }
@@ -498,6 +598,8 @@ static void add_pod_rows(struct usage_rows *q, const struct rt_usage_pod *pod)
         row->interfaces = pod->interfaces;
         row->interfaces_len = pod->interfaces_len;
         set_limits(row, &pod->resources, pod->created_wall_ns);
+        for (size_t i = 0; i < pod->containers_len; i++)
+            row->processes += pod->containers[i].processes;
     }
     for (size_t i = 0; i < pod->containers_len; i++) {
         const struct rt_usage_container *c = &pod->containers[i];
@@ -506,6 +608,11 @@ static void add_pod_rows(struct usage_rows *q, const struct rt_usage_pod *pod)
             continue;
         row->labels = usage_labels(q, pod, c, c->group.path);
         set_limits(row, &c->resources, c->started_wall_ns);
+        row->processes = c->processes;
+        row->has_files = c->files.known;
+        row->descriptors = c->files.descriptors;
+        row->sockets = c->files.sockets;
+        row->open_files_limit = c->files.soft_limit;
         /* A sleeping container can have no resident memory. metrics-server would drop its pod for a value of 0. */
         if (q->page == RESOURCE && !row->used.memory_working_set_bytes)
             row->used.memory_working_set_bytes = 1;
@@ -536,7 +643,7 @@ static void write_usage(struct page *p, enum usage_kind page)
 {
     static const unsigned what[] = {
         [RESOURCE] = RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_ONLY_TOTALS,
-        [CADVISOR] = RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_NETWORK | RT_USAGE_IO,
+        [CADVISOR] = RT_USAGE_CONTAINERS | RT_USAGE_PODS | RT_USAGE_NETWORK | RT_USAGE_IO | RT_USAGE_PROCESSES,
     };
     const struct rt_usage *u = p->usage.pods;
     struct usage_rows q = { .of = p, .page = page };

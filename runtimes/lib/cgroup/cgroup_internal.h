@@ -122,7 +122,7 @@ struct cgroup_counter {
     unsigned controller;
     const char *file;
     const char *key; /* NULL: the file is the number */
-    size_t offset;   /* in struct cgroup_raw */
+    size_t offset;   /* in struct rt_cgroup_usage */
     uint64_t scale;
     enum rt_cgroup_detail detail; /* the same for all counters of one file */
 };

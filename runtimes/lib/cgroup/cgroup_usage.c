@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a group uses: a table of files and keys for each version, one reader. */
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/arena.h"
@@ -18,56 +20,57 @@
 #define FILE_BYTES (64 * KIB) /* memory.stat has 2 to 5 KiB */
 enum { READ_BYTES = 8192, NS_PER_TICK = 10000000 /* USER_HZ is 100. */ };
 
-struct cgroup_raw {
-    struct rt_cgroup_usage usage;
-    uint64_t inactive_file_bytes;
-};
-
-#define AT(member) offsetof(struct cgroup_raw, member)
+#define AT(member) offsetof(struct rt_cgroup_usage, member)
 
 /* kernel.org: admin-guide/cgroup-v1/memory.rst: "total_" includes the groups below. */
 const struct cgroup_counter cgroup_counters_v1[] = {
-    { CGROUP_CPUACCT, "cpuacct.usage", NULL, AT(usage.cpu_usage_ns), 1, RT_CGROUP_TOTALS },
-    { CGROUP_CPUACCT, "cpuacct.stat", "user", AT(usage.cpu_user_ns), NS_PER_TICK, RT_CGROUP_DETAILS },
-    { CGROUP_CPUACCT, "cpuacct.stat", "system", AT(usage.cpu_system_ns), NS_PER_TICK, RT_CGROUP_DETAILS },
-    { CGROUP_CPU, "cpu.stat", "nr_periods", AT(usage.cpu_periods), 1, RT_CGROUP_THROTTLING },
-    { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(usage.cpu_throttled_periods), 1, RT_CGROUP_THROTTLING },
-    { CGROUP_CPU, "cpu.stat", "throttled_time", AT(usage.cpu_throttled_ns), 1, RT_CGROUP_THROTTLING },
-    { CGROUP_MEMORY, "memory.usage_in_bytes", NULL, AT(usage.memory_usage_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.max_usage_in_bytes", NULL, AT(usage.memory_peak_bytes), 1, RT_CGROUP_DETAILS },
-    { CGROUP_MEMORY, "memory.limit_in_bytes", NULL, AT(usage.memory_limit_bytes), 1, RT_CGROUP_MEMORY_LIMIT },
-    { CGROUP_MEMORY, "memory.stat", "total_rss", AT(usage.memory_rss_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "total_inactive_file", AT(inactive_file_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "total_cache", AT(usage.memory_cache_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "total_mapped_file", AT(usage.memory_mapped_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "total_swap", AT(usage.memory_swap_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "total_pgfault", AT(usage.page_faults), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "total_pgmajfault", AT(usage.major_page_faults), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.oom_control", "oom_kill", AT(usage.oom_kills), 1, RT_CGROUP_DETAILS },
-    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1, RT_CGROUP_PIDS },
+    { CGROUP_CPUACCT, "cpuacct.usage", NULL, AT(cpu_usage_ns), 1, RT_CGROUP_TOTALS },
+    { CGROUP_CPUACCT, "cpuacct.stat", "user", AT(cpu_user_ns), NS_PER_TICK, RT_CGROUP_DETAILS },
+    { CGROUP_CPUACCT, "cpuacct.stat", "system", AT(cpu_system_ns), NS_PER_TICK, RT_CGROUP_DETAILS },
+    { CGROUP_CPU, "cpu.stat", "nr_periods", AT(cpu_periods), 1, RT_CGROUP_THROTTLING },
+    { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(cpu_throttled_periods), 1, RT_CGROUP_THROTTLING },
+    { CGROUP_CPU, "cpu.stat", "throttled_time", AT(cpu_throttled_ns), 1, RT_CGROUP_THROTTLING },
+    { CGROUP_MEMORY, "memory.usage_in_bytes", NULL, AT(memory_usage_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.max_usage_in_bytes", NULL, AT(memory_peak_bytes), 1, RT_CGROUP_DETAILS },
+    { CGROUP_MEMORY, "memory.limit_in_bytes", NULL, AT(memory_limit_bytes), 1, RT_CGROUP_MEMORY_LIMIT },
+    { CGROUP_MEMORY, "memory.stat", "total_rss", AT(memory_rss_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_inactive_file", AT(memory_inactive_file_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_active_file", AT(memory_active_file_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_cache", AT(memory_cache_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_mapped_file", AT(memory_mapped_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_swap", AT(memory_swap_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_pgfault", AT(page_faults), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "total_pgmajfault", AT(major_page_faults), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.kmem.usage_in_bytes", NULL, AT(memory_kernel_bytes), 1, RT_CGROUP_DETAILS },
+    { CGROUP_MEMORY, "memory.failcnt", NULL, AT(memory_limit_hits), 1, RT_CGROUP_DETAILS },
+    { CGROUP_MEMORY, "memory.oom_control", "oom_kill", AT(oom_kills), 1, RT_CGROUP_DETAILS },
+    { CGROUP_PIDS, "pids.current", NULL, AT(pids), 1, RT_CGROUP_PIDS },
     { .file = NULL },
 };
 
 /* kernel.org: admin-guide/cgroup-v2.rst */
 const struct cgroup_counter cgroup_counters_v2[] = {
-    { CGROUP_CPU, "cpu.stat", "usage_usec", AT(usage.cpu_usage_ns), 1000, RT_CGROUP_TOTALS },
-    { CGROUP_CPU, "cpu.stat", "user_usec", AT(usage.cpu_user_ns), 1000, RT_CGROUP_TOTALS },
-    { CGROUP_CPU, "cpu.stat", "system_usec", AT(usage.cpu_system_ns), 1000, RT_CGROUP_TOTALS },
-    { CGROUP_CPU, "cpu.stat", "nr_periods", AT(usage.cpu_periods), 1, RT_CGROUP_TOTALS },
-    { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(usage.cpu_throttled_periods), 1, RT_CGROUP_TOTALS },
-    { CGROUP_CPU, "cpu.stat", "throttled_usec", AT(usage.cpu_throttled_ns), 1000, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.current", NULL, AT(usage.memory_usage_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.peak", NULL, AT(usage.memory_peak_bytes), 1, RT_CGROUP_DETAILS },
-    { CGROUP_MEMORY, "memory.swap.current", NULL, AT(usage.memory_swap_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.max", NULL, AT(usage.memory_limit_bytes), 1, RT_CGROUP_MEMORY_LIMIT },
-    { CGROUP_MEMORY, "memory.stat", "anon", AT(usage.memory_rss_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "inactive_file", AT(inactive_file_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "file", AT(usage.memory_cache_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "file_mapped", AT(usage.memory_mapped_bytes), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "pgfault", AT(usage.page_faults), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.stat", "pgmajfault", AT(usage.major_page_faults), 1, RT_CGROUP_TOTALS },
-    { CGROUP_MEMORY, "memory.events", "oom_kill", AT(usage.oom_kills), 1, RT_CGROUP_DETAILS },
-    { CGROUP_PIDS, "pids.current", NULL, AT(usage.pids), 1, RT_CGROUP_PIDS },
+    { CGROUP_CPU, "cpu.stat", "usage_usec", AT(cpu_usage_ns), 1000, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "user_usec", AT(cpu_user_ns), 1000, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "system_usec", AT(cpu_system_ns), 1000, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "nr_periods", AT(cpu_periods), 1, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "nr_throttled", AT(cpu_throttled_periods), 1, RT_CGROUP_TOTALS },
+    { CGROUP_CPU, "cpu.stat", "throttled_usec", AT(cpu_throttled_ns), 1000, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.current", NULL, AT(memory_usage_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.peak", NULL, AT(memory_peak_bytes), 1, RT_CGROUP_DETAILS },
+    { CGROUP_MEMORY, "memory.swap.current", NULL, AT(memory_swap_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.max", NULL, AT(memory_limit_bytes), 1, RT_CGROUP_MEMORY_LIMIT },
+    { CGROUP_MEMORY, "memory.stat", "anon", AT(memory_rss_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "inactive_file", AT(memory_inactive_file_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "active_file", AT(memory_active_file_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "kernel", AT(memory_kernel_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "file", AT(memory_cache_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "file_mapped", AT(memory_mapped_bytes), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "pgfault", AT(page_faults), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.stat", "pgmajfault", AT(major_page_faults), 1, RT_CGROUP_TOTALS },
+    { CGROUP_MEMORY, "memory.events", "max", AT(memory_limit_hits), 1, RT_CGROUP_DETAILS },
+    { CGROUP_MEMORY, "memory.events", "oom_kill", AT(oom_kills), 1, RT_CGROUP_DETAILS },
+    { CGROUP_PIDS, "pids.current", NULL, AT(pids), 1, RT_CGROUP_PIDS },
     { .file = NULL },
 };
 
@@ -183,14 +186,14 @@ static int read_counters(struct rt_cgroup_reader *reader, unsigned controller, c
     return 0;
 }
 
-static void store_counter(const struct cgroup_counter *counter, const char *text, struct cgroup_raw *raw)
+static void store_counter(const struct cgroup_counter *counter, const char *text, struct rt_cgroup_usage *usage)
 {
     uint64_t value;
     if (cgroup_usage_number(text, counter->key, &value) < 0)
         return;
     if (value != UINT64_MAX)
         value *= counter->scale;
-    *(uint64_t *)(void *)((char *)raw + counter->offset) = value;
+    *(uint64_t *)(void *)((char *)usage + counter->offset) = value;
 }
 
 struct rt_pressures cgroup_pressures(const char *text)
@@ -249,7 +252,7 @@ int rt_cgroup_usage(const struct rt_cgroups *c, const char *path, struct rt_cgro
 int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, unsigned details,
                          struct rt_cgroup_usage *ret, struct err *err)
 {
-    struct cgroup_raw raw = { .usage = { .cpu_usage_ns = 0 } };
+    struct rt_cgroup_usage usage = { .cpu_usage_ns = 0 }, *u = &usage;
     const struct rt_cgroups *c = reader->cgroups;
     bool found = false;
     int r = cgroup_path_check(path, err);
@@ -263,22 +266,88 @@ int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, unsi
         if (errno_is_transient(r)) /* A counter that the kernel does not have stays 0. */
             return err_errno(err, -r, "read %s of cgroup %s", k->file, path);
         found = found || r == 0;
-        store_counter(k, buf_str(&reader->text), &raw);
+        store_counter(k, buf_str(&reader->text), u);
     }
     r = found ? 0 : rt_cgroup_check(c, path, err);
     if (r < 0)
         return r;
-    struct rt_cgroup_usage *u = &raw.usage;
     if (c->version->number == 2 && (details & RT_CGROUP_PRESSURES))
         read_pressures(reader, path, u);
     if (c->version->number == 2 && (details & RT_CGROUP_THROTTLING) && u->cpu_periods > 0)
         read_delegated_throttling(reader, path, u);
-    u->memory_working_set_bytes =
-        u->memory_usage_bytes > raw.inactive_file_bytes ? u->memory_usage_bytes - raw.inactive_file_bytes : 0;
+    u->memory_working_set_bytes = u->memory_usage_bytes > u->memory_inactive_file_bytes
+                                      ? u->memory_usage_bytes - u->memory_inactive_file_bytes
+                                      : 0;
     if (u->memory_limit_bytes >= (uint64_t)INT64_MAX - 4096) /* version 1 has a huge number for "none" */
         u->memory_limit_bytes = UINT64_MAX;
     *ret = *u;
     return 0;
+}
+
+/* ---- processes ---- */
+
+/* A container with a writable cgroup chooses how many cgroups it has. */
+enum { WALKED_CGROUPS_MAX = 256, WALK_DEPTH_MAX = 16 };
+
+struct process_walk {
+    pid_t *pids;
+    size_t max, len; /* len counts on beyond max. */
+    unsigned cgroups;
+};
+
+static void add_cgroup_processes(int dir_fd, struct process_walk *walk)
+{
+    AUTO(close) int fd = openat(dir_fd, "cgroup.procs", O_RDONLY | O_CLOEXEC);
+    char text[READ_BYTES];
+    uint32_t pid = 0;
+
+    if (fd < 0)
+        return;
+    for (ssize_t n = read(fd, text, sizeof(text)); n > 0; n = read(fd, text, sizeof(text))) {
+        for (ssize_t i = 0; i < n; i++) {
+            if (text[i] != '\n') {
+                pid = 10 * pid + (uint32_t)(text[i] - '0');
+                continue;
+            }
+            if (walk->len < walk->max)
+                walk->pids[walk->len] = (pid_t)pid;
+            walk->len++;
+            pid = 0;
+        }
+    }
+}
+
+/* Takes the descriptor, which may be negative. */
+static void walk_processes(int cgroup_fd, unsigned depth, struct process_walk *walk)
+{
+    AUTO(close) int fd = cgroup_fd < 0 ? -1 : cgroup_fd;
+    struct stat st;
+
+    walk->cgroups++;
+    if (fd < 0)
+        return;
+    add_cgroup_processes(fd, walk);
+    if (depth == WALK_DEPTH_MAX || fstat(fd, &st) < 0)
+        return;
+    if (st.st_nlink == 2) /* It has no subdirectory. */
+        return;
+    AUTO(closedir) DIR *dir = fdopendir(fd);
+    if (!dir)
+        return;
+    (void)TAKE_FD(fd); /* closedir() closes it. */
+    for (const struct dirent *e = readdir(dir); e && walk->cgroups < WALKED_CGROUPS_MAX; e = readdir(dir))
+        if (e->d_type == DT_DIR && path_is_name(e->d_name))
+            walk_processes(openat(dirfd(dir), e->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC), depth + 1, walk);
+}
+
+size_t rt_cgroup_read_processes(struct rt_cgroup_reader *reader, const char *path, pid_t *pids, size_t max)
+{
+    struct process_walk walk = { .max = max };
+
+    walk.pids = pids;
+    if (cgroup_path_check(path, NULL) == 0)
+        walk_processes(reader_open(reader, CGROUP_MEMORY, path, "."), 0, &walk);
+    return walk.len;
 }
 
 /* ---- block devices ---- */

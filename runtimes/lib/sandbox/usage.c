@@ -16,6 +16,11 @@
 #include "network/network.h"
 
 enum { INTERFACES_MAX = 64 }; /* per pod; a CNI plugin rarely creates more than one */
+enum {
+    INSPECTED_PROCESSES_MAX = 1024, /* per container */
+    LINKS_PER_CONTAINER = 32,       /* Each container may need this many links in /proc to find its sockets, */
+    SHARED_LINKS = 2048,            /* and an equal part of those that the earlier ones have left of these. */
+};
 
 /* ---- on the loop ---- */
 
@@ -147,6 +152,9 @@ struct rt_usage_group rt_usage_parent(const struct rt_cgroups *cgroups, bool has
     sum.used.memory_working_set_bytes += slice.used.memory_working_set_bytes;
     sum.used.memory_rss_bytes += slice.used.memory_rss_bytes;
     sum.used.memory_cache_bytes += slice.used.memory_cache_bytes;
+    sum.used.memory_active_file_bytes += slice.used.memory_active_file_bytes;
+    sum.used.memory_inactive_file_bytes += slice.used.memory_inactive_file_bytes;
+    sum.used.memory_kernel_bytes += slice.used.memory_kernel_bytes;
     sum.used.memory_swap_bytes += slice.used.memory_swap_bytes;
     sum.used.page_faults += slice.used.page_faults;
     sum.used.major_page_faults += slice.used.major_page_faults;
@@ -222,6 +230,7 @@ static void use_reported_usage(struct rt_usage_container *c)
     if (c->group.known || !c->reported_wall_ns)
         return;
     c->group.known = true;
+    c->processes = c->reported.pids;
     c->group.wall_ns = c->reported_wall_ns;
     c->group.used = (struct rt_cgroup_usage){
         .cpu_usage_ns = c->reported.cpu_usage_ns,
@@ -235,13 +244,33 @@ static void use_reported_usage(struct rt_usage_container *c)
     };
 }
 
+struct link_budget {
+    size_t shared_links, containers; /* Both count what is left. */
+};
+
+static void measure_processes(const struct usage_source *source, const char *cgroup, struct link_budget *budget,
+                              struct rt_usage_container *c)
+{
+    pid_t pids[INSPECTED_PROCESSES_MAX];
+    const size_t part = budget->shared_links / budget->containers;
+    size_t links_left = LINKS_PER_CONTAINER + part;
+
+    c->processes = rt_cgroup_read_processes(source->reader, cgroup, pids, ARRAY_LEN(pids));
+    c->files = rt_usage_files_of(pids, c->processes < ARRAY_LEN(pids) ? c->processes : ARRAY_LEN(pids), &links_left);
+    budget->shared_links = budget->shared_links - part + links_left;
+    budget->containers--;
+}
+
 void rt_usage_measure(struct rt_usage *u, unsigned what)
 {
     const struct rt_cgroups *top = rt_cgroups_without_prefix(u->cgroups, u->arena);
     AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *reader = rt_cgroup_reader_new(u->cgroups);
     AUTO(rt_cgroup_reader_free) struct rt_cgroup_reader *top_reader = rt_cgroup_reader_new(top);
     const struct usage_source relative = { u->cgroups, reader }, absolute = { top, top_reader };
+    struct link_budget budget = { .shared_links = SHARED_LINKS };
 
+    for (size_t i = 0; i < u->len; i++)
+        budget.containers += u->pods[i].containers_len;
     for (size_t i = 0; i < u->len; i++) {
         struct rt_usage_pod *pod = &u->pods[i];
         const struct usage_source *source = pod->cgroup_is_absolute ? &absolute : &relative;
@@ -250,8 +279,11 @@ void rt_usage_measure(struct rt_usage *u, unsigned what)
         if (what & RT_USAGE_NETWORK)
             measure_network(pod, u->arena);
         for (size_t k = 0; (what & RT_USAGE_CONTAINERS) && k < pod->containers_len; k++) {
-            measure_member(u, source, what, &pod->containers[k].resources, false, &pod->containers[k].group);
-            use_reported_usage(&pod->containers[k]);
+            struct rt_usage_container *c = &pod->containers[k];
+            if (what & RT_USAGE_PROCESSES)
+                measure_processes(source, c->group.path, &budget, c);
+            measure_member(u, source, what, &c->resources, false, &c->group);
+            use_reported_usage(c);
         }
     }
 }

@@ -117,6 +117,8 @@ struct rt_cgroup_usage { /* a value that the kernel does not give is 0 */
     uint64_t memory_usage_bytes, memory_peak_bytes;
     uint64_t memory_working_set_bytes; /* usage without inactive file cache */
     uint64_t memory_rss_bytes, memory_cache_bytes, memory_mapped_bytes, memory_swap_bytes;
+    uint64_t memory_active_file_bytes, memory_inactive_file_bytes, memory_kernel_bytes;
+    uint64_t memory_limit_hits;  /* how often the usage has reached the limit */
     uint64_t memory_limit_bytes; /* UINT64_MAX: none */
     uint64_t page_faults, major_page_faults;
     struct rt_pressures cpu_pressure, memory_pressure, io_pressure; /* version 2 */
@@ -131,7 +133,7 @@ enum rt_cgroup_detail {
     RT_CGROUP_MEMORY_LIMIT = 1,
     RT_CGROUP_PIDS = 2,
     RT_CGROUP_PRESSURES = 4,
-    RT_CGROUP_DETAILS = 8,     /* user and system time, the memory's peak and OOM kills */
+    RT_CGROUP_DETAILS = 8,     /* user and system time, the memory's peak, kernel memory, limit hits and OOM kills */
     RT_CGROUP_THROTTLING = 16, /* the counters of the CPU quota */
     RT_CGROUP_EVERYTHING = 31,
     RT_CGROUP_ONLY_CPU = 32, /* leaves out the totals of memory */
@@ -143,6 +145,8 @@ struct rt_cgroup_reader *rt_cgroup_reader_free(struct rt_cgroup_reader *reader);
 DEFINE_CLEANUP(struct rt_cgroup_reader *, rt_cgroup_reader_free)
 int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, unsigned details,
                          struct rt_cgroup_usage *ret, struct err *err);
+/* Returns the number of processes in the cgroup and below it, and stores the first max of them in pids. */
+size_t rt_cgroup_read_processes(struct rt_cgroup_reader *reader, const char *path, pid_t *pids, size_t max);
 struct rt_cgroup_io { /* with one block device */
     unsigned major, minor;
     uint64_t reads, read_bytes, writes, written_bytes;

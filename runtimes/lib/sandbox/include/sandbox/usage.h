@@ -29,12 +29,20 @@ struct rt_usage_group {
     size_t io_len;
 };
 
+struct rt_usage_files { /* the open files of a container's processes */
+    bool known;
+    uint64_t descriptors, sockets;
+    uint64_t soft_limit; /* RLIMIT_NOFILE of the first process */
+};
+
 struct rt_usage_container {                   /* a running container */
     const char *id, *name, *image, *log_path; /* log_path: absolute */
     uint32_t attempt;
     int64_t started_wall_ns, pid;
     struct rt_resources resources;
     struct rt_usage_group group;
+    uint64_t processes;
+    struct rt_usage_files files;
     const char *layer_dir; /* The writable layer. If it is NULL, only the reported size is known. */
     struct rt_container_stats reported;
     int64_t reported_wall_ns; /* It is 0 if the backend has reported nothing. */
@@ -81,6 +89,7 @@ enum {
     RT_USAGE_IO = 8,            /* the I/O of the measured cgroups */
     RT_USAGE_ONLY_TOTALS = 16,  /* of each cgroup only RT_CGROUP_TOTALS */
     RT_USAGE_ONLY_SUMMARY = 32, /* of each cgroup also the memory limit and the pressures, and the pids of a pod */
+    RT_USAGE_PROCESSES = 64,    /* the processes of the measured containers, and their open files */
 };
 /* The memory limit and the counters of a CPU quota are read only for the pods and containers that have one. */
 void rt_usage_measure(struct rt_usage *u, unsigned what);
@@ -90,5 +99,7 @@ struct rt_usage_group rt_usage_group(const struct rt_cgroups *cgroups, const cha
 struct rt_usage_group rt_usage_parent(const struct rt_cgroups *cgroups, bool has_slices, const char *path,
                                       struct arena *arena, bool io);
 bool rt_usage_has_slices(struct rt_runtime *runtime);
+/* Reads at most *links_left links in /proc to find the sockets, and subtracts those that it has read. Blocking. */
+struct rt_usage_files rt_usage_files_of(const pid_t *pids, size_t len, size_t *links_left);
 /* Parses /proc/PID/net/dev into the arena. It omits lo and the node's ends of pods' veth pairs. Pure. */
 size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct rt_usage_interface **ret);

@@ -2,6 +2,7 @@
 /* test_server_usage.c - the pages about use, in the form that metrics-server and the usual dashboards read. The groups
  * are plain files. */
 #include <fcntl.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -181,6 +182,46 @@ FACT(dashboards_find_the_labels_that_they_choose_by)
         "\nmachine_cpu_cores 4\n",
     };
     assert_page("GET /metrics/cadvisor", lines, ARRAY_LEN(lines));
+}
+
+FACT(processes_are_counted_in_all_cgroups_of_a_container_and_apart_from_threads)
+{
+    static const char *const lines[] = {
+        "\ncontainer_processes" MAIN "} 3 ",
+        "\ncontainer_processes{container=\"\",namespace=\"ns\",pod=\"web\",id=\"/p\",image=\"\",name=\"\"} 3 ",
+        "\ncontainer_threads" MAIN "} 40 ",
+        "\ncontainer_memory_failcnt" MAIN "} 7 ",
+        "\ncontainer_memory_total_inactive_file_bytes" MAIN "} 4096 ",
+        "\ncontainer_blkio_device_usage_total" MAIN
+        ",major=\"254\",minor=\"999\",device=\"254:999\",operation=\"Write\"} 1024 ",
+    };
+    put("fs/p/c1/pids.current", "40\n");
+    put("fs/p/c1/memory.events", "high 1\nmax 7\noom_kill 0\n");
+    put("fs/p/c1/cgroup.procs", "1073741824\n");
+    put("fs/p/c1/container/inner/cgroup.procs", "1073741825\n1073741826\n");
+    assert_page("GET /metrics/cadvisor", lines, ARRAY_LEN(lines));
+}
+
+FACT(sockets_are_counted_exactly_within_the_budget_and_estimated_beyond_it)
+{
+    const pid_t self = getpid();
+    size_t links_left = 10000;
+    int fds[400];
+
+    const struct rt_usage_files before = rt_usage_files_of(&self, 1, &links_left);
+    for (size_t i = 0; i < ARRAY_LEN(fds); i++)
+        fds[i] = i < 100 ? open("/dev/null", O_RDONLY | O_CLOEXEC) : socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    const struct rt_usage_files exact = rt_usage_files_of(&self, 1, &links_left);
+    links_left = 40;
+    const struct rt_usage_files sampled = rt_usage_files_of(&self, 1, &links_left);
+    for (size_t i = 0; i < ARRAY_LEN(fds); i++)
+        assert_int_equal(close(fds[i]), 0);
+    assert_int_equal(exact.descriptors, before.descriptors + 400);
+    assert_int_equal(exact.sockets, before.sockets + 300);
+    assert_int_equal(exact.soft_limit, sysconf(_SC_OPEN_MAX));
+    assert_int_equal(links_left, 0);
+    assert_int_equal(sampled.descriptors, exact.descriptors);
+    assert_in_range(sampled.sockets, exact.sockets - 30, exact.sockets + 30);
 }
 
 FACT(text_that_a_pod_chooses_cannot_break_the_page)
