@@ -38,6 +38,7 @@
 #define LIST_IDLE_MS         30000
 #define WATCH_SECONDS_MIN    300    /* the server ends a watch after that time, doubled at most */
 #define WATCH_IDLE_MS        130000 /* the server sends a bookmark every minute: two have not come */
+#define ROLES_LOADED_MS      15000  /* A starting API server refuses requests until it has loaded its RBAC rules. */
 #define SERVED_WELL_MS       5000   /* a watch that lived this long ends the back-off */
 #define RESTORE_AFTER_MS     2000   /* without a byte of the first list */
 #define FIRST_DIAL_MS        4000   /* A node that boots without a network should learn so soon. */
@@ -59,6 +60,7 @@ struct watch {
     const struct json_type *type;
     char *namespace, *field_selector, *label_selector;
     int64_t quiet_from_ms, quiet_until_ms;
+    int64_t first_forbidden_ms, last_forbidden_ms; /* of the current series of 403 responses; 0: there is none */
     struct watch_cache cache;
     enum watch_phase phase;
     bool listed, restored, troubled, relist_after_trouble, restore_if_forbidden, urgent;
@@ -198,6 +200,9 @@ static void watch_trouble(struct watch *w, enum k8s_outcome outcome, const struc
     bool expired = outcome == K8S_GONE && now_ms - w->relisted_ms > SERVED_WELL_MS;
     bool quiet = expired || (outcome == K8S_FORBIDDEN && now_ms < w->quiet_until_ms);
     int64_t wait_ms = expired ? 0 : backoff_catch_up_ms(now_ms - w->quiet_from_ms);
+    w->last_forbidden_ms = outcome == K8S_FORBIDDEN ? now_ms : 0;
+    if (!w->first_forbidden_ms || !w->last_forbidden_ms)
+        w->first_forbidden_ms = w->last_forbidden_ms;
     if (outcome == K8S_GONE)
         w->relisted_ms = now_ms;
     if (!quiet)
@@ -363,6 +368,8 @@ static void on_head(struct http_call *c)
     backoff_reset(&w->unreachable);
     client_note_answer(w->client, c);
     request_note(w->client, "GET", http_call_status(c), (clock_boot_ms() - w->started_ms) * NS_PER_MS);
+    if (http_call_status(c) == 200 && w->phase == WATCH_WATCHING)
+        w->first_forbidden_ms = w->last_forbidden_ms = 0;
     if (http_call_status(c) != 200)
         w->events = k8s_watch_decoder_free(w->events);
     else if (w->phase == WATCH_WATCHING && TAKE(w->troubled, false) && w->on_resumed)
@@ -721,6 +728,15 @@ bool k8s_watch_restored(const struct k8s_watch *owner)
 {
     const struct watch *w = owner->impl;
     return w && w->restored;
+}
+
+bool k8s_watch_lacks_permission(const struct k8s_watch *owner)
+{
+    const struct watch *w = owner->impl;
+    if (!w || !w->last_forbidden_ms)
+        return false;
+    const bool was_permitted = w->listed || w->restored;
+    return !was_permitted || w->last_forbidden_ms - w->first_forbidden_ms >= ROLES_LOADED_MS;
 }
 
 bool k8s_watch_listed(const struct k8s_watch *owner)

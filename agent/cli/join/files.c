@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent_service.h"
@@ -65,6 +66,23 @@ int join_write_file(const char *path, const char *text, struct err *err)
     return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, FILE_SYNC, err);
 }
 
+/* The file may be the administrator's, so it keeps its mode and its owner. */
+static int write_flags_file(const char *text, struct err *err)
+{
+    struct stat st;
+
+    if (stat(JOIN_FLAGS_FILE, &st) < 0) {
+        if (errno != ENOENT)
+            return err_errno(err, errno, "stat %s", JOIN_FLAGS_FILE);
+        return join_write_file(JOIN_FLAGS_FILE, text, err);
+    }
+    if (file_write_atomic(AT_FDCWD, JOIN_FLAGS_FILE, text, strlen(text), st.st_mode & 0777, FILE_SYNC, err) < 0)
+        return err->code;
+    if (chown(JOIN_FLAGS_FILE, st.st_uid, st.st_gid) < 0)
+        return err_errno(err, errno, "restore the owner of %s", JOIN_FLAGS_FILE);
+    return 0;
+}
+
 int join_write_service_flags(const char *flags, struct err *err)
 {
     AUTO(buf_done) struct buf before = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -73,7 +91,7 @@ int join_write_service_flags(const char *flags, struct err *err)
         return err->code;
     AUTO(free) char *text = service_flags_replace(buf_str(&before), flags);
     if (*text)
-        return join_write_file(JOIN_FLAGS_FILE, text, err);
+        return write_flags_file(text, err);
     if (unlink(JOIN_FLAGS_FILE) < 0 && errno != ENOENT)
         return err_errno(err, errno, "remove %s", JOIN_FLAGS_FILE);
     return 0;

@@ -75,6 +75,7 @@ static int open_cri_client(struct loop *loop, const struct config *config, const
         .owner = owner,
         .run_dir = run_dir,
         .state_dir = state_dir,
+        .kubelet_dir = config->root_dir,
         .cgroups = cgroups,
         .systemd_cgroups = str_eq(config->cgroup_driver, "systemd"),
         .single_process_oom_kill = str_eq(config->single_process_oom_kill, "true"),

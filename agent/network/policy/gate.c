@@ -123,6 +123,14 @@ static const char *forbidden_consequence(const struct policy_state *s)
                                 : "NetworkPolicy rules are not kept up to date, and pods that they select do not start";
 }
 
+/* A node that had the permission does not report the brief 403 of an API server that is starting. */
+static bool source_lacks_permission(const struct policy_state *s, const struct policy_source_state *source)
+{
+    const bool was_permitted = source->data != DATA_AWAITED || s->kernel.is_inherited;
+
+    return source->stays_forbidden || (source->is_forbidden && !was_permitted);
+}
+
 struct policy_condition policy_condition_of(const struct policy_state *s)
 {
     static const char *const kinds[] = {
@@ -130,7 +138,7 @@ struct policy_condition policy_condition_of(const struct policy_state *s)
     };
 
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
-        if (s->sources[i].is_forbidden)
+        if (source_lacks_permission(s, &s->sources[i]))
             return unavailable(
                 "Forbidden",
                 xasprintf(

@@ -444,12 +444,12 @@ static void routes_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, con
 {
     struct routes *r = container_of(w, struct routes, nodes);
 
-    r->is_forbidden = outcome == K8S_FORBIDDEN && !k8s_watch_listed(w);
+    r->is_forbidden = k8s_watch_lacks_permission(w) && !k8s_watch_listed(w);
     if (r->is_forbidden)
         claimant_decide_alone(&r->claimant);
     path_tester_distrust_nodes(&r->tester);
-    if (log_is_news(clock_boot_ms(), "watch nodes %d %d", outcome, err->code))
-        log_warn(mod, outcome == K8S_FORBIDDEN ? NO_NODE_PERMISSION : "cannot watch Nodes",
+    if (log_is_news(clock_boot_ms(), "watch nodes %d %d %d", outcome, err->code, k8s_watch_lacks_permission(w)))
+        log_warn(mod, k8s_watch_lacks_permission(w) ? NO_NODE_PERMISSION : "cannot watch Nodes",
                  "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms,
                  LOG_QUOTE(err->msg));
 }

@@ -36,8 +36,7 @@ struct proxy {
     struct watched_kind {
         struct k8s_watch watch;
         struct proxy *proxy;
-        bool complete;  /* Its objects are at least as new as the kernel's rules. */
-        bool forbidden; /* The last failure of the watch was a 403. */
+        bool complete; /* Its objects are at least as new as the kernel's rules. */
     } kinds[WATCHED_NR];
     struct k8s_watch ranges;
     struct proxy_queue queue;
@@ -350,18 +349,17 @@ static void proxy_on_empty_table(void *user)
 static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
 {
     struct watched_kind *kind = container_of(w, struct watched_kind, watch);
+    const bool is_forbidden = k8s_watch_lacks_permission(w);
 
-    kind->forbidden = outcome == K8S_FORBIDDEN;
     bypass_api_server(kind->proxy); /* Its address may be new. */
     if (outcome == K8S_UNREACHABLE && err->code == K8S_ERR_UNRESOLVED)
         alternate_dns_bypass(kind->proxy);
-    if (!log_is_news(clock_boot_ms(), "watch services %d %d", outcome, err->code))
+    if (!log_is_news(clock_boot_ms(), "watch services %d %d %d", outcome, err->code, is_forbidden))
         return;
-    log_warn(mod,
-             outcome == K8S_FORBIDDEN ? NO_PERMISSION ": kubectl apply -f manifests/cluster/services.yaml"
-                                      : "cannot watch Services",
-             "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms,
-             LOG_QUOTE(err->msg));
+    log_warn(
+        mod,
+        is_forbidden ? NO_PERMISSION ": kubectl apply -f manifests/cluster/services.yaml" : "cannot watch Services",
+        "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
 struct k8s_watch *proxy_service_watch(struct proxy *p)
@@ -372,7 +370,7 @@ struct k8s_watch *proxy_service_watch(struct proxy *p)
 const char *proxy_trouble(const struct proxy *p)
 {
     for (size_t i = 0; p && i < WATCHED_NR; i++)
-        if (p->kinds[i].forbidden && !k8s_watch_listed(&p->kinds[i].watch))
+        if (k8s_watch_lacks_permission(&p->kinds[i].watch) && !k8s_watch_listed(&p->kinds[i].watch))
             return NO_PERMISSION;
     return NULL;
 }

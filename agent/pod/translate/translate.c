@@ -204,6 +204,7 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
                                       pod->metadata.name, pod->metadata.uid),
         .labels = pod_labels(pod, NULL, arena),
         .annotations = pod_annotations(pod, arena),
+        .sandbox_volumes = translate_sandbox_volumes(settings, pod, arena),
         .cgroup_parent = pod_cgroup,
         .resources = to_rt(pod_compute(pod, &settings->compute), pod_hugepages(pod, &settings->all_pods.hugepages),
                            settings->pids_limit),

@@ -83,6 +83,8 @@ void k8s_watch_share(struct k8s_watch *w, struct k8s_watch *source);
 bool k8s_watch_hurry(struct k8s_watch *w);
 void k8s_watch_stop(struct k8s_watch *w);         /* drops the cache without on_change; also when not running */
 bool k8s_watch_listed(const struct k8s_watch *w); /* the first list was complete */
+/* The last response was a 403. If the watch has worked before, that must also have outlasted an API server's start. */
+bool k8s_watch_lacks_permission(const struct k8s_watch *w);
 struct k8s_object *k8s_watch_get(const struct k8s_watch *w, const char *namespace, const char *name); /* borrowed */
 size_t k8s_watch_len(const struct k8s_watch *w);
 /* for (size_t i = 0; k8s_watch_next(w, &i, &object);) … ; borrowed */

@@ -11,7 +11,7 @@ oarsman_component(rt_cri_stream
 
 oarsman_component(rt_cri
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  SOURCES cache.c client.c containers.c exec.c grants.c images.c monitor.c pod_cgroup.c sandboxes.c stats.c task.c
-    translate_request.c translate_response.c
+  SOURCES cache.c client.c containers.c exec.c grants.c images.c kubelet_records.c monitor.c pod_cgroup.c sandboxes.c
+    stats.c task.c translate_request.c translate_response.c
   LINK rt_contract
-  LINK_PRIVATE base_grpc base_http base_state_file rt_cgroup rt_cri_api rt_cri_stream rt_image_names rt_operation)
+  LINK_PRIVATE base_grpc base_http base_state_file rt_cgroup rt_cri_api rt_cri_stream rt_digest rt_image_names rt_operation)

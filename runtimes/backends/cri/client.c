@@ -148,6 +148,8 @@ int rt_cri_new(struct loop *loop, const struct rt_cri_config *config, struct rt_
         r = rt_masked_paths_find(&client->masked_paths, err);
     if (r == 0)
         r = cri_grants_load(&client->grants, config->state_dir, err);
+    if (r == 0 && config->kubelet_dir)
+        r = cri_grants_import(&client->grants, config->kubelet_dir, err);
     if (r < 0) {
         cri_client_free(&client->runtime);
         return r;

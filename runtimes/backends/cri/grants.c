@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/state_file.h"
 #include "base/str.h"
+#include "digest.h"
 #include "image/access.h"
 
 enum { FILE_VERSION = 1, INTENTS_MAX = 4096 };
@@ -38,12 +39,30 @@ static bool has_pull_intent(const struct cri_grants *grants, const struct rt_str
     return false;
 }
 
+void cri_grants_distrust(struct cri_grants *grants, const char *hash_of_id)
+{
+    (void)map_put(&grants->distrusted, hash_of_id, grants);
+}
+
+static bool is_distrusted(const struct cri_grants *grants, const char *id)
+{
+    char digest[DIGEST_TEXT_MAX];
+
+    if (map_len(&grants->distrusted) == 0)
+        return false;
+    digest_of(NULL, id, strlen(id), digest);
+    return map_get(&grants->distrusted, digest + strlen("sha256:")) != NULL;
+}
+
 struct rt_strings cri_grants_of(const struct cri_grants *grants, const struct rt_image *image)
 {
-    static const char *const nobody[] = { "- unverified" }; /* No repository and no principal match this. */
+    static const char *const nobody[] = { CRI_GRANT_NOBODY };
     const struct rt_strings stored = stored_grants(grants, image->id);
 
-    if (!stored.len && (has_pull_intent(grants, &image->repo_tags) || has_pull_intent(grants, &image->repo_digests)))
+    if (stored.len)
+        return stored;
+    if (has_pull_intent(grants, &image->repo_tags) || has_pull_intent(grants, &image->repo_digests) ||
+        is_distrusted(grants, image->id))
         return (struct rt_strings){ nobody, 1 };
     return stored;
 }
@@ -163,5 +182,6 @@ void cri_grants_done(struct cri_grants *grants)
 {
     map_destroy(&grants->images, strv_free);
     map_destroy(&grants->intents, free);
+    map_done(&grants->distrusted);
     free(grants->path);
 }

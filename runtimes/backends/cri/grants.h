@@ -10,14 +10,21 @@
 #include "base/map.h"
 #include "rt/runtime.h"
 
+#define CRI_GRANT_NOBODY "- unverified" /* No repository and no principal match this. */
+
 struct cri_grants {
     char *path;
-    struct map images;   /* image ID → NULL-terminated list of grants */
-    struct map intents;  /* normalized reference → struct pull_intent */
-    uint64_t generation; /* It changes whenever grants are added. */
+    struct map images;     /* image ID → NULL-terminated list of grants */
+    struct map intents;    /* normalized reference → struct pull_intent */
+    struct map distrusted; /* the set of cri_grants_distrust() */
+    uint64_t generation;   /* It changes whenever grants are added. */
 };
 
 int cri_grants_load(struct cri_grants *grants, const char *directory, struct err *err); /* This blocks. */
+/* Adds the records of a kubelet with this root directory, for the images that have no grants yet. This blocks. */
+int cri_grants_import(struct cri_grants *grants, const char *kubelet_dir, struct err *err);
+/* The image whose ID has this SHA-256, in hex, does not count as preloaded. It is the name of a damaged record. */
+void cri_grants_distrust(struct cri_grants *grants, const char *hash_of_id);
 void cri_grants_done(struct cri_grants *grants);
 char *cri_grants_encode(const struct cri_grants *grants); /* Returns the file's content, which the caller frees. */
 

@@ -175,6 +175,7 @@ struct rt_sandbox_config {
     const struct rt_port_mapping *ports;
     size_t ports_len;
     struct json_map labels, annotations; /* opaque to the backend */
+    struct json_map sandbox_volumes;     /* name → host path of the emptyDirs that gVisor keeps in its sandbox */
     const char *cgroup_parent;           /* pod cgroup, as a path below each hierarchy: "/kubepods/burstable/podUID" */
     struct rt_resources resources;       /* of that group; all 0: it is made without limits */
     struct rt_sandbox_size size, overhead; /* of the containers, and of the runtime class */

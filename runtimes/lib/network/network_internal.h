@@ -119,7 +119,7 @@ struct net_op {
     /* while it waits for the collection of stale attachments */
     struct list wait_node;
     void (*resume)(struct net_op *op);
-    int64_t wait_until_ms; /* 0: it waits only for the first scan */
+    bool waits_to_add; /* false: it waits only for the first scan */
 };
 
 static inline void net_mode_end(struct net_op *op, const struct err *err) /* err: NULL, or may be empty */

@@ -23,8 +23,6 @@
 #include "init/runtime_log.h"
 #include "sandbox_internal.h"
 
-#define SHM_HINT "dev.gvisor.spec.mount.shm."
-
 enum { RUN_DEADLINE_MS = 100 * 1000, REMOVE_DEADLINE_MS = 10 * 1000, PAUSE_USER = 65535 };
 
 void rt_sandboxes_set_runtime_lookup(struct rt_sandboxes *h, rt_sandbox_runtime_fn fn, void *user)
@@ -51,8 +49,11 @@ static void sandbox_spec_number(struct json_writer *w, const char *key, int64_t 
     json_write_key_string(w, key, text);
 }
 
-static void sandbox_spec_annotations(const struct sandbox *b, const struct rt_sandbox_size *size, struct json_writer *w)
+static void sandbox_spec_annotations(const struct sandbox *b, const struct rt_sandbox_config *config,
+                                     struct json_writer *w)
 {
+    const struct rt_sandbox_size *size = &config->size;
+
     json_write_key_object(w, "annotations");
     json_write_key_string(w, "io.kubernetes.cri.container-type", "sandbox");
     json_write_key_string(w, "io.kubernetes.cri.sandbox-id", b->record.id);
@@ -67,11 +68,7 @@ static void sandbox_spec_annotations(const struct sandbox *b, const struct rt_sa
         AUTO(free) char *cgroup = rt_cgroup_name(b->s->cgroups, b->record.cgroup_parent);
 
         json_write_key_string(w, "dev.gvisor.spec.cgroup-parent", cgroup); /* It sizes the kernel's memory. */
-        /* All mounts of this source become one tmpfs inside the sandbox. */
-        json_write_key_string(w, SHM_HINT "source", b->place.shm_dir);
-        json_write_key_string(w, SHM_HINT "type", "tmpfs");
-        json_write_key_string(w, SHM_HINT "share", "pod");
-        json_write_key_string(w, SHM_HINT "options", "rw");
+        mount_hints_write(config, b->place.shm_dir, w);
     }
     json_write_end(w);
 }
@@ -116,7 +113,7 @@ static void sandbox_spec_write(const struct sandbox *b, const struct rt_sandbox_
     bundle_write_pod_namespaces(w, b->place.net_ns, b->place.ipc_ns, b->place.uts_ns);
     json_write_end(w);
     json_write_end(w);
-    sandbox_spec_annotations(b, &config->size, w);
+    sandbox_spec_annotations(b, config, w);
     json_write_end(w);
 }
 
@@ -132,6 +129,8 @@ static void sandbox_container_write_bundle(struct rt_operation *o)
     sandbox_spec_write(b, o->config, &w);
     effect("sandbox bundle");
     if (file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, &o->err) != 0)
+        return;
+    if (b->record.is_gvisor && mount_hints_remove_old_storage(o->config, &o->err) < 0)
         return;
     if (pause_create_cgroup(b, &procs, &o->err) != 0)
         return;
@@ -156,6 +155,11 @@ int sandbox_forbid_gvisor_swap(const struct sandbox *b, int64_t pod_memory_bytes
 
 static void report_ignored_by_gvisor(const struct sandbox *b, const struct rt_sandbox_config *config)
 {
+    const char *annotation = mount_hints_first_ignored(config);
+    AUTO(free)
+    char *about_annotation = xasprintf("annotation %.320s: gVisor gets only the mount hints of emptyDir "
+                                       "volumes that have share=pod or share=container, and no subPath",
+                                       str_or(annotation, ""));
     const struct {
         bool applies;
         const char *message;
@@ -164,6 +168,7 @@ static void report_ignored_by_gvisor(const struct sandbox *b, const struct rt_sa
         { config->pid == RT_NS_NODE, "hostPID: a gVisor pod sees only its own processes" },
         { config->ipc == RT_NS_NODE, "hostIPC: a gVisor pod has its own IPC objects" },
         { config->sysctls_len > 0, "securityContext.sysctls: gVisor's kernel ignores most sysctls" },
+        { annotation != NULL, about_annotation },
     };
     struct rt_event event = { .kind = RT_EVENT_SETTING_IGNORED, .pod_uid = b->record.uid, .sandbox_id = b->record.id };
 

@@ -177,6 +177,15 @@ int sandbox_container_remove_files(const struct sandboxes *s, const char *id, st
 /* Swap is otherwise limited in the cgroups of containers. Blocking. */
 int sandbox_forbid_gvisor_swap(const struct sandbox *b, int64_t pod_memory_bytes, struct err *err);
 
+/* ---- mount_hints.c ---- */
+
+/* Writes members of the sandbox container's annotations. Pure. */
+void mount_hints_write(const struct rt_sandbox_config *config, const char *shm_dir, struct json_writer *w);
+/* Returns one of the pod's annotations for gVisor that has no effect, or NULL. Pure. */
+const char *mount_hints_first_ignored(const struct rt_sandbox_config *config);
+/* The content of these volumes ends with their sandbox, but its file does not. Blocking. */
+int mount_hints_remove_old_storage(const struct rt_sandbox_config *config, struct err *err);
+
 /* ---- cgroups.c ---- */
 bool sandbox_has_cgroup(const struct sandbox *b); /* b may be NULL. */
 void sandbox_copy_limits(const struct sandbox *b, struct arena *a, struct rt_sandbox_limits *ret);

@@ -63,6 +63,7 @@ const void *sandbox_copy_config(struct arena *a, const void *config)
     to->dns_options = rt_strings_copy(a, &from->dns_options);
     to->labels = rt_labels_copy(a, &from->labels);
     to->annotations = rt_labels_copy(a, &from->annotations);
+    to->sandbox_volumes = rt_labels_copy(a, &from->sandbox_volumes);
     return to;
 }
 

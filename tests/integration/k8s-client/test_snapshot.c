@@ -182,6 +182,21 @@ FACT(a_refusal_or_another_cluster_restores_nothing)
     expect_no_restore();
 }
 
+FACT(a_brief_403_is_no_lack_of_permission_if_the_watch_has_worked_before)
+{
+    start("403");
+    while (troubles == 0)
+        (void)loop_once(loop, -1);
+    assert_true(k8s_watch_lacks_permission(&watch));
+    save_two();
+    start("close");
+    expect("+a +b restarted ");
+    serve("403");
+    for (const int before = troubles; troubles < before + 2;) /* One request may have been under way. */
+        (void)loop_once(loop, -1);
+    assert_false(k8s_watch_lacks_permission(&watch));
+}
+
 FACT(a_snapshot_survives_the_rotation_of_the_ca)
 {
     assert_true(snapshot_sources_match("query old", "query new old"));

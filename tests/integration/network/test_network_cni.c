@@ -20,6 +20,7 @@
 static struct loop *loop;
 static struct rt_network *network;
 static int changes;
+static const char *record_dir; /* NULL: attachments have no files */
 
 static void on_change(void *user)
 {
@@ -34,6 +35,7 @@ static void start(void)
                                         .cni_conf_dir = CONF_DIR,
                                         .cni_bin_dirs = { dirs, 2 },
                                         .cni_timeout_ms = 3000,
+                                        .record_dir = record_dir,
                                         .netns_dir = NAMED_DIR };
     struct err err = ERR_INIT;
     if (node_start(loop, &config, &network, &err) < 0)
@@ -93,6 +95,7 @@ static void teardown(void)
     if (network)
         (void)node_sweep(loop, network, NULL);
     network = rt_network_free(network);
+    record_dir = NULL;
     (void)path_remove_tree("/tmp/etc", NULL);
     (void)path_remove_tree(BIN_DIR, NULL);
     (void)unlink("/tmp/log");
@@ -320,6 +323,56 @@ FACT(a_restart_detaches_dead_sandboxes)
 #define LIST(version, plugins) fact_json("{'cniVersion':'" version "','name':'net','plugins':[" plugins "]}")
 #define FAILS_WHILE_DOWN       "[ ! -e " BIN_DIR "/down ] || { echo '{\"code\":50,\"msg\":\"it is down\"}'; exit 1; }\n"
 #define DAEMON                 SCRIPT(FAILS_WHILE_DOWN "[ $CNI_COMMAND != ADD ] || echo '" RESULT "'\n")
+
+static void on_collect_failed(void *user, const char *message)
+{
+    (void)user;
+    (void)message;
+}
+
+/* The pod "web" had the sandbox "a" before a reboot. The plugin's script decides how the DEL for it goes. */
+static void reboot_with_plugin(const char *script)
+{
+    record_dir = "/tmp/etc/attachments";
+    write_file(BIN_DIR "/stale", script, 0755);
+    configure("10-x.conflist", LIST("1.0.0", "{'type':'stale'}"));
+    start();
+    assert_int_equal(attach("a", NULL, 0).err.code, 0);
+    network = rt_network_free(network);
+    node_drop_netns("a");
+    assert_int_equal(node_shell("umount " NAMED_DIR "/cni-a && rm " NODE_RUN_DIR "/attachments/* /tmp/log"), 0);
+    start();
+    rt_network_collect(network, &(struct rt_network_collect_opts){ .failed = on_collect_failed });
+}
+
+static void assert_calls(const char *expected)
+{
+    AUTO(free) char *calls = node_output("cut -d' ' -f1,3 /tmp/log | uniq | xargs echo -n");
+    assert_string_equal(calls, expected);
+}
+
+FACT(a_failed_del_of_an_earlier_boot_waits_for_the_end_of_the_pods_new_attachment)
+{
+    write_file(BIN_DIR "/down", "", 0644);
+    reboot_with_plugin(SCRIPT("[ $CNI_COMMAND = ADD ] && exec echo '" RESULT "'\n" FAILS_WHILE_DOWN));
+    assert_int_equal(attach("b", NULL, 0).err.code, 0);
+    assert_int_equal(unlink(BIN_DIR "/down"), 0);
+    for (const int64_t retry_ms = clock_boot_ms() + 1500; clock_boot_ms() < retry_ms;) /* The back-off is 1 s. */
+        (void)loop_once(loop, 100);
+    assert_calls("DEL id=a ADD id=b");
+    assert_int_equal(node_detach(loop, network, "b", NULL).err.code, 0);
+    for (int turn = 0; turn < 1000 && path_exists("/tmp/etc/attachments/a"); turn++)
+        (void)loop_once(loop, 100);
+    assert_calls("DEL id=a ADD id=b DEL id=b DEL id=a");
+}
+
+FACT(an_add_waits_for_the_end_of_its_pods_del)
+{
+    reboot_with_plugin(SCRIPT("[ $CNI_COMMAND = ADD ] && exec echo '" RESULT "'\n"
+                              "sleep 0.5; echo ENDED stale id=$CNI_CONTAINERID >>/tmp/log\n"));
+    assert_int_equal(attach("b", NULL, 0).err.code, 0);
+    assert_calls("DEL id=a ENDED id=a ADD id=b");
+}
 
 FACT(the_current_configuration_decides_if_the_recorded_one_fails)
 {

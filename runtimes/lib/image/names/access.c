@@ -11,7 +11,7 @@
 #include "digest.h"
 #include "image/ref.h"
 
-#define ALL           "all"
+#define ALL           RT_ACCESS_ALL
 #define PRELOADED     "preloaded"
 #define SECRET_PREFIX "secret:"
 

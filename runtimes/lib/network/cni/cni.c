@@ -406,10 +406,12 @@ static void deleted(struct cni_chain *c, const struct err *err)
     if (err)
         err_copy(&failure, err);
     cni_chain_done(c);
-    if (!err)
+    if (!err) {
+        cni_collect_after_del(op->n, op->sandbox_id);
         cni_record_remove_later(op->n, op->sandbox_id, cni_on_removed, op);
-    else if (!try_current(op))
+    } else if (!try_current(op)) {
         net_mode_end(op, &failure);
+    }
 }
 
 static void cni_detach_now(struct net_op *op)

@@ -4,6 +4,9 @@
  *
  * A plugin often cannot work right after a boot, because its daemon is a pod that has yet to start. So a DEL is retried
  * with a back-off, and again just before the ADD of the pod that it belongs to.
+ *
+ * Some plugins identify an attachment by its pod's name, so a DEL must neither overlap with the ADD of that name nor
+ * follow it. The ADD waits for one attempt. If that fails, the next one waits until the new attachment is deleted.
  */
 #include <errno.h>
 
@@ -17,7 +20,7 @@
 
 enum {
     PARALLEL_DELS = 4,
-    ADD_WAIT_MS = 10000, /* An ADD waits at most this long for DELs, which may hang. */
+    ADD_WAIT_MS = 10000, /* An ADD waits at most this long for the DELs of other pods, which may hang. */
     RETRY_FIRST_MS = 1000,
     RETRY_MAX_MS = 5 * 60 * 1000,
     RETRY_HURRIED_MS = 3000,
@@ -32,6 +35,7 @@ struct stale_attachment {
     struct cni_chain chain;
     bool uses_current; /* The running chain has the active configuration instead of the recorded one. */
     bool awaited;      /* An ADD of the same pod waits for the next attempt. */
+    char *successor;   /* the ID of a live sandbox with the same pod name, or NULL */
     unsigned failures;
     int64_t failed_ms, due_ms;
 };
@@ -60,7 +64,31 @@ static void stale_free(struct stale_attachment *s)
 {
     (void)map_remove(&s->collector->stale, s->record->sandbox_id);
     arena_unref(s->arena);
+    free(s->successor);
     free(s);
+}
+
+static bool is_of_pod(const struct stale_attachment *s, const struct network_record *pod)
+{
+    return !str_empty(pod->name) && str_eq(s->record->name, pod->name) &&
+           str_eq(s->record->namespace_, pod->namespace_);
+}
+
+/* Before the first scan has ended, no ADD has begun, so only the attached sandboxes count. except_id may be NULL. */
+static void stale_find_successor(struct stale_attachment *s, const char *except_id)
+{
+    const struct cni_collector *c = s->collector;
+    const struct network_record *r;
+
+    free(TAKE_PTR(s->successor));
+    for (size_t i = 0; (r = network_record_next(&c->n->records, &i));) {
+        if (!is_of_pod(s, r) || !str_eq(r->mode, network_cni.name) || str_eq(r->sandbox_id, except_id))
+            continue;
+        if (r->attached || c->first_scan_ms) {
+            s->successor = xstrdup(r->sandbox_id);
+            return;
+        }
+    }
 }
 
 static void stale_end_chain(struct stale_attachment *s)
@@ -154,6 +182,17 @@ static void stale_start(struct stale_attachment *s)
         stale_fail(s, &err);
 }
 
+static void await_stale_of_pod(struct cni_collector *c, const struct net_op *op)
+{
+    const struct network_record *pod = network_record_get(&c->n->records, op->sandbox_id);
+    struct stale_attachment *s;
+
+    map_each(s, &c->stale) {
+        if (!s->successor && is_of_pod(s, pod))
+            s->awaited = true;
+    }
+}
+
 /* ---- the scan ---- */
 
 struct scan_work {
@@ -176,6 +215,7 @@ static void collector_add(struct cni_collector *c, const struct network_record *
     struct stale_attachment *s = NEW(struct stale_attachment);
     s->collector = c;
     s->record = json_replace(&s->arena, &network_record_type, record);
+    stale_find_successor(s, NULL);
     (void)map_put(&c->stale, record->sandbox_id, s);
 }
 
@@ -184,6 +224,7 @@ static void scan_work_done(void *user, const struct err *err)
     struct scan_work *w = user;
     struct cni_collector *c = w->collector;
     const struct cni_scan *scan = &w->scan;
+    struct net_op *op;
     void *record;
 
     (void)err;
@@ -194,8 +235,13 @@ static void scan_work_done(void *user, const struct err *err)
     map_done(&w->scan.live);
     if (c->stopped)
         return;
-    if (scan->is_first)
+    if (scan->is_first) {
         c->first_scan_ms = clock_boot_ms();
+        list_each(op, &c->waiting, struct net_op, wait_node) {
+            if (op->waits_to_add)
+                await_stale_of_pod(c, op);
+        }
+    }
     if (scan->err.code && !c->scan_failed) {
         c->scan_failed = true;
         c->opts.failed(c->opts.user, scan->err.msg);
@@ -250,12 +296,6 @@ static void collector_scan(struct cni_collector *c)
 
 /* ---- scheduling ---- */
 
-static bool is_of_pod(const struct stale_attachment *s, const struct network_record *pod)
-{
-    return !str_empty(pod->name) && str_eq(s->record->name, pod->name) &&
-           str_eq(s->record->namespace_, pod->namespace_);
-}
-
 /* Returns the time until which the operation waits. */
 static int64_t waits_until_ms(const struct cni_collector *c, const struct net_op *op)
 {
@@ -263,25 +303,41 @@ static int64_t waits_until_ms(const struct cni_collector *c, const struct net_op
     int64_t until_ms = 0;
     void *value;
 
-    if (!op->wait_until_ms)
+    if (!op->waits_to_add)
         return 0;
     for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
         const struct stale_attachment *s = value;
-        if (s->awaited && is_of_pod(s, pod))
-            return op->wait_until_ms;
+        if (s->successor)
+            continue;
+        if (is_of_pod(s, pod) && (s->awaited || s->config_arena))
+            return INT64_MAX; /* The plugins have a timeout. */
         if (s->failures == 0)
             until_ms = c->first_scan_ms + ADD_WAIT_MS;
     }
     return until_ms;
 }
 
-static void start_due(struct cni_collector *c, bool only_awaited, int64_t now_ms)
+static void hold_stale_of_pod(struct cni_collector *c, const struct net_op *op)
+{
+    const struct network_record *pod = network_record_get(&c->n->records, op->sandbox_id);
+    struct stale_attachment *s;
+
+    map_each(s, &c->stale) {
+        if (!s->successor && is_of_pod(s, pod))
+            s->successor = xstrdup(op->sandbox_id);
+    }
+}
+
+/* A DEL that an ADD waits for does not queue, because ADDs do not either. */
+static void start_due(struct cni_collector *c, int64_t now_ms)
 {
     void *value;
 
-    for (size_t i = 0; c->running < PARALLEL_DELS && map_next(&c->stale, &i, NULL, &value);) {
+    for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
         struct stale_attachment *s = value;
-        if (!s->config_arena && (only_awaited ? s->awaited : s->due_ms <= now_ms))
+        if (s->config_arena || s->successor)
+            continue;
+        if (s->awaited || (s->due_ms <= now_ms && c->running < PARALLEL_DELS))
             stale_start(s);
     }
 }
@@ -307,17 +363,18 @@ static void collector_advance(struct loop_timer *timer)
     if (!c->scanning && (rescan_is_due || config_has_arrived))
         collector_scan(c);
     keep_earlier(&next_ms, c->rescan_ms, now_ms);
-    start_due(c, true, now_ms);
-    start_due(c, false, now_ms);
+    start_due(c, now_ms);
     for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);)
         keep_earlier(&next_ms, ((const struct stale_attachment *)value)->due_ms, now_ms);
     list_each(op, &c->waiting, struct net_op, wait_node) {
         const int64_t until_ms = waits_until_ms(c, op);
         keep_earlier(&next_ms, until_ms, now_ms);
-        if (until_ms <= now_ms) {
-            list_remove(&op->wait_node);
-            op->resume(op);
-        }
+        if (until_ms > now_ms)
+            continue;
+        list_remove(&op->wait_node);
+        if (op->waits_to_add)
+            hold_stale_of_pod(c, op);
+        op->resume(op);
     }
     if (next_ms < INT64_MAX && !loop_timer_running(timer))
         loop_timer_start(timer, next_ms - now_ms);
@@ -339,19 +396,31 @@ void cni_collect_before_del(struct net_op *op, void (*resume)(struct net_op *op)
 void cni_collect_before_add(struct net_op *op, void (*resume)(struct net_op *op))
 {
     struct cni_collector *c = op->n->cni.collector;
-    const struct network_record *pod = network_record_get(&op->n->records, op->sandbox_id);
-    struct stale_attachment *s;
 
     if (!c || (c->first_scan_ms && map_len(&c->stale) == 0)) {
         resume(op);
         return;
     }
-    map_each(s, &c->stale)
-        s->awaited = s->awaited || is_of_pod(s, pod);
+    await_stale_of_pod(c, op);
     op->resume = resume;
-    op->wait_until_ms = clock_boot_ms() + ADD_WAIT_MS;
+    op->waits_to_add = true;
     list_push_back(&c->waiting, &op->wait_node);
     collector_wake(c);
+}
+
+void cni_collect_after_del(struct rt_network *n, const char *sandbox_id)
+{
+    struct cni_collector *c = n->cni.collector;
+    struct stale_attachment *s;
+
+    if (!c)
+        return;
+    map_each(s, &c->stale) {
+        if (!str_eq(s->successor, sandbox_id))
+            continue;
+        stale_find_successor(s, sandbox_id);
+        collector_wake(c);
+    }
 }
 
 void cni_collect_hurry(struct rt_network *n)
@@ -398,9 +467,11 @@ bool rt_network_is_collecting(const struct rt_network *n)
 
     if (!c)
         return false;
-    for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);)
-        if (((const struct stale_attachment *)value)->failures == 0)
+    for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
+        const struct stale_attachment *s = value;
+        if (s->failures == 0 && !s->successor)
             return true;
+    }
     return c->scanning;
 }
 

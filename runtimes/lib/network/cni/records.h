@@ -51,8 +51,10 @@ void host_local_remove_empty(const struct host_local_reservation *reservation);
 
 /* Calls resume(), perhaps at once, when the first scan has ended. */
 void cni_collect_before_del(struct net_op *op, void (*resume)(struct net_op *op));
-/* The same, but it also waits a few seconds for the DELs that may free an address for this pod. */
+/* The same, but it also waits for the DELs of this pod, and a few seconds for others that may free an address. */
 void cni_collect_before_add(struct net_op *op, void (*resume)(struct net_op *op));
+/* The DELs that had to wait for the end of this attachment may run. */
+void cni_collect_after_del(struct rt_network *n, const char *sandbox_id);
 /* An ADD has failed or the configuration has changed, so the failed DELs are retried soon. */
 void cni_collect_hurry(struct rt_network *n);
 void cni_collect_stop(struct rt_network *n);

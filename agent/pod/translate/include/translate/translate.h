@@ -92,6 +92,9 @@ int translate_security(const struct translate_container_in *in, struct arena *ar
 
 enum rt_namespace_mode translate_pid_mode(const struct k8s_pod_spec *spec);
 int translate_too_large(struct err *err, const char *reason);
+/* Returns rt_sandbox_config.sandbox_volumes. See arena_failed(). */
+struct json_map translate_sandbox_volumes(const struct pod_settings *settings, const struct k8s_pod *pod,
+                                          struct arena *arena);
 
 /* "1a2b3c4d…" of name and image alone, so that a newer agent restarts nothing. */
 const char *translate_hash(const struct k8s_container *c, struct arena *arena);

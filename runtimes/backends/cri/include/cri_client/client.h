@@ -6,11 +6,12 @@
 
 struct rt_cgroups;
 
-struct rt_cri_config {     /* The strings are copied. */
-    const char *endpoint;  /* "unix:///run/containerd/containerd.sock", or the absolute path alone */
-    const char *owner;     /* This identifies the node. The backend sees only the sandboxes created with it. */
-    const char *run_dir;   /* This directory is on a tmpfs, and only this backend uses it. */
-    const char *state_dir; /* This directory is on a disk, and only this backend uses it. */
+struct rt_cri_config {       /* The strings are copied. */
+    const char *endpoint;    /* "unix:///run/containerd/containerd.sock", or the absolute path alone */
+    const char *owner;       /* This identifies the node. The backend sees only the sandboxes created with it. */
+    const char *run_dir;     /* This directory is on a tmpfs, and only this backend uses it. */
+    const char *state_dir;   /* This directory is on a disk, and only this backend uses it. */
+    const char *kubelet_dir; /* A kubelet's pull records in this root directory are imported. It may be NULL. */
     const struct rt_cgroups *cgroups; /* It is borrowed until free(). */
     bool systemd_cgroups;             /* This is the cgroup driver of a runtime that does not report its own. */
     bool single_process_oom_kill;

@@ -23,6 +23,8 @@
 
 struct err;
 
+#define RT_ACCESS_ALL "all"
+
 /* The values of imagePullCredentialsVerificationPolicy. The first one is the default. */
 enum rt_access_mode {
     RT_ACCESS_NEVER_VERIFY_PRELOADED,

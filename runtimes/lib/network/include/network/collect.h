@@ -31,7 +31,7 @@ struct rt_network_collect_opts {
 
 /* Call this once, after the sandboxes have been adopted and before the loop runs. It does not block. */
 void rt_network_collect(struct rt_network *n, const struct rt_network_collect_opts *opts);
-/* Returns true until DEL has been tried once for each attachment. */
+/* Returns true until DEL has been tried once for each attachment whose pod has no newer one. */
 bool rt_network_is_collecting(const struct rt_network *n);
 
 /*
