@@ -11,6 +11,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -336,9 +337,12 @@ static void write_disk_times(const struct usage_row *machine, struct device_name
 static void write_blkio_sample(const struct usage_row *row, const struct rt_cgroup_io *io, const char *device,
                                const char *operation, uint64_t bytes, struct buf *out)
 {
-    buf_printf(out, "container_blkio_device_usage_total{%s,major=\"%u\",minor=\"%u\",", row->labels, io->major,
-               io->minor);
-    metric_labels(out, "device", device, "operation", operation);
+    char major_text[16], minor_text[16];
+
+    (void)snprintf(major_text, sizeof(major_text), "%u", io->major);
+    (void)snprintf(minor_text, sizeof(minor_text), "%u", io->minor);
+    buf_printf(out, "container_blkio_device_usage_total{%s,", row->labels);
+    metric_labels(out, "major", major_text, "minor", minor_text, "device", device, "operation", operation);
     buf_putc(out, '}');
     write_sample_end(out, row, bytes, 1);
 }

@@ -2,8 +2,8 @@
 /*
  * process_usage.c - counts the open files of a container's processes.
  *
- * Only its link in /proc tells whether a descriptor is a socket, and a container chooses how many it has. So the work is
- * limited: above the caller's share, the number of sockets is estimated from an evenly spread sample.
+ * Only its link in /proc tells whether a descriptor is a socket, and a container chooses how many it has. So the work
+ * is limited: above the caller's share, the number of sockets is estimated from an evenly spread sample.
  */
 #include <dirent.h>
 #include <fcntl.h>
