@@ -168,7 +168,7 @@ struct volume_room { /* -1: its file system does not say */
     int64_t bytes, available_bytes, used_bytes;
     int64_t inodes, inodes_free, inodes_used;
 };
-/* Of the file system mounted there, or only the size of a block device. For a path that can hang, use volume/stats.h. */
+/* Of the mounted file system, or only the size of a block device. For a path that can hang, use volume/stats.h. */
 int volume_measure(const char *path, struct volume_room *ret);
 
 /* Calls volumes_unmount() without flags, and removes ROOT/pods/UID if that returns 0. Not there: done. A uid that is
