@@ -248,7 +248,7 @@ void daemon_on_refs_changed(void *user, const char *uid);
 int daemon_open_policy(struct daemon *d, struct err *err);
 void daemon_start_policy(struct daemon *d);
 void daemon_open_proxy_and_routes(struct daemon *d);
-void daemon_put_path_metrics(const struct daemon *d, struct buf *out);
+void daemon_put_network_metrics(void *user, struct buf *out); /* for both port 10250 and port 10249 */
 void daemon_report_skipped_cni_config(struct daemon *d);
 void daemon_on_network_changed(void *user);
 /* Starts to maintain the iptables chains, once. It is called when the node is known to be part of a cluster, because

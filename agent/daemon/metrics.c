@@ -274,7 +274,7 @@ void daemon_put_metrics(void *user, struct buf *out)
     put_volume_counts(d, out);
     if (d->config->pod_sleep)
         put_sleep_metrics(d, out);
-    daemon_put_path_metrics(d, out);
+    daemon_put_network_metrics(user, out);
     eviction_metrics(d->pod.runner->eviction, out);
     pinning_write_metrics(d->resources.pinning, out);
     api_servers_write_metrics(d->cluster.api_servers, out);

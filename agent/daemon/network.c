@@ -82,6 +82,30 @@ static void on_proxy_failure(void *user, const char *message)
     node_set_proxy_failure(d->node.status, message);
 }
 
+static void daemon_put_path_metrics(const struct daemon *d, struct buf *out)
+{
+    if (!d->network.routes)
+        return;
+    const bool is_checked = daemon_pod_cidrs_are_refused(d) || routes_are_checked(d->network.routes);
+    metric_head(out, "oarsman_network_checked", "gauge",
+                "Whether the pod CIDR and the paths to other nodes have been checked, with any result.");
+    buf_printf(out, "oarsman_network_checked %d\n", is_checked);
+    metric_head(out, "oarsman_network_unreachable_peers", "gauge",
+                "Tested nodes whose pod network does not respond, or loses full-sized packets.");
+    buf_printf(out, "oarsman_network_unreachable_peers %zu\n", routes_unreachable_peers(d->network.routes));
+}
+
+void daemon_put_network_metrics(void *user, struct buf *out)
+{
+    const struct daemon *d = user;
+
+    daemon_put_path_metrics(d, out);
+    if (!d->network.proxy)
+        return;
+    proxy_write_metrics(d->network.proxy, out);
+    rt_network_write_metrics(runtime_stack_network(d->machine.runtime), out);
+}
+
 void daemon_open_proxy_and_routes(struct daemon *d)
 {
     const struct routes_wireguard_opts wireguard = { .is_on = str_eq(d->config->network_encryption, "wireguard"),
@@ -111,6 +135,7 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                                        .table = table,
                                                        .dns = dns,
                                                        .on_failure = on_proxy_failure,
+                                                       .write_metrics = daemon_put_network_metrics,
                                                        .user = d });
     refs_api_share_services(d->sources.refs, proxy_service_watch(d->network.proxy));
     d->network.routes =
@@ -133,19 +158,6 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                           .on_claim = daemon_on_range_claim,
                                           .user = d });
     routes_set_ranges_in_use(d->network.routes, daemon_pod_cidrs_in_use(d));
-}
-
-void daemon_put_path_metrics(const struct daemon *d, struct buf *out)
-{
-    if (!d->network.routes)
-        return;
-    const bool is_checked = daemon_pod_cidrs_are_refused(d) || routes_are_checked(d->network.routes);
-    metric_head(out, "oarsman_network_checked", "gauge",
-                "Whether the pod CIDR and the paths to other nodes have been checked, with any result.");
-    buf_printf(out, "oarsman_network_checked %d\n", is_checked);
-    metric_head(out, "oarsman_network_unreachable_peers", "gauge",
-                "Tested nodes whose pod network does not respond, or loses full-sized packets.");
-    buf_printf(out, "oarsman_network_unreachable_peers %zu\n", routes_unreachable_peers(d->network.routes));
 }
 
 /* ---- makeIPTablesUtilChains ---- */

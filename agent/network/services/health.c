@@ -5,6 +5,7 @@
 #include "base/httpd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/metrics.h"
 #include "base/str.h"
 #include "k8s/time.h"
 
@@ -24,6 +25,9 @@ struct health_check {
     int64_t retry_boot_ms; /* It is 0 until the port has failed to open. */
 };
 
+static struct metric healthz_responses = METRIC_COUNTER("code");
+static struct metric livez_responses = METRIC_COUNTER("code");
+
 static const char *boolean(bool value)
 {
     return value ? "true" : "false";
@@ -33,6 +37,12 @@ static void respond(struct httpd_request *r, bool healthy, const char *json)
 {
     httpd_answer_header(r, "X-Content-Type-Options", "nosniff");
     httpd_answer(r, healthy ? 200 : 503, "application/json", json, strlen(json));
+}
+
+static void respond_and_count(struct httpd_request *r, bool healthy, const char *json, struct metric *responses)
+{
+    metric_count(responses, healthy ? "200" : "503");
+    respond(r, healthy, json);
 }
 
 static void serve_node_check(void *user, struct httpd_request *r)
@@ -46,17 +56,28 @@ static void serve_node_check(void *user, struct httpd_request *r)
                            boolean(!h->leaving), boolean(h->in_sync));
 
     if (str_eq(httpd_request_path(r), "/healthz"))
-        respond(r, h->in_sync && !h->leaving, json);
+        respond_and_count(r, h->in_sync && !h->leaving, json, &healthz_responses);
     else if (str_eq(httpd_request_path(r), "/livez"))
-        respond(r, h->in_sync, json);
+        respond_and_count(r, h->in_sync, json, &livez_responses);
     else
         httpd_answer_text(r, 404, "404 page not found\n");
 }
 
+static void serve_proxy_metrics(const struct proxy_health *h, struct httpd_request *r)
+{
+    AUTO(buf_done) struct buf page = BUF_TEXT;
+
+    h->write_metrics(h->user, &page);
+    httpd_answer(r, 200, "text/plain; version=0.0.4; charset=utf-8", buf_str(&page), page.len);
+}
+
 static void serve_proxy_status(void *user, struct httpd_request *r)
 {
-    (void)user;
-    if (str_eq(httpd_request_path(r), "/proxyMode"))
+    const struct health_check *c = user;
+
+    if (str_eq(httpd_request_path(r), "/metrics"))
+        serve_proxy_metrics(c->health, r);
+    else if (str_eq(httpd_request_path(r), "/proxyMode"))
         httpd_answer_text(r, 200, "nftables");
     else if (str_eq(httpd_request_path(r), "/healthz"))
         httpd_answer_text(r, 200, "ok");
@@ -190,4 +211,10 @@ void proxy_health_init(struct proxy_health *h, struct loop *loop)
     loop_timer_init(&h->listen, loop, "health check ports", health_on_listen);
     (void)health_get_check(h, NODE_CHECK, NODE_HEALTH_PORT);
     (void)health_get_check(h, STATUS_CHECK, STATUS_PORT);
+}
+
+void proxy_health_write_metrics(struct buf *out)
+{
+    metric_write(&healthz_responses, "kubeproxy_proxy_healthz_total", "Responses of /healthz on port 10256.", out);
+    metric_write(&livez_responses, "kubeproxy_proxy_livez_total", "Responses of /livez on port 10256.", out);
 }

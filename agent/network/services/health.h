@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * health.h - answers the health checks of load balancers as kube-proxy does: each Service's healthCheckNodePort, and
- * port 10256 for the node as a whole. Port 10249 tells local programs the proxy's mode.
+ * port 10256 for the node as a whole. Port 10249 tells local programs the proxy's mode and metrics.
  */
 #pragma once
 
+#include "base/buf.h"
 #include "base/loop.h"
 #include "base/map.h"
 #include "plan.h"
 
 struct proxy_health {
     bool leaving; /* The Node is about to be deleted. */
+    void (*write_metrics)(void *user, struct buf *out);
+    void *user;
     /* private */
     bool in_sync;
     int64_t synced_wall_ns;
@@ -24,3 +27,4 @@ void proxy_health_init(struct proxy_health *h, struct loop *loop);
 bool proxy_health_set_in_sync(struct proxy_health *h, bool in_sync);
 /* service is "namespace/name". */
 void proxy_health_update(struct proxy_health *h, const char *service, const struct proxy_plan *plan);
+void proxy_health_write_metrics(struct buf *out);

@@ -16,6 +16,7 @@
 #include "k8s/node.h"
 #include "k8s/service_cidr.h"
 #include "k8s/watch.h"
+#include "metrics.h"
 #include "queue.h"
 
 #define NO_PERMISSION "nodes lack permission to watch Services"
@@ -47,6 +48,7 @@ struct proxy {
     struct rt_services *rules;
     bool table_was_empty; /* Any snapshot is then better than what the kernel has. */
     struct proxy_health health;
+    struct proxy_metrics metrics;
     char *failure;
     bool bypasses_dns;
     int64_t dns_trial_end_boot_ms;
@@ -151,6 +153,7 @@ static void proxy_on_pass(struct pass *pass)
     bypass_api_server(p);
     const int64_t start_ms = clock_boot_ms();
 
+    proxy_metrics_begin_sync(&p->metrics, clock_now());
     p->has_backlog = proxy_queue_run(&p->queue, &p->node, proxy_on_plan, p);
     const int64_t duration_ms = clock_boot_ms() - start_ms;
 
@@ -158,13 +161,14 @@ static void proxy_on_pass(struct pass *pass)
         p->pause_end_boot_ms = clock_boot_ms() + duration_ms;
     if (p->has_backlog)
         pass_schedule(pass);
+    else
+        proxy_metrics_all_planned(&p->metrics);
     if (proxy_queue_has_caught_up(&p->queue))
         rt_services_complete(p->rules);
 }
 
-static void proxy_on_sync(void *user, const struct err *err)
+static void proxy_report_sync(struct proxy *p, const struct err *err)
 {
-    struct proxy *p = user;
     const char *failure = err ? err->msg : NULL;
 
     if (proxy_health_set_in_sync(&p->health, !err)) {
@@ -179,10 +183,22 @@ static void proxy_on_sync(void *user, const struct err *err)
     p->on_failure(p->user, failure);
 }
 
+static void proxy_on_sync(void *user, const struct err *err)
+{
+    struct proxy *p = user;
+
+    if (!err)
+        proxy_metrics_end_sync(&p->metrics, clock_now());
+    proxy_report_sync(p, err);
+}
+
 /* The health checks must not wait for a namespace whose Services never stop changing. */
 static void proxy_on_progress(void *user)
 {
-    proxy_on_sync(user, NULL);
+    struct proxy *p = user;
+
+    proxy_metrics_progress(&p->metrics, clock_now());
+    proxy_report_sync(p, NULL);
 }
 
 void proxy_set_node(struct proxy *p, const struct k8s_node *node)
@@ -206,6 +222,8 @@ void proxy_set_node(struct proxy *p, const struct k8s_node *node)
     free(TAKE(p->zone, xstrdup(zone)));
     p->node.zone = p->zone;
     memcpy(p->node.ips, ips, sizeof(ips));
+    for (size_t i = 0; i < ARRAY_LEN(ips); i++)
+        p->metrics.has_family[i] = ips[i].len > 0;
     proxy_queue_change_all(&p->queue);
     pass_schedule(&p->pass);
 }
@@ -218,6 +236,7 @@ static void proxy_on_service(struct k8s_watch *w, struct k8s_object *before, str
     struct proxy *p = container_of(w, struct watched_kind, watch)->proxy;
 
     (void)last;
+    proxy_metrics_queue_service(&p->metrics, clock_now());
     proxy_queue_change_service(&p->queue, K8S_OBJECT_AS(before, k8s_service_brief),
                                K8S_OBJECT_AS(after, k8s_service_brief));
     pass_schedule(&p->pass);
@@ -229,6 +248,8 @@ static void proxy_on_slice(struct k8s_watch *w, struct k8s_object *before, struc
     struct proxy *p = container_of(w, struct watched_kind, watch)->proxy;
 
     (void)last;
+    proxy_metrics_queue_slice(&p->metrics, K8S_OBJECT_AS(before, k8s_slice_brief),
+                              K8S_OBJECT_AS(after, k8s_slice_brief), clock_now());
     proxy_queue_change_slice(&p->queue, K8S_OBJECT_AS(before, k8s_slice_brief), K8S_OBJECT_AS(after, k8s_slice_brief));
     pass_schedule(&p->pass);
 }
@@ -375,6 +396,13 @@ const char *proxy_trouble(const struct proxy *p)
     return NULL;
 }
 
+void proxy_write_metrics(struct proxy *p, struct buf *out)
+{
+    proxy_metrics_write(&p->metrics, rt_services_failures(p->rules), out);
+    proxy_health_write_metrics(out);
+    rt_services_write_metrics(p->rules, out);
+}
+
 struct proxy *proxy_new(const struct proxy_opts *opts)
 {
     static const struct k8s_watch_opts watches[] = {
@@ -400,6 +428,9 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     pass_init(&p->pass, loop, "proxy", proxy_on_pass);
     rate_limit_init(&p->rate, SYNCS_PER_SECOND, SYNCS_BURST, clock_boot_ms());
     proxy_health_init(&p->health, loop);
+    p->health.write_metrics = opts->write_metrics;
+    p->health.user = opts->user;
+    proxy_metrics_init(&p->metrics, clock_now());
     p->rules = rt_services_new(loop, &(struct rt_services_config){ .table = opts->table,
                                                                    .bridge = opts->bridge,
                                                                    .on_sync = proxy_on_sync,

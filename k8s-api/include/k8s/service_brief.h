@@ -11,11 +11,16 @@
     F(value, const char *, headless, "service.kubernetes.io/headless", 0)
 JSON_STRUCT(k8s_service_labels, K8S_SERVICE_LABELS_FIELDS);
 
+#define K8S_SERVICE_ANNOTATIONS_FIELDS(F) \
+    F(value, const char *, trigger_time, "endpoints.kubernetes.io/last-change-trigger-time", 0)
+JSON_STRUCT(k8s_service_annotations, K8S_SERVICE_ANNOTATIONS_FIELDS);
+
 #define K8S_SERVICE_META_FIELDS(F)                                 \
     F(value, const char *, name, "name", 0)                        \
     F(value, const char *, namespace, "namespace", 0)              \
     F(value, const char *, resource_version, "resourceVersion", 0) \
-    F(embed, k8s_service_labels, labels, "labels", 0)
+    F(embed, k8s_service_labels, labels, "labels", 0)              \
+    F(embed, k8s_service_annotations, annotations, "annotations", 0)
 JSON_STRUCT(k8s_service_meta, K8S_SERVICE_META_FIELDS);
 
 #define K8S_SERVICE_BRIEF_FIELDS(F)                     \

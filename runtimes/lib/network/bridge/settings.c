@@ -7,6 +7,7 @@
 #include "base/str.h"
 #include "bridge/bridge.h"
 #include "bridge/host.h"
+#include "kernel/metrics.h"
 #include "network/services.h"
 
 static const char *find_ipv6_error(const struct rt_network *n)
@@ -125,4 +126,10 @@ int rt_network_filter_bridged(struct rt_network *n)
 bool rt_network_is_trusting(const struct rt_network *n)
 {
     return n->bridge.trusting;
+}
+
+void rt_network_write_metrics(const struct rt_network *n, struct buf *out)
+{
+    network_write_counters(out);
+    (void)n;
 }

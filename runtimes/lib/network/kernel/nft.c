@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "kernel/metrics.h"
 #include "kernel/nft_transaction.h"
 
 enum { DEADLINE_MS = 20000 };
@@ -41,6 +42,16 @@ static void nft_run_finish(struct nft_runner *r, const struct err *err)
     loop_defer_start(&r->next);
 }
 
+static void nft_run_end(struct nft_runner *r, const struct err *err)
+{
+    proc_done(&r->proc);
+    nft_own_commit_end();
+    nft_watch_end_run(r->watch, err->code == 0);
+    if (r->watch && r->watch->socket)
+        network_count_nftables_sync(r->watch->opts.tables[0], err->code != 0);
+    nft_run_finish(r, err);
+}
+
 static void nft_run_on_exit(struct proc *p, const struct proc_exit *exit)
 {
     struct nft_runner *r = container_of(p, struct nft_runner, proc);
@@ -50,10 +61,7 @@ static void nft_run_on_exit(struct proc *p, const struct proc_exit *exit)
     else if (exit->code != 0) /* The first line has the reason. The others only show the source position. */
         (void)err_set(&err, -EIO, "%s: %.*s", r->program, (int)strcspn(buf_str(&p->error_out), "\n"),
                       str_or(buf_str(&p->error_out), "failed without a message"));
-    proc_done(p);
-    nft_own_commit_end();
-    nft_watch_end_run(r->watch, err.code == 0);
-    nft_run_finish(r, &err);
+    nft_run_end(r, &err);
 }
 
 static void nft_run_start(struct nft_runner *r)
@@ -77,12 +85,8 @@ static void nft_run_start(struct nft_runner *r)
     effect("nft");
     nft_watch_begin_run(r->watch);
     nft_own_commit_begin();
-    if (proc_start(&r->proc, &spec, &opts, &err) == 0)
-        return;
-    proc_done(&r->proc);
-    nft_own_commit_end();
-    nft_watch_end_run(r->watch, false);
-    nft_run_finish(r, &err);
+    if (proc_start(&r->proc, &spec, &opts, &err) < 0)
+        nft_run_end(r, &err);
 }
 
 /* Runs one callback per loop iteration and touches nothing afterwards, because fn may free the runner. */

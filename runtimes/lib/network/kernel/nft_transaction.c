@@ -2,6 +2,7 @@
 #include "kernel/nft_transaction.h"
 
 #include <arpa/inet.h>
+#include <endian.h>
 #include <errno.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
@@ -13,6 +14,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "kernel/metrics.h"
 #include "kernel/nfnetlink.h"
 
 enum { TYPE_NFT = NFNL_SUBSYS_NFTABLES << 8, SEND_BUFFER_BYTES = 256 * 1024 * 1024 };
@@ -224,6 +226,7 @@ int nft_transaction_commit(const struct nft_transaction *t, int fd, struct err *
     nft_own_commit_begin();
     const int r = sendmsg(fd, &message, 0) < 0 ? -errno : read_errors(fd);
     nft_own_commit_end();
+    network_count_nftables_sync(t->table, r < 0 && r != -ENOENT); /* Some callers delete what may be missing. */
     return r < 0 ? err_errno(err, -r, "change the nftables table %s", t->table) : 0;
 }
 
@@ -314,4 +317,34 @@ bool nft_chain_is_empty(uint8_t family, const char *table, const char *chain)
 
     mnl_attr_put_strz(h, NFTA_RULE_CHAIN, chain);
     return nfnetlink_dump(h, count_rule, &count) == 0 && count == 0;
+}
+
+static void add_rule_packets(const struct nlmsghdr *h, void *user)
+{
+    const struct nlattr *expressions = nfnetlink_attr(h, NFTA_RULE_EXPRESSIONS);
+    const struct nlattr *expression;
+    uint64_t *sum = user;
+
+    if (!expressions)
+        return;
+    const char *end = (const char *)expressions + expressions->nla_len;
+
+    for (expression = mnl_attr_get_payload(expressions); (const char *)expression < end;
+         expression = mnl_attr_next(expression)) {
+        const struct nlattr *name = nfnetlink_nested(expression, NFTA_EXPR_NAME);
+        const struct nlattr *packets =
+            nfnetlink_nested(nfnetlink_nested(expression, NFTA_EXPR_DATA), NFTA_COUNTER_PACKETS);
+
+        if (name && packets && str_eq(mnl_attr_get_str(name), "counter"))
+            *sum += be64toh(mnl_attr_get_u64(packets));
+    }
+}
+
+int nft_chain_packets(uint8_t family, const char *table, const char *chain, uint64_t *sum)
+{
+    union nfnetlink_request request = { .bytes = "" };
+    struct nlmsghdr *h = put_request(&request, NFT_MSG_GETRULE, NLM_F_DUMP, family, table);
+
+    mnl_attr_put_strz(h, NFTA_RULE_CHAIN, chain);
+    return nfnetlink_dump(h, add_rule_packets, sum);
 }

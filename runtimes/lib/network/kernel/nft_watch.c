@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "kernel/metrics.h"
 #include "kernel/nfnetlink.h"
 #include "kernel/nft_transaction.h"
 
@@ -51,6 +52,8 @@ static void nft_watch_on_report(struct loop_timer *t)
     else if (log_is_news(clock_boot_ms(), "nft watch %s", w->opts.tables[0]))
         log_warn("network", "another program has changed an nftables table of ours, restoring it", "table=%s",
                  w->opts.tables[0]);
+    if (!w->report_is_guess)
+        metric_count(&network_repairs, "nftables");
     w->opts.on_changed(w);
 }
 

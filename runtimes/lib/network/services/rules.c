@@ -186,7 +186,7 @@ static char *choose_endpoint(const struct service_rules *r, const struct rt_fron
     const struct rt_endpoints to = local ? f->local : f->cluster;
 
     if (!to.len) /* Another node has endpoints, and a load balancer may send the client's retransmission there. */
-        return xstrdup("drop");
+        return xstrdup("goto " SERVICE_CHAIN_NO_LOCAL_ENDPOINTS);
     const struct name chain = has_affinity(f) && !f->affinity_by_hash && to.len <= LIMIT_AFFINITY_ENDPOINTS
                                   ? choose_by_client(r, f, to)
                                   : choose_at_random(r, f, to, local ? FIRST_LOCAL_SLOT : 0, ret);
@@ -202,7 +202,7 @@ static void put_source_check(const struct service_rules *r, const struct rt_fron
 
         buf_printf(&check, "%s saddr %s/%u return\n", family_of(&f->at)->ip, network, f->sources[i].prefix_len);
     }
-    buf_puts(&check, "drop\n");
+    buf_puts(&check, "goto " SERVICE_CHAIN_SOURCE_RANGE "\n");
     const struct name chain = need_chain(r, "sources", &check, false);
     buf_printf(rules, "jump %s\n", chain.text);
 }
@@ -312,11 +312,11 @@ static void need_refusal(const struct service_rules *r)
     AUTO(buf_done) struct buf rules = BUF_TEXT;
 
     /* TCP clients would heed an ICMP error a second late. */
-    need_base_chain(r, "refuse", "", "meta l4proto tcp reject with tcp reset\nreject\n");
-    put_lookups(r, MATCH_ADDRESS, ROLE_UNSERVED, "goto refuse", &rules);
+    need_base_chain(r, SERVICE_CHAIN_REFUSE, "", "counter\nmeta l4proto tcp reject with tcp reset\nreject\n");
+    put_lookups(r, MATCH_ADDRESS, ROLE_UNSERVED, "goto " SERVICE_CHAIN_REFUSE, &rules);
     buf_puts(&rules, "ct status dnat accept\n"); /* An endpoint may be the external address of another Service. */
-    put_lookups(r, MATCH_PORT, ROLE_UNSERVED, "goto refuse", &rules);
-    put_lookups(r, MATCH_NODE_PORT, ROLE_UNSERVED, "goto refuse", &rules);
+    put_lookups(r, MATCH_PORT, ROLE_UNSERVED, "goto " SERVICE_CHAIN_REFUSE, &rules);
+    put_lookups(r, MATCH_NODE_PORT, ROLE_UNSERVED, "goto " SERVICE_CHAIN_REFUSE, &rules);
     need_base_chain(r, "unallocated", "", NULL);
     buf_puts(&rules, "goto unallocated\n");
     need_base_chain(r, "no_endpoints", "", buf_str(&rules));
@@ -341,8 +341,8 @@ void service_rules_format_ranges(const char *table, const struct cidr *ranges, s
     for (size_t i = 0; i < len; i++) {
         AUTO(free) char *network = format_address(ranges[i].address, ranges[i].address_len);
 
-        buf_printf(&rules, "%s daddr %s/%u fib daddr type != local drop\n", families[ranges[i].address_len == 16].ip,
-                   network, ranges[i].prefix_len);
+        buf_printf(&rules, "%s daddr %s/%u fib daddr type != local goto " SERVICE_CHAIN_UNKNOWN_ADDRESS "\n",
+                   families[ranges[i].address_len == 16].ip, network, ranges[i].prefix_len);
     }
     service_object_format(table, &(struct service_object){ NFT_KIND_CHAIN, "unallocated", "", buf_str(&rules), true },
                           ret);
@@ -385,6 +385,9 @@ void service_rules_base(const struct service_rules *r)
     static const struct ip_endpoint any = { .address.len = 4 };
     struct service_elements unused = { .len = 0 };
 
+    need_base_chain(r, SERVICE_CHAIN_NO_LOCAL_ENDPOINTS, "", "counter drop\n");
+    need_base_chain(r, SERVICE_CHAIN_SOURCE_RANGE, "", "counter drop\n");
+    need_base_chain(r, SERVICE_CHAIN_UNKNOWN_ADDRESS, "", "counter drop\n");
     need_bypass(r);
     need_dispatch(r);
     need_refusal(r);

@@ -7,6 +7,12 @@
 /* This bit of the conntrack mark lets firewalls recognize a Service's connections that do not pass the bridge. */
 #define SERVICE_TRANSIT_MARK "0x2000"
 
+/* Each of these chains counts the packets that it drops or rejects. */
+#define SERVICE_CHAIN_REFUSE             "refuse"
+#define SERVICE_CHAIN_NO_LOCAL_ENDPOINTS "drop_no_local_endpoints"
+#define SERVICE_CHAIN_SOURCE_RANGE       "drop_source_range"
+#define SERVICE_CHAIN_UNKNOWN_ADDRESS    "drop_unknown_address"
+
 /* A set or a chain. Its name determines its definition, so frontends share it. */
 struct service_object {
     enum nft_object_kind kind;

@@ -11,15 +11,19 @@
 #include "network/services.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <linux/netfilter.h>
 
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/metric_labels.h"
+#include "base/metrics.h"
 #include "base/pass.h"
 #include "base/str.h"
 #include "base/work.h"
 #include "kernel/nft.h"
+#include "services/rules.h"
 #include "services/table.h"
 
 enum { RETRY_FIRST_MS = 100, RETRY_MAX_MS = 10000, SILENT_FAILURES = 2, RESYNC_MS = 3600 * 1000 };
@@ -46,6 +50,7 @@ struct rt_services {
     int64_t retry_boot_ms;
     int64_t resync_boot_ms; /* The table is read again at this time. INT64_MAX: never. */
     bool busy;
+    uint64_t failures;
     int socket;
     struct nft_runner runner;
     struct nft_batch batch;
@@ -94,6 +99,7 @@ static void services_end_step(struct rt_services *s, const struct err *err)
         services_report_progress(s);
         return;
     }
+    s->failures++;
     s->resync_boot_ms = 0;
     s->retry_boot_ms = clock_boot_ms() + backoff_next_ms(&s->retry, 0);
     if (s->table.complete && s->retry.failures > SILENT_FAILURES)
@@ -330,6 +336,34 @@ void rt_services_complete(struct rt_services *s)
 {
     service_table_complete(&s->table);
     pass_schedule(&s->pass);
+}
+
+uint64_t rt_services_failures(const struct rt_services *s)
+{
+    return s->failures;
+}
+
+void rt_services_write_metrics(const struct rt_services *s, struct buf *out)
+{
+    static const char name[] = "oarsman_network_service_dropped_packets_total";
+    static const struct {
+        const char *reason, *chain;
+    } drops[] = {
+        { "no_endpoints", SERVICE_CHAIN_REFUSE },
+        { "no_local_endpoints", SERVICE_CHAIN_NO_LOCAL_ENDPOINTS },
+        { "source_range", SERVICE_CHAIN_SOURCE_RANGE },
+        { "unknown_address", SERVICE_CHAIN_UNKNOWN_ADDRESS },
+    };
+
+    metric_head(out, name, "counter", "Packets to Services that the node has dropped or rejected.");
+    for (size_t i = 0; i < ARRAY_LEN(drops); i++) {
+        uint64_t packets = 0;
+
+        if (nft_chain_packets(NFPROTO_INET, s->config.table, drops[i].chain, &packets) < 0)
+            continue;
+        metric_series(out, name, "reason", drops[i].reason);
+        buf_printf(out, " %" PRIu64 "\n", packets);
+    }
 }
 
 struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_config *config)

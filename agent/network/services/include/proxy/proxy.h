@@ -4,6 +4,7 @@
 
 #include "offline_dns/offline_dns.h"
 
+struct buf;
 struct events;
 struct k8s_client;
 struct k8s_node;
@@ -20,6 +21,7 @@ struct proxy_opts {
     const char *table;          /* of nftables */
     /* Receives the reason why the rules cannot be installed, and NULL when that is over. */
     void (*on_failure)(void *user, const char *message);
+    void (*write_metrics)(void *user, struct buf *out); /* the page /metrics of kube-proxy's port */
     void *user;
     struct offline_dns_config dns; /* Its strings outlive the proxy. */
 };
@@ -29,3 +31,4 @@ struct k8s_watch *proxy_service_watch(struct proxy *p); /* for k8s_watch_share()
 void proxy_set_node(struct proxy *p, const struct k8s_node *node);
 /* Returns a static message if a lack of permissions keeps the proxy from starting, or else NULL. p may be NULL. */
 const char *proxy_trouble(const struct proxy *p);
+void proxy_write_metrics(struct proxy *p, struct buf *out);

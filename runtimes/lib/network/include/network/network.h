@@ -27,6 +27,7 @@
 #include "base/json.h"
 #include "rt/runtime.h"
 
+struct buf;
 struct loop;
 struct rt_network;
 
@@ -112,6 +113,9 @@ int rt_network_filter_bridged(struct rt_network *n);
 
 /* bridge: why the node's IPv6 range is not used; NULL: it is used, or there is none. */
 const char *rt_network_ipv6_error(const struct rt_network *n);
+
+/* bridge: appends the metrics of the bridge and of all nftables tables, in the Prometheus text format. */
+void rt_network_write_metrics(const struct rt_network *n, struct buf *out);
 
 struct rt_network_health {
     bool ready;

@@ -13,6 +13,7 @@
 #include "base/ip.h"
 #include "rt/runtime.h"
 
+struct buf;
 struct err;
 struct loop;
 struct rt_network;
@@ -88,5 +89,9 @@ void rt_services_set(struct rt_services *s, const char *owner, const struct rt_f
 void rt_services_set_ranges(struct rt_services *s, const struct cidr *ranges, size_t len);
 /* All owners have been set. Until this call, the other rules of an earlier process stay. */
 void rt_services_complete(struct rt_services *s);
+/* Appends the numbers of dropped and rejected packets, in the Prometheus text format. It reads four short chains. */
+void rt_services_write_metrics(const struct rt_services *s, struct buf *out);
+/* Returns the number of attempts to read or change the table that have failed. */
+uint64_t rt_services_failures(const struct rt_services *s);
 /* keep: connections go on, and a successor adopts the table; else it is deleted (blocking). NULL */
 struct rt_services *rt_services_free(struct rt_services *s, bool keep);
