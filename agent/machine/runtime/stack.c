@@ -49,6 +49,13 @@ struct runtime_stack {
     char *layers_dir, *run_dir;
 };
 
+static enum rt_forward_rules forward_rules_of(const struct config *config)
+{
+    if (str_eq(config->bridge_forward_rules, "never"))
+        return RT_FORWARD_RULES_NEVER;
+    return str_eq(config->bridge_forward_rules, "docker") ? RT_FORWARD_RULES_DOCKER : RT_FORWARD_RULES_AUTO;
+}
+
 static int open_network(struct runtime_stack *s, struct loop *loop, const struct config *config, struct err *err)
 {
     bool bridge = str_eq(config->network_mode, "bridge");
@@ -60,6 +67,7 @@ static int open_network(struct runtime_stack *s, struct loop *loop, const struct
         .bridge = config->bridge_name,
         .mtu = (unsigned)config->bridge_mtu,
         .non_masquerade_cidrs = strings_of(config->bridge_non_masquerade_cidrs),
+        .forward_rules = forward_rules_of(config),
         .guest = config->guest,
         .cursor_path = cursor,
         .cidr = str_or(config->bridge_cidr, str_or(config->pod_cidr, NULL)),

@@ -70,6 +70,7 @@ static int set_bridge(struct rt_network *n, const struct rt_network_config *c, s
     n->bridge.tunnel_port = n->bridge.nft_socket = -1;
     bridge_repair_init(n);
     n->bridge.guest = c->guest;
+    n->bridge.forward_rules = c->forward_rules;
     n->bridge.cursor_path = xstrdup(c->cursor_path);
     bridge_load_cursor(n);
     int r = check_name("bridge", n->bridge.name, IFNAMSIZ - 1, err);

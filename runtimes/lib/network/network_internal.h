@@ -14,6 +14,7 @@
 #include "bridge/allocator.h"
 #include "bridge/link.h"
 #include "bridge/masquerade.h"
+#include "bridge/monitor.h"
 #include "cni/cni.h"
 #include "kernel/nft.h"
 #include "kernel/nft_transaction.h"
@@ -63,7 +64,10 @@ struct rt_network {
         const char *ipv6_error; /* static */
         char *hold_reason;      /* see rt_network_hold_range() */
         struct nft_watch watch;
-        struct loop_timer settling; /* another program's firewall */
+        struct bridge_monitor monitor;
+        enum rt_forward_rules forward_rules;
+        int forward_rules_failures; /* in a row */
+        bool ports_outdated;        /* The bridge has been recreated, without the ports of running pods. */
         struct loop_timer repair_retry;
         int repair_failures; /* in a row; message has the last one */
         bool localnet, repairing, repair_again;

@@ -27,3 +27,6 @@ set_tests_properties(test_network_repair PROPERTIES LABELS integration TIMEOUT 3
 
 oarsman_unit_test(test_network_health SOURCES node.c INCLUDE ${PROJECT_SOURCE_DIR}/agent/network/services LINK agent_proxy rt_network)
 set_tests_properties(test_network_health PROPERTIES LABELS integration TIMEOUT 120 SKIP_RETURN_CODE 77)
+
+oarsman_unit_test(test_network_firewall SOURCES node.c LINK rt_network)
+set_tests_properties(test_network_firewall PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)

@@ -167,6 +167,7 @@ struct config {
     int64_t bridge_mtu; /* 0: as the link with the node's address */
     bool guest;         /* no setting: the machine also has other uses (struct rt_network_config) */
     char **bridge_non_masquerade_cidrs;
+    char *bridge_forward_rules;
     char *overlay_mode;
     int64_t overlay_port;
     char *network_encryption;

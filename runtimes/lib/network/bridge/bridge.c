@@ -17,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/file.h"
@@ -34,7 +35,8 @@
 #include "network/services.h"
 
 enum { REPAIR_FAILURES_NOT_READY = 3, REPAIR_RETRY_MS = 500, REPAIR_RETRY_NOT_READY_MS = 5000 };
-enum { CHECK_INTERVAL_MS = 1000 }; /* Pods that start together share one check of the bridge. */
+enum { FORWARD_RULES_RETRIES = 6 }; /* After them, only a change of the firewall causes another attempt. */
+enum { CHECK_INTERVAL_MS = 1000 };  /* Pods that start together share one check of the bridge. */
 
 static bool program_exists(const char *program)
 {
@@ -165,7 +167,9 @@ bool bridge_has_strays(const struct rt_network *n)
 static void fill_link(struct net_op *op)
 {
     struct rt_network *n = op->n;
+    bridge_watch_start(n);
     op->link.bridge = n->bridge.name;
+    op->link.forward_rules = n->bridge.forward_rules;
     op->link.mtu = clock_boot_ms() < n->bridge.host_mtu_until_ms ? n->bridge.host_mtu : n->bridge.mtu;
     op->link.finds_mtu = op->link.mtu == 0;
     op->link.host = arena_strdup(op->arena, n->bridge.host);
@@ -196,6 +200,35 @@ static void mapped(struct net_op *op, const struct err *err)
 /* The search for the node's MTU visits the interfaces of all pods, so pods that start together share its result. */
 enum { HOST_MTU_VALID_MS = 1000 };
 
+static void record_forward_rules_result(struct rt_network *n, const struct err *err)
+{
+    if (!err->code) {
+        n->bridge.forward_rules_failures = 0;
+        return;
+    }
+    if (n->bridge.forward_rules_failures == 0)
+        log_warn("network", "cannot add rules for pods to the firewall", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    if (n->bridge.forward_rules_failures == FORWARD_RULES_RETRIES)
+        return;
+    loop_timer_start(&n->bridge.repair_retry,
+                     backoff_delay_ms(REPAIR_RETRY_MS, INT32_MAX, (unsigned)n->bridge.forward_rules_failures));
+    n->bridge.forward_rules_failures++;
+}
+
+static bool is_attached_to_bridge(const struct network_record *r)
+{
+    return r->attached && r->link && str_eq(r->mode, network_bridge.name);
+}
+
+static bool bridge_has_attached_pods(const struct rt_network *n)
+{
+    const struct network_record *r;
+    for (size_t i = 0; (r = network_record_next(&n->records, &i));)
+        if (is_attached_to_bridge(r))
+            return true;
+    return false;
+}
+
 static void bridge_prepared(const struct net_op *op)
 {
     struct rt_network *n = op->n;
@@ -207,6 +240,14 @@ static void bridge_prepared(const struct net_op *op)
         memcpy(n->bridge.enabled_forwarding, op->link.enabled_forwarding, sizeof(n->bridge.enabled_forwarding));
         n->bridge.has_filter |= op->link.filters;
         bridge_localnet_restore(n);
+        bridge_monitor_set_bridge(&n->bridge.monitor, op->link.index);
+        record_forward_rules_result(n, &op->link.forward_rules_err);
+    }
+    if (op->link.was_missing && bridge_has_attached_pods(n)) {
+        n->bridge.ports_outdated = true;
+        bridge_repair(n);
+    } else if (op->link.ports) {
+        n->bridge.ports_outdated = false;
     }
     if (op->generation == n->bridge.generation)
         n->bridge.link_ready = true;
@@ -296,6 +337,18 @@ static void bridge_there(struct worker_job *job)
     repair_table(op);
 }
 
+static void list_attached_ports(struct net_op *op)
+{
+    struct bridge_port *ports = arena_alloc(op->arena, (map_len(&op->n->records) + 1) * sizeof(*ports));
+    const struct network_record *r;
+
+    for (size_t i = 0; ports && (r = network_record_next(&op->n->records, &i));)
+        if (is_attached_to_bridge(r))
+            ports[op->link.ports_len++] =
+                (struct bridge_port){ arena_strdup(op->arena, r->link), bridge_pod_of(r).addresses };
+    op->link.ports = ports;
+}
+
 /* Without a range nothing can be made anew; the kernel's state is unchanged. */
 static void bridge_repair_run(struct net_op *op)
 {
@@ -311,6 +364,8 @@ static void bridge_repair_run(struct net_op *op)
     op->n->bridge.link_ready = false;
     fill_link(op);
     op->link.name = NULL;
+    if (op->n->bridge.ports_outdated)
+        list_attached_ports(op);
     bridge_link_submit(&op->link, op->n->loop, bridge_there);
 }
 
@@ -434,12 +489,18 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
         return err->code;
     /* The link group marks a bridge that we have made; any other stays. */
     bool ours = netlink_get_link(nl, n->bridge.name, &bridge, NULL) == 0 && bridge_group_is_ours(bridge.group);
+    bridge_watch_stop(n);
+    /* A saved firewall can have the rules even if the bridge has not been created since the boot. */
+    const struct forward_rules none = { .bridge = n->bridge.name, .mode = RT_FORWARD_RULES_NEVER };
+    struct err firewall_err = ERR_INIT;
+    (void)bridge_host_sync_forward_rules(&none, true, true, &firewall_err);
+    if (firewall_err.code)
+        log_warn("network", "cannot remove the rules for pods from the firewall", "error=" LOG_Q,
+                 LOG_QUOTE(firewall_err.msg));
     if (!ours && !n->bridge.link_ready && !n->bridge.nft_ready)
         return 0; /* neither this process nor the one before has made anything */
     if (rt_policy_uninstall(n, err) < 0)
         return err->code;
-    bridge_watch_stop(n);
-    docker_forget_bridge(n->bridge.name);
     (void)nft_delete_table(NFPROTO_BRIDGE, n->bridge.table); /* a kernel without such tables has none of ours */
     int r = nft_delete_table(NFPROTO_INET, n->bridge.table);
     if (r == 0)

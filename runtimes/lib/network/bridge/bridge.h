@@ -33,6 +33,7 @@ void bridge_nft_peers(struct net_op *op, net_step_fn then);
 int bridge_nft_check(const struct rt_network *n, const struct network_record *want, struct err *err);
 void bridge_localnet_start(struct rt_network *n);  /* when the records have been read */
 void bridge_localnet_follow(struct rt_network *n); /* after each change of host ports, or of the table */
+void bridge_watch_start(struct rt_network *n);     /* before the bridge is prepared; it may be repeated */
 void bridge_watch_stop(struct rt_network *n);
 void bridge_localnet_restore(const struct rt_network *n); /* The bridge may have been recreated. */
 bool bridge_nft_is_absent(const struct rt_network *n);    /* It blocks, and returns false after an error. */

@@ -23,11 +23,8 @@
 #include "base/subject.h"
 #include "bridge/bridge.h"
 #include "bridge/elements.h"
-#include "bridge/host.h"
 #include "bridge/rules.h"
 #include "kernel/conntrack.h"
-
-enum { SETTLES_MS = 1000 };
 
 static bool start_watching(struct rt_network *n);
 
@@ -392,21 +389,9 @@ static void on_table_changed(struct nft_watch *w)
     bridge_repair(n);
 }
 
-/* Docker may have started or recreated its rules. */
-static void on_firewall_settled(struct loop_timer *t)
-{
-    struct rt_network *n = container_of(t, struct rt_network, bridge.settling);
-    if (n->bridge.repairing)
-        loop_timer_start(t, SETTLES_MS);
-    else if (docker_bridge_exists())
-        bridge_repair(n);
-}
-
 static void on_firewall_changed(struct nft_watch *w)
 {
-    struct rt_network *n = container_of(w, struct rt_network, bridge.watch);
-    if (!loop_timer_running(&n->bridge.settling))
-        loop_timer_start(&n->bridge.settling, SETTLES_MS);
+    bridge_monitor_report_firewall(&container_of(w, struct rt_network, bridge.watch)->bridge.monitor);
 }
 
 static bool start_watching(struct rt_network *n)
@@ -414,15 +399,23 @@ static bool start_watching(struct rt_network *n)
     const struct nft_watch_opts opts = { .tables = { n->bridge.table },
                                          .on_changed = on_table_changed,
                                          .on_firewall = on_firewall_changed };
-    if (n->bridge.watch.socket)
-        return true;
-    loop_timer_init(&n->bridge.settling, n->loop, "firewall", on_firewall_settled);
     return nft_watch_start(&n->bridge.watch, n->loop, &opts, NULL) == 0;
+}
+
+static void on_host_changed(struct bridge_monitor *m)
+{
+    bridge_repair(container_of(m, struct rt_network, bridge.monitor));
+}
+
+void bridge_watch_start(struct rt_network *n)
+{
+    (void)start_watching(n); /* bridge_localnet_follow() retries it. */
+    bridge_monitor_start(&n->bridge.monitor, n->loop, n->bridge.forward_rules != RT_FORWARD_RULES_NEVER,
+                         on_host_changed);
 }
 
 void bridge_watch_stop(struct rt_network *n)
 {
-    if (n->bridge.watch.socket)
-        loop_timer_stop(&n->bridge.settling);
+    bridge_monitor_stop(&n->bridge.monitor);
     nft_watch_stop(&n->bridge.watch);
 }

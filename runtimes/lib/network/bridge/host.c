@@ -3,17 +3,18 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <net/if.h>
+#include <pthread.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "base/effect.h"
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "services/rules.h"
+#include "kernel/xtables.h"
 
 #define IPV4_FORWARDING "/proc/sys/net/ipv4/ip_forward"
 #define IPV6_CONF       "/proc/sys/net/ipv6/conf"
@@ -160,6 +161,16 @@ int bridge_host_forward_ipv4(struct err *err)
     return file_write_value(AT_FDCWD, IPV4_FORWARDING, "1", err);
 }
 
+int bridge_host_forward_link(const char *link, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("/proc/sys/net/ipv4/conf/%s/forwarding", link);
+
+    if (read_sysctl_digit(path, NULL) != '0')
+        return 0;
+    effect("link forwarding");
+    return file_write_value(AT_FDCWD, path, "1", err);
+}
+
 /* The settings are read before the aliases. If another worker has already changed them, its alias is therefore seen. */
 int bridge_host_forward_ipv6(struct netlink *nl, const struct netlink_link *bridge, struct err *err)
 {
@@ -229,55 +240,59 @@ void bridge_host_load_netfilter(void)
         (void)file_write_value(AT_FDCWD, all_bridges[i], "0", NULL); /* A failure leaves the kernel's default. */
 }
 
-/*
- * ---- Docker ----
- *
- * Docker evaluates the chain DOCKER-USER first and preserves it across restarts. The chain is edited with iptables,
- * which Docker itself needs, so the rule lands in the same backend as Docker's rules.
- */
+/* ---- iptables ---- */
 
-/* The bridge's name follows each match. It keeps the rules of two agents apart. */
-#define TRANSIT_MATCH                                                                               \
-    "-m conntrack --ctstate DNAT -m connmark --mark " SERVICE_TRANSIT_MARK "/" SERVICE_TRANSIT_MARK \
-    " -m comment --comment"
-
-static const struct docker_rule {
-    const char *match;
-    bool ipv6, is_for_services;
-} docker_rules[] = { { "-i", false, false }, { "-o", false, false }, { TRANSIT_MATCH, false, true },
-                     { "-i", true, false },  { "-o", true, false },  { TRANSIT_MATCH, true, true } };
-
-static bool docker_rule_run(const struct docker_rule *rule, const char *verb, const char *bridge)
+/* Returns 1 if it has changed the table. */
+static int sync_filter_table(struct xtables_filter table, const struct forward_rules *want, struct err *err)
 {
-    AUTO(free)
-    char *command =
-        xasprintf("%s --wait %s DOCKER-USER -j ACCEPT %s", rule->ipv6 ? "ip6tables" : "iptables", verb, rule->match);
-    AUTO(strv_free) char **argv = strv_split(command, ' ');
+    const enum xtables_forward forward = xtables_find_forward(table);
+    AUTO(buf_done) struct buf listing = BUF_INIT(LIMIT_NFT_BYTES);
+    AUTO(buf_done) struct buf commands = BUF_TEXT;
 
-    strv_push(&argv, bridge);
-    effect("iptables");
-    return host_command_succeeds((const char *const *)argv);
-}
+    if (forward == XTABLES_FORWARD_ABSENT)
+        return 0;
+    int r = xtables_list(table, &listing, err);
 
-bool docker_bridge_exists(void)
-{
-    return if_nametoindex("docker0") != 0;
-}
+    if (r < 0) {
+        /* A table with this name may be written for nft, or be unused. It matters only if it is known to drop. */
+        const bool is_foreign = r == -ENOENT || (r == -EIO && !table.is_legacy);
+        const bool is_needed = forward == XTABLES_FORWARD_DROPS && want->mode == RT_FORWARD_RULES_AUTO;
 
-void docker_admit_bridge(const char *bridge, bool ipv6, bool serves)
-{
-    for (size_t i = 0; i < ARRAY_LEN(docker_rules) && docker_bridge_exists(); i++) {
-        if (docker_rules[i].ipv6 && !ipv6)
-            continue;
-        if (docker_rules[i].is_for_services && !serves)
-            continue;
-        if (!docker_rule_run(&docker_rules[i], "-C", bridge))
-            (void)docker_rule_run(&docker_rules[i], "-I", bridge);
+        return is_foreign && !is_needed ? 0 : r;
     }
+    forward_rules_plan(want, buf_str(&listing), &commands);
+    if (commands.len == 0)
+        return 0;
+    r = xtables_apply(table, buf_str(&commands), err);
+    return r < 0 ? r : 1;
 }
 
-void docker_forget_bridge(const char *bridge)
+int bridge_host_sync_forward_rules(const struct forward_rules *want, bool ipv4, bool ipv6, struct err *err)
 {
-    for (size_t i = 0; i < ARRAY_LEN(docker_rules) && docker_bridge_exists(); i++)
-        (void)docker_rule_run(&docker_rules[i], "-D", bridge);
+    static const struct xtables_filter tables[] = {
+        { .is_legacy = false, .is_ipv6 = false },
+        { .is_legacy = false, .is_ipv6 = true },
+        { .is_legacy = true, .is_ipv6 = false },
+        { .is_legacy = true, .is_ipv6 = true },
+    };
+    static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* Pods that start together would add the same rules. */
+    struct err failure = ERR_INIT;
+    bool has_changed = false;
+
+    (void)pthread_mutex_lock(&mutex);
+    for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
+        struct err table_err = ERR_INIT;
+
+        if (tables[i].is_ipv6 ? !ipv6 : !ipv4)
+            continue;
+        const int r = sync_filter_table(tables[i], want, &table_err);
+
+        has_changed |= r > 0;
+        if (r < 0)
+            failure = table_err;
+    }
+    (void)pthread_mutex_unlock(&mutex);
+    if (failure.code)
+        return err_set(err, failure.code, "%s", failure.msg);
+    return has_changed;
 }

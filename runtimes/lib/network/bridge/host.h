@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "bridge/forward_rules.h"
 #include "kernel/netlink.h"
 
 /* The link group of our bridges: whether the machine forwarded IPv4 before the first of them. */
@@ -19,6 +20,7 @@ static inline bool bridge_group_is_ours(uint32_t group)
 int bridge_host_choose_group(struct netlink *nl, uint32_t *ret, struct err *err); /* for a new bridge */
 bool bridge_host_forwarding_is_off(bool ipv6);
 int bridge_host_forward_ipv4(struct err *err);
+int bridge_host_forward_link(const char *link, struct err *err); /* IPv4 also has a switch for each interface. */
 int bridge_host_forward_ipv6(struct netlink *nl, const struct netlink_link *bridge, struct err *err);
 bool bridge_host_enabled_ipv6(const struct netlink_link *bridge); /* IPv6 forwarding was off before our bridges. */
 /* Call it after deleting a bridge. Forwarding stays on while another program has a bridge. */
@@ -31,7 +33,6 @@ int bridge_host_set_ipv6(const char *link, const char *name, const char *value, 
 bool bridge_host_has_netfilter(void); /* br_netfilter */
 void bridge_host_load_netfilter(void);
 
-/* Docker's firewall drops other forwarded packets. Failures are ignored, because not every Docker has these rules. */
-bool docker_bridge_exists(void);
-void docker_admit_bridge(const char *bridge, bool ipv6, bool serves); /* It is idempotent. */
-void docker_forget_bridge(const char *bridge);
+/* Brings our rules in both backends of iptables up to date, in the given families. It runs no program on a machine
+ * without iptables rules. Returns 1 if it has changed anything, 0, or -errno. */
+int bridge_host_sync_forward_rules(const struct forward_rules *want, bool ipv4, bool ipv6, struct err *err);

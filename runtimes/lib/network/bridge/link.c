@@ -20,6 +20,7 @@
 #include "base/str.h"
 #include "bridge/host.h"
 #include "bridge/rules.h"
+#include "kernel/metrics.h"
 
 enum { MTU_USUAL = 1500, LINK_LOCAL_PREFIX_LEN = 64 };
 
@@ -43,7 +44,7 @@ static int add_link_addresses(const struct bridge_link *l, struct netlink *nl, i
 
 /* ---- the bridge ---- */
 
-static int open_bridge(const struct bridge_link *l, struct netlink *nl, struct netlink_link *ret, struct err *err)
+static int open_bridge(struct bridge_link *l, struct netlink *nl, struct netlink_link *ret, struct err *err)
 {
     const struct bridge_addresses gateways = bridge_ranges_gateways(&l->ranges);
     uint8_t mac[NETLINK_MAC_BYTES];
@@ -54,6 +55,7 @@ static int open_bridge(const struct bridge_link *l, struct netlink *nl, struct n
     if (bridge_host_choose_group(nl, &group, err) < 0)
         return err->code;
     bridge_addresses_mac(&gateways, mac);
+    l->was_missing = true;
     effect("bridge");
     const int r = netlink_add_bridge(nl, l->bridge, mac, l->mtu, group, err);
     if (r < 0 && r != -EEXIST)
@@ -106,6 +108,36 @@ static int leave_old_ranges(const struct bridge_link *l, struct netlink *nl, con
     return r < 0 ? r : netlink_set_mac(nl, bridge->index, mac, err);
 }
 
+/* A pod may be stopping, so an interface that has gone is no error. */
+static int reconnect_ports(const struct bridge_link *l, struct netlink *nl, int bridge, struct err *err)
+{
+    for (size_t i = 0; i < l->ports_len; i++) {
+        uint8_t mac[NETLINK_MAC_BYTES];
+        int port = 0;
+        int r = netlink_index(nl, l->ports[i].name, &port, err);
+
+        bridge_addresses_mac(&l->ports[i].addresses, mac);
+        if (r == 0)
+            r = netlink_set_master(nl, port, bridge, err);
+        if (r == 0)
+            r = netlink_set_port(nl, port, mac, err);
+        if (r < 0 && r != -ENODEV)
+            return r;
+        err_clear(err);
+    }
+    return 0;
+}
+
+static void admit_bridge_to_firewall(struct bridge_link *l)
+{
+    const struct forward_rules rules = { .bridge = l->bridge, .mode = l->forward_rules, .serves = l->serves };
+    const int r = bridge_host_sync_forward_rules(&rules, bridge_ranges_have(&l->ranges, BRIDGE_IPV4),
+                                                 bridge_ranges_have(&l->ranges, BRIDGE_IPV6), &l->forward_rules_err);
+
+    if (r > 0)
+        metric_count(&network_repairs, "forward_rules");
+}
+
 static int prepare_bridge(struct bridge_link *l, struct netlink *nl, int *ret_index, struct err *err)
 {
     const struct bridge_addresses gateways = bridge_ranges_gateways(&l->ranges);
@@ -124,11 +156,16 @@ static int prepare_bridge(struct bridge_link *l, struct netlink *nl, int *ret_in
         r = add_link_addresses(l, nl, bridge.index, &gateways, err);
     if (r == 0 && bridge_ranges_have(&l->ranges, BRIDGE_IPV4))
         r = bridge_host_forward_ipv4(err);
+    if (r == 0 && bridge_ranges_have(&l->ranges, BRIDGE_IPV4))
+        r = bridge_host_forward_link(l->bridge, err);
+    if (r == 0)
+        r = reconnect_ports(l, nl, bridge.index, err);
     if (r == 0)
         r = netlink_get_link(nl, l->bridge, &bridge, err);
     if (r < 0)
         return r;
-    docker_admit_bridge(l->bridge, bridge_ranges_have(&l->ranges, BRIDGE_IPV6), l->serves);
+    admit_bridge_to_firewall(l);
+    l->index = bridge.index;
     l->prepare = true;
     l->enabled_forwarding[BRIDGE_IPV4] = bridge.group != BRIDGE_GROUP_OF_ROUTER;
     l->enabled_forwarding[BRIDGE_IPV6] = bridge_host_enabled_ipv6(&bridge);

@@ -7,6 +7,12 @@
 
 #include "base/worker.h"
 #include "bridge/range.h"
+#include "network/network.h"
+
+struct bridge_port {
+    const char *name;
+    struct bridge_addresses addresses;
+};
 
 struct bridge_link { /* filled by the owner, who keeps it and its strings until done */
     struct worker_job job;
@@ -25,6 +31,12 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     const char *name; /* of the pod's interface outside; NULL: only the bridge */
     const char *netns_path;
     struct bridge_addresses addresses;
+    enum rt_forward_rules forward_rules;
+    const struct bridge_port *ports; /* of running pods, which prepare connects to the bridge again */
+    size_t ports_len;
+    int index;                                /* a result of prepare: that of the bridge */
+    bool was_missing;                         /* likewise */
+    struct err forward_rules_err;             /* likewise; the pod starts despite it */
     bool enabled_forwarding[BRIDGE_FAMILIES]; /* a result of prepare: forwarding was off before our bridges */
     struct err err;                           /* code 0: done */
 };

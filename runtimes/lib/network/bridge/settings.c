@@ -131,5 +131,7 @@ bool rt_network_is_trusting(const struct rt_network *n)
 void rt_network_write_metrics(const struct rt_network *n, struct buf *out)
 {
     network_write_counters(out);
-    (void)n;
+    metric_head(out, "oarsman_network_forward_rules_error", "gauge",
+                "Whether the agent has failed to add the rules for pods to the iptables firewall.");
+    buf_printf(out, "oarsman_network_forward_rules_error %d\n", n->bridge.forward_rules_failures > 0);
 }

@@ -476,6 +476,16 @@ int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct
                  : 0;
 }
 
+int netlink_set_master(struct netlink *nl, int index, int bridge_index, struct err *err)
+{
+    const struct ifinfomsg m = { .ifi_family = AF_UNSPEC, .ifi_index = index };
+    struct nlmsghdr *h = netlink_begin(nl, RTM_SETLINK, 0, &m, sizeof(m));
+    mnl_attr_put_u32(h, IFLA_MASTER, (uint32_t)bridge_index);
+    effect("link master");
+    const int r = netlink_talk(nl, h, NULL, NULL);
+    return r < 0 ? err_errno(err, -r, "connect network interface %d to bridge %d", index, bridge_index) : 0;
+}
+
 int netlink_set_port(struct netlink *nl, int index, const uint8_t mac[6], struct err *err)
 {
     struct ifinfomsg m = { .ifi_family = AF_BRIDGE, .ifi_index = index };

@@ -67,6 +67,7 @@ struct netlink_veth {
     unsigned mtu;
 };
 int netlink_add_veth(struct netlink *nl, const struct netlink_veth *veth, struct err *err); /* both down. -EEXIST */
+int netlink_set_master(struct netlink *nl, int index, int bridge_index, struct err *err);
 /* A port of a bridge: it accepts this hardware address alone (Linux 5.18 and newer), and packets may go back where they
  * came from. */
 int netlink_set_port(struct netlink *nl, int index, const uint8_t mac[6], struct err *err);

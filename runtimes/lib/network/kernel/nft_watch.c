@@ -29,7 +29,6 @@
 #include "kernel/nft_transaction.h"
 
 enum {
-    TASK_COMM_LEN = 16,
     TYPE_NFT = NFNL_SUBSYS_NFTABLES << 8,
     RECEIVE_BYTES = 32 * 1024,
     QUEUE_BYTES = 16 * 1024 * 1024, /* a limit, not an allocation; it also bounds the work of one callback */
@@ -89,15 +88,14 @@ static bool concerns_watched_table(const struct nft_watch *w, const struct nlmsg
     return false;
 }
 
-static bool is_from_firewall(const struct nlmsghdr *h)
+static bool concerns_iptables_filter(const struct nlmsghdr *h)
 {
-    const struct nlattr *name = nfnetlink_attr(h, NFTA_GEN_PROC_NAME);
+    const struct nfgenmsg *g = mnl_nlmsg_get_payload(h);
+    const struct nlattr *table = nfnetlink_attr(h, NFTA_TABLE_NAME);
 
-    if (!name || nft_port_is_own(h->nlmsg_pid))
+    if (!table || (g->nfgen_family != NFPROTO_IPV4 && g->nfgen_family != NFPROTO_IPV6))
         return false;
-    const char *program = mnl_attr_get_str(name); /* The kernel truncates this name. */
-
-    return !str_eq(program, "nft") && strncmp(program, program_invocation_short_name, TASK_COMM_LEN - 1) != 0;
+    return str_eq(mnl_attr_get_str(table), "filter");
 }
 
 /* This message ends each transaction, and is also the response to our query. */
@@ -110,8 +108,6 @@ static void nft_watch_read_generation(struct nft_watch *w, const struct nlmsghdr
     if (h->nlmsg_pid == mnl_socket_get_portid(w->socket))
         return;
     w->counted_port = 0;
-    if (w->opts.on_firewall && is_from_firewall(h))
-        w->opts.on_firewall(w);
 }
 
 static void nft_watch_read_message(struct nft_watch *w, const struct nlmsghdr *h)
@@ -122,6 +118,8 @@ static void nft_watch_read_message(struct nft_watch *w, const struct nlmsghdr *h
         nft_watch_read_generation(w, h);
         return;
     }
+    if (w->opts.on_firewall && concerns_iptables_filter(h))
+        w->opts.on_firewall(w);
     if (h->nlmsg_pid == w->counted_port || nft_port_is_own(h->nlmsg_pid) || !concerns_watched_table(w, h))
         return;
     w->counted_port = h->nlmsg_pid;

@@ -25,8 +25,8 @@ struct nft_watch_opts {
     const char *tables[NFT_WATCH_TABLES_MAX]; /* borrowed; each name counts in the families inet and bridge */
     /* The tables' content is unknown: another process has created, changed or deleted one. */
     nft_watch_fn on_changed;
-    /* Optional. A program other than this one and nft has changed any table, as a firewall does when it starts.
-     * Changes by iptables-legacy are not visible. It must not stop the watch. */
+    /* Optional. The table "filter" of iptables-nft has changed, in either family. It is called for each changed
+     * object, and must not stop the watch. */
     nft_watch_fn on_firewall;
 };
 

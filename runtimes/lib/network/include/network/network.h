@@ -36,6 +36,13 @@ struct rt_network;
 
 enum rt_network_mode { RT_NETWORK_BRIDGE, RT_NETWORK_CNI };
 
+/* The chains of iptables that get rules for the bridge. Rules of ours in the other chains are removed. */
+enum rt_forward_rules {
+    RT_FORWARD_RULES_AUTO,   /* FORWARD if it drops packets, and Docker's chain */
+    RT_FORWARD_RULES_DOCKER, /* only Docker's chain */
+    RT_FORWARD_RULES_NEVER,
+};
+
 struct rt_network_config {
     enum rt_network_mode mode;
     /* bridge */
@@ -48,6 +55,7 @@ struct rt_network_config {
     const char *cursor_path; /* a file on tmpfs for the last assigned addresses; NULL: none */
     /* Destinations that have a route back to the pods, so traffic to them keeps its source address. */
     struct rt_strings non_masquerade_cidrs;
+    enum rt_forward_rules forward_rules;
     /* The machine is for other things, too. Other machines reach pods by their host ports alone, and a machine that
      * does not forward packets forwards those of pods alone. The caller makes sure that no program of the machine
      * listens on a host port. */
