@@ -8,7 +8,7 @@ oarsman_component(agent_join_parsers
   LINK base base_yaml agent_pki
   LINK_PRIVATE PkgConfig::ZLIB)
 oarsman_program(oarsman
-  SOURCES main.c kubelet_version.c command.c image.c agent_socket.c pods.c streams.c wasm.c cri.c diagnose.c causes.c firewall.c reset.c terminal.c
+  SOURCES main.c kubelet_version.c command.c image.c agent_socket.c pods.c streams.c wasm.c cri.c diagnose.c causes.c firewall.c ruleset.c reset.c terminal.c
     play/play.c play/controllers.c play/claims.c play/machine.c play/report.c play/services.c
     join/join.c join/input.c join/requests.c join/kubeadm.c join/k0s.c join/k3s.c join/preflight.c join/files.c
     join/network.c join/probe.c join/service.c join/verify.c

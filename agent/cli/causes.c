@@ -114,10 +114,10 @@ static const struct cause reaching[] = {
     { "", "too small for IPv6", "large IPv6 datagrams to the pods of other nodes are lost",
       "raise the interface's MTU to 1350, or set network.encryption: wireguard on all nodes" },
     { "", "not respond through the tunnel", "pods cannot reach the pods of another node",
-      "allow the tunnel's UDP port (8472 for VXLAN, 51820 for WireGuard) in both directions, in the nodes' firewalls and between them" },
+      "allow the tunnel's UDP port in both directions, in the nodes' firewalls and between them" },
     { "", "not respond over the direct route", "pods cannot reach the pods of another node",
       "check that node's agent; if the network drops pod addresses and the nodes do not change to the tunnel by "
-      "themselves, allow UDP port 8472 and set network.overlay.mode: always" },
+      "themselves, allow network.overlay.port (UDP 8472) and set network.overlay.mode: always" },
     { "", "no router leads to", "pods cannot reach the pods of another node",
       "add routes to the pod CIDRs on your routers, or let both nodes use the tunnel: check network.overlay.mode and "
       "network.bridge.nonMasqueradeCIDRs on both" },
@@ -125,6 +125,8 @@ static const struct cause reaching[] = {
       "check that machine, and the routes and firewalls between the two" },
     { "", "although small ones arrive", "large transfers to the pods of another node hang",
       "set network.bridge.mtu to what the path carries, or let the network pass ICMP errors" },
+    { "", "firewall drops the probes", "the node cannot test its paths to other nodes",
+      "let the node send to the cluster's pod range: at least ICMP echo requests, or UDP to port 33434" },
     { "", "cannot send probes", "the node cannot test its paths to other nodes",
       "check that the bridge has that address: ip address" },
     { "", "no route back", "the pods of a flannel node cannot reach the pods of this one",
@@ -285,57 +287,6 @@ size_t check_cluster(const char *trouble, struct buf *out)
         const struct cause *c = find_cause(reaching, ARRAY_LEN(reaching), "", *line);
         buf_printf(out, "cluster: %s\n    %s\n    → %s\n", c->what, *line, c->help);
         found++;
-    }
-    return found;
-}
-
-/* A table of the firewall that is being read line by line. */
-struct firewall_table {
-    char name[64];
-    bool in_forward, drops, knows_bridge;
-};
-
-static void read_rule(struct firewall_table *t, const char *line, const char *quoted_bridge)
-{
-    line += strspn(line, "\t ");
-    if (str_has_prefix(line, "chain "))
-        t->in_forward = false;
-    t->in_forward |= strstr(line, " hook forward ") != NULL;
-    t->drops |= t->in_forward &&
-                (strstr(line, "policy drop") || str_has_prefix(line, "drop") || str_has_prefix(line, "reject"));
-    t->knows_bridge |= strstr(line, quoted_bridge) != NULL;
-}
-
-size_t check_firewall(const char *rules, const char *bridge, struct buf *out)
-{
-    AUTO(strv_free) char **lines = strv_split(rules, '\n');
-    AUTO(free) char *quoted = xasprintf("\"%s\"", bridge);
-    struct firewall_table t = { .drops = false };
-    AUTO(free) char *ours = xasprintf("table inet %s {", bridge);
-    AUTO(free) char *owners = xasprintf("table bridge %s {", bridge);
-    size_t found = 0;
-
-    if (strstr(rules, ours) && !strstr(rules, owners)) {
-        buf_puts(out, "network: pods can use each other's addresses (this kernel has no NF_TABLES_BRIDGE)\n"
-                      "    → keep pods that do not trust each other on nodes whose kernel has it\n");
-        found++;
-    }
-    for (char **line = lines; *line; line++) {
-        bool begins = str_has_prefix(*line, "table "), ends = str_eq(*line, "}");
-        if (ends && t.drops && !t.knows_bridge) {
-            buf_printf(out,
-                       "network: a firewall of this machine blocks packets between pods and other machines (%s)\n"
-                       "    → let it forward packets from and to %s; with firewalld: firewall-cmd "
-                       "--permanent --zone=trusted --add-interface=%s, and --reload\n",
-                       t.name, bridge, bridge);
-            found++;
-        }
-        if (begins || ends)
-            t = (struct firewall_table){ .drops = false };
-        if (str_has_prefix(*line, "table ip ") || str_has_prefix(*line, "table inet "))
-            (void)snprintf(t.name, sizeof(t.name), "%.*s", (int)strcspn(*line, "{") - 1, *line);
-        else if (t.name[0])
-            read_rule(&t, *line, quoted);
     }
     return found;
 }

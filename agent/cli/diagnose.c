@@ -8,18 +8,14 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "base/proc.h"
 #include "base/str.h"
 #include "command.h"
 #include "config/config.h"
 #include "firewall.h"
-#include "instance/registry.h"
 #include "join/network.h"
 #include "k8s/object.h"
 #include "machine/swap.h"
 #include "pods.h"
-
-enum { NFT_MS = 10000 };
 
 struct diagnosis {
     const struct pod_arguments *arguments;
@@ -79,33 +75,48 @@ static int diagnose_pods(const struct pod_arguments *a)
     return d.ill > 0;
 }
 
-struct bridge_search {
-    const char *run_dir;
-    char *bridge; /* its name; NULL: there is none */
-};
-
-static int take_bridge_name(void *user, const struct instance_info *place)
+/* flags has the lines of the page /flagz. Returns "" for a flag that the agent lacks. */
+static const char *value_of_flag(char *const *flags, const char *name)
 {
-    struct bridge_search *s = user;
-    if (!str_eq(place->config.run_dir, s->run_dir))
-        return 0;
-    s->bridge = str_eq(place->config.network_mode, "bridge") ? xstrdup(place->config.bridge_name) : NULL;
-    return 1;
+    for (; *flags; flags++)
+        if (str_has_prefix(*flags, name) && (*flags)[strlen(name)] == '=')
+            return *flags + strlen(name) + 1;
+    return "";
 }
 
-static size_t diagnose_firewall(const char *run_dir, struct buf *text)
+static void add_tunnels_of_flags(struct firewall_needs *needs, char *const *flags)
 {
-    const char *const argv[] = { "nft", "--terse", "list", "ruleset", NULL };
-    AUTO(buf_done) struct buf rules = BUF_INIT(LIMIT_NFT_BYTES);
-    struct bridge_search search = { .run_dir = run_dir };
-    struct proc_exit exit = { .code = 0 };
+    const bool encrypts = str_eq(value_of_flag(flags, "network-encryption"), "wireguard");
+    int64_t port = 0;
 
-    (void)instances_each(INSTANCE_REGISTRY, take_bridge_name, &search, NULL);
-    AUTO(free) char *bridge = search.bridge;
-    if (!bridge ||
-        proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, NFT_MS, &rules, NULL, &exit, NULL) < 0)
+    if (str_to_i64(value_of_flag(flags, encrypts ? "wireguard-port" : "overlay-port"), 1, UINT16_MAX, &port) < 0)
+        return;
+    if (encrypts)
+        firewall_add_wireguard(needs, port, value_of_flag(flags, "wireguard-mode"), false);
+    else
+        firewall_add_vxlan(needs, port, false);
+}
+
+static size_t diagnose_firewall(const char *socket, struct buf *text)
+{
+    AUTO(buf_done) struct buf page = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    if (agent_socket_get(socket, "/flagz", &page, NULL) < 0)
         return 0;
-    return check_firewall(buf_str(&rules), bridge, text);
+    AUTO(strv_free) char **flags = strv_split(buf_str(&page), '\n');
+    struct firewall_needs needs = { .bridge = value_of_flag(flags, "bridge-name"),
+                                    .serves = str_eq(value_of_flag(flags, "network-services"), "builtin") };
+
+    if (!str_eq(value_of_flag(flags, "network-mode"), "bridge"))
+        return 0;
+    firewall_add_pod_ranges(&needs);
+    if (needs.serves)
+        add_tunnels_of_flags(&needs, flags);
+    AUTO(strv_free) char **warnings = firewall_network_warnings(&needs);
+
+    for (char **warning = warnings; *warning; warning++)
+        buf_printf(text, "network: %s\n", *warning);
+    return strv_len(warnings);
 }
 
 static size_t diagnose_backends(const char *socket, struct buf *text)
@@ -187,7 +198,7 @@ static int diagnose_node(const char *run_dir)
     }
     const struct k8s_node *node = K8S_OBJECT_AS(o, k8s_node);
     found += diagnose_backends(socket, &text);
-    found += check_node(node, &text) + diagnose_firewall(str_or(run_dir, config.run_dir), &text);
+    found += check_node(node, &text) + diagnose_firewall(socket, &text);
     AUTO(free) char *warning = node_port_warning(node);
     if (warning) {
         buf_printf(&text, "network: %s\n", warning);

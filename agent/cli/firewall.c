@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "firewall.h"
 
+#include <fcntl.h>
+#include <ifaddrs.h>
 #include <inttypes.h>
+#include <net/if.h>
+#include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/proc.h"
@@ -163,57 +168,162 @@ char *ufw_command_to_open(const char *verbose_status, int64_t port)
 
 /* ---- the built-in network ---- */
 
-#define NEXT_COMMAND "\n    → "
+#define FIREWALLD_COMMAND "\n    → firewall-cmd --permanent "
 
-char *firewalld_commands_for_bridge(const char *all_zones, const char *bridge, int64_t overlay_port)
+static bool has_listed_word(const char *listing, const char *word)
 {
-    AUTO(free) char *port = xasprintf("%" PRId64, overlay_port);
-    AUTO(buf_done) struct buf out = BUF_TEXT;
-
-    if (!strstr(all_zones, bridge))
-        buf_printf(&out,
-                   NEXT_COMMAND "firewall-cmd --permanent --zone=trusted --add-interface=%s --add-interface=flannel.1",
-                   bridge);
-    if (!strstr(all_zones, port))
-        buf_printf(&out,
-                   NEXT_COMMAND "firewall-cmd --permanent --add-rich-rule='rule family=ipv4 source address=NODE_SUBNET "
-                                "port port=%s protocol=udp accept'",
-                   port);
-    return out.len ? xasprintf("%s" NEXT_COMMAND "firewall-cmd --reload", out.data) : NULL;
+    for (const char *at = strstr(listing, word); at; at = strstr(at + 1, word))
+        if ((at == listing || strchr(" \n\"", at[-1])) && strchr(" \n\"/", at[strlen(word)]))
+            return true;
+    return false;
 }
 
-char *ufw_commands_for_bridge(const char *verbose_status, const char *bridge, int64_t overlay_port)
+/* k3s's manual recommends the pod network as a trusted source. */
+static bool firewalld_trusts_pods(const char *zones, const struct firewall_needs *needs)
 {
-    AUTO(free) char *port = xasprintf("%" PRId64, overlay_port);
+    AUTO(strv_free) char **words = strv_split(zones, ' ');
+    struct cidr source;
+
+    for (char **word = words; *word; word++) {
+        (*word)[strcspn(*word, "\n")] = '\0';
+        if (cidr_parse(*word, &source) < 0)
+            continue;
+        for (int f = 0; f < FIREWALL_FAMILIES; f++)
+            if (cidr_contains(&source, needs->pods[f].address, needs->pods[f].address_len))
+                return true;
+    }
+    return false;
+}
+
+/* A zone accepts only the packets that come from it. Those that a direct route brings to a pod need a policy. */
+static void put_firewalld_zone(const char *zones, const char *policies, const struct firewall_needs *needs,
+                               struct buf *out)
+{
+    const bool has_policy = has_listed_word(policies, "to-oarsman");
+
+    if (firewalld_trusts_pods(zones, needs) || (has_policy && has_listed_word(zones, needs->bridge)))
+        return;
+    if (!has_listed_word(zones, "oarsman"))
+        buf_puts(out, FIREWALLD_COMMAND "--new-zone=oarsman");
+    buf_puts(out, FIREWALLD_COMMAND "--zone=oarsman --set-target=ACCEPT");
+    buf_printf(out, FIREWALLD_COMMAND "--zone=oarsman --change-interface=%s", needs->bridge);
+    if (!has_policy)
+        buf_puts(out, FIREWALLD_COMMAND "--new-policy=to-oarsman");
+    buf_puts(out, FIREWALLD_COMMAND "--policy=to-oarsman --add-ingress-zone=ANY --add-egress-zone=oarsman");
+    buf_puts(out, FIREWALLD_COMMAND "--policy=to-oarsman --set-target=ACCEPT");
+}
+
+char *firewalld_commands_for_network(const char *zones, const char *policies, const struct firewall_needs *needs)
+{
     AUTO(buf_done) struct buf out = BUF_TEXT;
 
-    if (!strstr(verbose_status, "Status: active"))
-        return NULL;
-    if (!strstr(verbose_status, bridge) && !strstr(verbose_status, "allow (routed)"))
-        buf_printf(&out, NEXT_COMMAND "ufw allow in on %s && ufw route allow in on %s && ufw route allow out on %s",
-                   bridge, bridge, bridge);
-    if (!strstr(verbose_status, port) && !strstr(verbose_status, "allow (incoming)"))
-        buf_printf(&out, NEXT_COMMAND "ufw allow proto udp from NODE_SUBNET to any port %s", port);
-    return out.len ? buf_take(&out) : NULL;
+    put_firewalld_zone(zones, policies, needs, &out);
+    for (size_t i = 0; i < needs->tunnels_len; i++) {
+        const struct firewall_tunnel *tunnel = &needs->tunnels[i];
+        const bool is_ipv6 = tunnel->family == FIREWALL_IPV6;
+        AUTO(free) char *port = xasprintf("%" PRId64, tunnel->port);
+        const bool is_new_link = i == 0 || !str_eq(tunnel->link, needs->tunnels[i - 1].link);
+
+        if (is_new_link && !has_listed_word(zones, tunnel->link) && !firewalld_trusts_pods(zones, needs))
+            buf_printf(&out, FIREWALLD_COMMAND "--zone=trusted --add-interface=%s", tunnel->link);
+        if (!has_listed_word(zones, port))
+            buf_printf(&out,
+                       FIREWALLD_COMMAND "--add-rich-rule='rule family=%s source address=%s port port=%s protocol=udp "
+                                         "accept'",
+                       is_ipv6 ? "ipv6" : "ipv4", is_ipv6 ? "NODE_IPV6_SUBNET" : "NODE_SUBNET", port);
+    }
+    return out.len ? xasprintf("%s\n    → firewall-cmd --reload", out.data) : NULL;
+}
+
+static const unsigned char *bytes_of_sockaddr(const struct sockaddr *address, int family)
+{
+    const size_t offset = family == FIREWALL_IPV4 ? offsetof(struct sockaddr_in, sin_addr)
+                                                  : offsetof(struct sockaddr_in6, sin6_addr);
+
+    return (const unsigned char *)address + offset;
+}
+
+static void add_bridge_address(struct firewall_needs *needs, const struct ifaddrs *a)
+{
+    const int family = a->ifa_addr->sa_family == AF_INET ? FIREWALL_IPV4 : FIREWALL_IPV6;
+    const unsigned char *mask = bytes_of_sockaddr(a->ifa_netmask, family);
+    struct cidr range = { .address_len = family == FIREWALL_IPV4 ? 4 : 16 };
+
+    memcpy(range.address, bytes_of_sockaddr(a->ifa_addr, family), range.address_len);
+    if (family == FIREWALL_IPV6 && range.address[0] == 0xfe) /* link-local */
+        return;
+    for (size_t i = 0; i < range.address_len; i++)
+        range.prefix_len += (unsigned)__builtin_popcount(mask[i]);
+    needs->pods[family] = range;
+    needs->has_family[family] = true;
+}
+
+void firewall_add_pod_ranges(struct firewall_needs *needs)
+{
+    struct ifaddrs *all = NULL;
+
+    if (getifaddrs(&all) == 0) {
+        for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+            if (!str_eq(a->ifa_name, needs->bridge) || !a->ifa_addr || !a->ifa_netmask)
+                continue;
+            if (a->ifa_addr->sa_family == AF_INET || a->ifa_addr->sa_family == AF_INET6)
+                add_bridge_address(needs, a);
+        }
+        freeifaddrs(all);
+    }
+    if (!needs->has_family[FIREWALL_IPV6])
+        needs->has_family[FIREWALL_IPV4] = true;
+}
+
+static void add_tunnel(struct firewall_needs *needs, const struct firewall_tunnel *tunnel, bool is_planned)
+{
+    if (is_planned || if_nametoindex(tunnel->link))
+        needs->tunnels[needs->tunnels_len++] = *tunnel;
+}
+
+void firewall_add_vxlan(struct firewall_needs *needs, int64_t port, bool is_planned)
+{
+    static const char *const links[FIREWALL_FAMILIES] = { "flannel.1", "flannel-v6.1" };
+
+    for (int f = 0; f < FIREWALL_FAMILIES; f++)
+        add_tunnel(needs, &(struct firewall_tunnel){ links[f], f, port }, is_planned && needs->has_family[f]);
+}
+
+void firewall_add_wireguard(struct firewall_needs *needs, int64_t port, const char *mode, bool is_planned)
+{
+    static const char *const single_family_modes[FIREWALL_FAMILIES] = { "ipv4", "ipv6" };
+    const bool is_separate = str_eq(mode, "separate");
+    const bool follows_pods = is_separate || str_eq(mode, "auto");
+
+    for (int f = 0; f < FIREWALL_FAMILIES; f++) {
+        const bool is_used = follows_pods ? needs->has_family[f] : str_eq(mode, single_family_modes[f]);
+
+        if (!is_used)
+            continue;
+        if (is_separate && f == FIREWALL_IPV6)
+            add_tunnel(needs, &(struct firewall_tunnel){ "flannel-wg-v6", f, port + 1 }, is_planned);
+        else
+            add_tunnel(needs, &(struct firewall_tunnel){ "flannel-wg", f, port }, is_planned);
+    }
 }
 
 /* ---- queries ---- */
 
 /* Returns the program's output, or NULL if it is missing or fails. Its minimal environment selects English. */
-static char *firewall_query(const char *program, const char *argument, const char *second_argument)
+#define firewall_query(...) firewall_run((const char *const[]){ __VA_ARGS__, NULL })
+static char *firewall_run(const char *const *argv)
 {
-    const char *const argv[] = { program, argument, second_argument, NULL };
     AUTO(buf_done) struct buf output = BUF_INIT(LIMIT_NFT_BYTES);
     struct proc_exit exit = { .code = 0 };
-    const int r = proc_run(&(struct proc_spec){ .path = program, .argv = argv }, QUERY_MS, &output, NULL, &exit, NULL);
+    const int r = proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, QUERY_MS, &output, NULL, &exit, NULL);
 
     return r < 0 || exit.code || exit.timed_out ? NULL : xstrdup(buf_str(&output));
 }
 
 char *firewall_port_warning(int64_t port)
 {
-    AUTO(free) char *default_zone = firewall_query("firewall-cmd", "--get-default-zone", NULL);
-    AUTO(free) char *zones = default_zone ? firewall_query("firewall-cmd", "--list-all-zones", NULL) : NULL;
+    AUTO(free) char *default_zone = firewall_query("firewall-cmd", "--get-default-zone");
+    AUTO(free) char *zones = default_zone ? firewall_query("firewall-cmd", "--list-all-zones") : NULL;
     AUTO(free) char *command = NULL;
     const char *name = "firewalld";
 
@@ -232,15 +342,72 @@ char *firewall_port_warning(int64_t port)
                    : NULL;
 }
 
-char *firewall_bridge_warning(const char *bridge, int64_t overlay_port)
+/* Returns false if firewalld does not run. */
+static bool check_firewalld(const struct firewall_needs *needs, char ***warnings)
 {
-    AUTO(free) char *zones = firewall_query("firewall-cmd", "--list-all-zones", NULL);
-    AUTO(free) char *status = zones ? NULL : firewall_query("ufw", "status", "verbose");
-    AUTO(free)
-    char *commands = zones ? firewalld_commands_for_bridge(zones, bridge, overlay_port)
-                           : ufw_commands_for_bridge(str_or(status, ""), bridge, overlay_port);
+    AUTO(free) char *zones = firewall_query("firewall-cmd", "--list-all-zones");
 
-    if (!commands)
-        return NULL;
-    return xasprintf("%s may block the traffic of pods%s", zones ? "firewalld" : "ufw", commands);
+    if (!zones)
+        return false;
+    AUTO(free) char *policies = firewall_query("firewall-cmd", "--get-policies");
+    AUTO(free) char *commands = firewalld_commands_for_network(zones, str_or(policies, ""), needs);
+
+    if (commands)
+        strv_pushf(warnings, "firewalld may block the traffic of pods%s", commands);
+    return true;
+}
+
+/* Returns false if the program cannot list its rules. */
+static bool check_iptables(const char *program, int family, const struct firewall_needs *needs, char ***warnings)
+{
+    AUTO(free) char *rules = firewall_query(program, "-w", "-S");
+
+    if (!rules || !strstr(rules, "-P FORWARD "))
+        return false;
+    ruleset_check_iptables(rules, program, family, needs, warnings);
+    return true;
+}
+
+/* iptables-legacy would create the table that it is asked to list. */
+static bool has_legacy_filter(const char *path)
+{
+    AUTO(buf_done) struct buf names = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    return file_read(AT_FDCWD, path, &names, NULL) >= 0 && has_listed_word(buf_str(&names), "filter");
+}
+
+static void check_spoofing(const char *rules, const char *bridge, char ***warnings)
+{
+    AUTO(free) char *ours = xasprintf("table inet %s {", bridge);
+    AUTO(free) char *owners = xasprintf("table bridge %s {", bridge);
+
+    if (strstr(rules, ours) && !strstr(rules, owners))
+        strv_push(warnings, "pods can use each other's addresses (this kernel has no NF_TABLES_BRIDGE)\n"
+                            "    → keep pods that do not trust each other on nodes whose kernel has it");
+}
+
+char **firewall_network_warnings(const struct firewall_needs *needs)
+{
+    static const struct {
+        const char *nft_program, *nft_table, *legacy_program, *legacy_tables;
+    } families[FIREWALL_FAMILIES] = {
+        { "iptables-nft", "ip filter", "iptables-legacy", "/proc/net/ip_tables_names" },
+        { "ip6tables-nft", "ip6 filter", "ip6tables-legacy", "/proc/net/ip6_tables_names" },
+    };
+    AUTO(strv_free) char **checked_tables = strv_new();
+    char **warnings = strv_new();
+
+    if (check_firewalld(needs, &warnings))
+        strv_push(&checked_tables, "inet firewalld");
+    for (int f = 0; f < FIREWALL_FAMILIES; f++) {
+        if (check_iptables(families[f].nft_program, f, needs, &warnings))
+            strv_push(&checked_tables, families[f].nft_table);
+        if (has_legacy_filter(families[f].legacy_tables))
+            (void)check_iptables(families[f].legacy_program, f, needs, &warnings);
+    }
+    AUTO(free) char *rules = firewall_query("nft", "--terse", "list", "ruleset");
+
+    check_spoofing(str_or(rules, ""), needs->bridge, &warnings);
+    ruleset_check_nftables(str_or(rules, ""), checked_tables, needs, &warnings);
+    return warnings;
 }

@@ -71,5 +71,3 @@ size_t check_node(const struct k8s_node *node, struct buf *out);
 /* trouble lists the agent's problems with the API server, one per line. */
 size_t check_cluster(const char *trouble, struct buf *out);
 const char *cluster_problem_remedy(const char *line); /* for one line of that text */
-/* rules is the output of "nft list ruleset", and bridge is the name of the pod bridge. */
-size_t check_firewall(const char *rules, const char *bridge, struct buf *out);

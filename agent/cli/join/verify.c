@@ -27,17 +27,35 @@ static void join_warn(const char *text)
         (void)fprintf(stderr, "warning: %s\n", text);
 }
 
+static void join_verify_firewall(const struct join *j, const struct config *c)
+{
+    struct firewall_needs needs = { .bridge = c->bridge_name,
+                                    .serves = str_eq(c->network_services, "builtin"),
+                                    .expects_forward_rules = str_eq(c->bridge_forward_rules, "auto") };
+
+    for (char *const *ip = j->facts.ips; *ip; ip++)
+        needs.has_family[strchr(*ip, ':') ? FIREWALL_IPV6 : FIREWALL_IPV4] = true;
+    firewall_add_pod_ranges(&needs);
+    if (needs.serves && str_eq(c->network_encryption, "wireguard"))
+        firewall_add_wireguard(&needs, c->wireguard_port, c->wireguard_mode, true);
+    else if (needs.serves)
+        firewall_add_vxlan(&needs, c->overlay_port, !str_eq(c->overlay_mode, "never"));
+    AUTO(strv_free) char **warnings = firewall_network_warnings(&needs);
+
+    for (char **warning = warnings; *warning; warning++)
+        join_warn(*warning);
+}
+
 void join_verify_network(const struct join *j, const struct config *c)
 {
     const bool needs_port = c->enable_server && !j->settings.has_tunnel;
     AUTO(free) char *port = c->enable_server ? firewall_port_warning(c->port) : NULL;
-    AUTO(free)
-    char *pods = str_eq(c->network_mode, "bridge") ? firewall_bridge_warning(c->bridge_name, c->overlay_port) : NULL;
 
     join_warn(port);
     if (port && !needs_port)
         (void)fputs("    With this cluster's tunnel, only the metrics need that port.\n", stderr);
-    join_warn(pods);
+    if (str_eq(c->network_mode, "bridge"))
+        join_verify_firewall(j, c);
     if (join_is_behind_nat(j->facts.ips[0], &j->server_ip))
         join_warn(
             arena_printf(j->arena,

@@ -18,7 +18,7 @@ enum rt_route_family encryption_link_of(const struct encryption_settings *s, enu
     return s->mode == WIREGUARD_SEPARATE ? f : RT_ROUTE_IPV4;
 }
 
-static uint16_t own_wireguard_port(const struct encryption_settings *s, enum rt_route_family f)
+uint16_t encryption_own_port(const struct encryption_settings *s, enum rt_route_family f)
 {
     return encryption_link_of(s, f) == RT_ROUTE_IPV6 ? (uint16_t)(s->port + 1) : s->port;
 }
@@ -27,7 +27,7 @@ const char *encryption_format_data(const struct encryption_settings *s, enum rt_
 {
     AUTO(free) char *key = rt_wireguard_key_format(&s->public_key);
 
-    return arena_printf(arena, "{\"PublicKey\":\"%s\",\"Port\":%u}", key, own_wireguard_port(s, f));
+    return arena_printf(arena, "{\"PublicKey\":\"%s\",\"Port\":%u}", key, encryption_own_port(s, f));
 }
 
 /* ---- keys ---- */
@@ -83,7 +83,7 @@ void encryption_add_own(struct encryption_plan *plan, const struct encryption_se
     const enum rt_route_family f = rt_route_family_of(own->address.len);
     struct rt_wireguard_link *link = &plan->links[encryption_link_of(s, f)];
 
-    link->port = own_wireguard_port(s, f);
+    link->port = encryption_own_port(s, f);
     link->addresses[f] = own->address;
     if (!link->local.len || s->mode == WIREGUARD_IPV6)
         link->local = own->local;
@@ -133,7 +133,7 @@ static uint16_t peer_wireguard_port(const struct encryption_settings *s, const s
 
     if (of_link)
         return of_link;
-    return peer->family[f].port ? peer->family[f].port : own_wireguard_port(s, f);
+    return peer->family[f].port ? peer->family[f].port : encryption_own_port(s, f);
 }
 
 bool encryption_add_peer(struct encryption_plan *plan, const struct encryption_settings *s, const struct peer *self,

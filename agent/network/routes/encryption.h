@@ -36,6 +36,7 @@ struct encryption_input {
 
 /* Returns the index of the link that carries the pods of this family. */
 enum rt_route_family encryption_link_of(const struct encryption_settings *s, enum rt_route_family f);
+uint16_t encryption_own_port(const struct encryption_settings *s, enum rt_route_family f);
 /* Sets shares_key. Of the nodes with one key, a ready one gets the tunnel, and among those the first. */
 void encryption_mark_shared_keys(const struct encryption_settings *s, struct peer *peers, size_t len);
 

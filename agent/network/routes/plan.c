@@ -412,6 +412,7 @@ static struct route_path describe_path(const struct planner *p, const struct pee
                   .port = port > 0 && port <= UINT16_MAX ? (uint16_t)port : USUAL_KUBELET_PORT,
                   .max_size = p->in->pod_mtu ? p->in->pod_mtu : USUAL_POD_MTU },
         .kind = PATH_UNROUTED,
+        .tunnel_port = p->in->encryption.is_on ? encryption_own_port(&p->in->encryption, f) : p->in->port,
         .is_on_link = is_on_link(p->in->underlay, &to->address),
         .lacks_wireguard = !route && (p->in->encryption.is_on || peer->backend == BACKEND_WIREGUARD),
         .is_primary = f == p->self.ranges.primary,

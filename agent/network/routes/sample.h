@@ -26,6 +26,7 @@ struct route_path {
     const char *name; /* of the other node */
     struct rt_path ends;
     enum path_kind kind;
+    uint16_t tunnel_port; /* this node's, of WireGuard or VXLAN */
     bool is_on_link;
     bool is_primary;       /* It has the family of this node's first pod CIDR. */
     bool is_ready;         /* The other Node is known to be Ready. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "verdict.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #include "base/buf.h"
@@ -131,7 +132,10 @@ void path_describe_problem(const struct path_health *h, struct buf *ret)
     const struct route_path *path = &h->path;
     const struct rt_path *ends = &path->ends;
 
-    if (h->state == PATH_UNTESTABLE)
+    if (h->state == PATH_UNTESTABLE && h->evidence.error == -EPERM)
+        buf_printf(ret, "this machine's firewall drops the probes from %s to %s on node %s",
+                   IP_ADDRESS_TEXT(&ends->source), CIDR_TEXT(&ends->pods), path->name);
+    else if (h->state == PATH_UNTESTABLE)
         buf_printf(ret, "cannot send probes from %s to node %s: %s", IP_ADDRESS_TEXT(&ends->source), path->name,
                    strerror(-h->evidence.error));
     else if (h->state == PATH_LOSES_LARGE)
@@ -148,10 +152,13 @@ void path_describe_problem(const struct path_health *h, struct buf *ret)
     else if (h->tested_kind == PATH_UNROUTED)
         buf_printf(ret, "node %s is not on this link and has no tunnel, and no router leads to its pod network %s",
                    path->name, CIDR_TEXT(&ends->pods));
+    else if (h->tested_kind == PATH_TUNNEL)
+        buf_printf(ret,
+                   "node %s responds at %s, but its pod network %s does not respond through the tunnel on UDP port %u",
+                   path->name, IP_ADDRESS_TEXT(&ends->node), CIDR_TEXT(&ends->pods), path->tunnel_port);
     else
-        buf_printf(ret, "node %s responds at %s, but its pod network %s does not respond %s", path->name,
-                   IP_ADDRESS_TEXT(&ends->node), CIDR_TEXT(&ends->pods),
-                   h->tested_kind == PATH_TUNNEL ? "through the tunnel" : "over the direct route");
+        buf_printf(ret, "node %s responds at %s, but its pod network %s does not respond over the direct route",
+                   path->name, IP_ADDRESS_TEXT(&ends->node), CIDR_TEXT(&ends->pods));
 }
 
 static bool has_outlived_failure(const struct path_health *h, int64_t now_ms)

@@ -6,5 +6,6 @@ oarsman_unit_test(test_preflight SOURCES ${cli}/join/preflight.c INCLUDE ${cli} 
 oarsman_unit_test(test_join_network SOURCES ${cli}/join/network.c ${cli}/join/probe.c INCLUDE ${cli}
   LINK agent_config agent_decide k8s_client base_io)
 oarsman_unit_test(test_service_flags SOURCES ${cli}/service_flags.c INCLUDE ${cli} LINK base)
-oarsman_unit_test(test_firewall SOURCES ${cli}/firewall.c INCLUDE ${cli} LINK base_io)
+oarsman_unit_test(test_firewall SOURCES ${cli}/firewall.c ${cli}/ruleset.c INCLUDE ${cli} LINK base_io)
 oarsman_unit_test(test_join_parsers LINK agent_join_parsers)
+oarsman_unit_test(test_ruleset SOURCES ${cli}/ruleset.c INCLUDE ${cli} LINK base)

@@ -91,38 +91,6 @@ FACT(the_command_of_a_remedy_names_the_pod_or_its_image)
     }
 }
 
-FACT(a_blocking_firewall_is_reported)
-{
-    static const struct {
-        const char *rules, *reported;
-    } machines[] = {
-        { "table bridge pods {\n}\ntable inet pods {\n\tchain forward {\n\t\ttype filter hook forward priority 0; policy accept;\n\t}\n}\n",
-          "" },
-        { "table ip filter {\n\tchain INPUT {\n\t\ttype filter hook input priority 0; policy drop;\n\t}\n}\n", "" },
-        { "table ip6 filter {\n\tchain FORWARD {\n\t\ttype filter hook forward priority 0; policy drop;\n\t}\n}\n",
-          "" },
-        { "table ip filter {\n\tchain FORWARD {\n\t\ttype filter hook forward priority 0; policy drop;\n\t}\n}\n",
-          "network: a firewall of this machine blocks packets between pods and other machines (table ip filter)" },
-        { "table ip filter {\n\tchain FORWARD {\n\t\ttype filter hook forward priority 0; policy drop;\n\t}\n"
-          "\tchain DOCKER-USER {\n\t\tiifname \"pods\" counter packets 0 bytes 0 accept\n\t}\n}\n",
-          "" },
-        { "table inet firewalld {\n\tchain filter_FORWARD {\n\t\ttype filter hook forward priority 10; policy accept;\n"
-          "\t\treject with icmpx admin-prohibited\n\t}\n}\n",
-          "network: a firewall of this machine blocks packets between pods and other machines (table inet firewalld)" },
-        { "table inet pods {\n}\ntable bridge pods {\n}\n", "" },
-        { "table inet pods {\n}\n", "network: pods can use each other's addresses" },
-        { "table inet mine {\n\tchain f {\n\t\ttype filter hook forward priority 0; policy accept;\n\t}\n"
-          "\tchain unused {\n\t\tdrop\n\t}\n}\n",
-          "" },
-    };
-    for (size_t i = 0; i < ARRAY_LEN(machines); i++) {
-        AUTO(buf_done) struct buf reported = BUF_INIT(10000);
-        assert_int_equal(check_firewall(machines[i].rules, "pods", &reported), *machines[i].reported ? 1 : 0);
-        if (!str_has_prefix(buf_str(&reported), machines[i].reported))
-            fail_msg("%s\nleads to\n%s", machines[i].rules, buf_str(&reported));
-    }
-}
-
 FACT(each_problem_with_the_api_server_has_a_remedy)
 {
     static const struct {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "fact.h"
@@ -81,13 +82,57 @@ FACT(a_firewall_that_is_not_running_is_passed_over)
                         "ufw blocks port 4711, so kubectl logs, exec and metrics fail\n    → ufw allow 4711/tcp");
 }
 
-FACT(only_the_missing_rules_for_the_bridge_are_suggested)
+FACT(only_the_missing_firewalld_rules_for_the_network_are_suggested)
 {
-    AUTO(free) char *ufw = ufw_commands_for_bridge("Status: active\n8472/udp ALLOW IN Anywhere\n", "pods0", 8472);
+    struct firewall_needs needs = { .bridge = "pods0",
+                                    .pods = { { { 10, 42, 1 }, 4, 24 } },
+                                    .tunnels = { { "flannel-v6.1", FIREWALL_IPV6, 8472 } },
+                                    .tunnels_len = 1 };
+    AUTO(free) char *all = firewalld_commands_for_network(PUBLIC("  ports: 18472/udp\n"), "", &needs);
     AUTO(free)
-    char *firewalld = firewalld_commands_for_bridge(ZONE("trusted", "ACCEPT", "pods0", "", ""), "pods0", 8472);
+    char *port = firewalld_commands_for_network(ZONE("oarsman", "ACCEPT", "pods0 flannel-v6.1", "", ""),
+                                                "allow-host-ipv6 to-oarsman\n", &needs);
 
-    assert_true(strstr(ufw, "route allow in on pods0") && !strstr(ufw, "8472"));
-    assert_true(strstr(firewalld, "port=8472") && !strstr(firewalld, "pods0"));
-    assert_null(ufw_commands_for_bridge("Status: inactive\n", "pods0", 8472));
+    assert_non_null(strstr(all, "--change-interface=pods0"));
+    assert_non_null(strstr(all, "--new-policy=to-oarsman"));
+    assert_non_null(strstr(all, "--add-interface=flannel-v6.1"));
+    assert_non_null(strstr(all, "family=ipv6 source address=NODE_IPV6_SUBNET port port=8472"));
+    assert_true(strstr(port, "port=8472") && !strstr(port, "interface"));
+    assert_null(firewalld_commands_for_network(
+        PUBLIC("  ports: 8472/udp\n") ZONE("trusted", "ACCEPT", "", "10.42.0.0/16", ""), "", &needs));
+}
+
+FACT(a_kernel_without_bridge_tables_is_reported)
+{
+    assert_int_equal(setenv("PATH", fact_folder(), 1), 0);
+    assert_int_equal(chmod(fact_file("nft", "#!/bin/sh\necho 'table inet pods {'; echo '}'\n"), 0755), 0);
+    AUTO(strv_free) char **warnings = firewall_network_warnings(&(struct firewall_needs){ .bridge = "pods" });
+
+    assert_int_equal(strv_len(warnings), 1);
+    assert_true(str_has_prefix(warnings[0], "pods can use each other's addresses"));
+}
+
+FACT(the_wireguard_mode_decides_the_links_families_and_ports)
+{
+    static const struct {
+        const char *mode;
+        bool has_ipv6;
+        const char *tunnels;
+    } cases[] = {
+        { "separate", false, "flannel-wg ipv4 4000;" },
+        { "separate", true, "flannel-wg ipv4 4000;flannel-wg-v6 ipv6 4001;" },
+        { "auto", true, "flannel-wg ipv4 4000;flannel-wg ipv6 4000;" },
+        { "ipv4", true, "flannel-wg ipv4 4000;" },
+        { "ipv6", false, "flannel-wg ipv6 4000;" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct firewall_needs needs = { .bridge = "pods0", .has_family = { true, cases[i].has_ipv6 } };
+        AUTO(buf_done) struct buf text = BUF_TEXT;
+
+        firewall_add_wireguard(&needs, 4000, cases[i].mode, true);
+        for (const struct firewall_tunnel *t = needs.tunnels; t < needs.tunnels + needs.tunnels_len; t++)
+            buf_printf(&text, "%s %s %d;", t->link, t->family == FIREWALL_IPV6 ? "ipv6" : "ipv4", (int)t->port);
+        assert_string_equal(buf_str(&text), cases[i].tunnels);
+    }
 }

@@ -345,6 +345,8 @@ FACT(wireguard_has_the_links_and_ports_of_flannels_modes)
 
         describe_wireguard_links(&plan.encryption, &links);
         assert_string_equal(buf_str(&links), expected[mode]);
+        assert_int_equal(plan.paths[0].tunnel_port, 51820);
+        assert_int_equal(plan.paths[1].tunnel_port, mode == WIREGUARD_SEPARATE ? 51821 : 51820);
         assert_string_equal(plan.announcement->data, WIREGUARD_DATA(KEY_OWN, "51820"));
         assert_string_equal(plan.announcement->data_v6,
                             mode == WIREGUARD_SEPARATE ? WIREGUARD_DATA(KEY_OWN, "51821") : plan.announcement->data);

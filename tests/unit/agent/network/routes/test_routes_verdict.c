@@ -2,7 +2,10 @@
 /* Which paths a node tests, and what it concludes from the responses. */
 #include "verdict.h"
 
+#include <errno.h>
+
 #include "base/arena.h"
+#include "base/buf.h"
 #include "fact.h"
 
 static const struct rt_probe_result works = { .responded[RT_PROBE_LARGE_ECHO] = true };
@@ -178,4 +181,18 @@ FACT(each_node_tests_and_is_tested_by_a_fixed_number_of_others)
     }
     for (int i = 0; i < NODES; i++)
         assert_int_equal(testers[i], SAMPLE_GROUP_PATHS);
+}
+
+FACT(a_problem_names_the_tunnels_port_or_the_nodes_own_firewall)
+{
+    const struct path_health blocked = { .path = { .name = "a", .tunnel_port = 4000 },
+                                         .state = PATH_BROKEN,
+                                         .tested_kind = PATH_TUNNEL };
+    const struct path_health forbidden = { .path.name = "a", .state = PATH_UNTESTABLE, .evidence.error = -EPERM };
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    path_describe_problem(&blocked, &text);
+    path_describe_problem(&forbidden, &text);
+    assert_non_null(strstr(buf_str(&text), "through the tunnel on UDP port 4000"));
+    assert_non_null(strstr(buf_str(&text), "firewall drops the probes"));
 }
