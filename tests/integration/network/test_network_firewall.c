@@ -244,3 +244,24 @@ FACT(forwarding_and_the_bridge_are_repaired_without_a_new_pod)
         wait_until_pod_gets_out(damages[i]);
     }
 }
+
+/* The queue holds 64 KiB more than it sends in 25 ms, so a megabyte at once overflows it. */
+FACT(a_pod_cannot_remove_its_egress_limit)
+{
+    const struct rt_network_pod pod = { .sandbox_id = "a", .netns_path = node_add_netns("a"), .egress_bits = 100000 };
+    static const char datagram[1000];
+
+    start(RT_FORWARD_RULES_NEVER);
+    assert_int_equal(node_attach(loop, network, &pod).err.code, 0);
+    wait_until_pod_gets_out("the start");
+    RUN("nsenter --net=" POD " tc qdisc delete dev eth0 root");
+    AUTO(close) int receiver = node_listen(OUTSIDE, SOCK_DGRAM, SERVER_PORT);
+    AUTO(close) int sender = node_connect(POD, SOCK_DGRAM, NODE_OUTSIDE, SERVER_PORT);
+
+    for (int i = 0; i < 1000; i++)
+        (void)send(sender, datagram, sizeof(datagram), MSG_DONTWAIT);
+    assert_true(recv(receiver, NULL, 0, 0) >= 0);
+    wait_for("tc -s qdisc show | grep -A 1 'tbf .* dev oarq.* rate 100Kbit' | grep -q 'overlimits [1-9]'");
+    (void)node_sweep(loop, network, NULL);
+    RUN("! ip link show type ifb | grep oarq");
+}

@@ -261,6 +261,9 @@ static void linked(struct worker_job *job)
         net_mode_end(op, &l->err);
         return;
     }
+    if (l->egress_err.code && log_is_news(clock_boot_ms(), "egress limit"))
+        log_warn("network", "pods with NET_ADMIN can remove their egress limit: the kernel lacks ifb, u32 or mirred",
+                 "error=" LOG_Q, LOG_QUOTE(l->egress_err.msg));
     bridge_prepared(op);
     bridge_nft_map(op, mapped);
 }
@@ -293,6 +296,7 @@ static void unmapped(struct net_op *op, const struct err *err)
         return;
     }
     op->link.name = arena_strdup(op->arena, r->link);
+    op->link.egress_bits = r->egress_bits;
     bridge_unlink(op);
 }
 
@@ -306,11 +310,14 @@ void rt_network_delete_bridge_port(const char *sandbox_id)
 {
     AUTO(netlink_close) struct netlink *nl = NULL;
     struct err ignored = ERR_INIT;
-    char name[BRIDGE_LINK_NAME_BYTES];
+    char name[BRIDGE_LINK_NAME_BYTES], queue[BRIDGE_LINK_NAME_BYTES];
 
     bridge_link_name(sandbox_id, name);
-    if (netlink_open(&nl, &ignored) == 0)
-        (void)netlink_delete_link(nl, name, &ignored);
+    bridge_queue_name(name, queue);
+    if (netlink_open(&nl, &ignored) < 0)
+        return;
+    (void)netlink_delete_link(nl, name, &ignored);
+    (void)netlink_delete_link(nl, queue, &ignored);
 }
 
 /* ---- repair ---- */

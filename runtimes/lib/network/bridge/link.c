@@ -21,6 +21,7 @@
 #include "bridge/host.h"
 #include "bridge/rules.h"
 #include "kernel/metrics.h"
+#include "kernel/netlink_tc.h"
 
 enum { MTU_USUAL = 1500, LINK_LOCAL_PREFIX_LEN = 64 };
 
@@ -29,6 +30,14 @@ void bridge_link_name(const char *sandbox_id, char out[BRIDGE_LINK_NAME_BYTES])
     uint64_t h = str_hash(sandbox_id, strlen(sandbox_id));
     (void)snprintf(out, BRIDGE_LINK_NAME_BYTES, RT_NETWORK_LINK_PREFIX "%012" PRIx64,
                    (h ^ h >> 48) & UINT64_C(0xffffffffffff));
+}
+
+/* A letter that is no hexadecimal digit replaces the first digit. */
+void bridge_queue_name(const char *link, char out[BRIDGE_LINK_NAME_BYTES])
+{
+    memset(out, 0, BRIDGE_LINK_NAME_BYTES);
+    (void)snprintf(out, BRIDGE_LINK_NAME_BYTES, "%s", link);
+    out[strlen(RT_NETWORK_LINK_PREFIX)] = 'q';
 }
 
 static int add_link_addresses(const struct bridge_link *l, struct netlink *nl, int index,
@@ -247,7 +256,22 @@ static uint32_t port_group_of(const struct bridge_addresses *a)
     return a->of[BRIDGE_IPV4].len ? BRIDGE_PORT_GROUP_DUAL_STACK : BRIDGE_PORT_GROUP_IPV6;
 }
 
-static int bridge_link_attach(const struct bridge_link *l, struct netlink *nl, int bridge, struct err *err)
+/* The limit inside the pod slows its sockets down without losing packets, but a pod with NET_ADMIN can remove it. */
+static int enforce_egress_limit(struct bridge_link *l, struct netlink *nl, int port, struct err *err)
+{
+    char queue[BRIDGE_LINK_NAME_BYTES];
+
+    bridge_queue_name(l->name, queue);
+    const int r = netlink_limit_arrival_rate(nl, port, queue, l->egress_bits, err);
+
+    if (r != -EOPNOTSUPP)
+        return r;
+    err_copy(&l->egress_err, err);
+    err_clear(err);
+    return 0;
+}
+
+static int bridge_link_attach(struct bridge_link *l, struct netlink *nl, int bridge, struct err *err)
 {
     uint8_t mac[6];
     int port;
@@ -270,6 +294,8 @@ static int bridge_link_attach(const struct bridge_link *l, struct netlink *nl, i
         r = netlink_set_port(nl, port, mac, err);
     if (r == 0 && l->ingress_bits)
         r = netlink_limit_rate(nl, port, l->ingress_bits, err);
+    if (r == 0 && l->egress_bits)
+        r = enforce_egress_limit(l, nl, port, err);
     if (r == 0)
         r = bridge_host_set_ipv6(l->name, "accept_ra", "0", err);
     if (r == 0)

@@ -37,6 +37,7 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     int index;                                /* a result of prepare: that of the bridge */
     bool was_missing;                         /* likewise */
     struct err forward_rules_err;             /* likewise; the pod starts despite it */
+    struct err egress_err;                    /* a result: why the egress limit is only inside the pod */
     bool enabled_forwarding[BRIDGE_FAMILIES]; /* a result of prepare: forwarding was off before our bridges */
     struct err err;                           /* code 0: done */
 };
@@ -51,4 +52,6 @@ static inline unsigned bridge_route_mtu(int family, unsigned tunnel_mtu)
 
 #define BRIDGE_LINK_NAME_BYTES 16
 void bridge_link_name(const char *sandbox_id, char out[BRIDGE_LINK_NAME_BYTES]); /* pure */
+/* Names the interface that enforces the egress limit of the pod with this link. Pure. */
+void bridge_queue_name(const char *link, char out[BRIDGE_LINK_NAME_BYTES]);
 void bridge_link_submit(struct bridge_link *l, struct loop *loop, worker_fn done);

@@ -44,7 +44,7 @@ static void unlink_on_deleted(void *user, const char *name)
     struct net_op *op;
 
     list_each(op, &batch->ops, struct net_op, unlink_node)
-        if (str_eq(op->link.name, name)) {
+        if (str_eq(op->link.name, name) && !op->link.egress_bits) {
             unlink_end(op, NULL);
             return;
         }
@@ -70,8 +70,8 @@ static void unlink_run(struct worker_job *job)
     (void)netlink_delete_links(nl, (const char *const *)batch->names, strv_len(batch->names), &batch->err);
 }
 
-/* The response ends all other operations: their interface did not exist, its announcement was lost, or the request
- * has failed. */
+/* The response ends all other operations: they have a second interface, theirs did not exist, its announcement was
+ * lost, or the request has failed. */
 static void unlink_done(struct worker_job *job)
 {
     struct unlink_batch *batch = container_of(job, struct unlink_batch, job);
@@ -102,6 +102,12 @@ static void unlink_start_batch(struct rt_network *n)
         list_remove(&op->unlink_node);
         list_push_back(&batch->ops, &op->unlink_node);
         strv_push(&batch->names, op->link.name);
+        if (op->link.egress_bits) {
+            char queue[BRIDGE_LINK_NAME_BYTES];
+
+            bridge_queue_name(op->link.name, queue);
+            strv_push(&batch->names, queue);
+        }
     }
     SUBJECT_SCOPE(0); /* The batch is for several pods. */
     loop_fd_init(&batch->readable, n->loop, "deleted interfaces", unlink_on_readable);

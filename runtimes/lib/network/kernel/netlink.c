@@ -6,7 +6,6 @@
 #include <linux/if.h>
 #include <linux/if_bridge.h>
 #include <linux/if_link.h>
-#include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
 #include <linux/veth.h>
 #include <sched.h>
@@ -565,30 +564,6 @@ int netlink_delete_address(struct netlink *nl, int index, const struct ip_addres
     int r = netlink_talk(nl, h, NULL, NULL);
     return r < 0 && r != -EADDRNOTAVAIL ? err_errno(err, -r, "remove the old address from network interface %d", index)
                                         : 0;
-}
-
-/* Tokens for a tenth of a second, and at least for the largest packet that the kernel makes at once. Packets wait for
- * some 25 ms at most. */
-int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err *err)
-{
-    const uint64_t rate = (bits + 7) / 8, least = 64 * 1024, most = UINT32_MAX / 2;
-    uint64_t burst = rate / 10 < least ? least : rate / 10 > most ? most : rate / 10;
-    struct tcmsg m = { .tcm_family = AF_UNSPEC, .tcm_ifindex = index, .tcm_parent = TC_H_ROOT };
-    struct tc_tbf_qopt q = {
-        .rate = { .rate = rate > UINT32_MAX ? UINT32_MAX : (uint32_t)rate, .linklayer = TC_LINKLAYER_ETHERNET },
-        .limit = (uint32_t)(burst + (rate / 40 > most ? most : rate / 40)),
-    };
-    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWQDISC, NLM_F_CREATE | NLM_F_REPLACE, &m, sizeof(m));
-    mnl_attr_put_strz(h, TCA_KIND, "tbf");
-    struct nlattr *options = mnl_attr_nest_start(h, TCA_OPTIONS);
-    mnl_attr_put(h, TCA_TBF_PARMS, sizeof(q), &q);
-    mnl_attr_put_u32(h, TCA_TBF_BURST, (uint32_t)burst);
-    if (rate > UINT32_MAX)
-        mnl_attr_put_u64(h, TCA_TBF_RATE64, rate);
-    mnl_attr_nest_end(h, options);
-    effect("link rate");
-    int r = netlink_talk(nl, h, NULL, NULL);
-    return r < 0 ? err_errno(err, -r, "limit the bandwidth of network interface %d", index) : 0;
 }
 
 int netlink_add_default_route(struct netlink *nl, int index, const struct ip_address *gateway, unsigned mtu,

@@ -102,8 +102,6 @@ int netlink_global_addresses(struct netlink *nl, int index, struct netlink_addre
 /* It replaces an existing one. mtu 0 means that of the interface. */
 int netlink_add_default_route(struct netlink *nl, int index, const struct ip_address *gateway, unsigned mtu,
                               struct err *err);
-/* Limits the packets that leave by this link, in bits a second: the rest waits for a moment, or is dropped. */
-int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err *err);
 int netlink_delete_link(struct netlink *nl, const char *name, struct err *err); /* absent is fine */
 /* Many for the time of one: the kernel waits once for all. */
 int netlink_delete_links(struct netlink *nl, const char *const *names, size_t len, struct err *err);
