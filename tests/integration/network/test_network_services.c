@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Services in the kernel: who is reached, and that a thousand small changes leave what one large one makes. */
+#include <arpa/inet.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 
@@ -152,12 +154,72 @@ FACT(affinity_among_very_many_endpoints_needs_no_set_for_each)
         endpoints[i] = AT("10.85.0.2", (uint16_t)(i + 1));
     set_services(
         s, &FRONTEND(CLUSTER_IP, "10.96.0.1", 80, .affinity_s = 60, .cluster = { endpoints, ARRAY_LEN(endpoints) }), 1);
-    assert_int_equal(node_shell("nft list table inet many | grep -q 'jhash ip saddr mod 3000'"), 0);
+    assert_int_equal(node_shell("nft list table inet many | grep -q 'jhash ip saddr mod 16384'"), 0);
     rt_services_free(s, true);
     s = services_of("many");
     set_services(s, NULL, 0);
     assert_int_equal(node_shell("nft list table inet many | grep -q 'jhash\\|10.85.0.2'"), 1);
     rt_services_free(s, false);
+}
+
+#define CLIENT_NETWORK   UINT32_C(0xc6120000) /* 198.18.0.0 */
+#define ENDPOINT_NETWORK UINT32_C(0xc6130000)
+
+/* Returns the number of the endpoint that gets a datagram of this client. All addresses are the node's own. */
+static uint32_t endpoint_of_client(uint32_t client, uint16_t from_port, int server)
+{
+    const struct sockaddr_in from = { AF_INET, htons(from_port), { htonl(CLIENT_NETWORK + 1 + client) }, { 0 } };
+    const struct sockaddr_in to = { AF_INET, htons(53), { inet_addr("10.96.0.1") }, { 0 } };
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in_pktinfo))];
+    struct msghdr message = { .msg_control = control, .msg_controllen = sizeof(control) };
+    AUTO(close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    struct in_pktinfo info;
+
+    assert_int_equal(bind(fd, (const struct sockaddr *)&from, sizeof(from)), 0);
+    assert_int_equal(sendto(fd, "x", 1, 0, (const struct sockaddr *)&to, sizeof(to)), 1);
+    assert_int_equal(poll(&(struct pollfd){ .fd = server, .events = POLLIN }, 1, 10000), 1);
+    assert_true(recvmsg(server, &message, 0) >= 0);
+    memcpy(&info, CMSG_DATA((struct cmsghdr *)control), sizeof(info));
+    return ntohl(info.ipi_addr.s_addr) - ENDPOINT_NETWORK;
+}
+
+FACT(affinity_among_very_many_endpoints_survives_their_changes)
+{
+    enum { CLIENTS = 500, ENDPOINTS = 1210, REMOVED = 5, ADDED = 10 };
+    static struct ip_endpoint endpoints[ENDPOINTS];
+    struct rt_frontend f = FRONTEND(CLUSTER_IP, "10.96.0.1", 53, .protocol = RT_UDP, .affinity_s = 60);
+    struct rt_services *s = services_of("steady");
+    AUTO(close) int server = node_listen(NULL, SOCK_DGRAM, 5353);
+    bool is_used[ENDPOINTS] = { false };
+    uint32_t before[CLIENTS];
+    size_t moved = 0, used = 0;
+
+    assert_int_equal(setsockopt(server, IPPROTO_IP, IP_PKTINFO, &(int){ 1 }, sizeof(int)), 0);
+    assert_int_equal(node_shell("ip address add 198.18.0.0/15 dev lo && ip route add 10.96.0.1 dev lo"), 0);
+    for (uint32_t i = 0; i < ENDPOINTS; i++) {
+        const uint32_t address = htonl(ENDPOINT_NETWORK + i);
+
+        endpoints[i] = (struct ip_endpoint){ ip_address_from_bytes(&address, sizeof(address)), 5353 };
+    }
+    f.cluster = (struct rt_endpoints){ endpoints, ENDPOINTS - ADDED };
+    set_services(s, &f, 1);
+    for (uint32_t i = 0; i < CLIENTS; i++)
+        before[i] = endpoint_of_client(i, 4001, server);
+    f.cluster = (struct rt_endpoints){ endpoints + REMOVED, ENDPOINTS - REMOVED };
+    set_services(s, &f, 1);
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        const uint32_t after = endpoint_of_client(i, 4002, server);
+
+        assert_in_range(after, REMOVED, ENDPOINTS - 1);
+        moved += before[i] != after;
+        used += !is_used[after];
+        is_used[after] = true;
+    }
+    print_message("%zu of %d clients moved, and %zu endpoints are in use\n", moved, CLIENTS, used);
+    assert_in_range(moved, 1, CLIENTS / 25);
+    assert_in_range(used, CLIENTS * 3 / 4, CLIENTS);
+    rt_services_free(s, false);
+    assert_int_equal(node_shell("ip address delete 198.18.0.0/15 dev lo && ip route flush 10.96.0.1"), 0);
 }
 
 FACT(the_table_of_another_version_is_replaced)

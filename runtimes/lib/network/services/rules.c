@@ -144,39 +144,104 @@ static struct name choose_by_client(const struct service_rules *r, const struct 
     return need_chain(r, "affinity", &known, false);
 }
 
-static struct name choose_at_random(const struct service_rules *r, const struct rt_frontend *f, struct rt_endpoints to,
-                                    uint32_t first_slot, struct service_elements *ret)
+static void add_endpoint_slot(const struct rt_frontend *f, const struct ip_endpoint *endpoint, uint32_t slot,
+                              struct service_elements *ret)
+{
+    struct service_element e = { .role = ROLE_ENDPOINTS, .slot = slot, .shard = f->shard };
+
+    memcpy(&e.endpoint, endpoint, sizeof(e.endpoint));
+    service_elements_add(ret, &e);
+}
+
+/* Declares the map of endpoints, and appends a rule that looks up the slot first_slot + the value of "number". */
+static void put_slot_rule(const struct service_rules *r, const struct rt_frontend *f, const char *number,
+                          uint32_t first_slot, struct buf *rules)
 {
     const struct service_key key = service_key_of(f);
     const struct family *family = family_of(&f->at);
     const char *protocol = service_protocol_name(f->protocol);
     AUTO(free) char *lookup = key_expression(&key, protocol);
-    AUTO(buf_done) struct buf type = BUF_TEXT, rules = BUF_TEXT;
     char map[SERVICE_NAME_BYTES];
 
-    buf_printf(&type, "typeof %s . numgen random mod 1 : %s daddr", lookup, family->ip);
-    if (f->at.port)
-        buf_printf(&type, " . %s dport", protocol);
-    buf_putc(&type, ';');
-    need_set(r, service_set_name(&key, ROLE_ENDPOINTS, f->shard, map), buf_str(&type), true);
-    for (size_t i = 0; i < to.len; i++) {
-        struct service_element e = { .role = ROLE_ENDPOINTS, .slot = first_slot + (uint32_t)i, .shard = f->shard };
+    (void)service_set_name(&key, ROLE_ENDPOINTS, f->shard, map);
+    if (rules->len == 0) {
+        AUTO(buf_done) struct buf type = BUF_TEXT;
 
-        memcpy(&e.endpoint, &to.items[i], sizeof(e.endpoint));
-        service_elements_add(ret, &e);
+        buf_printf(&type, "typeof %s . numgen random mod 1 : %s daddr", lookup, family->ip);
+        if (f->at.port)
+            buf_printf(&type, " . %s dport", protocol);
+        buf_putc(&type, ';');
+        need_set(r, map, buf_str(&type), true);
     }
+    if (f->at.port)
+        buf_printf(rules, "meta l4proto %s ", protocol);
+    buf_printf(rules, "dnat %s to %s . %s offset %" PRIu32 " map @%s\n", family->ip, lookup, number, first_slot, map);
+}
+
+static struct name choose_at_random(const struct service_rules *r, const struct rt_frontend *f, struct rt_endpoints to,
+                                    uint32_t first_slot, struct service_elements *ret)
+{
+    AUTO(buf_done) struct buf rules = BUF_TEXT;
+
+    for (size_t i = 0; i < to.len; i++)
+        add_endpoint_slot(f, &to.items[i], first_slot + (uint32_t)i, ret);
     /* A second rule takes the first slot, in case the drawn one has been removed since the packet was dispatched. */
     for (size_t slots = to.len; slots > 0; slots = slots > 1 ? 1 : 0) {
-        if (f->at.port)
-            buf_printf(&rules, "meta l4proto %s ", protocol);
-        buf_printf(&rules, "dnat %s to %s . ", family->ip, lookup);
-        if (has_affinity(f))
-            buf_printf(&rules, "jhash %s saddr mod %zu seed 1", family->ip, slots);
-        else
-            buf_printf(&rules, "numgen random mod %zu", slots);
-        buf_printf(&rules, " offset %" PRIu32 " map @%s\n", first_slot, map);
+        AUTO(free)
+        char *number = has_affinity(f) ? xasprintf("jhash %s saddr mod %zu seed 1", family_of(&f->at)->ip, slots)
+                                       : xasprintf("numgen random mod %zu", slots);
+
+        put_slot_rule(r, f, number, first_slot, &rules);
     }
     return need_chain(r, "one_of", &rules, to.len <= COMMON_ENDPOINTS_MAX);
+}
+
+/* Users choose the endpoints, so each attempt has an independent hash. Otherwise collisions would cost square time. */
+static size_t hash_to_slot(const struct ip_endpoint *endpoint, uint32_t attempt, size_t slots)
+{
+    uint8_t key[sizeof(attempt) + sizeof(endpoint->port) + sizeof(endpoint->address.bytes)] = { 0 };
+
+    memcpy(key, &attempt, sizeof(attempt));
+    memcpy(key + sizeof(attempt), &endpoint->port, sizeof(endpoint->port));
+    memcpy(key + sizeof(attempt) + sizeof(endpoint->port), endpoint->address.bytes, endpoint->address.len);
+    const uint64_t hash = str_hash(key, sizeof(key));
+
+    return (size_t)((hash ^ hash >> 32) % slots);
+}
+
+/*
+ * Consistent hashing. An endpoint's slot depends on its address, and most slots are empty. A client tries one hash of
+ * its address after the other until it hits an endpoint. A change therefore moves about one endpoint's share of the
+ * clients. The first slot takes those that miss each time, which is at most one in 3,000.
+ */
+static struct name choose_by_hash(const struct service_rules *r, const struct rt_frontend *f, struct rt_endpoints to,
+                                  uint32_t first_slot, struct service_elements *ret)
+{
+    enum { SLOTS_MIN = 16384, SLOTS_GROWTH = 8, CLIENT_HASHES = 128 };
+    AUTO(buf_done) struct buf rules = BUF_TEXT;
+    size_t slots = SLOTS_MIN;
+
+    while (slots < 2 * to.len)
+        slots *= SLOTS_GROWTH;
+    AUTO(free) bool *is_taken = xcalloc(slots, sizeof(*is_taken));
+
+    add_endpoint_slot(f, &to.items[0], first_slot, ret);
+    for (size_t i = 0; i < to.len; i++) {
+        size_t slot = hash_to_slot(&to.items[i], 0, slots);
+
+        for (uint32_t attempt = 1; is_taken[slot]; attempt++)
+            slot = hash_to_slot(&to.items[i], attempt, slots);
+        is_taken[slot] = true;
+        add_endpoint_slot(f, &to.items[i], first_slot + 1 + (uint32_t)slot, ret);
+    }
+    for (uint32_t i = 1; i <= CLIENT_HASHES; i++) {
+        const uint32_t seed = i * UINT32_C(0x9e3779b9);
+        AUTO(free) char *number = xasprintf("jhash %s saddr mod %zu seed %" PRIu32, family_of(&f->at)->ip, slots, seed);
+
+        put_slot_rule(r, f, number, first_slot + 1, &rules);
+    }
+    put_slot_rule(r, f, "numgen random mod 1", first_slot, &rules);
+    return need_chain(r, "one_of", &rules, false);
 }
 
 /* Returns the verdict that leads to one of the cluster or the local endpoints. */
@@ -187,9 +252,15 @@ static char *choose_endpoint(const struct service_rules *r, const struct rt_fron
 
     if (!to.len) /* Another node has endpoints, and a load balancer may send the client's retransmission there. */
         return xstrdup("goto " SERVICE_CHAIN_NO_LOCAL_ENDPOINTS);
-    const struct name chain = has_affinity(f) && !f->affinity_by_hash && to.len <= LIMIT_AFFINITY_ENDPOINTS
-                                  ? choose_by_client(r, f, to)
-                                  : choose_at_random(r, f, to, local ? FIRST_LOCAL_SLOT : 0, ret);
+    const uint32_t first_slot = local ? FIRST_LOCAL_SLOT : 0;
+    struct name chain;
+
+    if (has_affinity(f) && to.len > LIMIT_AFFINITY_ENDPOINTS)
+        chain = choose_by_hash(r, f, to, first_slot, ret);
+    else if (has_affinity(f) && !f->affinity_by_hash)
+        chain = choose_by_client(r, f, to);
+    else
+        chain = choose_at_random(r, f, to, first_slot, ret);
     return xasprintf("goto %s", chain.text);
 }
 

@@ -35,7 +35,7 @@ struct rt_endpoints { /* They have the family of their frontend. */
     size_t len;
 };
 
-/* Beyond this, a hash of the client's address chooses its endpoint, so a change of the endpoints moves clients. */
+/* Beyond this, a consistent hash of the client's address chooses its endpoint, so a new endpoint takes over clients. */
 #define LIMIT_AFFINITY_ENDPOINTS 1000
 
 enum { RT_SERVICE_SHARDS = 26 };
@@ -54,7 +54,7 @@ struct rt_frontend {
     const struct cidr *sources;  /* If there are any, other clients are dropped. */
     size_t sources_len;
     int affinity_s;        /* A client keeps its endpoint until it has been idle for so long. 0 turns that off. */
-    bool affinity_by_hash; /* The hash applies also below LIMIT_AFFINITY_ENDPOINTS, which saves a set for each. */
+    bool affinity_by_hash; /* A plain hash applies below LIMIT_AFFINITY_ENDPOINTS, which saves a set for each. */
     uint64_t affinity_id;  /* The frontends of one Service port have the same, and so share their clients. */
 };
 
