@@ -321,15 +321,13 @@ static int add_cdi_devices(struct request *q, struct arena *a, struct err *err)
     return 0;
 }
 
-/* Only the container's own device node changes. For root, it keeps the owner that it has on the node. */
-static void give_device_to_user(const struct request *q, struct spec_device *d)
+/* Only the container's own device node changes. Without a runAsGroup, it keeps the group that it has on the node. */
+static void give_device_to_user(const struct rt_security *security, struct spec_device *d)
 {
     if (d->of_node)
         return;
-    if (q->user.uid != 0)
-        d->uid = (uid_t)q->user.uid;
-    if (q->config->security.has_gid && q->user.gid != 0)
-        d->gid = (gid_t)q->user.gid;
+    d->uid_of_user = true;
+    d->gid_of_user = security->has_gid && security->gid != 0;
 }
 
 static int find_devices(struct request *q, struct arena *a, struct err *err)
@@ -343,7 +341,7 @@ static int find_devices(struct request *q, struct arena *a, struct err *err)
     if (!all)
         return err_set(err, -E2BIG, "too many devices");
     for (size_t i = 0; q->oci->gives_devices_to_user && i < len; i++)
-        give_device_to_user(q, &all[i]);
+        give_device_to_user(&q->config->security, &all[i]);
     q->spec.devices = all;
     q->spec.devices_len = q->cdi.devices_len ? cdi_replace_devices(all, len + q->cdi.devices_len) : len;
     return 0;
