@@ -158,7 +158,6 @@ struct scan {
     struct csi_data data; /* the contents of the file that was parsed last */
     enum record_kind kind;
     const char *outer;
-    bool has_missing;
 };
 
 static int parse_volume_data(void *user, const char *text, size_t len, struct err *err)
@@ -189,8 +188,6 @@ static int scan_path(struct scan *s, struct csi_record r, const char *dir)
     }
     r.data = s->data;
     r.is_missing = !r.data.driver;
-    if (r.is_missing)
-        s->has_missing = true;
     *s->end = arena_copy(s->arena, &r, sizeof(r));
     s->end = &(*s->end)->next;
     return 0;
@@ -249,6 +246,8 @@ static void scan_mount(const struct mount_entry *m, void *user)
 {
     const struct scan *s = user;
 
+    if (!strstr(m->point, "kubernetes.io~csi/") && !strstr(m->point, "kubernetes.io/csi/"))
+        return;
     for (struct csi_record *r = s->first; r; r = r->next)
         if (str_has_suffix(m->point, r->path + strlen(s->root)))
             r->source = arena_printf(s->arena, "%s %s", m->device, m->root);
@@ -261,7 +260,7 @@ int csi_records_scan(const char *root, unsigned flags, struct arena *arena, stru
     for (s.kind = STAGING; s.kind < RECORD_KINDS; s.kind++)
         if (path_each(arena_printf(arena, "%s%s", root, layouts[s.kind].dir), scan_outer, &s, err) < 0)
             return err->code;
-    if (s.has_missing) {
+    if (s.first) {
         if (mount_table_each(root, scan_mount, &s, err) < 0)
             return err->code;
     }

@@ -276,7 +276,7 @@ static void count_publication(const struct csi_operation *op)
 {
     struct csi_mount *t = op->target;
     const struct k8s_pod_security_context *psc = K8S_OBJECT_AS(t->pod, k8s_pod)->spec.security_context;
-    const bool is_first = t->publication.number == 0;
+    const bool is_first = t->path.state != CSI_MOUNTED && t->publication.number == 0;
 
     if (!t->needs_fs_group || !psc || !psc->fs_group.has)
         return;
