@@ -244,6 +244,7 @@ static void clear_node(const struct config *config)
 {
     AUTO(free) char *devices = xasprintf("%s/devices.json", config->state_dir);
     AUTO(free) char *range = xasprintf("%s/pod-cidr", config->state_dir);
+    AUTO(free) char *addresses = xasprintf("%s/cloud-addresses", config->state_dir);
     AUTO(free) char *drivers = xasprintf("%s/plugins/kubernetes.io/csi", config->root_dir);
     AUTO(free) char *block_volumes = xasprintf("%s/volumeDevices", drivers);
     AUTO(free) char *deleted_logs = xasprintf("%s/" DELETED_LOGS_DIR, config->pod_logs_dir);
@@ -266,6 +267,7 @@ static void clear_node(const struct config *config)
     (void)routes_remove_encryption(NULL, config->state_dir, &(struct err)ERR_INIT);
     state_file_remove(devices);
     state_file_remove(range);
+    state_file_remove(addresses);
     remove_logs_in_grace_period(config->pod_logs_dir);
     (void)path_each(LINKS_DIR, remove_dead_link, NULL, NULL);
     (void)path_each(block_volumes, remove_empty_directory, NULL, NULL);

@@ -103,11 +103,12 @@ static const struct start_step start_steps[] = {
     { .may_fail = daemon_restore_pod_addresses }, /* pod_cidrs.c */
 
     /* The Node object and the listeners. */
-    { .run = daemon_open_node },              /* node.c */
-    { .may_fail = daemon_open_kubelet_api },  /* server.c */
-    { .may_fail = daemon_open_health },       /* machine.c */
-    { .may_fail = daemon_open_pods_api },     /* server.c */
-    { .may_fail = daemon_open_local_socket }, /* server.c */
+    { .may_fail = daemon_restore_cloud_addresses }, /* cloud_addresses.c */
+    { .run = daemon_open_node },                    /* node.c */
+    { .may_fail = daemon_open_kubelet_api },        /* server.c */
+    { .may_fail = daemon_open_health },             /* machine.c */
+    { .may_fail = daemon_open_pods_api },           /* server.c */
+    { .may_fail = daemon_open_local_socket },       /* server.c */
 
     /* Everything that follows changes of the cluster and of the machine. */
     { .run = daemon_renew_certificates },        /* certificates.c */

@@ -143,6 +143,7 @@ struct daemon_node {
     struct image_gc *image_gc;       /* Removes unused images. */
     bool awaits_cloud_addresses;     /* The node has a cloud provider, and has not read its Node yet. */
     char **cloud_ips, **cloud_names; /* From the Node. NULL until a cloud controller has given it an IP address. */
+    char *stored_addresses;          /* The text of the file of cloud_addresses.c, or NULL. */
     struct arena *labels, *spec, *allocatable; /* Copies of the Node's parts, which the pods' settings borrow. */
 };
 
@@ -164,7 +165,9 @@ struct daemon_memory {
 /* See shutdown.c. */
 struct daemon_shutdown {
     struct loop_signal sigterm, sigint;
-    bool has_begun;                     /* One of those signals has arrived. */
+    bool must_exit; /* One of those signals has arrived. */
+    enum { SHUTDOWN_NONE, SHUTDOWN_DRAINING, SHUTDOWN_DRAINED } stage;
+    struct inhibitor *inhibitor;        /* NULL if the pods have no grace period, and on a virtual node. */
     struct proc system_state;           /* Queries whether the machine is shutting down. */
     struct pods_shutdown_group *groups; /* The pods' grace periods, by priority. */
     size_t groups_len;                  /* 0 if the pods keep running. */
@@ -292,6 +295,10 @@ struct k8s_object_reference daemon_node_reference(const struct daemon *d);
 /* Something that the node's status reports has changed: volumes, devices or the NetworkPolicy condition. */
 void daemon_on_node_outdated(void *user);
 
+/* ---- cloud_addresses.c ---- */
+int daemon_restore_cloud_addresses(struct daemon *d, struct err *err);
+void daemon_store_cloud_addresses(struct daemon *d);
+
 /* ---- server.c ---- */
 int daemon_open_kubelet_api(struct daemon *d, struct err *err);
 int daemon_open_pods_api(struct daemon *d, struct err *err);
@@ -311,5 +318,6 @@ size_t daemon_heap_bytes(void);
 void daemon_check_leaks(void);
 
 /* ---- shutdown.c ---- */
-/* SIGTERM and SIGINT stop the loop. If the machine shuts down and pods have a grace period, they end first. */
+/* SIGTERM and SIGINT stop the loop. If the machine shuts down and pods have a grace period, they end first. It also
+ * takes the inhibitor lock. */
 int daemon_handle_stop_signals(struct daemon *d, struct err *err);

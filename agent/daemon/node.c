@@ -45,6 +45,7 @@ static void daemon_apply_cloud_addresses(struct daemon *d, const struct k8s_node
 
         d->node.cloud_ips = TAKE_PTR(ips);
         daemon_apply_facts(d);
+        daemon_store_cloud_addresses(d);
         strv_free(previous);
     }
     if (has_new_names) {

@@ -3,8 +3,11 @@
  * shutdown.c - handles SIGTERM and SIGINT, and implements graceful node shutdown.
  *
  * Pods keep running after the agent exits, unless the machine is shutting down and a shutdown grace period is set.
- * systemd sends the same signal for an upgrade, so the agent queries the system state. The pods of a virtual node
- * end with its container, so there the signal always starts a shutdown.
+ * The agent learns of a shutdown in one of three ways:
+ *
+ * - logind announces it, and waits for the inhibitor lock. The agent stays, because the shutdown may be cancelled.
+ * - SIGTERM arrives without that. systemd sends the same signal for an upgrade, so the agent queries the system state.
+ * - The pods of a virtual node end with its container, so there the signal always starts a shutdown.
  */
 #include <errno.h>
 #include <signal.h>
@@ -18,6 +21,7 @@
 #include "base/str.h"
 #include "daemon_private.h"
 #include "health/service_manager.h"
+#include "logind/inhibitor.h"
 
 #define OPENRC_RUNLEVEL "/run/openrc/softlevel"
 
@@ -47,10 +51,15 @@ static void end_after_node_status(struct loop_timer *t)
     const bool may_wait_for_status = awaits_status && waited_ms < NODE_STATUS_MS;
     const bool may_wait_for_addresses = awaits_addresses && waited_ms < ATTACHMENTS_MS;
 
-    if (may_wait_for_status || may_wait_for_addresses)
+    if (may_wait_for_status || may_wait_for_addresses) {
         loop_timer_start(t, NODE_STATUS_POLL_MS);
-    else
+        return;
+    }
+    d->shutdown.stage = SHUTDOWN_DRAINED;
+    if (d->shutdown.must_exit)
         daemon_end(d);
+    else
+        inhibitor_release(d->shutdown.inhibitor);
 }
 
 static void on_pods_shut_down(void *user)
@@ -59,7 +68,6 @@ static void on_pods_shut_down(void *user)
 
     d->shutdown.pods_ended_ms = clock_boot_ms();
     node_status_soon(d->node.status);
-    loop_timer_init(&d->shutdown.last_status, d->loop, "last status", end_after_node_status);
     loop_timer_start(&d->shutdown.last_status, 0);
 }
 
@@ -87,10 +95,39 @@ static void begin_shutdown(struct daemon *d)
 {
     log_info(mod, "the machine is shutting down; terminating pods", "groups=%zu", d->shutdown.groups_len);
     const struct k8s_object_reference node = daemon_node_reference(d);
-    extend_stop_timeout(d);
+    d->shutdown.stage = SHUTDOWN_DRAINING;
+    if (d->shutdown.must_exit)
+        extend_stop_timeout(d);
     events_record(d->cluster.events, &node, EVENT_NORMAL, "Shutdown", "Shutdown manager detected shutdown event");
-    node_shuts_down(d->node.status);
+    node_set_shutdown(d->node.status, true);
     pods_shut_down(d->pod.runner->pods, d->shutdown.groups, d->shutdown.groups_len, on_pods_shut_down, d);
+}
+
+static void cancel_shutdown(struct daemon *d)
+{
+    const struct k8s_object_reference node = daemon_node_reference(d);
+
+    log_info(mod, "the shutdown is cancelled; admitting pods again", "node=%s", d->machine.facts.name);
+    events_record(d->cluster.events, &node, EVENT_NORMAL, "Shutdown",
+                  "Shutdown manager detected shutdown cancellation");
+    d->shutdown.stage = SHUTDOWN_NONE;
+    loop_timer_stop(&d->shutdown.last_status);
+    node_set_shutdown(d->node.status, false);
+    pods_cancel_shutdown(d->pod.runner->pods);
+    static_pods_reconcile(d->sources.static_pods);
+}
+
+/* An agent that has got its signal decides without logind, and then exits. */
+static void on_logind_shutdown(void *user, bool shuts_down)
+{
+    struct daemon *d = user;
+
+    if (d->shutdown.must_exit)
+        return;
+    if (shuts_down)
+        begin_shutdown(d);
+    else
+        cancel_shutdown(d);
 }
 
 static void on_system_state(struct proc *p, const struct proc_exit *exit)
@@ -120,19 +157,14 @@ static void daemon_terminate(struct daemon *d)
     const struct proc_opts opts = { .deadline_ms = SYSTEMCTL_MS, .capture_out = true, .capture_error = true };
     struct err err = ERR_INIT;
 
-    if (d->shutdown.has_begun)
+    if (d->shutdown.must_exit)
         return;
-    d->shutdown.has_begun = true;
+    d->shutdown.must_exit = true;
     proc_init(&d->shutdown.system_state, d->loop, argv[0], on_system_state);
-    struct config_graces graces = config_shutdown_graces(d->config);
-    d->shutdown.groups = xcalloc(graces.len + 1, sizeof(*d->shutdown.groups));
-    d->shutdown.groups_len = graces.len;
-    for (size_t i = 0; i < graces.len; i++)
-        d->shutdown.groups[i] =
-            (struct pods_shutdown_group){ graces.items[i].priority, graces.items[i].seconds * 1000 };
-    free(graces.items);
-    if (!d->shutdown.groups_len)
+    if (!d->shutdown.groups_len || d->shutdown.stage == SHUTDOWN_DRAINED)
         daemon_end(d);
+    else if (d->shutdown.stage == SHUTDOWN_DRAINING) /* logind has stopped waiting. */
+        extend_stop_timeout(d);
     else if (d->config->virtual_node)
         begin_shutdown(d);
     else if (proc_start(&d->shutdown.system_state, &spec, &opts, &err) < 0)
@@ -147,11 +179,28 @@ static void daemon_on_terminate(struct loop_signal *s, int signum)
     daemon_terminate(d);
 }
 
+static void prepare_graceful_shutdown(struct daemon *d)
+{
+    struct daemon_shutdown *s = &d->shutdown;
+    struct config_graces graces = config_shutdown_graces(d->config);
+
+    s->groups = xcalloc(graces.len + 1, sizeof(*s->groups));
+    s->groups_len = graces.len;
+    for (size_t i = 0; i < graces.len; i++)
+        s->groups[i] = (struct pods_shutdown_group){ graces.items[i].priority, graces.items[i].seconds * 1000 };
+    free(graces.items);
+    loop_timer_init(&s->last_status, d->loop, "last status", end_after_node_status);
+    if (s->groups_len > 0 && !d->config->virtual_node)
+        s->inhibitor =
+            inhibitor_new(d->loop, config_shutdown_seconds(d->config) + STOP_MARGIN_S, on_logind_shutdown, d);
+}
+
 /* The PID 1 of a virtual node starts the agent with these signals blocked, so that an early one stays pending. */
 int daemon_handle_stop_signals(struct daemon *d, struct err *err)
 {
     sigset_t signals;
 
+    prepare_graceful_shutdown(d);
     int r = loop_signal_start(&d->shutdown.sigterm, d->loop, SIGTERM, daemon_on_terminate);
     if (r >= 0)
         r = loop_signal_start(&d->shutdown.sigint, d->loop, SIGINT, daemon_on_terminate);

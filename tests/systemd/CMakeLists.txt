@@ -6,7 +6,7 @@ function(systemd_test name script)
   set_tests_properties(systemd_${name} PROPERTIES LABELS systemd TIMEOUT 1200 SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
 endfunction()
 
-foreach(test backends shutdown slices soft-reboot upgrade writable-cgroups)
+foreach(test backends inhibitor shutdown slices soft-reboot upgrade writable-cgroups)
   systemd_test(${test} ${test})
 endforeach()
 systemd_test(backends_cgroupfs backends CONTAINERD_DRIVER=cgroupfs)

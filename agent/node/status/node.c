@@ -363,9 +363,9 @@ void node_status_soon(struct node *n)
     loop_defer_start(&n->reconcile_soon);
 }
 
-void node_shuts_down(struct node *n)
+void node_set_shutdown(struct node *n, bool shuts_down)
 {
-    n->shuts_down = true;
+    n->shuts_down = shuts_down;
     node_status_soon(n);
 }
 

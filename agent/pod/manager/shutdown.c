@@ -11,6 +11,7 @@
  * not waited for, because the node is probably being removed.
  */
 #include "base/clock.h"
+#include "base/str.h"
 #include "worker/worker.h"
 
 enum {
@@ -128,7 +129,7 @@ static void shutdown_on_timer(struct loop_timer *t)
 {
     struct pods *p = container_of(t, struct pods, shutdown.poll);
     while (poll_group(p)) {
-        if (p->shutdown.group == p->shutdown.groups_len || p->shutdown.is_cancelled) {
+        if (p->shutdown.group == p->shutdown.groups_len) {
             p->shutdown.done(p->shutdown.user);
             return;
         }
@@ -144,6 +145,8 @@ void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, si
                     void *user)
 {
     p->shutdown.has_begun = true;
+    p->shutdown.group = 0;
+    p->shutdown.overtime_ms = 0;
     p->shutdown.groups = groups;
     p->shutdown.groups_len = len;
     p->shutdown.done = done;
@@ -153,7 +156,16 @@ void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, si
     loop_timer_start(&p->shutdown.poll, SHUTDOWN_POLL_MS);
 }
 
-void pods_set_shutdown_cancelled(struct pods *p, bool is_cancelled)
+void pods_cancel_shutdown(struct pods *p)
 {
-    p->shutdown.is_cancelled = is_cancelled;
+    struct pod_worker *w;
+
+    p->shutdown.has_begun = false;
+    loop_timer_stop(&p->shutdown.poll);
+    for (size_t i = 0; (w = worker_next(p, &i));) {
+        const char *reason = w->record->verdict_reason;
+
+        if (str_eq(reason, reason_name(REASON_TERMINATED)) || str_eq(reason, reason_name(REASON_NODE_SHUTDOWN)))
+            w->shutdown_is_cancelled = true;
+    }
 }

@@ -19,6 +19,7 @@ static struct pod_view view_of(const struct pod_worker *w)
                             str_eq(w->record->verdict_reason, reason_name(REASON_EVICTED));
     /* The phase changes with the status, and none is computed before the API server has listed the pod. */
     const bool has_ended = is_evicted || phase_is_terminal(w->record->phase);
+    const bool is_inherited = !w->admission.arrival_boot_ns && !w->admission.is_preempted;
     return (struct pod_view){
         .uid = w->record->uid,
         .namespace_ = w->record->namespace_,
@@ -35,7 +36,7 @@ static struct pod_view view_of(const struct pod_worker *w)
         .is_abandoned = worker_is_abandoned(w),
         .is_cleaned = has_ended && !sandbox && !w->has_containers && !w->record->may_have_volumes,
         .is_remnant = !w->pods->shutdown.has_begun &&
-                      pod_record_is_remnant(w->record, !w->admission.arrival_boot_ns && !w->admission.is_preempted),
+                      pod_record_is_remnant(w->record, is_inherited || w->shutdown_is_cancelled),
         .sandbox_id = sandbox && sandbox->state == RT_SANDBOX_READY ? sandbox->id : NULL,
     };
 }

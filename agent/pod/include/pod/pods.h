@@ -66,8 +66,9 @@ struct pods_shutdown_group {
  * over. */
 void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, size_t len, void (*done)(void *user),
                     void *user);
-/* A cancelled shutdown calls done() after its current group, and spares the others. */
-void pods_set_shutdown_cancelled(struct pods *p, bool is_cancelled);
+/* Spares the remaining groups, and admits pods again. done() is not called any more. The pods that are terminating go
+ * on, and become remnants. */
+void pods_cancel_shutdown(struct pods *p);
 
 /* ---- Callbacks. Each may be NULL. ---- */
 

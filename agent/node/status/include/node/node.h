@@ -61,7 +61,7 @@ DEFINE_CLEANUP(struct node *, node_free)
 
 /* For a change of what the status contains (health, images, handlers): it is computed again at once. */
 void node_status_soon(struct node *n);
-void node_shuts_down(struct node *n); /* it is not ready from now on */
+void node_set_shutdown(struct node *n, bool shuts_down); /* It is not ready during a shutdown. */
 /* Returns whether the API server has the current status, as far as it stores it. */
 bool node_status_is_stored(const struct node *n);
 /* Returns whether the node has lost its permissions, or has no Node and may not create one. */

@@ -105,6 +105,7 @@ struct pod_worker {
     bool user_namespace_failed; /* The start of the current sandbox has been counted as failed. */
     bool log_links_are_checked; /* for the containers that an earlier agent has started */
     bool logs_are_reclaimed;    /* The pod has finished, and disk pressure has cost it its logs. */
+    bool shutdown_is_cancelled; /* A shutdown that did not happen has terminated or rejected the pod. */
     bool is_forgotten;          /* No pass runs any more. The worker is freed once its logs are gone. */
 };
 
@@ -125,7 +126,7 @@ struct pods_qos_cgroups {          /* qos_cgroups.c */
 };
 
 struct pods_shutdown { /* manager/shutdown.c */
-    bool has_begun, is_cancelled;
+    bool has_begun;
     const struct pods_shutdown_group *groups;
     size_t groups_len, group; /* group: the index of the one that is being stopped */
     int64_t deadline_boot_ms;

@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+oarsman_unit_test(test_dbus LINK agent_logind)
