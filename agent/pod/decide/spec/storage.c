@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/storage.h"
 
+#include <string.h>
+
+#include "base/mem.h"
 #include "base/str.h"
 
 static const char resource[] = "ephemeral-storage";
@@ -57,4 +60,30 @@ bool storage_is_limited(const struct k8s_pod *pod)
         if (storage_volume_limit(&pod->spec.volumes.items[i]))
             return true;
     return storage_pod_limit(pod).has;
+}
+
+static char *without_last_slashes(const char *path)
+{
+    size_t len = strlen(path);
+
+    while (len > 0 && path[len - 1] == '/')
+        len--;
+    return xstrndup(path, len);
+}
+
+/* The name is enough for the registry, because a pod may reach it through a symbolic link to the root directory. */
+bool pod_may_be_driver(const struct k8s_pod *pod, const char *root_dir)
+{
+    AUTO(free) char *root = without_last_slashes(root_dir);
+
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *v = &pod->spec.volumes.items[i];
+
+        if (!v->host_path || !v->host_path->path)
+            continue;
+        AUTO(free) char *path = without_last_slashes(v->host_path->path);
+        if (str_eq(path, root) || str_has_suffix(path, "/plugins_registry"))
+            return true;
+    }
+    return false;
 }

@@ -62,3 +62,24 @@ FACT(only_volumes_on_the_nodes_disk_are_ephemeral_storage)
         assert_int_equal(storage_is_limited(scene.pod), cases[i].limited);
     }
 }
+
+FACT(a_driver_is_recognized_by_the_directory_in_which_it_registers)
+{
+    static const struct {
+        const char *path;
+        bool may_be_driver;
+    } cases[] = {
+        { "/data/kubelet/plugins_registry", true },
+        { "/var/lib/kubelet/plugins_registry/", true },
+        { "/data/kubelet/", true },
+        { "/data/kubelet/pod-resources", false },
+        { "/", false },
+    };
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        scene_use("{'spec':{'containers':[" UNLIMITED "],'volumes':[{'name':'e','emptyDir':{}},"
+                  "{'name':'h','hostPath':{'path':'%s'}}]}}",
+                  cases[i].path);
+        assert_int_equal(pod_may_be_driver(scene.pod, "/data/kubelet"), cases[i].may_be_driver);
+    }
+}

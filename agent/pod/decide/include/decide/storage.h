@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* storage.h - the local storage limits in a pod's spec. agent/node/eviction enforces them. Pure. */
+/* storage.h - what a pod's spec says about the node's storage. agent/node/eviction enforces the limits. Pure. */
 #pragma once
 
 #include "decide/containers.h"
@@ -18,3 +18,6 @@ const struct k8s_quantity *storage_container_limit(const struct container_ref *c
 struct k8s_quantity storage_pod_limit(const struct k8s_pod *pod);
 /* Returns whether the pod has any of these limits. */
 bool storage_is_limited(const struct k8s_pod *pod);
+
+/* Returns whether the pod may contain a CSI or DRA driver, because it has the directory in which those register. */
+bool pod_may_be_driver(const struct k8s_pod *pod, const char *root_dir);
