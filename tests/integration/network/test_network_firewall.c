@@ -139,6 +139,7 @@ FACT(a_firewall_that_starts_or_reloads_later_is_noticed)
         "printf '*filter\\n:FORWARD ACCEPT\\n-A FORWARD -j REJECT\\nCOMMIT\\n' | iptables-nft-restore",
         "nft 'flush ruleset; table ip filter { chain FORWARD { type filter hook forward priority 0; policy drop; }; }'",
         "ip6tables-legacy -P FORWARD DROP",
+        "ip6tables-legacy -F FORWARD", /* The table is again as it was at the last poll. */
     };
 
     RUN("ip6tables-legacy -P FORWARD ACCEPT"); /* Later only its policy changes. */

@@ -241,6 +241,7 @@ static void bridge_prepared(const struct net_op *op)
         n->bridge.has_filter |= op->link.filters;
         bridge_localnet_restore(n);
         bridge_monitor_set_bridge(&n->bridge.monitor, op->link.index);
+        bridge_monitor_set_checked_rules(&n->bridge.monitor, op->link.legacy_fingerprint);
         record_forward_rules_result(n, &op->link.forward_rules_err);
     }
     if (op->link.was_missing && bridge_has_attached_pods(n)) {

@@ -22,6 +22,7 @@
 #include "bridge/rules.h"
 #include "kernel/metrics.h"
 #include "kernel/netlink_tc.h"
+#include "kernel/xtables.h"
 
 enum { MTU_USUAL = 1500, LINK_LOCAL_PREFIX_LEN = 64 };
 
@@ -140,11 +141,15 @@ static int reconnect_ports(const struct bridge_link *l, struct netlink *nl, int 
 static void admit_bridge_to_firewall(struct bridge_link *l)
 {
     const struct forward_rules rules = { .bridge = l->bridge, .mode = l->forward_rules, .serves = l->serves };
+    const uint64_t before = xtables_legacy_fingerprint();
     const int r = bridge_host_sync_forward_rules(&rules, bridge_ranges_have(&l->ranges, BRIDGE_IPV4),
                                                  bridge_ranges_have(&l->ranges, BRIDGE_IPV6), &l->forward_rules_err);
+    const uint64_t after = xtables_legacy_fingerprint();
 
     if (r > 0)
         metric_count(&network_repairs, "forward_rules");
+    /* A reload can restore the very rules that have just been corrected, so only an unchanged table is known. */
+    l->legacy_fingerprint = r <= 0 && before == after ? after : XTABLES_FINGERPRINT_UNKNOWN;
 }
 
 static int prepare_bridge(struct bridge_link *l, struct netlink *nl, int *ret_index, struct err *err)

@@ -36,6 +36,7 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     size_t ports_len;
     int index;                                /* a result of prepare: that of the bridge */
     bool was_missing;                         /* likewise */
+    uint64_t legacy_fingerprint;              /* likewise: of the iptables-legacy rules that it has checked */
     struct err forward_rules_err;             /* likewise; the pod starts despite it */
     struct err egress_err;                    /* a result: why the egress limit is only inside the pod */
     bool enabled_forwarding[BRIDGE_FAMILIES]; /* a result of prepare: forwarding was off before our bridges */

@@ -176,8 +176,6 @@ void bridge_monitor_start(struct bridge_monitor *m, struct loop *loop, bool watc
     loop_fd_init(&m->fd, loop, "bridge monitor", monitor_on_messages);
     loop_timer_init(&m->settling, loop, "bridge monitor", monitor_on_settled);
     loop_timer_init(&m->poll, loop, "bridge monitor", monitor_on_poll);
-    if (watches_firewall)
-        m->legacy_fingerprint = xtables_legacy_fingerprint();
     if (monitor_subscribe(m) < 0)
         monitor_unsubscribe(m);
     loop_timer_start(&m->poll, POLL_MS);
@@ -200,6 +198,12 @@ void bridge_monitor_set_bridge(struct bridge_monitor *m, int index)
     m->bridge_index = index;
     if (m->socket)
         monitor_attach_filter(m);
+}
+
+void bridge_monitor_set_checked_rules(struct bridge_monitor *m, uint64_t legacy_fingerprint)
+{
+    if (m->watches_firewall)
+        m->legacy_fingerprint = legacy_fingerprint;
 }
 
 void bridge_monitor_report_firewall(struct bridge_monitor *m)

@@ -30,4 +30,5 @@ void bridge_monitor_start(struct bridge_monitor *m, struct loop *loop, bool watc
 void bridge_monitor_stop(struct bridge_monitor *m);
 /* The following do nothing while the monitor is stopped. */
 void bridge_monitor_set_bridge(struct bridge_monitor *m, int index);
+void bridge_monitor_set_checked_rules(struct bridge_monitor *m, uint64_t legacy_fingerprint); /* Others are reported. */
 void bridge_monitor_report_firewall(struct bridge_monitor *m); /* for the notifications of iptables-nft */

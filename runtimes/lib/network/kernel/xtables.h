@@ -29,3 +29,4 @@ int xtables_apply(struct xtables_filter table, const char *commands, struct err 
 /* iptables-legacy sends no notifications. This value changes with the rules of its two tables, and is 0 without them.
  * It takes microseconds, because only the size of a large table is read. */
 uint64_t xtables_legacy_fingerprint(void);
+#define XTABLES_FINGERPRINT_UNKNOWN UINT64_MAX
