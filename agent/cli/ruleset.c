@@ -32,7 +32,9 @@ struct rule_chain {
     char **rules;
     enum hook hook;
     bool has_drop_policy;
-    unsigned walk; /* the last one that has entered it */
+    unsigned walk;    /* the last one that has entered it */
+    bool was_certain; /* Every remaining packet of that walk has got here. */
+    bool may_accept_all;
 };
 
 struct rule_table {
@@ -179,7 +181,19 @@ static const char *unconditional_verdict(char *const *words)
     return NULL;
 }
 
-static bool rule_admits_tunnel(char *const *words, const struct firewall_needs *needs, int64_t port)
+/* A verdict map such as "iifname vmap { lo : accept, eth0 : jump wan }" has a verdict for each interface. */
+static bool map_accepts_other_interface(char *const *words, const char *bridge)
+{
+    if (!values_of_match(words, INPUT_INTERFACE))
+        return false;
+    for (; words[0] && words[1] && words[2]; words++)
+        if (str_eq(words[1], ":") && str_eq(words[2], "accept") && names_other_interface(words[0], bridge))
+            return true;
+    return false;
+}
+
+/* is_dispatch: the rule only leads to chains with conditions of their own. */
+static bool rule_admits_tunnel(char *const *words, const struct firewall_needs *needs, int64_t port, bool is_dispatch)
 {
     if (has_any_word(words, WORDS("icmp", "icmpv6", "ipv6-icmp")))
         return false;
@@ -187,15 +201,20 @@ static bool rule_admits_tunnel(char *const *words, const struct firewall_needs *
         return false;
     if (has_any_word(words, PORT))
         return match_has_value(words, PORT, covers_port, &port);
+    if (is_dispatch && !has_any_word(words, ACCEPT))
+        return false;
     for (int f = 0; f < FIREWALL_FAMILIES; f++)
         if (match_has_value(words, SOURCE, covers_range, &needs->pods[f]))
             return false;
-    return values_of_match(words, SOURCE) || has_any_word(words, WORDS("udp", "--match-set")) ||
-           match_has_value(words, INPUT_INTERFACE, names_other_interface, needs->bridge);
+    if (values_of_match(words, SOURCE) || has_any_word(words, WORDS("udp", "--match-set")))
+        return true;
+    if (is_dispatch)
+        return map_accepts_other_interface(words, needs->bridge);
+    return match_has_value(words, INPUT_INTERFACE, names_other_interface, needs->bridge);
 }
 
 /* Returns the traffic that a rule names. */
-static unsigned traffic_of_rule(char *const *words, const struct firewall_needs *needs, int family)
+static unsigned traffic_of_rule(char *const *words, const struct firewall_needs *needs, int family, bool is_dispatch)
 {
     unsigned traffic = 0;
 
@@ -210,7 +229,7 @@ static unsigned traffic_of_rule(char *const *words, const struct firewall_needs 
     if (has_any_word(words, WORDS("dnat", "DNAT", "connmark", "0x00002000")))
         traffic |= TRANSIT;
     for (size_t i = 0; i < needs->tunnels_len; i++)
-        if (rule_admits_tunnel(words, needs, needs->tunnels[i].port))
+        if (rule_admits_tunnel(words, needs, needs->tunnels[i].port, is_dispatch))
             traffic |= (unsigned)FIRST_TUNNEL << i;
     return traffic;
 }
@@ -225,30 +244,52 @@ struct walk {
     bool has_ended;    /* A rule has dropped or accepted all remaining packets. */
 };
 
-/* is_certain: every remaining packet gets here. */
-static void walk_chain(struct walk *w, const char *name, bool is_certain, int depth)
-{
-    struct rule_chain *chain = name ? map_get(&w->table->chains, name) : NULL;
+static void walk_chain(struct walk *w, struct rule_chain *chain, bool is_certain, int depth);
 
-    if (!chain || chain->walk == w->table->walks || depth == JUMP_DEPTH_MAX)
+/* Returns whether the rule leads to chains, none of which may accept all packets. */
+static bool walk_targets(struct walk *w, char *const *words, bool is_certain, int depth)
+{
+    bool has_target = false;
+    bool may_accept_all = false;
+
+    for (; *words; words++) {
+        struct rule_chain *target = is_one_of(*words, JUMP) && words[1] ? map_get(&w->table->chains, words[1]) : NULL;
+
+        if (!target)
+            continue;
+        walk_chain(w, target, is_certain, depth + 1);
+        has_target = true;
+        may_accept_all |= target->may_accept_all;
+    }
+    return has_target && !may_accept_all;
+}
+
+/* is_certain: every remaining packet gets here. A walk enters a chain at most once with each value. */
+static void walk_chain(struct walk *w, struct rule_chain *chain, bool is_certain, int depth)
+{
+    const bool is_known = chain->walk == w->table->walks && (chain->was_certain || !is_certain);
+
+    if (is_known || depth == JUMP_DEPTH_MAX)
         return;
     chain->walk = w->table->walks;
+    chain->was_certain = is_certain;
     for (char **rule = chain->rules; *rule && !w->has_ended; rule++) {
         AUTO(strv_free) char **words = split_rule(*rule);
-        const char *verdict = is_certain ? unconditional_verdict(words) : NULL;
+        const char *verdict = unconditional_verdict(words);
+        const struct rule_chain *next = verdict ? map_get(&w->table->chains, verdict) : NULL;
 
-        if (is_one_of(verdict, ACCEPT))
-            w->admitted = ~0U;
-        w->has_ended = is_one_of(verdict, ACCEPT) || is_one_of(verdict, DROP);
         if (has_any_word(words, WORDS("return", "RETURN"))) {
             is_certain = false;
             continue;
         }
+        if (is_certain && is_one_of(verdict, ACCEPT))
+            w->admitted = ~0U;
+        w->has_ended = is_certain && (is_one_of(verdict, ACCEPT) || is_one_of(verdict, DROP));
+        const bool is_dispatch = walk_targets(w, words, is_certain && verdict, depth);
+
+        chain->may_accept_all |= is_one_of(verdict, ACCEPT) || (next && next->may_accept_all);
         if (has_any_word(words, ACCEPT) || !has_any_word(words, DROP))
-            w->admitted |= traffic_of_rule(words, w->needs, w->family);
-        for (char **word = words; *word; word++)
-            if (is_one_of(*word, JUMP))
-                walk_chain(w, word[1], verdict != NULL, depth + 1);
+            w->admitted |= traffic_of_rule(words, w->needs, w->family, is_dispatch);
     }
 }
 
@@ -272,7 +313,7 @@ static unsigned needed_traffic(const struct rule_table *t, const struct firewall
 
 static unsigned blocked_traffic(struct rule_table *t, const char *name, const struct firewall_needs *needs)
 {
-    const struct rule_chain *chain = map_get(&t->chains, name);
+    struct rule_chain *chain = map_get(&t->chains, name);
     unsigned blocked = 0;
 
     for (int f = 0; f < FIREWALL_FAMILIES; f++) {
@@ -281,7 +322,7 @@ static unsigned blocked_traffic(struct rule_table *t, const char *name, const st
         if (!t->has_family[f])
             continue;
         t->walks++;
-        walk_chain(&w, name, true, 0);
+        walk_chain(&w, chain, true, 0);
         if (w.has_ended || chain->has_drop_policy)
             blocked |= needed_traffic(t, needs, chain->hook, f) & ~w.admitted;
     }

@@ -12,6 +12,9 @@
 #define CHAIN(name, rules) "\tchain " name " {\n" rules "\t}\n"
 #define BRIDGE_RULES       "\t\tiifname \"pods\" accept\n\t\toifname { \"lo\", \"pods\" } accept\n"
 #define TRANSIT_RULE       "\t\tct status dnat accept\n"
+#define TO_ZONE            "\t\tiifname \"eth0\" goto k\n"
+#define ZONE_MAP(trusted)  "\t\tiifname vmap { \"" trusted "\" : accept, \"eth0\" : jump k }\n"
+#define CLOSED_ZONE        CHAIN("k", "\t\ttcp dport 22 accept\n\t\treject\n")
 #define UFW                "-P INPUT DROP\n-A INPUT -j ufw-before-input\n-A ufw-before-input -i lo -j ACCEPT\n"
 
 struct ruleset_case {
@@ -75,6 +78,14 @@ FACT(each_missing_nftables_rule_is_named)
           INSERT_TUNNEL },
         { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES "\t\tudp dport { 53, 8000-9000 } accept\n")), "" },
         { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES "\t\tip saddr 192.0.2.0/24 accept\n")), "" },
+        /* zones */
+        { TABLE("inet f", HOOK("input", "accept", BRIDGE_RULES TO_ZONE "\t\tgoto k\n") CLOSED_ZONE), INSERT_TUNNEL },
+        { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES TO_ZONE) CHAIN("k", "\t\tudp dport 8472 accept\n")), "" },
+        { TABLE("inet f",
+                HOOK("input", "drop", BRIDGE_RULES TO_ZONE) CHAIN("k", "\t\tjump l\n") CHAIN("l", "\t\taccept\n")),
+          "" },
+        { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES ZONE_MAP("lo")) CLOSED_ZONE), INSERT_TUNNEL },
+        { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES ZONE_MAP("eth1")) CLOSED_ZONE), "" },
     };
     const struct firewall_needs needs = needs_of_node();
 
