@@ -52,7 +52,7 @@ struct reset {
     char **seen;       /* a line for each place */
     size_t found, pods_ended;
     bool failed;
-    bool has_abandoned; /* The runtime of an instance was still busy, so its memory has not been freed. */
+    bool has_abandoned; /* An instance had pods or operations left, so its memory has not been freed. */
 };
 
 /* ---- one place: ends its pods as an agent ends those that no source lists, then removes what it made around them ----
@@ -296,7 +296,8 @@ static bool clear_serving_key(struct clear *c, const struct config *config)
     return false;
 }
 
-/* Returns false if the runtime is still busy. Nothing is freed then, and the loop must not run again. */
+/* Closing the stack runs the loop, in which the timers of a pod and the end of an operation would use the freed
+ * backends. If either is left, this returns false and frees nothing, and the loop must not run again. */
 static bool clear_end(struct clear *c, const struct config *config)
 {
     const bool has_pods = c->runner && pods_len(c->runner->pods) > 0; /* They have used up the patience. */
@@ -305,9 +306,11 @@ static bool clear_end(struct clear *c, const struct config *config)
         clear_failed(c, "an operation of the container runtime has not finished");
         return false;
     }
+    if (has_pods)
+        return false;
     const bool keeps_key = !*c->failures && !clear_serving_key(c, config);
 
-    if (c->runner && !has_pods && !keeps_key) /* The next reset finds only an instance that is still registered. */
+    if (c->runner && !keeps_key) /* The next reset finds only an instance that is still registered. */
         runtime_stack_remove(c->stack);
     else
         runtime_stack_close(c->stack);

@@ -353,10 +353,11 @@ static int play_start(struct play *p, struct err *err)
     return 0;
 }
 
-/* Nothing may be freed under an operation of the runtime. What is left is recorded, as after a kill. */
+/* Closing the stack runs the loop, in which the timers of a pod and the end of an operation would use the freed
+ * backends. What is left is recorded, as after a kill. */
 static _Noreturn void play_exit_at_once(const struct play *p)
 {
-    terminal_note("the container runtime has not finished its work; oarsman reset removes what is left");
+    terminal_note("the cleanup is incomplete; oarsman reset removes what is left");
     (void)fflush(NULL);
     _exit(p->code);
 }
@@ -378,6 +379,8 @@ static void play_finish(struct play *p)
     leftovers_free(p->leftovers);
     if (p->runner)
         pods_stop(p->runner->pods);
+    if (p->runner && !clean)
+        play_exit_at_once(p);
     if (!runtime_stack_settle(p->stack, SETTLE_MS))
         play_exit_at_once(p);
     if (clean)

@@ -54,6 +54,6 @@ struct runner_opts {
 
 /* Reads the records of a predecessor; blocks: start only. */
 int runner_new(struct loop *loop, const struct runner_opts *opts, struct runner **ret, struct err *err);
-/* The pods run on. Call runtime_stack_close() first: nothing may answer any more. */
+/* No pod may be left. Call runtime_stack_close() first: nothing may answer any more. */
 struct runner *runner_free(struct runner *r); /* NULL */
 DEFINE_CLEANUP(struct runner *, runner_free)
