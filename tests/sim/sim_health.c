@@ -220,6 +220,21 @@ FACT(the_longest_sleep_that_the_api_accepts_does_not_overflow)
     assert_non_null(world_container(&world, uid, "c")->state.waiting);
 }
 
+FACT(a_deletion_shortens_the_stop_after_a_failed_postStart_hook)
+{
+    world.fails[CALL_HOOK] = FAULT_FAIL;
+    const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'terminationGracePeriodSeconds':600,"
+                                           "'containers':[{'name':'c','image':'deaf:1','lifecycle':{'postStart':"
+                                           "{'exec':{'command':['100']}}}}]}}");
+    sim_run_for(world.loop, 5000);
+    assert_true(world_saw_event(&world, "FailedPostStartHook"));
+    world_delete(&world, uid, 10);
+    sim_run_for(world.loop, 9000);
+    assert_true(run(uid, "c", 0)->ended_ms < 0);
+    sim_run_for(world.loop, 4000);
+    assert_string_equal(world_phase(&world, uid), "gone");
+}
+
 FACT(postStart_runs_if_the_start_has_succeeded_despite_an_error)
 {
     world.fails[RT_FAKE_START] = FAULT_LIE;

@@ -98,6 +98,7 @@ static void start_cancel(struct action *a)
 
     if (s->hook_is_running)
         hooks_cancel(action_providers(a)->hooks, s);
+    graceful_stop_follow_pod(&s->stop);
     graceful_stop_cancel_hook(&s->stop);
 }
 

@@ -121,6 +121,31 @@ void graceful_stop_cancel_hook(struct graceful_stop *s)
         hooks_cancel(action_providers(s->action)->hooks, s);
 }
 
+/* The first request reports the exit, or its own failure. */
+static void on_shortened(void *user, const struct err *err, const void *result)
+{
+    (void)user, (void)err, (void)result;
+}
+
+void graceful_stop_follow_pod(struct graceful_stop *s)
+{
+    const struct action *a = s->action;
+    const struct pod_record *r = a->task.worker->record;
+    struct rt_containers *containers = action_providers(a)->runtime->containers;
+
+    if (!s->deadline_boot_ms || r->stop == STOP_NONE)
+        return;
+    const int64_t end_ms = grace_period_end_ns(r->live.ending_boot_ns, r->stop_grace_ms) / NS_PER_MS;
+    const int64_t left_ms = end_ms - clock_boot_ms();
+
+    if (end_ms >= s->deadline_boot_ms)
+        return;
+    s->deadline_boot_ms = end_ms;
+    if (s->step == STOP_STEP_SIGNALLED)
+        (void)containers->ops->stop(containers, a->planned.id, left_ms > MIN_GRACE_MS ? left_ms : MIN_GRACE_MS,
+                                    &(struct rt_call){ .done = on_shortened });
+}
+
 /* A sidecar no longer waits for its turn either. */
 static void on_hook_deadline(struct loop_timer *t)
 {

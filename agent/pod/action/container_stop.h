@@ -26,4 +26,6 @@ void graceful_stop_init(struct graceful_stop *s, struct action *a,
 void graceful_stop_done(struct graceful_stop *s);
 /* Runs the preStop hook unless it has already run, and then stops the container with the rest of the grace period. */
 void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms);
+/* Moves the end of a stop that is in progress forward to that of the pod's grace period. */
+void graceful_stop_follow_pod(struct graceful_stop *s);
 void graceful_stop_cancel_hook(struct graceful_stop *s);
