@@ -8,7 +8,7 @@ oarsman_component(agent_probe
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 oarsman_component(agent_check
-  SOURCES check.c check_grpc.c check_http.c dial.c http1.c http2.c request.c transport.c url.c
+  SOURCES check.c check_grpc.c check_http.c dial.c http1.c http2.c punycode.c request.c transport.c url.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io base_grpc base_http agent_environment k8s_types rt_contract
   LINK_PRIVATE base_certificate PkgConfig::GNUTLS PkgConfig::NGHTTP2)

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "http_syntax.h"
+#include "punycode.h"
 
 #define HOST_HEADER_MARKS "!$%&'()*+,-.:;=[]_~"
 #define LOCATION_BYTES    (64 * KIB)
@@ -153,7 +154,8 @@ const struct http_header *probe_request_fields(const struct probe_request *r, si
     const size_t bytes = (r->headers_len + ADDED_FIELDS) * sizeof(struct http_header);
     struct fields f = { r->arena, arena_alloc(r->arena, bytes), 0 };
     struct fields headers = { r->arena, arena_alloc(r->arena, bytes), 0 };
-    const char *host = str_or(r->host, r->url.authority), *agent = request_header(r, "User-Agent");
+    const char *host = punycode_host(r->arena, str_or(r->host, r->url.authority));
+    const char *agent = request_header(r, "User-Agent");
 
     fields_add(&f, "Host", http_all_alnum_or(host, HOST_HEADER_MARKS) ? host : "");
     if (!str_eq(agent, ""))

@@ -8,6 +8,7 @@
 #include "base/ip.h"
 #include "base/str.h"
 #include "http_syntax.h"
+#include "punycode.h"
 
 #define PATH_MARKS     "-_.~$&+,/:;=@"
 #define FRAGMENT_MARKS PATH_MARKS "?!()*"
@@ -90,6 +91,8 @@ static int url_set_authority(struct arena *arena, struct url *url, const char *a
     for (const char *c = url->host; !literal && *c; c++)
         if (isascii(*c) && !http_is_alnum_or(*c, HOST_MARKS))
             return err_set(err, -EINVAL, "invalid character \"%c\" in host name", *c);
+    if (!literal)
+        url->host = punycode_host(arena, url->host);
     return 0;
 }
 

@@ -10,7 +10,7 @@ struct url {
     const char *scheme;      /* in lower case */
     const char *credentials; /* "user:password" in base64 */
     const char *authority;   /* "[::1]:80" */
-    const char *host, *port; /* "::1", "80" */
+    const char *host, *port; /* "::1", "80"; an international name is in Punycode */
     const char *path;        /* escaped */
     const char *query;       /* with its "?", never escaped */
     const char *fragment;    /* escaped, with its "#" */

@@ -153,6 +153,8 @@ FACT(http_asks_as_the_kubelet_does)
               "me") "," HEADER("Accept", "") "," HEADER("X-A", "1") "," HEADER("X-B", "") "," HEADER("Content-Length",
                                                                                                      "9") "]"),
           CHECK_GOOD, "/\nConnection: close\nHost: example.com\nUser-Agent: me\nX-A: 1\nX-B: " },
+        { GET("\"httpHeaders\":[" HEADER("Host", "bücher.example:80") "]"), CHECK_GOOD,
+          "/\nAccept: */*\nConnection: close\nHost: xn--bcher-kva.example:80\n…" },
     };
 
     expect(cases, ARRAY_LEN(cases), false);
@@ -201,6 +203,8 @@ FACT(no_answer_is_a_bad_one)
         { "{\"tcpSocket\":{\"port\":$3}}", CHECK_BAD, "dial tcp 127.0.0.1:$3: connect: connection refused" },
         { "{\"tcpSocket\":{\"port\":$0,\"host\":\"nobody.invalid\"}}", CHECK_BAD,
           "dial tcp: lookup nobody.invalid: no such host" },
+        { GET("\"host\":\"bücher.invalid\""), CHECK_BAD,
+          "Get \"http://bücher.invalid:$0\": dial tcp: lookup xn--bcher-kva.invalid: no such host" },
         { "{\"tcpSocket\":{\"port\":$0}}", CHECK_GOOD, "" },
         { "{\"tcpSocket\":{\"port\":\"web\",\"host\":\"localhost\"}}", CHECK_GOOD, "" },
         { "{\"tcpSocket\":{\"port\":$3,\"host\":\"::1\"}}", CHECK_BAD,
