@@ -161,7 +161,7 @@ static const struct {
       .when = AT(has_files) },
     { CADVISOR, CONTAINERS, "container_sockets", "gauge", "Open sockets.", .value = AT(sockets),
       .when = AT(has_files) },
-    { CADVISOR, CONTAINERS, "container_ulimits_soft", "gauge", "Soft limit of the first process.",
+    { CADVISOR, CONTAINERS, "container_ulimits_soft", "gauge", "Soft limit of the main process.",
       .value = AT(open_files_limit), .when = AT(open_files_limit), .more = { "ulimit", "max_open_files" } },
     { CADVISOR, ALL, "container_start_time_seconds", "gauge", "Start time (Unix time).", .value = AT(started_ns),
       .per = NS, .when = AT(started_ns) },
@@ -464,7 +464,9 @@ static void set_limits(struct usage_row *row, const struct rt_resources *r, int6
     row->cpu_period_us = r->cpu_period_us;
     row->cpu_shares = r->cpu_shares;
     row->swap_limit_bytes = r->swap_bytes > 0 ? (uint64_t)r->swap_bytes : 0;
-    row->memory_reserved_bytes = r->memory_min_bytes > 0 ? (uint64_t)r->memory_min_bytes : 0;
+    /* A Guaranteed pod's request is in memory.min, and a Burstable one's in memory.low. */
+    const int64_t reserved_bytes = r->memory_min_bytes > 0 ? r->memory_min_bytes : r->memory_low_bytes;
+    row->memory_reserved_bytes = reserved_bytes > 0 ? (uint64_t)reserved_bytes : 0;
     row->threads_max = r->pids > 0 ? (uint64_t)r->pids : 0;
 }
 

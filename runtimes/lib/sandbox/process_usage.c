@@ -92,7 +92,16 @@ static uint64_t read_open_files_limit(pid_t pid)
     return limit;
 }
 
-struct rt_usage_files rt_usage_files_of(const pid_t *pids, size_t len, size_t *links_left)
+/* A cgroup lists its processes in no useful order, and a child can have raised its own limit. */
+static pid_t main_process(const pid_t *pids, size_t len, int64_t main_pid)
+{
+    for (size_t i = 0; i < len; i++)
+        if (pids[i] == main_pid)
+            return pids[i];
+    return pids[0];
+}
+
+struct rt_usage_files rt_usage_files_of(const pid_t *pids, size_t len, int64_t main_pid, size_t *links_left)
 {
     struct rt_usage_files files = { .known = len > 0 };
     struct descriptors list = { .len = 0 };
@@ -109,6 +118,6 @@ struct rt_usage_files rt_usage_files_of(const pid_t *pids, size_t len, size_t *l
     if (sample > 0)
         files.sockets = found * files.descriptors / sample;
     if (len > 0)
-        files.soft_limit = read_open_files_limit(pids[0]);
+        files.soft_limit = read_open_files_limit(main_process(pids, len, main_pid));
     return files;
 }

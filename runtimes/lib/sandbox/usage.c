@@ -256,7 +256,8 @@ static void measure_processes(const struct usage_source *source, const char *cgr
     size_t links_left = LINKS_PER_CONTAINER + part;
 
     c->processes = rt_cgroup_read_processes(source->reader, cgroup, pids, ARRAY_LEN(pids));
-    c->files = rt_usage_files_of(pids, c->processes < ARRAY_LEN(pids) ? c->processes : ARRAY_LEN(pids), &links_left);
+    const size_t inspected = c->processes < ARRAY_LEN(pids) ? c->processes : ARRAY_LEN(pids);
+    c->files = rt_usage_files_of(pids, inspected, c->pid, &links_left);
     budget->shared_links = budget->shared_links - part + links_left;
     budget->containers--;
 }

@@ -32,7 +32,7 @@ struct rt_usage_group {
 struct rt_usage_files { /* the open files of a container's processes */
     bool known;
     uint64_t descriptors, sockets;
-    uint64_t soft_limit; /* RLIMIT_NOFILE of the first process */
+    uint64_t soft_limit; /* RLIMIT_NOFILE of the main process */
 };
 
 struct rt_usage_container {                   /* a running container */
@@ -100,6 +100,6 @@ struct rt_usage_group rt_usage_parent(const struct rt_cgroups *cgroups, bool has
                                       struct arena *arena, bool io);
 bool rt_usage_has_slices(struct rt_runtime *runtime);
 /* Reads at most *links_left links in /proc to find the sockets, and subtracts those that it has read. Blocking. */
-struct rt_usage_files rt_usage_files_of(const pid_t *pids, size_t len, size_t *links_left);
+struct rt_usage_files rt_usage_files_of(const pid_t *pids, size_t len, int64_t main_pid, size_t *links_left);
 /* Parses /proc/PID/net/dev into the arena. It omits lo and the node's ends of pods' veth pairs. Pure. */
 size_t rt_usage_interfaces(const char *text, struct arena *arena, const struct rt_usage_interface **ret);

@@ -52,7 +52,7 @@ static void usage(void *user, struct arena *arena, struct server_usage *ret)
           .image = image,
           .started_wall_ns = 2000000000,
           .pid = 1 << 30, /* nobody */
-          .resources = { .cpu_quota_us = 25000, .cpu_period_us = 100000, .cpu_shares = 256 },
+          .resources = { .cpu_quota_us = 25000, .cpu_period_us = 100000, .cpu_shares = 256, .memory_low_bytes = 4096 },
           .layer_dir = arena_strdup(arena, fact_path(RT_OCI_LAYER, "c1")),
           .group.path = "/p/c1" },
         { .id = "c2", .name = "old", .image = "", .group.path = "/p/ended" },
@@ -191,6 +191,7 @@ FACT(processes_are_counted_in_all_cgroups_of_a_container_and_apart_from_threads)
         "\ncontainer_processes{container=\"\",namespace=\"ns\",pod=\"web\",id=\"/p\",image=\"\",name=\"\"} 3 ",
         "\ncontainer_threads" MAIN "} 40 ",
         "\ncontainer_memory_failcnt" MAIN "} 7 ",
+        "\ncontainer_spec_memory_reservation_limit_bytes" MAIN "} 4096 ",
         "\ncontainer_memory_total_inactive_file_bytes" MAIN "} 4096 ",
         "\ncontainer_blkio_device_usage_total" MAIN
         ",major=\"254\",minor=\"999\",device=\"254:999\",operation=\"Write\"} 1024 ",
@@ -208,12 +209,12 @@ FACT(sockets_are_counted_exactly_within_the_budget_and_estimated_beyond_it)
     size_t links_left = 10000;
     int fds[400];
 
-    const struct rt_usage_files before = rt_usage_files_of(&self, 1, &links_left);
+    const struct rt_usage_files before = rt_usage_files_of(&self, 1, self, &links_left);
     for (size_t i = 0; i < ARRAY_LEN(fds); i++)
         fds[i] = i < 100 ? open("/dev/null", O_RDONLY | O_CLOEXEC) : socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    const struct rt_usage_files exact = rt_usage_files_of(&self, 1, &links_left);
+    const struct rt_usage_files exact = rt_usage_files_of(&self, 1, self, &links_left);
     links_left = 40;
-    const struct rt_usage_files sampled = rt_usage_files_of(&self, 1, &links_left);
+    const struct rt_usage_files sampled = rt_usage_files_of(&self, 1, self, &links_left);
     for (size_t i = 0; i < ARRAY_LEN(fds); i++)
         assert_int_equal(close(fds[i]), 0);
     assert_int_equal(exact.descriptors, before.descriptors + 400);
@@ -222,6 +223,14 @@ FACT(sockets_are_counted_exactly_within_the_budget_and_estimated_beyond_it)
     assert_int_equal(links_left, 0);
     assert_int_equal(sampled.descriptors, exact.descriptors);
     assert_in_range(sampled.sockets, exact.sockets - 30, exact.sockets + 30);
+}
+
+FACT(the_limit_of_open_files_is_that_of_the_main_process)
+{
+    const pid_t pids[] = { 1073741824, getpid() };
+    size_t links_left = 0;
+
+    assert_int_equal(rt_usage_files_of(pids, ARRAY_LEN(pids), getpid(), &links_left).soft_limit, sysconf(_SC_OPEN_MAX));
 }
 
 FACT(text_that_a_pod_chooses_cannot_break_the_page)
