@@ -154,6 +154,13 @@ static struct rt_op *router_refuse_sleep(struct rt_sandboxes *s, const struct rt
     return router_fail(router_of_sandboxes(s), call, &err);
 }
 
+static int router_open_network(struct rt_sandboxes *s, const char *id)
+{
+    struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
+
+    return target->ops->open_network ? target->ops->open_network(target, id) : -ENOTSUP;
+}
+
 static struct rt_op *router_activity(struct rt_sandboxes *s, const char *id, const struct rt_call *call)
 {
     struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
@@ -240,6 +247,7 @@ const struct rt_sandboxes_ops router_sandboxes_ops = {
     .list = router_list_sandboxes,
     .update_resources = router_update_sandbox,
     .update_parent = router_update_parent,
+    .open_network = router_open_network,
     .activity = router_activity,
     .sleep = router_sleep,
     .wake = router_wake,

@@ -194,8 +194,11 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .pinning = o->pinning,
         .network_policy = o->network_policy,
     };
-    if (o->config->early_probes)
+    if (o->config->early_probes) {
+        r->port_lookups = port_lookups_new(o->runtime->sandboxes);
         probes_enable_early_checks(r->providers.probes);
+        probes_watch_ports(r->providers.probes, r->port_lookups);
+    }
     if (err->code < 0 || fill_rlimit_policy(o->config, &r->settings.rlimits, err) < 0 ||
         pod_store_new(loop, o->record_dir, &r->providers.store, err) < 0)
         return err->code;
@@ -221,6 +224,7 @@ struct runner *runner_free(struct runner *r)
     pod_store_free(r->providers.store);
     probes_free(r->providers.probes);
     hooks_free(r->providers.hooks);
+    port_lookups_free(r->port_lookups);
     checks_free(r->checks);
     log_grace_free(TAKE_PTR(r->providers.log_grace));
     pods_free(r->pods);

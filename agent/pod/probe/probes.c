@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/metric_labels.h"
 #include "base/str.h"
+#include "port_watch.h"
 #include "probe/early_check.h"
 
 #define TRIES       3 /* of a question that could not be asked */
@@ -30,12 +31,12 @@ struct probes {
     struct now began;
     struct map pods; /* uid → struct probed_pod */
     pod_probed_fn listener;
-    pod_probing_fn on_probing; /* may be NULL */
+    pod_probing_fn on_probing;     /* may be NULL */
+    pod_listening_fn on_listening; /* may be NULL */
     void *listener_user;
     bool allows_early_checks;
-    /* The numbers of probes with early checks that are being checked, or whose next check is an early one. */
-    size_t early_probes[EARLY_CHECK_TYPE_NR];
-    size_t late_probes[EARLY_CHECK_TYPE_NR]; /* See early_check_is_late(). These are not in early_probes. */
+    struct early_check_counts early_counts;
+    struct port_watches port_watches;
 };
 
 struct probed_pod {
@@ -48,15 +49,6 @@ struct probed_pod {
 
 enum { RESULT_SUCCESSFUL, RESULT_FAILED, RESULT_UNKNOWN, RESULT_NR };
 
-struct early_checks {
-    bool are_on; /* The probe has never succeeded, and gets early checks. */
-    enum early_check_type type;
-    int64_t since_ms;    /* the boot time from which the probe could run */
-    int64_t duration_ms; /* expected of the next early check */
-    size_t *counter;     /* the element of early_probes or late_probes that includes this probe, or NULL */
-    bool is_current;     /* The check that the timer waits for, or that is under way, is an early one. */
-};
-
 struct probe {
     struct list node;
     struct probed_pod *pod;
@@ -68,6 +60,8 @@ struct probe {
     struct check *check; /* under way; NULL: none */
     int64_t check_began_ms;
     struct early_checks early;
+    struct port_watch port_watch;
+    struct loop_timer port_timer;
     int tries;
     bool has_result; /* a success or a failure, also one that did not count */
     bool is_failing; /* by its last result */
@@ -169,7 +163,7 @@ static void probed_pod_count_check(struct probed_pod *pod, bool starts)
 }
 
 /* A probe that has a verdict in the record has passed before, under an earlier agent. */
-static void early_checks_begin(struct probe *p)
+static void probe_begin_early_checks(struct probe *p)
 {
     const struct probes *all = p->pod->all;
     const struct probe_target *t = &p->target;
@@ -185,32 +179,16 @@ static void early_checks_begin(struct probe *p)
         p->early.since_ms = t->started_boot_ns / NS_PER_MS + t->probe->initial_delay_seconds * INT64_C(1000);
 }
 
-static void early_checks_uncount(struct probe *p)
+static void probe_end_early_checks(struct probe *p)
 {
-    if (p->early.counter)
-        (*p->early.counter)--;
-    p->early.counter = NULL;
-}
-
-static void early_checks_count(struct probe *p, int64_t now_ms)
-{
-    struct probes *all = p->pod->all;
-    size_t *counters = early_check_is_late(now_ms - p->early.since_ms) ? all->late_probes : all->early_probes;
-
-    early_checks_uncount(p);
-    p->early.counter = &counters[p->early.type];
-    (*p->early.counter)++;
-}
-
-static void early_checks_end(struct probe *p)
-{
-    p->early.are_on = false;
-    early_checks_uncount(p);
+    early_checks_end(&p->early);
+    port_watch_end(&p->port_watch);
+    loop_timer_stop(&p->port_timer);
 }
 
 static struct probe *probe_free(struct probe *p)
 {
-    early_checks_end(p);
+    probe_end_early_checks(p);
     if (p->check) {
         check_cancel(p->check);
         probed_pod_count_check(p->pod, false);
@@ -290,7 +268,7 @@ static bool probe_ignores_failure(const struct probe *p)
     return probe_check_is_early(p) || !probe_failure_counts(p->target.kind, !p->has_result);
 }
 
-static void early_checks_note_duration(struct probe *p)
+static void probe_record_duration(struct probe *p)
 {
     const int64_t duration_ms = clock_boot_ms() - p->check_began_ms;
     const bool may_have_retried = p->target.probe->grpc && !probe_check_is_early(p);
@@ -302,28 +280,10 @@ static void early_checks_note_duration(struct probe *p)
 /* Starts the timer for the regular check at due_ms, or for an early one before it. */
 static void probe_schedule(struct probe *p)
 {
-    const int64_t now_ms = clock_boot_ms();
-    int64_t wait_ms = p->due_ms - now_ms;
+    const int64_t timeout_ms = probe_timeout_ms(p->target.probe);
+    const int64_t wait_ms =
+        early_checks_plan_next(&p->early, &p->pod->all->early_counts, timeout_ms, p->due_ms, clock_boot_ms());
 
-    p->early.is_current = false;
-    if (p->early.are_on && now_ms >= p->early.since_ms) {
-        early_checks_count(p, now_ms);
-        const struct early_check_input in = {
-            .type = p->early.type,
-            .waited_ms = now_ms - p->early.since_ms,
-            .duration_ms = p->early.duration_ms,
-            .timeout_ms = probe_timeout_ms(p->target.probe),
-            .waiting = *p->early.counter,
-        };
-        const int64_t pause_ms = early_check_pause_ms(&in);
-
-        if (pause_ms + early_check_margin_ms(&in) < wait_ms) {
-            p->early.is_current = true;
-            wait_ms = pause_ms;
-        }
-    }
-    if (!p->early.is_current)
-        early_checks_uncount(p);
     loop_timer_start(&p->timer, wait_ms);
 }
 
@@ -343,7 +303,7 @@ static void probe_answered(void *user, enum check_answer answer, const char *tex
     p->tries = 0;
     p->is_failing = answer == CHECK_BAD;
     probed_pod_count_check(p->pod, false);
-    early_checks_note_duration(p);
+    probe_record_duration(p);
 
     if (p->early.is_current && !has_succeeded) {
         probe_schedule(p);
@@ -361,7 +321,7 @@ static void probe_answered(void *user, enum check_answer answer, const char *tex
 
     const bool goes_on = probe_goes_on(p->target.kind, p->target.verdict);
     if (has_succeeded || !goes_on)
-        early_checks_end(p);
+        probe_end_early_checks(p);
     if (!goes_on)
         return;
     p->due_ms = probe_next_ms(p->target.probe, p->due_ms, clock_boot_ms(),
@@ -397,9 +357,41 @@ static void probe_on_due(struct loop_timer *t)
     if (p->is_held)
         return;
     if (p->early.are_on)
-        early_checks_count(p, clock_boot_ms());
+        early_checks_count(&p->early, &p->pod->all->early_counts, clock_boot_ms());
     probed_pod_count_check(p->pod, true);
     probe_ask(p);
+}
+
+static void probe_schedule_port_lookup(struct probe *p)
+{
+    const int64_t wait_ms = early_checks_port_wait_ms(&p->early, clock_boot_ms());
+
+    if (wait_ms < 0)
+        port_watch_end(&p->port_watch);
+    if (!port_watch_is_over(&p->port_watch))
+        loop_timer_start(&p->port_timer, wait_ms);
+}
+
+static void probe_on_port_timer(struct loop_timer *t)
+{
+    struct probe *p = container_of(t, struct probe, port_timer);
+    const struct probes *all = p->pod->all;
+    const char *uid = k8s_object_metadata(p->pod->object)->uid;
+    const int64_t now_ms = clock_boot_ms();
+
+    if (!port_watch_look_up(&p->port_watch, uid, p->target.address)) {
+        probe_schedule_port_lookup(p);
+        return;
+    }
+    if (!p->port_watch.was_closed && early_check_is_late(now_ms - p->early.since_ms))
+        return; /* It may have been open for long. */
+
+    if (all->listener && all->on_listening)
+        all->on_listening(all->listener_user, uid, p->target.spec->name);
+    if (!p->port_watch.was_closed || !early_checks_record_open_port(&p->early, now_ms))
+        return;
+    if (!p->check && !p->is_held)
+        probe_schedule(p);
 }
 
 static struct probe *probe_new(struct probed_pod *pod, const struct probe_target *target)
@@ -414,9 +406,12 @@ static struct probe *probe_new(struct probed_pod *pod, const struct probe_target
     p->target.id = xstrdup(target->id);
     p->target.address = NULL;
     loop_timer_init(&p->timer, pod->all->loop, "probe", probe_on_due);
+    loop_timer_init(&p->port_timer, pod->all->loop, "port of a probe", probe_on_port_timer);
     list_push_back(&pod->probes, &p->node);
     p->due_ms = probe_first_ms(target, &now, &pod->all->began, str_hash(name, strlen(name)));
-    early_checks_begin(p);
+    probe_begin_early_checks(p);
+    port_watch_begin(&p->port_watch, &pod->all->port_watches, target);
+    probe_schedule_port_lookup(p);
     if (probe_goes_on(target->kind, target->verdict))
         probe_schedule(p); /* A new agent postpones the first regular check, so early ones may precede it. */
     return p;
@@ -545,6 +540,16 @@ void probes_listen(struct probes *all, pod_probed_fn fn, void *user)
 void probes_enable_early_checks(struct probes *all)
 {
     all->allows_early_checks = true;
+}
+
+void probes_watch_ports(struct probes *all, struct port_lookups *lookups)
+{
+    all->port_watches.lookups = lookups;
+}
+
+void probes_on_listening(struct probes *all, pod_listening_fn fn)
+{
+    all->on_listening = fn;
 }
 
 void probes_on_probing(struct probes *all, pod_probing_fn fn)

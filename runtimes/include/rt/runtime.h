@@ -118,6 +118,7 @@ struct rt_pull_request {
     bool wasm_first;
     bool for_files; /* It need not be run, only mounted: an artifact may hold anything */
     bool for_pod;   /* The pull grants access only to the owner of the credential. Otherwise it preloads the image. */
+    bool is_provisional; /* A later pull must resolve the tag again, so it shares only the layers with this one. */
     void (*progress)(void *user, const struct rt_pull_progress *p); /* NULL: not wanted; same user as done */
 
     const char *runtime_handler; /* The pod's handler can select a snapshotter. It may be NULL. */
@@ -237,6 +238,9 @@ struct rt_sandboxes_ops {
     /* Likewise of a group that those of pods lie in, the front of their cgroup_parent; made where it is missing. */
     struct rt_op *(*update_parent)(struct rt_sandboxes *s, const char *cgroup, const struct rt_resources *r,
                                    const struct rt_call *call);
+
+    /* Returns a new descriptor of the network namespace that the pod uses, or -errno. It may be NULL. */
+    int (*open_network)(struct rt_sandboxes *s, const char *id);
 
     /* The last three are NULL in a backend whose pods cannot sleep. The first two fail with -ENOTSUP and a message for
      * the user if this sandbox cannot. The first call of activity() starts the observation. result: rt_activity */

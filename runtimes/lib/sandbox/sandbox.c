@@ -389,6 +389,17 @@ static struct rt_op *sandbox_remove_call(struct rt_sandboxes *h, const char *id,
     return sandbox_once_awake(rt_object_remove(&container_of(h, struct sandboxes, handle)->objects, id, call));
 }
 
+static int sandbox_open_network(struct rt_sandboxes *h, const char *id)
+{
+    const struct rt_sandbox_place *place = rt_sandboxes_place(h, id);
+
+    if (!place || place->state != RT_SANDBOX_READY)
+        return -ENOENT;
+
+    const int fd = open(str_or(place->net_ns, "/proc/self/ns/net"), O_RDONLY | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
 static const struct rt_sandboxes_ops sandboxes_ops = {
     .create = sandbox_create_call,
     .stop = sandbox_stop_call,
@@ -396,6 +407,7 @@ static const struct rt_sandboxes_ops sandboxes_ops = {
     .list = sandboxes_list,
     .update_resources = sandbox_update_call,
     .update_parent = sandbox_update_parent_call,
+    .open_network = sandbox_open_network,
     .activity = sandbox_activity_call,
     .sleep = sandbox_sleep_call,
     .wake = sandbox_wake_call,

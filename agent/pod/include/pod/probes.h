@@ -23,6 +23,9 @@ void probes_set(struct probes *p, struct k8s_object *pod, const struct probe_tar
 typedef void (*pod_probing_fn)(void *user, const char *uid, bool is_probing);
 /* fn gets the user of probes_listen(). It must not call the functions of this header. */
 void probes_on_probing(struct probes *p, pod_probing_fn fn);
+/* Called when a container is found to listen on the port of a probe that has not passed yet. That is often missed. */
+typedef void (*pod_listening_fn)(void *user, const char *uid, const char *container);
+void probes_on_listening(struct probes *p, pod_listening_fn fn); /* like probes_on_probing() */
 /* Paused probes finish their checks, start no new ones, and keep their verdicts. It applies to those that are set. */
 void probes_pause(struct probes *p, const char *uid, bool is_paused);
 /* Returns true if the last check of one of the pod's probes has failed. */

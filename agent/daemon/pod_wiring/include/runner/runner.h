@@ -23,6 +23,7 @@ struct runner {
     /* private */
     struct csi *csi;
     struct checks *checks;
+    struct port_lookups *port_lookups; /* may be NULL */
     struct node_cgroups *cgroups;
     struct pod_meter meter;
     char *seccomp_dir, *no_users;

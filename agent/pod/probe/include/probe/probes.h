@@ -14,6 +14,7 @@
 #include "pod/cluster.h"
 #include "pod/probes.h"
 #include "probe/check.h"
+#include "probe/port_lookup.h"
 
 /* All borrowed until probes_free(). cluster: gets an event for each probe that fails. */
 struct probes *probes_new(struct loop *loop, struct checks *checks, struct pod_cluster *cluster);
@@ -22,6 +23,8 @@ DEFINE_CLEANUP(struct probes *, probes_free)
 
 /* Enables the checks of early_check.h for the probes that are set from now on. */
 void probes_enable_early_checks(struct probes *p);
+/* Lets early checks notice an opening port. lookups is borrowed, and may be NULL. */
+void probes_watch_ports(struct probes *p, struct port_lookups *lookups);
 
 void probes_metrics(const struct probes *p, struct buf *out); /* as Prometheus reads it */
 

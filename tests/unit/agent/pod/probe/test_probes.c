@@ -144,7 +144,7 @@ static struct k8s_object *pod_new(const char *uid, const char *probe)
 
     (void)snprintf(text, sizeof(text),
                    "{'metadata':{'name':'p','namespace':'n','uid':'%s'},'spec':{'containers':[{'name':'a',"
-                   "'livenessProbe':{%s%s}}]}}",
+                   "'ports':[{'containerPort':80}],'livenessProbe':{%s%s}}]}}",
                    uid, handler, probe);
     assert_int_equal(k8s_decode(&k8s_pod_type, fact_json(text), strlen(text), &pod, NULL), 0);
     return pod;
@@ -553,4 +553,104 @@ FACT(probes_whose_early_checks_have_ended_use_no_budget)
     sim_run_for(w.loop, 205000);
     start_early(PROBE_READINESS, EXEC "'periodSeconds':3600", 280000);
     assert_in_range(run_until_verdict("readiness passed"), 280000, 287600);
+}
+
+/* ---- watched ports ---- */
+
+static struct {
+    int64_t opens_ms;
+    int64_t reported_ms;
+    size_t lookups;
+    int handles;
+} port;
+
+static int fake_port_open(struct port_lookups *lookups, const char *pod_uid)
+{
+    (void)lookups;
+    assert_string_equal(pod_uid, "u");
+    port.handles++;
+    return 7;
+}
+
+static int fake_port_is_listening(int handle, const char *address, uint16_t number)
+{
+    assert_int_equal(handle, 7);
+    assert_string_equal(address, "10.0.0.1");
+    assert_int_equal(number, 80);
+    port.lookups++;
+    return sim_now_ms() >= port.opens_ms;
+}
+
+static void fake_port_close(int handle)
+{
+    assert_int_equal(handle, 7);
+    port.handles--;
+}
+
+static void on_listening(void *user, const char *uid, const char *container)
+{
+    (void)user;
+    assert_string_equal(uid, "u");
+    assert_string_equal(container, "a");
+    port.reported_ms = sim_now_ms();
+}
+
+static void watch_port(int64_t opens_ms)
+{
+    static struct port_lookups lookups = { fake_port_open, fake_port_is_listening, fake_port_close };
+
+    memset(&port, 0, sizeof(port));
+    port.opens_ms = opens_ms;
+    probes_watch_ports(w.probes, &lookups);
+    probes_on_listening(w.probes, on_listening);
+}
+
+FACT(a_port_that_opens_after_minutes_is_checked_at_once_and_then_often)
+{
+    watch_port(203333);
+    start_early(PROBE_READINESS, "'periodSeconds':3600", 204111);
+    sim_run_for(w.loop, 59000);
+    assert_int_equal(port.lookups, 0);
+    assert_in_range(run_until_verdict("readiness passed"), 204111, 204200);
+    assert_in_range(port.reported_ms, 203333, 203413);
+    assert_int_equal(port.handles, 0);
+}
+
+FACT(a_port_that_has_long_been_open_makes_no_checks_frequent_again)
+{
+    watch_port(1000);
+    start_early(PROBE_READINESS, "'periodSeconds':3600", INT64_MAX);
+    sim_run_for(w.loop, 60000);
+    w.checks = 0;
+    sim_run_for(w.loop, 30000);
+    assert_in_range(w.checks, 1, 12);
+    assert_int_equal(port.lookups, 1);
+    assert_int_equal(port.reported_ms, 0);
+}
+
+FACT(an_expensive_command_runs_as_soon_as_its_containers_port_opens)
+{
+    w.answer_ms = 200;
+    watch_port(700);
+    start_early(PROBE_READINESS, EXEC "'periodSeconds':10", 700);
+    assert_in_range(run_until_verdict("readiness passed"), 900, 920);
+}
+
+FACT(an_open_port_is_reported_during_the_initial_delay_but_not_checked)
+{
+    watch_port(1000);
+    start_early(PROBE_READINESS, "'initialDelaySeconds':30", 1000);
+    assert_int_equal(run_until_verdict("readiness passed"), 30000);
+    assert_int_equal(w.checks, 1);
+    assert_in_range(port.reported_ms, 1000, 1080);
+}
+
+FACT(a_probe_that_is_dropped_releases_the_pods_network_namespace)
+{
+    watch_port(INT64_MAX);
+    start_early(PROBE_READINESS, "'initialDelaySeconds':30", INT64_MAX);
+    sim_run_for(w.loop, 1000);
+    assert_int_equal(port.handles, 1);
+    probes_set(w.probes, w.pod, NULL, 0);
+    assert_int_equal(port.handles, 0);
 }
