@@ -36,6 +36,15 @@ static void put_wait(const char *socket, const char *uid, struct buf *text)
             buf_printf(text, "now: %s\n", *line + len + 1);
 }
 
+static void print_timeline(const char *socket, const char *uid)
+{
+    AUTO(buf_done) struct buf timeline = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
+    AUTO(free) char *path = xasprintf("/timeline/%s", uid);
+
+    if (agent_socket_get(socket, path, &timeline, NULL) == 0) /* An older agent has no such page. */
+        (void)fputs(buf_str(&timeline), stdout);
+}
+
 static bool diagnose_pod(void *user, const char *socket, const struct k8s_pod *pod)
 {
     struct diagnosis *d = user;
@@ -54,6 +63,8 @@ static bool diagnose_pod(void *user, const char *socket, const struct k8s_pod *p
         (void)printf("%s/%s\n%s\n", pod->metadata.namespace, pod->metadata.name, buf_str(&text));
     else if (name)
         (void)printf("%s/%s: no problem found\n", pod->metadata.namespace, name);
+    if (name)
+        print_timeline(socket, pod->metadata.uid);
     return true;
 }
 
@@ -240,7 +251,7 @@ static const char *const diagnose_examples[] = { "oarsman diagnose", "oarsman di
 const struct command command_diagnose = {
     .name = "diagnose",
     .arguments = "[-n NAMESPACE] [POD | node | --firewall]",
-    .summary = "explain why a pod does not run, or the node is not ready",
+    .summary = "explain why a pod does not run or starts slowly, or the node is not ready",
     .about =
         "Queries the local agent and play processes, so it needs no API server. Exits with 1 if it finds a problem.",
     .examples = diagnose_examples,

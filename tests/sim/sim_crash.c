@@ -214,11 +214,13 @@ static bool fail_job(struct life *l)
 
 /* ---- all of them ---- */
 
-static bool run_life(bool (*live)(struct life *l), uint64_t die_after, bool *ret_died)
+enum { ROUNDS = 4 }; /* The seed decides which calls of a killed agent still take effect. */
+
+static bool run_life(bool (*live)(struct life *l), uint64_t die_after, unsigned round, bool *ret_died)
 {
     struct life l = { .steps_left = die_after };
     struct world *w = &l.w;
-    world_init(w, 7 + die_after);
+    world_init(w, 7 + die_after + 1000 * (uint64_t)round);
     rt_fake_script(w->fake, "server:1",
                    &(struct rt_fake_script){ .pull_ms = 30, .create_ms = 5, .start_ms = 3, .stop_ms = 40 });
     rt_fake_script(w->fake, "once:1",
@@ -246,12 +248,15 @@ int main(void)
     uint64_t count = 0, failed = 0;
     log_set_level(LOG_LEVEL_ERROR);
     for (size_t i = 0; i < ARRAY_LEN(lives); i++) {
-        bool died = true;
-        for (uint64_t n = 1; died; n++, count++)
-            if (!run_life(lives[i], n, &died)) {
-                (void)fprintf(stderr, "life %zu, killed after step %llu\n", i, (unsigned long long)n);
-                failed++;
-            }
+        for (unsigned round = 0; round < ROUNDS; round++) {
+            bool died = true;
+            for (uint64_t n = 1; died; n++, count++)
+                if (!run_life(lives[i], n, round, &died)) {
+                    (void)fprintf(stderr, "life %zu, round %u, killed after step %llu\n", i, round,
+                                  (unsigned long long)n);
+                    failed++;
+                }
+        }
     }
     (void)printf("%llu lives, %llu failed\n", (unsigned long long)count, (unsigned long long)failed);
     return failed != 0;

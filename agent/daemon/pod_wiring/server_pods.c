@@ -135,6 +135,13 @@ static void answer_waits(void *user, struct buf *out)
             buf_printf(out, "%s %s\n", view.uid, view.waits_for);
 }
 
+static bool answer_timeline(void *user, const char *uid, struct buf *out)
+{
+    const struct runner *r = user;
+
+    return pods_describe_start(r->pods, uid, out);
+}
+
 /* ---- one container ---- */
 
 /* s may be NULL. The messages are the kubelet's. */
@@ -275,6 +282,7 @@ struct server_pods runner_server_pods(struct runner *r)
     return (struct server_pods){ .user = r,
                                  .list = answer_list,
                                  .waits = answer_waits,
+                                 .timeline = answer_timeline,
                                  .find_log = answer_find_log,
                                  .probes = answer_probes,
                                  .volumes = answer_volumes,

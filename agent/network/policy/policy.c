@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "client_match.h"
 #include "events/events.h"
 #include "sources.h"
 
@@ -276,6 +277,14 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
     return may_start;
 }
 
+static bool policy_agent_is_selected_as_client(struct pod_network_policy *port, const char *uid)
+{
+    struct policy_agent *a = container_of(port, struct policy_agent, port);
+    const struct local_pod *pod = map_get(&a->pods, uid);
+
+    return pod && policy_plan_may_admit_client(a->plan, pod->planned);
+}
+
 /* ---- The pass ---- */
 
 /* A failure does not hold back the rules. */
@@ -390,7 +399,11 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
     struct policy_agent *a = NEW(struct policy_agent);
 
     a->opts = *opts;
-    a->port = (struct pod_network_policy){ .set_pod = policy_agent_set_pod, .may_start = policy_agent_may_start };
+    a->port = (struct pod_network_policy){
+        .set_pod = policy_agent_set_pod,
+        .may_start = policy_agent_may_start,
+        .is_selected_as_client = policy_agent_is_selected_as_client,
+    };
     a->table = rt_policy_table_new();
     a->plan = policy_plan_new(a->table);
     a->node_name = xstrdup(opts->node_name);

@@ -20,6 +20,8 @@ static const struct action_kind *const kinds[ACT_NR] = {
     [ACT_CONTAINER_PRE_STOP] = &action_container_pre_stop,
     [ACT_CONTAINER_STOP] = &action_container_stop,
     [ACT_CONTAINER_REMOVE] = &action_container_remove,
+    [ACT_PREFETCH_CHECK] = &action_image_check,
+    [ACT_PREFETCH_PULL] = &action_image_pull,
     [ACT_SANDBOX_CREATE] = &action_sandbox_create,
     [ACT_SANDBOX_STOP] = &action_sandbox_stop,
     [ACT_SANDBOX_REMOVE] = &action_sandbox_remove,
@@ -137,6 +139,7 @@ void action_end_with(struct action *a, const struct err *err, struct pod_result 
 {
     result.act = a->planned.act;
     result.container = a->planned.container;
+    result.image = a->planned.image.image;
     if (err && err->code) {
         result.code = err->code;
         result.reason = err->reason;

@@ -28,7 +28,7 @@ extern const struct action_kind action_api_delete, action_container_create, acti
 struct action {
     struct pod_task task;
     const struct action_kind *kind;
-    struct pod_action planned; /* The action owns the strings. */
+    struct pod_action planned; /* The action owns the strings. Those of the image are in task.object. */
     struct rt_op *op;          /* the runtime operation in flight, or NULL */
     int64_t request_boot_ns;   /* the start of that operation, for the metrics; 0 once it has been counted */
     struct arena *arena;       /* NULL unless the start function creates it; it is freed with the action */

@@ -4,12 +4,19 @@
 #include "base/str.h"
 #include "translate/translate.h"
 
+bool action_is_prefetch(const struct action *a)
+{
+    return act_lane(a->planned.act) == LANE_PREFETCH;
+}
+
 struct image_want action_wanted_image(const struct action *a)
 {
     const struct container_record *rec = action_container(a);
     struct image_want want = { .image = "" };
     struct container_ref ref;
 
+    if (action_is_prefetch(a))
+        return a->planned.image;
     if (rec && containers_find(action_pod(a), a->planned.container, &ref))
         (void)container_image_at(action_pod(a), ref.spec, rec->live.images_present, &want);
     return want;

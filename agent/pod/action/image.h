@@ -4,7 +4,10 @@
 
 #include "action.h"
 
-/* Returns the container's next image that is not known to be present: its own, or that of an image volume. */
+/* A prefetch belongs to no container, and sends no event. */
+bool action_is_prefetch(const struct action *a);
+/* Returns the image of a prefetch, or the container's next image that is not known to be present: its own, or that of
+ * an image volume. */
 struct image_want action_wanted_image(const struct action *a);
 
 struct image_lookup {            /* It is known before the credentials are. */

@@ -58,8 +58,9 @@ static void on_pull_progress(void *user, const struct rt_pull_progress *progress
 static void on_image_pulled(void *user, const struct err *err, const void *result)
 {
     struct pull_action *p = user;
+    const bool reports_failure = err && err->code != -ECANCELED && !action_is_prefetch(&p->base);
 
-    if (err && err->code != -ECANCELED && p->base.task.worker && !str_empty(p->lookup.missing_secrets))
+    if (reports_failure && p->base.task.worker && !str_empty(p->lookup.missing_secrets))
         worker_event(p->base.task.worker, REASON_PULL_SECRETS, p->lookup.missing_secrets);
     action_end_with_image(&p->base, err, err ? NULL : result);
 }
@@ -86,13 +87,15 @@ static void on_credentials_to_pull(void *user, const struct err *err, const stru
         .auths = *auths,
         .for_files = want.volume != NULL,
         .for_pod = true,
+        .is_provisional = action_is_prefetch(a) && str_eq(want.pull_policy, "Always"),
         .wasm_first = p->lookup.prefers_wasm,
         .progress = on_pull_progress,
         .runtime_handler = worker_handler(a->task.worker, a->arena),
         .sandbox = &sandbox,
     };
 
-    loop_timer_start(&p->progress_event, PROGRESS_PERIOD_MS);
+    if (!action_is_prefetch(a))
+        loop_timer_start(&p->progress_event, PROGRESS_PERIOD_MS);
     a->request_boot_ns = clock_boot_ns();
     effect("image pull");
     a->op = images->ops->pull(images, &request, &(struct rt_call){ .done = on_image_pulled, .user = p });

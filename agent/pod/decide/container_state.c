@@ -5,6 +5,7 @@
 #include "base/str.h"
 #include "decide/observed.h"
 #include "decide/plan.h"
+#include "decide/prefetch.h"
 #include "decide_private.h"
 
 struct container_record *container_record_at(const struct pod_record *r, size_t i, const char *name)
@@ -140,7 +141,7 @@ bool lane_is_busy(const struct pod_record *r)
     for (int lane = 0; lane < LANE_NR; lane++)
         if (lane != LANE_API && r->live.in_flight[lane] != ACT_NONE)
             return true;
-    return false;
+    return prefetch_any_in_flight(r);
 }
 
 const char *pod_display_name(const struct k8s_pod *pod, char *out, size_t size)

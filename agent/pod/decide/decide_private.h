@@ -64,6 +64,8 @@ void run_stop_withdraw(struct container_record *rec);
 
 /* ---- status/status.c ---- */
 
+enum { STATUS_MAKING_MS = 1000 }; /* A status that only says that containers are being created may wait this long. */
+
 /* Returns NULL if the status has no such condition. */
 const struct k8s_pod_condition *condition_find(const struct k8s_pod_status *s, const char *type);
 

@@ -79,6 +79,7 @@ static void container_record_done(struct container_record *c)
 static void pod_live_done(struct pod_live *l)
 {
     map_done(&l->volume_readiness);
+    map_destroy(&l->prefetches, free);
     retry_clear(&l->volumes);
     retry_clear(&l->sandbox);
     retry_clear(&l->volumes_teardown);
@@ -197,6 +198,8 @@ static const struct {
     [ACT_CONTAINER_PRE_STOP] = { "container.leave", LANE_CONTAINER },
     [ACT_CONTAINER_STOP] = { "container.stop", LANE_CONTAINER },
     [ACT_CONTAINER_REMOVE] = { "container.remove", LANE_CONTAINER },
+    [ACT_PREFETCH_CHECK] = { "prefetch.check", LANE_PREFETCH },
+    [ACT_PREFETCH_PULL] = { "prefetch.pull", LANE_PREFETCH },
     [ACT_SANDBOX_CREATE] = { "sandbox.create", LANE_SANDBOX },
     [ACT_SANDBOX_STOP] = { "sandbox.stop", LANE_SANDBOX },
     [ACT_SANDBOX_REMOVE] = { "sandbox.remove", LANE_SANDBOX },

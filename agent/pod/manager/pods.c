@@ -247,6 +247,15 @@ static void pods_on_probing(void *user, const char *uid, bool is_probing)
         worker_note_probing(w, is_probing);
 }
 
+static void pods_on_listening(void *user, const char *uid, const char *container)
+{
+    struct pod_worker *w = worker_get(user, uid);
+    const struct now now = clock_now();
+
+    if (w)
+        pod_timeline_record_listening(&w->timeline, worker_pod(w), container, &now);
+}
+
 static void pods_on_devices(void *user, const char *uid)
 {
     struct pod_worker *w = worker_get(user, uid);
@@ -322,6 +331,7 @@ int pods_new(const struct pod_settings *settings, const struct pod_providers *pr
     }
     providers->runtime->set_events(providers->runtime, pods_on_event, p);
     probes_listen(providers->probes, pods_on_probed, p);
+    probes_on_listening(providers->probes, pods_on_listening);
     if (settings->allows_sleep)
         probes_on_probing(providers->probes, pods_on_probing);
     pods_adopt_running(p);

@@ -131,6 +131,7 @@ static void request_dependencies(struct pod_worker *w, struct pod_pass *pass)
         dependencies->refs = refs->ops->known(refs, w->object);
         worker_observe_pinning(w, observed, pass->arena);
         dependencies->awaits_network_policy = worker_awaits_network_policy(w, observed);
+        dependencies->awaits_address = worker_awaits_address(w, observed, &pass->now);
         dependencies->awaits_devices = !worker_has_devices(w, pass->arena);
         break;
     case STAGE_STOPPING:
@@ -227,8 +228,13 @@ static void schedule_next_pass(struct pod_worker *w, const struct pod_pass *pass
     const struct now *now = &pass->now;
     const int64_t boost_wake_boot_ns = worker_reconcile_boost(w, &pass->observed, now);
     const int64_t deadlines_ns[] = {
-        pass->plan.wake_boot_ns,   pass->sleep_wake_boot_ns, boost_wake_boot_ns,
-        w->admission.wake_boot_ns, worker_checkpoint_due(w), status_sync_due(&w->status, worker_pod(w), w->record, now),
+        pass->plan.wake_boot_ns,
+        pass->sleep_wake_boot_ns,
+        boost_wake_boot_ns,
+        w->admission.wake_boot_ns,
+        worker_checkpoint_due(w),
+        status_sync_due(&w->status, worker_pod(w), w->record, now),
+        w->address.wait.until_boot_ns,
     };
     int64_t due_ns = 0;
 
@@ -275,6 +281,8 @@ static void pass_finish(struct pod_worker *w, struct pod_pass *pass)
 {
     struct pods *p = w->pods;
 
+    pod_timeline_update(&w->timeline, worker_pod(w), w->record, &pass->observed, w->admission.arrival_boot_ns,
+                        &pass->now);
     for (size_t i = 0; i < pass->observed.containers_len; i++)
         rt_container_unref(pass->observed.containers[i]);
     pod_plan_done(&pass->plan);

@@ -2,6 +2,7 @@
 /* views.c - read-only views of pods, for the rest of the agent. */
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -44,6 +45,17 @@ static struct pod_view view_of(const struct pod_worker *w)
 size_t pods_len(const struct pods *p)
 {
     return map_len(&p->workers);
+}
+
+bool pods_describe_start(const struct pods *p, const char *uid, struct buf *out)
+{
+    const struct pod_worker *w = worker_get(p, uid);
+    const struct now now = clock_now();
+
+    if (!w)
+        return false;
+    pod_timeline_describe(&w->timeline, worker_pod(w), &now, out);
+    return true;
 }
 
 struct pods_starts pods_starts(const struct pods *p)

@@ -27,20 +27,26 @@ static bool has_started_in(const struct rt_container *run, const char *sandbox_i
     return run->started_wall_ns && str_eq(run->sandbox_id, sandbox_id);
 }
 
-/* Later containers do not wait, so that they can restart while the policies cannot be read. */
-static bool is_before_first_start(const struct pod_record *r, const char *sandbox_id)
+static bool has_had_process(const struct pod_record *r, const char *sandbox_id)
 {
-    bool has_created = false;
-
     for (size_t i = 0; i < r->containers_len; i++) {
         const struct container_record *c = &r->containers[i];
 
         if (has_started_in(c->current, sandbox_id) || has_started_in(c->previous, sandbox_id))
-            return false;
-        if (c->current->state == RT_CONTAINER_CREATED)
-            has_created = true;
+            return true;
     }
-    return has_created;
+    return false;
+}
+
+/* Later containers do not wait, so that they can restart while the policies cannot be read. */
+static bool is_before_first_start(const struct pod_record *r, const char *sandbox_id)
+{
+    if (has_had_process(r, sandbox_id))
+        return false;
+    for (size_t i = 0; i < r->containers_len; i++)
+        if (r->containers[i].current->state == RT_CONTAINER_CREATED)
+            return true;
+    return false;
 }
 
 bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *observed)
@@ -58,4 +64,39 @@ bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observe
     if (worker_warning_is_new(&w->warnings.network_policy, warning))
         worker_event(w, REASON_NETWORK_POLICY_FAILED, warning);
     return true;
+}
+
+/* A static pod does not wait, because it must be able to start the API server. */
+static bool other_nodes_need_address(struct pod_worker *w, const struct observed_sandbox *sandbox)
+{
+    struct pod_network_policy *policy = w->pods->providers->network_policy;
+
+    if (pod_is_static(worker_pod(w)) || has_had_process(w->record, sandbox->id))
+        return false;
+    return policy->is_selected_as_client(policy, w->record->uid);
+}
+
+bool worker_awaits_address(struct pod_worker *w, const struct pod_observed *observed, const struct now *now)
+{
+    struct worker_address *address = &w->address;
+
+    if (!w->pods->providers->network_policy || !w->object || !observed->sandboxes_len)
+        return false;
+    const struct observed_sandbox *sandbox = &observed->sandboxes[0];
+    if (!sandbox->ready || !sandbox->ips_len)
+        return false;
+
+    if (!address->has_sandbox || address->sandbox_attempt != sandbox->attempt) {
+        *address = (struct worker_address){ .has_sandbox = true, .sandbox_attempt = sandbox->attempt };
+        if (other_nodes_need_address(w, sandbox))
+            address->wait = address_wait_begin(now->boot_ns);
+    }
+
+    if (str_eq(worker_pod(w)->status.pod_ip, sandbox->ips[0]))
+        address_wait_record_published(&address->wait, now->boot_ns);
+    else if (w->status.retry.delay_ms)
+        address->wait.until_boot_ns = 0; /* The API server is unreachable, or rejects the status. */
+
+    w->status.address_is_awaited = now->boot_ns < address->wait.until_boot_ns;
+    return w->status.address_is_awaited;
 }

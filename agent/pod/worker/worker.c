@@ -200,6 +200,7 @@ void worker_free(struct pod_worker *w)
     free(w->checkpoint.error);
     free(w->sleep);
     free(w->waits_for);
+    pod_timeline_done(&w->timeline);
     free(w);
     pods_wake_waiting(p);
     qos_cgroups_update(p);

@@ -133,6 +133,8 @@ static char *shared_pull_key_of(const char *text, const struct rt_pull_request *
         buf_puts(&b, "files");
     if (req->for_pod)
         buf_puts(&b, "pod");
+    if (req->is_provisional)
+        buf_puts(&b, "provisional");
     shared_pull_key_add(&b, req->auths.items, req->auths.len);
     shared_pull_key_add(&b, req->auths.others, req->auths.others_len);
     return buf_take(&b);

@@ -172,6 +172,8 @@ static const char *start_waits_for(const struct planner *p, const struct contain
         return "the update of the cpusets";
     if (p->observed->dependencies.awaits_network_policy)
         return "the rules of its NetworkPolicies";
+    if (p->observed->dependencies.awaits_address)
+        return "other nodes to learn its address";
     if (p->before != PROGRESS_PAST)
         return "the containers before it";
     return NULL;

@@ -2,7 +2,7 @@
 /*
  * plan.c - the plan of one pod. What is planned depends on the pod's stage, which is derived and never stored:
  *
- *   ACTIVE      the containers (containers.c), their volumes (volumes.c), a resize and the sandbox
+ *   ACTIVE      the containers (containers.c, prefetch.c), their volumes (volumes.c), a resize and the sandbox
  *   STOPPING    the stop of the main containers together, and then of the sidecars in reverse order (stop.c)
  *   CLEANING    the removal of the containers, the volumes, the sandbox and the pod's directory (cleanup.c)
  *   REPORTING   the deletion of the Pod object, once its final status has been delivered
@@ -174,6 +174,7 @@ static void plan_active(struct planner *p)
         return;
     }
     plan_containers(p);
+    plan_prefetches(p);
     plan_resize(p);
     plan_remove_old_runs(p);
     plan_volumes(p);

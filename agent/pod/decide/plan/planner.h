@@ -47,6 +47,11 @@ bool planner_may_try(struct planner *p, const struct retry *retry);
 /* Creates, starts, restarts and replaces the containers of an active pod. */
 void plan_containers(struct planner *p);
 
+/* ---- prefetch.c ---- */
+
+/* Pulls the images of the containers for which plan_containers() has had to wait. */
+void plan_prefetches(struct planner *p);
+
 /* ---- volumes.c ---- */
 
 void plan_volumes(struct planner *p);

@@ -631,103 +631,6 @@ bool pod_status_is_final(const struct k8s_pod *pod, const struct pod_record *r, 
                        count_shown_ends(s->ephemeral_container_statuses.items, s->ephemeral_container_statuses.len, r);
 }
 
-/*
- * News is what somebody waits for: a phase, a condition that traffic or a rollout follows, what a container does. The
- * rest (an address before anything listens on it, an id, a word about the sandbox) is as good a moment later, together
- * with what comes next.
- */
-
-enum { MOMENT_MS = 200, MAKING_MS = 1000 };
-
-static const char *ready_status(const struct k8s_pod_status *s)
-{
-    const struct k8s_pod_condition *ready = condition_find(s, "Ready");
-    return ready ? ready->status : NULL;
-}
-
-static const char *waiting_reason(const struct k8s_container_status *c)
-{
-    return c->state.waiting ? c->state.waiting->reason : NULL;
-}
-
-static bool does_another_thing(const struct k8s_container_status *a, const struct k8s_container_status *b)
-{
-    return !str_eq(a->name, b->name) || a->ready != b->ready || a->restart_count != b->restart_count ||
-           !a->state.running != !b->state.running || !a->state.terminated != !b->state.terminated ||
-           !str_eq(waiting_reason(a), waiting_reason(b));
-}
-
-static bool lists_differ(const struct k8s_container_status *a, size_t a_len, const struct k8s_container_status *b,
-                         size_t b_len)
-{
-    if (a_len != b_len)
-        return true;
-    for (size_t i = 0; i < a_len; i++)
-        if (does_another_thing(&a[i], &b[i]))
-            return true;
-    return false;
-}
-
-#define LISTS_DIFFER(member) lists_differ(a->member.items, a->member.len, b->member.items, b->member.len)
-
-/* The first status of a pod says that its containers are being made, which its binding has said. */
-static bool only_begins(const struct k8s_pod_status *a, const struct k8s_pod_status *b)
-{
-    if (a->container_statuses.len || a->init_container_statuses.len || !str_eq(b->phase, "Pending"))
-        return false;
-    for (size_t i = 0; i < b->container_statuses.len; i++)
-        if (!str_eq(waiting_reason(&b->container_statuses.items[i]), "ContainerCreating"))
-            return false;
-    return b->init_container_statuses.len == 0;
-}
-
-static bool is_news(const struct k8s_pod_status *a, const struct k8s_pod_status *b)
-{
-    return !str_eq(a->phase, b->phase) || !str_eq(a->reason, b->reason) || !str_eq(ready_status(a), ready_status(b)) ||
-           LISTS_DIFFER(init_container_statuses) || LISTS_DIFFER(container_statuses) ||
-           LISTS_DIFFER(ephemeral_container_statuses);
-}
-
-/* The sandbox of a finished pod stops within milliseconds. As with the kubelet, one status then reports both. */
-static bool awaits_sandbox_stop(const struct k8s_pod_status *s)
-{
-    const struct k8s_pod_condition *sandbox = condition_find(s, ready_to_start_type);
-
-    return phase_is_terminal(phase_from_name(s->phase)) && sandbox && str_eq(sandbox->status, "True");
-}
-
-/* In a burst a start takes longer than a moment, and a first status for each pod would slow it further. */
-int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_status *a,
-                               const struct k8s_pod_status *b)
-{
-    if (!only_begins(a, b))
-        return is_news(a, b) && !awaits_sandbox_stop(b) ? 0 : MOMENT_MS;
-    for (size_t i = 0; i < r->containers_len; i++)
-        if (r->containers[i].live.in_flight == ACT_IMAGE_PULL)
-            return MOMENT_MS;
-    return MAKING_MS;
-}
-
-static bool any_is_running(const struct k8s_container_status *items, size_t len)
-{
-    for (size_t i = 0; i < len; i++)
-        if (items[i].state.running)
-            return true;
-    return false;
-}
-
-/* A deletion changes the observed generation, the containers' states, the phase, and then the sandbox's condition.
- * Each write comes back as a whole pod in the watch, so the first three wait for the last. */
-int64_t pod_status_deleted_may_wait_ms(const struct k8s_pod_status *a, const struct k8s_pod_status *b)
-{
-    const bool running = any_is_running(b->container_statuses.items, b->container_statuses.len) ||
-                         any_is_running(b->init_container_statuses.items, b->init_container_statuses.len);
-
-    if (phase_is_terminal(phase_from_name(b->phase)))
-        return awaits_sandbox_stop(b) ? MOMENT_MS : 0;
-    return running && is_news(a, b) ? 0 : MAKING_MS;
-}
-
 /* Since when one run of a container takes the place of another; 0: none does. One that ends by itself has its end
  * reported first, and its wait; one that had to go for the next is reported when that one runs. */
 static int64_t makes_place_since(const struct k8s_pod *pod, const struct container_ref *ref,
@@ -762,7 +665,7 @@ int64_t pod_status_stands_until(const struct k8s_pod *pod, const struct pod_reco
         int64_t own_ns = c ? makes_place_since(pod, &ref, c, policy, now) : 0;
         since_ns = own_ns > since_ns ? own_ns : since_ns;
     }
-    return since_ns ? since_ns + MAKING_MS * NS_PER_MS : 0;
+    return since_ns ? since_ns + STATUS_MAKING_MS * NS_PER_MS : 0;
 }
 
 /* ---- addresses ---- */

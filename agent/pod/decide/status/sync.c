@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/str.h"
 #include "decide/backoff.h"
 #include "decide/status.h"
 
@@ -141,6 +142,18 @@ bool status_sync_verify(struct status_sync *s, const struct k8s_pod *pod, struct
 
 /* ---- Sending ---- */
 
+static int64_t status_hold_ms(const struct status_sync *s, const struct k8s_pod *pod, const struct pod_record *r)
+{
+    const struct k8s_pod_status *before = status_of_server(s, pod);
+    const struct k8s_pod_status *after = s->latest.status;
+
+    if (pod->metadata.deletion_timestamp.has)
+        return pod_status_deleted_may_wait_ms(before, after);
+    if (s->address_is_awaited && !str_eq(before->pod_ip, after->pod_ip))
+        return 0;
+    return pod_status_may_wait_ms(r, before, after);
+}
+
 /* A status that no client waits for is held back briefly, so that it is combined with the next one. Every request also
  * waits for the writer's rate limit. */
 static int64_t held_until(const struct status_sync *s, const struct k8s_pod *pod, const struct pod_record *r)
@@ -150,9 +163,7 @@ static int64_t held_until(const struct status_sync *s, const struct k8s_pod *pod
     if (!has_pending_status(s) || server_has_revision(s, next))
         return 0;
     const int64_t rate_limit_ns = k8s_writer_due_ms(&s->writer, next->revision, 0) * NS_PER_MS;
-    const int64_t hold_ms = pod->metadata.deletion_timestamp.has
-                                ? pod_status_deleted_may_wait_ms(status_of_server(s, pod), s->latest.status)
-                                : pod_status_may_wait_ms(r, status_of_server(s, pod), s->latest.status);
+    const int64_t hold_ms = status_hold_ms(s, pod, r);
     const int64_t hold_ns = hold_ms ? s->pending_since_boot_ns + hold_ms * NS_PER_MS : 0;
 
     return rate_limit_ns > hold_ns ? rate_limit_ns : hold_ns;

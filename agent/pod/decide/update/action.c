@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/prefetch.h"
 #include "decide/status.h"
 #include "decide/volume_readiness.h"
 #include "decide_private.h"
@@ -171,7 +172,9 @@ void record_action_start(struct pod_record *r, const struct k8s_pod *pod, const 
 {
     const struct action_update u = action_update_of(r, pod, a->container, policy, now, events);
 
-    if (u.c)
+    if (act_lane(a->act) == LANE_PREFETCH)
+        prefetch_record_start(r, a, now);
+    else if (u.c)
         start_container_action(&u, a);
     else
         start_pod_action(&u, a);
@@ -223,6 +226,28 @@ static bool image_name_is_invalid(const struct action_update *u, const struct po
     return true;
 }
 
+static void add_pulled_event(const struct action_update *u, int64_t duration_ns, uint64_t bytes)
+{
+    char took[32];
+
+    k8s_duration_print(duration_ns, took);
+    CONTAINER_EVENT(u, REASON_PULLED, current_image_name(u), took, took, (unsigned long long)bytes);
+}
+
+/* The first container that uses a prefetched image reports the pull, so the events keep the kubelet's order. */
+static void add_present_events(const struct action_update *u)
+{
+    struct prefetch *prefetch = prefetch_find(u->r, current_image_name(u));
+
+    if (!prefetch || prefetch->state != PREFETCH_PULLED) {
+        CONTAINER_EVENT(u, REASON_PRESENT, current_image_name(u));
+        return;
+    }
+    CONTAINER_EVENT(u, REASON_PULLING, current_image_name(u));
+    add_pulled_event(u, prefetch->pull_duration_ns, prefetch->image_bytes);
+    prefetch->state = PREFETCH_OVER;
+}
+
 static void end_image_check(const struct action_update *u, const struct pod_result *result)
 {
     const char *policy = current_image_want(u).pull_policy;
@@ -237,7 +262,7 @@ static void end_image_check(const struct action_update *u, const struct pod_resu
         CONTAINER_EVENT(u, REASON_IMAGE_INSPECT_EVENT, current_image_name(u), or_unknown(result->message));
         record_image_failure(u, REASON_IMAGE_INSPECT, result->message);
     } else if (result->image_id) {
-        CONTAINER_EVENT(u, REASON_PRESENT, current_image_name(u));
+        add_present_events(u);
         record_image_present(u, result);
     } else if (str_eq(policy, "Never")) {
         CONTAINER_EVENT(u, REASON_NEVER_PULL_EVENT, current_image_name(u));
@@ -260,9 +285,11 @@ static const char *pull_reason(const char *given)
 static void end_image_pull(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code == 0) {
-        char took[32];
-        k8s_duration_print(u->now->boot_ns - u->c->live.began_boot_ns, took);
-        CONTAINER_EVENT(u, REASON_PULLED, current_image_name(u), took, took, (unsigned long long)result->image_bytes);
+        struct prefetch *prefetch = prefetch_find(u->r, current_image_name(u));
+
+        add_pulled_event(u, u->now->boot_ns - u->c->live.began_boot_ns, result->image_bytes);
+        if (prefetch && prefetch->state == PREFETCH_PULLED)
+            prefetch->state = PREFETCH_OVER;
         record_image_present(u, result);
         for (size_t i = 0; i < u->r->containers_len; i++) /* The other containers check their images again. */
             if (u->r->containers[i].live.image == IMAGE_ABSENT)
@@ -492,7 +519,9 @@ void record_action_result(struct pod_record *r, const struct k8s_pod *pod, const
 {
     const struct action_update u = action_update_of(r, pod, result->container, policy, now, events);
 
-    if (!result->container)
+    if (act_lane(result->act) == LANE_PREFETCH)
+        prefetch_record_result(r, result, now);
+    else if (!result->container)
         end_pod_action(&u, result);
     else if (u.c) /* Otherwise the container has left the record meanwhile. */
         end_container_action(&u, result);

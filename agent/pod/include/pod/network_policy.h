@@ -12,4 +12,6 @@ struct pod_network_policy {
     /* Returns whether the sandbox's first container may start. If not, pods_wake() follows, and *ret_warning may be set
      * to a borrowed reason. arrival_boot_ns is 0 for a static pod, and for one that an earlier agent has admitted. */
     bool (*may_start)(struct pod_network_policy *p, const char *uid, int64_t arrival_boot_ns, const char **ret_warning);
+    /* Returns true if a policy in the cluster may admit the pod's connections by a selector. */
+    bool (*is_selected_as_client)(struct pod_network_policy *p, const char *uid);
 };

@@ -120,6 +120,8 @@ bool pods_next(const struct pods *p, size_t *i, struct pod_view *ret);
 bool pods_next_active(const struct pods *p, size_t *i, struct pod_view *ret);
 bool pods_find(const struct pods *p, const char *namespace_, const char *name, struct pod_view *ret);
 bool pods_find_uid(const struct pods *p, const char *uid, struct pod_view *ret);
+/* Appends the timeline of the pod's last start as text. Returns false if there is no such pod. */
+bool pods_describe_start(const struct pods *p, const char *uid, struct buf *out);
 
 struct pods_starts {                        /* since the agent's start */
     uint64_t good, failed;                  /* containers */

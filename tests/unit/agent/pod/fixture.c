@@ -99,10 +99,12 @@ const char *fixture_plan(const struct k8s_pod *pod, const struct pod_record *r, 
     pod_plan(pod, r, seen, &fixture_policy, &now, &plan);
     size_t len = 0;
     text[0] = '\0';
-    for (size_t i = 0; i < plan.len; i++)
+    for (size_t i = 0; i < plan.len; i++) {
+        const char *subject = str_or(plan.actions[i].container, plan.actions[i].image.image);
+
         len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s%s%s", i ? ", " : "",
-                                act_name(plan.actions[i].act), plan.actions[i].container ? " " : "",
-                                str_or(plan.actions[i].container, ""));
+                                act_name(plan.actions[i].act), subject ? " " : "", str_or(subject, ""));
+    }
     if (ret_wake_ms)
         *ret_wake_ms = plan.wake_boot_ns ? (plan.wake_boot_ns - now.boot_ns) / NS_PER_MS : -1;
     return text;

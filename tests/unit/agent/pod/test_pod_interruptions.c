@@ -283,7 +283,7 @@ FACT(an_init_container_is_not_interrupted_for_a_new_image)
 {
     scene_use(POD_SPEC("Never", "{'name':'i','image':'new'}", CONTAINER("a", "")));
     scene_see("s0 i=run", 400);
-    assert_string_equal(scene_plan(400), "");
+    assert_string_equal(scene_plan(400), "prefetch.check i");
 }
 
 FACT(a_stop_that_changes_the_meaning_of_the_exit_waits_for_the_save_but_not_for_long)

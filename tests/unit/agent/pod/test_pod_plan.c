@@ -169,7 +169,7 @@ FACT(no_sandbox_is_made_for_volumes_that_cannot_be_had)
     scene_see("-volumes", 0);
     scene_end((struct pod_result){ .act = ACT_VOLUMES_PREPARE, .code = -ENOENT, .message = "no such secret" }, 0);
     expect("", 0, "");
-    expect("", 1000, "volumes.prepare");
+    expect("", 1000, "prefetch.check i, volumes.prepare");
 }
 
 FACT(a_container_is_made_but_not_started_while_its_volumes_wait_for_a_token)

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/arena.h"
+#include "decide/containers.h"
 #include "decide/reasons.h"
 
 enum pod_act {
@@ -25,6 +26,9 @@ enum pod_act {
     ACT_CONTAINER_PRE_STOP, /* id, grace_ms: its preStop hook alone, while the stop itself waits for its turn */
     ACT_CONTAINER_STOP,     /* id, grace_ms */
     ACT_CONTAINER_REMOVE,   /* id: of one that no longer runs; its log goes with the pod or when another is two ahead */
+    /* lane: the image (prefetch.h) */
+    ACT_PREFETCH_CHECK, /* image */
+    ACT_PREFETCH_PULL,  /* image */
     /* lane: the sandbox */
     ACT_SANDBOX_CREATE, /* attempt */
     ACT_SANDBOX_STOP,   /* id */
@@ -48,6 +52,7 @@ const char *act_name(enum pod_act act); /* "container.create", for logs and test
 
 enum pod_lane {
     LANE_CONTAINER, /* one for each */
+    LANE_PREFETCH,  /* one for each image */
     LANE_SANDBOX,
     LANE_RESIZE,
     LANE_VOLUMES,
@@ -64,6 +69,7 @@ struct pod_action {
     const char *id;        /* borrowed from observed or record; of a creation: the sandbox */
     uint32_t attempt;
     int64_t grace_ms;
+    struct image_want image; /* borrowed from the pod */
 };
 
 struct pod_event { /* about the pod, or one of its containers */
@@ -87,11 +93,12 @@ void pod_events_done(struct pod_events *e);
 struct pod_result {
     enum pod_act act;
     const char *container;
+    const char *image;  /* of a prefetch */
     int code;           /* 0, or negative errno */
     const char *reason; /* CamelCase of the failure, NULL: none given */
     const char *message;
     bool reported; /* ACT_CONTAINER_START: that it has started was said already, before its hook */
-    /* of ACT_IMAGE_CHECK and ACT_IMAGE_PULL */
+    /* of the check or the pull of an image */
     const char *image_id;  /* NULL: not here */
     const char *image_ref; /* a digest reference if it has one, else image_id */
     uint64_t image_bytes;

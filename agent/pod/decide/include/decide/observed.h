@@ -38,6 +38,7 @@ struct pod_dependencies {
     bool awaits_devices;        /* Neither a sandbox nor a container may be created yet. */
     bool awaits_cpusets;        /* No container may be started yet. */
     bool awaits_network_policy; /* likewise */
+    bool awaits_address;        /* likewise; see address_wait.h */
     bool has_claims;            /* A resource claim may be prepared, so the pod's phase must not become terminal. */
 };
 

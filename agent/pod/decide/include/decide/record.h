@@ -169,6 +169,8 @@ struct pod_live {
     bool volumes_stale;          /* A source of their content has changed since they were last prepared. */
     bool contents_stale;         /* The same since they were last prepared or refreshed. */
 
+    struct map prefetches; /* image → struct prefetch */
+
     char *unsupported; /* a message that names the pod's unsupported fields, or NULL */
     bool replaced;     /* The reason in unsupported is that the node does the pod's job itself. */
     bool reported_unsupported, reported_network;

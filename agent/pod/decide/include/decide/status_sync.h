@@ -29,7 +29,8 @@ struct status_sync {                 /* All zero is the initial state. */
     uint64_t hash, revision;         /* of the agent's own fields in latest */
     int64_t pending_since_boot_ns;   /* since when the server has lacked the latest status */
     bool in_flight;
-    bool is_final;     /* The object shows the final status, so the three snapshots are empty. */
+    bool address_is_awaited; /* The caller sets it. A status with a new address is then not held back. */
+    bool is_final;           /* The object shows the final status, so the three snapshots are empty. */
     bool was_observed; /* The object has had its phase and conditions, so another client has made any later change. */
     bool is_shown;     /* The object shows all of it. A difference in the details may come from an old watch event. */
     bool was_resent;   /* This revision was sent again because the object never showed it. */

@@ -7,3 +7,5 @@
 void worker_report_network(const struct pod_worker *w);
 void worker_forget_network(const struct pod_worker *w);
 bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *observed);
+/* Returns true while the pod's first process waits for other nodes to learn its address (decide/address_wait.h). */
+bool worker_awaits_address(struct pod_worker *w, const struct pod_observed *observed, const struct now *now);

@@ -6,9 +6,11 @@
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/map.h"
+#include "decide/address_wait.h"
 #include "decide/admission.h"
 #include "decide/resources.h"
 #include "decide/status_sync.h"
+#include "decide/timeline.h"
 #include "pod/pods.h"
 
 struct worker_admission {        /* manager/admission.c */
@@ -21,6 +23,12 @@ struct worker_admission {        /* manager/admission.c */
     int64_t wake_boot_ns;    /* when the wait for a stopping pod ends; 0 if there is none */
     bool support_is_checked; /* The current spec has been checked for unsupported fields. */
     bool fields_are_checked; /* An object from the source has been checked for unknown fields. */
+};
+
+struct worker_address { /* network_policy.c */
+    bool has_sandbox;
+    uint32_t sandbox_attempt; /* to which the wait applies */
+    struct address_wait wait;
 };
 
 struct worker_backend {         /* backend.c */
@@ -91,6 +99,8 @@ struct pod_worker {
     struct loop_timer status_verification; /* status.c */
     bool status_is_denied;                 /* status.c: there was a 401 or 403 since the last success */
     bool has_been_running;                 /* status.c: this agent has computed that phase */
+    struct pod_timeline timeline;
+    struct worker_address address;
     struct worker_admission admission;
     struct worker_backend backend;
     struct worker_boost boost;

@@ -91,8 +91,9 @@ struct server_pods {
     void *user;
     /* A PodList as JSON. running: of pods of which something runs, the names and images of that alone. */
     struct httpd_body *(*list)(void *user, bool running);
-    void (*waits)(void *user, struct buf *out);  /* why pods wait: a line each, its UID and a sentence */
-    void (*probes)(void *user, struct buf *out); /* Prometheus text; NULL: nothing is probed */
+    void (*waits)(void *user, struct buf *out); /* why pods wait: a line each, its UID and a sentence */
+    bool (*timeline)(void *user, const char *uid, struct buf *out); /* of its last start; false: there is no such pod */
+    void (*probes)(void *user, struct buf *out);                    /* Prometheus text; NULL: nothing is probed */
     size_t (*volumes)(void *user, struct arena *arena, const struct server_volume **ret);
     /* Where the log is, and of which run of the container; both are the server's to free. The subject is the pod's.
      * 0; SERVER_NOT_FOUND and SERVER_BAD_REQUEST with the text for the client in err. */
