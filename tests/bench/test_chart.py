@@ -63,6 +63,15 @@ class Chart(unittest.TestCase):
             ("Install the rules of 10,000 Services", ["40.0 s", "4.0 s"], [500, 50]),
         ])
 
+    def test_the_rolling_update_comes_first_and_keeps_the_other_figures(self):
+        self.draw("--cluster", self.directory)
+        others = figures_of(self.picture)
+        for note in "50.00 of 100.00 s", "20.00 of 100.00 s":
+            self.write("rollout.json", [{"name": "rolling update: share of the kubelet's time", "note": note}])
+            self.draw("--rollout", self.directory)
+        self.assertEqual(figures_of(self.picture),
+                         [("Update ten Tomcat replicas, one at a time", ["100 s", "20.0 s"], [500, 100]), *others])
+
     def test_incomplete_results_are_rejected(self):
         self.write("network.json", [{"name": "5 pods, 100 Services, 20 policies: memory", "note": "1.00 of 2.00 MiB"}])
         self.draw("--cluster", self.directory, "--network", self.directory, error="default sizes")

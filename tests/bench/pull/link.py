@@ -73,4 +73,6 @@ def serve(port: int, registry_port: int) -> None:
 
 
 if __name__ == "__main__":
+    if len(sys.argv) > 3:  # link.py PORT REGISTRY_PORT [BYTES_PER_S]
+        LINK.bytes_per_s = float(sys.argv[3])
     serve(int(sys.argv[1]), int(sys.argv[2]))
