@@ -25,6 +25,8 @@ static struct rt_network *network;
 static void enter(void)
 {
     node_enter();
+    if (node_shell("command -v iptables-legacy && ! unshare -n sh -c 'iptables-legacy -S && ip6tables-legacy -S'") == 0)
+        SKIP_PROGRAM("the kernel has no iptables-legacy");
     node_add_outside();
     RUN("ip address add " NODE6 "/64 dev up0 nodad && ip address add fe80::1/64 dev up0 nodad");
     RUN("nsenter --net=" OUTSIDE " ip address add " OUTSIDE6 "/64 dev eth0 nodad");
@@ -252,6 +254,9 @@ FACT(a_pod_cannot_remove_its_egress_limit)
     const struct rt_network_pod pod = { .sandbox_id = "a", .netns_path = node_add_netns("a"), .egress_bits = 100000 };
     static const char datagram[1000];
 
+    if (node_shell("unshare -n sh -c 'ip link add i type ifb && tc qdisc add dev lo ingress && tc filter add dev lo "
+                   "ingress u32 match u32 0 0 action mirred egress redirect dev i'") != 0)
+        SKIP("the kernel has no ifb, u32 or mirred");
     start(RT_FORWARD_RULES_NEVER);
     assert_int_equal(node_attach(loop, network, &pod).err.code, 0);
     wait_until_pod_gets_out("the start");
