@@ -209,7 +209,8 @@ static void put_firewalld_zone(const char *zones, const char *policies, const st
     buf_printf(out, FIREWALLD_COMMAND "--zone=oarsman --change-interface=%s", needs->bridge);
     if (!has_policy)
         buf_puts(out, FIREWALLD_COMMAND "--new-policy=to-oarsman");
-    buf_puts(out, FIREWALLD_COMMAND "--policy=to-oarsman --add-ingress-zone=ANY --add-egress-zone=oarsman");
+    buf_puts(out, FIREWALLD_COMMAND "--policy=to-oarsman --add-ingress-zone=ANY");
+    buf_puts(out, FIREWALLD_COMMAND "--policy=to-oarsman --add-egress-zone=oarsman");
     buf_puts(out, FIREWALLD_COMMAND "--policy=to-oarsman --set-target=ACCEPT");
 }
 

@@ -95,6 +95,7 @@ FACT(only_the_missing_firewalld_rules_for_the_network_are_suggested)
 
     assert_non_null(strstr(all, "--change-interface=pods0"));
     assert_non_null(strstr(all, "--new-policy=to-oarsman"));
+    assert_non_null(strstr(all, "--add-ingress-zone=ANY\n")); /* firewall-cmd takes one such option at a time. */
     assert_non_null(strstr(all, "--add-interface=flannel-v6.1"));
     assert_non_null(strstr(all, "family=ipv6 source address=NODE_IPV6_SUBNET port port=8472"));
     assert_true(strstr(port, "port=8472") && !strstr(port, "interface"));
