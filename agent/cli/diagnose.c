@@ -120,7 +120,10 @@ static size_t diagnose_firewall(const char *socket, struct buf *text)
 
     if (!str_eq(value_of_flag(flags, "network-mode"), "bridge"))
         return 0;
-    firewall_add_pod_ranges(&needs);
+    AUTO(strv_free) char **dns = strv_split(value_of_flag(flags, "cluster-dns"), '"'); /* an array in JSON */
+
+    firewall_add_addresses(&needs);
+    firewall_add_cluster_dns(&needs, dns);
     if (needs.serves)
         add_tunnels_of_flags(&needs, flags);
     AUTO(strv_free) char **warnings = firewall_network_warnings(&needs);

@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/file.h"
+#include "base/ip.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/proc.h"
@@ -244,7 +245,7 @@ static const unsigned char *bytes_of_sockaddr(const struct sockaddr *address, in
     return (const unsigned char *)address + offset;
 }
 
-static void add_bridge_address(struct firewall_needs *needs, const struct ifaddrs *a)
+static void add_interface_address(struct firewall_needs *needs, const struct ifaddrs *a)
 {
     const int family = a->ifa_addr->sa_family == AF_INET ? FIREWALL_IPV4 : FIREWALL_IPV6;
     const unsigned char *mask = bytes_of_sockaddr(a->ifa_netmask, family);
@@ -253,22 +254,41 @@ static void add_bridge_address(struct firewall_needs *needs, const struct ifaddr
     memcpy(range.address, bytes_of_sockaddr(a->ifa_addr, family), range.address_len);
     if (family == FIREWALL_IPV6 && range.address[0] == 0xfe) /* link-local */
         return;
+    if (!str_eq(a->ifa_name, needs->bridge)) {
+        range.prefix_len = 8 * (unsigned)range.address_len;
+        if (!is_container_interface(a->ifa_name) && needs->addresses_len < ARRAY_LEN(needs->addresses))
+            needs->addresses[needs->addresses_len++] = range;
+        return;
+    }
     for (size_t i = 0; i < range.address_len; i++)
         range.prefix_len += (unsigned)__builtin_popcount(mask[i]);
     needs->pods[family] = range;
     needs->has_family[family] = true;
 }
 
-void firewall_add_pod_ranges(struct firewall_needs *needs)
+void firewall_add_cluster_dns(struct firewall_needs *needs, char *const *addresses)
+{
+    for (; addresses && *addresses; addresses++) {
+        const struct ip_address address = ip_address_parse(*addresses);
+        struct cidr *services = &needs->services[address.len == 4 ? FIREWALL_IPV4 : FIREWALL_IPV6];
+
+        if (address.len == 0)
+            continue;
+        *services = (struct cidr){ .address_len = address.len, .prefix_len = 8U * address.len };
+        memcpy(services->address, address.bytes, address.len);
+    }
+}
+
+void firewall_add_addresses(struct firewall_needs *needs)
 {
     struct ifaddrs *all = NULL;
 
     if (getifaddrs(&all) == 0) {
         for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
-            if (!str_eq(a->ifa_name, needs->bridge) || !a->ifa_addr || !a->ifa_netmask)
+            if (!a->ifa_addr || !a->ifa_netmask)
                 continue;
             if (a->ifa_addr->sa_family == AF_INET || a->ifa_addr->sa_family == AF_INET6)
-                add_bridge_address(needs, a);
+                add_interface_address(needs, a);
         }
         freeifaddrs(all);
     }

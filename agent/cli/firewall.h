@@ -11,8 +11,9 @@
 char *firewall_port_warning(int64_t port);
 /* Returns a strv with a warning and its commands for each thing that blocks the built-in network. It blocks, too. */
 char **firewall_network_warnings(const struct firewall_needs *needs);
-/* Adds the ranges that the bridge has, and their families. Without any, it assumes IPv4. */
-void firewall_add_pod_ranges(struct firewall_needs *needs);
+/* Adds the machine's addresses, and the bridge's ranges with their families. Without a range, it assumes IPv4. */
+void firewall_add_addresses(struct firewall_needs *needs);
+void firewall_add_cluster_dns(struct firewall_needs *needs, char *const *addresses); /* It skips what is no address. */
 /* Each adds the tunnels that exist on this machine, or with is_planned those that the node's families may need. Call
  * only one of them. mode is the value of network.wireguard.mode. */
 void firewall_add_vxlan(struct firewall_needs *needs, int64_t port, bool is_planned);

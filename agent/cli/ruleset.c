@@ -144,6 +144,20 @@ static bool covers_range(const char *value, const void *wanted)
     return range.prefix_len <= pods->prefix_len && cidr_contains(&range, pods->address, pods->address_len);
 }
 
+/* k3s's manual recommends rules for the ranges of pods and of Services. Those have no node. */
+static bool may_cover_nodes(const char *value, const void *wanted)
+{
+    const struct firewall_needs *needs = wanted;
+
+    for (size_t i = 0; i < needs->addresses_len; i++)
+        if (covers_range(value, &needs->addresses[i]))
+            return true;
+    for (int f = 0; f < FIREWALL_FAMILIES; f++)
+        if (covers_range(value, &needs->pods[f]) || covers_range(value, &needs->services[f]))
+            return false;
+    return true;
+}
+
 static bool covers_port(const char *value, const void *wanted)
 {
     const int64_t port = *(const int64_t *)wanted;
@@ -203,10 +217,9 @@ static bool rule_admits_tunnel(char *const *words, const struct firewall_needs *
         return match_has_value(words, PORT, covers_port, &port);
     if (is_dispatch && !has_any_word(words, ACCEPT))
         return false;
-    for (int f = 0; f < FIREWALL_FAMILIES; f++)
-        if (match_has_value(words, SOURCE, covers_range, &needs->pods[f]))
-            return false;
-    if (values_of_match(words, SOURCE) || has_any_word(words, WORDS("udp", "--match-set")))
+    if (values_of_match(words, SOURCE))
+        return match_has_value(words, SOURCE, may_cover_nodes, needs);
+    if (has_any_word(words, WORDS("udp", "--match-set")))
         return true;
     if (is_dispatch)
         return map_accepts_other_interface(words, needs->bridge);

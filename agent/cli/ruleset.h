@@ -9,13 +9,17 @@
 #include "base/cidr.h"
 
 enum { FIREWALL_IPV4, FIREWALL_IPV6, FIREWALL_FAMILIES };
+enum { FIREWALL_ADDRESSES_MAX = 32 };
 
 struct firewall_needs {
     const char *bridge;
     bool has_family[FIREWALL_FAMILIES];
-    struct cidr pods[FIREWALL_FAMILIES]; /* this node's ranges; address_len is 0 if one is not known */
-    bool serves;                         /* The node forwards connections for Services. */
-    bool expects_forward_rules;          /* The agent is about to add its rules to iptables. */
+    struct cidr pods[FIREWALL_FAMILIES];           /* this node's ranges; address_len is 0 if one is not known */
+    struct cidr services[FIREWALL_FAMILIES];       /* an address in the range of Services, likewise */
+    struct cidr addresses[FIREWALL_ADDRESSES_MAX]; /* of this machine */
+    size_t addresses_len;
+    bool serves;                /* The node forwards connections for Services. */
+    bool expects_forward_rules; /* The agent is about to add its rules to iptables. */
     struct firewall_tunnel {
         const char *link;
         int family; /* of the packets between the nodes */

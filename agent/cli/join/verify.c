@@ -35,7 +35,8 @@ static void join_verify_firewall(const struct join *j, const struct config *c)
 
     for (char *const *ip = j->facts.ips; *ip; ip++)
         needs.has_family[strchr(*ip, ':') ? FIREWALL_IPV6 : FIREWALL_IPV4] = true;
-    firewall_add_pod_ranges(&needs);
+    firewall_add_addresses(&needs);
+    firewall_add_cluster_dns(&needs, c->cluster_dns);
     if (needs.serves && str_eq(c->network_encryption, "wireguard"))
         firewall_add_wireguard(&needs, c->wireguard_port, c->wireguard_mode, true);
     else if (needs.serves)

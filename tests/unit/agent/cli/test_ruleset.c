@@ -26,6 +26,9 @@ static struct firewall_needs needs_of_node(void)
 {
     struct firewall_needs needs = { .bridge = "pods",
                                     .has_family = { true, false },
+                                    .services = { { { 10, 96, 0, 10 }, 4, 32 } },
+                                    .addresses = { { { 10, 0, 0, 5 }, 4, 32 } },
+                                    .addresses_len = 1,
                                     .serves = true,
                                     .tunnels = { { "flannel.1", FIREWALL_IPV4, 8472 } },
                                     .tunnels_len = 1 };
@@ -78,6 +81,8 @@ FACT(each_missing_nftables_rule_is_named)
           INSERT_TUNNEL },
         { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES "\t\tudp dport { 53, 8000-9000 } accept\n")), "" },
         { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES "\t\tip saddr 192.0.2.0/24 accept\n")), "" },
+        { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES "\t\tip saddr 10.96.0.0/16 accept\n")), INSERT_TUNNEL },
+        { TABLE("inet f", HOOK("input", "drop", "\t\tip saddr 10.0.0.0/8 accept\n")), "" },
         /* zones */
         { TABLE("inet f", HOOK("input", "accept", BRIDGE_RULES TO_ZONE "\t\tgoto k\n") CLOSED_ZONE), INSERT_TUNNEL },
         { TABLE("inet f", HOOK("input", "drop", BRIDGE_RULES TO_ZONE) CHAIN("k", "\t\tudp dport 8472 accept\n")), "" },
