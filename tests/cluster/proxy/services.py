@@ -6,7 +6,7 @@ import json
 from sites import BACKENDS, PORT, TARGET_PORT, address_in
 from testkit.network import SERVICES, SLICES
 from testkit.system import HarnessError
-from traffic import PROTOCOLS
+from testkit.traffic import PROTOCOLS
 
 STATES = {"ready": {"ready": True, "serving": True, "terminating": False},
           "unready": {"ready": False, "serving": False, "terminating": False},

@@ -12,7 +12,7 @@ responds as the "balancer" to what n1 does not translate.
 import os
 
 from testkit.network import API_ADDRESS, Namespace
-from traffic import Host
+from testkit.traffic import Host
 
 FAMILIES = (4, 6)
 PREFIXES = {"link": ("192.168.50.", "fd00:50::"), "n1": ("10.101.0.", "fd00:100:1::"),

@@ -10,7 +10,7 @@ from testkit.api import PODS
 from testkit.cluster import REGISTRY, Node
 from testkit.network import NODES, kube_proxy
 from testkit.system import TESTS, TIME_SCALE, HarnessError, read, wait_for
-from traffic import PROTOCOLS, Flow, Traffic
+from testkit.traffic import PROTOCOLS, Flow, Traffic
 
 KINDS = ("cluster", "nodeport", "external", "balancer")
 CALLERS = ("pod", "a", "node", "outside", "remote-pod")
