@@ -398,6 +398,8 @@ const struct setting settings[] = {
     { OARSMAN("network.testPaths"), BOOL(network_test_paths), .flag = "network-test-paths", .fallback = "true",
       .help = "test the built-in network's paths to other nodes, tunnel where a direct route fails, and take no pods "
               "while no node is reachable" },
+    { OARSMAN("network.logPolicyDrops"), BOOL(log_policy_drops), .flag = "log-policy-drops", .fallback = "false",
+      .help = "with network.services builtin, log samples of the packets that NetworkPolicies drop" },
     { OARSMAN("network.bridge.name"), STRING(bridge_name), .flag = "bridge-name", .fallback = "oarsman0",
       .help = "interface name of the built-in bridge" },
     { OARSMAN("network.bridge.cidr"), STRING(bridge_cidr), .flag = "bridge-cidr",

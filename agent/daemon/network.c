@@ -59,6 +59,7 @@ int daemon_open_policy(struct daemon *d, struct err *err)
                                             .network = runtime_stack_network(d->machine.runtime),
                                             .node_name = d->machine.facts.name,
                                             .state_dir = d->config->state_dir,
+                                            .logs_drops = d->config->log_policy_drops,
                                             .wake_pod = daemon_wake_pod,
                                             .condition_changed = daemon_on_node_outdated,
                                             .user = d };
@@ -103,6 +104,7 @@ void daemon_put_network_metrics(void *user, struct buf *out)
     if (!d->network.proxy)
         return;
     proxy_write_metrics(d->network.proxy, out);
+    policy_agent_write_metrics(d->network.policy, out);
     rt_network_write_metrics(runtime_stack_network(d->machine.runtime), out);
 }
 

@@ -50,6 +50,15 @@ spec:
       annotations:
         summary: "Another program on {{ $labels.instance }} keeps changing the pod network ({{ $labels.object }})."
         description: Look for a firewall service, a network manager or configuration management.
+    - alert: OarsmanPolicyDropsIncreased
+      expr: |
+        rate(oarsman_network_policy_dropped_packets_total[10m]) > 1
+        and rate(oarsman_network_policy_dropped_packets_total[10m]) > 10 * rate(oarsman_network_policy_dropped_packets_total[1h] offset 1h)
+      for: 10m
+      labels: {severity: info}
+      annotations:
+        summary: "NetworkPolicies on {{ $labels.instance }} drop ten times as many packets as an hour ago."
+        description: The setting network.logPolicyDrops logs the packets, and "oarsman diagnose connection" names the rule.
     - alert: OarsmanServicePacketsDropped
       expr: rate(oarsman_network_service_dropped_packets_total{reason=~"no_endpoints|no_local_endpoints"}[5m]) > 1
       for: 15m

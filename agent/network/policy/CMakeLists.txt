@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_component(agent_policy
-  SOURCES admission.c budget.c client_match.c compile.c entry.c gate.c groups.c plan.c pod.c policy.c selector.c
-    sources.c stored.c update.c
+  SOURCES admission.c budget.c client_match.c compile.c drops.c entry.c explain.c gate.c groups.c inquiry.c plan.c
+    pod.c policy.c selector.c sources.c stored.c update.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK k8s_client agent_pod_headers
   LINK_PRIVATE agent_events base_io rt_network)

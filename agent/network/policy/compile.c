@@ -127,7 +127,7 @@ static void compile_port(struct policy_compiler *c, const struct k8s_network_pol
     rule->ports[rule->ports_len++] = port;
 }
 
-/* rule has the policy, the direction and the subjects. */
+/* rule has the policy, the direction, the index and the subjects. */
 static void compile_rule(struct policy_compiler *c, const struct k8s_network_policy_rule *spec,
                          struct rt_policy_rule rule)
 {
@@ -151,7 +151,7 @@ static void compile_policy(struct policy_compiler *c, const struct policy_entry 
     const struct policy_selection subjects = { .scope = c->ns,
                                                .pods = &entry->policy->spec.pod_selector,
                                                .local_only = true };
-    struct rt_policy_rule rule = { .policy = entry->name };
+    struct rt_policy_rule rule = { .policy = arena_strdup(c->arena, entry->name) };
 
     if (!entry->size.of[POLICY_RULES])
         return;
@@ -161,8 +161,8 @@ static void compile_policy(struct policy_compiler *c, const struct policy_entry 
     for (rule.direction = 0; rule.direction < RT_DIRECTION_NR; rule.direction++) {
         const struct policy_rule_list rules = policy_entry_rules(entry, rule.direction);
 
-        for (size_t i = 0; i < rules.len && c->result == POLICY_COMPILED; i++)
-            compile_rule(c, &rules.items[i], rule);
+        for (rule.index = 0; rule.index < rules.len && c->result == POLICY_COMPILED; rule.index++)
+            compile_rule(c, &rules.items[rule.index], rule);
     }
 }
 
@@ -183,9 +183,12 @@ enum policy_compile_result policy_compile(struct policy_plan *plan, struct polic
         struct policy_installation *installation = &ns->installations[ns->class_];
 
         rt_policy_partition_set_rules(rt_policy_table_partition(plan->table, ns->class_), ns->name, c.rules, c.len);
-        map_destroy(&installation->groups, policy_group_unref);
+        policy_installation_done(installation);
         installation->groups = TAKE(ns->draft, (struct map)MAP_INIT);
         installation->has_rules = true;
+        installation->arena = arena_ref(arena);
+        installation->rules = c.len ? arena_copy(arena, c.rules, c.len * sizeof(*c.rules)) : NULL;
+        installation->rules_len = c.len;
     }
     if (c.result == POLICY_UNFINISHED || ns->admission == POLICY_CLOSED)
         ns->members = earlier_members;

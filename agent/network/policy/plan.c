@@ -6,6 +6,7 @@
  */
 #include "plan.h"
 
+#include "base/arena.h"
 #include "base/str.h"
 #include "plan_private.h"
 
@@ -28,6 +29,13 @@ static struct policy_namespace *namespace_get(struct policy_plan *plan, const ch
     return ns;
 }
 
+void policy_installation_done(struct policy_installation *installation)
+{
+    map_destroy(&installation->groups, policy_group_unref);
+    arena_unref(installation->arena);
+    *installation = (struct policy_installation){ .has_rules = false };
+}
+
 static void policy_namespace_free(struct policy_namespace *ns)
 {
     list_remove(&ns->governed);
@@ -36,7 +44,7 @@ static void policy_namespace_free(struct policy_namespace *ns)
     list_remove(&ns->oversized);
     list_remove(&ns->unreported);
     for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
-        map_destroy(&ns->installations[c].groups, policy_group_unref);
+        policy_installation_done(&ns->installations[c]);
     map_destroy(&ns->draft, policy_group_unref);
     policy_snapshot_done(&ns->snapshot);
     map_destroy(&ns->policies, policy_entry_unref);
@@ -167,8 +175,7 @@ void policy_namespace_uninstall(struct policy_plan *plan, struct policy_namespac
     map_each(pod, &ns->pods)
         set_isolation(plan, ns, pod, class_, no_direction);
     rt_policy_partition_remove_rules(rt_policy_table_partition(plan->table, class_), ns->name);
-    map_destroy(&installation->groups, policy_group_unref);
-    *installation = (struct policy_installation){ .has_rules = false };
+    policy_installation_done(installation);
 }
 
 /* New rules may have to wait. A running pod that a new label selects is isolated at once. */

@@ -14,6 +14,10 @@ enum { POLICY_WORK_PER_UPDATE = 200000, POLICY_WORK_PER_MEMBER = 16, POLICY_WORK
 struct policy_installation {
     bool has_rules;
     struct map groups; /* key → struct policy_group: one reference for each that the rules use */
+    /* The rules as the table has got them, for explain.c. The arena holds all that they point to, except the sets. */
+    struct rt_policy_rule *rules;
+    size_t rules_len;
+    struct arena *arena;
 };
 
 struct policy_namespace {
@@ -70,6 +74,7 @@ struct policy_plan {
 
 /* ---- plan.c ---- */
 
+void policy_installation_done(struct policy_installation *installation); /* It is empty afterwards. */
 bool policy_namespace_has_rules(const struct policy_namespace *ns);
 bool policy_namespace_awaits_peers(const struct policy_plan *plan, const struct policy_namespace *ns);
 void policy_namespace_mark_dirty(struct policy_plan *plan, struct policy_namespace *ns);

@@ -35,13 +35,14 @@ static void policy_pod_set_labels(struct policy_pod *pod, const struct json_map 
     pod->labels.items = pod->sorted_labels;
 }
 
-static struct policy_pod *policy_pod_new(struct k8s_object *object, const char *namespace_,
+static struct policy_pod *policy_pod_new(struct k8s_object *object, const char *namespace_, const char *name,
                                          const struct json_map *labels)
 {
     struct policy_pod *pod = NEW(struct policy_pod);
 
     pod->object = k8s_object_ref(object);
     pod->namespace_ = str_or(namespace_, "default");
+    pod->name = str_or(name, "");
     policy_pod_set_labels(pod, labels);
     return pod;
 }
@@ -98,7 +99,8 @@ struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
 
     if (!peer || peer->spec.host_network || !peer->status.pod_ips.len)
         return NULL;
-    struct policy_pod *pod = policy_pod_new(object, peer->metadata.namespace, &peer->metadata.labels);
+    struct policy_pod *pod =
+        policy_pod_new(object, peer->metadata.namespace, peer->metadata.name, &peer->metadata.labels);
     const struct peer_container *containers = peer->spec.containers.items, *init = peer->spec.init_containers.items;
 
     for (size_t i = 0; i < peer->status.pod_ips.len; i++)
@@ -115,7 +117,8 @@ struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
 struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_strings addresses, const char *link)
 {
     const struct k8s_pod *local = K8S_OBJECT_AS(object, k8s_pod);
-    struct policy_pod *pod = policy_pod_new(object, local->metadata.namespace, &local->metadata.labels);
+    struct policy_pod *pod =
+        policy_pod_new(object, local->metadata.namespace, local->metadata.name, &local->metadata.labels);
     const struct k8s_container *containers = local->spec.containers.items, *init = local->spec.init_containers.items;
 
     pod->is_local = true;
@@ -129,6 +132,20 @@ struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_str
             policy_pod_add_ports(pod, init[i].ports.items, init[i].ports.len);
     policy_pod_sort_ports(pod);
     return pod;
+}
+
+struct policy_pod *policy_pod_copy(const struct policy_pod *pod)
+{
+    struct policy_pod *copy = policy_pod_new(pod->object, pod->namespace_, pod->name, &pod->labels);
+
+    memcpy(copy->addresses, pod->addresses, sizeof(copy->addresses));
+    copy->addresses_len = pod->addresses_len;
+    copy->named_ports =
+        (const struct k8s_container_port **)xcalloc(pod->named_ports_len + 1, sizeof(struct k8s_container_port *));
+    copy->named_ports_len = pod->named_ports_len;
+    for (size_t i = 0; i < pod->named_ports_len; i++)
+        copy->named_ports[i] = pod->named_ports[i];
+    return copy;
 }
 
 struct policy_pod *policy_pod_free(struct policy_pod *pod)

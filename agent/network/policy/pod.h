@@ -41,8 +41,8 @@ JSON_STRUCT(peer_namespace, PEER_NAMESPACE_FIELDS);
 enum policy_peers { PEERS_PODS = 1, PEERS_NAMESPACES = 2 };
 
 struct policy_pod {
-    struct k8s_object *object; /* holds the namespace, the labels and the ports */
-    const char *namespace_;
+    struct k8s_object *object; /* holds the names, the labels and the ports */
+    const char *namespace_, *name;
     struct json_map labels;                        /* sorted by key */
     struct json_pair *sorted_labels;               /* a copy, if those of the object are not sorted */
     const struct k8s_container_port **named_ports; /* sorted by name */
@@ -64,6 +64,9 @@ struct policy_pod {
 struct policy_pod *policy_pod_new_remote(struct k8s_object *object);
 /* object is a k8s_pod. The addresses are those of its sandbox, which are known before its status has them. */
 struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_strings addresses, const char *link);
+/* Returns the pod as other nodes see it: without its link, and without what the plan has set. The copy must
+ * not outlive the pod. */
+struct policy_pod *policy_pod_copy(const struct policy_pod *pod);
 /* Returns the index of the first port with this name, or of a later one if there is none. */
 size_t policy_pod_find_port(const struct policy_pod *pod, const char *name);
 struct policy_pod *policy_pod_free(struct policy_pod *pod); /* NULL */

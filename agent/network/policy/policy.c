@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 
 #include "base/backoff.h"
 #include "base/clock.h"
@@ -18,10 +19,13 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "base/metrics.h"
 #include "base/presence.h"
 #include "base/str.h"
 #include "client_match.h"
+#include "drops.h"
 #include "events/events.h"
+#include "inquiry_private.h"
 #include "sources.h"
 
 enum { FIRST_LIST_MS = 5000, MARKER_RETRY_MS = 5000, FILTER_POLL_MS = 100, COMPILE_PAUSE_MS = 10 };
@@ -45,6 +49,7 @@ struct policy_agent {
     struct rt_policy_table *table;
     struct rt_policy *kernel;
     struct pass pass;
+    struct policy_drops drops;
 
     struct map pods;      /* UID → struct local_pod */
     struct map addresses; /* address → struct local_pod */
@@ -191,7 +196,9 @@ static struct local_pod *local_pod_add(struct policy_agent *a, const struct rt_s
 /* An orphaned or quarantined pod has no object, but its sandbox has the labels that it was created with. */
 static struct k8s_object *object_from_sandbox(const struct rt_sandbox *sandbox)
 {
-    const struct k8s_pod pod = { .metadata = { .namespace = sandbox->namespace_, .labels = sandbox->labels } };
+    const struct k8s_pod pod = {
+        .metadata = { .name = sandbox->name, .namespace = sandbox->namespace_, .labels = sandbox->labels }
+    };
     struct k8s_object *object = NULL;
 
     if (k8s_object_new(&k8s_pod_type, &pod, NULL, &object, NULL) < 0)
@@ -392,6 +399,45 @@ static void policy_agent_on_kernel(void *user)
     pass_schedule(&a->pass);
 }
 
+/* ---- Diagnosis and metrics ---- */
+
+static const char *kernel_trouble(const struct policy_agent *a, const struct rt_policy_status *kernel)
+{
+    if (kernel->is_inherited)
+        return "The kernel still has the rules of the previous agent.";
+    if (kernel->error || str_eq(a->condition.reason, "KernelModuleMissing"))
+        return str_or(a->message, kernel->error);
+    return NULL;
+}
+
+struct policy_inquiry *policy_agent_inquire(struct policy_agent *a)
+{
+    const struct policy_state state = { .sources[WATCH_POLICIES] = a->sources[WATCH_POLICIES].state,
+                                        .kernel = rt_policy_status(a->kernel),
+                                        .has_policies = k8s_watch_len(&a->sources[WATCH_POLICIES].watch),
+                                        .had_policies = a->has_marker };
+    const struct rt_policy_generation generation = rt_policy_generation(a->kernel, RT_POLICY_ALL_CLASSES);
+
+    return policy_inquiry_new(
+        &(struct policy_inquiry_opts){ .plan = a->plan,
+                                       .pods = &a->sources[WATCH_PEER_PODS],
+                                       .namespaces = &a->sources[WATCH_NAMESPACES],
+                                       .knows_policies = policy_knows_policies(&state),
+                                       .has_policies = state.has_policies,
+                                       .is_installed = rt_policy_is_installed(a->kernel, generation),
+                                       .kernel_trouble = kernel_trouble(a, &state.kernel) });
+}
+
+void policy_agent_write_metrics(struct policy_agent *a, struct buf *out)
+{
+    static const char name[] = "oarsman_network_policy_dropped_packets_total";
+
+    if (!a)
+        return;
+    metric_head(out, name, "counter", "Packets that NetworkPolicies have dropped.");
+    buf_printf(out, "%s %" PRIu64 "\n", name, rt_policy_dropped_packets(a->kernel));
+}
+
 /* ---- Lifetime ---- */
 
 int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent **ret, struct err *err)
@@ -425,6 +471,8 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
         return err_wrap(err, "NetworkPolicies");
     }
     a->has_marker = marker != PATH_ABSENT;
+    if (opts->logs_drops)
+        policy_drops_start(&a->drops, k8s_client_loop(opts->client), a->plan, a->table);
     *ret = a;
     return 0;
 }
@@ -441,7 +489,8 @@ struct policy_agent *policy_agent_free(struct policy_agent *a)
         return NULL;
     pass_stop(&a->pass);
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
-        k8s_watch_stop(&a->sources[i].watch);
+        policy_source_stop(&a->sources[i]);
+    policy_drops_stop(&a->drops);
     map_destroy(&a->pods, local_pod_free);
     map_done(&a->addresses);
     map_destroy(&a->released, free);

@@ -9,6 +9,7 @@
 enum {
     PEER_BATCH_MS = 10,
     PEER_IDLE_MS = 600000,      /* Short-lived pods must not cause a list of all pods each. */
+    PEEK_MS = 60000,            /* One diagnosis is often followed by others. */
     FORBIDDEN_GRACE_MS = 15000, /* An API server refuses requests until it has loaded its RBAC rules. */
 };
 
@@ -110,14 +111,19 @@ static void source_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, con
 }
 
 /* A finished pod keeps its address in its status, although another pod may have it by now. */
+static char *source_field_selector(const struct policy_source *s)
+{
+    if (s->id != WATCH_PEER_PODS)
+        return NULL;
+    return xasprintf("spec.nodeName!=%s,spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed", s->node_name);
+}
+
 static void source_start(struct policy_source *s)
 {
-    AUTO(free)
-    char *pods =
-        xasprintf("spec.nodeName!=%s,spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed", s->node_name);
+    AUTO(free) char *field_selector = source_field_selector(s);
     struct k8s_watch_opts opts = source_opts[s->id];
 
-    opts.field_selector = s->id == WATCH_PEER_PODS ? pods : NULL;
+    opts.field_selector = field_selector;
     opts.restore_if_forbidden = true;
     opts.on_restored = source_on_restored;
     opts.on_resumed = source_on_resumed;
@@ -158,4 +164,58 @@ void policy_source_follow_plan(struct policy_source *s, enum policy_peers peers)
         policy_source_set_needed(s, true);
     if (has_expired || !policy_plan_uses(s->plan, peers))
         policy_source_set_needed(s, false);
+}
+
+/* ---- A watch for diagnoses ---- */
+
+static void peek_on_change(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                           struct k8s_object *last)
+{
+    (void)w;
+    (void)before;
+    (void)after;
+    (void)last;
+}
+
+static void peek_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
+{
+    (void)outcome;
+    (void)err;
+    (void)retry_ms;
+    container_of(w, struct policy_source, peek)->peek_has_failed = true;
+}
+
+static void peek_on_end(struct loop_timer *t)
+{
+    k8s_watch_stop(&container_of(t, struct policy_source, peek_end)->peek);
+}
+
+static void peek_start(struct policy_source *s)
+{
+    AUTO(free) char *field_selector = source_field_selector(s);
+    const struct k8s_watch_opts opts = { .kind = source_opts[s->id].kind,
+                                         .type = source_opts[s->id].type,
+                                         .field_selector = field_selector };
+
+    s->peek_has_failed = false;
+    loop_timer_init(&s->peek_end, k8s_client_loop(s->client), "network diagnosis", peek_on_end);
+    k8s_watch_init(&s->peek, peek_on_change, NULL, peek_on_trouble);
+    k8s_watch_start(&s->peek, s->client, &opts);
+}
+
+const struct k8s_watch *policy_source_peek(struct policy_source *s)
+{
+    if (s->state.data > DATA_AWAITED)
+        return &s->watch;
+    if (!loop_timer_running(&s->peek_end))
+        peek_start(s);
+    loop_timer_start(&s->peek_end, PEEK_MS);
+    return k8s_watch_listed(&s->peek) ? &s->peek : NULL;
+}
+
+void policy_source_stop(struct policy_source *s)
+{
+    loop_timer_stop(&s->peek_end);
+    k8s_watch_stop(&s->peek);
+    k8s_watch_stop(&s->watch);
 }

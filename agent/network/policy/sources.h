@@ -20,9 +20,16 @@ struct policy_source {
     bool is_idle;
     int64_t idle_end_boot_ms; /* a deadline of the pass */
     struct k8s_watch watch;
+
+    struct k8s_watch peek; /* It runs for a diagnosis while the other watch has no objects, and feeds nothing. */
+    struct loop_timer peek_end;
+    bool peek_has_failed;
 };
 
 /* Starts the watch, or stops it and removes its objects from the plan and from the disk. It may be repeated. */
 void policy_source_set_needed(struct policy_source *s, bool is_needed);
 /* Runs the watch of these peers while a local pod needs them, and for a while longer if any rule uses them. */
 void policy_source_follow_plan(struct policy_source *s, enum policy_peers peers);
+/* Returns a watch with all objects of the source, or NULL while there is none. It starts one if necessary. */
+const struct k8s_watch *policy_source_peek(struct policy_source *s);
+void policy_source_stop(struct policy_source *s); /* The snapshot stays. */

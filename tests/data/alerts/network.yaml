@@ -67,6 +67,17 @@ tests:
     eval_time: 35m
     exp_samples: [{labels: '{alertname="OarsmanNetworkKeepsBeingChanged",instance="bad"}', value: 1}]
 
+- name: a policy begins to drop packets
+  interval: 1m
+  input_series:
+  - {series: 'oarsman_network_policy_dropped_packets_total{instance="bad"}', values: 0x120 600+600x30}
+  - {series: 'oarsman_network_policy_dropped_packets_total{instance="steady"}', values: 0+600x151}
+  - {series: 'oarsman_network_policy_dropped_packets_total{instance="few"}', values: 0x120 1+1x30}
+  promql_expr_test:
+  - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+    eval_time: 145m
+    exp_samples: [{labels: '{alertname="OarsmanPolicyDropsIncreased",instance="bad"}', value: 1}]
+
 - name: clients call a Service without endpoints
   interval: 1m
   input_series:

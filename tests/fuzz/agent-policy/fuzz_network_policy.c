@@ -31,7 +31,8 @@ static const char *const bystander_objects[] = {
 /* ---- The commands ---- */
 
 static const char vocabulary[] =
-    " != . : = { } }; accept add bridge chain comment counter ct daddr delete denied-reply direction dport drop"
+    " != . : = { } }; accept add bridge chain comment counter ct daddr delete denied-egress denied-egress-reply"
+    " denied-ingress denied-ingress-reply direction dport"
     " dynamic,timeout; element elements flags flush goto inet inet_proto inet_service; interval; ip ip6 ipv4_addr"
     " ipv4_addr; ipv6_addr ipv6_addr; jump l4proto mark meta original reply saddr sctp set size sport t table tcp th"
     " timeout type udp 0x4f00004f 1s; 4096; ";

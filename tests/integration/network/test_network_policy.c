@@ -10,6 +10,7 @@
 
 #include "base/loop.h"
 #include "fact_object.h"
+#include "network/drop_log.h"
 #include "network/policy.h"
 #include "network/services.h"
 #include "node.h"
@@ -588,6 +589,109 @@ FACT(a_successor_finds_the_addresses_in_the_inherited_table)
             assert_int_equal(rt_policy_lacks_addresses(kernel, &address, 1), h == host('b'));
         }
     }
+}
+
+static void send_datagrams(int fd, int count)
+{
+    for (int i = 0; i < count; i++)
+        assert_int_equal(send(fd, "", 1, 0), 1);
+}
+
+/* A pod's first packet waits for ARP, and is counted a moment after it has been sent. */
+static void expect_dropped_packets(uint64_t count)
+{
+    for (int i = 0; i < ARRIVAL_MS && rt_policy_dropped_packets(kernel) < count; i++)
+        (void)poll(NULL, 0, 1);
+    assert_int_equal(rt_policy_dropped_packets(kernel), count);
+}
+
+FACT(the_count_of_dropped_packets_survives_each_change_of_the_table)
+{
+    AUTO(close) int client = open_at('b', 'u', "10.85.0.2", 80);
+    AUTO(close) int server = open_at('a', 'u', "0.0.0.0", 80);
+
+    set_policy("x", "p", INGRESS(""));
+    (void)commit();
+    send_datagrams(client, 3);
+    expect_dropped_packets(3);
+    assert_false(arrives(server, false));
+    assert_int_equal(node_shell("(echo delete table inet oarsman0-policies; nft list table inet oarsman0-policies) "
+                                ">/tmp/saved.nft"),
+                     0);
+    send_datagrams(client, 1);
+    set_policy("x", "p", INGRESS("{'ports':[{'port':81}]}"));
+    (void)commit();
+    send_datagrams(client, 1);
+    set_policy("x", "p", NULL); /* The table goes with the last policy. */
+    (void)commit();
+    expect_dropped_packets(5);
+
+    set_policy("x", "p", INGRESS(""));
+    (void)commit();
+    assert_int_equal(node_shell("nft -f /tmp/saved.nft"), 0); /* Its counter has the first three packets. */
+    while (!rt_policy_status(kernel).awaits_whole_commit)
+        (void)loop_once(loop, 10);
+    (void)commit();
+    send_datagrams(client, 2);
+    expect_dropped_packets(7);
+
+    stop_agent();
+    start_agent();
+    expect_dropped_packets(0);
+    send_datagrams(client, 1);
+    set_policy("x", "p", INGRESS(""));
+    (void)commit();
+    expect_dropped_packets(1);
+}
+
+static void describe_dropped_packet(void *user, const struct rt_dropped_packet *p)
+{
+    buf_printf(user, "%s%s %d %s %d\n", p->direction == RT_INGRESS ? "ingress" : "egress", p->is_reply ? " reply" : "",
+               p->protocol, IP_ADDRESS_TEXT(&p->source.address), p->is_reply ? p->source.port : p->destination.port);
+}
+
+static void await_sample(const struct buf *samples, const char *line)
+{
+    for (int i = 0; i < ARRIVAL_MS / 10 && !strstr(buf_str(samples), line); i++)
+        (void)loop_once(loop, 10);
+    assert_non_null(strstr(buf_str(samples), line));
+}
+
+FACT(dropped_packets_are_sampled_and_a_flood_hides_no_other_sender)
+{
+    enum { FLOOD = 2000 };
+    AUTO(buf_done) struct buf samples = BUF_TEXT;
+    AUTO(close) int server = open_at('a', 'u', "0.0.0.0", 80);
+    AUTO(close) int client = open_at('b', 'u', "10.85.0.2", 80);
+    struct rt_drop_log *logs[2];
+    struct sockaddr_storage from;
+    socklen_t len = sizeof(from);
+    char byte = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(logs); i++) /* The first has taken the usual group. */
+        assert_int_equal(rt_drop_log_new(loop, describe_dropped_packet, &samples, &logs[i], NULL), 0);
+    assert_int_not_equal(rt_drop_log_group(logs[0]), rt_drop_log_group(logs[1]));
+    rt_policy_table_set_log_group(table, rt_drop_log_group(logs[1]));
+    send_datagrams(client, 1);
+    assert_true(arrives(server, true));
+    assert_int_equal(recvfrom(server, &byte, 1, 0, (struct sockaddr *)&from, &len), 1);
+    set_policy("x", "p", DENY_ALL);
+    (void)commit();
+
+    send_datagrams(client, FLOOD);
+    assert_int_equal(sendto(server, &byte, 1, 0, (struct sockaddr *)&from, len), 1);
+    expect("others", "-cas81 -abu82");
+    await_sample(&samples, "ingress 17 10.85.0.3 80\n");
+    await_sample(&samples, "ingress reply 17 10.85.0.2 80\n");
+    await_sample(&samples, "ingress 132 10.85.0.4 81\n");
+    await_sample(&samples, "egress 17 fd00:85::2 82\n");
+    AUTO(strv_free) char **lines = strv_split(buf_str(&samples), '\n');
+
+    assert_true(strv_len(lines) < FLOOD / 10);
+    assert_true(rt_policy_dropped_packets(kernel) > FLOOD);
+    assert_int_equal(node_shell("nft list table inet oarsman0-policies | unshare --net nft -c -f -"), 0);
+    for (size_t i = 0; i < ARRAY_LEN(logs); i++)
+        rt_drop_log_free(logs[i]);
 }
 
 static atomic_int packets_left;

@@ -17,14 +17,6 @@ struct source_sweep {
     struct bridge_intervals configured, peers;
 };
 
-static bool intervals_contain(const struct bridge_intervals *all, const struct ip_address *a)
-{
-    for (size_t i = 0; i < all->len; i++)
-        if (ip_address_compare(&all->items[i].first, a) <= 0 && ip_address_compare(a, &all->items[i].last) <= 0)
-            return true;
-    return false;
-}
-
 /* A Service can masquerade for its own reasons. */
 static bool has_right_source(const void *user, const struct conntrack_entry *e)
 {
@@ -36,7 +28,7 @@ static bool has_right_source(const void *user, const struct conntrack_entry *e)
         return true;
     const bool keeps_source = ip_address_compare(&e->source, &e->translated_source) == 0;
 
-    return keeps_source == (intervals_contain(&s->configured, to) || intervals_contain(&s->peers, to));
+    return keeps_source == (bridge_intervals_contain(&s->configured, to) || bridge_intervals_contain(&s->peers, to));
 }
 
 static int source_sweep_run(void *request, struct err *err)

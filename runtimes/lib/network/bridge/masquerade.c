@@ -113,3 +113,11 @@ struct bridge_intervals bridge_masquerade_routed_peers(const struct bridge_masqu
     }
     return routed;
 }
+
+bool bridge_intervals_contain(const struct bridge_intervals *all, const struct ip_address *a)
+{
+    for (size_t i = 0; i < all->len; i++)
+        if (ip_address_compare(&all->items[i].first, a) <= 0 && ip_address_compare(a, &all->items[i].last) <= 0)
+            return true;
+    return false;
+}

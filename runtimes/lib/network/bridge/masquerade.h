@@ -20,6 +20,7 @@ struct bridge_intervals { /* They are sorted, and neither overlap nor touch. */
     struct bridge_interval *items;
     size_t len;
 };
+bool bridge_intervals_contain(const struct bridge_intervals *all, const struct ip_address *a);
 struct bridge_masquerade {
     struct bridge_intervals configured, peers;
     struct bridge_range routed[BRIDGE_FAMILIES]; /* The peers have routes to these ranges. */

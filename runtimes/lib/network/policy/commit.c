@@ -142,7 +142,7 @@ void policy_write_base(const struct rt_policy_table *t, const char *name, const 
     policy_write_deletion(name, out);
     buf_printf(out, "table inet %s {\n", name);
     declare_fixed_sets(t, false, out);
-    policy_rules_write_inet(bridge, out);
+    policy_rules_write_inet(bridge, t->log_group, out);
     buf_printf(out, "}\ntable bridge %s {\n", name);
     declare_fixed_sets(t, true, out);
     policy_rules_write_bridge(out);

@@ -412,8 +412,9 @@ static void write_direction(struct policy_ruleset *ruleset, const char *entry, e
     if (is_cached)
         add_caches(&w, &request_rules, entries);
     (void)chain_finish(&w.chains[true], &entries[true]);
-    buf_puts(&entries[true], "counter goto denied-reply\n");
-    buf_printf(&entries[false], "%scounter drop\n", buf_str(&request_rules));
+    buf_puts(&entries[false], buf_str(&request_rules));
+    for (size_t is_reply = 0; is_reply < VIEW_NR; is_reply++)
+        buf_printf(&entries[is_reply], "counter goto %s\n", policy_denial_chains[direction][is_reply]);
     add_entry_chain(&w, xasprintf("%s/replies", entry), &entries[true], weight);
     add_entry_chain(&w, xstrdup(entry), &entries[false], weight);
     buf_done(&entries[false]);

@@ -73,6 +73,7 @@ struct rt_policy_table {
     struct rt_policy_partition partitions[RT_POLICY_CLASS_NR];
     uint64_t last_set_id;
     size_t sets_len;
+    uint16_t log_group; /* 0 if dropped packets are not logged */
 };
 
 bool policy_set_is_fixed(const struct rt_policy_set *set);

@@ -19,6 +19,7 @@
 #include "base/str.h"
 #include "network_internal.h"
 #include "policy/commit.h"
+#include "policy/counter.h"
 #include "policy/queue.h"
 #include "policy/rules.h"
 
@@ -49,6 +50,7 @@ struct rt_policy {
     struct backoff backoff;
     struct loop_timer retry;
 
+    struct policy_counter dropped;
     struct nft_watch watch;
     struct partition_queue queues[RT_POLICY_CLASS_NR];
 };
@@ -121,6 +123,7 @@ static void policy_on_table_changed(struct nft_watch *w)
     p->is_inherited = false;
     if (!p->is_in_whole_commit && policy_find_table(p, &(struct err)ERR_INIT) < 0)
         p->has_table = true; /* It may exist. */
+    policy_counter_rebase(&p->dropped, p->name);
     p->changed(p->user);
 }
 
@@ -150,6 +153,10 @@ static void policy_end_whole_commit(struct rt_policy *p, const struct err *err)
         policy_partition_end_commit(p->queues[c].partition, !err);
     p->is_in_whole_commit = false;
     p->is_outdated = err || p->was_changed;
+    if (p->is_outdated)
+        policy_counter_rebase(&p->dropped, p->name);
+    else
+        policy_counter_restart(&p->dropped);
     if (err) {
         policy_record_failure(p, err);
         return;
@@ -269,6 +276,7 @@ static void policy_commit_whole(struct rt_policy *p)
     const bool may_have_tables = p->has_table || p->was_changed || p->error;
     struct err err = ERR_INIT;
 
+    policy_counter_update(&p->dropped, p->name);
     p->is_deleting = policy_table_is_empty(p->table);
     p->was_changed = false;
     queue->steps.max_weight = 0;
@@ -373,6 +381,14 @@ struct rt_policy_status rt_policy_status(const struct rt_policy *p)
                                       .is_overloaded = p->is_overloaded };
 }
 
+/* During a whole commit, a reading could be that of the old table or of the new one. */
+uint64_t rt_policy_dropped_packets(struct rt_policy *p)
+{
+    if (p->has_table && !p->is_in_whole_commit)
+        policy_counter_update(&p->dropped, p->name);
+    return p->dropped.total;
+}
+
 const char *rt_policy_link(const struct rt_policy *p, const char *sandbox_id)
 {
     const struct network_record *r = network_record_get(&p->network->records, sandbox_id);
@@ -418,6 +434,8 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
         return err->code;
     }
     p->is_outdated = p->has_table;
+    if (p->has_table)
+        policy_counter_rebase(&p->dropped, p->name);
     p->is_inherited = p->has_table && !nft_chain_is_empty(NFPROTO_INET, p->name, POLICY_WATCHED_CHAIN);
     *ret = p;
     return 0;

@@ -34,6 +34,10 @@ const char *const policy_direction_names[] = { [RT_INGRESS] = "ingress", [RT_EGR
 const char *const policy_class_prefixes[] = {
     [RT_POLICY_SMALL] = "", [RT_POLICY_MEDIUM] = "medium-", [RT_POLICY_LARGE] = "large-"
 };
+const char *const policy_denial_chains[RT_DIRECTION_NR][2] = {
+    [RT_INGRESS] = { "denied-ingress", "denied-ingress-reply" },
+    [RT_EGRESS] = { "denied-egress", "denied-egress-reply" },
+};
 
 struct packet_view policy_packet_view(enum rt_policy_direction direction, bool is_reply)
 {
@@ -98,13 +102,42 @@ static void write_role_swap(const char *bridge, struct buf *out)
                "ct mark 0 udp dport < 32768 ct mark set " SWAPPED "\n"
                "}\nchain denied-reply {\n" IS_PLAIN_UDP " jump swap-roles\n"
                "meta iif 0 accept\n"
-               "drop\n"
+               "goto " POLICY_DROP_CHAIN "\n"
                "}\nchain from-node {\n"
                "type filter hook output priority 0; policy accept;\n"
                "oifname != \"%s\" accept\n",
                bridge);
     policy_write_if_reply(IS_PLAIN_UDP " goto check-egress-replies", out);
     buf_puts(out, "}\n");
+}
+
+/* Each sender has its own limit, so that one pod's flood does not hide the packets of the others. */
+static void write_log_rules(const char *prefix, uint16_t group, struct buf *out)
+{
+    for (const struct policy_family *f = policy_families; f->header; f++)
+        buf_printf(out,
+                   "meta iif != 0 update @logged-%s { %s saddr limit rate 1/second burst 5 packets } "
+                   "limit rate 10/second burst 20 packets log prefix \"%s\" group %d\n",
+                   f->suffix, f->header, prefix, group);
+}
+
+/* A namespace's chains are rewritten with each change of its policies, and so cannot hold a lasting counter. */
+static void write_denials(uint16_t log_group, struct buf *out)
+{
+    for (const struct policy_family *f = policy_families; log_group && f->header; f++)
+        buf_printf(out, "set logged-%s { type ip%s_addr; flags dynamic,timeout; timeout 10s; size 4096; }\n", f->suffix,
+                   f->suffix);
+    buf_puts(out, "chain " POLICY_DROP_CHAIN " {\ncounter drop\n}\n");
+    for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++) {
+        for (size_t is_reply = 0; is_reply < 2; is_reply++) {
+            const char *chain = policy_denial_chains[direction][is_reply];
+
+            buf_printf(out, "chain %s {\n", chain);
+            if (log_group)
+                write_log_rules(chain, log_group, out);
+            buf_printf(out, "goto %s\n}\n", is_reply ? "denied-reply" : POLICY_DROP_CHAIN);
+        }
+    }
 }
 
 void policy_rules_write_bridge(struct buf *out)
@@ -120,7 +153,7 @@ void policy_rules_write_bridge(struct buf *out)
     buf_puts(out, "ether type arp accept\n" ACCEPT_NEIGHBOUR_DISCOVERY "counter drop\n}\n");
 }
 
-void policy_rules_write_inet(const char *bridge, struct buf *out)
+void policy_rules_write_inet(const char *bridge, uint16_t log_group, struct buf *out)
 {
     for (const struct policy_family *f = policy_families; f->header; f++)
         buf_printf(out, "set " POLICY_CHANGED_SET "-%s { type ip%s_addr; flags timeout; timeout %ds; }\n", f->suffix,
@@ -134,6 +167,7 @@ void policy_rules_write_inet(const char *bridge, struct buf *out)
     write_forward_hook(RT_EGRESS, bridge, out);
     write_forward_hook(RT_INGRESS, bridge, out);
     write_role_swap(bridge, out);
+    write_denials(log_group, out);
     buf_printf(out,
                "chain " POLICY_WATCHED_CHAIN " {\n"
                "type filter hook input priority %d; policy accept;\n"

@@ -139,7 +139,7 @@ static void element_count(struct element_builder *b, struct rt_policy_set *set, 
         list_push_back(&set->partition->changed_elements, &e->changed);
 }
 
-void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *member, int delta)
+static struct element_builder element_of_member(const struct rt_policy_set *set, const struct ip_endpoint *member)
 {
     struct element_builder b = ELEMENT_BUILDER;
 
@@ -150,7 +150,23 @@ void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *me
 
         element_add_field(&b, &port, sizeof(port), text);
     }
+    return b;
+}
+
+void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *member, int delta)
+{
+    struct element_builder b = element_of_member(set, member);
+
     element_count(&b, set, delta);
+}
+
+bool rt_policy_set_has(const struct rt_policy_set *set, const struct ip_endpoint *member)
+{
+    struct element_builder b = element_of_member(set, member);
+    const struct policy_element *e = map_get(&set->elements, buf_str(&b.text));
+
+    buf_done(&b.text);
+    return e && e->count > 0;
 }
 
 void rt_policy_partition_isolate(struct rt_policy_partition *p, const struct rt_policy_isolation *isolation, int delta)
@@ -339,6 +355,11 @@ struct rt_policy_table *rt_policy_table_free(struct rt_policy_table *t)
     }
     free(t);
     return NULL;
+}
+
+void rt_policy_table_set_log_group(struct rt_policy_table *t, uint16_t group)
+{
+    t->log_group = group;
 }
 
 struct rt_policy_partition *rt_policy_table_partition(struct rt_policy_table *t, enum rt_policy_class class_)

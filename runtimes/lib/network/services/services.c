@@ -366,6 +366,14 @@ void rt_services_write_metrics(const struct rt_services *s, struct buf *out)
     }
 }
 
+struct rt_service_claim rt_services_find(const struct rt_services *s, const struct rt_frontend *like)
+{
+    struct rt_service_claim claim = service_table_find(&s->table, like);
+
+    claim.is_pending |= s->busy;
+    return claim;
+}
+
 struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_config *config)
 {
     struct rt_services *s = NEW(struct rt_services);

@@ -265,7 +265,7 @@ static bool claim_precedes(const struct claim *a, const struct claim *b)
     return strcmp(a->owner, b->owner) < 0;
 }
 
-static const struct rt_frontend *winning_claim(struct table_frontend *f, size_t *work)
+static const struct claim *winning_claim(struct table_frontend *f, size_t *work)
 {
     struct claim *c, *best = NULL;
 
@@ -274,7 +274,23 @@ static const struct rt_frontend *winning_claim(struct table_frontend *f, size_t 
         if (!best || claim_precedes(c, best))
             best = c;
     }
-    return best ? &best->wanted : NULL;
+    return best;
+}
+
+struct rt_service_claim service_table_find(const struct service_table *t, const struct rt_frontend *like)
+{
+    const struct service_key key = service_key_of(like);
+    char text[SERVICE_KEY_TEXT_BYTES];
+    struct table_frontend *f = map_get(&t->frontends, service_key_format(&key, text));
+    size_t work = 0;
+
+    if (!f)
+        return (struct rt_service_claim){ .frontend = NULL };
+    const struct claim *claim = winning_claim(f, &work);
+
+    if (!claim)
+        return (struct rt_service_claim){ .is_pending = true };
+    return (struct rt_service_claim){ claim->owner, &claim->wanted, f->queue != NULL };
 }
 
 /* A sweep reads all connections of the machine, so it is requested only if the allowed flows have changed. */
@@ -298,7 +314,8 @@ static void allow_flows(struct table_frontend *f, const struct rt_frontend *want
 
 static void sync_frontend(struct service_table *t, struct table_frontend *f, size_t *work, struct service_change *ret)
 {
-    const struct rt_frontend *wanted = winning_claim(f, work);
+    const struct claim *claim = winning_claim(f, work);
+    const struct rt_frontend *wanted = claim ? &claim->wanted : NULL;
     struct service_elements elements = { .len = 0 };
     struct table_objects objects = { .len = 0 };
     struct object_user user = { t, &objects, &ret->commands };

@@ -27,6 +27,7 @@ void service_table_done(struct service_table *t);
 void service_table_set(struct service_table *t, const char *owner, const struct rt_frontend *frontends, size_t len);
 void service_table_set_ranges(struct service_table *t, const struct cidr *ranges, size_t len);
 void service_table_complete(struct service_table *t);
+struct rt_service_claim service_table_find(const struct service_table *t, const struct rt_frontend *like);
 
 /* Forgets what the kernel has, and appends the nft commands for the table and its hooks. The caller then passes in what
  * it has read from the kernel. */

@@ -5,6 +5,7 @@
 #include "k8s/node.h"
 #include "pod/network_policy.h"
 
+struct buf;
 struct events;
 struct k8s_client;
 struct policy_agent;
@@ -15,6 +16,7 @@ struct policy_agent_opts { /* The strings are copied, and the rest is borrowed. 
     struct events *events;
     struct rt_network *network;
     const char *node_name, *state_dir;
+    bool logs_drops;
     void (*wake_pod)(void *user, const char *uid); /* A pod that had to wait should try again. */
     void (*condition_changed)(void *user);
     void *user;
@@ -29,6 +31,8 @@ struct policy_agent *policy_agent_free(struct policy_agent *a); /* Returns NULL.
 struct pod_network_policy *policy_agent_port(struct policy_agent *a);
 /* Only the status, the reason and the message are set, and they are NULL until something is known. */
 const struct k8s_node_condition *policy_agent_condition(const struct policy_agent *a);
+
+void policy_agent_write_metrics(struct policy_agent *a, struct buf *out); /* a may be NULL. */
 
 /* Removes the rules of an earlier agent from a node that no longer enforces policies. network may be NULL if its tables
  * are already gone. Blocking. */

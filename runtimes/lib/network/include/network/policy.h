@@ -37,6 +37,8 @@ struct rt_policy_status {
     bool is_overloaded;       /* The last failure was a timeout, or the rules were too large. */
 };
 struct rt_policy_status rt_policy_status(const struct rt_policy *p);
+/* Returns the packets that the rules have dropped since rt_policy_new(). It never decreases. It blocks briefly. */
+uint64_t rt_policy_dropped_packets(struct rt_policy *p);
 
 /* Returns true if no set in the kernel has any of the addresses, and false after an error. Reads all elements. */
 bool rt_policy_lacks_addresses(const struct rt_policy *p, const struct ip_address *addresses, size_t len);

@@ -37,6 +37,7 @@ struct rt_policy_port {
 struct rt_policy_rule {
     const char *policy; /* for a comment */
     enum rt_policy_direction direction;
+    size_t index; /* among the policy's rules of this direction */
     struct rt_policy_set *subjects;
     bool any_peer, any_port;
     struct rt_policy_set **peers;
@@ -44,6 +45,19 @@ struct rt_policy_rule {
     struct rt_policy_port *ports;
     size_t peers_len, blocks_len, ports_len;
 };
+
+/* A connection after DNAT and before SNAT. Port 0 stands for a protocol without ports, such as ICMP. */
+struct rt_policy_flow {
+    struct ip_address client;
+    struct ip_endpoint server;
+    enum rt_protocol protocol;
+};
+
+/* A rule allows the connection if both are true. Both are false if the rule has other subjects. */
+struct rt_policy_match {
+    bool has_peer, has_port;
+};
+struct rt_policy_match rt_policy_rule_match(const struct rt_policy_rule *rule, const struct rt_policy_flow *flow);
 
 /* In this direction, a local pod's address has only the connections that the rules of its namespace allow. If several
  * partitions isolate it, that of the smallest class decides. */
@@ -70,6 +84,8 @@ struct rt_policy_rule_size rt_policy_rule_size(const struct rt_policy_rule_shape
 
 struct rt_policy_table *rt_policy_table_new(void);
 struct rt_policy_table *rt_policy_table_free(struct rt_policy_table *t); /* NULL */
+/* Sends samples of the dropped packets to this group of network/drop_log.h. Call it before the first commit. */
+void rt_policy_table_set_log_group(struct rt_policy_table *t, uint16_t group);
 struct rt_policy_partition *rt_policy_table_partition(struct rt_policy_table *t, enum rt_policy_class class_);
 
 /* Returns an empty set of addresses, or of addresses with a port. The partition owns it, and commits it once a rule
@@ -79,6 +95,7 @@ struct rt_policy_set *rt_policy_set_new(struct rt_policy_partition *p, bool has_
 void rt_policy_set_remove(struct rt_policy_set *set);
 /* delta is 1 or -1. The port is 0 in a set without ports. */
 void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *member, int delta);
+bool rt_policy_set_has(const struct rt_policy_set *set, const struct ip_endpoint *member);
 void rt_policy_partition_isolate(struct rt_policy_partition *p, const struct rt_policy_isolation *isolation, int delta);
 
 /* Replaces the rules of a namespace; len may be 0. The kernel has a table only while some namespace has rules. */

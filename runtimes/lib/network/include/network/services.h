@@ -93,5 +93,12 @@ void rt_services_complete(struct rt_services *s);
 void rt_services_write_metrics(const struct rt_services *s, struct buf *out);
 /* Returns the number of attempts to read or change the table that have failed. */
 uint64_t rt_services_failures(const struct rt_services *s);
+struct rt_service_claim { /* The members are borrowed until the next change. */
+    const char *owner;
+    const struct rt_frontend *frontend; /* NULL if nobody has claimed the address */
+    bool is_pending;                    /* The kernel may not have this state yet. */
+};
+/* Returns the frontend that wins among those with this kind of match, protocol, address and port. */
+struct rt_service_claim rt_services_find(const struct rt_services *s, const struct rt_frontend *like);
 /* keep: connections go on, and a successor adopts the table; else it is deleted (blocking). NULL */
 struct rt_services *rt_services_free(struct rt_services *s, bool keep);
