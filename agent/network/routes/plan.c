@@ -27,6 +27,7 @@ struct planner {
     bool can_announce[RT_ROUTE_FAMILY_NR], announces[RT_ROUTE_FAMILY_NR];
     bool is_routed[RT_ROUTE_FAMILY_NR]; /* The configuration states that other nodes have a route to our pods. */
     struct path_sample sample;
+    enum route_problem last_problem;
 };
 
 static bool covers(const struct cidr *range, const struct ip_address *a)
@@ -95,6 +96,7 @@ static const char *describe_problem(struct planner *p, enum route_problem proble
 
 static void report_problem(struct planner *p, enum route_problem problem, const struct peer *peer)
 {
+    p->last_problem = problem;
     if (!p->plan.problems[problem])
         p->plan.problems[problem] = arena_printf(p->plan.arena, "node %s %s", str_or(peer->node->metadata.name, ""),
                                                  describe_problem(p, problem, peer));
@@ -440,8 +442,12 @@ static void plan_path(struct planner *p, const struct peer *peer, enum rt_route_
     const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
     const size_t routes_len = p->plan.routes_len, unmasqueraded_len = p->plan.unmasqueraded_len;
 
+    p->last_problem = ROUTE_PROBLEM_NR;
     route_to_peer(p, peer, f);
     const struct rt_route *route = p->plan.routes_len > routes_len ? &p->plan.routes[routes_len] : NULL;
+    if (!route && p->last_problem != ROUTE_PROBLEM_NR)
+        p->plan.omissions[p->plan.omissions_len++] =
+            (struct route_omission){ to->pods, p->last_problem, describe_problem(p, p->last_problem, peer) };
     if (!own->pods.address_len)
         return;
     if (!route && (!to->address.len || find_local(p->in->underlay, &to->address)))
@@ -628,6 +634,7 @@ struct route_plan route_plan(const struct route_plan_input *in)
 
     parse_nodes(&p);
     p.plan.routes = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.routes));
+    p.plan.omissions = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.omissions));
     p.plan.unmasqueraded = xcalloc(RT_ROUTE_FAMILY_NR * p.peers_len + 1, sizeof(*p.plan.unmasqueraded));
     if (in->encryption.is_on)
         begin_encryption(&p);
@@ -654,6 +661,7 @@ void route_plan_done(struct route_plan *plan)
 {
     arena_unref(plan->arena);
     free(plan->routes);
+    free(plan->omissions);
     free(plan->unmasqueraded);
     *plan = (struct route_plan){ .arena = NULL };
 }

@@ -46,10 +46,18 @@ enum route_problem {
     ROUTE_PROBLEM_NR,
 };
 
+struct route_omission {
+    struct cidr pods;
+    enum route_problem problem;
+    const char *reason; /* It follows "node NAME". */
+};
+
 struct route_plan {
     struct arena *arena; /* It holds the strings. The plan does not refer to its input. */
     struct rt_route *routes;
     size_t routes_len;
+    struct route_omission *omissions; /* the pod CIDRs that have no route because of a problem */
+    size_t omissions_len;
     struct cidr own[RT_ROUTE_FAMILY_NR]; /* this node's pod CIDRs */
     size_t own_len;
     struct cidr *unmasqueraded; /* the pod CIDRs of the nodes that have a route back */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "announce.h"
+#include "base/arena.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -21,6 +22,7 @@
 #include "network/network.h"
 #include "network/tunnel_table.h"
 #include "tester.h"
+#include "view_private.h"
 
 #define NO_NODE_PERMISSION "nodes lack permission to watch Nodes"
 
@@ -49,6 +51,7 @@ struct routes {
     struct loop_timer timer, join_grace;
     int64_t due_ms, pause_end_ms;
     struct route_pass *pass; /* NULL: none is running. */
+    struct route_plan plan;  /* the last one, for routes_view() */
     struct announcer announcer;
     char *problems[PROBLEM_NR];
     struct claimant claimant;
@@ -357,8 +360,11 @@ static void route_pass_done(struct worker_job *job)
 
     r->pass = NULL;
     r->pause_end_ms = clock_boot_ms() + PAUSE_MS + (int64_t)p->input.nodes_len;
-    if (p->plan.arena)
+    if (p->plan.arena) {
         apply_plan(r, p);
+        route_plan_done(&r->plan);
+        r->plan = TAKE(p->plan, (struct route_plan){ .arena = NULL });
+    }
     set_problem(r, PROBLEM_ROUTES, p->err.code ? p->err.msg : NULL);
     /* An event announces the end of a conflict. */
     const bool failed = (p->err.code && p->err.code != -EEXIST) || p->tunnel_err.code;
@@ -481,6 +487,24 @@ struct routes *routes_new(const struct routes_opts *opts)
         &(struct k8s_watch_opts){
             .kind = K8S_KIND_NODE, .type = &route_node_type, .snapshot = "nodes", .on_restored = routes_on_restored });
     return r;
+}
+
+const struct routes_view *routes_view(const struct routes *r, struct arena *arena)
+{
+    const struct route_node **nodes = arena_alloc(arena, (k8s_watch_len(&r->nodes) + 1) * sizeof(*nodes));
+    struct k8s_object *object;
+    struct routes_view_input input = { .nodes = nodes,
+                                       .node_name = r->opts.node_name,
+                                       .plan = &r->plan,
+                                       .paths = &r->tester.table,
+                                       .encrypts = r->opts.wireguard.is_on,
+                                       .routed_cidrs = r->opts.non_masquerade_cidrs,
+                                       .tunnel_error = r->problems[PROBLEM_TUNNEL],
+                                       .routes_error = r->problems[PROBLEM_ROUTES] };
+
+    for (size_t position = 0; k8s_watch_next(&r->nodes, &position, &object);)
+        nodes[input.nodes_len++] = k8s_object_get(object);
+    return routes_view_new(&input, arena);
 }
 
 void routes_set_node(struct routes *r, const struct k8s_node *node)

@@ -2,9 +2,11 @@
 /* The path to each kind of node, and what this node announces. */
 #include "plan.h"
 
+#include "base/arena.h"
 #include "base/yaml.h"
 #include "fact.h"
 #include "k8s/object.h"
+#include "view_private.h"
 
 #define BUILTIN           "node.oarsman.dev/pod-routes: 'true', "
 #define SUBNETS(s)        UPGRADED(s) NODE_NETWORK_REVISION ": '2', "
@@ -307,6 +309,77 @@ FACT(without_its_tunnel_a_node_is_out_of_reach_for_flannel)
     AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
 
     assert_true(plan.lacks_tunnel && plan.paths[0].is_one_way);
+}
+
+struct view_case {
+    struct test_case cluster;
+    enum path_state state, last_result;
+    enum routes_reach reach;
+    const char *text; /* a part of "ROUTE: STATE" */
+};
+
+static void check_view_case(const struct view_case *c)
+{
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c->cluster);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(free) struct path_table *paths = NEW(struct path_table);
+    struct k8s_object *object = make_node(1, &c->cluster.peers[0]);
+    const struct route_node *node = k8s_object_get(object);
+    const struct routes_view_input input = { .nodes = &node,
+                                             .nodes_len = 1,
+                                             .node_name = "n0",
+                                             .plan = &plan,
+                                             .paths = paths,
+                                             .encrypts = c->cluster.encrypts };
+    const struct ip_address pod = ip_address_parse("10.1.1.7");
+    const struct ip_address future_pod = ip_address_parse("10.1.200.7");
+    const struct ip_address outside = ip_address_parse("203.0.113.1");
+
+    (void)path_table_set(paths, plan.paths, plan.paths_len, 0);
+    paths->items[0].state = c->state;
+    paths->items[0].last_result = c->last_result;
+    paths->items[0].tested_kind = paths->items[0].path.kind;
+    const struct routes_view *view = routes_view_new(&input, arena);
+    const struct routes_peer peer = routes_view_find(view, &pod);
+    const char *text = arena_printf(arena, "%s: %s", peer.route, peer.state);
+
+    if (peer.reach != c->reach || !strstr(text, c->text))
+        fail_msg("expected %d and \"%s\", got %d and \"%s\"", c->reach, c->text, peer.reach, text);
+    assert_null(routes_view_find(view, &outside).node);
+    assert_int_equal(routes_view_guards_server(view, &future_pod), c->cluster.encrypts);
+    assert_false(routes_view_guards_server(view, &outside));
+    assert_int_equal(routes_view_guards_client(view, &outside), c->cluster.encrypts);
+    path_table_done(paths);
+    k8s_object_unref(object);
+}
+
+FACT(a_diagnosis_gets_the_route_and_its_state)
+{
+    const struct test_case near = { .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") } } };
+    const struct test_case far = { .peers = { { FAR, .meta = SUBNETS(FAR "/24") VXLAN(FAR) } } };
+    const struct test_case off_link = { .peers = { { .ip = FAR } } };
+    const struct test_node with_key = { NEAR, .meta = SUBNETS(NEAR "/24") WIREGUARD(NEAR, KEY_B) };
+    const struct view_case view_cases[] = {
+        { near, PATH_UNTESTED, PATH_UNTESTED, ROUTES_REACHES, "direct route: its first test is under way" },
+        { near, PATH_WORKS, PATH_WORKS, ROUTES_REACHES, "direct route: its last test has passed" },
+        { near, PATH_WORKS, PATH_SILENT, ROUTES_UNKNOWN, "its last test has failed" },
+        { near, PATH_SILENT, PATH_SILENT, ROUTES_UNREACHABLE, "node n1 responds neither" },
+        { near, PATH_UNTESTABLE, PATH_UNTESTABLE, ROUTES_UNKNOWN, "cannot send probes" },
+        { far, PATH_BROKEN, PATH_BROKEN, ROUTES_UNREACHABLE, "VXLAN tunnel: node n1 responds at " FAR },
+        { far, PATH_LOSES_LARGE, PATH_LOSES_LARGE, ROUTES_LOSES_LARGE, "although small ones arrive" },
+        { off_link, PATH_UNTESTED, PATH_UNTESTED, ROUTES_UNKNOWN, "no route: " },
+        { off_link, PATH_WORKS, PATH_WORKS, ROUTES_REACHES, "no route: its last test has passed" },
+        { { .encrypts = true, .peers = { with_key } }, PATH_WORKS, PATH_WORKS, ROUTES_REACHES, "WireGuard tunnel" },
+        { { .encrypts = true, .peers = { near.peers[0] } },
+          PATH_WORKS,
+          PATH_WORKS,
+          ROUTES_LACKS_TUNNEL,
+          "no WireGuard key" },
+        { { .peers = { with_key } }, PATH_UNTESTED, PATH_UNTESTED, ROUTES_LACKS_TUNNEL, "but this node does not" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(view_cases); i++)
+        check_view_case(&view_cases[i]);
 }
 
 static void describe_wireguard_links(const struct encryption_plan *plan, struct buf *ret)
