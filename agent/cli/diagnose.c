@@ -235,6 +235,8 @@ static int run_diagnose(int argc, char **argv)
 
     if (!pod_arguments_parse(&a, &command_diagnose, argc, argv))
         return a.line.code;
+    if (str_eq(a.line.names[0], "connection") && a.line.names[1]) /* Alone, it is the name of a pod. */
+        return diagnose_connection(&a);
     if (a.line.names[0] && (a.line.names[1] || a.firewall))
         return command_fail("diagnose", "expected %s", command_diagnose.arguments);
     if (a.firewall)
@@ -248,15 +250,21 @@ static const struct command_option diagnose_options[] = {
     POD_OPTION(0, "firewall", NULL, firewall, "check only whether firewalld or ufw blocks the node's port"),
     { .word = NULL },
 };
-static const char *const diagnose_examples[] = { "oarsman diagnose", "oarsman diagnose -n shop web-0",
-                                                 "oarsman diagnose node", NULL };
+static const char *const diagnose_examples[] = { "oarsman diagnose",
+                                                 "oarsman diagnose -n shop web-0",
+                                                 "oarsman diagnose node",
+                                                 "oarsman diagnose connection -n shop client web:80",
+                                                 "oarsman diagnose connection shop/client 10.96.0.10:53/udp",
+                                                 NULL };
 
 const struct command command_diagnose = {
     .name = "diagnose",
-    .arguments = "[-n NAMESPACE] [POD | node | --firewall]",
-    .summary = "explain why a pod does not run or starts slowly, or the node is not ready",
+    .arguments = "[-n NAMESPACE] [POD | node | connection FROM TO[:PORT] | --firewall]",
+    .summary = "explain why a pod does not run or starts slowly, the node is not ready, or a connection fails",
     .about =
-        "Queries the local agent and play processes, so it needs no API server. Exits with 1 if it finds a problem.",
+        "Queries the local agent and play processes, so it needs no API server. Exits with 1 if it finds a problem.\n"
+        "FROM and TO are pods or Services as [NAMESPACE/][pod/|service/]NAME, addresses, or \"node\" for this node.\n"
+        "PORT is a number or a name, and may end with /tcp, /udp or /sctp. Exits with 3 if the verdict is unknown.",
     .examples = diagnose_examples,
     .options = diagnose_options,
     .run = run_diagnose,

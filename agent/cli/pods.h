@@ -62,6 +62,11 @@ enum { DELETED_POD_NOT_FOUND = 1 };
 /* Prints the log of the nth most recently deleted pod with the name in the arguments. since is a time, or "". */
 int deleted_pod_print_log(const struct pod_arguments *a, uint64_t nth, const char *since, struct err *err);
 
+/* ---- diagnose_connection.c ---- */
+
+/* The names are "connection", FROM and TO. Returns the exit code. */
+int diagnose_connection(const struct pod_arguments *a);
+
 /* ---- causes.c: problems and their remedies ----
  *
  * Each function appends one paragraph per problem, and returns the number of problems. Pure. */

@@ -194,6 +194,9 @@ struct daemon {
 
 /* daemon.c has the order of the functions that are steps of the start. A parameter "user" is the daemon. */
 
+/* ---- connection.c ---- */
+void daemon_serve_connection(struct server *s, struct httpd_request *r);
+
 /* ---- machine.c ---- */
 int daemon_measure_machine(struct daemon *d, struct err *err);
 int daemon_open_runtime(struct daemon *d, struct err *err);

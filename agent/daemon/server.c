@@ -191,6 +191,7 @@ static const struct server_route own_routes[] = {
     { "GET", "/trouble", ON_LOCAL, NULL, NULL, serve_trouble },
     { "GET", "/status", ON_LOCAL, NULL, NULL, serve_status },
     { "GET", "/backends", ON_LOCAL, NULL, NULL, serve_backends },
+    { "GET", "/connection", ON_LOCAL, NULL, NULL, daemon_serve_connection },
     { "GET", "/configz", ON_TLS_IF_DEBUGGING | ON_LOCAL, "configz|proxy", NULL, serve_configz },
     { "GET", "/flagz", ON_TLS_IF_DEBUGGING | ON_LOCAL, "configz", NULL, serve_flagz },
     { "GET", "/statusz", ON_TLS_IF_DEBUGGING | ON_LOCAL, "statusz", NULL, serve_statusz },

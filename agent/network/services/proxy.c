@@ -388,6 +388,17 @@ struct k8s_watch *proxy_service_watch(struct proxy *p)
     return &p->kinds[SERVICES].watch;
 }
 
+struct proxy_view proxy_view(const struct proxy *p)
+{
+    return (struct proxy_view){ .rules = p->rules,
+                                .services = &p->kinds[SERVICES].watch,
+                                .slices = &p->kinds[SLICES].watch,
+                                .ranges = &p->ranges,
+                                .node_ips = { p->node.ips[0], p->node.ips[1] },
+                                .has_caught_up = proxy_queue_has_caught_up(&p->queue),
+                                .failure = p->failure };
+}
+
 const char *proxy_trouble(const struct proxy *p)
 {
     for (size_t i = 0; p && i < WATCHED_NR; i++)

@@ -2,6 +2,7 @@
 /* proxy.h - Services without kube-proxy. It follows the cluster by itself. */
 #pragma once
 
+#include "base/ip.h"
 #include "offline_dns/offline_dns.h"
 
 struct buf;
@@ -11,6 +12,7 @@ struct k8s_node;
 struct k8s_watch;
 struct proxy;
 struct rt_network;
+struct rt_services;
 
 struct proxy_opts {
     struct k8s_client *client;  /* borrowed */
@@ -32,3 +34,12 @@ void proxy_set_node(struct proxy *p, const struct k8s_node *node);
 /* Returns a static message if a lack of permissions keeps the proxy from starting, or else NULL. p may be NULL. */
 const char *proxy_trouble(const struct proxy *p);
 void proxy_write_metrics(struct proxy *p, struct buf *out);
+
+struct proxy_view { /* for a diagnosis; borrowed until the next round of the loop */
+    const struct rt_services *rules;
+    const struct k8s_watch *services, *slices, *ranges; /* k8s_service_brief, k8s_slice_brief and k8s_service_cidr */
+    struct ip_address node_ips[2];                      /* the Node's first address of each family */
+    bool has_caught_up;                                 /* Otherwise the kernel has the rules of an earlier agent. */
+    const char *failure;                                /* why the rules cannot be installed, or NULL */
+};
+struct proxy_view proxy_view(const struct proxy *p);
