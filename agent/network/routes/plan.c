@@ -572,9 +572,11 @@ static const struct route_announcement *plan_announcement(const struct planner *
     const struct route_announcement *stored = &p->self.node->metadata.annotations.announced;
     struct route_announcement a = { .managed = NULL };
     const char **addresses[] = { &a.public_ip, &a.public_ipv6 }, **data[] = { &a.data, &a.data_v6 };
+    /* Only the agent's annotations show whether the node predates the overlay. They follow its start by a moment. */
+    const bool is_annotated = p->self.kind == PEER_BUILTIN;
 
     for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
-        if (!p->announces[f])
+        if (!p->announces[f] || !is_annotated)
             continue;
         a.managed = "true";
         a.backend = backend_names[p->backend];
@@ -582,7 +584,7 @@ static const struct route_announcement *plan_announcement(const struct planner *
         *data[f] = format_backend_data(p, f);
     }
     /* Annotations that a flanneld on this machine may have written stay. */
-    const bool may_be_foreign = !stored->subnets || *p->in->underlay->foreign_link ||
+    const bool may_be_foreign = !is_annotated || !stored->subnets || *p->in->underlay->foreign_link ||
                                 p->self.backend == BACKEND_UNSUPPORTED;
     if (!a.managed && may_be_foreign)
         a = *stored;

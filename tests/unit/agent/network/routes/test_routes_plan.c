@@ -29,7 +29,8 @@
 
 struct test_node {
     const char *ip, *meta, *ip6;
-    const char *cidr; /* NULL: 10.1.N.0/24 and fd01:N::/64 for the node nN. This node is n0. */
+    const char *cidr;    /* NULL: 10.1.N.0/24 and fd01:N::/64 for the node nN. This node is n0. */
+    bool is_unannotated; /* Otherwise this node is a new built-in one, unless meta says that it is built-in. */
 };
 
 struct test_case {
@@ -58,6 +59,9 @@ static struct k8s_object *decode_node(const char *yaml)
 
 static struct k8s_object *make_node(size_t n, const struct test_node *t)
 {
+    const bool is_new = n == 0 && !t->is_unannotated && !strstr(str_or(t->meta, ""), BUILTIN);
+    AUTO(free)
+    char *meta = xasprintf("%s%s", is_new ? BUILTIN NODE_NETWORK_REVISION ": '2', " : "", str_or(t->meta, ""));
     AUTO(free)
     char *cidrs = n == 0 && !t->ip6 ? xstrdup("10.1.0.0/24") : xasprintf("'fd01:%zu::/64', 10.1.%zu.0/24", n, n);
     AUTO(free)
@@ -66,7 +70,7 @@ static struct k8s_object *make_node(size_t n, const struct test_node *t)
                   "spec: {podCIDRs: [%s]}\n"
                   "status: {addresses: [{type: Hostname, address: 192.0.2.9}, {type: InternalIP, address: '%s'},"
                   " {type: InternalIP, address: '%s'}]}\n",
-                  n, n, str_or(t->meta, ""), str_or(t->cidr, cidrs), str_or(t->ip6, ""), t->ip ? t->ip : "192.0.2.1");
+                  n, n, meta, str_or(t->cidr, cidrs), str_or(t->ip6, ""), t->ip ? t->ip : "192.0.2.1");
 
     return decode_node(yaml);
 }
@@ -150,6 +154,11 @@ static const struct test_case cases[] = {
       .routes = "=tunnel " FAR, .state = "link.1 vxlan v4" },
     { "upgraded, with flannel", .self.meta = BUILTIN, .peers = { { NEAR, .meta = VXLAN(NEAR) } },
       .routes = "via " NEAR },
+    { "not annotated yet", .self.is_unannotated = true, .peers = { { NEAR, .meta = VXLAN(NEAR) } },
+      .routes = "=tunnel " NEAR, .state = "link.1 " },
+    { "not annotated yet, after flannel",
+      .self = { .meta = VXLAN("192.0.2.1") "node.oarsman.dev/direct-subnets: 192.0.2.1/24, ", .is_unannotated = true },
+      .peers = { { NEAR, .meta = VXLAN(NEAR) } }, .routes = "=tunnel " NEAR, .state = "link.1 vxlan v4" },
     { "same machine", .peers = { { "192.0.2.77", .meta = SUBNETS("192.0.2.77/32") } } },
     { "built-in, near", .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") VXLAN(NEAR) } }, .routes = "=via " NEAR },
     { "built-in, far", .peers = { { FAR, .meta = SUBNETS(FAR "/24") VXLAN(FAR) } }, .routes = "=tunnel " FAR,
