@@ -32,8 +32,10 @@ void discovered_done(struct discovered *d);
 DEFINE_CLEANUP_DONE(struct discovered, discovered_done)
 
 /* runtime: a path or a name; NULL: crun, or else runc. -ENOENT: the message says what to install. */
-int discover(const char *runtime, struct discovered *ret, struct err *err);
-/* Finds the same program without running it. The result is that of rt_find_program(). */
+int discover_installed(const char *runtime, char **ret_path, struct err *err);
+/* Runs executable, which is the runtime at path or a mount of it. */
+int discover(const char *path, const char *executable, struct discovered *ret, struct err *err);
+/* Like discover_installed(), but the result is that of rt_find_program(). */
 int discover_program(const char *runtime, char **ret_path, struct err *err);
 /* The version in what `PROGRAM --version` prints, "" when there is none. Caller frees. Pure. */
 char *discover_version(const char *text);

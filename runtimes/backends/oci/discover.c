@@ -88,18 +88,23 @@ int discover_program(const char *runtime, char **ret_path, struct err *err)
     return r < 0 || *ret_path || runtime ? r : rt_find_program("runc", ret_path, err);
 }
 
-int discover(const char *runtime, struct discovered *ret, struct err *err)
+int discover_installed(const char *runtime, char **ret_path, struct err *err)
 {
-    AUTO(discovered_done) struct discovered d = { 0 };
+    if (discover_program(runtime, ret_path, err) < 0)
+        return err->code;
+    if (!*ret_path && runtime)
+        return err_set(err, -ENOENT, "the OCI runtime %s is not installed", runtime);
+    if (!*ret_path)
+        return err_set(err, -ENOENT, "no OCI runtime is installed: install the package crun (or runc)");
+    return 0;
+}
+
+int discover(const char *path, const char *executable, struct discovered *ret, struct err *err)
+{
+    AUTO(discovered_done) struct discovered d = { .runtime = xstrdup(path) };
     AUTO(buf_done) struct buf says = BUF_INIT(LIMIT_PROC_CAPTURE_BYTES);
 
-    if (discover_program(runtime, &d.runtime, err) < 0)
-        return err->code;
-    if (!d.runtime && runtime)
-        return err_set(err, -ENOENT, "the OCI runtime %s is not installed", runtime);
-    if (!d.runtime)
-        return err_set(err, -ENOENT, "no OCI runtime is installed: install the package crun (or runc)");
-    if (discover_ask(d.runtime, &says, err) < 0)
+    if (discover_ask(executable, &says, err) < 0)
         return err->code;
     d.version = discover_version(buf_str(&says));
     /* A wrapper of another name may stand for crun: its own words count. */

@@ -94,12 +94,20 @@ void handlers_remove_hidden_cgroup(struct oci *oci, const char *cgroup_path)
 static int probe_runtime(struct oci *oci, struct oci_runtime *runtime, struct err *err)
 {
     AUTO(discovered_done) struct discovered found = { .runtime = NULL };
+    AUTO(free) char *path = NULL;
+    AUTO(free) char *pinned = NULL;
 
-    if (discover(runtime->program, &found, err) < 0)
+    if (discover_installed(runtime->program, &path, err) < 0)
+        return err->code;
+    /* On a writable mount, even "crun --version" mounts itself on a file in /tmp, which stays if it is killed. */
+    if (str_has_prefix(basename(path), "crun")) {
+        if (rt_run_dir_pin_program(oci->run_dir, runtime->handler, path, &pinned, err) < 0)
+            return err->code;
+    }
+    if (discover(path, str_or(pinned, path), &found, err) < 0)
         return err->code;
     if (str_eq(found.name, "crun")) {
-        AUTO(free) char *pinned = NULL;
-
+        free(TAKE_PTR(pinned));
         /* The mount comes first, because its read-only flag would not propagate into the new namespace. */
         if (rt_run_dir_pin_program(oci->run_dir, runtime->handler, found.runtime, &pinned, err) < 0)
             return err->code;

@@ -4,6 +4,7 @@
 
 import os
 import pathlib
+import shutil
 import signal
 import stat
 import subprocess
@@ -40,6 +41,16 @@ class NodeFiles(PlayCase):
         self.play(pod("p", container("sleep 600"), shareProcessNamespace=True))
         self.started()
         self.assertEqual(writable_files(self.records("sandboxes")[0]["pausePID"]), [])
+
+    def test_crun_runs_only_from_a_read_only_mount(self):
+        """Elsewhere it mounts itself on a file in /tmp, which stays if it is killed."""
+        wrapper, calls = self.dir / "crun", self.dir / "calls"
+        record = f'[ -w "$0" ] && echo writable >>{calls} || echo read-only >>{calls}'
+        wrapper.write_text(f'#!/bin/sh\n{record}\nexec {shutil.which("crun")} "$@"\n')
+        wrapper.chmod(0o755)
+        self.play(pod("p", container("sleep 600")), flags=(f"--runtime={wrapper}",))
+        self.started()
+        self.assertEqual(set(calls.read_text().split()), {"read-only"})
 
     @unittest.skipUnless(HAS_WASM, "this build has no oarsman-wasm")
     def test_a_wasm_guest_exposes_nothing_writable_and_is_not_dumpable(self):
