@@ -20,9 +20,6 @@ upgrade_test(interface)
 upgrade_test(live)
 upgrade_test(cni)
 upgrade_test(claims claims)
-upgrade_test(network services)
+upgrade_test(network no-overlay)
 upgrade_test(gvisor handlers)
-
-# This is the last release that stored layers as EROFS files by default.
-add_test(NAME upgrade_layers_1c01ab03 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/layers 1c01ab03)
-set_tests_properties(upgrade_layers_1c01ab03 PROPERTIES LABELS upgrade TIMEOUT 1200 ${common})
+upgrade_test(layers erofs)

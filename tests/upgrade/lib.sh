@@ -23,12 +23,8 @@ release=
 use_release() { # use_release COMMIT : the agent is that release's until upgrade_agent
 	release=${1-}
 	grep -qxF -- "$release" <(releases) || fail "usage: ${0##*/} COMMIT, where COMMIT is listed in $upgrade/releases"
-	use_programs_of "$release"
-}
-
-use_programs_of() { # use_programs_of COMMIT : the same for a test that needs no list of the release's features
 	new_programs=$(dirname "$(realpath -e -- "$OARSMAN")")
-	old_programs=$("$upgrade/build-release" "$1")
+	old_programs=$("$upgrade/build-release" "$release")
 	OARSMAN=$old_programs/oarsman
 }
 
@@ -169,6 +165,7 @@ make_node() {
 	node=$S/oarsman-n1
 	! release_has certificates || flags+=(--kubeconfig "$node/root/kubelet.conf" --rotate-certificates)
 	! release_has kept-objects || flags+=(--keep-secrets)
+	! release_has erofs || flags+=(--image-layer-format directory) # A snapshot must open on a kernel without EROFS.
 	! release_has devices || { write_cdi_files && flags+=(--cdi-dirs "$S/cdi"); }
 	"$node_oarsman" make "$S" n1 "${flags[@]}"
 	sed -i '/^tlsPrivateKeyFile:/d; /^tlsCertFile:/d' "$node/config.yaml"
