@@ -395,6 +395,9 @@ static enum refs_known refs_api_known(struct pod_refs *port, struct k8s_object *
         if (without < known && is_awaited(h, &h->all.items[i]))
             known = without;
     }
+    /* A container that was created before the tokens came could not save the objects yet. */
+    if (known == REFS_ALL && h->has_container && !h->kept_hash && loop_timer_running(&h->timeout))
+        loop_timer_start(&h->keep, 0);
     if (known == REFS_ALL)
         loop_timer_stop(&h->timeout);
     /* A running pod requests nothing, and the previous agent may have been killed before it had saved. */
