@@ -114,7 +114,8 @@ static const struct cause reaching[] = {
     { "", "too small for IPv6", "large IPv6 datagrams to the pods of other nodes are lost",
       "raise the interface's MTU to 1350, or set network.encryption: wireguard on all nodes" },
     { "", "not respond through the tunnel", "pods cannot reach the pods of another node",
-      "allow the tunnel's UDP port in both directions, in the nodes' firewalls and between them" },
+      "allow the tunnel's UDP port in both directions, in the nodes' firewalls and between them, "
+      "or set another network.overlay.port on all nodes" },
     { "", "not respond over the direct route", "pods cannot reach the pods of another node",
       "check that node's agent; if the network drops pod addresses and the nodes do not change to the tunnel by "
       "themselves, allow network.overlay.port (UDP 8472) and set network.overlay.mode: always" },

@@ -424,6 +424,7 @@ static struct route_path describe_path(const struct planner *p, const struct pee
 
     if (route)
         path.kind = route->is_tunneled ? PATH_TUNNEL : PATH_DIRECT;
+    path.is_vxlan = path.kind == PATH_TUNNEL && !p->in->encryption.is_on;
     if (peer->kind == PEER_BUILTIN && both_accept_tunnel(p, peer, f)) {
         path.can_fall_back = p->can_announce[f] && p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address);
         path.is_fallback = path.can_fall_back && has_fallen_back(&p->self, peer, f);

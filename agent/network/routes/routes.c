@@ -60,7 +60,8 @@ struct routes {
     char *duplicate_range; /* see struct claim */
     struct path_tester tester;
     struct path_verdict verdict;
-    uint64_t reported_paths; /* the hash of the logged problems */
+    bool disables_offload[RT_ROUTE_FAMILY_NR]; /* The link keeps that, and a new process would find the fault again. */
+    uint64_t reported_paths;                   /* the hash of the logged problems */
 };
 
 struct route_pass {
@@ -76,6 +77,7 @@ struct route_pass {
     struct fallback_change fallback_changes[SAMPLE_PATHS];
     bool is_listed; /* The Nodes are not from a snapshot. */
     unsigned max_mtu;
+    bool disables_offload[RT_ROUTE_FAMILY_NR];
     bool only_restores; /* The pass adds what is missing, and changes nothing that exists. */
     /* results */
     struct rt_underlay underlay;
@@ -93,6 +95,7 @@ static void sync_tunnels(struct route_pass *p)
         if (p->only_restores && *mtu)
             continue;
         p->plan.tunnels[f].max_mtu = p->max_mtu;
+        p->plan.tunnels[f].disables_offload = p->disables_offload[f];
         if (p->plan.needs_tunnel[f])
             (void)rt_tunnel_set(p->bridge, &p->plan.tunnels[f], mtu, &p->tunnel_err);
         else if (rt_tunnel_remove(p->bridge, f, &p->tunnel_err) == 0)
@@ -281,11 +284,29 @@ static void evaluate_paths(struct routes *r)
         update_network_condition(r, problems);
 }
 
+static void avoid_broken_offload(struct routes *r, enum rt_route_family f)
+{
+    const struct k8s_object_reference node = { .kind = "Node", .name = r->opts.node_name, .uid = r->opts.node_name };
+    const char *family = f == RT_ROUTE_IPV4 ? "IPv4" : "IPv6";
+
+    if (!r->verdict.offload_is_broken[f] || r->disables_offload[f])
+        return;
+    r->disables_offload[f] = true;
+    log_warn(mod, "the network driver corrupts TCP and UDP in the tunnel, turning checksum offload off", "family=%s",
+             family);
+    events_record(
+        r->opts.events, &node, EVENT_WARNING, "ChecksumOffloadDisabled",
+        "The network driver corrupts TCP and UDP in the %s tunnel, so the kernel now computes their checksums", family);
+    schedule_pass(r, 0);
+}
+
 static void routes_on_round(struct path_tester *t)
 {
     struct routes *r = container_of(t, struct routes, tester);
 
     evaluate_paths(r);
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        avoid_broken_offload(r, f);
     if (r->verdict.changes_len > 0)
         schedule_pass(r, 0);
 }
@@ -392,6 +413,7 @@ static void routes_on_timer(struct loop_timer *t)
     p->node_name = xstrdup(r->opts.node_name);
     p->only_restores = r->kernel_is_newer;
     p->max_mtu = r->opts.mtu;
+    memcpy(p->disables_offload, r->disables_offload, sizeof(p->disables_offload));
     p->routed_cidrs = strv_copy((const char *const *)r->opts.non_masquerade_cidrs);
     p->objects = xcalloc(k8s_watch_len(&r->nodes) + 1, sizeof(*p->objects));
     p->nodes = xcalloc(k8s_watch_len(&r->nodes) + 1, sizeof(*p->nodes));

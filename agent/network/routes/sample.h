@@ -28,6 +28,7 @@ struct route_path {
     enum path_kind kind;
     uint16_t tunnel_port; /* this node's, of WireGuard or VXLAN */
     bool is_on_link;
+    bool is_vxlan;
     bool is_primary;       /* It has the family of this node's first pod CIDR. */
     bool is_ready;         /* The other Node is known to be Ready. */
     bool is_known;         /* The other node has a network that we know, so it has to respond. */

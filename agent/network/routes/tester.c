@@ -30,6 +30,7 @@ static const struct {
     { 10, RT_PROBE_NODE_SYN },
     { TAP_TICK, RT_PROBE_LARGE_EXPIRING },
     { TAP_TICK, RT_PROBE_SMALL_EXPIRING },
+    { 20, RT_PROBE_NOT_OFFLOADED },
 };
 
 static void open_tap(struct path_tester *t, const struct route_path *path)
@@ -68,7 +69,7 @@ static bool advance_path_test(struct path_tester *t, size_t index)
     if (!*probe)
         return false;
     const struct rt_probe_result *result = rt_probe_collect(*probe);
-    if (t->tick == ROUND_TICKS || path_test_is_complete(&h->path, result)) {
+    if (t->tick == ROUND_TICKS || path_test_is_complete(h, result)) {
         path_record_test(h, result, clock_boot_ms());
         *probe = rt_probe_free(*probe);
         return false;
@@ -78,6 +79,8 @@ static bool advance_path_test(struct path_tester *t, size_t index)
     for (size_t i = 0; i < ARRAY_LEN(round_packets); i++)
         if (round_packets[i].tick == t->tick)
             rt_probe_send(*probe, round_packets[i].packet);
+    if (t->tick == 0 && path_tests_offload(h))
+        rt_probe_send(*probe, RT_PROBE_SMALL_EXPIRING);
     return true;
 }
 

@@ -16,6 +16,7 @@ enum {
     TUNNEL_TURN_MS = 30000,
     DIRECT_TURN_MS = 30000, /* for each failed fallback */
     DIRECT_TURNS_MAX = 4,
+    OFFLOAD_PAUSE_TESTS = 12,
 };
 
 /* ---- the table ---- */
@@ -51,7 +52,7 @@ bool path_table_set(struct path_table *t, const struct route_path *paths, size_t
         *h = known ? *known : (struct path_health){ .path = *path, .switched_ms = now_ms };
         if (!known ||
             !path_has_same_route(&h->path, path)) { /* The state stays until a test of the new route changes it. */
-            h->repeats = h->failures = 0;
+            h->repeats = h->failures = h->offload_failures = h->offload_pause = 0;
             has_news = true;
         }
         if (h->path.is_fallback != path->is_fallback)
@@ -92,9 +93,40 @@ static enum path_state result_of_test(const struct route_path *path, const struc
     return responded[RT_PROBE_NODE_ECHO] || responded[RT_PROBE_NODE_SYN] ? PATH_BROKEN : PATH_SILENT;
 }
 
-bool path_test_is_complete(const struct route_path *path, const struct rt_probe_result *result)
+static bool offload_works(const struct rt_probe_result *result)
 {
-    return result_of_test(path, result) == PATH_WORKS;
+    const bool *responded = result->responded;
+
+    return responded[RT_PROBE_SMALL_EXPIRING] || responded[RT_PROBE_LARGE_EXPIRING] || responded[RT_PROBE_SYN];
+}
+
+bool path_tests_offload(const struct path_health *h)
+{
+    return h->path.is_vxlan && h->offload_pause == 0;
+}
+
+bool path_test_is_complete(const struct path_health *h, const struct rt_probe_result *result)
+{
+    if (path_tests_offload(h) && !offload_works(result))
+        return false;
+    return result_of_test(&h->path, result) == PATH_WORKS;
+}
+
+/* No firewall tells the two kinds of packet apart, so none can cause this result. */
+static void record_offload_test(struct path_health *h, const struct rt_probe_result *result)
+{
+    if (h->path.is_vxlan && result->responded[RT_PROBE_NOT_OFFLOADED] && !offload_works(result)) {
+        h->offload_failures++;
+        h->offload_pause = 0;
+        return;
+    }
+    h->offload_failures = 0;
+    h->offload_pause = h->offload_pause > 0 ? h->offload_pause - 1 : OFFLOAD_PAUSE_TESTS;
+}
+
+static bool offload_is_in_doubt(const struct path_health *h)
+{
+    return h->offload_failures > 0 && h->offload_failures < CONFIRMING_TESTS;
 }
 
 static bool carries_nothing(enum path_state state)
@@ -106,6 +138,7 @@ void path_record_test(struct path_health *h, const struct rt_probe_result *resul
 {
     const enum path_state state = result_of_test(&h->path, result);
 
+    record_offload_test(h, result);
     h->repeats = state == h->last_result ? h->repeats + 1 : 1;
     h->failures = state == PATH_WORKS ? 0 : h->failures + 1;
     h->last_result = state;
@@ -122,7 +155,7 @@ void path_record_test(struct path_health *h, const struct rt_probe_result *resul
 
 bool path_is_in_doubt(const struct path_health *h)
 {
-    if (h->repeats == 0)
+    if (h->repeats == 0 || offload_is_in_doubt(h))
         return true;
     return h->last_result != PATH_WORKS && h->repeats < CONFIRMING_TESTS && h->failures < 2 * CONFIRMING_TESTS;
 }
@@ -230,7 +263,7 @@ static void plan_fallback(const struct path_table *t, const struct path_health *
 
 static bool path_is_pending(const struct path_health *h, int64_t now_ms)
 {
-    if (h->state == PATH_UNTESTED)
+    if (h->state == PATH_UNTESTED || offload_is_in_doubt(h))
         return true;
     return h->state == PATH_BROKEN && h->path.can_fall_back && now_ms - h->failed_ms < SWITCH_MS;
 }
@@ -267,6 +300,8 @@ void path_table_evaluate(const struct path_table *t, int64_t now_ms, struct path
         if (path_is_pending(h, now_ms))
             ret->is_settled = false;
         plan_fallback(t, h, now_ms, ret);
+        if (h->offload_failures >= CONFIRMING_TESTS)
+            ret->offload_is_broken[rt_route_family_of(h->path.ends.source.len)] = true;
         const bool is_unreachable = carries_nothing(h->state) || h->state == PATH_LOSES_LARGE;
         if (is_unreachable && !str_eq(counted, h->path.name)) { /* The paths of one node follow each other. */
             counted = h->path.name;

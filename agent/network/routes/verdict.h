@@ -31,6 +31,8 @@ struct path_health {
     int64_t excused_ms;  /* when the state of the other Node was last in doubt */
     int64_t switched_ms; /* when is_fallback last changed */
     unsigned failed_fallbacks;
+    unsigned offload_failures; /* tests in a row that have lost only the packets with an offloaded checksum */
+    unsigned offload_pause;    /* tests until the next one that checks for that */
 };
 
 struct path_table {
@@ -43,8 +45,10 @@ bool path_has_same_route(const struct route_path *a, const struct route_path *b)
 bool path_table_set(struct path_table *t, const struct route_path *paths, size_t len, int64_t now_ms);
 void path_table_done(struct path_table *t);
 
+/* Returns whether an echo reply is not enough for this test. Some drivers corrupt TCP and UDP in VXLAN, but not ICMP. */
+bool path_tests_offload(const struct path_health *h);
 /* Returns whether further responses cannot change the result. */
-bool path_test_is_complete(const struct route_path *path, const struct rt_probe_result *result);
+bool path_test_is_complete(const struct path_health *h, const struct rt_probe_result *result);
 void path_record_test(struct path_health *h, const struct rt_probe_result *result, int64_t now_ms);
 /* Returns whether the next tests are about to change the state. */
 bool path_is_in_doubt(const struct path_health *h);
@@ -61,6 +65,7 @@ struct path_verdict {
     enum path_reach reach;
     bool is_settled; /* Each path has a state, and no first attempt with the tunnel is under way. */
     size_t unreachable_peers;
+    bool offload_is_broken[RT_ROUTE_FAMILY_NR]; /* of the checksums in this node's VXLAN link */
     struct fallback_change changes[SAMPLE_PATHS];
     size_t changes_len;
 };

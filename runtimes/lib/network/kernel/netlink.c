@@ -3,10 +3,12 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/ethtool.h>
 #include <linux/if.h>
 #include <linux/if_bridge.h>
 #include <linux/if_link.h>
 #include <linux/rtnetlink.h>
+#include <linux/sockios.h>
 #include <linux/veth.h>
 #include <sched.h>
 #include <stdint.h>
@@ -222,6 +224,17 @@ int netlink_index(struct netlink *nl, const char *link, int *ret_index, struct e
     if (ioctl(mnl_socket_get_fd(nl->socket), SIOCGIFINDEX, &request) < 0)
         return err_errno(err, errno, "find network interface %s", link);
     *ret_index = request.ifr_ifindex;
+    return 0;
+}
+
+int netlink_disable_checksum_offload(struct netlink *nl, const char *link, struct err *err)
+{
+    struct ethtool_value off = { .cmd = ETHTOOL_STXCSUM };
+    struct ifreq request = { .ifr_data = (void *)&off };
+
+    (void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", link);
+    if (ioctl(mnl_socket_get_fd(nl->socket), SIOCETHTOOL, &request) < 0)
+        return err_errno(err, errno, "turn off the checksum offload of %s", link);
     return 0;
 }
 

@@ -44,6 +44,8 @@ struct netlink_link {
 };
 int netlink_get_link(struct netlink *nl, const char *link, struct netlink_link *ret, struct err *err); /* -ENODEV */
 int netlink_index(struct netlink *nl, const char *link, int *ret_index, struct err *err);              /* likewise */
+/* As "ethtool -K LINK tx off". */
+int netlink_disable_checksum_offload(struct netlink *nl, const char *link, struct err *err);
 /* The smallest MTU of the links that have this IP address; most, if that is smaller or there is none. */
 unsigned netlink_mtu_at(struct netlink *nl, const char *address, unsigned most);
 /* Down. -EEXIST */

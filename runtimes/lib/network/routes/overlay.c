@@ -323,7 +323,7 @@ int rt_tunnel_set(const char *bridge, const struct rt_tunnel *tunnel, unsigned *
     if (overlay_link_configure(nl, link, mtu, addresses, err) < 0)
         return err->code;
     *ret_mtu = mtu;
-    return 0;
+    return tunnel->disables_offload ? netlink_disable_checksum_offload(nl, link->name, err) : 0;
 }
 
 int rt_tunnel_remove(const char *bridge, enum rt_route_family family, struct err *err)

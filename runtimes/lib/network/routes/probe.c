@@ -26,6 +26,7 @@ enum {
     FIRST_POD_OFFSET = 2,
     HEADER_BYTES = 8, /* of both UDP and ICMP */
     SMALL_PACKET_BYTES = 84,
+    NOT_OFFLOADED_BYTES = 80, /* The tap recognizes the packet by its size. */
     IPV4_HEADER_BYTES = 20,
     IPV6_HEADER_BYTES = 40,
     TAP_BYTES = 2 * (IPV6_HEADER_BYTES + HEADER_BYTES),
@@ -81,7 +82,7 @@ static bool is_syn_packet(enum rt_probe_packet packet)
 
 static bool is_expiring_packet(enum rt_probe_packet packet)
 {
-    return packet == RT_PROBE_LARGE_EXPIRING || packet == RT_PROBE_SMALL_EXPIRING;
+    return packet == RT_PROBE_LARGE_EXPIRING || packet == RT_PROBE_SMALL_EXPIRING || packet == RT_PROBE_NOT_OFFLOADED;
 }
 
 /* ---- sending ---- */
@@ -199,9 +200,18 @@ static struct echo_header echo_request(const struct rt_probe *p, enum rt_probe_p
                                  .sequence = htons((uint16_t)packet) };
 }
 
+/* The kernel never offloads the checksum of a datagram that is written in parts. */
+static ssize_t send_without_offload(int fd, const char *data, size_t size)
+{
+    if (send(fd, data, size, MSG_MORE) < 0)
+        return -1;
+    return send(fd, data, 0, 0);
+}
+
 void rt_probe_send(struct rt_probe *p, enum rt_probe_packet packet)
 {
-    size_t size = SMALL_PACKET_BYTES;
+    const bool avoids_offload = packet == RT_PROBE_NOT_OFFLOADED;
+    size_t size = avoids_offload ? NOT_OFFLOADED_BYTES : SMALL_PACKET_BYTES;
 
     if (p->result.responded[packet])
         return;
@@ -222,7 +232,7 @@ void rt_probe_send(struct rt_probe *p, enum rt_probe_packet packet)
         const struct echo_header header = echo_request(p, packet);
         memcpy(data, &header, sizeof(header));
     }
-    const ssize_t sent = send(fd, data, size, 0);
+    const ssize_t sent = avoids_offload ? send_without_offload(fd, data, size) : send(fd, data, size, 0);
     if (sent < 0 && errno == EPERM && is_expiring_packet(packet)) /* This machine's firewall has dropped it. */
         p->result.error = -EPERM;
 }
@@ -367,8 +377,11 @@ static bool accept_tapped_error(struct rt_probe *p, const uint8_t data[TAP_BYTES
         return false;
     if (memcmp(udp - address_len, pod.bytes, address_len) != 0 || (udp[2] << 8 | udp[3]) != TRACEROUTE_PORT)
         return false;
-    const bool is_large = header_len + (size_t)(udp[4] << 8 | udp[5]) > SMALL_PACKET_BYTES;
-    p->result.responded[is_large ? RT_PROBE_LARGE_EXPIRING : RT_PROBE_SMALL_EXPIRING] = true;
+    const size_t size = header_len + (size_t)(udp[4] << 8 | udp[5]);
+    if (size == NOT_OFFLOADED_BYTES)
+        p->result.responded[RT_PROBE_NOT_OFFLOADED] = true;
+    else
+        p->result.responded[size > SMALL_PACKET_BYTES ? RT_PROBE_LARGE_EXPIRING : RT_PROBE_SMALL_EXPIRING] = true;
     return true;
 }
 

@@ -28,7 +28,8 @@ enum rt_probe_packet {
     /* UDP to a pod's address with a TTL of 1. It expires before the node's firewall, and never reaches a pod. */
     RT_PROBE_LARGE_EXPIRING,
     RT_PROBE_SMALL_EXPIRING,
-    RT_PROBE_SYN, /* TCP to the target. The handshake is not completed. */
+    RT_PROBE_NOT_OFFLOADED, /* The same, but the kernel computes its checksum, and not the network card. */
+    RT_PROBE_SYN,           /* TCP to the target. The handshake is not completed. */
     /* These bypass the pod network, and show whether the machine is there at all. */
     RT_PROBE_NODE_ECHO,
     RT_PROBE_NODE_SYN,

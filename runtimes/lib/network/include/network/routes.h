@@ -53,7 +53,8 @@ struct rt_tunnel {
     struct rt_mac mac;
     uint32_t vni;
     uint16_t port;
-    unsigned max_mtu; /* 0: only the interface limits it. */
+    unsigned max_mtu;      /* 0: only the interface limits it. */
+    bool disables_offload; /* of the checksums of the packets inside. false leaves the link's setting as it is. */
 };
 /* Creates or corrects the VXLAN link of the tunnel's family, which opens its UDP port.
  * ret_mtu: the largest packet that it carries. If that is below IPv6's minimum, larger IPv6 packets are lost. */

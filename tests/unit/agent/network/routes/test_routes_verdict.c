@@ -131,6 +131,32 @@ FACT(the_fallback_puts_no_working_route_at_risk)
     assert_false(verdict.is_settled);
 }
 
+FACT(offload_is_blamed_only_if_the_same_packet_passes_without_it)
+{
+    struct rt_probe_result corrupted = works, healthy = works;
+
+    corrupted.responded[RT_PROBE_NOT_OFFLOADED] = true;
+    healthy.responded[RT_PROBE_SMALL_EXPIRING] = true;
+    use_paths(1, PATH_TUNNEL);
+    table.items[0].path.is_vxlan = true;
+    assert_false(path_test_is_complete(&table.items[0], &works));
+    assert_true(path_test_is_complete(&table.items[0], &healthy));
+    assert_false(run_rounds(1, &works, NULL).offload_is_broken[RT_ROUTE_IPV4]); /* A firewall admits only ping. */
+    assert_true(path_test_is_complete(&table.items[0], &works));
+    assert_false(run_rounds(12, &works, NULL).offload_is_broken[RT_ROUTE_IPV4]);
+    assert_false(path_test_is_complete(&table.items[0], &works));
+
+    struct path_verdict verdict = run_rounds(2, &corrupted, NULL);
+    assert_false(verdict.offload_is_broken[RT_ROUTE_IPV4] || verdict.is_settled);
+    verdict = run_rounds(1, &corrupted, NULL);
+    assert_true(verdict.offload_is_broken[RT_ROUTE_IPV4]);
+    assert_false(verdict.offload_is_broken[RT_ROUTE_IPV6]);
+    assert_int_equal(verdict.reach, REACH_SOME);
+
+    use_paths(1, PATH_DIRECT);
+    assert_false(run_rounds(3, &corrupted, NULL).offload_is_broken[RT_ROUTE_IPV4]);
+}
+
 static void switch_route(enum path_kind kind)
 {
     paths[0].kind = kind;
