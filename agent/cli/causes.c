@@ -108,6 +108,8 @@ static const struct cause reaching[] = {
       "kubectl apply -f manifests/cluster/services.yaml" },
     { "", "permission to watch Nodes", "pods cannot reach the pods of other nodes",
       "kubectl apply -f manifests/cluster/services.yaml" },
+    { "", "has no spec.podCIDR although", "the cluster has assigned no pod CIDR to this node",
+      "check that the controller manager runs and has a free range in its --cluster-cidr, or set --pod-cidr" },
     { "", "pod addresses: ", "the node's pod CIDR collides with other addresses",
       "see \"Pod addresses\" in docs/network/routing.md" },
     { "", "WireGuard", "pods cannot reach the pods of another node", "see docs/network/encryption.md" },
@@ -122,6 +124,8 @@ static const struct cause reaching[] = {
     { "", "no router leads to", "pods cannot reach the pods of another node",
       "add routes to the pod CIDRs on your routers, or let both nodes use the tunnel: check network.overlay.mode and "
       "network.bridge.nonMasqueradeCIDRs on both" },
+    { "", "which this machine has too", "two nodes have the same address",
+      "give each node a unique --node-ip, or delete the other Node if it is stale" },
     { "", "responds neither at", "another node is down, or cut off from this one",
       "check that machine, and the routes and firewalls between the two" },
     { "", "although small ones arrive", "large transfers to the pods of another node hang",

@@ -230,15 +230,28 @@ static bool cluster_assigns_ranges(const struct claim_input *in)
     return false;
 }
 
+/* A Node that was deleted comes back without its spec, and the controller manager may have no range left for it. */
+static struct claim wait_for_assignment(const struct claim_input *in, struct arena *arena)
+{
+    struct claim claim = check_ranges_of_cluster(in, arena);
+
+    if (!claim.refusal && !pod_ranges_are_empty(&in->settings->in_use))
+        claim.unrouted = arena_printf(arena,
+                                      "no other node has a route to the pods in %s, because this Node has no "
+                                      "spec.podCIDR although others have one",
+                                      pod_ranges_format(&in->settings->in_use, arena));
+    return claim;
+}
+
 struct claim claim_decide(const struct claim_input *in, struct arena *arena)
 {
     if (in->self->has_spec_ranges)
         return check_ranges_of_cluster(in, arena);
     if (!pod_ranges_are_empty(&in->settings->configured))
         return claim_configured(in, arena);
-    if (pod_ranges_are_empty(&in->settings->pool))
-        return check_ranges_of_cluster(in, arena);
     if (pod_ranges_are_empty(&in->self->ranges) && cluster_assigns_ranges(in))
+        return wait_for_assignment(in, arena);
+    if (pod_ranges_are_empty(&in->settings->pool))
         return check_ranges_of_cluster(in, arena);
     return claim_from_pool(in, arena);
 }

@@ -36,6 +36,7 @@ struct claim {
     /* Instead of a refusal, if the cluster itself has given the range to an older node too. That is mostly a stale
      * Node, and NotReady would have the running pods evicted. */
     const char *duplicate;
+    const char *unrouted; /* why no other node knows the ranges that the bridge has from before; or NULL */
 };
 /* The strings are in the arena. */
 struct claim claim_decide(const struct claim_input *in, struct arena *arena);

@@ -54,6 +54,28 @@ static bool is_on_link(const struct rt_underlay *u, const struct ip_address *a)
     return false;
 }
 
+static uint16_t kubelet_port_of(const struct peer *peer)
+{
+    const int32_t port = peer->node ? peer->node->status.daemon_endpoints.kubelet_endpoint.port : 0;
+
+    return port > 0 && port <= UINT16_MAX ? (uint16_t)port : USUAL_KUBELET_PORT;
+}
+
+/* Machines behind NAT can share an address, as in Vagrant. A second agent on this machine would have its bridge here,
+ * and mostly another port. */
+static bool is_other_machine_with_our_address(const struct planner *p, const struct peer *peer, enum rt_route_family f)
+{
+    const struct local_addresses *own = &p->in->underlay->addresses;
+    const struct peer_family *to = &peer->family[f];
+
+    if (peer->kind == PEER_OTHER || !find_local(p->in->underlay, &to->address))
+        return false;
+    for (size_t i = 0; i < own->len; i++)
+        if (cidr_contains(&to->pods, own->items[i].bytes, own->items[i].family == AF_INET ? 4 : 16))
+            return false;
+    return kubelet_port_of(peer) == kubelet_port_of(&p->self);
+}
+
 static const char *describe_problem(struct planner *p, enum route_problem problem, const struct peer *peer)
 {
     static const char *const messages[ROUTE_PROBLEM_NR] = {
@@ -303,6 +325,8 @@ static bool prefers_direct_route(const struct planner *p, const struct peer *pee
 
     if (p->in->mode == OVERLAY_ALWAYS || !covers(&own->subnet, &to->address) || !covers(&to->subnet, &own->address))
         return false;
+    if (find_local(p->in->underlay, &to->address))
+        return false;
     return !has_fallen_back(&p->self, peer, f) && !has_fallen_back(peer, &p->self, f);
 }
 
@@ -318,7 +342,8 @@ static bool tunnel_to_builtin(struct planner *p, const struct peer *peer, enum r
         return false;
     p->plan.needs_tunnel[f] = p->announces[f] = true;
     if (!to->public_ip.len || !has_our_backend(p, peer)) {
-        report_problem(p, ROUTE_PEER_WITHOUT_TUNNEL, peer);
+        if (peer->readiness != PEER_NOT_READY)
+            report_problem(p, ROUTE_PEER_WITHOUT_TUNNEL, peer);
         return !is_on_link(p->in->underlay, &to->address); /* A direct route can serve meanwhile. */
     }
     add_peer_route(p, to, to->public_ip, true);
@@ -353,12 +378,17 @@ static void encrypt_to_peer(struct planner *p, const struct peer *peer, enum rt_
 static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_route_family f)
 {
     const struct peer_family *to = &peer->family[f];
+    const bool has_local_address = find_local(p->in->underlay, &to->address) != NULL;
+    const bool has_remote_public_ip = to->public_ip.len && !find_local(p->in->underlay, &to->public_ip);
 
-    /* Two bridges on one machine need no route. Machines behind NAT can also share an InternalIP, as in Vagrant. */
-    const bool has_remote_public_ip = peer->kind == PEER_FLANNEL && to->public_ip.len &&
-                                      !find_local(p->in->underlay, &to->public_ip);
-    if (find_local(p->in->underlay, &to->address) && !has_remote_public_ip) {
-        if (peer->kind == PEER_BUILTIN)
+    if (is_other_machine_with_our_address(p, peer, f)) {
+        if (!has_remote_public_ip) {
+            if (p->in->encryption.is_on)
+                encryption_guard_peer(&p->plan.encryption, &to->pods);
+            return;
+        }
+    } else if (has_local_address && !(has_remote_public_ip && peer->kind == PEER_FLANNEL)) {
+        if (peer->kind == PEER_BUILTIN) /* Two bridges on one machine need no route. */
             keep_source(p, to);
         return;
     }
@@ -380,7 +410,7 @@ static void route_to_peer(struct planner *p, const struct peer *peer, enum rt_ro
         if (tunnel_to_builtin(p, peer, f))
             return;
     }
-    if (!is_on_link(p->in->underlay, &to->address)) {
+    if (has_local_address || !is_on_link(p->in->underlay, &to->address)) {
         report_problem(p, ROUTE_OFF_LINK, peer);
         return;
     }
@@ -404,19 +434,20 @@ static struct route_path describe_path(const struct planner *p, const struct pee
                                        const struct rt_route *route)
 {
     const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
-    const int32_t port = peer->node->status.daemon_endpoints.kubelet_endpoint.port;
+    const bool has_local_address = find_local(p->in->underlay, &to->address) != NULL;
     struct route_path path = {
         .name = str_or(peer->node->metadata.name, ""),
         .ends = { .source = address_in_range(&own->pods, BRIDGE_ADDRESS_OFFSET),
                   .pods = to->pods,
                   .target = address_in_range(&to->pods, BRIDGE_ADDRESS_OFFSET),
                   .node = to->address,
-                  .port = port > 0 && port <= UINT16_MAX ? (uint16_t)port : USUAL_KUBELET_PORT,
+                  .port = kubelet_port_of(peer),
                   .max_size = p->in->pod_mtu ? p->in->pod_mtu : USUAL_POD_MTU },
         .kind = PATH_UNROUTED,
         .tunnel_port = p->in->encryption.is_on ? encryption_own_port(&p->in->encryption, f) : p->in->port,
         .is_on_link = is_on_link(p->in->underlay, &to->address),
         .lacks_wireguard = !route && (p->in->encryption.is_on || peer->backend == BACKEND_WIREGUARD),
+        .has_our_address = !route && has_local_address,
         .is_primary = f == p->self.ranges.primary,
         .is_ready = peer->readiness == PEER_READY,
         .is_known = peer->kind == PEER_BUILTIN || (peer->kind == PEER_FLANNEL && p->backend != BACKEND_NONE),
@@ -425,7 +456,7 @@ static struct route_path describe_path(const struct planner *p, const struct pee
     if (route)
         path.kind = route->is_tunneled ? PATH_TUNNEL : PATH_DIRECT;
     path.is_vxlan = path.kind == PATH_TUNNEL && !p->in->encryption.is_on;
-    if (peer->kind == PEER_BUILTIN && both_accept_tunnel(p, peer, f)) {
+    if (peer->kind == PEER_BUILTIN && both_accept_tunnel(p, peer, f) && !has_local_address) {
         path.can_fall_back = p->can_announce[f] && p->in->mode != OVERLAY_ALWAYS && covers(&own->subnet, &to->address);
         path.is_fallback = path.can_fall_back && has_fallen_back(&p->self, peer, f);
         path.lacks_its_tunnel = !route && p->announces[f];
@@ -451,12 +482,15 @@ static void plan_path(struct planner *p, const struct peer *peer, enum rt_route_
             (struct route_omission){ to->pods, p->last_problem, describe_problem(p, p->last_problem, peer) };
     if (!own->pods.address_len)
         return;
-    if (!route && (!to->address.len || find_local(p->in->underlay, &to->address)))
+    if (!route && !to->address.len)
+        return;
+    if (!route && find_local(p->in->underlay, &to->address) && !is_other_machine_with_our_address(p, peer, f))
         return;
     struct route_path path = describe_path(p, peer, f, route);
     const bool is_masqueraded = p->plan.unmasqueraded_len == unmasqueraded_len;
     path.is_one_way = route && is_masqueraded && peer->kind == PEER_FLANNEL && path.is_known;
-    if (p->in->tunnel_failed[f] && path.is_primary && path.is_known && (!route || path.is_one_way))
+    const bool counts = path.is_primary && path.is_known && peer->readiness != PEER_NOT_READY;
+    if (p->in->tunnel_failed[f] && counts && (!route || path.is_one_way))
         p->plan.lacks_tunnel = true;
     if (!cidr_equal(&own->pods, &p->in->ranges.in_use.of[f])) {
         if (p->in->ranges.overrides_spec && p->self.has_spec_ranges && path.is_primary)

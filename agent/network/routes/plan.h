@@ -66,7 +66,7 @@ struct route_plan {
     struct rt_tunnel tunnels[RT_ROUTE_FAMILY_NR];
     const struct route_announcement *announcement; /* NULL: this node has no Node. */
     bool filters_bridged;                          /* for rt_network_filter_bridged() */
-    bool lacks_tunnel; /* A node is out of reach in the primary family, because the tunnel has failed. */
+    bool lacks_tunnel; /* A live node is out of reach in the primary family, because the tunnel has failed. */
     struct encryption_plan encryption;
     struct claim claim;
     const struct route_path *paths; /* those to test */

@@ -57,7 +57,7 @@ struct routes {
     struct claimant claimant;
     bool is_planned; /* The last pass had the current Nodes, and the pod CIDRs that the bridge has. */
     bool lacks_tunnel;
-    char *duplicate_range; /* see struct claim */
+    char *duplicate_range, *unrouted_range; /* see struct claim */
     struct path_tester tester;
     struct path_verdict verdict;
     bool disables_offload[RT_ROUTE_FAMILY_NR]; /* The link keeps that, and a new process would find the fault again. */
@@ -250,6 +250,8 @@ static void update_network_condition(struct routes *r, const char *problems)
 
     if (r->duplicate_range) {
         announcer_set_condition(&r->announcer, NODE_POD_CIDR_CONFLICT, r->duplicate_range);
+    } else if (r->unrouted_range) {
+        announcer_set_condition(&r->announcer, NODE_NO_PEER_REACHABLE, r->unrouted_range);
     } else if (r->opts.wireguard.is_on && (r->lacks_tunnel || rules_error)) {
         message = xasprintf("The traffic of pods cannot be encrypted: %s",
                             str_or(rules_error, str_or(r->problems[PROBLEM_TUNNEL], "the tunnel is missing")));
@@ -280,7 +282,7 @@ static void evaluate_paths(struct routes *r)
             lines.data[i] = i + 1 < lines.len ? ';' : '\0';
     const char *problems = lines.len ? buf_str(&lines) + 1 : "";
     report_paths(r, problems);
-    if (r->is_planned)
+    if (r->is_planned || r->unrouted_range)
         update_network_condition(r, problems);
 }
 
@@ -334,6 +336,8 @@ static void apply_claim_and_paths(struct routes *r, const struct route_pass *p)
     r->lacks_tunnel = plan->lacks_tunnel || p->encryptor->has_failed;
     free(r->duplicate_range);
     r->duplicate_range = xstrdup(plan->claim.duplicate);
+    free(r->unrouted_range);
+    r->unrouted_range = p->is_listed ? xstrdup(plan->claim.unrouted) : NULL;
     path_tester_set_paths(&r->tester, plan->paths, tests_paths ? plan->paths_len : 0);
     evaluate_paths(r);
     if (p->is_listed && plan->announcement)
@@ -574,6 +578,8 @@ void routes_trouble(const struct routes *r, struct buf *ret)
         buf_printf(ret, "pod routes: %s\n", rt_tunnel_table_error(r->tunnel_table));
     if (r->duplicate_range)
         buf_printf(ret, "pod addresses: %s\n", r->duplicate_range);
+    if (r->unrouted_range)
+        buf_printf(ret, "pod routes: %s\n", r->unrouted_range);
     if (r->announcer.err.code)
         buf_printf(ret, "pod routes: cannot annotate the Node: %s\n", r->announcer.err.msg);
     /* The tests show whether routers make up for a missing route. With the mode "never", they are expected to. */

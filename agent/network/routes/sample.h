@@ -35,6 +35,7 @@ struct route_path {
     bool is_one_way;       /* It has no route back, whatever a masqueraded packet finds. */
     bool lacks_its_tunnel; /* It has not announced its end, which is not the fault of this node. */
     bool lacks_wireguard;  /* One of the two nodes encrypts, but they have no tunnel. */
+    bool has_our_address;  /* It is another machine with an address of this one, so no route can lead there. */
     bool can_fall_back;    /* Both nodes could use either a direct route or the tunnel. */
     bool is_fallback;      /* This node has asked for the tunnel. */
 };

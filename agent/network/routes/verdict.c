@@ -90,6 +90,8 @@ static enum path_state result_of_test(const struct route_path *path, const struc
     }
     if (result->error)
         return PATH_UNTESTABLE;
+    if (path->has_our_address) /* This machine has responded to itself. */
+        return PATH_SILENT;
     return responded[RT_PROBE_NODE_ECHO] || responded[RT_PROBE_NODE_SYN] ? PATH_BROKEN : PATH_SILENT;
 }
 
@@ -176,6 +178,9 @@ void path_describe_problem(const struct path_health *h, struct buf *ret)
                    CIDR_TEXT(&ends->pods), path->name);
     else if (path->is_one_way)
         buf_printf(ret, "node %s has no route back to the pods of this node", path->name);
+    else if (path->has_our_address)
+        buf_printf(ret, "node %s has the address %s, which this machine has too, so its pod network %s is unreachable",
+                   path->name, IP_ADDRESS_TEXT(&ends->node), CIDR_TEXT(&ends->pods));
     else if (h->state == PATH_SILENT)
         buf_printf(ret, "node %s responds neither at %s nor in its pod network %s", path->name,
                    IP_ADDRESS_TEXT(&ends->node), CIDR_TEXT(&ends->pods));

@@ -18,7 +18,7 @@ struct claim_case {
     const char *name;
     struct claim_node self, peers[2];
     const char *configured, *pool, *in_use;
-    bool is_unverified, is_duplicate;
+    bool is_unverified, is_duplicate, is_unrouted;
     const char *announces, *uses, *refusal; /* refusal: a part of the message */
 };
 
@@ -93,6 +93,8 @@ static const struct claim_case claim_cases[] = {
     { "the pool is full", .pool = "192.0.2.0/23", .peers = { { PEER, 1, NULL, "192.0.3.128/25" } },
       .refusal = "--pod-cidr-pool" },
     { "the cluster assigns ranges", .pool = POOL, .peers = { { PEER, 1, .spec = RANGE } } },
+    { "but none to this Node, which has lost its spec", .in_use = RANGE, .pool = POOL,
+      .peers = { { PEER, 1, .spec = "10.86.0.0/24" } }, .is_unrouted = true },
     { "and has given ours to another node", .in_use = RANGE, .pool = POOL, .peers = { { PEER, -1, .spec = RANGE } },
       .refusal = "must assign" },
     { "no pool", .pool = "" },
@@ -106,6 +108,7 @@ FACT(each_source_of_a_range_gets_its_decision)
         const char *message = c->is_duplicate ? claim.duplicate : claim.refusal;
         const bool refusal_fits = c->refusal ? strstr(str_or(message, ""), c->refusal) != NULL : !message;
 
+        assert_int_equal(claim.unrouted != NULL, c->is_unrouted);
         assert_null(c->is_duplicate ? claim.refusal : claim.duplicate);
         if (!str_eq(claim.announced, c->announces) || !str_eq(claim.usable, c->uses) || !refusal_fits)
             fail_msg("%s: %s; %s; %s", c->name, str_or(claim.announced, "-"), str_or(claim.usable, "-"),

@@ -20,6 +20,9 @@
 #define NEAR              "192.0.2.2"
 #define FAR               "198.51.100.2"
 
+#define DOWN       "conditions: [{type: Ready, status: Unknown}],"
+#define OTHER_PORT "daemonEndpoints: {kubeletEndpoint: {Port: 10251}},"
+
 #define KEY_OWN                   "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 #define KEY_B                     "BAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 #define KEY_C                     "CAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
@@ -31,6 +34,7 @@ struct test_node {
     const char *ip, *meta, *ip6;
     const char *cidr;    /* NULL: 10.1.N.0/24 and fd01:N::/64 for the node nN. This node is n0. */
     bool is_unannotated; /* Otherwise this node is a new built-in one, unless meta says that it is built-in. */
+    const char *status;  /* further fields */
 };
 
 struct test_case {
@@ -65,12 +69,12 @@ static struct k8s_object *make_node(size_t n, const struct test_node *t)
     AUTO(free)
     char *cidrs = n == 0 && !t->ip6 ? xstrdup("10.1.0.0/24") : xasprintf("'fd01:%zu::/64', 10.1.%zu.0/24", n, n);
     AUTO(free)
-    char *yaml =
-        xasprintf("metadata: {name: n%zu, creationTimestamp: '202%zu-01-01T00:00:00Z', annotations: {%s a: b}}\n"
-                  "spec: {podCIDRs: [%s]}\n"
-                  "status: {addresses: [{type: Hostname, address: 192.0.2.9}, {type: InternalIP, address: '%s'},"
-                  " {type: InternalIP, address: '%s'}]}\n",
-                  n, n, meta, str_or(t->cidr, cidrs), str_or(t->ip6, ""), t->ip ? t->ip : "192.0.2.1");
+    char *yaml = xasprintf(
+        "metadata: {name: n%zu, creationTimestamp: '202%zu-01-01T00:00:00Z', annotations: {%s a: b}}\n"
+        "spec: {podCIDRs: [%s]}\n"
+        "status: {%s addresses: [{type: Hostname, address: 192.0.2.9}, {type: InternalIP, address: '%s'},"
+        " {type: InternalIP, address: '%s'}]}\n",
+        n, n, meta, str_or(t->cidr, cidrs), str_or(t->status, ""), str_or(t->ip6, ""), t->ip ? t->ip : "192.0.2.1");
 
     return decode_node(yaml);
 }
@@ -159,12 +163,13 @@ static const struct test_case cases[] = {
     { "not annotated yet, after flannel",
       .self = { .meta = VXLAN("192.0.2.1") "node.oarsman.dev/direct-subnets: 192.0.2.1/24, ", .is_unannotated = true },
       .peers = { { NEAR, .meta = VXLAN(NEAR) } }, .routes = "=tunnel " NEAR, .state = "link.1 vxlan v4" },
-    { "same machine", .peers = { { "192.0.2.77", .meta = SUBNETS("192.0.2.77/32") } } },
+    { "same machine", .peers = { { "192.0.2.77", .meta = SUBNETS("192.0.2.77/32"), .status = OTHER_PORT } } },
     { "built-in, near", .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") VXLAN(NEAR) } }, .routes = "=via " NEAR },
     { "built-in, far", .peers = { { FAR, .meta = SUBNETS(FAR "/24") VXLAN(FAR) } }, .routes = "=tunnel " FAR,
       .state = "link.1 vxlan v4" },
     { "built-in, not ready", .peers = { { FAR, .meta = SUBNETS(FAR "/24") } }, .state = "link.1 vxlan v4",
       .problem = "not announced" },
+    { "built-in, down", .peers = { { FAR, .meta = SUBNETS(FAR "/24"), .status = DOWN } }, .state = "link.1 vxlan v4" },
     { "the peer has a smaller subnet", .peers = { { NEAR, .meta = SUBNETS(NEAR "/31") VXLAN(NEAR) } },
       .routes = "=tunnel " NEAR, .state = "link.1 vxlan v4" },
     { "always", .mode = OVERLAY_ALWAYS, .peers = { { NEAR, .meta = SUBNETS(NEAR "/24") VXLAN(NEAR) } },
@@ -238,6 +243,14 @@ static const struct test_case cases[] = {
       .problem = "--node-ip" },
     { "Vagrant", .peers = { { "192.0.2.1", .meta = VXLAN(FAR) } }, .routes = "=tunnel " FAR,
       .state = "link.1 vxlan v4" },
+    { "built-in, with our address behind another NAT",
+      .peers = { { "192.0.2.1", .meta = SUBNETS("192.0.2.1/24") VXLAN(FAR) } }, .routes = "=tunnel " FAR,
+      .state = "link.1 vxlan v4" },
+    { "the same with WireGuard", .encrypts = true,
+      .peers = { { "192.0.2.1", .meta = SUBNETS("192.0.2.1/24") WIREGUARD(FAR, KEY_B) } }, .routes = "=wireguard " FAR,
+      .state = "wireguard v4" },
+    { "the same without a tunnel", .mode = OVERLAY_NEVER, .peers = { { "192.0.2.1", .meta = VXLAN(FAR) } },
+      .problem = "no tunnel" },
     { "overlaps the API server", .peers = { { NEAR, .cidr = "10.9.0.0/24" } }, .problem = "overlaps" },
     { "overlaps our pods", .peers = { { NEAR, .cidr = "10.0.0.0/8" } }, .problem = "overlaps" },
     { "overlaps our address", .peers = { { "172.16.0.2", .cidr = "192.0.2.0/25" } }, .problem = "overlaps" },
@@ -389,6 +402,28 @@ FACT(a_diagnosis_gets_the_route_and_its_state)
 
     for (size_t i = 0; i < ARRAY_LEN(view_cases); i++)
         check_view_case(&view_cases[i]);
+}
+
+FACT(a_node_that_is_down_needs_no_tunnel)
+{
+    static const struct test_case c = { .tunnel_failed = true,
+                                        .peers = { { FAR, .meta = VXLAN(FAR), .status = DOWN } } };
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+
+    assert_false(plan.lacks_tunnel);
+}
+
+FACT(another_machine_with_our_address_is_tested_and_guarded)
+{
+    static const struct test_case c = { .encrypts = true,
+                                        .peers = { { "192.0.2.1", .meta = SUBNETS("192.0.2.1/24") },
+                                                   { "192.0.2.1", .meta = BUILTIN, .status = OTHER_PORT } } };
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+
+    assert_int_equal(plan.paths_len, 1);
+    assert_true(plan.paths[0].has_our_address && !plan.paths[0].can_fall_back);
+    assert_int_equal(plan.encryption.peers.len, 1);
+    assert_string_equal(CIDR_TEXT(&plan.encryption.peers.items[0]), "10.1.1.0/24");
 }
 
 static void describe_wireguard_links(const struct encryption_plan *plan, struct buf *ret)
