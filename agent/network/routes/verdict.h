@@ -45,7 +45,7 @@ bool path_has_same_route(const struct route_path *a, const struct route_path *b)
 bool path_table_set(struct path_table *t, const struct route_path *paths, size_t len, int64_t now_ms);
 void path_table_done(struct path_table *t);
 
-/* Returns whether an echo reply is not enough for this test. Some drivers corrupt TCP and UDP in VXLAN, but not ICMP. */
+/* Returns whether an echo reply is not enough for this test. Some drivers corrupt only TCP and UDP in VXLAN. */
 bool path_tests_offload(const struct path_health *h);
 /* Returns whether further responses cannot change the result. */
 bool path_test_is_complete(const struct path_health *h, const struct rt_probe_result *result);
