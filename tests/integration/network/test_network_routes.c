@@ -43,7 +43,12 @@ static struct rt_route route(const char *pods, const char *node, uint8_t mac)
 /* Returns the MTU or an error. */
 static int set_tunnel(const char *local, const char *address, uint32_t vni)
 {
-    const struct rt_tunnel t = { ip_address_parse(local), ip_address_parse(address), { { 2, 1 } }, vni, 8472, max_mtu };
+    const struct rt_tunnel t = { .local = ip_address_parse(local),
+                                 .address = ip_address_parse(address),
+                                 .mac = { { 2, 1 } },
+                                 .vni = vni,
+                                 .port = 8472,
+                                 .max_mtu = max_mtu };
     unsigned mtu = 0;
     const int r = rt_tunnel_set(BRIDGE, &t, &mtu, &err);
 
