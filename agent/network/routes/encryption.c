@@ -85,6 +85,7 @@ void encryption_add_own(struct encryption_plan *plan, const struct encryption_se
 
     link->port = encryption_own_port(s, f);
     link->addresses[f] = own->address;
+    link->max_mtu = own->max_mtu;
     if (!link->local.len || s->mode == WIREGUARD_IPV6)
         link->local = own->local;
 }

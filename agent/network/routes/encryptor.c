@@ -41,10 +41,8 @@ struct encryptor *encryptor_new(const struct routes_opts *opts)
         if (str_eq(w->mode, modes[mode]))
             e->settings.mode = mode;
     e->routed = parse_cidr_setting(opts->non_masquerade_cidrs);
-    e->wireguard = rt_wireguard_new(&(struct rt_wireguard_opts){ .bridge = opts->bridge,
-                                                                 .state_dir = opts->state_dir,
-                                                                 .preshared_key_file = w->preshared_key_file,
-                                                                 .max_mtu = opts->mtu });
+    e->wireguard = rt_wireguard_new(&(struct rt_wireguard_opts){
+        .bridge = opts->bridge, .state_dir = opts->state_dir, .preshared_key_file = w->preshared_key_file });
     return e;
 }
 

@@ -243,7 +243,8 @@ static void plan_self(struct planner *p, enum rt_route_family f)
                                              .address = ip_address_from_bytes(own->pods.address, own->pods.address_len),
                                              .mac = derive_mac(p->in->node_name, f),
                                              .vni = p->vni,
-                                             .port = p->in->port };
+                                             .port = p->in->port,
+                                             .max_mtu = p->in->max_tunnel_mtu };
     if (!p->in->encryption.is_on || !find_local(u, &local))
         return;
     encryption_add_own(&p->plan.encryption, &p->in->encryption, &p->plan.tunnels[f]);

@@ -24,7 +24,8 @@ struct route_plan_input {
     struct claim_settings ranges;
     const struct fallback_change *fallback_changes;
     size_t fallback_changes_len;
-    unsigned pod_mtu; /* network.bridge.mtu */
+    unsigned pod_mtu;        /* network.bridge.mtu */
+    unsigned max_tunnel_mtu; /* 0: only the interface limits it. */
     struct encryption_settings encryption;
 };
 

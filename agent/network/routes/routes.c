@@ -60,6 +60,7 @@ struct routes {
     char *duplicate_range, *unrouted_range; /* see struct claim */
     struct path_tester tester;
     struct path_verdict verdict;
+    unsigned max_tunnel_mtu;                   /* network.bridge.mtu, or else 0 until a tunnel has lost large packets */
     bool disables_offload[RT_ROUTE_FAMILY_NR]; /* The link keeps that, and a new process would find the fault again. */
     uint64_t reported_paths;                   /* the hash of the logged problems */
 };
@@ -76,7 +77,6 @@ struct route_pass {
     struct ip_endpoint api_servers[K8S_PEERS_MAX];
     struct fallback_change fallback_changes[SAMPLE_PATHS];
     bool is_listed; /* The Nodes are not from a snapshot. */
-    unsigned max_mtu;
     bool disables_offload[RT_ROUTE_FAMILY_NR];
     bool only_restores; /* The pass adds what is missing, and changes nothing that exists. */
     /* results */
@@ -94,7 +94,6 @@ static void sync_tunnels(struct route_pass *p)
         unsigned *mtu = &p->underlay.tunnel_mtu[f];
         if (p->only_restores && *mtu)
             continue;
-        p->plan.tunnels[f].max_mtu = p->max_mtu;
         p->plan.tunnels[f].disables_offload = p->disables_offload[f];
         if (p->plan.needs_tunnel[f])
             (void)rt_tunnel_set(p->bridge, &p->plan.tunnels[f], mtu, &p->tunnel_err);
@@ -302,6 +301,21 @@ static void avoid_broken_offload(struct routes *r, enum rt_route_family f)
     schedule_pass(r, 0);
 }
 
+/* A link that drops large packets without an ICMP error does not tell its MTU, and almost every one carries this. */
+static void avoid_mtu_black_hole(struct routes *r)
+{
+    const struct k8s_object_reference node = { .kind = "Node", .name = r->opts.node_name, .uid = r->opts.node_name };
+
+    if (!r->verdict.needs_safe_mtu || r->max_tunnel_mtu)
+        return;
+    r->max_tunnel_mtu = PATH_SAFE_MTU;
+    log_warn(mod, "the tunnel loses large packets, lowering its MTU", "mtu=%u", r->max_tunnel_mtu);
+    events_record(r->opts.events, &node, EVENT_WARNING, "TunnelMTULowered",
+                  "The tunnel loses large packets, so its MTU is now %u. network.bridge.mtu sets another one",
+                  r->max_tunnel_mtu);
+    schedule_pass(r, 0);
+}
+
 static void routes_on_round(struct path_tester *t)
 {
     struct routes *r = container_of(t, struct routes, tester);
@@ -309,6 +323,7 @@ static void routes_on_round(struct path_tester *t)
     evaluate_paths(r);
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
         avoid_broken_offload(r, f);
+    avoid_mtu_black_hole(r);
     if (r->verdict.changes_len > 0)
         schedule_pass(r, 0);
 }
@@ -416,7 +431,6 @@ static void routes_on_timer(struct loop_timer *t)
     p->bridge = xstrdup(r->opts.bridge);
     p->node_name = xstrdup(r->opts.node_name);
     p->only_restores = r->kernel_is_newer;
-    p->max_mtu = r->opts.mtu;
     memcpy(p->disables_offload, r->disables_offload, sizeof(p->disables_offload));
     p->routed_cidrs = strv_copy((const char *const *)r->opts.non_masquerade_cidrs);
     p->objects = xcalloc(k8s_watch_len(&r->nodes) + 1, sizeof(*p->objects));
@@ -431,7 +445,8 @@ static void routes_on_timer(struct loop_timer *t)
                                           .ranges = r->claimant.settings,
                                           .fallback_changes = p->fallback_changes,
                                           .fallback_changes_len = r->verdict.changes_len,
-                                          .pod_mtu = r->opts.mtu };
+                                          .pod_mtu = r->opts.mtu,
+                                          .max_tunnel_mtu = r->max_tunnel_mtu };
     memcpy(p->fallback_changes, r->verdict.changes, sizeof(p->fallback_changes));
     p->is_listed = k8s_watch_listed(&r->nodes);
     const struct ip_endpoint *servers = k8s_client_peers(r->opts.client, &p->input.api_servers_len);
@@ -497,6 +512,7 @@ struct routes *routes_new(const struct routes_opts *opts)
     struct routes *r = NEW(struct routes);
 
     r->opts = *opts;
+    r->max_tunnel_mtu = opts->mtu;
     for (enum overlay_mode mode = 0; mode < OVERLAY_MODE_NR; mode++)
         if (str_eq(opts->overlay_mode, modes[mode]))
             r->mode = mode;

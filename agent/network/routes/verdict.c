@@ -305,6 +305,8 @@ void path_table_evaluate(const struct path_table *t, int64_t now_ms, struct path
         if (path_is_pending(h, now_ms))
             ret->is_settled = false;
         plan_fallback(t, h, now_ms, ret);
+        if (h->state == PATH_LOSES_LARGE && h->tested_kind == PATH_TUNNEL && h->evidence.size > PATH_SAFE_MTU)
+            ret->needs_safe_mtu = true;
         if (h->offload_failures >= CONFIRMING_TESTS)
             ret->offload_is_broken[rt_route_family_of(h->path.ends.source.len)] = true;
         const bool is_unreachable = carries_nothing(h->state) || h->state == PATH_LOSES_LARGE;

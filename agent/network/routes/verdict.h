@@ -55,6 +55,8 @@ bool path_is_in_doubt(const struct path_health *h);
 /* Appends a sentence about a state other than PATH_UNTESTED and PATH_WORKS. */
 void path_describe_problem(const struct path_health *h, struct buf *ret);
 
+enum { PATH_SAFE_MTU = RT_IPV6_MTU_MIN };
+
 enum path_reach {
     REACH_UNKNOWN, /* Tests or a change of a route are under way. */
     REACH_SOME,    /* A peer is reachable, or there is no evidence against this node. */
@@ -65,6 +67,7 @@ struct path_verdict {
     enum path_reach reach;
     bool is_settled; /* Each path has a state, and no first attempt with the tunnel is under way. */
     size_t unreachable_peers;
+    bool needs_safe_mtu;                        /* A tunnel loses packets that are larger than PATH_SAFE_MTU. */
     bool offload_is_broken[RT_ROUTE_FAMILY_NR]; /* of the checksums in this node's VXLAN link */
     struct fallback_change changes[SAMPLE_PATHS];
     size_t changes_len;

@@ -238,7 +238,7 @@ FACT(unreachable_routes_hold_without_the_rules)
 /* Returns the public key, or the error's message. The caller frees it. */
 static char *load_keys(const char *preshared_key_file)
 {
-    const struct rt_wireguard_opts opts = { BRIDGE, STATE_DIR, preshared_key_file, 0 };
+    const struct rt_wireguard_opts opts = { BRIDGE, STATE_DIR, preshared_key_file };
     AUTO(rt_wireguard_free) struct rt_wireguard *w = rt_wireguard_new(&opts);
     struct rt_wireguard_key key;
 
@@ -289,7 +289,7 @@ FACT(a_bad_preshared_key_is_an_error)
 FACT(a_link_is_created_or_the_missing_module_is_named)
 {
     const bool has_wireguard = node_shell("ip link add probe type wireguard 2>/dev/null && ip link delete probe") == 0;
-    const struct rt_wireguard_opts opts = { BRIDGE, STATE_DIR, NULL, 0 };
+    const struct rt_wireguard_opts opts = { BRIDGE, STATE_DIR, NULL };
     const struct rt_wireguard_link link = { .port = 51820, .local = ip_address_parse(NODE_ADDRESS) };
     AUTO(rt_wireguard_free) struct rt_wireguard *w = rt_wireguard_new(&opts);
     struct rt_wireguard_key key;

@@ -25,7 +25,6 @@ enum {
 
 struct rt_wireguard {
     char *bridge, *state_dir, *preshared_key_file;
-    unsigned max_mtu;
     bool has_keys;
     struct rt_wireguard_key private_key, public_key, preshared_key;
     struct written_peers { /* those of the last successful call for each link */
@@ -41,7 +40,6 @@ struct rt_wireguard *rt_wireguard_new(const struct rt_wireguard_opts *opts)
     w->bridge = xstrdup(opts->bridge);
     w->state_dir = xstrdup(opts->state_dir);
     w->preshared_key_file = xstrdup(opts->preshared_key_file);
-    w->max_mtu = opts->max_mtu;
     return w;
 }
 
@@ -203,7 +201,7 @@ int rt_wireguard_set(struct rt_wireguard *w, enum rt_route_family which, const s
         return err->code;
 
     /* Unlike VXLAN, WireGuard fragments its own IPv6 packets, so it carries IPv6's minimum on any interface. */
-    const unsigned mtu = overlay_capacity(nl, &wanted->local, WIREGUARD_OVERHEAD, w->max_mtu);
+    const unsigned mtu = overlay_capacity(nl, &wanted->local, WIREGUARD_OVERHEAD, wanted->max_mtu);
 
     if (overlay_link_configure(nl, link, mtu, wanted->addresses, err) < 0)
         return err->code;

@@ -33,12 +33,12 @@ struct rt_wireguard_link {
     struct ip_address addresses[RT_ROUTE_FAMILY_NR]; /* the network addresses of the pod CIDRs that it carries */
     struct rt_wireguard_peer *peers;                 /* sorted by key, without duplicates */
     size_t peers_len;
+    unsigned max_mtu; /* 0: only the interface limits it. */
 };
 
 struct rt_wireguard_opts { /* The strings are copied. */
     const char *bridge, *state_dir;
     const char *preshared_key_file; /* NULL or "": none */
-    unsigned max_mtu;               /* 0: only the interface limits it. */
 };
 
 struct rt_wireguard;

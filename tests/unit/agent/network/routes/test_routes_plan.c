@@ -107,6 +107,7 @@ static struct route_plan plan_case(const struct test_case *c)
         .underlay = &underlay,
         .mode = c->mode,
         .port = 8472,
+        .max_tunnel_mtu = 1300,
         .tunnel_failed = { c->tunnel_failed },
         .encryption = { .is_on = c->encrypts,
                         .mode = c->wireguard_mode,
@@ -462,6 +463,7 @@ FACT(wireguard_has_the_links_and_ports_of_flannels_modes)
 
         describe_wireguard_links(&plan.encryption, &links);
         assert_string_equal(buf_str(&links), expected[mode]);
+        assert_int_equal(plan.encryption.links[RT_ROUTE_IPV4].max_mtu, 1300);
         assert_int_equal(plan.paths[0].tunnel_port, 51820);
         assert_int_equal(plan.paths[1].tunnel_port, mode == WIREGUARD_SEPARATE ? 51821 : 51820);
         assert_string_equal(plan.announcement->data, WIREGUARD_DATA(KEY_OWN, "51820"));

@@ -75,6 +75,19 @@ FACT(lost_large_packets_are_reported_but_stop_no_scheduling)
     assert_int_equal(verdict.changes_len, 0);
 }
 
+FACT(only_a_tunnel_that_loses_more_than_the_safe_size_needs_a_lower_mtu)
+{
+    struct rt_probe_result result = { .responded[RT_PROBE_SMALL_ECHO] = true, .size = 1450 };
+
+    use_paths(1, PATH_DIRECT);
+    assert_false(run_rounds(3, &result, NULL).needs_safe_mtu);
+    use_paths(1, PATH_TUNNEL);
+    assert_false(run_rounds(2, &result, NULL).needs_safe_mtu);
+    assert_true(run_rounds(1, &result, NULL).needs_safe_mtu);
+    result.size = PATH_SAFE_MTU;
+    assert_false(run_rounds(1, &result, NULL).needs_safe_mtu);
+}
+
 FACT(only_three_failures_in_a_row_count)
 {
     use_paths(1, PATH_TUNNEL);
