@@ -40,6 +40,18 @@ bool prefetch_any_in_flight(const struct pod_record *r)
     return count_prefetches_in_flight(r) > 0;
 }
 
+int64_t prefetch_take_duration_ns(struct pod_record *r, const char *image, const struct now *now)
+{
+    struct prefetch *prefetch = prefetch_find(r, image);
+
+    if (prefetch && prefetch->state == PREFETCH_PULLING)
+        return now->boot_ns - prefetch->pull_began_boot_ns;
+    if (!prefetch || prefetch->state != PREFETCH_PULLED)
+        return 0;
+    prefetch->state = PREFETCH_OVER;
+    return prefetch->pull_duration_ns;
+}
+
 void prefetch_record_start(struct pod_record *r, const struct pod_action *action, const struct now *now)
 {
     struct prefetch *prefetch = prefetch_find(r, action->image.image);

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "base/minmax.h"
 #include "base/str.h"
 #include "decide/prefetch.h"
 #include "decide/status.h"
@@ -285,11 +286,9 @@ static const char *pull_reason(const char *given)
 static void end_image_pull(const struct action_update *u, const struct pod_result *result)
 {
     if (result->code == 0) {
-        struct prefetch *prefetch = prefetch_find(u->r, current_image_name(u));
+        const int64_t duration_ns = prefetch_take_duration_ns(u->r, current_image_name(u), u->now);
 
-        add_pulled_event(u, u->now->boot_ns - u->c->live.began_boot_ns, result->image_bytes);
-        if (prefetch && prefetch->state == PREFETCH_PULLED)
-            prefetch->state = PREFETCH_OVER;
+        add_pulled_event(u, max_i64(duration_ns, u->now->boot_ns - u->c->live.began_boot_ns), result->image_bytes);
         record_image_present(u, result);
         for (size_t i = 0; i < u->r->containers_len; i++) /* The other containers check their images again. */
             if (u->r->containers[i].live.image == IMAGE_ABSENT)

@@ -23,10 +23,10 @@ static void end_prefetch(enum pod_act act, const char *image, int code, const ch
               now_ms);
 }
 
-/* Returns the messages of the events that follow from finding the container's image present. */
-static const char *events_of_check(const char *container, int64_t now_ms)
+/* Returns the messages of the events of a check or a pull that ends with the container's image present. */
+static const char *events_of(enum pod_act act, const char *container, int64_t now_ms)
 {
-    const struct pod_result result = { .act = ACT_IMAGE_CHECK, .container = container, .image_id = "sha256:1" };
+    const struct pod_result result = { .act = act, .container = container, .image_id = "sha256:1" };
     const struct now now = fixture_now(now_ms);
     struct pod_events events = { .arena = scene.arena };
     const char *text = "";
@@ -113,9 +113,25 @@ FACT(the_first_container_that_uses_a_prefetched_image_reports_the_pull)
 
     expect_plan("s0 i=exit:0", 5000, "image.check a, image.check b");
     scene_begin(5000);
-    assert_non_null(
-        strstr(events_of_check("a", 5000), "Pulling image \"one\"; Successfully pulled image \"one\" in 2s"));
-    assert_non_null(strstr(events_of_check("b", 5000), "already present"));
+    assert_non_null(strstr(events_of(ACT_IMAGE_CHECK, "a", 5000),
+                           "Pulling image \"one\"; Successfully pulled image \"one\" in 2s"));
+    assert_non_null(strstr(events_of(ACT_IMAGE_CHECK, "b", 5000), "already present"));
+}
+
+FACT(a_pull_that_joins_a_prefetch_reports_the_time_of_both)
+{
+    scene_use(INIT_AND("{'name':'a','image':'one'}"));
+    scene_see("s0 i=run", 100);
+    scene_begin(100);
+    end_prefetch(ACT_PREFETCH_CHECK, "one", 0, NULL, 100);
+    scene_begin(100);
+
+    scene_see("s0 i=exit:0", 5000);
+    scene_begin(5000);
+    scene_end((struct pod_result){ .act = ACT_IMAGE_CHECK, .container = "a" }, 5000);
+    expect_plan("s0 i=exit:0", 5000, "image.pull a");
+    scene_begin(5000);
+    assert_non_null(strstr(events_of(ACT_IMAGE_PULL, "a", 6100), "Successfully pulled image \"one\" in 6s"));
 }
 
 FACT(the_policy_always_pulls_again_at_the_containers_turn)
@@ -129,7 +145,7 @@ FACT(the_policy_always_pulls_again_at_the_containers_turn)
 
     expect_plan("s0 i=exit:0", 300, "image.check a");
     scene_begin(300);
-    assert_string_equal(events_of_check("a", 300), "");
+    assert_string_equal(events_of(ACT_IMAGE_CHECK, "a", 300), "");
     expect_plan("s0 i=exit:0", 300, "image.pull a");
 }
 

@@ -28,6 +28,8 @@ struct prefetch { /* an entry of pod_live.prefetches */
 /* Returns NULL if no prefetch of the image has begun. */
 struct prefetch *prefetch_find(const struct pod_record *r, const char *image);
 bool prefetch_any_in_flight(const struct pod_record *r);
+/* Returns how long a prefetch that no event has reported has pulled the image, or 0. The caller reports it. */
+int64_t prefetch_take_duration_ns(struct pod_record *r, const char *image, const struct now *now);
 
 void prefetch_record_start(struct pod_record *r, const struct pod_action *action, const struct now *now);
 void prefetch_record_result(struct pod_record *r, const struct pod_result *result, const struct now *now);
