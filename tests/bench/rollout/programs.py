@@ -176,7 +176,8 @@ def time_one_start(program: Program) -> float:
     shutil.rmtree(program.root / "tmp/data", ignore_errors=True)
     began = time.monotonic()
     with subprocess.Popen(in_root(program, program.command, "--ipc", "--pid", "--fork"), stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL, start_new_session=True) as process:
+                          stderr=subprocess.DEVNULL, env={"PATH": os.environ["PATH"]},
+                          start_new_session=True) as process:
         try:
             wait_for(program.is_up, f"{program.name} without a node", pause_s=0.005)
             return time.monotonic() - began
