@@ -24,7 +24,8 @@ PROXY_HEALTH_PAGE = "/healthz/ready"
 NOBODY = 65534
 START_SAMPLES = 5
 
-TOMCAT_PACKAGES = ("tomcat10", "tomcat10-common", "tomcat10-examples", "libtomcat10-java")
+TOMCAT_PACKAGES = ("tomcat10", "tomcat10-common", "tomcat10-examples", "libtomcat10-java",
+                   "libeclipse-jdt-core-java")
 NGINX_CONFIGURATION = f"""daemon off; pid /tmp/pid; events {{}}
 http {{ access_log off;
   server {{ listen {PROXY_PORT}; location / {{ proxy_pass http://127.0.0.1:{WEB_PORT}; }} }}
@@ -111,6 +112,7 @@ def tomcat(work: pathlib.Path) -> Program:
     (catalina / "etc").rename(catalina / "conf")
     (catalina / "webapps").mkdir()
     (root / "usr/share/tomcat10-examples/examples").rename(catalina / "webapps/examples")
+    (catalina / "webapps/examples/META-INF/context.xml").unlink()  # It admits only clients on loopback.
     command = [str(java), "-Dcatalina.home=/usr/share/tomcat10",
                "-cp", "/usr/share/tomcat10/bin/bootstrap.jar:/usr/share/tomcat10/bin/tomcat-juli.jar",
                "org.apache.catalina.startup.Bootstrap"]
