@@ -10,7 +10,7 @@ enum {
      * idle. */
     LATE_AFTER_MS = 60 * 1000,
 
-    NETWORK_PAUSE_MAX_MS = 70, /* A network check is cheap, so it stays frequent until it is late. */
+    NETWORK_PAUSE_MAX_MS = 50, /* A network check is cheap, so it stays frequent until it is late. */
     NETWORK_LATE_DIVISOR = 20,
     NETWORK_MS_PER_CHECK = 2, /* This allows the node 500 checks a second. */
 

@@ -111,10 +111,10 @@ FACT(the_pause_before_an_early_check_grows_with_time_cost_and_load)
     } cases[] = {
         { EARLY_CHECK_NETWORK, 0, 0, 1, 10 },
         { EARLY_CHECK_NETWORK, 300, 0, 1, 30 },
-        { EARLY_CHECK_NETWORK, 59000, 0, 1, 70 },
+        { EARLY_CHECK_NETWORK, 59000, 0, 1, 50 },
         { EARLY_CHECK_NETWORK, 60000, 0, 1, 3000 },
         { EARLY_CHECK_NETWORK, 5000, 400, 1, 400 }, /* a slow response */
-        { EARLY_CHECK_NETWORK, 5000, 1000, 1, 70 }, /* a timeout */
+        { EARLY_CHECK_NETWORK, 5000, 1000, 1, 50 }, /* a timeout */
         { EARLY_CHECK_NETWORK, 5000, 0, 1000, 2000 },
         { EARLY_CHECK_EXEC, 5000, 5, 1, 500 },
         { EARLY_CHECK_EXEC, 300, 300, 1, 2700 },
