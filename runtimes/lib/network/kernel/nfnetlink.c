@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/mem.h"
@@ -39,13 +40,11 @@ const struct nlattr *nfnetlink_nested(const struct nlattr *parent, uint16_t type
     return parent ? find_attr(mnl_attr_get_payload(parent), (const char *)parent + parent->nla_len, type) : NULL;
 }
 
-int nfnetlink_dump(const struct nlmsghdr *request, void (*fn)(const struct nlmsghdr *h, void *user), void *user)
+static int exchange_dump(int fd, const struct nlmsghdr *request, void (*fn)(const struct nlmsghdr *h, void *user),
+                         void *user)
 {
     AUTO(free) void *response = xmalloc(RECEIVE_BYTES);
-    AUTO(close) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
 
-    if (fd < 0)
-        return -errno;
     if (send(fd, request, request->nlmsg_len, 0) < 0)
         return -errno;
     for (;;) {
@@ -59,4 +58,25 @@ int nfnetlink_dump(const struct nlmsghdr *request, void (*fn)(const struct nlmsg
             fn(h, user);
         }
     }
+}
+
+int nfnetlink_dump_on(int *fd, const struct nlmsghdr *request, void (*fn)(const struct nlmsghdr *h, void *user),
+                      void *user)
+{
+    if (*fd < 0)
+        *fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+    if (*fd < 0)
+        return -errno;
+    const int r = exchange_dump(*fd, request, fn, user);
+
+    if (r < 0) /* The rest of the response may still be queued. */
+        (void)close(TAKE_FD(*fd));
+    return r;
+}
+
+int nfnetlink_dump(const struct nlmsghdr *request, void (*fn)(const struct nlmsghdr *h, void *user), void *user)
+{
+    AUTO(close) int fd = -1;
+
+    return nfnetlink_dump_on(&fd, request, fn, user);
 }

@@ -19,3 +19,7 @@ const struct nlattr *nfnetlink_nested(const struct nlattr *parent, uint16_t type
 /* Sends a dump request and passes each response to fn. It blocks, and returns 0 or -errno. A concurrent change does not
  * fail the dump, because nftables flags it for a change of any table. */
 int nfnetlink_dump(const struct nlmsghdr *request, void (*fn)(const struct nlmsghdr *h, void *user), void *user);
+/* The same on the socket *fd, which is opened if it is -1, and stays open unless the dump fails. The event loop needs
+ * this, because closing a netfilter socket waits for any nftables transaction in progress. */
+int nfnetlink_dump_on(int *fd, const struct nlmsghdr *request, void (*fn)(const struct nlmsghdr *h, void *user),
+                      void *user);

@@ -340,11 +340,11 @@ static void add_rule_packets(const struct nlmsghdr *h, void *user)
     }
 }
 
-int nft_chain_packets(uint8_t family, const char *table, const char *chain, uint64_t *sum)
+int nft_chain_packets(int *fd, uint8_t family, const char *table, const char *chain, uint64_t *sum)
 {
     union nfnetlink_request request = { .bytes = "" };
     struct nlmsghdr *h = put_request(&request, NFT_MSG_GETRULE, NLM_F_DUMP, family, table);
 
     mnl_attr_put_strz(h, NFTA_RULE_CHAIN, chain);
-    return nfnetlink_dump(h, add_rule_packets, sum);
+    return nfnetlink_dump_on(fd, h, add_rule_packets, sum);
 }

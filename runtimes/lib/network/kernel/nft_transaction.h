@@ -83,5 +83,6 @@ int nft_list_elements(uint8_t family, const char *table, const char *set, nft_el
                       struct err *err);
 /* Blocks. A missing chain is empty. It returns false after an error. */
 bool nft_chain_is_empty(uint8_t family, const char *table, const char *chain);
-/* Blocks. Adds the packets that the chain's rules have counted to *sum. A missing chain has none. */
-int nft_chain_packets(uint8_t family, const char *table, const char *chain, uint64_t *sum);
+/* Blocks. Adds the packets that the chain's rules have counted to *sum. A missing chain has none. fd is as for
+ * nfnetlink_dump_on(). */
+int nft_chain_packets(int *fd, uint8_t family, const char *table, const char *chain, uint64_t *sum);

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <linux/netfilter.h>
+#include <unistd.h>
 
 #include "kernel/nft_transaction.h"
 #include "policy/rules.h"
@@ -11,7 +12,7 @@ void policy_counter_update(struct policy_counter *c, const char *table)
 {
     uint64_t reading = 0;
 
-    if (nft_chain_packets(NFPROTO_INET, table, POLICY_DROP_CHAIN, &reading) < 0)
+    if (nft_chain_packets(&c->socket, NFPROTO_INET, table, POLICY_DROP_CHAIN, &reading) < 0)
         return;
     if (c->has_reading && reading > c->last_reading)
         c->total += reading - c->last_reading;
@@ -29,4 +30,11 @@ void policy_counter_rebase(struct policy_counter *c, const char *table)
 {
     c->has_reading = false;
     policy_counter_update(c, table);
+}
+
+void policy_counter_done(struct policy_counter *c)
+{
+    if (c->socket >= 0)
+        (void)close(c->socket);
+    c->socket = -1;
 }

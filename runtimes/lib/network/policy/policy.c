@@ -413,6 +413,7 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
                              .name = xasprintf("%s" RT_NETWORK_POLICIES_TABLE, n->bridge.table),
                              .changed = changed,
                              .user = user,
+                             .dropped.socket = -1,
                              .backoff = { .first_ms = 50, .max_ms = 10000 } };
     p->standby_name = xasprintf("%s" STANDBY_SUFFIX, p->name);
     loop_timer_init(&p->retry, n->loop, "policy rules", policy_on_retry);
@@ -449,6 +450,7 @@ struct rt_policy *rt_policy_free(struct rt_policy *p)
     nft_watch_stop(&p->watch);
     for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
         policy_queue_done(&p->queues[c].queue);
+    policy_counter_done(&p->dropped);
     free(p->error);
     free(p->name);
     free(p->standby_name);

@@ -52,6 +52,7 @@ struct rt_services {
     bool busy;
     uint64_t failures;
     int socket;
+    int counter_socket;
     struct nft_runner runner;
     struct nft_batch batch;
     struct nft_watch watch;
@@ -343,7 +344,7 @@ uint64_t rt_services_failures(const struct rt_services *s)
     return s->failures;
 }
 
-void rt_services_write_metrics(const struct rt_services *s, struct buf *out)
+void rt_services_write_metrics(struct rt_services *s, struct buf *out)
 {
     static const char name[] = "oarsman_network_service_dropped_packets_total";
     static const struct {
@@ -359,7 +360,7 @@ void rt_services_write_metrics(const struct rt_services *s, struct buf *out)
     for (size_t i = 0; i < ARRAY_LEN(drops); i++) {
         uint64_t packets = 0;
 
-        if (nft_chain_packets(NFPROTO_INET, s->config.table, drops[i].chain, &packets) < 0)
+        if (nft_chain_packets(&s->counter_socket, NFPROTO_INET, s->config.table, drops[i].chain, &packets) < 0)
             continue;
         metric_series(out, name, "reason", drops[i].reason);
         buf_printf(out, " %" PRIu64 "\n", packets);
@@ -385,6 +386,7 @@ struct rt_services *rt_services_new(struct loop *loop, const struct rt_services_
     s->config.bridge = arena_strdup(s->arena, config->bridge);
     s->retry = (struct backoff){ .first_ms = RETRY_FIRST_MS, .max_ms = RETRY_MAX_MS };
     s->socket = -1;
+    s->counter_socket = -1;
     s->change = (struct service_change){ .commands = BUF_TEXT,
                                          .transaction = NFT_TRANSACTION_INIT(NFPROTO_INET, s->config.table) };
     service_table_init(&s->table, &s->config);
@@ -407,6 +409,8 @@ struct rt_services *rt_services_free(struct rt_services *s, bool keep)
     free(s->listing.elements);
     if (s->socket >= 0)
         (void)close(s->socket);
+    if (s->counter_socket >= 0)
+        (void)close(s->counter_socket);
     if (!keep)
         (void)nft_delete_table(NFPROTO_INET,
                                s->config.table); /* a table that stays has no effect: the bridge is gone */

@@ -90,7 +90,7 @@ void rt_services_set_ranges(struct rt_services *s, const struct cidr *ranges, si
 /* All owners have been set. Until this call, the other rules of an earlier process stay. */
 void rt_services_complete(struct rt_services *s);
 /* Appends the numbers of dropped and rejected packets, in the Prometheus text format. It reads four short chains. */
-void rt_services_write_metrics(const struct rt_services *s, struct buf *out);
+void rt_services_write_metrics(struct rt_services *s, struct buf *out);
 /* Returns the number of attempts to read or change the table that have failed. */
 uint64_t rt_services_failures(const struct rt_services *s);
 struct rt_service_claim { /* The members are borrowed until the next change. */
