@@ -78,6 +78,12 @@ static int resolve_local_pod(struct resolver *r, const struct pod_view *view, st
 
     for (size_t i = 0; i < spec->containers.len; i++)
         resolver_offer_container_ports(r, spec->containers.items[i].ports.items, spec->containers.items[i].ports.len);
+    for (size_t i = 0; i < spec->init_containers.len; i++) {
+        const struct k8s_container *init = &spec->init_containers.items[i];
+
+        if (str_eq(init->restart_policy, "Always"))
+            resolver_offer_container_ports(r, init->ports.items, init->ports.len);
+    }
     if (spec->host_network && r->is_client) {
         resolver_add_this_node(r);
         return RESOLVED;

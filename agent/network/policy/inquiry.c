@@ -148,16 +148,25 @@ static struct policy_known_pod describe_remote_pod(const struct k8s_object *obje
 static void describe_remote_ports(struct policy_inquiry *q, const struct peer_pod *pod, struct policy_known_pod *known)
 {
     const struct peer_container *containers = pod->spec.containers.items;
+    const struct peer_container *init = pod->spec.init_containers.items;
     size_t len = 0;
 
     for (size_t i = 0; i < pod->spec.containers.len; i++)
         len += containers[i].ports.len;
+    for (size_t i = 0; i < pod->spec.init_containers.len; i++)
+        len += init[i].ports.len;
     struct k8s_container_port *ports = arena_alloc(q->arena, (len + 1) * sizeof(*ports));
 
     known->ports = ports;
     for (size_t i = 0; i < pod->spec.containers.len; i++)
         for (size_t k = 0; k < containers[i].ports.len; k++)
             ports[known->ports_len++] = containers[i].ports.items[k];
+    for (size_t i = 0; i < pod->spec.init_containers.len; i++) {
+        if (!str_eq(init[i].restart_policy, "Always"))
+            continue;
+        for (size_t k = 0; k < init[i].ports.len; k++)
+            ports[known->ports_len++] = init[i].ports.items[k];
+    }
 }
 
 bool policy_inquiry_find_local(const struct policy_inquiry *q, const struct ip_address *address,

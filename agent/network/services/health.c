@@ -23,6 +23,7 @@ struct health_check {
     size_t endpoints;
     struct httpd *server;
     int64_t retry_boot_ms; /* It is 0 until the port has failed to open. */
+    bool has_warned;       /* about kube-proxy's port for metrics */
 };
 
 static struct metric healthz_responses = METRIC_COUNTER("code");
@@ -128,6 +129,11 @@ static bool health_check_open(struct health_check *c)
 
     if (health_check_listen(c, &err) == 0)
         return true;
+    if (str_eq(c->service, STATUS_CHECK) && !c->has_warned) {
+        log_warn("proxy", "cannot serve metrics on kube-proxy's port; the kubelet API has them too",
+                 "port=%d error=" LOG_Q, STATUS_PORT, LOG_QUOTE(err.msg));
+        c->has_warned = true;
+    }
     if (str_eq(c->service, STATUS_CHECK) || map_len(&c->health->checks) == FIXED_CHECKS)
         return true; /* No load balancer needs the port. */
     if (!c->retry_boot_ms)
