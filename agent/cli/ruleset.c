@@ -432,7 +432,8 @@ static void check_chain(struct rule_table *t, const char *name, enum hook hook, 
     put_bridge_commands(t, name, hook, blocked, needs->bridge, &commands);
     if (commands.len && hook == HOOK_FORWARD && t->syntax != SYNTAX_NFT)
         buf_puts(&commands,
-                 "\n    With network.bridge.forwardRules: auto, the agent adds rules, or logs why it cannot.");
+                 "\n    With network.bridge.forwardRules: auto, the agent adds rules, unless they would hide "
+                 "yours or it logs an error.");
     if (commands.len)
         add_finding(t, name, describe_bridge_traffic(hook, blocked), &commands, findings);
     for (size_t i = 0; i < needs->tunnels_len; i++) {

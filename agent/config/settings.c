@@ -412,8 +412,8 @@ const struct setting settings[] = {
       .help = "destinations that have a route to the node's pod CIDR; they see the pods' own addresses" },
     { OARSMAN("network.bridge.forwardRules"), STRING(bridge_forward_rules), .flag = "bridge-forward-rules",
       .fallback = "auto", .choices = "auto|docker|never",
-      .help = "iptables chains that get rules for the packets of pods: auto (FORWARD if it drops them, and Docker's), "
-              "docker (only Docker's) or never" },
+      .help = "iptables chains that get rules for the packets of pods: auto (FORWARD if it drops them), "
+              "docker (DOCKER-USER instead) or never" },
     { OARSMAN("network.overlay.mode"), STRING(overlay_mode), .flag = "overlay-mode", .fallback = "auto",
       .choices = "auto|cross-subnet|always|never",
       .help = "when the built-in network tunnels to other nodes: auto (to other subnets and to flannel), "

@@ -231,10 +231,10 @@ FACT(pods_get_out_when_docker_comes_later)
     attach_pod("a", NULL, 0, a);
     assert_out("/tmp/ns/a");
     assert_int_equal(node_shell(START_DOCKER), 0);
-    wait_for("[ $(iptables -S DOCKER-USER | grep -c ACCEPT) = 2 ]");
+    wait_for("[ $(iptables -S | grep -c oarsman:) = 2 ]");
     assert_out("/tmp/ns/a");
-    assert_int_equal(node_shell("iptables -F DOCKER-USER"), 0);
-    wait_for("[ $(iptables -S DOCKER-USER | grep -c ACCEPT) = 2 ]");
+    assert_int_equal(node_shell("iptables -F FORWARD"), 0);
+    wait_for("[ $(iptables -S | grep -c oarsman:) = 2 ]");
     detach_pod("a");
     assert_int_equal(node_shell(STOP_DOCKER), 0);
 }
@@ -250,11 +250,11 @@ FACT(pods_get_out_beside_docker)
         network = rt_network_free(network);
         network = start(NODE_CIDR);
     }
-    assert_int_equal(count("iptables -S DOCKER-USER | grep -c ACCEPT"), 2);
+    assert_int_equal(count("iptables -S | grep -c oarsman:"), 2);
     attach_pod("a", NULL, 0, a);
     detach_pod("a");
     assert_int_equal(rt_network_uninstall(network, NULL), 0);
-    assert_int_equal(count("iptables -S DOCKER-USER | grep -c ACCEPT"), 0);
+    assert_int_equal(count("iptables -S | grep -c oarsman:"), 0);
     assert_int_equal(node_shell(STOP_DOCKER), 0);
 }
 
@@ -286,8 +286,7 @@ FACT(a_node_port_leads_to_another_node_beside_docker_and_a_guest)
                      0);
     attach_pod("a", NULL, 0, ip);
     rt_services_enable_forwarding(network);
-    wait_for(
-        "iptables -S DOCKER-USER | grep -q connmark && nft list table inet oarsman0 | grep -q 'nfproto ipv4 drop'");
+    wait_for("iptables -S FORWARD | grep -q connmark && nft list table inet oarsman0 | grep -q 'nfproto ipv4 drop'");
     struct rt_services *s = rt_services_new(
         loop, &(struct rt_services_config){
                   .table = "services", .bridge = "oarsman0", .on_sync = on_services_synced, .user = &is_synced });
@@ -300,7 +299,7 @@ FACT(a_node_port_leads_to_another_node_beside_docker_and_a_guest)
     rt_services_free(s, false);
     detach_pod("a");
     assert_int_equal(rt_network_uninstall(network, NULL), 0);
-    assert_int_equal(count("iptables -S DOCKER-USER | grep -c ACCEPT"), 0);
+    assert_int_equal(count("iptables -S | grep -c oarsman:"), 0);
     assert_int_equal(node_shell("iptables -t nat -F && " STOP_DOCKER), 0);
 }
 

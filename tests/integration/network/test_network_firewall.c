@@ -195,6 +195,8 @@ FACT(a_node_port_leads_to_another_node_and_refusals_are_counted)
     assert_false(reaches_server(OUTSIDE, NODE_ADDRESS, 30081));
     assert_false(reaches_server(OUTSIDE, NODE_ADDRESS, 30082));
     rt_services_write_metrics(services, &page);
+    buf_clear(&page);
+    rt_services_write_metrics(services, &page); /* This one reuses the socket. */
     assert_non_null(strstr(buf_str(&page), "{reason=\"no_endpoints\"} 1\n"));
     assert_non_null(strstr(buf_str(&page), "{reason=\"source_range\"} 0\n"));
     assert_null(strstr(buf_str(&page), "{reason=\"no_local_endpoints\"} 0\n"));
@@ -202,11 +204,32 @@ FACT(a_node_port_leads_to_another_node_and_refusals_are_counted)
     rt_services_free(services, false);
 }
 
+/* The chains are those of Docker 28. The link to the outside stands in for its bridge in the second half. */
+FACT(beside_docker_the_administrators_rules_apply_and_containers_are_reached)
+{
+    RUN("printf '*filter\\n:FORWARD DROP\\n:DOCKER-USER -\\n:DOCKER -\\n-A FORWARD -j DOCKER-USER\\n"
+        "-A FORWARD -j DOCKER\\n-A FORWARD -p tcp --dport 91 -j REJECT\\n-A DOCKER-USER -p tcp --dport 92 -j REJECT\\n"
+        "-A DOCKER ! -i docker0 -o docker0 -j DROP\\nCOMMIT\\n' | iptables-nft-restore");
+    start(RT_FORWARD_RULES_AUTO);
+    attach();
+    wait_until_pod_gets_out("the start");
+    for (uint16_t port = 91; port <= 92; port++) {
+        AUTO(close) int forbidden = node_listen_dual_stack(OUTSIDE, SOCK_STREAM, port);
+
+        assert_null(node_reach(POD, SOCK_STREAM, NODE_OUTSIDE, port, forbidden));
+    }
+    RUN("iptables-nft -R DOCKER 1 ! -i up0 -o up0 -j DROP");
+    wait_for("[ $(iptables-nft -S DOCKER-USER | grep -c 'up0 .*oarsman:') = 2 ] && [ " OUR_RULES " = 5 ]");
+    assert_true(reaches_server(POD, NODE_OUTSIDE, SERVER_PORT));
+    uninstall();
+    RUN("[ " OUR_RULES " = 0 ]");
+}
+
 FACT(the_setting_removes_the_rules_of_the_previous_agent)
 {
     RUN("iptables-nft -P FORWARD DROP && iptables-nft -N DOCKER-USER");
     start(RT_FORWARD_RULES_AUTO);
-    wait_for("[ " OUR_RULES " = 6 ]");
+    wait_for("[ " OUR_RULES " = 3 ] && iptables-nft -S FORWARD | grep -q oarsman:");
     rt_network_drain(network);
     rt_network_free(network);
     start(RT_FORWARD_RULES_DOCKER);

@@ -3,10 +3,12 @@
  * forward_rules.c - a packet must pass every table, so no rule in our own tables can overrule a firewall's DROP.
  *
  * Three rules accept the packets from the bridge, those to the bridge, and the connections that a Service leads from
- * one other machine to another. They name no tunnel and no address, so they never change. They go into two chains:
+ * one other machine to another. They name no tunnel and no address, so they never change.
  *
- *   FORWARD      If it drops what no rule has accepted. They come last before that, so the administrator's rules win.
- *   DOCKER-USER  If it exists. They come first, because Docker also drops packets to its own bridges.
+ *   FORWARD      It gets them if it drops what no rule has accepted. They come last before that, so the
+ *                administrator's rules win.
+ *   DOCKER-USER  It precedes the administrator's rules, so it gets only rules for packets to the bridges that Docker
+ *                has closed. In the mode "docker", it gets the three rules instead of FORWARD.
  *
  * A comment with the bridge's name marks them. They stay when the firewall stops dropping, as it does during a reload.
  */
@@ -24,12 +26,19 @@
 #define TRANSIT_MATCH "-m conntrack --ctstate DNAT -m connmark --mark " SERVICE_TRANSIT_MARK "/" SERVICE_TRANSIT_MARK
 
 enum { JUMP_DEPTH_MAX = 16 };
-enum rule_kind { RULE_FROM_BRIDGE = 1 << 0, RULE_TO_BRIDGE = 1 << 1, RULE_TRANSIT = 1 << 2, RULE_OUTDATED = 1 << 3 };
+
+/* What a rule's target does with the packets that reach it */
+enum target_effect {
+    TARGET_PASSES,
+    TARGET_DROPS_ALL,   /* all that it does not accept */
+    TARGET_DENIES_SOME, /* It has rules against particular traffic, which ours must not precede. */
+};
 
 struct listed_chain {
     char **rules; /* each without "-A CHAIN " */
     bool has_drop_policy;
-    bool is_visited, drops_all; /* of target_drops_all() */
+    bool is_visited;
+    enum target_effect effect; /* if it is visited */
 };
 
 /* ---- the listing ---- */
@@ -93,155 +102,231 @@ static char *unconditional_target(const char *rule)
     return xstrndup(jump, strcspn(jump, " "));
 }
 
-/* Whether no packet gets past a rule with this target, unless a chain behind it accepts the packet. */
-static bool target_drops_all(const struct map *chains, const char *target, int depth)
+/* "-p tcp -j REJECT --reject-with tcp-reset" and rules for invalid packets are parts of a usual final chain. */
+static bool denies_particular_traffic(const char *rule)
+{
+    static const char *const selectors[] = { " -s ", " -d ", " -i ", " -o ", " --dport", " --match-set ", "-range " };
+    AUTO(free) char *words = xasprintf(" %s", rule);
+
+    if (str_has_suffix(rule, "-j ACCEPT") || strstr(words, " -j LOG"))
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(selectors); i++)
+        if (strstr(words, selectors[i]))
+            return true;
+    return false;
+}
+
+static enum target_effect effect_of_target(const struct map *chains, const char *target, int depth)
 {
     if (!target)
-        return false;
+        return TARGET_PASSES;
     if (str_eq(target, "DROP") || str_eq(target, "REJECT"))
-        return true;
+        return TARGET_DROPS_ALL;
     struct listed_chain *chain = map_get(chains, target);
 
     if (!chain || depth == JUMP_DEPTH_MAX)
-        return false;
+        return TARGET_PASSES;
     if (chain->is_visited)
-        return chain->drops_all;
+        return chain->effect;
     chain->is_visited = true;
-    for (char **rule = chain->rules; *rule && !chain->drops_all; rule++) {
+    for (char **rule = chain->rules; *rule && chain->effect == TARGET_PASSES; rule++) {
         AUTO(free) char *next = unconditional_target(*rule);
 
         if (str_has_suffix(*rule, "-j RETURN") || str_eq(next, "ACCEPT"))
             break;
-        chain->drops_all = target_drops_all(chains, next, depth + 1);
+        if (next)
+            chain->effect = effect_of_target(chains, next, depth + 1);
+        else if (denies_particular_traffic(*rule))
+            chain->effect = TARGET_DENIES_SOME;
     }
-    return chain->drops_all;
+    return chain->effect;
 }
 
 /* ---- our rules ---- */
 
-/* Release 0.3.0 and earlier ones wrote these into Docker's chain. */
-static bool is_rule_of_earlier_release(const char *rule, const char *bridge)
-{
-    AUTO(strv_free) char **forms = strv_new();
-
-    strv_pushf(&forms, "-i %s -j ACCEPT", bridge);
-    strv_pushf(&forms, "-o %s -j ACCEPT", bridge);
-    strv_pushf(&forms, TRANSIT_MATCH " -m comment --comment %s -j ACCEPT", bridge);
-    strv_pushf(&forms, TRANSIT_MATCH " -m comment --comment \"%s\" -j ACCEPT", bridge);
-    return strv_has(forms, rule);
-}
-
-/* Returns 0 for another program's rule. Versions of iptables print matches differently, so only parts are compared. */
-static unsigned kind_of_rule(const char *chain, const char *rule, const char *bridge)
+static bool is_marked_rule(const char *rule, const char *bridge)
 {
     AUTO(free) char *comment = xasprintf("--comment \"" MARKER "%s\"", bridge);
 
-    if (str_eq(chain, DOCKER_CHAIN) && is_rule_of_earlier_release(rule, bridge))
-        return RULE_OUTDATED;
-    if (!strstr(rule, comment))
-        return 0;
-    if (str_has_prefix(rule, "-i "))
-        return RULE_FROM_BRIDGE;
-    if (str_has_prefix(rule, "-o "))
-        return RULE_TO_BRIDGE;
-    return strstr(rule, "connmark") ? RULE_TRANSIT : RULE_OUTDATED;
+    return strstr(rule, comment) != NULL;
 }
 
+/* Versions of iptables print matches differently, so rules are told apart by their interfaces and the match's name. */
+static char *key_of_rule(const char *rule)
+{
+    const char *matches = str_has_prefix(rule, "-m ") ? rule : strstr(rule, " -m ");
+    const int interfaces_len = matches ? (int)(matches - rule) : 0;
+
+    return xasprintf("%.*s%s", interfaces_len, rule, strstr(rule, "-m connmark ") ? " transit" : "");
+}
+
+struct wanted_rules {
+    char **rules;
+    struct map keys; /* of those rules, and of others that may stay */
+};
+
+static void wanted_rules_done(struct wanted_rules *w)
+{
+    strv_free(w->rules);
+    map_done(&w->keys);
+}
+DEFINE_CLEANUP_DONE(struct wanted_rules, wanted_rules_done)
+
+/* The proxy starts after the bridge. The previous agent's rules for Services stay meanwhile. */
+static void want_rule(struct wanted_rules *w, const struct forward_rules *want, const char *match)
+{
+    AUTO(free) char *rule = xasprintf("%s -m comment --comment \"" MARKER "%s\" -j ACCEPT", match, want->bridge);
+    AUTO(free) char *key = key_of_rule(rule);
+    const bool is_needed = want->serves || !str_has_suffix(match, TRANSIT_MATCH);
+    const bool is_repeated = map_put(&w->keys, key, w) != NULL;
+
+    if (is_needed && !is_repeated)
+        strv_push(&w->rules, rule);
+}
+
+static void want_bridge_rules(struct wanted_rules *w, const struct forward_rules *want)
+{
+    AUTO(free) char *from_bridge = xasprintf("-i %s", want->bridge);
+    AUTO(free) char *to_bridge = xasprintf("-o %s", want->bridge);
+
+    want_rule(w, want, from_bridge);
+    want_rule(w, want, to_bridge);
+    want_rule(w, want, TRANSIT_MATCH);
+}
+
+/* Since version 28, Docker drops the packets to a bridge of its own. The other nodes of a kind cluster are there. */
+static void want_rules_to_docker(struct wanted_rules *w, const struct forward_rules *want, const struct map *chains)
+{
+    const struct listed_chain *chain = map_get(chains, "DOCKER");
+
+    for (size_t i = 0; chain && chain->rules[i]; i++) {
+        if (!str_has_prefix(chain->rules[i], "! -i "))
+            continue;
+        const char *start = chain->rules[i] + strlen("! -i ");
+        AUTO(free) char *link = xstrndup(start, strcspn(start, " "));
+        AUTO(free) char *closing_rule = xasprintf("! -i %s -o %s -j DROP", link, link);
+        AUTO(free) char *from_bridge = xasprintf("-i %s -o %s", want->bridge, link);
+        AUTO(free) char *transit = xasprintf("-o %s " TRANSIT_MATCH, link);
+
+        if (!str_eq(chain->rules[i], closing_rule))
+            continue;
+        want_rule(w, want, from_bridge);
+        want_rule(w, want, transit);
+    }
+}
+
+/* Loading a saved firewall without flushing leaves duplicates. */
+static bool has_wanted_rules(const struct listed_chain *chain, const struct wanted_rules *w, const char *bridge)
+{
+    AUTO(map_done) struct map found = MAP_INIT;
+
+    for (char **rule = chain->rules; *rule; rule++) {
+        if (!is_marked_rule(*rule, bridge))
+            continue;
+        AUTO(free) char *key = key_of_rule(*rule);
+
+        if (!map_get(&w->keys, key) || map_get(&found, key))
+            return false;
+        (void)map_put(&found, key, *rule);
+    }
+    for (char **rule = w->rules; *rule; rule++) {
+        AUTO(free) char *key = key_of_rule(*rule);
+
+        if (!map_get(&found, key))
+            return false;
+    }
+    return true;
+}
+
+/* The first position is 1, and the deleted rules do not count. Each rule is inserted before the previous one. */
+static void put_rule_replacement(const struct listed_chain *chain, const char *name, const struct wanted_rules *w,
+                                 size_t position, const char *bridge, struct buf *ret)
+{
+    for (char **rule = chain->rules; *rule; rule++)
+        if (is_marked_rule(*rule, bridge))
+            buf_printf(ret, "-D %s %s\n", name, *rule);
+    for (size_t i = strv_len(w->rules); i > 0; i--)
+        buf_printf(ret, "-I %s %zu %s\n", name, position, w->rules[i - 1]);
+}
+
+/* ---- FORWARD ---- */
+
 struct chain_survey {
-    unsigned found;      /* enum rule_kind */
-    bool has_duplicate;  /* as after loading a saved firewall without flushing */
+    bool has_ours;
     bool has_catch_all;  /* A rule drops all remaining packets. */
     size_t rules_before; /* those of others that precede that rule, or the end */
     bool is_misplaced;   /* One of ours follows that rule, or hides one of the administrator's. */
 };
 
-static struct chain_survey survey_chain(const struct map *chains, const char *name, const char *bridge)
+static struct chain_survey survey_chain(const struct map *chains, const struct listed_chain *chain, const char *bridge)
 {
-    const struct listed_chain *chain = map_get(chains, name);
-    struct chain_survey s = { .found = 0 };
+    struct chain_survey s = { .has_ours = false };
 
     for (char **rule = chain->rules; *rule; rule++) {
-        const unsigned kind = kind_of_rule(name, *rule, bridge);
-
-        if (kind) {
-            s.has_duplicate |= (s.found & kind) != 0;
+        if (is_marked_rule(*rule, bridge)) {
             s.is_misplaced |= s.has_catch_all;
-            s.found |= kind;
+            s.has_ours = true;
             continue;
         }
         AUTO(free) char *target = unconditional_target(*rule);
 
-        s.has_catch_all |= target_drops_all(chains, target, 0);
+        s.has_catch_all |= effect_of_target(chains, target, 0) == TARGET_DROPS_ALL;
         if (s.has_catch_all)
             continue;
         s.rules_before++;
         /* Programs that only accept, such as a second agent, would otherwise compete for the last position. */
-        s.is_misplaced |= s.found && !str_has_suffix(*rule, "-j ACCEPT");
+        s.is_misplaced |= s.has_ours && !str_has_suffix(*rule, "-j ACCEPT");
     }
     return s;
-}
-
-static void put_rule_deletions(const struct map *chains, const char *name, const char *bridge, struct buf *ret)
-{
-    const struct listed_chain *chain = map_get(chains, name);
-
-    for (char **rule = chain->rules; *rule; rule++)
-        if (kind_of_rule(name, *rule, bridge))
-            buf_printf(ret, "-D %s %s\n", name, *rule);
-}
-
-/* Each rule is inserted before the previous one. The first position is 1. */
-static void put_rule_insertions(const struct forward_rules *want, const char *chain, size_t position, struct buf *ret)
-{
-    AUTO(free) char *verdict = xasprintf("-m comment --comment \"" MARKER "%s\" -j ACCEPT", want->bridge);
-
-    if (want->serves)
-        buf_printf(ret, "-I %s %zu " TRANSIT_MATCH " %s\n", chain, position, verdict);
-    buf_printf(ret, "-I %s %zu -o %s %s\n", chain, position, want->bridge, verdict);
-    buf_printf(ret, "-I %s %zu -i %s %s\n", chain, position, want->bridge, verdict);
-}
-
-static bool has_wanted_rules(const struct forward_rules *want, const struct chain_survey *s)
-{
-    const unsigned wanted = RULE_FROM_BRIDGE | RULE_TO_BRIDGE | (want->serves ? RULE_TRANSIT : 0U);
-
-    return (s->found & wanted) == wanted && !(s->found & RULE_OUTDATED) && !s->has_duplicate;
 }
 
 static void plan_forward_chain(const struct forward_rules *want, const struct map *chains, struct buf *ret)
 {
     const struct listed_chain *chain = map_get(chains, "FORWARD");
+    AUTO(wanted_rules_done) struct wanted_rules wanted = { .rules = strv_new() };
 
     if (!chain)
         return;
-    if (want->mode != RT_FORWARD_RULES_AUTO) {
-        put_rule_deletions(chains, "FORWARD", want->bridge, ret);
-        return;
-    }
-    const struct chain_survey s = survey_chain(chains, "FORWARD", want->bridge);
+    const struct chain_survey s = survey_chain(chains, chain, want->bridge);
 
-    if (!chain->has_drop_policy && !s.has_catch_all && !s.found)
+    if (want->mode == RT_FORWARD_RULES_AUTO && (chain->has_drop_policy || s.has_catch_all || s.has_ours))
+        want_bridge_rules(&wanted, want);
+    if (s.is_misplaced || !has_wanted_rules(chain, &wanted, want->bridge))
+        put_rule_replacement(chain, "FORWARD", &wanted, s.rules_before + 1, want->bridge, ret);
+}
+
+/* ---- DOCKER-USER ---- */
+
+/* Up to release 0.3.0, only the third rule had a comment. Without it, the other two may be the administrator's. */
+static void put_deletions_of_earlier_release(const struct listed_chain *chain, const char *bridge, struct buf *ret)
+{
+    AUTO(strv_free) char **forms = strv_new();
+
+    strv_pushf(&forms, TRANSIT_MATCH " -m comment --comment %s -j ACCEPT", bridge);
+    strv_pushf(&forms, TRANSIT_MATCH " -m comment --comment \"%s\" -j ACCEPT", bridge);
+    if (!strv_has(chain->rules, forms[0]) && !strv_has(chain->rules, forms[1]))
         return;
-    if (has_wanted_rules(want, &s) && !s.is_misplaced)
-        return;
-    put_rule_deletions(chains, "FORWARD", want->bridge, ret);
-    put_rule_insertions(want, "FORWARD", s.rules_before + 1, ret);
+    strv_pushf(&forms, "-i %s -j ACCEPT", bridge);
+    strv_pushf(&forms, "-o %s -j ACCEPT", bridge);
+    for (char **rule = chain->rules; *rule; rule++)
+        if (strv_has(forms, *rule))
+            buf_printf(ret, "-D " DOCKER_CHAIN " %s\n", *rule);
 }
 
 static void plan_docker_chain(const struct forward_rules *want, const struct map *chains, struct buf *ret)
 {
-    if (!map_get(chains, DOCKER_CHAIN))
-        return;
-    if (want->mode == RT_FORWARD_RULES_NEVER) {
-        put_rule_deletions(chains, DOCKER_CHAIN, want->bridge, ret);
-        return;
-    }
-    const struct chain_survey s = survey_chain(chains, DOCKER_CHAIN, want->bridge);
+    const struct listed_chain *chain = map_get(chains, DOCKER_CHAIN);
+    AUTO(wanted_rules_done) struct wanted_rules wanted = { .rules = strv_new() };
 
-    if (has_wanted_rules(want, &s))
+    if (!chain)
         return;
-    put_rule_deletions(chains, DOCKER_CHAIN, want->bridge, ret);
-    put_rule_insertions(want, DOCKER_CHAIN, 1, ret);
+    if (want->mode == RT_FORWARD_RULES_AUTO)
+        want_rules_to_docker(&wanted, want, chains);
+    if (want->mode == RT_FORWARD_RULES_DOCKER)
+        want_bridge_rules(&wanted, want);
+    put_deletions_of_earlier_release(chain, want->bridge, ret);
+    if (!has_wanted_rules(chain, &wanted, want->bridge))
+        put_rule_replacement(chain, DOCKER_CHAIN, &wanted, 1, want->bridge, ret);
 }
 
 void forward_rules_plan(const struct forward_rules *want, const char *listing, struct buf *ret)

@@ -38,7 +38,7 @@ enum rt_network_mode { RT_NETWORK_BRIDGE, RT_NETWORK_CNI };
 
 /* The chains of iptables that get rules for the bridge. Rules of ours in the other chains are removed. */
 enum rt_forward_rules {
-    RT_FORWARD_RULES_AUTO,   /* FORWARD if it drops packets, and Docker's chain */
+    RT_FORWARD_RULES_AUTO,   /* FORWARD if it drops packets, and Docker's chain for packets to Docker's bridges */
     RT_FORWARD_RULES_DOCKER, /* only Docker's chain */
     RT_FORWARD_RULES_NEVER,
 };

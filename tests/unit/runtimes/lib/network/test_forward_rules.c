@@ -12,6 +12,10 @@
 #define PRESENT "-A FORWARD" FROM "-A FORWARD" TO
 #define DELETE  "-D FORWARD" FROM "-D FORWARD" TO
 
+#define TRANSIT       " -m conntrack --ctstate DNAT -m connmark --mark 0x2000/0x2000 -m comment --comment "
+#define TO_DOCKER     " -i br -o d0 -m comment --comment \"oarsman:br\" -j ACCEPT\n"
+#define DOCKER_CLOSES "-A DOCKER ! -i d0 -o d0 -j DROP\n"
+
 #define INSERT(where) "-I " where TO "-I " where FROM
 
 static void assert_plan(enum rt_forward_rules mode, const char *listing, const char *expected)
@@ -37,6 +41,11 @@ FACT(the_rules_come_last_before_whatever_drops_the_rest)
         { CLOSED "-N user\n-N last\n-A FORWARD -j user\n-A FORWARD -j last\n-A FORWARD -j LOG\n-A last -j REJECT\n",
           INSERT("FORWARD 2") },
         { OPEN "-N some\n-A FORWARD -j some\n-A some -i br -j RETURN\n-A some -j DROP\n", "" },
+        { OPEN "-A FORWARD -j last\n-A last -i lo -j ACCEPT\n-A last -p tcp -j REJECT\n-A last -j DROP\n",
+          INSERT("FORWARD 1") },
+        { OPEN "-A FORWARD -j mine\n-A mine -d 192.0.2.1/32 -j DROP\n-A mine -j DROP\n", "" },
+        { CLOSED PRESENT "-A FORWARD -j zone\n-A zone -j deny\n-A zone -j REJECT\n-A deny -s 192.0.2.1/32 -j DROP\n",
+          DELETE INSERT("FORWARD 2") },
         { OPEN "-N loop\n-A FORWARD -j loop\n-A loop -j loop\n", "" },
         { CLOSED PRESENT, "" },
         { OPEN PRESENT, "" },
@@ -52,11 +61,34 @@ FACT(the_rules_come_last_before_whatever_drops_the_rest)
         assert_plan(RT_FORWARD_RULES_AUTO, cases[i].listing, cases[i].commands);
 }
 
-FACT(dockers_chain_gets_the_rules_first_and_loses_those_of_earlier_releases)
+FACT(the_mode_docker_puts_the_rules_first_into_dockers_chain)
 {
     assert_plan(RT_FORWARD_RULES_DOCKER, CLOSED "-N DOCKER-USER\n-A DOCKER-USER -j RETURN\n", INSERT("DOCKER-USER 1"));
-    assert_plan(RT_FORWARD_RULES_DOCKER, CLOSED "-A DOCKER-USER -i br -j ACCEPT\n-A DOCKER-USER -i br2 -j ACCEPT\n",
-                "-D DOCKER-USER -i br -j ACCEPT\n" INSERT("DOCKER-USER 1"));
+    assert_plan(RT_FORWARD_RULES_DOCKER, CLOSED "-A DOCKER-USER" FROM "-A DOCKER-USER" TO, "");
+}
+
+FACT(otherwise_dockers_chain_gets_only_rules_for_the_bridges_that_docker_has_closed)
+{
+    assert_plan(RT_FORWARD_RULES_AUTO, OPEN "-N DOCKER-USER\n-A DOCKER -i d0 -j RETURN\n", "");
+    assert_plan(RT_FORWARD_RULES_AUTO, OPEN "-N DOCKER-USER\n" DOCKER_CLOSES, "-I DOCKER-USER 1" TO_DOCKER);
+    assert_plan(RT_FORWARD_RULES_AUTO, OPEN "-A DOCKER-USER" TO_DOCKER DOCKER_CLOSES DOCKER_CLOSES, "");
+    assert_plan(RT_FORWARD_RULES_AUTO, OPEN "-A DOCKER-USER" TO_DOCKER, "-D DOCKER-USER" TO_DOCKER);
+    assert_plan(RT_FORWARD_RULES_AUTO, OPEN "-A DOCKER-USER" FROM DOCKER_CLOSES,
+                "-D DOCKER-USER" FROM "-I DOCKER-USER 1" TO_DOCKER);
+}
+
+FACT(rules_for_services_stay_until_the_proxy_starts)
+{
+    assert_plan(RT_FORWARD_RULES_AUTO, CLOSED PRESENT "-A FORWARD" TRANSIT "\"oarsman:br\" -j ACCEPT\n", "");
+}
+
+FACT(unmarked_rules_are_removed_only_beside_the_marked_one_of_an_earlier_release)
+{
+    assert_plan(RT_FORWARD_RULES_NEVER, CLOSED "-A DOCKER-USER -i br -j ACCEPT\n-A DOCKER-USER -o br -j ACCEPT\n", "");
+    assert_plan(RT_FORWARD_RULES_NEVER,
+                CLOSED "-A DOCKER-USER" TRANSIT "br -j ACCEPT\n-A DOCKER-USER -i br -j ACCEPT\n"
+                       "-A DOCKER-USER -i br2 -j ACCEPT\n",
+                "-D DOCKER-USER" TRANSIT "br -j ACCEPT\n-D DOCKER-USER -i br -j ACCEPT\n");
 }
 
 FACT(only_marked_rules_are_removed)
