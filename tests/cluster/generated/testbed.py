@@ -45,6 +45,8 @@ class Waiter(Protocol):
 
     def has_shut_down(self, is_offline: bool) -> bool: ...
 
+    def cut_power(self) -> None: ...
+
     def check_offline_start(self) -> bool: ...
 
 
@@ -228,6 +230,8 @@ class Testbed:
             await self._on_machines(Machine.begin_shutdown)
             await wait_at_most(SHUTDOWN_S + CATCH_UP_S, lambda: all(map(Machine.has_shut_down, self.machines.values())))
             await wait_at_most(CATCH_UP_S, lambda: all(each.has_shut_down(is_offline) for each in self._waiting))
+        for each in self._waiting:
+            each.cut_power()
         await self._on_machines(lambda machine: machine.power_off(is_graceful))
         if not is_offline:
             await self._on_machines(Machine.boot)

@@ -157,6 +157,10 @@ class Trial:
     def has_shut_down(self, is_offline: bool) -> bool:
         return all(not each.workload.live_runs() and (is_offline or each.is_over()) for each in self.replicas)
 
+    def cut_power(self) -> None:
+        for each in self.replicas:
+            each.workload.cut_power()
+
     def check_offline_start(self) -> bool:
         """Returns whether oarsman has done what it must do after a boot without the API server."""
         if self.replicas[-1].workload.live_runs():

@@ -52,6 +52,7 @@ class Run:
     user: tuple[int, int, list[int]] = (0, 0, [])  # the UID, the GID and the sorted groups
     started_at: float = dataclasses.field(default_factory=time.monotonic)
     alive: bool = True
+    has_power: bool = True
     events: list[str] = dataclasses.field(default_factory=list)  # hooks, signals and the end
     requests: dict[str, str] = dataclasses.field(default_factory=dict)  # the last one of each hook and probe
     failing: set[str] = dataclasses.field(default_factory=set)  # hooks and probes
@@ -94,6 +95,11 @@ class Workload:
                 current.released.set()
                 current.held_in, current.released = "", asyncio.Event()
                 self.changed_at = time.monotonic()
+
+    def cut_power(self) -> None:
+        """The test kills a node's processes one after another, so a container can notice that its terminal is gone."""
+        for current in self.live_runs().values():
+            current.has_power = False
 
     def accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._tasks.add(task := asyncio.create_task(self._serve(reader, writer)))
@@ -148,6 +154,8 @@ class Workload:
         self._record(current, "start")
         try:
             while line := await reader.readline():
+                if not current.has_power:
+                    continue
                 self._record(current, f"signal {int(line)}")
                 self._tasks.add(asyncio.create_task(react()))
         finally:
