@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/json_write.h"
+#include "base/map.h"
 #include "base/str.h"
 #include "environment/projected_pem.h"
 #include "k8s/config_map.h"
@@ -16,6 +17,8 @@
 #include "k8s/service_brief.h"
 #include "k8s/token_request.h"
 #include "refs_private.h"
+
+#define OMITTED_SECRET "OmittedSecret" /* the kind of an item that has only a name */
 
 #define SAVED_OBJECT_FIELDS(F)                              \
     F(value, const char *, kind, "kind", 0)                 \
@@ -63,6 +66,14 @@ static void write_saved_object(struct json_writer *w, const struct fetched *f)
     json_write_end(w);
 }
 
+static void write_omitted_secret(struct json_writer *w, const char *name)
+{
+    json_write_object(w);
+    json_write_key_string(w, "kind", OMITTED_SECRET);
+    json_write_key_string(w, "name", name);
+    json_write_end(w);
+}
+
 /* Returns true if the Service appears in the environment of containers in this namespace. */
 static bool is_service_visible(const struct k8s_object *service, const char *namespace_)
 {
@@ -78,9 +89,14 @@ void saved_refs_encode(const struct fetched_set *set, const char *namespace_, bo
 
     json_write_object(&w);
     json_write_key_array(&w, "items");
-    for (size_t i = 0; i < set->len; i++)
-        if (secrets || (set->items[i].kind != REFERENCE_SECRET && set->items[i].kind != REFERENCE_TOKEN))
-            write_saved_object(&w, &set->items[i]);
+    for (size_t i = 0; i < set->len; i++) {
+        const struct fetched *f = &set->items[i];
+
+        if (f->kind == REFERENCE_SECRET && !secrets)
+            write_omitted_secret(&w, f->name);
+        else if (f->kind != REFERENCE_TOKEN || secrets)
+            write_saved_object(&w, f);
+    }
     for (size_t i = 0; i < set->services_len && !buf_too_large(out); i++)
         if (is_service_visible(set->services[i], namespace_))
             write_saved_object(&w, &(struct fetched){ .kind = REFERENCE_SERVICES, .object = set->services[i] });
@@ -88,7 +104,8 @@ void saved_refs_encode(const struct fetched_set *set, const char *namespace_, bo
     json_write_end(&w);
 }
 
-int saved_refs_decode(const char *text, struct arena *arena, struct fetched_set *ret, struct err *err)
+int saved_refs_decode(const char *text, struct arena *arena, struct fetched_set *ret, struct map *ret_omitted,
+                      struct err *err)
 {
     struct saved_objects all;
     int r = json_decode(&saved_objects_type, text, strlen(text), NULL, arena, &all, err);
@@ -97,9 +114,11 @@ int saved_refs_decode(const char *text, struct arena *arena, struct fetched_set 
         const struct saved_object *o = &all.items.items[i];
         AUTO(k8s_object_unref) struct k8s_object *object = NULL;
         enum reference_kind kind = 0;
+        if (str_eq(o->kind, OMITTED_SECRET) && o->name)
+            (void)map_put(ret_omitted, o->name, ret_omitted);
         while (kind < REFERENCE_KIND_NR && !str_eq(saved_kinds[kind].name, o->kind))
             kind++;
-        if (kind == REFERENCE_KIND_NR || !saved_kinds[kind].type) /* A newer version wrote this kind. */
+        if (kind == REFERENCE_KIND_NR || !saved_kinds[kind].type) /* It has no object, or is of a newer version. */
             continue;
         r = k8s_decode(saved_kinds[kind].type, o->object.text, o->object.len, &object, err);
         const struct reference ref = { .kind = kind,

@@ -73,6 +73,7 @@ struct held { /* for one pod */
     enum { KEPT_UNREAD, KEPT_BEING_READ, KEPT_READ } kept_state;
     struct arena *kept_arena; /* NULL: nothing was kept */
     struct fetched_set kept;
+    struct map omitted_secrets; /* by name: those that existed, but were not kept */
 };
 
 static void held_changed(void *user)
@@ -234,6 +235,7 @@ static void held_free(struct held *h)
     loop_timer_stop(&h->timeout);
     loop_timer_stop(&h->keep);
     fetched_done(&h->kept);
+    map_done(&h->omitted_secrets);
     arena_unref(h->kept_arena);
     references_done(&h->all);
     k8s_object_unref(h->pod);
@@ -310,7 +312,7 @@ static void on_kept(void *user, const char *uid, const char *text)
         return;
     h->kept_state = KEPT_READ;
     h->kept_arena = text ? arena_new(4 * LIMIT_POD_RECORD_BYTES) : NULL;
-    if (text && saved_refs_decode(text, h->kept_arena, &h->kept, &err) < 0) {
+    if (text && saved_refs_decode(text, h->kept_arena, &h->kept, &h->omitted_secrets, &err) < 0) {
         log_warn("pod", "cannot read the saved objects of a pod, ignoring them", "uid=%s error=" LOG_Q, uid,
                  LOG_QUOTE(err.msg));
         fetched_done(&h->kept);
@@ -319,7 +321,15 @@ static void on_kept(void *user, const char *uid, const char *text)
     held_changed(h);
 }
 
-/* REMEMBERED, or why not. What was missing when the pod started may be missing again. */
+/* What was missing when the pod started may be missing again. A Secret that was merely not stored must not be. */
+static bool may_be_missing(const struct held *h, const struct reference *ref)
+{
+    if (ref->kind == REFERENCE_SECRET && map_get(&h->omitted_secrets, ref->name))
+        return ref->best_effort;
+    return ref->optional || ref->kind == REFERENCE_SERVICES;
+}
+
+/* REMEMBERED, or why not. */
 static int kept_answer(const struct held *h, const struct reference *ref, struct k8s_object **ret_object,
                        struct err *err)
 {
@@ -329,7 +339,7 @@ static int kept_answer(const struct held *h, const struct reference *ref, struct
         *ret_object = kept->object;
     if (ref->kind == REFERENCE_TOKEN && !*ret_object)
         *ret_object = h->refs->no_token;
-    if (*ret_object || ref->optional || ref->kind == REFERENCE_SERVICES)
+    if (*ret_object || may_be_missing(h, ref))
         return REMEMBERED;
     if (ref->kind == REFERENCE_SECRET && !h->refs->keep_secrets)
         return err_set(err, -EAGAIN,

@@ -31,10 +31,12 @@ void tokens_free(struct list *tokens);
 /* ---- kept.c ---- */
 
 /* Serializes the objects of a pod, with the Services of this namespace unless it is NULL. Secrets and tokens are
- * included only if secrets is true. */
+ * included only if secrets is true; otherwise only the names of the Secrets are. */
 void saved_refs_encode(const struct fetched_set *set, const char *namespace_, bool secrets, struct buf *out);
-/* The caller releases ret with fetched_done(). Its strings are allocated in the arena. */
-int saved_refs_decode(const char *text, struct arena *arena, struct fetched_set *ret, struct err *err);
+/* The caller releases ret with fetched_done(). Its strings are allocated in the arena. The keys of ret_omitted are
+ * the Secrets that existed, but were not stored. */
+int saved_refs_decode(const char *text, struct arena *arena, struct fetched_set *ret, struct map *ret_omitted,
+                      struct err *err);
 
 /* ---- claim.c ---- */
 

@@ -393,6 +393,31 @@ FACT(without_a_server_a_pod_gets_its_persisted_objects)
     free(TAKE_PTR(disk.text));
 }
 
+FACT(without_a_server_an_optional_secret_is_awaited_if_it_existed)
+{
+    struct reference ref = { .kind = REFERENCE_SECRET, .name = "present", .optional = true };
+    const struct references want = { .items = &ref, .len = 1 };
+    AUTO(fetched_done) struct fetched_set saved = { .len = 0 }, set = { .len = 0 };
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+    struct err err = ERR_INIT;
+
+    fetched_add(&saved, &ref, server.object);
+    saved_refs_encode(&saved, NULL, false, &text);
+    assert_null(strstr(buf_str(&text), "object"));
+    refs_api_keep(refs, (struct pod_store *)&disk, false);
+    server.watch->on_trouble(server.watch, K8S_UNREACHABLE, &server.why, 100);
+    assert_int_equal(port->ops->known(port, pod), REFS_NONE);
+    disk.read(disk.user, "u", buf_str(&text));
+
+    assert_int_equal(port->ops->get(port, pod, &want, &set, &err), -EAGAIN);
+    assert_non_null(strstr(err.msg, "secret \"present\" is not stored on this node"));
+    ref.best_effort = true; /* An image may need no pull secret. */
+    assert_int_equal(port->ops->get(port, pod, &want, &set, &err), 0);
+    ref = (struct reference){ .kind = REFERENCE_SECRET, .name = "absent", .optional = true };
+    assert_int_equal(port->ops->get(port, pod, &want, &set, &err), 0);
+    assert_int_equal(set.len, 0);
+}
+
 FACT(objects_are_saved_for_an_adopted_pod_and_at_once_for_a_first_container)
 {
     struct reference services = { .kind = REFERENCE_SERVICES };
@@ -430,12 +455,13 @@ FACT(trust_bundles_are_stored_for_a_reboot_but_private_keys_are_not)
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
     AUTO(fetched_done) struct fetched_set set = { .len = 0 }, read = { .len = 0 };
     AUTO(buf_done) struct buf text = BUF_TEXT;
+    AUTO(map_done) struct map omitted = MAP_INIT;
 
     fetched_add(&set, &bundle, anchors);
     fetched_add(&set, &certificate, key);
     saved_refs_encode(&set, "ns", true, &text);
     assert_null(strstr(buf_str(&text), "privateKey"));
-    assert_int_equal(saved_refs_decode(buf_str(&text), arena, &read, NULL), 0);
+    assert_int_equal(saved_refs_decode(buf_str(&text), arena, &read, &omitted, NULL), 0);
     assert_string_equal(
         K8S_OBJECT_AS(fetched_projection(&read, REFERENCE_TRUST_BUNDLE, "v", 2), projected_pem)->certificates, "A");
 }
