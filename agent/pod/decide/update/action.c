@@ -351,12 +351,25 @@ static void end_container_stop(const struct action_update *u, const struct pod_r
     backoff_fail(&u->c->live.stop, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
 }
 
+/* A creation that was under way when the last sandbox was lost has failed for a reason that no longer holds. */
+static void clear_creation_errors(struct pod_record *r)
+{
+    for (size_t i = 0; i < r->containers_len; i++) {
+        struct retry *create = &r->containers[i].live.create;
+
+        if (str_eq(create->reason, reason_name(REASON_CREATE_ERROR)))
+            retry_clear(create);
+    }
+}
+
 static void end_sandbox(const struct action_update *u, const struct pod_result *result)
 {
     bool is_set_up = result->act == ACT_SANDBOX_CREATE;
     struct retry *retry = is_set_up ? &u->r->live.sandbox : &u->r->live.sandbox_teardown;
     if (result->code == 0) {
         retry_clear(retry);
+        if (is_set_up)
+            clear_creation_errors(u->r);
         return;
     }
     if (is_set_up)

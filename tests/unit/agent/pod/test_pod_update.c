@@ -297,3 +297,17 @@ FACT(a_creation_is_retried_at_least_as_often_as_on_a_kubelet)
     assert_int_equal(scene.record->live.sandbox.delay_ms, 10000);
     assert_int_equal(scene.record->containers[0].live.create.delay_ms, 10000);
 }
+
+FACT(a_new_sandbox_clears_the_errors_of_the_runtime_but_not_of_the_configuration)
+{
+    const struct retry *create = &scene.record->containers[0].live.create;
+
+    end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .code = -ENOENT, .message = "sandbox s0 is not ready" }, 0);
+    assert_string_equal(create->reason, "CreateContainerError");
+    end((struct pod_result){ .act = ACT_SANDBOX_CREATE }, 1);
+    assert_null(create->reason);
+
+    end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .code = -ENOENT, .reason = "CreateContainerConfigError" }, 2);
+    end((struct pod_result){ .act = ACT_SANDBOX_CREATE }, 3);
+    assert_string_equal(create->reason, "CreateContainerConfigError");
+}
