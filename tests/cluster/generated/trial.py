@@ -63,6 +63,9 @@ class Trial:
         hints = [*kubelet.errors(), f"kubelet: {kubelet.pending_work()}"]
         if kubelet.awaits_volume():
             hints.append("kubelet: a volume may be missing")
+        hints += [f"kubelet: the last state of {fact.split()[1]} is RestartingAllContainers"
+                  for fact, value in kubelet.status_facts().items()
+                  if fact.startswith("status.lastState") and "RestartingAllContainers" in value]
         files = self._kubelet_files | (kubelet.sub_path_sources() if '"subPath' in self.text else set())
         return accepted.Situation(self.history(), self.text, "\n".join(facts + hints), oarsman.expected(files))
 
