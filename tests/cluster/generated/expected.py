@@ -139,6 +139,8 @@ class Expected:
         runs = self.runs.get(container["name"])
         if not runs or runs[-1].alive:
             return False
+        if container["image"].endswith(":missing") and any(each.startswith("signal") for each in runs[-1].events):
+            return False  # It was stopped for its new image, and waits for that.
         code = exit_code(runs[-1])
         rules = [rule["exitCodes"] for rule in container.get("restartPolicyRules", [])]
         if code is not None and any((code in each["values"]) == (each["operator"] == "In") for each in rules):

@@ -151,6 +151,14 @@ class Faults(unittest.TestCase):
             with self.subTest(fact=fact):
                 self.assertIsNone(explain(stale | {fact: values}, situation))
 
+    def test_a_pod_does_not_end_with_a_run_that_a_missing_image_replaces(self):
+        for events, phase in ("start, signal 15, exit 0, end", "Running"), ("start, exit 0, end", "Succeeded"):
+            expected = second_run()
+            expected.pod["spec"]["restartPolicy"] = "OnFailure"
+            expected.pod["spec"]["containers"][0]["image"] = "r/workload:missing"
+            expected.runs["main0"] = [run(events)]
+            self.assertEqual([each for each in ("Running", "Succeeded") if expected("phase", each)], [phase])
+
     def test_a_group_that_is_named_like_its_user_may_be_added_but_not_lost(self):
         situation = Situation("", "", "status.user main0: " + USER % (5, [5, 1000], 1000))
         added = {"process main0 Groups": ("5 3000", "5 1000 3000"),
