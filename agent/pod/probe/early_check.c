@@ -146,6 +146,11 @@ int64_t early_checks_port_wait_ms(const struct early_checks *e, int64_t now_ms)
     return until_next_tick_ms(now_ms, waited_ms < PORT_FAST_FOR_MS ? PORT_FAST_TICK_MS : PORT_TICK_MS);
 }
 
+bool early_checks_port_wait_is_gap(int64_t wait_ms)
+{
+    return wait_ms > PORT_TICK_MS;
+}
+
 bool early_checks_record_open_port(struct early_checks *e, int64_t now_ms)
 {
     if (!e->are_on || now_ms < e->since_ms)

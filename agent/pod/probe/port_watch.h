@@ -17,7 +17,7 @@ struct port_watch {           /* All zero: it is over. */
     struct port_watches *all; /* NULL once it is over */
     uint16_t port;
     int handle;      /* -1 until a lookup needs it */
-    bool was_closed; /* A lookup has found no listener. */
+    bool was_closed; /* A lookup a moment ago has found no listener. */
 };
 
 /* Returns the port of a network probe, or the first TCP port of the container for a command. Returns 0 if there is

@@ -368,6 +368,8 @@ static void probe_schedule_port_lookup(struct probe *p)
 
     if (wait_ms < 0)
         port_watch_end(&p->port_watch);
+    if (early_checks_port_wait_is_gap(wait_ms))
+        p->port_watch.was_closed = false;
     if (!port_watch_is_over(&p->port_watch))
         loop_timer_start(&p->port_timer, wait_ms);
 }

@@ -67,5 +67,7 @@ int64_t early_checks_plan_next(struct early_checks *e, struct early_check_counts
 
 /* Returns the time until the next lookup of the container's port, or -1 if none is needed any more. */
 int64_t early_checks_port_wait_ms(const struct early_checks *e, int64_t now_ms);
+/* Returns true if a lookup after this wait comes too late to tell when the port has opened. */
+bool early_checks_port_wait_is_gap(int64_t wait_ms);
 /* Call it when a port that was closed has opened. Returns true if the next check must be planned again. */
 bool early_checks_record_open_port(struct early_checks *e, int64_t now_ms);

@@ -628,6 +628,17 @@ FACT(a_port_that_has_long_been_open_makes_no_checks_frequent_again)
     assert_int_equal(port.reported_ms, 0);
 }
 
+FACT(a_port_that_opened_between_the_initial_delay_and_the_next_lookup_is_not_reported_as_new)
+{
+    watch_port(20000);
+    start_early(PROBE_READINESS, "'initialDelaySeconds':5,'periodSeconds':3600", INT64_MAX);
+    sim_run_for(w.loop, 65000);
+    w.checks = 0;
+    sim_run_for(w.loop, 30000);
+    assert_in_range(w.checks, 1, 12);
+    assert_int_equal(port.reported_ms, 0);
+}
+
 FACT(an_expensive_command_runs_as_soon_as_its_containers_port_opens)
 {
     w.answer_ms = 200;
