@@ -42,6 +42,8 @@ static const struct step_words container_step_words[TIMELINE_CONTAINER_STEP_NR] 
 
 static const struct step_words hook_words = { "start of the process, and postStart hook",
                                               "shorten the hook, or let a startup probe do its waiting" };
+static const struct step_words failed_pull_words = { "image pull, with failures and their back-off",
+                                                     "correct the error that the pod's events report" };
 static const struct step_words listening_words = { "until it listens", NULL };
 
 static double ns_to_seconds(int64_t ns)
@@ -85,15 +87,20 @@ static void timeline_rows_add(struct timeline_rows *rows, struct timeline_span s
     rows->len++;
 }
 
+static const struct step_words *words_of_container_step(const struct container_timeline *t,
+                                                        const struct k8s_container *spec, size_t step)
+{
+    if (step == TIMELINE_START && spec->lifecycle && spec->lifecycle->post_start)
+        return &hook_words;
+    if (step == TIMELINE_PULL && t->pull_has_failed)
+        return &failed_pull_words;
+    return &container_step_words[step];
+}
+
 static void add_container_rows(struct timeline_rows *rows, const struct container_timeline *t, struct container_ref c)
 {
-    const bool has_hook = c.spec->lifecycle && c.spec->lifecycle->post_start;
-
-    for (size_t step = 0; step < TIMELINE_CONTAINER_STEP_NR; step++) {
-        const bool is_hook = step == TIMELINE_START && has_hook;
-
-        timeline_rows_add(rows, t->steps[step], is_hook ? &hook_words : &container_step_words[step], c);
-    }
+    for (size_t step = 0; step < TIMELINE_CONTAINER_STEP_NR; step++)
+        timeline_rows_add(rows, t->steps[step], words_of_container_step(t, c.spec, step), c);
     if (t->listening_boot_ns)
         timeline_rows_add(rows, (struct timeline_span){ t->process_boot_ns, t->listening_boot_ns }, &listening_words,
                           c);
@@ -190,35 +197,39 @@ static void find_success_threshold(const struct container_timeline *t, const str
                     "set it to 1, or shorten periodSeconds");
 }
 
-static bool put_largest_idle_wait(const struct pod_timeline *t, const struct k8s_pod *pod, const struct now *now,
-                                  struct buf *out)
+/* Returns its duration, or 0 if there is none. */
+static int64_t put_largest_idle_wait(const struct pod_timeline *t, const struct k8s_pod *pod, const struct now *now,
+                                     struct buf *out)
 {
     struct idle_wait largest = { .duration_ns = NOTABLE_WAIT_MS * NS_PER_MS };
 
     if (t->end_boot_ns && !t->became_ready)
-        return false; /* The end of a probe's step is then no sign that it has passed. */
+        return 0; /* The end of a probe's step is then no sign that it has passed. */
     for (size_t i = 0; i < t->containers_len; i++) {
         const struct container_ref c = containers_at(pod, i);
 
+        if (t->containers[i].has_exited)
+            continue;
         find_initial_delay(&t->containers[i], &c, PROBE_STARTUP, now, &largest);
         find_initial_delay(&t->containers[i], &c, PROBE_READINESS, now, &largest);
         find_success_threshold(&t->containers[i], &c, &largest);
     }
     if (!largest.what)
-        return false;
+        return 0;
 
     buf_printf(out, "largest removable wait: %.1f s\n    %s\n    → %s\n", ns_to_seconds(largest.duration_ns),
                largest.what, largest.remedy);
     free(largest.what);
-    return true;
+    return largest.duration_ns;
 }
 
 /* ---- Work that can be shortened ---- */
 
-static void put_longest_step(const struct timeline_rows *rows, const struct now *now, struct buf *out)
+/* A step is named only if it is longer than the idle wait that has been named. */
+static void put_longest_step(const struct timeline_rows *rows, int64_t idle_ns, const struct now *now, struct buf *out)
 {
     const struct timeline_row *longest = NULL;
-    int64_t longest_ns = NOTABLE_WAIT_MS * NS_PER_MS;
+    int64_t longest_ns = max_i64(idle_ns, NOTABLE_WAIT_MS * NS_PER_MS);
 
     for (size_t i = 0; i < rows->len; i++) {
         const struct timeline_row *row = &rows->items[i];
@@ -256,7 +267,7 @@ void pod_timeline_describe(const struct pod_timeline *t, const struct k8s_pod *p
     struct timeline_rows rows = { .items = NULL };
 
     if (!t->begin_boot_ns || !pod || containers_len(pod) < t->containers_len) {
-        buf_puts(out, "last start: not recorded, because it was before the agent's own start\n");
+        buf_puts(out, "last start: not recorded, because this agent has not seen one\n");
         return;
     }
 
@@ -278,7 +289,7 @@ void pod_timeline_describe(const struct pod_timeline *t, const struct k8s_pod *p
         buf_puts(out, row->span.end_boot_ns ? "\n" : " (in progress)\n");
     }
 
-    if (!put_largest_idle_wait(t, pod, now, out))
-        put_longest_step(&rows, now, out);
+    const int64_t idle_ns = put_largest_idle_wait(t, pod, now, out);
+    put_longest_step(&rows, idle_ns, now, out);
     free(rows.items);
 }

@@ -134,6 +134,9 @@ static void track_container_steps(struct container_timeline *t, const struct tim
         timeline_span_track(&t->steps[step], in_progress[step], pass->now_boot_ns);
     if (is_running)
         t->process_boot_ns = live->started.boot_ns;
+    if (live->pull.reason)
+        t->pull_has_failed = true;
+    t->has_exited = rec->current->state == RT_CONTAINER_EXITED;
 }
 
 static void track_pod_steps(struct pod_timeline *t, const struct timeline_pass *pass,

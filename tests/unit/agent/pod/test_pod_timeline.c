@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_pod_timeline.c - the steps of a start, and the wait that "oarsman diagnose" names. */
+#include <errno.h>
+
 #include "base/str.h"
 #include "decide/timeline.h"
 #include "fixture.h"
@@ -116,6 +118,35 @@ FACT(without_an_idle_wait_the_longest_step_is_named)
     expect_part(2500, "longest step that can be shortened: 2.0 s\n    volumes\n");
     run_pass("s0 i=exit:0 a=run", 9000);
     expect_part(9000, "longest step that can be shortened: 7.0 s\n    init container i: run until its exit\n");
+}
+
+FACT(a_short_idle_wait_does_not_hide_a_long_step)
+{
+    scene_use(WITH_PROBE("readiness", "'successThreshold':2,'periodSeconds':1"));
+    run_pass("s0 -volumes", 0);
+    run_pass("s0 a=run", 90000);
+    pass_probe(PROBE_READINESS, 92000);
+    expect_part(92000, "largest removable wait: 1.0 s\n");
+    expect_part(92000, "longest step that can be shortened: 90.0 s\n    volumes\n");
+}
+
+FACT(a_container_that_has_exited_has_not_passed_its_probe)
+{
+    scene_use("{'spec':{'restartPolicy':'Never','containers':[{'name':'a','image':'i','readinessProbe':"
+              "{'tcpSocket':{'port':80},'initialDelaySeconds':30}},{'name':'b','image':'i'}]}}");
+    run_pass("s0", 0);
+    run_pass("s0 a=run b=run", 0);
+    run_pass("s0 a=exit:1 b=run", 5000);
+    assert_null(strstr(describe_at(6000), "removable"));
+}
+
+FACT(a_pull_that_fails_is_not_blamed_on_the_size_of_the_image)
+{
+    scene_use("{'spec':{'containers':[{'name':'a','image':'i'}]}}");
+    run_pass("s0", 0);
+    scene_end((struct pod_result){ .act = ACT_IMAGE_PULL, .container = "a", .code = -ENOENT }, 100);
+    run_pass("s0", 100);
+    expect_part(9000, "container a: image pull, with failures and their back-off\n    → correct the error");
 }
 
 FACT(a_restart_replaces_the_timeline)

@@ -44,6 +44,8 @@ struct container_timeline {
     struct timeline_span steps[TIMELINE_CONTAINER_STEP_NR];
     int64_t process_boot_ns;   /* the start of its process, from which initialDelaySeconds counts */
     int64_t listening_boot_ns; /* when it began to listen on the port of a probe; 0 if that is unknown */
+    bool pull_has_failed;
+    bool has_exited; /* The end of a probe's step is then no sign that it has passed. */
 };
 
 struct pod_timeline {      /* All zero: this agent has not seen a start. */
