@@ -62,6 +62,35 @@ FACT(a_new_image_waits_for_no_old_crash_loop_and_wakes_nothing_that_has_ended)
     assert_int_equal(world_container(&world, job, "d")->restart_count, 1);
 }
 
+/* Its init container runs for 20 s, and the pull of its main container's image takes an hour. */
+static const char *create_pod_with_slow_prefetch(void)
+{
+    rt_fake_script(world.fake, "setup:1", &(struct rt_fake_script){ .present = true, .exits = true, .run_ms = 20000 });
+    rt_fake_script(world.fake, "huge:1", &(struct rt_fake_script){ .pull_ms = 3600000 });
+    return world_create(&world, "{'metadata':{'name':'p'},'spec':{'initContainers':[{'name':'i','image':'setup:1'}],"
+                                "'containers':[{'name':'c','image':'huge:1'}]}}");
+}
+
+FACT(a_new_image_does_not_wait_for_the_prefetch_of_the_old_one)
+{
+    rt_fake_script(world.fake, "small:1", &(struct rt_fake_script){ .pull_ms = 10000 });
+    world.settings.policy.parallel_pulls_max = 1;
+    const char *uid = create_pod_with_slow_prefetch();
+    sim_run_for(world.loop, 1000);
+    world_set_image(&world, uid, "c", "small:1");
+    sim_run_for(world.loop, 21000);
+    assert_non_null(world_container(&world, uid, "c")->state.running);
+}
+
+FACT(a_deletion_does_not_wait_for_a_prefetch)
+{
+    const char *uid = create_pod_with_slow_prefetch();
+    sim_run_for(world.loop, 1000);
+    world_delete(&world, uid, 1);
+    sim_run_for(world.loop, 10000);
+    assert_string_equal(world_phase(&world, uid), "gone");
+}
+
 FACT(an_agent_that_dies_while_it_restarts_a_container_doubles_no_wait)
 {
     const char *uid = story_pod("loop", "crash:1", "Always");

@@ -88,6 +88,30 @@ void actions_cancel(struct pod_worker *w)
     }
 }
 
+static bool any_container_names_image(const struct k8s_pod *pod, const char *image)
+{
+    for (size_t i = 0; i < containers_len(pod); i++)
+        if (str_eq(containers_at(pod, i).spec->image, image))
+            return true;
+    return false;
+}
+
+void actions_cancel_outdated_prefetches(struct pod_worker *w)
+{
+    struct pod_task *task;
+
+    list_each(task, &w->tasks, struct pod_task, node) {
+        struct action *a = action_of_task(task);
+
+        if (!a || act_lane(a->planned.act) != LANE_PREFETCH)
+            continue;
+        if (a->planned.image.volume)
+            continue; /* The image of a volume cannot change. */
+        if (!any_container_names_image(worker_pod(w), a->planned.image.image))
+            action_cancel_operation(a);
+    }
+}
+
 /* ---- End ---- */
 
 void action_count_operation(struct action *a, const struct err *err)

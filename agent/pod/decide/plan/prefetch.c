@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "base/minmax.h"
 #include "base/str.h"
 #include "planner.h"
 
@@ -12,8 +13,7 @@ enum {
     /* Most volumes are ready within this time. Their pods need no prefetch, which would double the requests that the
      * policy Always sends to the registry. */
     PREFETCH_DELAY_MS = 50,
-    /* With the default limit of five pulls on the node, this leaves room for the container whose turn it is. */
-    PREFETCHES_AT_ONCE = 4,
+    PREFETCHES_AT_ONCE_MAX = 4,
     PREFETCHES_MAX = 64, /* Each one costs passes over the whole pod. */
 };
 
@@ -96,6 +96,17 @@ struct prefetch_planner {
     size_t in_flight;   /* including those that are planned */
 };
 
+/* A pod may hold half of the node's pulls, rounded up. One of those is left for the container whose turn it is. */
+static size_t prefetches_at_once(const struct pod_policy *policy)
+{
+    const int64_t node_pulls = (int64_t)policy->parallel_pulls_max;
+    const int64_t spare_pulls = node_pulls - node_pulls / 2 - 1;
+
+    if (node_pulls == 0)
+        return PREFETCHES_AT_ONCE_MAX;
+    return (size_t)min_i64(max_i64(spare_pulls, 1), PREFETCHES_AT_ONCE_MAX);
+}
+
 static bool container_awaits_first_turn(const struct planner *p, const struct container_record *rec)
 {
     if (rec->current->state != RT_CONTAINER_NONE || rec->previous->state != RT_CONTAINER_NONE)
@@ -115,11 +126,13 @@ static void plan_one_prefetch(struct prefetch_planner *pp, const struct image_wa
         return;
     if (prefetch && prefetch->state != PREFETCH_ABSENT)
         return;
+    if (!prefetch && map_len(&p->r->live.prefetches) >= PREFETCHES_MAX)
+        return; /* Each change of a container's image adds an entry. */
     if (p->now->boot_ns < due_boot_ns) {
         planner_wake_at(p, due_boot_ns);
         return;
     }
-    if (pp->in_flight >= PREFETCHES_AT_ONCE)
+    if (pp->in_flight >= prefetches_at_once(p->policy))
         return;
 
     pp->in_flight++;

@@ -2,6 +2,7 @@
 /* test_pod_prefetch.c - the pulls that precede a container's turn. */
 #include <errno.h>
 
+#include "base/mem.h"
 #include "base/str.h"
 #include "decide/prefetch.h"
 #include "fixture.h"
@@ -86,6 +87,25 @@ FACT(at_most_four_prefetches_of_a_pod_run_at_once)
     scene_begin(100);
     end_prefetch(ACT_PREFETCH_CHECK, "two", 0, "sha256:1", 101);
     expect_plan("s0 i=run", 101, "prefetch.check 5");
+}
+
+FACT(prefetches_leave_one_of_the_pods_pulls_for_the_container_whose_turn_it_is)
+{
+    static const struct {
+        size_t node_pulls, prefetches;
+    } cases[] = { { 1, 1 }, { 4, 1 }, { 5, 2 }, { 8, 3 }, { 100, 4 } };
+    const struct now now = fixture_now(100);
+    struct pod_policy policy = fixture_policy;
+
+    scene_use(INIT_AND(A_AND_B ",{'name':'c','image':'3'},{'name':'d','image':'4'},{'name':'e','image':'5'}"));
+    scene_see("s0 i=run", 100);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(pod_plan_done) struct pod_plan plan = { .actions = NULL };
+
+        policy.parallel_pulls_max = cases[i].node_pulls;
+        pod_plan(scene.pod, scene.record, &scene.seen, &policy, &now, &plan);
+        assert_int_equal(plan.len, cases[i].prefetches);
+    }
 }
 
 FACT(a_failed_prefetch_is_not_repeated_and_delays_no_pull)
