@@ -311,6 +311,9 @@ int daemon_open_local_socket(struct daemon *d, struct err *err);
 /* Writes the page /metrics, except for the volumes' statistics. */
 void daemon_put_metrics(void *user, struct buf *out);
 
+/* ---- sleep_metrics.c ---- */
+void daemon_put_sleep_metrics(const struct daemon *d, struct buf *out);
+
 /* ---- memory.c ---- */
 void daemon_memory_init(struct daemon_memory *m, struct loop *loop);
 /* Pods have used memory. Free pages are returned to the kernel a few seconds after the last call. */

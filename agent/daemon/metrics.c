@@ -88,30 +88,6 @@ static void put_running_containers(const struct daemon *d, struct buf *out)
     }
 }
 
-static void put_sleep_metrics(const struct daemon *d, struct buf *out)
-{
-    struct pod_view view;
-    size_t sleeping = 0;
-
-    metric_head(out, "oarsman_pod_asleep", "gauge", "A pod that is asleep. The value is always 1.");
-    for (size_t i = 0; pods_next_active(d->pod.runner->pods, &i, &view);) {
-        if (!view.asleep_boot_ns)
-            continue;
-        metric_series(out, "oarsman_pod_asleep", "namespace", str_or(view.namespace_, ""), "pod", str_or(view.name, ""),
-                      "uid", view.uid);
-        buf_puts(out, " 1\n");
-        sleeping++;
-    }
-    metric_head(out, "oarsman_sleeping_pods", "gauge", "Number of pods that are asleep.");
-    buf_printf(out, "oarsman_sleeping_pods %zu\n", sleeping);
-    metric_expect(&pods_sleeps, "");
-    metric_expect(&pods_wakeups, "traffic");
-    metric_expect(&pods_wakeups, "operation");
-    metric_expect(&pods_wakeups, "fault");
-    metric_write(&pods_sleeps, "oarsman_pod_sleeps_total", "Number of times that a pod fell asleep.", out);
-    metric_write(&pods_wakeups, "oarsman_pod_wakeups_total", "Number of times that a pod woke up.", out);
-}
-
 struct plugin_count {
     char name[64];
     size_t desired, actual;
@@ -273,7 +249,7 @@ void daemon_put_metrics(void *user, struct buf *out)
     put_running_containers(d, out);
     put_volume_counts(d, out);
     if (d->config->pod_sleep)
-        put_sleep_metrics(d, out);
+        daemon_put_sleep_metrics(d, out);
     daemon_put_network_metrics(user, out);
     eviction_metrics(d->pod.runner->eviction, out);
     pinning_write_metrics(d->resources.pinning, out);

@@ -161,18 +161,20 @@ static int router_open_network(struct rt_sandboxes *s, const char *id)
     return target->ops->open_network ? target->ops->open_network(target, id) : -ENOTSUP;
 }
 
-static struct rt_op *router_activity(struct rt_sandboxes *s, const char *id, const struct rt_call *call)
+static struct rt_op *router_activity(struct rt_sandboxes *s, const char *id, const struct rt_monitoring *monitoring,
+                                     const struct rt_call *call)
 {
     struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
 
-    return target->ops->activity ? target->ops->activity(target, id, call) : router_refuse_sleep(s, call);
+    return target->ops->activity ? target->ops->activity(target, id, monitoring, call) : router_refuse_sleep(s, call);
 }
 
-static struct rt_op *router_sleep(struct rt_sandboxes *s, const char *id, int64_t idle_ms, const struct rt_call *call)
+static struct rt_op *router_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+                                  const struct rt_call *call)
 {
     struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
 
-    return target->ops->sleep ? (target->ops->sleep)(target, id, idle_ms, call) : router_refuse_sleep(s, call);
+    return target->ops->sleep ? (target->ops->sleep)(target, id, mode, idle_ms, call) : router_refuse_sleep(s, call);
 }
 
 static struct rt_op *router_wake(struct rt_sandboxes *s, const char *id, const struct rt_call *call)
@@ -180,6 +182,13 @@ static struct rt_op *router_wake(struct rt_sandboxes *s, const char *id, const s
     struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
 
     return target->ops->wake ? target->ops->wake(target, id, call) : router_refuse_sleep(s, call);
+}
+
+static struct rt_op *router_thaw(struct rt_sandboxes *s, const char *id, const struct rt_call *call)
+{
+    struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
+
+    return target->ops->thaw ? target->ops->thaw(target, id, call) : router_refuse_sleep(s, call);
 }
 
 /* ---- Parent cgroups ----
@@ -251,4 +260,5 @@ const struct rt_sandboxes_ops router_sandboxes_ops = {
     .activity = router_activity,
     .sleep = router_sleep,
     .wake = router_wake,
+    .thaw = router_thaw,
 };

@@ -40,7 +40,10 @@ struct fake_sandbox {
     struct rt_sandbox view;
     const char *identity; /* uid#attempt */
     const char *log_directory;
-    bool is_quiet; /* It has had no traffic since the last activity(). */
+    struct rt_activity activity; /* since the last activity() */
+    struct rt_monitoring monitoring;
+    bool is_observed;
+    bool has_connection;
 };
 
 struct fake_container {
@@ -176,8 +179,11 @@ void fake_life_end_silently(struct fake_container *c, int exit_code, const char 
 void fake_life_done(struct fake_container *c);                                            /* stops its timers */
 
 /* ---- fake_sleep.c ---- */
-struct rt_op *fake_activity(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
-struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, int64_t idle_ms, const struct rt_call *call);
+struct rt_op *fake_activity(struct rt_sandboxes *s, const char *id, const struct rt_monitoring *monitoring,
+                            const struct rt_call *call);
+struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+                         const struct rt_call *call);
+struct rt_op *fake_thaw(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
 struct rt_op *fake_wake(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
 void fake_sandbox_wake(struct rt_fake *f, const char *id, const char *cause);
 

@@ -251,6 +251,7 @@ const struct rt_sandboxes_ops fake_sandboxes_ops = { .name = "fake",
                                                      .update_parent = fake_sandbox_update_parent,
                                                      .activity = fake_activity,
                                                      .sleep = fake_sleep,
+                                                     .thaw = fake_thaw,
                                                      .wake = fake_wake };
 
 int rt_fake_break_sandbox(struct rt_fake *f, const char *sandbox_id)

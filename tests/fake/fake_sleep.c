@@ -11,17 +11,33 @@ void fake_sandbox_wake(struct rt_fake *f, const char *id, const char *cause)
 
     if (!s || !TAKE(s->view.is_asleep, false))
         return;
-    s->is_quiet = false;
     fake_event_push(f, RT_EVENT_SANDBOX_WOKE, s->view.id, NULL);
     if (f->event_fn)
         container_of(f->events.prev, struct fake_event, node)->message = cause;
 }
 
-void rt_fake_traffic(struct rt_fake *f, const char *sandbox_id)
+void rt_fake_traffic(struct rt_fake *f, const char *sandbox_id, const char *source, uint16_t port)
+{
+    struct fake_sandbox *s = map_get(&f->sandbox_map, sandbox_id);
+    bool is_monitoring = false;
+
+    for (size_t i = 0; i < RT_MONITORING_ITEMS; i++)
+        if (s->monitoring.ports[i] == port)
+            is_monitoring = true;
+    s->activity.had_packets = true;
+    if (!is_monitoring) {
+        s->activity.flows[0] = (struct ip_endpoint){ ip_address_parse(source), port };
+        s->activity.flows_len = 1;
+    }
+    fake_sandbox_wake(f, sandbox_id, "traffic");
+}
+
+void rt_fake_set_connected(struct rt_fake *f, const char *sandbox_id, bool has_connection)
 {
     struct fake_sandbox *s = map_get(&f->sandbox_map, sandbox_id);
 
-    s->is_quiet = false;
+    s->has_connection = has_connection;
+    s->activity.had_packets = true;
     fake_sandbox_wake(f, sandbox_id, "traffic");
 }
 
@@ -45,20 +61,30 @@ static int fake_apply_activity(struct fake_op *op, const void **ret_result, stru
 
     if (!s)
         return err->code;
-    activity->had_traffic = !TAKE(s->is_quiet, true);
+    *activity = s->activity;
+    activity->is_incomplete = !TAKE(s->is_observed, true);
+    s->activity = (struct rt_activity){ .flows_len = 0 };
+    s->monitoring = *(const struct rt_monitoring *)op->request;
     *ret_result = activity;
     return 0;
 }
 
 static int fake_apply_sleep(struct fake_op *op, const void **ret_result, struct err *err)
 {
+    const enum rt_sleep_mode mode = *(const enum rt_sleep_mode *)op->request;
     struct fake_sandbox *s = fake_find_sleeper(op, err);
 
     (void)ret_result;
     if (!s)
         return err->code;
-    if (!s->is_quiet)
+    if (!s->is_observed || (s->activity.flows_len > 0 && mode == RT_SLEEP_TRIM))
         return err_set(err, -EBUSY, "the pod is not idle");
+    if (mode < RT_SLEEP_FREEZE)
+        return 0;
+    if (s->activity.had_packets)
+        return err_set(err, -EBUSY, "traffic has arrived");
+    if (s->has_connection && mode == RT_SLEEP_FREEZE)
+        return err_set(err, -EBUSY, "a connection to port 80 is open");
     s->view.is_asleep = true;
     return 0;
 }
@@ -70,15 +96,42 @@ static int fake_apply_wake(struct fake_op *op, const void **ret_result, struct e
     return 0;
 }
 
-struct rt_op *fake_activity(struct rt_sandboxes *s, const char *id, const struct rt_call *call)
+static int fake_apply_thaw(struct fake_op *op, const void **ret_result, struct err *err)
 {
-    return fake_sandbox_by_id(s, RT_FAKE_STATS, id, call, fake_apply_activity, "sandbox.activity");
+    (void)ret_result, (void)err;
+    fake_sandbox_wake(op->fake, op->id, "timer");
+    return 0;
 }
 
-struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, int64_t idle_ms, const struct rt_call *call)
+static struct rt_op *fake_with_request(struct rt_op *op, const void *request, size_t bytes)
 {
+    struct fake_op *own = container_of(op, struct fake_op, op);
+
+    own->request = arena_copy(own->arena, request, bytes);
+    return op;
+}
+
+struct rt_op *fake_activity(struct rt_sandboxes *s, const char *id, const struct rt_monitoring *monitoring,
+                            const struct rt_call *call)
+{
+    struct rt_op *op = fake_sandbox_by_id(s, RT_FAKE_STATS, id, call, fake_apply_activity, "sandbox.activity");
+
+    return fake_with_request(op, monitoring, sizeof(*monitoring));
+}
+
+struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+                         const struct rt_call *call)
+{
+    const char *journal = mode < RT_SLEEP_FREEZE ? "sandbox.trim" : "sandbox.sleep";
+
     (void)idle_ms;
-    return fake_sandbox_by_id(s, RT_FAKE_SLEEP, id, call, fake_apply_sleep, "sandbox.sleep");
+    return fake_with_request(fake_sandbox_by_id(s, RT_FAKE_SLEEP, id, call, fake_apply_sleep, journal), &mode,
+                             sizeof(mode));
+}
+
+struct rt_op *fake_thaw(struct rt_sandboxes *s, const char *id, const struct rt_call *call)
+{
+    return fake_sandbox_by_id(s, RT_FAKE_SLEEP, id, call, fake_apply_thaw, "sandbox.thaw");
 }
 
 struct rt_op *fake_wake(struct rt_sandboxes *s, const char *id, const struct rt_call *call)

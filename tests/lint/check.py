@@ -6,7 +6,7 @@
 - Lines of C have at most 120 columns, unless there is a string in them that is better found whole.
 - No include reaches around the layers with "../".
 - agent/pod/decide is pure: it includes no loop, clock, log, file, process, worker or HTTP header,
-  and of the runtime's contract the plain data of a container alone.
+  and of the runtime's contract the plain data of a container and of its traffic alone.
 - The image store and the registry client include neither each other nor the pull.
 - No two product files define a function of the same name: a backtrace, perf and grep must tell them apart.
 - The product does not call path_exists(), which takes an error for a missing file.
@@ -18,7 +18,7 @@ import sys
 
 FILE_LINES, COLUMNS = 800, 120
 SOURCE = {".c", ".h", ".py", ".go", ".rs", ".sh", ".cmake"}
-IMPURE = re.compile(r'#include "(base/(loop|clock|log|file|proc|worker|http|effect)\.h|rt/(?!container\.h)|worker/|action/)')
+IMPURE = re.compile(r'#include "(base/(loop|clock|log|file|proc|worker|http|effect)\.h|rt/(?!activity\.h|container\.h)|worker/|action/)')
 TABLES = re.compile(r"(settings|reasons|kinds|unsupported)\.c$|/types/|/include/k8s/")
 PRODUCT = {"agent", "base", "k8s-api", "runtimes", "scheduler-hooks"}
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One pod that may sleep. check_invariants() runs after every step of every test. */
+#include <sys/param.h>
+
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -9,6 +11,9 @@
 #include "world_private.h"
 
 enum { AFTER_MS = 20000, ASLEEP_BY_MS = 30000, PROBE_CPU_MS = 200, RANDOM_RUNS = 60 };
+enum { USER_PORT = 80, METRICS_PORT = 9187 };
+#define VISITOR "192.0.2.7"
+#define METRICS "'ports':[{'name':'metrics','containerPort':9187}],"
 
 /* The probe passes in the given seconds of its container's life. */
 #define PROBE(kind, from, until) \
@@ -18,9 +23,10 @@ enum { AFTER_MS = 20000, ASLEEP_BY_MS = 30000, PROBE_CPU_MS = 200, RANDOM_RUNS =
 static struct sleeper {
     const char *uid;
     uint64_t cpu_ns;
-    int64_t traffic_ms;
-    size_t sleeps, probes;
-    bool was_asleep, was_probed;
+    uint64_t resident_bytes;
+    int64_t traffic_ms, frozen_ms, longest_freeze_ms;
+    size_t freezes, probes;
+    bool was_frozen, was_probed;
 } pod;
 
 static const struct rt_sandbox *sandbox_of_pod(void)
@@ -31,16 +37,23 @@ static const struct rt_sandbox *sandbox_of_pod(void)
     return list.len ? list.items : NULL;
 }
 
-static bool is_asleep(void)
+static bool is_frozen(void)
 {
     const struct rt_sandbox *sandbox = sandbox_of_pod();
 
     return sandbox && sandbox->is_asleep;
 }
 
+static bool pod_is_asleep(const char *uid)
+{
+    struct pod_view view;
+
+    return pods_find_uid(world.pods, uid, &view) && view.sleep.is_asleep;
+}
+
 static void check_invariants(void)
 {
-    const bool asleep = is_asleep();
+    const bool frozen = is_frozen();
     bool is_probed = false;
     struct answer *a;
 
@@ -50,9 +63,12 @@ static void check_invariants(void)
         pod.probes++;
         pod.cpu_ns += PROBE_CPU_MS * NS_PER_MS;
     }
-    assert_false(asleep && is_probed);
-    if (!TAKE(pod.was_asleep, asleep) && asleep) {
-        pod.sleeps++;
+    assert_false(frozen && is_probed);
+    if (pod.was_frozen)
+        pod.longest_freeze_ms = MAX(pod.longest_freeze_ms, sim_now_ms() - pod.frozen_ms);
+    if (!TAKE(pod.was_frozen, frozen) && frozen) {
+        pod.freezes++;
+        pod.frozen_ms = sim_now_ms();
         assert_true(sim_now_ms() - pod.traffic_ms >= AFTER_MS);
     }
 }
@@ -72,6 +88,12 @@ static uint64_t meter_cpu(struct pod_meter *m, const struct rt_sandbox *sandbox)
     return pod.cpu_ns;
 }
 
+static uint64_t meter_memory(struct pod_meter *m, const struct rt_sandbox *sandbox)
+{
+    (void)m, (void)sandbox;
+    return pod.resident_bytes;
+}
+
 static void restart_agent(void)
 {
     world_kill_agent(&world);
@@ -82,7 +104,7 @@ static void begin_world(uint64_t seed)
 {
     static const struct world_extension extension = { ignore_change, ignore_change, ignore_change, ignore_fact,
                                                       check_invariants };
-    static struct pod_meter meter = { .cpu_time = meter_cpu };
+    static struct pod_meter meter = { .cpu_time = meter_cpu, .working_set = meter_memory };
 
     pod = (struct sleeper){ .cpu_ns = 1 };
     world_init(&world, seed);
@@ -118,16 +140,36 @@ static void create_pod(const char *value, const char *spec, const char *containe
 static bool sleeps_after(int64_t ms)
 {
     sim_run_for(world.loop, ms);
-    return is_asleep();
+    return pod_is_asleep(pod.uid);
+}
+
+static bool is_frozen_after(int64_t ms)
+{
+    sim_run_for(world.loop, ms);
+    return is_frozen();
+}
+
+static void send_packet(const char *source, uint16_t port)
+{
+    if (!sandbox_of_pod())
+        return;
+    rt_fake_traffic(world.fake, sandbox_of_pod()->id, source, port);
+    pod.traffic_ms = sim_now_ms();
+    pod.was_frozen = false;
 }
 
 static void send_traffic(void)
 {
-    if (!sandbox_of_pod())
-        return;
-    rt_fake_traffic(world.fake, sandbox_of_pod()->id);
-    pod.traffic_ms = sim_now_ms();
-    pod.was_asleep = false;
+    send_packet(VISITOR, USER_PORT);
+}
+
+static size_t count_calls(const char *call)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; rt_fake_journal(world.fake, i); i++)
+        count += str_has_prefix(rt_fake_journal(world.fake, i), call);
+    return count;
 }
 
 static void resize_to(int64_t cpus)
@@ -161,8 +203,10 @@ FACT(an_idle_pod_sleeps_despite_costly_probes_which_resume_after_traffic)
     assert_true(sleeps_after(ASLEEP_BY_MS));
     assert_string_equal(condition_status(SLEEP_CONDITION), "True");
     assert_string_equal(condition_status("Ready"), "True");
-    assert_runtime_is_left_alone();
+    assert_true(is_frozen());
     pod.probes = 0;
+    sim_run_for(world.loop, 600000);
+    assert_int_equal(pod.probes, 0);
     send_traffic();
     assert_false(sleeps_after(10000));
     assert_true(pod.probes >= 4);
@@ -177,9 +221,9 @@ FACT(traffic_work_and_sessions_keep_a_pod_awake)
         if (i < 5)
             send_traffic();
         else
-            pod.cpu_ns += 100 * NS_PER_MS;
+            pod.cpu_ns += 300 * NS_PER_MS;
     }
-    assert_int_equal(pod.sleeps, 0);
+    assert_int_equal(pod.freezes, 0);
     assert_true(sleeps_after(ASLEEP_BY_MS));
     pods_count_session(world.pods, pod.uid, 1);
     assert_false(sleeps_after(100000));
@@ -258,7 +302,7 @@ FACT(a_runtime_class_requests_sleep_also_across_a_restart)
     world_pod(&world, pod.uid)->reports = 0;
     restart_agent();
     assert_true(sleeps_after(100000));
-    assert_int_equal(pod.sleeps, 1);
+    assert_int_equal(count_calls("sandbox.trim"), 1);
     assert_int_equal(world_pod(&world, pod.uid)->reports, 0);
     world_set_runtime_class(&world, "idle", "");
     assert_false(sleeps_after(1000));
@@ -287,9 +331,9 @@ FACT(a_refusal_of_the_runtime_is_reported_once)
 FACT(a_deleted_pod_runs_during_its_pre_stop_hook)
 {
     create_pod("20s", "", "'lifecycle':{'preStop':{'exec':{'command':['25000']}}},");
-    assert_true(sleeps_after(ASLEEP_BY_MS));
+    assert_true(is_frozen_after(ASLEEP_BY_MS));
     world_delete(&world, pod.uid, 30);
-    assert_false(sleeps_after(100));
+    assert_false(is_frozen_after(100));
     assert_false(sleeps_after(24000));
 }
 
@@ -298,11 +342,117 @@ FACT(a_pod_that_wakes_often_causes_few_writes)
     create_pod("20s", "", "");
     for (int i = 0; i < 100; i++) {
         send_traffic();
-        assert_true(sleeps_after(ASLEEP_BY_MS));
+        assert_true(is_frozen_after(ASLEEP_BY_MS));
     }
     assert_in_range(world_pod(&world, pod.uid)->reports, 6, 30);
     sim_run_for(world.loop, 301000);
     assert_string_equal(condition_status(SLEEP_CONDITION), "True");
+}
+
+FACT(a_pod_with_an_open_connection_sleeps_and_is_probed_but_is_frozen_only_on_request)
+{
+    create_pod("20s", "", PROBES);
+    sim_run_for(world.loop, 1000);
+    rt_fake_set_connected(world.fake, sandbox_of_pod()->id, true);
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+    pod.probes = 0;
+    assert_true(sleeps_after(3600000));
+    assert_int_equal(pod.freezes, 0);
+    assert_in_range(pod.probes, 1700, 3600);
+    assert_in_range(count_calls("sandbox.sleep"), 1, 20);
+    assert_string_equal(condition_status(SLEEP_CONDITION), "True");
+
+    world_pod(&world, pod.uid)->reports = 0;
+    restart_agent();
+    assert_true(sleeps_after(1000));
+    assert_int_equal(world_pod(&world, pod.uid)->reports, 0);
+
+    world_annotate(&world, pod.uid, SLEEP_FREEZE_ANNOTATION, "always");
+    assert_true(is_frozen_after(ASLEEP_BY_MS));
+    world_annotate(&world, pod.uid, SLEEP_FREEZE_ANNOTATION, "never");
+    assert_false(is_frozen_after(100));
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+}
+
+FACT(a_pod_that_is_meant_to_finish_is_never_frozen)
+{
+    create_pod("20s", "'restartPolicy':'OnFailure',", "");
+    world_annotate(&world, pod.uid, SLEEP_FREEZE_ANNOTATION, "always");
+    assert_true(sleeps_after(3600000));
+    assert_int_equal(pod.freezes, 0);
+}
+
+FACT(a_frozen_pod_runs_its_timers_at_growing_intervals_without_waking)
+{
+    create_pod("20s", "", "");
+    assert_true(is_frozen_after(ASLEEP_BY_MS));
+    world_pod(&world, pod.uid)->reports = 0;
+    sim_run_for(world.loop, 60000);
+    assert_in_range(pod.longest_freeze_ms, 10000, 50000);
+    assert_true(sleeps_after(3600000));
+    assert_in_range(pod.longest_freeze_ms, 299000, 301000);
+    assert_in_range(pod.freezes, 12, 20);
+    assert_int_equal(world_pod(&world, pod.uid)->reports, 0);
+}
+
+FACT(scrapes_neither_prevent_nor_end_a_sleep)
+{
+    create_pod("20s", "", METRICS);
+    for (int i = 0; i < 100; i++) {
+        assert_int_equal(sleeps_after(i == 0 ? 1000 : 10000), i >= 2);
+        send_packet(VISITOR, METRICS_PORT);
+        pod.cpu_ns += 120 * NS_PER_MS;
+    }
+    assert_int_equal(pod.freezes, 0);
+    assert_true(is_frozen_after(ASLEEP_BY_MS));
+    send_packet(VISITOR, METRICS_PORT);
+    assert_true(sleeps_after(10000));
+    assert_false(is_frozen());
+    send_traffic();
+    assert_false(sleeps_after(10000));
+}
+
+FACT(the_requests_of_a_sleeping_pod_keep_no_other_pod_awake)
+{
+    const char *client =
+        world_create(&world, "{'metadata':{'name':'client'},'spec':{'containers':[{'name':'c','image':'server:1'}]}}");
+    struct rt_sandboxes *sandboxes = world.providers.runtime->sandboxes;
+
+    create_pod("20s", "", "");
+    sim_run_for(world.loop, 1000);
+    AUTO(free) char *address = xstrdup(sandboxes->ops->list(sandboxes, client).items[0].ips.items[0]);
+    for (int i = 0; i < 20; i++) {
+        if (i == 10)
+            world_annotate(&world, client, SLEEP_ANNOTATION, "1s");
+        send_packet(address, USER_PORT);
+        if (sleeps_after(7000))
+            assert_true(i > 10);
+    }
+    assert_true(pod_is_asleep(pod.uid));
+}
+
+FACT(a_pod_that_grows_in_its_sleep_is_trimmed_again)
+{
+    create_pod("20s", "", "");
+    world_annotate(&world, pod.uid, SLEEP_FREEZE_ANNOTATION, "never");
+    pod.resident_bytes = 4 * MIB;
+    assert_true(sleeps_after(3600000));
+    assert_int_equal(count_calls("sandbox.trim"), 1);
+    pod.resident_bytes = 8 * MIB;
+    assert_true(sleeps_after(3600000));
+    assert_int_equal(count_calls("sandbox.trim"), 2);
+    pod.resident_bytes = 9 * MIB;
+    assert_true(sleeps_after(3500000));
+    assert_int_equal(count_calls("sandbox.trim"), 2 + 6);
+}
+
+FACT(a_resize_does_not_end_a_sleep)
+{
+    create_pod("20s", "", "");
+    assert_true(is_frozen_after(ASLEEP_BY_MS));
+    resize_to(2);
+    assert_true(sleeps_after(1000));
+    assert_int_equal(sandbox_of_pod()->resources.cpu_quota_us, 200000);
 }
 
 /* Half of the changes come while a call of the runtime is under way at the end of the idle time. */
@@ -364,7 +514,7 @@ FACT(sleep_races_with_traffic_resizes_restarts_faults_and_deletion)
         sim_run_for(world.loop, 5000);
         assert_string_equal(world_phase(&world, pod.uid), "gone");
         assert_true(world_is_clean(&world, pod.uid));
-        sleeps += pod.sleeps;
+        sleeps += pod.freezes;
     }
     assert_true(sleeps / RANDOM_RUNS >= 3);
 }

@@ -187,8 +187,18 @@ void world_annotate(struct world *w, const char *uid, const char *key, const cha
 {
     struct world_pod *p = world_pod(w, uid);
     struct k8s_pod pod = *pod_of(p);
-    const struct json_pair annotation = { key, value };
-    pod.metadata.annotations = (struct json_map){ &annotation, value != NULL };
+    const struct json_map before = pod.metadata.annotations;
+    AUTO(free) struct json_pair *items = xcalloc(before.len + 1, sizeof(*items));
+    size_t len = 0;
+
+    for (size_t i = 0; i < before.len && strcmp(before.items[i].key, key) < 0; i++)
+        items[len++] = before.items[i];
+    if (value)
+        items[len++] = (struct json_pair){ key, value };
+    for (size_t i = 0; i < before.len; i++)
+        if (strcmp(before.items[i].key, key) > 0)
+            items[len++] = before.items[i];
+    pod.metadata.annotations = (struct json_map){ items, len };
     replace(w, p, &pod);
 }
 

@@ -245,10 +245,12 @@ static void eviction_measure_cgroups(struct eviction *e)
 
 /* ---- disks and local storage limits ---- */
 
-/* A pod that has slept since before the previous scan has written nothing. */
+/* A pod that has been frozen since before the previous scan has written nothing. */
 static bool eviction_checks_limits(const struct pod_view *pod, int64_t previous_boot_ns)
 {
-    return (!pod->asleep_boot_ns || pod->asleep_boot_ns >= previous_boot_ns) && storage_is_limited(pod->allocated);
+    if (pod->sleep.frozen_boot_ns && pod->sleep.frozen_boot_ns < previous_boot_ns)
+        return false;
+    return storage_is_limited(pod->allocated);
 }
 
 /* A scan for the limits covers the pods that have one. A scan for a shortage covers all, and checks the limits too. */

@@ -122,9 +122,12 @@ static void on_log_check(struct loop_timer *t)
     struct pod_worker *w;
 
     p->log_check_boot_ns = now_ns;
-    for (size_t i = 0; (w = worker_next_active(p, &i));)
-        if (!worker_asleep_since(w) || worker_asleep_since(w) >= before_ns)
+    for (size_t i = 0; (w = worker_next_active(p, &i));) {
+        const int64_t frozen_boot_ns = worker_sleep_view(w).frozen_boot_ns;
+
+        if (!frozen_boot_ns || frozen_boot_ns >= before_ns)
             rotate_pod(w);
+    }
     metric_observe(&pods_log_check_seconds, (double)(clock_boot_ns() - now_ns) / NS_PER_S, "");
     if (before_ns)
         metric_observe(&pods_log_check_interval_seconds, (double)(now_ns - before_ns) / NS_PER_S, "");

@@ -11,7 +11,7 @@
 #include "base/subject.h"
 #include "decide/oom.h"
 #include "decide/resize.h"
-#include "decide/sleep.h"
+#include "decide/sleep_request.h"
 #include "decide/update.h"
 #include "manager.h"
 #include "worker/events.h"
@@ -130,8 +130,7 @@ void pods_set(struct pods *p, struct k8s_object *object)
         w->checkpoint.object_is_dirty = true; /* A change of the status alone needs no save. */
     if (known && p->providers->network_policy && !maps_are_equal(&known->metadata.labels, &pod->metadata.labels))
         w->checkpoint.object_is_dirty = true; /* After a restart, the stored labels select its policies. */
-    if (known && !str_eq(json_map_get(&known->metadata.annotations, SLEEP_ANNOTATION),
-                         json_map_get(&pod->metadata.annotations, SLEEP_ANNOTATION))) {
+    if (known && !sleep_annotations_are_equal(&known->metadata, &pod->metadata)) {
         w->checkpoint.object_is_dirty = true;
         w->sleep_request_is_read = false;
     }
@@ -287,8 +286,8 @@ static void pods_on_event(void *user, const struct rt_event *event)
 {
     struct pods *p = user;
     struct pod_worker *w = worker_get(p, event->pod_uid);
-    if (event->kind == RT_EVENT_SANDBOX_WOKE)
-        metric_count(&pods_wakeups, event->message);
+    if (w && event->kind == RT_EVENT_SANDBOX_WOKE)
+        worker_note_thaw(w, event->message);
 
     const bool is_unknown_sandbox = !w && event->kind == RT_EVENT_SANDBOX_CHANGED;
     if (!p->is_stopped && (event->kind == RT_EVENT_HEALTH_CHANGED || is_unknown_sandbox)) {
@@ -374,6 +373,7 @@ struct pods *pods_free(struct pods *p)
     map_done(&p->workers);
     map_done(&p->active);
     map_done(&p->by_name);
+    map_done(&p->asleep_by_address);
     free(p);
     return NULL;
 }

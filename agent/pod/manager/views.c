@@ -31,7 +31,7 @@ static struct pod_view view_of(const struct pod_worker *w)
         .pod = K8S_OBJECT_AS(object, k8s_pod),
         .status = w->status.is_final ? &worker_pod(w)->status : w->status.latest.status,
         .waits_for = w->waits_for,
-        .asleep_boot_ns = worker_asleep_since(w),
+        .sleep = worker_sleep_view(w),
         .has_volumes = w->record->live.volumes_ready || w->has_containers,
         .is_evicted = is_evicted,
         .is_abandoned = worker_is_abandoned(w),

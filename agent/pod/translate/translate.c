@@ -10,7 +10,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "decide/sleep.h"
+#include "decide/sleep_request.h"
 #include "environment/environment.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/pod_index.h"

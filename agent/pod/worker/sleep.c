@@ -19,34 +19,87 @@
 #include "worker/sleep.h"
 #include "worker/task.h"
 
-enum { SAMPLE_DEADLINE_MS = 10000, BUSY_FREEZES_REPORTED = 10 };
+enum { SAMPLE_DEADLINE_MS = 10000 };
 
 struct metric pods_sleeps = METRIC_COUNTER(""), pods_wakeups = METRIC_COUNTER("cause");
+struct metric pods_thaws = METRIC_COUNTER("cause");
 
 struct worker_sleep {
     struct sleep_history history;
-    int64_t after_ms; /* 0 if the pod requests no sleep, or cannot have it */
+    struct sleep_request request; /* Its idle time is also 0 if the pod cannot sleep. */
     enum sleep_act in_flight;
-    uint64_t busy_freezes; /* attempts since the last sleep that the runtime has found too early */
+    char **addresses;         /* the pod's keys in pods->asleep_by_address; NULL while it is awake */
+    uint64_t counted_wakeups; /* in pods_wakeups */
     bool pauses_probes;
-    bool is_wasm;     /* Its only container is WebAssembly. A handler sleeps by itself, without a freeze. */
-    uint64_t warning; /* See worker_warning_is_new(). */
+    bool is_wasm;       /* Its only container is WebAssembly. A handler also sleeps by itself. */
+    bool cannot_freeze; /* The runtime has said so. */
+    uint64_t warning;   /* See worker_warning_is_new(). */
 };
 
+/* The stored condition tells a restarted agent that a pod is asleep although it is not frozen. */
 static struct worker_sleep *worker_need_sleep(struct pod_worker *w)
 {
-    if (!w->sleep) {
-        w->sleep = NEW(struct worker_sleep);
-        w->sleep->history.is_probing = w->is_probing;
-    }
+    if (w->sleep)
+        return w->sleep;
+    const struct condition_record *shown = pod_record_condition(w->record, SLEEP_CONDITION);
+
+    w->sleep = NEW(struct worker_sleep);
+    w->sleep->history.is_probing = w->is_probing;
+    if (shown && str_eq(shown->status, "True"))
+        sleep_restore(&w->sleep->history, clock_boot_ns());
     return w->sleep;
+}
+
+/* ---- The addresses of sleeping pods ---- */
+
+static void sleep_forget_addresses(struct pod_worker *w)
+{
+    struct map *all = &w->pods->asleep_by_address;
+
+    for (char **address = w->sleep->addresses; address && *address; address++)
+        if (map_get(all, *address) == w)
+            (void)map_remove(all, *address);
+    w->sleep->addresses = strv_free(w->sleep->addresses);
+}
+
+static void sleep_index_addresses(struct pod_worker *w, const struct rt_sandbox *sandbox)
+{
+    struct worker_sleep *s = w->sleep;
+
+    if (!sandbox || !s->history.asleep_boot_ns) {
+        sleep_forget_addresses(w);
+        return;
+    }
+    if (s->addresses)
+        return;
+    s->addresses = strv_new();
+    for (size_t i = 0; i < sandbox->ips.len; i++) {
+        strv_push(&s->addresses, sandbox->ips.items[i]);
+        (void)map_put(&w->pods->asleep_by_address, sandbox->ips.items[i], w);
+    }
+}
+
+/* A pod that is asleep has no users, so what it sends comes from its probes or its timers. */
+static const struct ip_endpoint *sleep_find_user(const struct pod_worker *w, const struct rt_activity *activity)
+{
+    for (size_t i = 0; i < activity->flows_len && i < RT_ACTIVITY_FLOWS; i++)
+        if (!map_get(&w->pods->asleep_by_address, IP_ADDRESS_TEXT(&activity->flows[i].address)))
+            return &activity->flows[i];
+    return NULL;
+}
+
+void worker_free_sleep(struct pod_worker *w)
+{
+    if (w->sleep)
+        sleep_forget_addresses(w);
+    free(TAKE_PTR(w->sleep));
 }
 
 /* ---- The request ---- */
 
 static void sleep_refuse(struct pod_worker *w, const char *cause)
 {
-    worker_need_sleep(w)->after_ms = 0;
+    worker_need_sleep(w)->request.after_ms = 0;
     if (worker_warning_is_new(&w->sleep->warning, cause))
         worker_event(w, REASON_SLEEP_REFUSED, cause);
 }
@@ -70,21 +123,24 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
         err_clear(&err);
         class = fetched_get(&set, REFERENCE_RUNTIME_CLASS, pod->spec.runtime_class_name);
     }
-    const int64_t after_ms = sleep_after_ms(&pod->metadata, class ? k8s_object_metadata(class) : NULL, &err);
+    struct sleep_request request;
+    const int r = sleep_request_parse(pod, class ? k8s_object_metadata(class) : NULL, &request, &err);
     const bool is_wasm = class && pod->spec.containers.len == 1 &&
                          translate_prefers_wasm(pod, &set, providers->runtime);
 
-    if (after_ms == 0) {
+    if (r < 0) {
+        sleep_refuse(w, err.msg);
+    } else if (request.after_ms == 0) {
         if (w->sleep) {
-            w->sleep->after_ms = 0;
+            w->sleep->request.after_ms = 0;
             w->sleep->warning = 0;
         }
-    } else if (after_ms < 0) {
-        sleep_refuse(w, err.msg);
     } else if (!w->backend.runtime->sandboxes->ops->sleep || !providers->meter) {
         sleep_refuse(w, "its container runtime does not support it");
     } else if (w->pods->settings->allows_sleep) {
-        worker_need_sleep(w)->after_ms = after_ms;
+        worker_need_sleep(w)->request = request;
+        w->sleep->cannot_freeze = false;
+        w->sleep->history.refreeze_boot_ns = 0;
         w->sleep->is_wasm = is_wasm;
     } else if (!is_wasm) {
         sleep_refuse(w, "this node runs without --pod-sleep, so only WebAssembly handlers sleep");
@@ -97,7 +153,7 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
 static uint64_t sleep_read_cpu(const struct pod_worker *w)
 {
     struct pod_meter *meter = w->pods->providers->meter;
-    const struct rt_sandbox *sandbox = w->sleep->after_ms ? worker_newest_sandbox(w) : NULL;
+    const struct rt_sandbox *sandbox = w->sleep->request.after_ms ? worker_newest_sandbox(w) : NULL;
 
     return sandbox ? meter->cpu_time(meter, sandbox) : 0;
 }
@@ -108,7 +164,7 @@ void worker_note_probing(struct pod_worker *w, bool is_probing)
     if (!w->sleep)
         return;
     sleep_note_probing(&w->sleep->history, is_probing, sleep_read_cpu(w), clock_boot_ns());
-    if (!is_probing && w->sleep->after_ms)
+    if (!is_probing && w->sleep->request.after_ms)
         worker_dirty(w);
 }
 
@@ -120,9 +176,32 @@ void pods_count_session(struct pods *p, const char *uid, int change)
         return;
     w->sessions += change;
     if (w->sleep) {
-        sleep_note_activity(&w->sleep->history);
+        sleep_note_activity(&w->sleep->history, SLEEP_BY_OPERATION);
         worker_dirty(w);
     }
+}
+
+void worker_note_thaw(struct pod_worker *w, const char *cause)
+{
+    struct sleep_history *h = &worker_need_sleep(w)->history;
+
+    metric_count(&pods_thaws, cause);
+    sleep_note_thaw(h, str_eq(cause, "timer"), clock_boot_ns());
+    if (str_eq(cause, "fault"))
+        sleep_note_activity(h, SLEEP_BY_FAULT);
+    else if (str_eq(cause, "operation") && !w->record->resizing && h->asleep_boot_ns)
+        sleep_note_activity(h, SLEEP_BY_OPERATION);
+}
+
+static void sleep_count_wakeups(struct worker_sleep *s)
+{
+    static const char *const causes[] = {
+        [SLEEP_BY_NOTHING] = "operation",   [SLEEP_BY_TRAFFIC] = "traffic", [SLEEP_BY_CPU] = "cpu",
+        [SLEEP_BY_OPERATION] = "operation", [SLEEP_BY_FAULT] = "fault",
+    };
+
+    for (; s->counted_wakeups < s->history.wakeups; s->counted_wakeups++)
+        metric_count(&pods_wakeups, causes[s->history.cause]);
 }
 
 /* ---- Steps ---- */
@@ -132,38 +211,85 @@ static void sleep_log_awake(const struct pod_worker *w, const char *reason)
     log_debug("pod", "not idle", "pod=%s/%s why=" LOG_Q, w->record->namespace_, w->record->name, LOG_QUOTE(reason));
 }
 
-static void sleep_end_step(struct pod_worker *w, const struct err *err, const struct rt_activity *activity)
+static int64_t sleep_read_resident(const struct pod_worker *w)
+{
+    struct pod_meter *meter = w->pods->providers->meter;
+    const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
+
+    return sandbox && meter ? (int64_t)meter->working_set(meter, sandbox) : 0;
+}
+
+static void sleep_end_sample(struct pod_worker *w, const struct rt_activity *activity)
 {
     struct worker_sleep *s = w->sleep;
-    const enum sleep_act act = s->in_flight;
+    const struct sleep_sample sample = {
+        .had_user = sleep_find_user(w, activity) || activity->has_more,
+        .had_packets = activity->had_packets,
+        .is_incomplete = activity->is_incomplete,
+        .cpu_total_ns = sleep_read_cpu(w),
+        .resident_bytes = s->history.asleep_boot_ns ? sleep_read_resident(w) : 0,
+    };
+    const enum sleep_cause cause = sleep_note_sample(&s->history, s->request.after_ms, &sample, clock_boot_ns());
 
-    s->in_flight = SLEEP_NONE;
-    if (!err && act == SLEEP_SAMPLE) {
-        if (sleep_note_sample(&s->history, activity->had_traffic, sleep_read_cpu(w), clock_boot_ns()))
-            sleep_log_awake(w, activity->had_traffic ? "traffic" : "CPU usage");
-        return;
-    }
-    sleep_note_activity(&s->history);
-    if (!err && act == SLEEP_FREEZE) {
+    if (cause != SLEEP_BY_NOTHING)
+        sleep_log_awake(w, cause == SLEEP_BY_TRAFFIC ? "traffic" : "CPU usage");
+}
+
+static void sleep_end_trim(struct pod_worker *w)
+{
+    struct sleep_history *h = &w->sleep->history;
+    const bool was_awake = !h->asleep_boot_ns;
+
+    sleep_note_trim(h, clock_boot_ns());
+    h->resident_bytes = sleep_read_resident(w);
+    if (was_awake && h->asleep_boot_ns)
         metric_count(&pods_sleeps, "");
-        s->warning = s->busy_freezes = 0;
-    }
-    if (!err)
-        return;
-    if (err->code == -EBUSY && act == SLEEP_FREEZE) {
-        sleep_log_awake(w, err->msg);
-        s->busy_freezes++;
-        if (s->busy_freezes == BUSY_FREEZES_REPORTED)
-            worker_event(w, REASON_SLEEP_FAILED, err->msg);
-        return;
-    }
+}
+
+static void sleep_end_busy_step(struct pod_worker *w, enum sleep_act act, const struct err *err)
+{
+    struct worker_sleep *s = w->sleep;
+
+    sleep_log_awake(w, err->msg);
+    if (act == SLEEP_FREEZE)
+        sleep_note_refused_freeze(&s->history, s->request.after_ms, clock_boot_ns());
+    else if (act == SLEEP_TRIM)
+        sleep_note_activity(&s->history, SLEEP_BY_TRAFFIC);
+    else
+        sleep_note_failure(&s->history, clock_boot_ns());
+}
+
+static void sleep_end_failed_step(struct pod_worker *w, enum sleep_act act, const struct err *err)
+{
+    struct worker_sleep *s = w->sleep;
+
     sleep_note_failure(&s->history, clock_boot_ns());
-    if (err->code == -ENOTSUP && s->is_wasm)
-        s->after_ms = 0;
+    if (err->code == -ENOTSUP && act == SLEEP_FREEZE)
+        s->cannot_freeze = true;
+    else if (err->code == -ENOTSUP && s->is_wasm)
+        s->request.after_ms = 0;
     else if (err->code == -ENOTSUP)
         sleep_refuse(w, err->msg);
     else if (!w->has_ended && worker_warning_is_new(&s->warning, err->msg))
         worker_event(w, REASON_SLEEP_FAILED, err->msg);
+}
+
+static void sleep_end_step(struct pod_worker *w, const struct err *err, const struct rt_activity *activity)
+{
+    const enum sleep_act act = TAKE(w->sleep->in_flight, SLEEP_NONE);
+    const bool is_trim = act == SLEEP_TRIM || act == SLEEP_TRIM_AGAIN;
+
+    /* A trim times out if many others are queued before it. A container's exit cancels it. */
+    if (err && (err->code == -EBUSY || (is_trim && (err->code == -ETIMEDOUT || err->code == -ECANCELED))))
+        sleep_end_busy_step(w, act, err);
+    else if (err)
+        sleep_end_failed_step(w, act, err);
+    else if (act == SLEEP_SAMPLE)
+        sleep_end_sample(w, activity);
+    else if (is_trim)
+        sleep_end_trim(w);
+    else if (act == SLEEP_FREEZE)
+        w->sleep->warning = 0;
 }
 
 static void sleep_on_step_done(void *user, const struct err *err, const void *result)
@@ -177,21 +303,31 @@ static void sleep_on_step_done(void *user, const struct err *err, const void *re
     pod_task_free(task);
 }
 
+static enum rt_sleep_mode sleep_mode_of(const struct worker_sleep *s, enum sleep_act act)
+{
+    if (act == SLEEP_TRIM)
+        return RT_SLEEP_TRIM;
+    if (act == SLEEP_TRIM_AGAIN)
+        return RT_SLEEP_TRIM_AGAIN;
+    return s->request.freezing == FREEZE_ALWAYS ? RT_SLEEP_FREEZE_CONNECTED : RT_SLEEP_FREEZE;
+}
+
 static void sleep_start_step(struct pod_worker *w, enum sleep_act act, const char *id)
 {
     struct rt_sandboxes *sandboxes = w->backend.runtime->sandboxes;
     struct rt_call call = { .done = sleep_on_step_done, .user = pod_task_new(w, sizeof(struct pod_task), NULL) };
+    struct worker_sleep *s = w->sleep;
 
-    w->sleep->in_flight = act;
+    s->in_flight = act;
     if (act == SLEEP_SAMPLE) {
         call.deadline_ms = SAMPLE_DEADLINE_MS;
-        (void)sandboxes->ops->activity(sandboxes, id, &call);
-    } else if (act == SLEEP_FREEZE) {
-        effect("sleep");
-        (void)(sandboxes->ops->sleep)(sandboxes, id, w->sleep->after_ms, &call);
-    } else {
+        (void)sandboxes->ops->activity(sandboxes, id, &s->request.monitoring, &call);
+    } else if (act == SLEEP_WAKE || act == SLEEP_THAW) {
         effect("wake");
-        (void)sandboxes->ops->wake(sandboxes, id, &call);
+        (void)(act == SLEEP_WAKE ? sandboxes->ops->wake : sandboxes->ops->thaw)(sandboxes, id, &call);
+    } else {
+        effect("sleep");
+        (void)(sandboxes->ops->sleep)(sandboxes, id, sleep_mode_of(s, act), s->request.after_ms, &call);
     }
 }
 
@@ -200,7 +336,7 @@ static bool worker_must_be_awake(const struct pod_worker *w, const struct pod_ob
 {
     if (!w->pods->settings->allows_sleep)
         return true;
-    if (w->sleep_request_is_read && !w->sleep->after_ms)
+    if (w->sleep_request_is_read && !w->sleep->request.after_ms)
         return true; /* The pod no longer requests sleep. */
     if (w->sessions > 0 || w->boost.in_flight)
         return true;
@@ -213,25 +349,29 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
 {
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
     const char *id = sandbox && sandbox->state == RT_SANDBOX_READY ? sandbox->id : NULL;
-    const bool is_asleep = id && sandbox->is_asleep;
+    const bool is_frozen = id && sandbox->is_asleep;
+    const bool is_resizing = w->record->resizing || w->record->live.in_flight[LANE_RESIZE] != ACT_NONE;
 
     if (!id) /* The next sandbox may have another backend. */
         w->sleep_request_is_read = false;
     else if (w->object && !w->sleep_request_is_read)
         w->sleep_request_is_read = sleep_read_request(w, observed);
-    if (!w->sleep && !is_asleep)
+    if (!w->sleep && !is_frozen)
         return 0;
     struct worker_sleep *s = worker_need_sleep(w);
     const struct sleep_input in = {
-        .after_ms = observed->listed && w->sleep_request_is_read ? s->after_ms : 0,
+        .after_ms = observed->listed && w->sleep_request_is_read && !is_resizing ? s->request.after_ms : 0,
+        .may_freeze = s->request.freezing != FREEZE_NEVER && !s->cannot_freeze,
         .must_be_awake = !id || worker_must_be_awake(w, observed),
         .in_flight = s->in_flight,
         .now_boot_ns = now->boot_ns,
     };
 
-    sleep_note_state(&s->history, is_asleep, now->boot_ns);
+    sleep_note_state(&s->history, is_frozen, now->boot_ns);
     if (in.must_be_awake)
-        sleep_note_activity(&s->history);
+        sleep_note_activity(&s->history, SLEEP_BY_OPERATION);
+    sleep_count_wakeups(s);
+    sleep_index_addresses(w, id ? sandbox : NULL);
     const struct sleep_step step = sleep_next_step(&s->history, &in);
 
     w->record->live.shows_sleep = s->history.is_shown;
@@ -247,7 +387,11 @@ void worker_pause_probes(const struct pod_worker *w)
         probes_pause(w->pods->providers->probes, w->record->uid, w->sleep->pauses_probes);
 }
 
-int64_t worker_asleep_since(const struct pod_worker *w)
+struct pod_sleep_view worker_sleep_view(const struct pod_worker *w)
 {
-    return w->sleep ? w->sleep->history.asleep_boot_ns : 0;
+    const struct sleep_history *h = w->sleep ? &w->sleep->history : NULL;
+
+    if (!h)
+        return (struct pod_sleep_view){ .is_asleep = false };
+    return (struct pod_sleep_view){ .is_asleep = h->asleep_boot_ns != 0, .frozen_boot_ns = h->frozen_boot_ns };
 }

@@ -10,6 +10,7 @@
 #include "worker/pinning.h"
 #include "worker/qos_cgroups.h"
 #include "worker/report.h"
+#include "worker/sleep.h"
 #include "worker/task.h"
 
 /* ---- The index of names ---- */
@@ -198,7 +199,7 @@ void worker_free(struct pod_worker *w)
     k8s_object_unref(w->object);
     k8s_object_unref(w->desired);
     free(w->checkpoint.error);
-    free(w->sleep);
+    worker_free_sleep(w);
     free(w->waits_for);
     pod_timeline_done(&w->timeline);
     free(w);

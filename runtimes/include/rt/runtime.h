@@ -27,6 +27,7 @@
 #include "base/err.h"
 #include "base/metrics.h"
 #include "base/rlimits.h"
+#include "rt/activity.h"
 #include "rt/attach.h"
 #include "rt/container.h"
 
@@ -215,8 +216,14 @@ struct rt_sandbox_list {
 /* A probe sets this IP_TTL or IPV6_UNICAST_HOPS, so that its packets are not traffic. A socket's mark would be lost
  * between network namespaces. No system starts its packets near this value. */
 enum { RT_PROBE_TTL = 160 };
-struct rt_activity {
-    bool had_traffic; /* since the previous call. It is true in this process's first call, and after a sleep. */
+enum rt_sleep_mode {
+    /* The first three move the pod's memory to swap while it runs. */
+    RT_SLEEP_TRIM,        /* -EBUSY if the pod has been streaming data within idle_ms, or a user arrives. */
+    RT_SLEEP_TRIM_AGAIN,  /* -EBUSY if a user arrives. */
+    RT_SLEEP_TRIM_URGENT, /* It does not wait for other pods' trims, and traffic does not end it. */
+    /* The others freeze it. -EBUSY if a packet has come since the last activity(), or a thread is running. */
+    RT_SLEEP_FREEZE,           /* -EBUSY if a connection is open. */
+    RT_SLEEP_FREEZE_CONNECTED, /* -EBUSY if a connection awaits a response, or has sent data within twice idle_ms. */
 };
 struct rt_sandboxes {
     const struct rt_sandboxes_ops *ops;
@@ -242,15 +249,19 @@ struct rt_sandboxes_ops {
     /* Returns a new descriptor of the network namespace that the pod uses, or -errno. It may be NULL. */
     int (*open_network)(struct rt_sandboxes *s, const char *id);
 
-    /* The last three are NULL in a backend whose pods cannot sleep. The first two fail with -ENOTSUP and a message for
-     * the user if this sandbox cannot. The first call of activity() starts the observation. result: rt_activity */
-    struct rt_op *(*activity)(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
-    /* Ends once the containers are frozen; their memory is reclaimed afterwards. -EBUSY: the pod is not idle, because
-     * traffic has come since the last activity(), an operation or a command is running, or a connection has sent data
-     * within twice idle_ms. Traffic, the exit of a container, and every operation that needs the pod wake it, and
-     * RT_EVENT_SANDBOX_WOKE follows. */
-    struct rt_op *(*sleep)(struct rt_sandboxes *s, const char *id, int64_t idle_ms, const struct rt_call *call);
+    /* The last four are NULL in a backend whose pods cannot sleep. The first two fail with -ENOTSUP and a message for
+     * the user if this sandbox cannot. The first call of activity() starts the observation, and monitoring applies
+     * until the next call. result: struct rt_activity */
+    struct rt_op *(*activity)(struct rt_sandboxes *s, const char *id, const struct rt_monitoring *monitoring,
+                              const struct rt_call *call);
+    /* A trim ends once the memory has been reclaimed. A freeze ends once the containers are frozen, and their memory is
+     * reclaimed afterwards. Both fail with -EBUSY while an operation or a command needs the pod. Any packet, the exit
+     * of a container, and every such operation thaw the pod, and RT_EVENT_SANDBOX_WOKE follows. */
+    struct rt_op *(*sleep)(struct rt_sandboxes *s, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+                           const struct rt_call *call);
+    /* Both thaw the pod. wake() also ends the observation. After thaw(), the event has the cause "timer". */
     struct rt_op *(*wake)(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
+    struct rt_op *(*thaw)(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
 };
 
 /* ---- Containers ------------------------------------------------------------------------------------------- */

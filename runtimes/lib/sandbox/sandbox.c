@@ -411,6 +411,7 @@ static const struct rt_sandboxes_ops sandboxes_ops = {
     .activity = sandbox_activity_call,
     .sleep = sandbox_sleep_call,
     .wake = sandbox_wake_call,
+    .thaw = sandbox_thaw_call,
 };
 
 int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config, struct rt_sandboxes **ret,

@@ -89,6 +89,8 @@ struct sleeper {
     bool has_waker;    /* One may have been started. */
     bool has_reported; /* The result of the last activity() has reached its caller. */
     bool is_asleep;
+    bool is_trimming;             /* The request is a trim. */
+    bool thaws_for_timers;        /* thaw() has been called since the freeze. */
     int64_t kill_at_ms;           /* when the waker has had its time to thaw the pod; 0: nobody is waiting */
     enum waker_cause cause;       /* for the next event */
     struct rt_operation *request; /* the sleep() that waits for the waker */
@@ -133,6 +135,8 @@ struct sandbox_operation {
     struct rt_resources resources;   /* of an update */
     const char *parent;              /* the group that it is for, in the arena; NULL: the sandbox's */
     struct rt_activity activity;
+    struct rt_monitoring monitoring;
+    enum rt_sleep_mode sleep_mode;
     int64_t idle_ms;
     rt_operation_fn after_plugins;
 };
@@ -206,8 +210,11 @@ void sleeper_adopt(struct sandbox *b);
 void sleeper_disconnect(struct sleeper *sleeper);   /* A sleeping pod sleeps on. */
 struct rt_op *sandbox_once_awake(struct rt_op *op); /* Makes a new operation wake the pod first. Returns op. */
 int sandbox_stop_waker(struct rt_operation *o);     /* Blocking. */
-struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
-struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, int64_t idle_ms, const struct rt_call *call);
+struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_monitoring *monitoring,
+                                    const struct rt_call *call);
+struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+                                 const struct rt_call *call);
+struct rt_op *sandbox_thaw_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
 struct rt_op *sandbox_wake_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
 
 /* ---- standby.c ---- */

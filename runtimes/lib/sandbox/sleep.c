@@ -9,7 +9,7 @@
 #include "base/str.h"
 #include "sandbox_internal.h"
 
-enum { WAKER_TIMEOUT_MS = 5000, WAKE_RETRY_MS = 50 };
+enum { WAKER_TIMEOUT_MS = 5000, WAKE_RETRY_MS = 50, TRIM_TIMEOUT_MS = 60000 };
 
 /* Blocking. */
 static int sandbox_call_waker(const struct sandbox *b, enum waker_verb verb, struct err *err)
@@ -33,10 +33,11 @@ static void sleeper_report_awake(struct sandbox *b)
     static const char *const causes[] = {
         [WAKER_BY_TRAFFIC] = "traffic", [WAKER_BY_OPERATION] = "operation", [WAKER_BY_FAULT] = "fault"
     };
+    const bool is_for_timers = b->sleeper.thaws_for_timers && b->sleeper.cause == WAKER_BY_OPERATION;
     const struct rt_event event = { .kind = RT_EVENT_SANDBOX_WOKE,
                                     .pod_uid = b->record.uid,
                                     .sandbox_id = b->record.id,
-                                    .message = causes[b->sleeper.cause] };
+                                    .message = is_for_timers ? "timer" : causes[b->sleeper.cause] };
 
     if (!b->sleeper.is_asleep)
         return;
@@ -104,6 +105,16 @@ struct rt_op *sandbox_wake_call(struct rt_sandboxes *h, const char *id, const st
     return sandbox_once_awake(rt_operation_start(&s->objects, id, call, sandbox_wake));
 }
 
+struct rt_op *sandbox_thaw_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
+{
+    struct sandboxes *s = container_of(h, struct sandboxes, handle);
+    struct sandbox *b = map_get(&s->objects.by_id, id);
+
+    if (b)
+        b->sleeper.thaws_for_timers = true;
+    return sandbox_once_awake(rt_operation_start(&s->objects, id, call, rt_operation_end));
+}
+
 static void sleeper_on_wake_timer(struct loop_timer *t)
 {
     AUTO(close) int hold = -1;
@@ -139,7 +150,7 @@ static void sleeper_on_response(struct loop_fd *f, int events)
     const int r = waker_receive(sleeper->connection, 0, request ? &request->err : NULL);
 
     (void)events;
-    if (request && r == 0)
+    if (request && r == 0 && !sleeper->is_trimming)
         sleeper->is_asleep = true;
     else
         sleeper_end(sleeper, r < 0 || r > WAKER_BY_FAULT ? WAKER_BY_FAULT : (enum waker_cause)r);
@@ -153,6 +164,7 @@ static int sleeper_connect(struct sandbox *b, enum waker_verb verb, int64_t idle
 
     sleeper_disconnect(sleeper);
     sleeper->cause = WAKER_BY_OPERATION;
+    sleeper->thaws_for_timers = false;
     int r = sleeper->connection = waker_send(b->object.dir, verb, idle_ms, err);
     if (r >= 0) {
         r = loop_fd_start(&sleeper->watch, sleeper->connection, LOOP_READ);
@@ -187,13 +199,21 @@ static void sandbox_sleep_abandon(struct rt_task *t)
 
 static void sandbox_sleep(struct rt_operation *op)
 {
+    static const enum waker_verb verbs[] = {
+        [RT_SLEEP_TRIM] = WAKER_TRIM,
+        [RT_SLEEP_TRIM_AGAIN] = WAKER_TRIM_AGAIN,
+        [RT_SLEEP_TRIM_URGENT] = WAKER_TRIM_URGENT,
+        [RT_SLEEP_FREEZE] = WAKER_FREEZE,
+        [RT_SLEEP_FREEZE_CONNECTED] = WAKER_FREEZE_CONNECTED,
+    };
+    const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
     struct sandbox *b = op->object;
 
     effect("sleep");
     int r = sandbox_check_can_sleep(b, &op->err);
     const bool needs_request = r >= 0 && !b->sleeper.is_asleep;
     if (needs_request)
-        r = sleeper_connect(b, WAKER_SLEEP, container_of(op, struct sandbox_operation, op)->idle_ms, &op->err);
+        r = sleeper_connect(b, verbs[o->sleep_mode], o->idle_ms, &op->err);
     if (!needs_request || r < 0) {
         if (op->err.code == -ESRCH) /* Nobody has observed the traffic. */
             op->err.code = -EBUSY;
@@ -201,14 +221,18 @@ static void sandbox_sleep(struct rt_operation *op)
         return;
     }
     b->sleeper.request = op;
+    b->sleeper.is_trimming = o->sleep_mode < RT_SLEEP_FREEZE;
     op->task.early = sandbox_sleep_abandon;
 }
 
-struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, int64_t idle_ms, const struct rt_call *call)
+struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+                                 const struct rt_call *call)
 {
     struct sandboxes *s = container_of(h, struct sandboxes, handle);
-    struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, 2 * WAKER_TIMEOUT_MS, sandbox_sleep);
+    const int timeout_ms = mode < RT_SLEEP_FREEZE ? TRIM_TIMEOUT_MS : 2 * WAKER_TIMEOUT_MS;
+    struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, timeout_ms, sandbox_sleep);
 
+    o->sleep_mode = mode;
     o->idle_ms = idle_ms;
     return &o->op.task.op;
 }
@@ -263,17 +287,20 @@ int sandbox_stop_waker(struct rt_operation *o)
 
 static void sandbox_activity_run(struct rt_operation *op)
 {
+    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
     const struct sandbox *b = op->object;
-    int r = sandbox_call_waker(b, WAKER_ACTIVITY, &op->err);
+    const int r = waker_sample(b->object.dir, &o->monitoring, WAKER_TIMEOUT_MS, &o->activity, &op->err);
 
-    if (r == -ESRCH || r == -ECONNRESET) {
-        err_clear(&op->err);
-        if (r == -ECONNRESET) /* The waker is exiting, so the next call replaces it. */
-            r = 1;
-        else if (sandbox_spawn_waker(b, &op->err) == 0)
-            r = sandbox_call_waker(b, WAKER_ACTIVITY, &op->err);
-    }
-    container_of(op, struct sandbox_operation, op)->activity.had_traffic = r > 0;
+    if (r != -ESRCH && r != -ECONNRESET && r != -ENOSYS)
+        return;
+    err_clear(&op->err);
+    o->activity.is_incomplete = true;
+    if (r == -ENOSYS) /* An earlier release has started the waker. */
+        (void)sandbox_call_waker(b, WAKER_QUIT, NULL);
+    if (r != -ESRCH) /* The waker is exiting, so the next call replaces it. */
+        return;
+    if (sandbox_spawn_waker(b, &op->err) == 0)
+        (void)waker_sample(b->object.dir, &o->monitoring, WAKER_TIMEOUT_MS, &o->activity, &op->err);
 }
 
 static void sandbox_activity_done(struct rt_operation *op)
@@ -282,7 +309,7 @@ static void sandbox_activity_done(struct rt_operation *op)
     struct sandbox *b = op->object;
 
     if (!b->sleeper.has_reported)
-        activity->had_traffic = true;
+        activity->is_incomplete = true;
     b->sleeper.has_reported = op->err.code == 0 && !op->task.reported;
     rt_task_end(&op->task, &op->err, activity);
 }
@@ -299,9 +326,14 @@ static void sandbox_activity(struct rt_operation *op)
     rt_operation_worker(op, WORKER_RUNTIME, sandbox_activity_run, sandbox_activity_done);
 }
 
-struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
+struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_monitoring *monitoring,
+                                    const struct rt_call *call)
 {
-    return rt_operation_start(&container_of(h, struct sandboxes, handle)->objects, id, call, sandbox_activity);
+    struct sandboxes *s = container_of(h, struct sandboxes, handle);
+    struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, 2 * WAKER_TIMEOUT_MS, sandbox_activity);
+
+    o->monitoring = *monitoring;
+    return &o->op.task.op;
 }
 
 /* ---- the sandbox's lifetime ---- */

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stddef.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -41,31 +42,54 @@ int waker_listen(const char *dir, struct err *err)
     return fd < 0 ? err_errno(err, -fd, "listen on %s/" WAKER_SOCKET_FILE, dir) : fd;
 }
 
-int waker_send(const char *dir, enum waker_verb verb, int64_t idle_ms, struct err *err)
+static int waker_send_request(const char *dir, const struct waker_request *request, struct err *err)
 {
-    const struct waker_request request = { verb, idle_ms };
     AUTO(close) int fd = waker_socket(dir, false);
 
     if (fd == -ENOENT || fd == -ECONNREFUSED)
         return err_set(err, -ESRCH, "the pod's waker does not run");
     if (fd < 0)
         return err_errno(err, -fd, "call the pod's waker");
-    if (send(fd, &request, sizeof(request), MSG_NOSIGNAL) < 0)
+    if (send(fd, request, sizeof(*request), MSG_NOSIGNAL) < 0)
         return err_errno(err, errno == EPIPE ? ECONNRESET : errno, "call the pod's waker");
     return TAKE_FD(fd);
 }
 
-int waker_receive(int connection, int timeout_ms, struct err *err)
+int waker_send(const char *dir, enum waker_verb verb, int64_t idle_ms, struct err *err)
 {
-    struct waker_response response;
+    return waker_send_request(dir, &(struct waker_request){ .verb = verb, .idle_ms = idle_ms }, err);
+}
 
+static int waker_receive_response(int connection, int timeout_ms, struct waker_response *response, struct err *err)
+{
     if (TEMP_FAILURE_RETRY(poll(&(struct pollfd){ .fd = connection, .events = POLLIN }, 1, timeout_ms)) <= 0)
         return err_set(err, -ETIMEDOUT, "the pod's waker does not respond");
-    if (recv(connection, &response, sizeof(response), 0) != (ssize_t)sizeof(response))
+    if (recv(connection, response, sizeof(*response), 0) < (ssize_t)offsetof(struct waker_response, activity))
         return err_set(err, -ECONNRESET, "the pod's waker has closed the connection");
-    if (response.code < 0)
-        return err_set(err, response.code, "%.*s", (int)sizeof(response.message), response.message);
-    return response.code;
+    if (response->code < 0)
+        return err_set(err, response->code, "%.*s", (int)sizeof(response->message), response->message);
+    return response->code;
+}
+
+int waker_receive(int connection, int timeout_ms, struct err *err)
+{
+    return waker_receive_response(connection, timeout_ms, &(struct waker_response){ .code = 0 }, err);
+}
+
+int waker_sample(const char *dir, const struct rt_monitoring *monitoring, int timeout_ms, struct rt_activity *ret,
+                 struct err *err)
+{
+    const struct waker_request request = { .verb = WAKER_SAMPLE, .monitoring = *monitoring };
+    struct waker_response response = { .code = 0 };
+    AUTO(close) int connection = waker_send_request(dir, &request, err);
+
+    if (connection < 0)
+        return connection;
+    const int r = waker_receive_response(connection, timeout_ms, &response, err);
+    if (r < 0)
+        return r;
+    *ret = response.activity;
+    return 0;
 }
 
 static bool waker_may_have_file(const char *dir, const char *name)

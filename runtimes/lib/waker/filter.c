@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* filter.c - defines traffic, as a classic BPF program. Only the kernel ever parses a packet. */
+/* filter.c - selects the packets that the waker receives, as a classic BPF program. */
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <netinet/in.h>
@@ -9,7 +9,6 @@
 #include "rt/runtime.h"
 #include "waker_private.h"
 
-enum { PROBE_HOPS_MAX = 3 }; /* Some CNI plugins route between the node and its pods. */
 enum { AT_IPV4 = 5, AT_IPV6 = 15, AT_TCP = 23, AT_ACCEPT = 36, AT_IGNORE = 37 };
 
 #define LOAD(size, offset) BPF_STMT(BPF_LD | (size) | BPF_ABS, (uint32_t)(offset))
@@ -72,7 +71,7 @@ unsigned short traffic_filter(bool is_asleep, bool is_loopback, struct sock_filt
         BPF_STMT(BPF_ALU | BPF_SUB | BPF_X, 0),
         IF(BPF_JGT, 1, AT_ACCEPT, AT_IGNORE),
 
-        [AT_ACCEPT] = BPF_STMT(BPF_RET | BPF_K, 1),
+        [AT_ACCEPT] = BPF_STMT(BPF_RET | BPF_K, PACKET_HEAD_BYTES),
         [AT_IGNORE] = BPF_STMT(BPF_RET | BPF_K, 0),
     };
 

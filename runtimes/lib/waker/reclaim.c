@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* reclaim.c - takes a frozen pod's memory. A child does it, because only a signal ends a reclaim early. */
+/* reclaim.c - takes a pod's memory. A child does it, because only a signal ends a reclaim early. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -17,7 +17,10 @@
 #undef fork /* The child continues in this program, which has one thread. */
 
 /* Pages that are being written to a disk can only be freed by a later pass. */
-enum { RECLAIM_PASSES = 2, RECLAIM_PAUSE_MS = 1000, RECLAIM_NICE = 10 };
+enum { RECLAIM_PASSES = 2, RECLAIM_PAUSE_MS = 1000, RECLAIM_NICE = 10, RECLAIM_URGENT_NICE = -5 };
+/* A pod that runs takes back what it uses. Its trim has a time limit, and a further pass only if much has remained. */
+enum { TRIM_PASSES = 3, TRIM_PAUSE_MS = 200, TRIM_PASS_S = 15, TRIM_REMAINDER_DIVISOR = 8 };
+#define TRIM_REMAINDER_BYTES (4 * MIB)
 /* The kernel checks for signals only between the batches of a request, and their size grows with it. */
 #define RECLAIM_STEP       "1M"
 #define RECLAIM_STEP_BYTES MIB
@@ -67,7 +70,29 @@ int reclaim_plan(const struct waker_pod *pod, struct cgroup_changes *changes, st
     return path_each(pod->memory, reclaim_plan_container, &(struct reclaim_planner){ pod, changes, err }, err);
 }
 
+int reclaim_allow(const struct waker_pod *pod, struct err *err)
+{
+    struct cgroup_changes changes = { BUF_TEXT, BUF_TEXT };
+    int r = reclaim_plan(pod, &changes, err);
+
+    if (r == 0 && changes.apply.len > 0)
+        r = cgroup_changes_apply(&changes, pod->dir, err);
+    buf_done(&changes.apply);
+    buf_done(&changes.undo);
+    return r;
+}
+
 /* ---- the child ---- */
+
+static uint64_t reclaim_read_usage(const struct waker_pod *pod)
+{
+    AUTO(buf_done) struct buf usage = BUF_INIT(64);
+    uint64_t bytes = 0;
+
+    if (waker_read_value(pod->memory, pod->is_v1 ? "memory.usage_in_bytes" : "memory.current", &usage, NULL) == 0)
+        (void)str_to_u64(buf_str(&usage), INT64_MAX, &bytes);
+    return bytes;
+}
 
 static void reclaim_v1(const struct waker_pod *pod)
 {
@@ -79,13 +104,10 @@ static void reclaim_v1(const struct waker_pod *pod)
 static void reclaim_v2(const struct waker_pod *pod)
 {
     AUTO(free) char *file = xasprintf("%s/memory.reclaim", pod->memory);
-    AUTO(buf_done) struct buf usage = BUF_INIT(64);
     const char *request = RECLAIM_STEP " swappiness=60"; /* Since Linux 6.11, this overrides a vm.swappiness of 0. */
-    uint64_t bytes = 0;
+    const uint64_t bytes = reclaim_read_usage(pod);
     int r = 0;
 
-    if (waker_read_value(pod->memory, "memory.current", &usage, NULL) == 0)
-        (void)str_to_u64(buf_str(&usage), INT64_MAX, &bytes);
     for (uint64_t step = 0; step < bytes / RECLAIM_STEP_BYTES + 2 && (r == 0 || r == -EINVAL); step++) {
         r = file_write_value(AT_FDCWD, file, request, NULL);
         if (r == -EINVAL)
@@ -94,32 +116,60 @@ static void reclaim_v2(const struct waker_pod *pod)
 }
 
 /* Pods that fall asleep together take turns, so that their compression leaves processors for those that wake. */
-static void reclaim_in_turn(const struct waker_pod *pod)
+static void reclaim_in_turn(const struct waker_pod *pod, enum reclaim_kind kind)
 {
     AUTO(free) char *sandboxes = xasprintf("%s/..", pod->dir);
     AUTO(close) int turn = open(sandboxes, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    if (turn >= 0)
+    if (turn >= 0 && kind != RECLAIM_URGENT)
         (void)flock(turn, LOCK_EX);
+    if (kind != RECLAIM_FROZEN)
+        (void)alarm(TRIM_PASS_S);
     if (pod->is_v1)
         reclaim_v1(pod);
     else
         reclaim_v2(pod);
+    (void)alarm(0);
 }
 
-int reclaim_start(const struct waker_pod *pod)
+static void reclaim_frozen(const struct waker_pod *pod)
+{
+    for (int pass = 0; pass < RECLAIM_PASSES; pass++) {
+        (void)poll(NULL, 0, pass * RECLAIM_PAUSE_MS);
+        reclaim_in_turn(pod, RECLAIM_FROZEN);
+    }
+}
+
+static void reclaim_running(const struct waker_pod *pod, enum reclaim_kind kind)
+{
+    const uint64_t enough_bytes = reclaim_read_usage(pod) / TRIM_REMAINDER_DIVISOR + TRIM_REMAINDER_BYTES;
+    sigset_t timeout;
+
+    (void)sigemptyset(&timeout);
+    (void)sigaddset(&timeout, SIGALRM);
+    (void)sigprocmask(SIG_UNBLOCK, &timeout, NULL);
+    for (int pass = 0; pass < TRIM_PASSES; pass++) {
+        (void)poll(NULL, 0, pass * TRIM_PAUSE_MS);
+        reclaim_in_turn(pod, kind);
+        if (reclaim_read_usage(pod) <= enough_bytes)
+            return;
+    }
+}
+
+int reclaim_start(const struct waker_pod *pod, enum reclaim_kind kind, bool records_pages)
 {
     const pid_t parent = getpid(), child = fork();
 
     if (child != 0)
         return child < 0 ? -1 : (int)syscall(SYS_pidfd_open, child, 0);
-    waker_enter_child("oarsman-reclaim", RECLAIM_NICE);
+    waker_enter_child("oarsman-reclaim", kind == RECLAIM_URGENT ? RECLAIM_URGENT_NICE : RECLAIM_NICE);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)
         _exit(1);
-    prefetch_record(pod);
-    for (int pass = 0; pass < RECLAIM_PASSES; pass++) {
-        (void)poll(NULL, 0, pass * RECLAIM_PAUSE_MS);
-        reclaim_in_turn(pod);
-    }
+    if (records_pages)
+        prefetch_record(pod);
+    if (kind == RECLAIM_FROZEN)
+        reclaim_frozen(pod);
+    else
+        reclaim_running(pod, kind);
     _exit(0);
 }

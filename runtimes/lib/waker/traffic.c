@@ -2,8 +2,9 @@
 /*
  * traffic.c - notices a pod's traffic, with a packet socket on each of its interfaces.
  *
- * A socket's queue is tiny, and nobody waits on it while the pod is awake, so a busy pod pays only for the filter. One
- * socket for all interfaces would slow down every packet of the node, because older kernels keep those in one list.
+ * The waker examines only the first packets of each sample. Then it lets the sockets' queues overflow, so a busy pod
+ * pays little more than the filter. One socket for all interfaces would slow down every packet of the node, because
+ * older kernels keep those in one list.
  */
 #include <errno.h>
 #include <linux/if_ether.h>
@@ -14,9 +15,11 @@
 #include <sys/socket.h>
 
 #include "base/cleanup.h"
+#include "base/clock.h"
 #include "waker_private.h"
 
-enum { QUEUED_PACKETS_MAX = 16 };
+enum { QUEUE_BYTES = 64 * 1024, QUEUED_PACKETS_MAX = 512 };
+enum { SAMPLE_PACKETS_MAX = 4096, SAMPLE_REQUESTS_MAX = 64 };
 
 DEFINE_CLEANUP(struct if_nameindex *, if_freenameindex)
 
@@ -33,7 +36,7 @@ static int traffic_add_tap(struct traffic *t, unsigned index, bool is_loopback, 
     const struct sockaddr_ll address = { .sll_family = AF_PACKET,
                                          .sll_protocol = htons(ETH_P_ALL),
                                          .sll_ifindex = (int)index };
-    const int one = 1;
+    const int one = 1, queue_bytes = QUEUE_BYTES;
 
     for (size_t i = 0; i < t->len; i++)
         if (t->taps[i].index == index)
@@ -47,7 +50,7 @@ static int traffic_add_tap(struct traffic *t, unsigned index, bool is_loopback, 
     if (r >= 0)
         r = tap_set_filter(fd, false, is_loopback);
     if (r >= 0)
-        r = setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &one, sizeof(one));
+        r = setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &queue_bytes, sizeof(queue_bytes));
     if (r >= 0)
         r = setsockopt(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &one, sizeof(one));
     if (r >= 0)
@@ -55,7 +58,7 @@ static int traffic_add_tap(struct traffic *t, unsigned index, bool is_loopback, 
     if (r < 0)
         return err_errno(err, errno, "open a packet socket in the pod");
     t->taps[t->len++] = (struct traffic_tap){ TAKE_FD(fd), index, is_loopback };
-    t->was_seen = true;
+    t->activity.is_incomplete = true;
     return 0;
 }
 
@@ -102,14 +105,78 @@ int traffic_set_asleep(const struct traffic *t, bool is_asleep, struct err *err)
     return 0;
 }
 
+/* ---- samples ---- */
+
+static bool activity_has_flow(const struct rt_activity *a, const struct ip_endpoint *flow)
+{
+    for (size_t i = 0; i < a->flows_len; i++)
+        if (memcmp(&a->flows[i], flow, sizeof(*flow)) == 0)
+            return true;
+    return false;
+}
+
+static void traffic_add_request(struct traffic *t, const struct ip_endpoint *flow)
+{
+    struct rt_activity *a = &t->activity;
+
+    t->requests++;
+    if (t->requests > SAMPLE_REQUESTS_MAX)
+        a->has_more = true;
+    if (activity_has_flow(a, flow))
+        return;
+    if (a->flows_len == RT_ACTIVITY_FLOWS)
+        a->has_more = true;
+    else
+        a->flows[a->flows_len++] = *flow;
+}
+
+/* Returns like traffic_collect(). */
+static bool traffic_add_packet(struct traffic *t, const uint8_t *data, size_t len)
+{
+    struct ip_endpoint flow;
+
+    t->packets++;
+    if (t->packets > SAMPLE_PACKETS_MAX)
+        t->activity.has_more = true;
+    const enum packet_kind kind = packet_classify(data, len, &t->monitoring, &flow);
+    if (kind == PACKET_BACKGROUND)
+        return false;
+    if (kind == PACKET_REQUEST_IF_LISTENING && !listeners_have(&t->listeners, flow.port))
+        return false;
+    traffic_add_request(t, &flow);
+    return !activity_has_flow(&t->tolerated, &flow);
+}
+
 bool traffic_collect(struct traffic *t)
 {
-    for (size_t i = 0; i < t->len; i++) {
+    uint8_t data[PACKET_HEAD_BYTES];
+    bool has_user = false;
+
+    for (const struct traffic_tap *tap = t->taps; tap < t->taps + t->len; tap++) {
         for (int n = 0; n < QUEUED_PACKETS_MAX; n++) {
-            if (recv(t->taps[i].fd, NULL, 0, 0) < 0 && errno == EAGAIN)
+            const ssize_t len = recv(tap->fd, data, sizeof(data), 0);
+
+            if (len < 0 && errno == EAGAIN)
                 break;
-            t->was_seen = true;
+            t->activity.had_packets = true;
+            if (len < 0 || tap->is_loopback || t->activity.has_more)
+                continue;
+            if (traffic_add_packet(t, data, (size_t)len))
+                has_user = true;
         }
     }
-    return t->was_seen;
+    return has_user;
+}
+
+void traffic_start_sample(struct traffic *t, const struct rt_monitoring *monitoring)
+{
+    if (t->activity.flows_len > 0) {
+        t->tolerated = t->activity;
+        t->tolerated_boot_ms = clock_boot_ms();
+    }
+    t->monitoring = *monitoring;
+    t->activity = (struct rt_activity){ .flows_len = 0 };
+    t->listeners = (struct listeners){ .len = 0 };
+    t->packets = 0;
+    t->requests = 0;
 }

@@ -4,7 +4,7 @@
  *
  * The sections of the input are a dump of sock_diag, the text of the files stat, status and maps in /proc, and the
  * entries of pagemap. The text also serves as a thread's name, which must not change whether the thread counts as
- * running.
+ * running. The last section also serves as a packet, which anybody can send.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -37,6 +37,7 @@ int __wrap_socket(int domain, int type, int protocol)
     if (socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) < 0)
         abort();
     (void)send(pair[1], diag_dump.data, diag_dump.len, 0);
+    cleanup_close(&diag_peer);
     diag_peer = pair[1];
     return pair[0];
 }
@@ -111,9 +112,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     pagemap = in;
 
     struct err err = ERR_INIT;
-    const int r = connections_check_idle(IDLE_MS, &err);
+    const int r = connections_check_idle(len % 2 ? CONNECTION_IS_IN_USE : CONNECTION_IS_STREAMING, IDLE_MS, &err);
     assert(r == 0 || (r < 0 && err.msg[0]));
-    (void)close(diag_peer);
+    cleanup_close(&diag_peer);
+
+    const struct rt_monitoring monitoring = { .ports = { 9187 },
+                                              .sources = { { ip_address_parse("10.0.0.0"), 9 } },
+                                              .paths = { "/metrics" } };
+    struct ip_endpoint flow;
+    (void)packet_classify((const uint8_t *)in.data, in.len, &monitoring, &flow);
 
     proc_text = text;
     (void)tasks_check_idle(get_pod(), NULL);

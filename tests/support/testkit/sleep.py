@@ -50,8 +50,10 @@ def restart_with_swap(kind: str = "zram") -> None:
 
 class SleepNode(Node):
     def create_pod(self, name: str, sleep_after: str = "", image: str = "counter", **container: object) -> None:
+        """The pod is also frozen while it has connections."""
+        annotations = {"oarsman.dev/sleep-after": sleep_after, "oarsman.dev/sleep-freeze": "always"}
         self.cluster.api.call("POST", PODS, {
-            "metadata": {"name": name, "annotations": {"oarsman.dev/sleep-after": sleep_after} if sleep_after else {}},
+            "metadata": {"name": name, "annotations": annotations if sleep_after else {}},
             "spec": {"nodeName": self.name, "tolerations": [{"operator": "Exists"}],
                      "containers": [{"name": "c", "image": f"{REGISTRY}/{image}:1", **container}]}})
 
@@ -78,6 +80,9 @@ class SleepNode(Node):
 
     def await_sleeping(self, pods: int) -> None:
         wait_for(lambda: self.metric("oarsman_sleeping_pods") == pods, f"{pods} sleeping pods", TIMEOUT_S + pods, 0.2)
+
+    def await_frozen(self, pods: int) -> None:
+        wait_for(lambda: self.metric("oarsman_pod_frozen") == pods, f"{pods} frozen pods", TIMEOUT_S + pods, 0.2)
 
     def pids(self, name: str) -> list[str]:
         return re.findall(rf"^(\d+) {name}$", self.tool("processes"), re.MULTILINE)

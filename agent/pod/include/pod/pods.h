@@ -20,7 +20,7 @@ extern struct metric pods_start_seconds; /* from a pod's arrival until it runs *
 extern struct metric pods_work_seconds;  /* by operation_type: "create" is the same, and "sync" is one pass */
 /* The duration and the period of the check of all logs, which is the only regular visit of all containers. */
 extern struct metric pods_log_check_seconds, pods_log_check_interval_seconds;
-extern struct metric pods_sleeps, pods_wakeups;
+extern struct metric pods_sleeps, pods_wakeups, pods_thaws;
 
 /* ---- Lifetime ---- */
 
@@ -96,6 +96,11 @@ void pods_on_changed(struct pods *p, pods_reconciled_fn fn, void *user);
 
 /* ---- Views ---- */
 
+struct pod_sleep_view {
+    bool is_asleep;
+    int64_t frozen_boot_ns; /* since when it is frozen; 0 if it runs */
+};
+
 struct pod_view { /* borrowed until the next round of the loop */
     const char *uid, *namespace_, *name;
     struct k8s_object *object;           /* NULL for an orphan */
@@ -105,9 +110,9 @@ struct pod_view { /* borrowed until the next round of the loop */
     const struct k8s_pod_status *status; /* the latest; NULL before the first one */
     const char *sandbox_id;              /* NULL if no sandbox is ready */
     const char *waits_for;               /* a sentence that says why the pod makes no progress, or NULL */
-    int64_t asleep_boot_ns;              /* since when it sleeps; 0 if it is awake */
-    bool has_volumes;                    /* Its volumes have been mounted. */
-    bool is_evicted;                     /* by eviction, not by preemption or a shutdown */
+    struct pod_sleep_view sleep;
+    bool has_volumes;  /* Its volumes have been mounted. */
+    bool is_evicted;   /* by eviction, not by preemption or a shutdown */
     bool is_abandoned; /* It has been removed and has stopped, but its quarantine prevents the cleanup. */
     bool is_cleaned;   /* It has ended, and has no sandbox, container or volume left. */
     /* See pod_record_is_remnant(). If a source wants the pod again, it starts as a new one once this one has gone. */

@@ -83,7 +83,9 @@ void rt_fake_faults(struct rt_fake *f, const struct rt_fake_faults *faults);
 /* Things that happen by themselves. -ENOENT: no such container or sandbox. */
 int rt_fake_lose_supervisor(struct rt_fake *f, const char *container_id); /* state UNKNOWN, event SUPERVISOR_LOST */
 int rt_fake_break_sandbox(struct rt_fake *f, const char *sandbox_id);     /* NOTREADY, its containers end with 137 */
-void rt_fake_traffic(struct rt_fake *f, const char *sandbox_id); /* A packet arrives. The sandbox must exist. */
+/* For these two, the sandbox must exist. The first delivers a request. */
+void rt_fake_traffic(struct rt_fake *f, const char *sandbox_id, const char *source, uint16_t port);
+void rt_fake_set_connected(struct rt_fake *f, const char *sandbox_id, bool has_connection);
 /* The machine restarts: containers end with 255 and no event, sandboxes are NOTREADY, operations
  * are dropped. */
 void rt_fake_reboot(struct rt_fake *f);

@@ -1,53 +1,96 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sleep.h - when an idle pod sleeps, and when the agent wakes it. Pure.
+ * sleep.h - when an idle pod sleeps, and when it wakes. Pure.
  *
- * The runtime stores whether a pod is asleep, and wakes it for traffic by itself. The agent only keeps a history of
- * activity, in memory. Without one, the idle time starts again, so a restart can only delay a sleep.
+ *              idle time: trim                 no packet, no connection
+ *     AWAKE ───────────────────▶ RECLAIMED ───────────────────────────▶ FROZEN
+ *           ◀───────────────────  ↺ trim   ◀───────────────────────────
+ *              a user, or work                 any packet, or its timers
  *
- * The CPU time of a pod does not count while a probe runs. That could hide other work, so the probes pause at the end
- * of the idle time, and the last sample includes a period without them.
+ * A pod is *asleep* in both later stages. A *trim* moves the memory of a running pod to swap. The runtime stores
+ * whether a pod is frozen, and thaws it for a packet by itself. The agent keeps the rest in memory.
+ *
+ * The CPU time of a pod does not count while a probe runs. That could hide other work, so the probes pause before each
+ * step to a later stage, and the last sample includes a period without them.
  */
 #pragma once
 
-#include "base/err.h"
 #include "decide/observed.h"
+#include "decide/sleep_request.h"
 
-#define SLEEP_ANNOTATION "oarsman.dev/sleep-after"
-#define SLEEP_CONDITION  "oarsman.dev/Sleeping"
+#define SLEEP_CONDITION "oarsman.dev/Sleeping"
 
-/* Returns the requested idle time, 0 if there is none, or an error. The RuntimeClass may be NULL. */
-int64_t sleep_after_ms(const struct k8s_object_meta *pod, const struct k8s_object_meta *class, struct err *err);
-/* Returns true if the pod is Ready, and the agent has nothing to do in its containers. */
+/* Returns true if the pod is Ready, and the agent has nothing to do in its containers except for a resize. */
 bool sleep_pod_is_settled(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *observed);
 
-struct sleep_history {       /* All zero at first. */
-    int64_t active_boot_ns;  /* the start of the idle time; 0: it starts with the next sample */
-    int64_t sampled_boot_ns; /* the last sample */
-    int64_t probed_boot_ns;  /* the end of the last probe */
-    int64_t asleep_boot_ns;  /* the start of the current sleep; 0 while the pod is awake */
-    int64_t woke_boot_ns;
-    int64_t failed_boot_ns;
-    int64_t budget_boot_ns;  /* when the budget for showing a sleep is full again */
-    uint64_t cpu_total_ns;   /* the last reading */
-    uint64_t cpu_own_ns;     /* since the last sample, outside of probes */
-    uint64_t active_samples; /* since the last sleep */
-    bool is_probing;
-    bool is_shown; /* The pod's condition shows the sleep. */
+enum sleep_stage { SLEEP_AWAKE, SLEEP_RECLAIMED, SLEEP_FROZEN };
+
+enum sleep_cause { /* of the last activity */
+                   SLEEP_BY_NOTHING,
+                   SLEEP_BY_TRAFFIC,
+                   SLEEP_BY_CPU,
+                   SLEEP_BY_OPERATION,
+                   SLEEP_BY_FAULT,
 };
 
-/* cpu_total_ns is the CPU time of the pod's cgroup, or 0 if that is unknown. Returns true if the pod was active. */
-bool sleep_note_sample(struct sleep_history *h, bool had_traffic, uint64_t cpu_total_ns, int64_t now_boot_ns);
-void sleep_note_probing(struct sleep_history *h, bool is_probing, uint64_t cpu_total_ns, int64_t now_boot_ns);
-void sleep_note_activity(struct sleep_history *h);
-void sleep_note_failure(struct sleep_history *h, int64_t now_boot_ns);
-/* Takes the state that the runtime lists. It precedes each sleep_next_step(). */
-void sleep_note_state(struct sleep_history *h, bool is_asleep, int64_t now_boot_ns);
+struct sleep_history {        /* All zero at first. A time is 0 if the event has not happened. */
+    int64_t active_boot_ns;   /* the start of the idle time; 0: it starts with the next sample */
+    int64_t packet_boot_ns;   /* the last sample with a packet of any kind */
+    int64_t sampled_boot_ns;  /* the last sample */
+    int64_t probed_boot_ns;   /* the end of the last probe */
+    int64_t asleep_boot_ns;   /* the start of the current sleep */
+    int64_t frozen_boot_ns;   /* the start of the current freeze */
+    int64_t trimmed_boot_ns;  /* the end of the last trim */
+    int64_t thawed_boot_ns;   /* the last thaw */
+    int64_t refreeze_boot_ns; /* No freeze is tried before this. */
+    int64_t failed_boot_ns;
+    int64_t budget_boot_ns; /* when the budget for showing a sleep is full again */
+    int64_t window_boot_ns; /* the start of the time over which the CPU usage is averaged */
 
-enum sleep_act { SLEEP_NONE, SLEEP_SAMPLE, SLEEP_FREEZE, SLEEP_WAKE };
+    uint64_t cpu_total_ns;  /* the last reading */
+    uint64_t cpu_own_ns;    /* since the last sample, outside of probes */
+    uint64_t cpu_window_ns; /* likewise, since window_boot_ns */
+    int64_t resident_bytes; /* at the last sample */
+    int64_t settled_bytes;  /* what the pod has taken back soon after its last trim; 0: not known yet */
+
+    uint64_t active_samples; /* since the last sleep */
+    uint64_t wakeups;
+    unsigned refused_freezes; /* since the last packet */
+    enum sleep_cause cause;
+    bool is_calm; /* The last sample had little CPU usage. */
+    bool is_probing;
+    bool runs_timers; /* The last thaw was for that. */
+    bool is_shown;    /* The pod's condition shows the sleep. */
+};
+
+enum sleep_stage sleep_stage_of(const struct sleep_history *h);
+
+struct sleep_sample {
+    bool had_user, had_packets, is_incomplete; /* See struct rt_activity. */
+    uint64_t cpu_total_ns;                     /* of the pod's cgroup; 0: unknown */
+    int64_t resident_bytes;
+};
+/* Returns why the pod was active. */
+enum sleep_cause sleep_note_sample(struct sleep_history *h, int64_t after_ms, const struct sleep_sample *sample,
+                                   int64_t now_boot_ns);
+void sleep_note_probing(struct sleep_history *h, bool is_probing, uint64_t cpu_total_ns, int64_t now_boot_ns);
+/* The idle time starts again. The pod wakes at once, or if it is frozen, with its thaw. */
+void sleep_note_activity(struct sleep_history *h, enum sleep_cause cause);
+void sleep_note_failure(struct sleep_history *h, int64_t now_boot_ns);
+/* The pod is asleep from now on, unless it was active during the trim. */
+void sleep_note_trim(struct sleep_history *h, int64_t now_boot_ns);
+void sleep_note_refused_freeze(struct sleep_history *h, int64_t after_ms, int64_t now_boot_ns);
+void sleep_note_thaw(struct sleep_history *h, bool is_for_timers, int64_t now_boot_ns);
+/* The pod has been asleep under an earlier agent. */
+void sleep_restore(struct sleep_history *h, int64_t now_boot_ns);
+/* Takes the state that the runtime lists. It precedes each sleep_next_step(). */
+void sleep_note_state(struct sleep_history *h, bool is_frozen, int64_t now_boot_ns);
+
+enum sleep_act { SLEEP_NONE, SLEEP_SAMPLE, SLEEP_TRIM, SLEEP_TRIM_AGAIN, SLEEP_FREEZE, SLEEP_THAW, SLEEP_WAKE };
 
 struct sleep_input {
     int64_t after_ms; /* 0: unknown, so the pod stays as it is */
+    bool may_freeze;
     bool must_be_awake;
     enum sleep_act in_flight;
     int64_t now_boot_ns;

@@ -151,11 +151,12 @@ struct pods {
     const struct pod_providers *providers;
     struct map workers; /* by UID */
     /* A node can have thousands of finished pods. Whatever runs for each pod or event uses one of these indexes. */
-    struct map active;      /* by UID: the pods that were not finished at their last pass */
-    struct map by_name;     /* by "namespace/name": the first of a chain */
-    struct list waiting;    /* the pods that wait for admission or for a resize */
-    struct list dirty;      /* the pods that need a pass */
-    struct map quarantined; /* by UID; see manager/quarantine.c */
+    struct map active;            /* by UID: the pods that were not finished at their last pass */
+    struct map by_name;           /* by "namespace/name": the first of a chain */
+    struct list waiting;          /* the pods that wait for admission or for a resize */
+    struct list dirty;            /* the pods that need a pass */
+    struct map quarantined;       /* by UID; see manager/quarantine.c */
+    struct map asleep_by_address; /* sleep.c */
     uint64_t last_reservation;
     struct loop_defer round;
     struct list detached_tasks; /* those whose worker has been freed */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * waker.h - the process that freezes an idle pod and thaws it for the next packet, and the calls of its clients.
+ * waker.h - the process that observes, trims, freezes and thaws one pod, and the calls of its clients.
  *
  * dir is always the sandbox's directory. A connection carries one request. A waker outlives an upgrade of the agent,
  * so the messages must stay compatible.
@@ -11,16 +11,23 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "rt/activity.h"
 
 #define WAKER_COMMAND "waker" /* oarsman-run waker DIR CGROUP-VERSION FREEZER-CGROUP MEMORY-CGROUP */
 enum { WAKER_LISTENER_FD = 3 };
 
 enum waker_verb {
-    WAKER_ACTIVITY = 1, /* The response is 1 if there was traffic since the last such request, and otherwise 0. */
-    WAKER_SLEEP = 2,    /* After the response 0, the connection continues as for WAKER_WATCH. */
-    WAKER_WATCH = 3,    /* The response comes once the pod is awake, and is an enum waker_cause. */
+    WAKER_ACTIVITY = 1, /* For agents of 0.3.0: the response is 1 if there was a packet since the last one, or 0. */
+    WAKER_FREEZE_CONNECTED = 2, /* After the response 0, the connection continues as for WAKER_WATCH. */
+    WAKER_WATCH = 3,            /* The response comes once the pod is thawed, and is an enum waker_cause. */
     WAKER_WAKE = 4,
     WAKER_QUIT = 5,
+    /* A waker of 0.3.0 responds to the rest with -ENOSYS. */
+    WAKER_SAMPLE = 6,
+    WAKER_FREEZE = 7, /* like WAKER_FREEZE_CONNECTED */
+    WAKER_TRIM = 8,   /* The response comes at the end of the trim. Closing the connection ends it early. */
+    WAKER_TRIM_AGAIN = 9,
+    WAKER_TRIM_URGENT = 10,
 };
 enum waker_cause { WAKER_BY_TRAFFIC, WAKER_BY_OPERATION, WAKER_BY_FAULT };
 
@@ -31,6 +38,9 @@ int waker_listen(const char *dir, struct err *err); /* Returns the descriptor fo
 /* Returns the connection, without blocking. -ESRCH: the pod has no waker. */
 int waker_send(const char *dir, enum waker_verb verb, int64_t idle_ms, struct err *err);
 int waker_receive(int connection, int timeout_ms, struct err *err); /* Returns the response. */
+/* Blocks until the waker has responded. */
+int waker_sample(const char *dir, const struct rt_monitoring *monitoring, int timeout_ms, struct rt_activity *ret,
+                 struct err *err);
 
 /* These two return true if they cannot tell. */
 bool waker_was_started(const char *dir);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_waker.c - the packet filter, which the kernel runs on a socket pair, and the recovery from a waker's death. */
+/* test_waker.c - packets, connections, and the recovery from a waker's death. The filter runs on a socket pair. */
 #include <fcntl.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
@@ -73,6 +73,97 @@ FACT(only_packets_for_the_application_are_traffic)
                 filter_accepts(c, families[i], true) != (effect != IGNORED))
                 fail_msg("%s, family %#x", c->name, families[i]);
         }
+}
+
+static const struct request_case {
+    const char *name;
+    const char *payload;
+    enum packet_kind kind;
+    uint16_t port, source_port;
+    uint8_t protocol, ttl, source; /* the last byte of the address */
+} request_cases[] = {
+    { "request", "GET / HTTP/1.1", PACKET_REQUEST_IF_LISTENING, .port = 80 },
+    { "connection without data", "", PACKET_BACKGROUND, .port = 80 },
+    { "metrics port", "hello", PACKET_BACKGROUND, .port = 9187 },
+    { "scrape", "GET /metrics HTTP/1.1", PACKET_BACKGROUND, .port = 80 },
+    { "scrape with a query", "HEAD /metrics?a=b HTTP/1.1", PACKET_BACKGROUND, .port = 80 },
+    { "longer path", "GET /metrics/mine HTTP/1.1", PACKET_REQUEST_IF_LISTENING, .port = 80 },
+    { "path that is cut off", "GET /metrics", PACKET_REQUEST_IF_LISTENING, .port = 80 },
+    { "other method", "POST /metrics HTTP/1.1", PACKET_REQUEST_IF_LISTENING, .port = 80 },
+    { "HAProxy", "OPTIONS / HTTP/1.0", PACKET_BACKGROUND, .port = 80 },
+    { "listed source", "hello", PACKET_BACKGROUND, .port = 80, .source = 0x83 },
+    { "another pod's probe", "hello", PACKET_BACKGROUND, .port = 80, .ttl = RT_PROBE_TTL - 1 },
+    { "datagram", "", PACKET_REQUEST, .port = 53, .source_port = 40000, .protocol = IPPROTO_UDP },
+    { "DNS reply", "", PACKET_BACKGROUND, .port = 40000, .source_port = 53, .protocol = IPPROTO_UDP },
+};
+
+/* The source is 0.0.0.N or ::N, and the packet has padding. */
+static void check_request(const struct request_case *c, bool v6)
+{
+    const struct rt_monitoring monitoring = {
+        .ports = { 9000, 9187 },
+        .sources = { { ip_address_parse("0.0.0.128"), 25 }, { ip_address_parse("::80"), 121 } },
+        .paths = { "/healthz", "/metrics" },
+    };
+    uint8_t packet[PACKET_HEAD_BYTES] = { v6 ? 0x60 : 0x46 }, *tcp = packet + (v6 ? 40 : 24);
+    const uint16_t ports[] = { htons(c->source_port), htons(c->port) };
+    struct ip_endpoint flow;
+
+    packet[v6 ? 5 : 3] = (uint8_t)((v6 ? 32 : 56) + strlen(c->payload));
+    packet[v6 ? 6 : 9] = c->protocol ? c->protocol : IPPROTO_TCP;
+    packet[v6 ? 7 : 8] = c->ttl;
+    packet[v6 ? 23 : 15] = c->source;
+    memcpy(tcp, ports, sizeof(ports));
+    tcp[12] = 8 << 4;
+    memcpy(tcp + 32, c->payload, strlen(c->payload) + 1);
+    if (packet_classify(packet, sizeof(packet), &monitoring, &flow) != c->kind)
+        fail_msg("%s, IPv%d", c->name, v6 ? 6 : 4);
+    assert_int_equal(flow.address.len, v6 ? 16 : 4);
+    if (c->kind != PACKET_BACKGROUND)
+        assert_int_equal(flow.port, c->port);
+}
+
+FACT(monitoring_is_not_a_request)
+{
+    for (size_t i = 0; i < ARRAY_LEN(request_cases); i++) {
+        check_request(&request_cases[i], false);
+        check_request(&request_cases[i], true);
+    }
+}
+
+FACT(connections_prevent_a_trim_or_a_freeze)
+{
+    enum { IDLE_MS = 1000 };
+    static const struct {
+        const char *name;
+        struct connection connection;
+        bool is_in_use, is_streaming;
+    } cases[] = {
+        { "silent", { .is_accepted = true, .sent_ms = 2000, .received_ms = 2001 }, false, false },
+        { "scraped", { .is_accepted = true, .sent_ms = 900, .received_ms = 1100 }, true, false },
+        { "event stream", { .is_accepted = true, .sent_ms = 900, .received_ms = 9000 }, true, true },
+        { "stalled",
+          { .is_accepted = true, .has_unsent_data = true, .sent_ms = 5000, .received_ms = 9000 },
+          true,
+          true },
+        { "owes a response", { .is_accepted = true, .sent_ms = 9000, .received_ms = 8000 }, true, false },
+        { "has got its response", { .sent_ms = 9000, .received_ms = 8000 }, false, false },
+        { "sidecar's pool",
+          { .is_accepted = true, .is_internal = true, .sent_ms = 900, .received_ms = 9000 },
+          true,
+          false },
+        { "handshake", { .is_opening = true, .sent_ms = 9000, .received_ms = 9000 }, true, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct connection *c = &cases[i].connection;
+
+        assert_true(connection_matches(c, CONNECTION_IS_OPEN, IDLE_MS));
+        if (connection_matches(c, CONNECTION_IS_IN_USE, IDLE_MS) != cases[i].is_in_use)
+            fail_msg("%s: in use", cases[i].name);
+        if (connection_matches(c, CONNECTION_IS_STREAMING, IDLE_MS) != cases[i].is_streaming)
+            fail_msg("%s: streaming", cases[i].name);
+    }
 }
 
 FACT(an_operation_thaws_the_pod_once_its_waker_has_died)
