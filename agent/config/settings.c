@@ -321,6 +321,9 @@ const struct setting settings[] = {
       .help = "check startup and readiness probes between their periods until they first succeed" },
     { OARSMAN("podSleep"), BOOL(pod_sleep), .flag = "pod-sleep", .fallback = "false",
       .help = "let idle pods sleep if the annotation oarsman.dev/sleep-after requests it" },
+    { OARSMAN("podSleepOvercommit"), INT(pod_sleep_overcommit, 1, 100), .flag = "pod-sleep-overcommit", .fallback = "1",
+      .help =
+          "offer the scheduler what sleeping pods do not use, up to this many times the allocatable CPU and memory" },
     { OARSMAN("stallTimeout"), DURATION(stall_timeout_ms, 2000, 3600000), .flag = "stall-timeout", .fallback = "1m",
       .help = "time after which blocked workers make /healthz fail and the node NotReady; a blocked event loop gets "
               "half of it" },

@@ -697,6 +697,12 @@ static void check_nri(const struct check *k)
             REFUSE(k, nri_rejected_adjustments, "unknown kind of adjustment \"%s\"", *kind);
 }
 
+static void check_sleep_overcommit(const struct check *k)
+{
+    if (k->c->pod_sleep_overcommit > 1 && !k->c->pod_sleep)
+        REFUSE(k, pod_sleep_overcommit, "needs podSleep");
+}
+
 void config_check(const struct config *c, struct findings *findings)
 {
     const struct check k = { c, findings };
@@ -727,6 +733,7 @@ void config_check(const struct config *c, struct findings *findings)
     check_cri_endpoint(&k);
     check_rlimits(&k);
     check_nri(&k);
+    check_sleep_overcommit(&k);
     check_allowed_sysctls(&k);
     check_reserved(&k, &c->kube_reserved);
     check_reserved(&k, &c->system_reserved);

@@ -16,5 +16,5 @@ spec:
       readinessProbe:
         httpGet: { port: 8080 }
       resources:
-        requests: { cpu: 1m, memory: 2Mi } # The scheduler counts these while the pod sleeps.
+        requests: { cpu: 100m, memory: 16Mi } # What it needs when it is awake
         limits: { memory: 64Mi }

@@ -181,6 +181,11 @@ void measure_set_memory_alarm(struct measurer *m, int64_t bytes)
     (void)bytes;
 }
 
+void node_set_offer(struct node *n, int64_t cpu_milli, int64_t memory_bytes)
+{
+    (void)n, (void)cpu_milli, (void)memory_bytes;
+}
+
 void node_status_soon(struct node *n)
 {
     (void)n;

@@ -88,10 +88,10 @@ static uint64_t meter_cpu(struct pod_meter *m, const struct rt_sandbox *sandbox)
     return pod.cpu_ns;
 }
 
-static uint64_t meter_memory(struct pod_meter *m, const struct rt_sandbox *sandbox)
+static struct pod_memory meter_memory(struct pod_meter *m, const struct rt_sandbox *sandbox)
 {
     (void)m, (void)sandbox;
-    return pod.resident_bytes;
+    return (struct pod_memory){ .resident_bytes = (int64_t)pod.resident_bytes };
 }
 
 static void restart_agent(void)
@@ -104,7 +104,7 @@ static void begin_world(uint64_t seed)
 {
     static const struct world_extension extension = { ignore_change, ignore_change, ignore_change, ignore_fact,
                                                       check_invariants };
-    static struct pod_meter meter = { .cpu_time = meter_cpu, .working_set = meter_memory };
+    static struct pod_meter meter = { .cpu_time = meter_cpu, .memory = meter_memory };
 
     pod = (struct sleeper){ .cpu_ns = 1 };
     world_init(&world, seed);

@@ -94,6 +94,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .old_logs_bytes = c->old_logs_bytes,
         .max_boost_ms = c->max_boost_ms,
         .allows_sleep = c->pod_sleep,
+        .overcommit_factor = c->pod_sleep_overcommit,
         .image_access = { .mode = rt_access_mode_from_name(config_image_verification_policy(c)),
                           .allowlist = (const char *const *)c->image_verification_allowlist },
         .compute = { .memory_capacity_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),
@@ -146,9 +147,18 @@ static void on_volume_damaged(void *pods, const char *uid)
     pods_refs_changed(pods, uid);
 }
 
+static struct pod_memory runner_pod_memory(struct pod_meter *m, const struct rt_sandbox *sandbox)
+{
+    const struct runner *r = container_of(m, struct runner, meter);
+    uint64_t swap_bytes;
+    const uint64_t resident_bytes = node_cgroups_pod_working_set(r->cgroups, sandbox, &swap_bytes);
+
+    return (struct pod_memory){ (int64_t)resident_bytes, (int64_t)swap_bytes };
+}
+
 static uint64_t runner_pod_working_set(struct pod_meter *m, const struct rt_sandbox *sandbox)
 {
-    return node_cgroups_pod_working_set(container_of(m, struct runner, meter)->cgroups, sandbox);
+    return (uint64_t)runner_pod_memory(m, sandbox).resident_bytes;
 }
 
 static uint64_t runner_pod_cpu_time(struct pod_meter *m, const struct rt_sandbox *sandbox)
@@ -174,6 +184,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
     r->csi = o->csi;
     r->cgroups = o->cgroups;
     r->meter.working_set = runner_pod_working_set;
+    r->meter.memory = runner_pod_memory;
     r->meter.cpu_time = runner_pod_cpu_time;
     r->checks = checks_new(loop, o->runtime->containers);
     if (o->config->pod_sleep)

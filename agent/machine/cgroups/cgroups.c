@@ -141,15 +141,20 @@ int64_t node_cgroups_working_set(const struct node_cgroups *c, struct rt_runtime
     return all.known ? (int64_t)all.used.memory_working_set_bytes : -1;
 }
 
-uint64_t node_cgroups_pod_working_set(const struct node_cgroups *c, const struct rt_sandbox *sandbox)
+uint64_t node_cgroups_pod_working_set(const struct node_cgroups *c, const struct rt_sandbox *sandbox,
+                                      uint64_t *ret_swap_bytes)
 {
+    *ret_swap_bytes = 0;
     if (str_empty(sandbox->cgroup))
         return 0;
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     const struct rt_cgroups *tree = sandbox->cgroup_is_absolute ? rt_cgroups_without_prefix(c->tree, arena) : c->tree;
     const struct rt_usage_group pod = rt_usage_group(tree, sandbox->cgroup, arena, false);
 
-    return pod.known ? pod.used.memory_working_set_bytes : 0;
+    if (!pod.known)
+        return 0;
+    *ret_swap_bytes = pod.used.memory_swap_bytes;
+    return pod.used.memory_working_set_bytes;
 }
 
 uint64_t node_cgroups_pod_cpu_ns(const struct node_cgroups *c, const struct rt_sandbox *sandbox)

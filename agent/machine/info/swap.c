@@ -56,6 +56,15 @@ double machine_swap_cost(const char *proc)
     return used > 0 ? (double)MIN(pool, used) / (double)used : 0;
 }
 
+int64_t machine_swap_free_bytes(const char *proc)
+{
+    AUTO(buf_done) struct buf meminfo = BUF_INIT(TEXT_BYTES);
+
+    (void)machine_read_below(proc, "meminfo", &meminfo, NULL);
+    const int64_t bytes = meminfo_bytes(buf_str(&meminfo), "SwapFree");
+    return MAX(bytes, 0);
+}
+
 struct swap_areas {
     long long size_kib, used_kib;
     bool zram_is_first;

@@ -91,6 +91,21 @@ static bool eviction_may_evict(const struct eviction *e, const struct pod_view *
     return pod->allocated && is_alive && !pod->is_evicted && !victims_contain(&e->victims, pod->uid);
 }
 
+/* ---- sleeping pods ---- */
+
+static void eviction_inform_sleepers(struct eviction *e)
+{
+    const struct pods_memory memory = {
+        .headroom_bytes = thresholds_memory_headroom(&e->thresholds, &e->observed),
+        .swap_free_bytes = e->observed.swap_free_bytes,
+        .swap_cost = e->observed.swap_cost,
+    };
+    struct overcommit_amounts offer;
+
+    if (pods_update_offer(e->pods, &memory, &offer))
+        node_set_offer(e->node, offer.cpu_milli, offer.memory_bytes);
+}
+
 /* ---- conditions ---- */
 
 static void eviction_publish_conditions(struct eviction *e)
@@ -117,6 +132,8 @@ static bool eviction_observe(struct eviction *e, struct shortage *ret)
         if (before.of[signal].capacity > 0 && before.of[signal].available >= 0 && e->observed.of[signal].available < 0)
             log_warn(mod, "cannot measure a signal; its condition stays as it is", "signal=%s",
                      eviction_signal_name(signal));
+    if (e->settings->allows_sleep)
+        eviction_inform_sleepers(e);
     memcpy(conditions, e->thresholds.conditions, sizeof(conditions));
     const bool is_short = thresholds_update(&e->thresholds, &e->observed, ret);
     if (memcmp(conditions, e->thresholds.conditions, sizeof(conditions)) != 0)
@@ -472,11 +489,14 @@ void eviction_watch_node(struct eviction *e, struct node *node, struct image_gc 
     eviction_warn_of_ignored(&e->config->eviction_hard);
     eviction_warn_of_ignored(&e->config->eviction_soft);
     measure_notify_low_memory(e->measurer, eviction_on_low_memory, e);
+    if (e->settings->allows_sleep)
+        pods_on_memory_check(e->pods, eviction_on_low_memory, e);
     loop_timer_start(&e->check_timer, 0);
 }
 
 void eviction_unwatch_node(struct eviction *e)
 {
+    pods_on_memory_check(e->pods, NULL, NULL);
     e->node = NULL;
     e->image_gc = NULL;
     e->events = e->victims.events = NULL;

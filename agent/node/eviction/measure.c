@@ -75,6 +75,10 @@ void measure_signals(struct measurer *m, struct observations *ret)
     };
     if (used >= 0)
         ret->of[SIGNAL_PODS_MEMORY] = (struct observation){ limit > used ? limit - used : 0, limit };
+    if (m->config->pod_sleep) {
+        ret->swap_free_bytes = machine_swap_free_bytes("/proc");
+        ret->swap_cost = machine_swap_cost("/proc");
+    }
     /* A Wasm compiler can use up a small virtual node. The kernel then kills it, and no pod needs to be evicted. */
     if (m->config->virtual_node)
         ret->of[SIGNAL_MEMORY] = ret->of[SIGNAL_PODS_MEMORY];

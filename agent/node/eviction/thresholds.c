@@ -200,3 +200,22 @@ int64_t thresholds_pods_memory_bytes(const struct thresholds *t, int64_t limit_b
     }
     return reserve < limit_bytes ? limit_bytes - reserve : 0;
 }
+
+int64_t thresholds_memory_headroom(const struct thresholds *t, const struct observations *now)
+{
+    int64_t least = INT64_MAX;
+
+    for (enum eviction_signal signal = SIGNAL_MEMORY; signal <= SIGNAL_PODS_MEMORY; signal++)
+        if (observation_is_known(&now->of[signal]) && now->of[signal].available < least)
+            least = now->of[signal].available;
+    for (size_t i = 0; i < t->len; i++) {
+        const struct observation *o = &now->of[t->items[i].signal];
+
+        if (signals[t->items[i].signal].resource != RESOURCE_MEMORY || !observation_is_known(o))
+            continue;
+        const int64_t headroom = o->available - threshold_target(&t->items[i], o->capacity);
+        if (headroom < least)
+            least = headroom;
+    }
+    return least;
+}

@@ -31,7 +31,9 @@ struct observations {
     struct observation {
         int64_t available, capacity; /* Both are -1 if the measurement has failed. */
     } of[SIGNAL_NR];
-    bool dedicated_imagefs; /* Images and writable layers are on another file system than volumes. */
+    bool dedicated_imagefs;  /* Images and writable layers are on another file system than volumes. */
+    int64_t swap_free_bytes; /* This and the next are 0 unless pods may sleep. */
+    double swap_cost;        /* See machine_swap_cost(). */
     int64_t boot_ms;
 };
 
@@ -77,3 +79,5 @@ int64_t thresholds_check_interval_ms(const struct thresholds *t, int64_t cpus, c
                                      const struct observations *now);
 /* Returns the memory usage of all pods at which they reach their first threshold, or limit_bytes if they have none. */
 int64_t thresholds_pods_memory_bytes(const struct thresholds *t, int64_t limit_bytes);
+/* Returns the memory that is available above the nearest threshold, or INT64_MAX if none could be measured. */
+int64_t thresholds_memory_headroom(const struct thresholds *t, const struct observations *now);

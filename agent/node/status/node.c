@@ -83,7 +83,7 @@ static bool addresses_are_equal(const struct k8s_node_status *a, const struct k8
 static void node_notify(struct node *n, bool anyway)
 {
     const struct k8s_node *now = node_of(n->object), *before = node_of(n->notified);
-    const struct k8s_resource_list *allocatable = &n->status.allocatable;
+    const struct k8s_resource_list *allocatable = &n->real_allocatable;
     bool resources = allocatable->len > 0 && !json_equal(&k8s_resource_list_type, allocatable, &n->allocatable);
     bool object = now && (anyway || !before || !str_eq(now->metadata.uid, before->metadata.uid) ||
                           !json_equal(&json_map_type, &now->metadata.labels, &before->metadata.labels) ||
@@ -317,7 +317,7 @@ struct node *node_new(const struct node_opts *opts)
     node_note_runtime_health(n);
     node_measure(n);
     node_build_status(n, true);
-    keep_allocatable(n, &n->status.allocatable);
+    keep_allocatable(n, &n->real_allocatable);
     node_record(n, EVENT_NORMAL, "Starting", "Starting kubelet.");
     AUTO(free) char *selector = xasprintf("metadata.name=%s", n->facts->name);
     k8s_watch_init(&n->watch, node_on_change, node_on_listed, node_on_trouble);
@@ -404,6 +404,13 @@ const struct k8s_node *node_object(const struct node *n)
 const struct k8s_node *node_latest_object(const struct node *n)
 {
     return n->notified ? node_of(n->object ? n->object : n->notified) : NULL;
+}
+
+void node_set_offer(struct node *n, int64_t cpu_milli, int64_t memory_bytes)
+{
+    n->offered_cpu_milli = cpu_milli;
+    n->offered_memory_bytes = memory_bytes;
+    node_status_soon(n);
 }
 
 const struct k8s_resource_list *node_allocatable(const struct node *n)

@@ -33,6 +33,10 @@ void node_resources(const struct machine_facts *facts, const struct config *conf
                     struct arena *arena, struct k8s_resource_list *ret_capacity,
                     struct k8s_resource_list *ret_allocatable);
 
+/* Returns a copy of the list with that much more CPU and memory. */
+struct k8s_resource_list node_with_offer(const struct k8s_resource_list *list, int64_t cpu_milli, int64_t memory_bytes,
+                                         struct arena *arena);
+
 /* The list with what device plugins say of their resources, capacity or allocatable; those that have gone are left
  * out. */
 struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list, const struct device_resource *devices,
@@ -220,6 +224,8 @@ struct node {
     struct arena *status_arena;
     struct k8s_node_status status; /* as sent or about to be sent last; parts lie in status_arena and in status_of */
     struct k8s_object *status_of;
+    int64_t offered_cpu_milli, offered_memory_bytes; /* See node_set_offer(). */
+    struct k8s_resource_list real_allocatable;       /* that of status without the offer, in the same arena */
     struct arena *allocatable_arena;
     struct k8s_resource_list allocatable;
     struct node_listing *listing; /* NULL: none is under way */

@@ -67,8 +67,10 @@ static void fill_in_use(const struct node *n, struct arena *arena, struct k8s_no
 
 static const struct k8s_node_status no_status;
 
-static void status_compute(const struct node *n, const struct k8s_node_status *before, int64_t wall_ns, bool beat,
-                           struct arena *arena, struct k8s_node_status *ret)
+/* Returns the real allocatable resources, which are in the arena. */
+static struct k8s_resource_list status_compute(const struct node *n, const struct k8s_node_status *before,
+                                               int64_t wall_ns, bool beat, struct arena *arena,
+                                               struct k8s_node_status *ret)
 {
     struct rt_runtime *rt = n->opts.runtime;
     const struct device_resource *devices = NULL;
@@ -105,6 +107,9 @@ static void status_compute(const struct node *n, const struct k8s_node_status *b
     }
     if (n->opts.volumes_in_use)
         fill_in_use(n, arena, ret);
+    const struct k8s_resource_list real = ret->allocatable;
+    ret->allocatable = node_with_offer(&real, n->offered_cpu_milli, n->offered_memory_bytes, arena);
+    return real;
 }
 
 /* Returns a hash of the patch that the stored status needs, or 0 if it needs none. The time is not part of it. */
@@ -114,7 +119,7 @@ static uint64_t status_difference(const struct node *n, const struct k8s_node_st
     AUTO(buf_done) struct buf patch = BUF_TEXT;
     struct k8s_node_status desired;
 
-    status_compute(n, stored, NS_PER_S, false, arena, &desired);
+    (void)status_compute(n, stored, NS_PER_S, false, arena, &desired);
     if (!k8s_patch_diff(K8S_STRATEGIC_MERGE_PATCH, &k8s_node_status_type, stored, &desired, &patch))
         return 0;
     return json_hash_string(buf_str(&patch));
@@ -145,7 +150,8 @@ void node_build_status(struct node *n, bool beat)
     n->status_arena = arena_new(NODE_ARENA_BYTES);
     n->status_images = n->images_arena ? arena_ref(n->images_arena) : NULL;
     n->status_of = n->object ? k8s_object_ref(n->object) : NULL;
-    status_compute(n, now ? &now->status : &no_status, clock_wall_ns(), beat, n->status_arena, &n->status);
+    n->real_allocatable =
+        status_compute(n, now ? &now->status : &no_status, clock_wall_ns(), beat, n->status_arena, &n->status);
     bool ready = node_status_ready(&n->status);
     if (ready != n->ready)
         log_info("node", ready ? "ready" : "not ready", "node=%s reason=" LOG_Q, n->facts->name,

@@ -146,6 +146,26 @@ void node_resources(const struct machine_facts *facts, const struct config *conf
     *ret_allocatable = merged(allocatable, before_allocatable, arena);
 }
 
+struct k8s_resource_list node_with_offer(const struct k8s_resource_list *list, int64_t cpu_milli, int64_t memory_bytes,
+                                         struct arena *arena)
+{
+    const struct k8s_quantity cpu = k8s_quantity_from_milli(cpu_milli, K8S_DECIMAL_SI);
+    const struct k8s_quantity memory = k8s_quantity_from_value(memory_bytes / 1024 * 1024, K8S_BINARY_SI);
+
+    if (list->len == 0 || (cpu_milli == 0 && memory_bytes == 0))
+        return *list;
+    struct k8s_resource *items = arena_copy(arena, list->items, list->len * sizeof(*items));
+    if (!items)
+        return *list;
+    for (size_t i = 0; i < list->len; i++) {
+        if (str_eq(items[i].name, "cpu"))
+            items[i].quantity = k8s_quantity_add(&items[i].quantity, &cpu);
+        else if (str_eq(items[i].name, "memory"))
+            items[i].quantity = k8s_quantity_add(&items[i].quantity, &memory);
+    }
+    return (struct k8s_resource_list){ .items = items, .len = list->len };
+}
+
 struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list, const struct device_resource *devices,
                                            size_t devices_len, bool allocatable, struct arena *arena)
 {

@@ -6,7 +6,8 @@ oarsman_component(agent_decide
           spec/app_armor.c spec/containers.c spec/memory.c spec/resources.c spec/sleep_request.c
           spec/storage.c
           admission/admission.c admission/ledger.c admission/network_pods.c admission/node_selector.c
-          admission/preemption.c admission/unknown_fields.c admission/unsupported.c admission/virtual_node.c
+          admission/overcommit.c admission/preemption.c admission/unknown_fields.c admission/unsupported.c
+          admission/virtual_node.c
           update/action.c update/observed.c update/oom.c update/reported_status.c update/restart_all.c
           update/shutdown.c update/update.c
           plan/address_wait.c plan/boost.c plan/cleanup.c plan/containers.c plan/plan.c plan/prefetch.c plan/resize.c

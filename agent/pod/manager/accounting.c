@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* accounting.c - keeps track of the resources that each pod holds or reserves, and builds the ledger for admission. */
 #include "base/mem.h"
+#include "base/str.h"
 #include "manager.h"
 #include "worker/observe.h"
 #include "worker/qos_cgroups.h"
+#include "worker/sleep.h"
 
 static bool is_admitted_and_unfinished(const struct pod_worker *w)
 {
@@ -81,14 +83,37 @@ const struct k8s_resource_list *pods_allocatable(const struct pods *p, bool with
     return arena_copy(arena, &list, sizeof(list));
 }
 
+static const struct k8s_resource_list *overcommit_allocatable(const struct k8s_resource_list *real, int64_t factor,
+                                                              struct arena *arena)
+{
+    struct k8s_resource *items = real && real->len ? arena_copy(arena, real->items, real->len * sizeof(*items)) : NULL;
+
+    if (!items)
+        return real;
+    for (size_t i = 0; i < real->len; i++) {
+        struct k8s_quantity *q = &items[i].quantity;
+
+        if (str_eq(items[i].name, "cpu"))
+            *q = k8s_quantity_from_milli(k8s_quantity_milli(q) * factor, q->format);
+        else if (str_eq(items[i].name, "memory"))
+            *q = k8s_quantity_from_value(k8s_quantity_value(q) * factor, q->format);
+    }
+    return arena_copy(arena, &(struct k8s_resource_list){ items, real->len }, sizeof(*real));
+}
+
+/* On an overcommitted node, a pod that may sleep competes with all pods for the most that the node could offer. Any
+ * other pod competes only with its like, for the real CPU and memory. */
 struct pod_ledger worker_ledger(struct pod_worker *w, const struct now *now, struct arena *arena)
 {
     const struct pods *p = w->pods;
     const struct ledger_pod claimant = worker_ledger_pod(w);
     struct pod_ledger ledger = { .is_resize = claimant.desired != NULL, .own = claimant.held };
+    const bool is_overcommitted = worker_is_overcommitted(w);
     struct pod_worker *other;
 
     ledger.allocatable = pods_allocatable(p, false, arena);
+    if (is_overcommitted)
+        ledger.allocatable = overcommit_allocatable(ledger.allocatable, p->settings->overcommit_factor, arena);
     ledger.entries = arena_alloc(arena, (map_len(&p->active) + 1) * sizeof(*ledger.entries));
     if (!ledger.entries)
         return ledger;
@@ -98,7 +123,9 @@ struct pod_ledger worker_ledger(struct pod_worker *w, const struct now *now, str
             continue;
 
         const struct ledger_pod pod = worker_ledger_pod(other);
-        const struct ledger_entry entry = ledger_entry_for(&pod, &claimant, now);
+        struct ledger_entry entry = ledger_entry_for(&pod, &claimant, now);
+        if (!is_overcommitted && worker_is_overcommitted(other))
+            entry.held.cpu_milli = entry.held.memory_bytes = 0;
         if (entry.role != LEDGER_IGNORED)
             ledger.entries[ledger.len++] = entry;
     }

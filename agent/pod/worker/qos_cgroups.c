@@ -77,7 +77,10 @@ void qos_cgroups_update(struct pods *p)
     struct rt_sandboxes *sandboxes = p->providers->runtime->sandboxes;
     if (p->qos_cgroups.in_flight || !sandboxes->ops->update_parent)
         return;
-    struct qos_groups wanted = qos_groups(p->qos_cgroups.burstable_milli, &p->settings->all_pods);
+    int64_t burstable_milli = p->qos_cgroups.burstable_milli;
+    if (p->qos_cgroups.burstable_max_milli && burstable_milli > p->qos_cgroups.burstable_max_milli)
+        burstable_milli = p->qos_cgroups.burstable_max_milli;
+    struct qos_groups wanted = qos_groups(burstable_milli, &p->settings->all_pods);
     memory_protect_qos_groups(&p->qos_cgroups.memory, &p->settings->compute.memory, &wanted);
     for (enum qos q = 0; q < QOS_NR; q++) {
         const bool is_current = !p->qos_cgroups.rewrite[q] &&

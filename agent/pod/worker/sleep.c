@@ -4,8 +4,6 @@
  *
  * The pod's actions do not wait for them, because the runtime wakes a pod for each operation that needs it.
  */
-#include "decide/sleep.h"
-
 #include <errno.h>
 
 #include "base/clock.h"
@@ -13,28 +11,16 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "sleep_private.h"
 #include "translate/translate.h"
 #include "worker/events.h"
 #include "worker/observe.h"
-#include "worker/sleep.h"
 #include "worker/task.h"
 
 enum { SAMPLE_DEADLINE_MS = 10000 };
 
 struct metric pods_sleeps = METRIC_COUNTER(""), pods_wakeups = METRIC_COUNTER("cause");
 struct metric pods_thaws = METRIC_COUNTER("cause");
-
-struct worker_sleep {
-    struct sleep_history history;
-    struct sleep_request request; /* Its idle time is also 0 if the pod cannot sleep. */
-    enum sleep_act in_flight;
-    char **addresses;         /* the pod's keys in pods->asleep_by_address; NULL while it is awake */
-    uint64_t counted_wakeups; /* in pods_wakeups */
-    bool pauses_probes;
-    bool is_wasm;       /* Its only container is WebAssembly. A handler also sleeps by itself. */
-    bool cannot_freeze; /* The runtime has said so. */
-    uint64_t warning;   /* See worker_warning_is_new(). */
-};
 
 /* The stored condition tells a restarted agent that a pod is asleep although it is not frozen. */
 static struct worker_sleep *worker_need_sleep(struct pod_worker *w)
@@ -200,8 +186,10 @@ static void sleep_count_wakeups(struct worker_sleep *s)
         [SLEEP_BY_OPERATION] = "operation", [SLEEP_BY_FAULT] = "fault",
     };
 
-    for (; s->counted_wakeups < s->history.wakeups; s->counted_wakeups++)
+    for (; s->counted_wakeups < s->history.wakeups; s->counted_wakeups++) {
         metric_count(&pods_wakeups, causes[s->history.cause]);
+        s->woke_boot_ns = clock_boot_ns();
+    }
 }
 
 /* ---- Steps ---- */
@@ -211,26 +199,32 @@ static void sleep_log_awake(const struct pod_worker *w, const char *reason)
     log_debug("pod", "not idle", "pod=%s/%s why=" LOG_Q, w->record->namespace_, w->record->name, LOG_QUOTE(reason));
 }
 
-static int64_t sleep_read_resident(const struct pod_worker *w)
+void sleep_measure_memory(struct pod_worker *w)
 {
     struct pod_meter *meter = w->pods->providers->meter;
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
 
-    return sandbox && meter ? (int64_t)meter->working_set(meter, sandbox) : 0;
+    w->sleep->memory = sandbox && meter ? meter->memory(meter, sandbox) : (struct pod_memory){ 0, 0 };
+    w->sleep->measured_boot_ns = clock_boot_ns();
 }
 
 static void sleep_end_sample(struct pod_worker *w, const struct rt_activity *activity)
 {
     struct worker_sleep *s = w->sleep;
+
+    if (s->history.asleep_boot_ns)
+        sleep_measure_memory(w);
     const struct sleep_sample sample = {
         .had_user = sleep_find_user(w, activity) || activity->has_more,
         .had_packets = activity->had_packets,
         .is_incomplete = activity->is_incomplete,
         .cpu_total_ns = sleep_read_cpu(w),
-        .resident_bytes = s->history.asleep_boot_ns ? sleep_read_resident(w) : 0,
+        .resident_bytes = s->memory.resident_bytes,
     };
     const enum sleep_cause cause = sleep_note_sample(&s->history, s->request.after_ms, &sample, clock_boot_ns());
 
+    if (s->history.asleep_boot_ns)
+        s->memory_asleep = s->memory;
     if (cause != SLEEP_BY_NOTHING)
         sleep_log_awake(w, cause == SLEEP_BY_TRAFFIC ? "traffic" : "CPU usage");
 }
@@ -241,7 +235,8 @@ static void sleep_end_trim(struct pod_worker *w)
     const bool was_awake = !h->asleep_boot_ns;
 
     sleep_note_trim(h, clock_boot_ns());
-    h->resident_bytes = sleep_read_resident(w);
+    sleep_measure_memory(w);
+    w->sleep->memory_asleep = w->sleep->memory;
     if (was_awake && h->asleep_boot_ns)
         metric_count(&pods_sleeps, "");
 }
@@ -371,6 +366,7 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
     if (in.must_be_awake)
         sleep_note_activity(&s->history, SLEEP_BY_OPERATION);
     sleep_count_wakeups(s);
+    overcommit_note_pass(w);
     sleep_index_addresses(w, id ? sandbox : NULL);
     const struct sleep_step step = sleep_next_step(&s->history, &in);
 

@@ -144,6 +144,7 @@ struct config {
     int64_t max_boost_ms;
     bool early_probes;
     bool pod_sleep;
+    int64_t pod_sleep_overcommit;
     int64_t stall_timeout_ms;
     char *runtime_handler, *runtime_path, *conmon_path;
     char *container_id_prefix;

@@ -11,6 +11,7 @@
  */
 #pragma once
 
+#include "decide/overcommit.h"
 #include "pod/providers.h"
 #include "pod/settings.h"
 
@@ -70,8 +71,21 @@ void pods_shut_down(struct pods *p, const struct pods_shutdown_group *groups, si
  * on, and become remnants. */
 void pods_cancel_shutdown(struct pods *p);
 
+/* ---- The memory of a node whose pods may sleep ---- */
+
+struct pods_memory {
+    int64_t headroom_bytes; /* down to the nearest eviction threshold; negative beyond it */
+    int64_t swap_free_bytes;
+    double swap_cost; /* the memory that a byte in swap occupies */
+};
+/* Returns true, and the new amounts, if the node's offer beyond its allocatable resources has changed. */
+bool pods_update_offer(struct pods *p, const struct pods_memory *memory, struct overcommit_amounts *ret);
+
 /* ---- Callbacks. Each may be NULL. ---- */
 
+/* Called when the functions that take a struct pods_memory should be called soon. */
+typedef void (*pods_memory_check_fn)(void *user);
+void pods_on_memory_check(struct pods *p, pods_memory_check_fn fn, void *user);
 /* Called when nothing is left of a pod. A static pod waits for this if it replaces one of the same name. */
 typedef void (*pods_gone_fn)(void *user, const char *uid, const char *namespace_, const char *name);
 void pods_on_gone(struct pods *p, pods_gone_fn fn, void *user);

@@ -18,10 +18,16 @@
 
 struct loop;
 
+struct pod_memory {         /* 0 if unknown */
+    int64_t resident_bytes; /* the working set */
+    int64_t swap_bytes;
+};
+
 struct pod_meter {
     /* Returns the memory working set of a pod's cgroup in bytes, or 0 if it is unknown. Reads a few small files. */
     uint64_t (*working_set)(struct pod_meter *m, const struct rt_sandbox *sandbox);
     uint64_t (*cpu_time)(struct pod_meter *m, const struct rt_sandbox *sandbox); /* likewise, in nanoseconds */
+    struct pod_memory (*memory)(struct pod_meter *m, const struct rt_sandbox *sandbox);
 };
 
 struct pod_providers {

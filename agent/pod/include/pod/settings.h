@@ -40,7 +40,8 @@ struct pod_settings {
     int64_t old_logs_bytes; /* of one container's runs before the previous one; 0: none are kept */
     int64_t max_boost_ms;   /* the longest startup CPU boost; 0: none is allowed */
     bool allows_sleep;
-    struct crash_log crashes; /* of earlier agents; a subject is a pod's UID */
+    int64_t overcommit_factor; /* for the pods that may sleep; up to 1: none */
+    struct crash_log crashes;  /* of earlier agents; a subject is a pod's UID */
     struct rlimit_policy rlimits;
     struct rt_access_policy image_access;
     struct compute_facts compute;

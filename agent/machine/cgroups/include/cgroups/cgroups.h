@@ -48,8 +48,10 @@ char *node_cgroups_cpuset_dir(const struct node_cgroups *c); /* rt_cgroup_cpuset
 struct rt_usage *node_cgroups_list_usage(const struct node_cgroups *c, struct rt_runtime *runtime, struct arena *arena);
 /* Returns a cgroup's memory working set in bytes, or -1 if it is unknown. Reads a few small files. */
 int64_t node_cgroups_working_set(const struct node_cgroups *c, struct rt_runtime *runtime, const char *cgroup);
-uint64_t node_cgroups_pod_working_set(const struct node_cgroups *c, const struct rt_sandbox *sandbox); /* 0: unknown */
-uint64_t node_cgroups_pod_cpu_ns(const struct node_cgroups *c, const struct rt_sandbox *sandbox);      /* 0: unknown */
+/* Both results are 0 if they are unknown. */
+uint64_t node_cgroups_pod_working_set(const struct node_cgroups *c, const struct rt_sandbox *sandbox,
+                                      uint64_t *ret_swap_bytes);
+uint64_t node_cgroups_pod_cpu_ns(const struct node_cgroups *c, const struct rt_sandbox *sandbox); /* 0: unknown */
 /* Calls fn later with a descriptor that becomes readable when the cgroup uses that much memory, or runs out of it
  * (rt_cgroup_memory_alarm()). fn closes it. If the kernel has no such alarm, fn is not called. */
 void node_cgroups_set_memory_alarm(struct node_cgroups *c, const char *cgroup, int64_t bytes,

@@ -11,3 +11,7 @@ void worker_note_probing(struct pod_worker *w, bool is_probing);
 void worker_note_thaw(struct pod_worker *w, const char *cause); /* of RT_EVENT_SANDBOX_WOKE */
 void worker_free_sleep(struct pod_worker *w);
 struct pod_sleep_view worker_sleep_view(const struct pod_worker *w);
+
+/* ---- overcommit.c ---- */
+/* Returns true if the node is overcommitted, and the pod's requests need no real resources. */
+bool worker_is_overcommitted(const struct pod_worker *w);

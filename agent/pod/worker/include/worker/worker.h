@@ -121,6 +121,7 @@ struct pod_worker {
 
 struct pods_qos_cgroups {          /* qos_cgroups.c */
     int64_t burstable_milli;       /* the sum over all pods */
+    int64_t burstable_max_milli;   /* set by overcommit.c; 0: no limit */
     struct memory_controls memory; /* the sum of all pods' protections */
     struct qos_groups applied;
     bool in_flight;
@@ -151,12 +152,13 @@ struct pods {
     const struct pod_providers *providers;
     struct map workers; /* by UID */
     /* A node can have thousands of finished pods. Whatever runs for each pod or event uses one of these indexes. */
-    struct map active;            /* by UID: the pods that were not finished at their last pass */
-    struct map by_name;           /* by "namespace/name": the first of a chain */
-    struct list waiting;          /* the pods that wait for admission or for a resize */
-    struct list dirty;            /* the pods that need a pass */
-    struct map quarantined;       /* by UID; see manager/quarantine.c */
-    struct map asleep_by_address; /* sleep.c */
+    struct map active;             /* by UID: the pods that were not finished at their last pass */
+    struct map by_name;            /* by "namespace/name": the first of a chain */
+    struct list waiting;           /* the pods that wait for admission or for a resize */
+    struct list dirty;             /* the pods that need a pass */
+    struct map quarantined;        /* by UID; see manager/quarantine.c */
+    struct map asleep_by_address;  /* sleep.c */
+    struct overcommit_offer offer; /* overcommit.c */
     uint64_t last_reservation;
     struct loop_defer round;
     struct list detached_tasks; /* those whose worker has been freed */
@@ -178,6 +180,8 @@ struct pods {
     void *reconciled_user;
     pods_reconciled_fn on_changed;
     void *changed_user;
+    pods_memory_check_fn on_memory_check;
+    void *memory_check_user;
 };
 
 /* Creates a worker and adds it to the indexes. It takes the record. */
@@ -216,3 +220,4 @@ static inline struct pod_cluster *worker_cluster(const struct pod_worker *w)
     return pods_cluster_of(w->pods, worker_pod(w));
 }
 void pods_notify_change(const struct pods *p, const char *uid); /* See pods_on_changed(). */
+void pods_request_memory_check(const struct pods *p);           /* See pods_on_memory_check(). */

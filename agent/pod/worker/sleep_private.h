@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sleep_private.h - the state of a pod that may sleep. */
+#pragma once
+
+#include "decide/sleep.h"
+#include "worker/sleep.h"
+
+struct worker_sleep {
+    struct sleep_history history;
+    struct sleep_request request; /* Its idle time is also 0 if the pod cannot sleep. */
+    enum sleep_act in_flight;
+    char **addresses;                /* the pod's keys in pods->asleep_by_address; NULL while it is awake */
+    uint64_t counted_wakeups;        /* in pods_wakeups */
+    int64_t woke_boot_ns;            /* the last wake-up, or 0 */
+    struct pod_memory memory;        /* as of measured_boot_ns */
+    struct pod_memory memory_asleep; /* the last measurement during a sleep */
+    int64_t measured_boot_ns;
+    bool pauses_probes;
+    bool is_wasm;       /* Its only container is WebAssembly. A handler also sleeps by itself. */
+    bool cannot_freeze; /* The runtime has said so. */
+    bool backs_offer;   /* overcommit.c: The node's offer may depend on the pod's requests. */
+    uint64_t warning;   /* See worker_warning_is_new(). */
+};
+
+/* ---- sleep.c ---- */
+void sleep_measure_memory(struct pod_worker *w);
+
+/* ---- overcommit.c ---- */
+void overcommit_note_pass(struct pod_worker *w);
