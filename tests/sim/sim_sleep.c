@@ -23,7 +23,7 @@ enum { USER_PORT = 80, METRICS_PORT = 9187 };
 static struct sleeper {
     const char *uid;
     uint64_t cpu_ns;
-    uint64_t resident_bytes;
+    uint64_t resident_bytes, swap_bytes;
     int64_t traffic_ms, frozen_ms, longest_freeze_ms;
     size_t freezes, probes;
     bool was_frozen, was_probed;
@@ -91,7 +91,7 @@ static uint64_t meter_cpu(struct pod_meter *m, const struct rt_sandbox *sandbox)
 static struct pod_memory meter_memory(struct pod_meter *m, const struct rt_sandbox *sandbox)
 {
     (void)m, (void)sandbox;
-    return (struct pod_memory){ .resident_bytes = (int64_t)pod.resident_bytes };
+    return (struct pod_memory){ (int64_t)pod.resident_bytes, (int64_t)pod.swap_bytes };
 }
 
 static void restart_agent(void)
@@ -453,6 +453,101 @@ FACT(a_resize_does_not_end_a_sleep)
     resize_to(2);
     assert_true(sleeps_after(1000));
     assert_int_equal(sandbox_of_pod()->resources.cpu_quota_us, 200000);
+}
+
+/* ---- The budget, for which the tests take the part of eviction ---- */
+
+static void ignore_memory_check(void *user)
+{
+    (void)user;
+}
+
+static void balance_with(int64_t headroom_mib)
+{
+    const struct pods_memory memory = { .headroom_bytes = headroom_mib * (int64_t)MIB, .swap_free_bytes = GIB };
+
+    world.settings.compute.memory.allocatable_bytes = GIB;
+    pods_on_memory_check(world.pods, ignore_memory_check, NULL);
+    (void)pods_balance_memory(world.pods, &memory);
+    sim_run_for(world.loop, 500);
+}
+
+static void create_tenants(const char **ret_uids, int len)
+{
+    for (int i = 0; i < len; i++) {
+        AUTO(free)
+        char *json = xasprintf("{'metadata':{'name':'t%d'},'spec':{'containers':[{'name':'c','image':'server:1',"
+                               "'lifecycle':{'preStop':{'exec':{'command':['4000']}}}}]}}",
+                               i);
+
+        ret_uids[i] = world_create(&world, json);
+        world_annotate(&world, ret_uids[i], SLEEP_ANNOTATION, "20s");
+    }
+    sim_run_for(world.loop, 1000);
+}
+
+static int count_asleep(const char *const *uids, int len)
+{
+    int count = 0;
+
+    for (int i = 0; i < len; i++)
+        count += pod_is_asleep(uids[i]);
+    return count;
+}
+
+FACT(pods_start_in_batches_that_fit)
+{
+    const char *uids[5];
+
+    balance_with(600);
+    create_tenants(uids, 5);
+    assert_int_equal(count_calls("create "), 0);
+    balance_with(600);
+    balance_with(600);
+    assert_int_equal(count_calls("create "), 2);
+    sim_run_for(world.loop, 2000);
+    balance_with(600);
+    assert_int_equal(count_calls("create "), 4);
+}
+
+FACT(deleted_pods_wake_in_batches_and_all_within_their_grace_periods)
+{
+    const char *uids[5];
+
+    create_tenants(uids, 5);
+    sim_run_for(world.loop, ASLEEP_BY_MS);
+    pod.swap_bytes = 80 * MIB;
+    balance_with(250);
+    for (int i = 0; i < 5; i++)
+        world_delete(&world, uids[i], 30);
+    sim_run_for(world.loop, 250);
+    restart_agent();
+    pods_on_memory_check(world.pods, ignore_memory_check, NULL);
+    sim_run_for(world.loop, 250);
+    assert_int_equal(count_asleep(uids, 5), 5);
+    balance_with(250);
+    balance_with(250);
+    assert_int_equal(count_asleep(uids, 5), 3);
+    sim_run_for(world.loop, 6000);
+    balance_with(250);
+    assert_int_equal(count_asleep(uids, 5), 1);
+    sim_run_for(world.loop, 13000);
+    assert_int_equal(count_asleep(uids, 5), 0);
+    sim_run_for(world.loop, 8000);
+    for (int i = 0; i < 5; i++)
+        assert_string_equal(world_phase(&world, uids[i]), "gone");
+}
+
+FACT(a_lack_of_memory_ends_the_idle_time_early)
+{
+    create_pod("1h", "", PROBES);
+    pod.resident_bytes = 100 * MIB;
+    sim_run_for(world.loop, 5000);
+    balance_with(500);
+    assert_false(sleeps_after(1000));
+    balance_with(50);
+    assert_true(sleeps_after(1000));
+    assert_false(is_frozen_after(60000));
 }
 
 /* Half of the changes come while a call of the runtime is under way at the end of the idle time. */

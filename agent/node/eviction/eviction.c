@@ -4,7 +4,7 @@
  *
  * A check measures the node and updates the conditions. If it finds a shortage, it starts an attempt:
  *
- *   memory, PIDs    measure the cgroups of all pods                                            → evict one pod
+ *   memory, PIDs    (trim the pods that may sleep) → measure the cgroups of all pods           → evict one pod
  *   disk, inodes    remove unused images → remove dead logs → measure the files of all pods    → evict one pod
  *
  * The node is measured again after each step, and the attempt ends if the shortage has. Each step has a deadline. The
@@ -37,8 +37,10 @@
 static const char mod[] = "eviction";
 
 enum {
-    NOTIFIED_CHECK_MS = 50, /* The kernel can notify without pause. Checks are at least this far apart. */
-    SETTLE_MS = 200,        /* The kernel needs this long to show that resources have become free. */
+    NOTIFIED_CHECK_MS = 50,    /* The kernel can notify without pause. Checks are at least this far apart. */
+    SETTLE_MS = 200,           /* The kernel needs this long to show that resources have become free. */
+    BALANCE_CHECK_MS = 250,    /* while pods wait for memory or are being trimmed */
+    TRIMS_DEADLINE_MS = 20000, /* Trims postpone the reaction to a lack of memory by at most this. */
     NO_VICTIM_RETRY_MS = 10000,
     CGROUPS_DEADLINE_MS = 5000,
     IMAGES_DEADLINE_MS = 120000,
@@ -75,6 +77,7 @@ struct eviction {
     struct events *events;
     struct thresholds thresholds;
     struct observations observed;
+    int64_t low_memory_since_ms; /* 0: No threshold for memory is exceeded. */
     struct loop_timer check_timer;
     struct attempt cgroups, disk;
 };
@@ -93,7 +96,9 @@ static bool eviction_may_evict(const struct eviction *e, const struct pod_view *
 
 /* ---- sleeping pods ---- */
 
-static void eviction_inform_sleepers(struct eviction *e)
+/* While trims are freeing memory, its signals are removed from the observations. A threshold then keeps its state, so
+ * the node gets no taint for a shortage that passes. Returns true if the next check should come soon. */
+static bool eviction_balance_sleepers(struct eviction *e, struct observations *observed)
 {
     const struct pods_memory memory = {
         .headroom_bytes = thresholds_memory_headroom(&e->thresholds, &e->observed),
@@ -104,6 +109,17 @@ static void eviction_inform_sleepers(struct eviction *e)
 
     if (pods_update_offer(e->pods, &memory, &offer))
         node_set_offer(e->node, offer.cpu_milli, offer.memory_bytes);
+    const struct pods_balance balance = pods_balance_memory(e->pods, &memory);
+
+    if (memory.headroom_bytes >= 0) {
+        e->low_memory_since_ms = 0;
+        return balance.is_busy;
+    }
+    if (!e->low_memory_since_ms)
+        e->low_memory_since_ms = observed->boot_ms;
+    if (balance.is_freeing && observed->boot_ms < e->low_memory_since_ms + TRIMS_DEADLINE_MS)
+        observed->of[SIGNAL_MEMORY] = observed->of[SIGNAL_PODS_MEMORY] = (struct observation){ -1, -1 };
+    return balance.is_busy;
 }
 
 /* ---- conditions ---- */
@@ -132,14 +148,14 @@ static bool eviction_observe(struct eviction *e, struct shortage *ret)
         if (before.of[signal].capacity > 0 && before.of[signal].available >= 0 && e->observed.of[signal].available < 0)
             log_warn(mod, "cannot measure a signal; its condition stays as it is", "signal=%s",
                      eviction_signal_name(signal));
-    if (e->settings->allows_sleep)
-        eviction_inform_sleepers(e);
+    struct observations judged = e->observed;
+    const bool is_balancing = e->settings->allows_sleep && eviction_balance_sleepers(e, &judged);
     memcpy(conditions, e->thresholds.conditions, sizeof(conditions));
-    const bool is_short = thresholds_update(&e->thresholds, &e->observed, ret);
+    const bool is_short = thresholds_update(&e->thresholds, &judged, ret);
     if (memcmp(conditions, e->thresholds.conditions, sizeof(conditions)) != 0)
         eviction_publish_conditions(e);
-    loop_timer_start(&e->check_timer,
-                     thresholds_check_interval_ms(&e->thresholds, e->facts->cpus, &before, &e->observed));
+    const int64_t interval_ms = thresholds_check_interval_ms(&e->thresholds, e->facts->cpus, &before, &e->observed);
+    loop_timer_start(&e->check_timer, is_balancing ? BALANCE_CHECK_MS : interval_ms);
     return is_short;
 }
 

@@ -133,11 +133,13 @@ static void request_dependencies(struct pod_worker *w, struct pod_pass *pass)
         dependencies->awaits_network_policy = worker_awaits_network_policy(w, observed);
         dependencies->awaits_address = worker_awaits_address(w, observed, &pass->now);
         dependencies->awaits_devices = !worker_has_devices(w, pass->arena);
+        dependencies->awaits_memory = worker_awaits_turn_to_start(w, observed, &pass->now);
         break;
     case STAGE_STOPPING:
         /* The pod starts nothing, so it needs no devices. It needs its tokens until its containers have stopped. */
         if (w->object && observed->in_source)
             dependencies->refs = refs->ops->known(refs, w->object);
+        dependencies->awaits_memory = worker_awaits_turn_to_stop(w, observed, &pass->now);
         break;
     default:
         break;
@@ -187,6 +189,7 @@ static void pass_plan(struct pod_worker *w, struct pod_pass *pass)
     /* Some actions are planned only once the record is on disk, so the plan must know whether it is. */
     worker_checkpoint_save(w, &pass->now);
     pod_plan(worker_pod(w), r, &pass->observed, &w->pods->settings->policy, &pass->now, &pass->plan);
+    worker_update_turn(w, pass->stage, pass->plan.wants_memory, &pass->now);
     log_waiting(w, &pass->plan);
 }
 

@@ -134,6 +134,16 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
     return true;
 }
 
+void sleep_update_request(struct pod_worker *w, const struct pod_observed *observed)
+{
+    const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
+
+    if (!sandbox || sandbox->state != RT_SANDBOX_READY) /* The next sandbox may have another backend. */
+        w->sleep_request_is_read = false;
+    else if (w->object && !w->sleep_request_is_read)
+        w->sleep_request_is_read = sleep_read_request(w, observed);
+}
+
 /* ---- Activity ---- */
 
 static uint64_t sleep_read_cpu(const struct pod_worker *w)
@@ -272,7 +282,10 @@ static void sleep_end_failed_step(struct pod_worker *w, enum sleep_act act, cons
 static void sleep_end_step(struct pod_worker *w, const struct err *err, const struct rt_activity *activity)
 {
     const enum sleep_act act = TAKE(w->sleep->in_flight, SLEEP_NONE);
-    const bool is_trim = act == SLEEP_TRIM || act == SLEEP_TRIM_AGAIN;
+    const bool is_trim = sleep_act_is_trim(act);
+
+    if (act == SLEEP_TRIM_URGENT)
+        pods_request_memory_check(w->pods);
 
     /* A trim times out if many others are queued before it. A container's exit cancels it. */
     if (err && (err->code == -EBUSY || (is_trim && (err->code == -ETIMEDOUT || err->code == -ECANCELED))))
@@ -304,6 +317,8 @@ static enum rt_sleep_mode sleep_mode_of(const struct worker_sleep *s, enum sleep
         return RT_SLEEP_TRIM;
     if (act == SLEEP_TRIM_AGAIN)
         return RT_SLEEP_TRIM_AGAIN;
+    if (act == SLEEP_TRIM_URGENT)
+        return RT_SLEEP_TRIM_URGENT;
     return s->request.freezing == FREEZE_ALWAYS ? RT_SLEEP_FREEZE_CONNECTED : RT_SLEEP_FREEZE;
 }
 
@@ -314,6 +329,8 @@ static void sleep_start_step(struct pod_worker *w, enum sleep_act act, const cha
     struct worker_sleep *s = w->sleep;
 
     s->in_flight = act;
+    if (act == SLEEP_TRIM_URGENT)
+        s->must_trim = false;
     if (act == SLEEP_SAMPLE) {
         call.deadline_ms = SAMPLE_DEADLINE_MS;
         (void)sandboxes->ops->activity(sandboxes, id, &s->request.monitoring, &call);
@@ -347,17 +364,22 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
     const bool is_frozen = id && sandbox->is_asleep;
     const bool is_resizing = w->record->resizing || w->record->live.in_flight[LANE_RESIZE] != ACT_NONE;
 
-    if (!id) /* The next sandbox may have another backend. */
-        w->sleep_request_is_read = false;
-    else if (w->object && !w->sleep_request_is_read)
-        w->sleep_request_is_read = sleep_read_request(w, observed);
+    sleep_update_request(w, observed);
     if (!w->sleep && !is_frozen)
         return 0;
     struct worker_sleep *s = worker_need_sleep(w);
+    const bool awaits_stop = id && s->turn.is_for_stop && s->turn.state == TURN_AWAITED;
+    const bool may_step = observed->listed && w->sleep_request_is_read && !is_resizing && !awaits_stop;
+
+    s->can_trim = may_step && s->request.after_ms > 0 && s->history.sampled_boot_ns && !is_frozen && w->sessions == 0 &&
+                  w->record->stop == STOP_NONE;
+    if (!s->can_trim)
+        s->must_trim = false;
     const struct sleep_input in = {
-        .after_ms = observed->listed && w->sleep_request_is_read && !is_resizing ? s->request.after_ms : 0,
+        .after_ms = may_step ? s->request.after_ms : 0,
         .may_freeze = s->request.freezing != FREEZE_NEVER && !s->cannot_freeze,
-        .must_be_awake = !id || worker_must_be_awake(w, observed),
+        .must_be_awake = !awaits_stop && (!id || worker_must_be_awake(w, observed)),
+        .must_trim = s->must_trim,
         .in_flight = s->in_flight,
         .now_boot_ns = now->boot_ns,
     };
@@ -374,6 +396,8 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
     s->pauses_probes = step.pauses_probes;
     if (step.act != SLEEP_NONE)
         sleep_start_step(w, step.act, id);
+    if (awaits_stop && (!step.next_boot_ns || s->turn.rank_boot_ns < step.next_boot_ns))
+        return s->turn.rank_boot_ns;
     return step.next_boot_ns;
 }
 

@@ -5,7 +5,18 @@
 #include "decide/sleep.h"
 #include "worker/sleep.h"
 
+struct worker_turn { /* wake_budget.c */
+    enum { TURN_NONE, TURN_AWAITED, TURN_GRANTED } state;
+    bool is_for_stop;
+    int64_t bytes;
+    int64_t rank_boot_ns; /* See struct budget_pod. */
+    int64_t granted_boot_ns;
+    int64_t granted_resident_bytes; /* what the pod had at that time */
+    int64_t settled_boot_ns;        /* when the start was complete, or 0 */
+};
+
 struct worker_sleep {
+    struct worker_turn turn;
     struct sleep_history history;
     struct sleep_request request; /* Its idle time is also 0 if the pod cannot sleep. */
     enum sleep_act in_flight;
@@ -15,6 +26,9 @@ struct worker_sleep {
     struct pod_memory memory;        /* as of measured_boot_ns */
     struct pod_memory memory_asleep; /* the last measurement during a sleep */
     int64_t measured_boot_ns;
+    int64_t forced_boot_ns; /* when the budget last demanded a trim, or 0 */
+    bool must_trim;         /* That trim has not started yet. */
+    bool can_trim;          /* as of the last pass */
     bool pauses_probes;
     bool is_wasm;       /* Its only container is WebAssembly. A handler also sleeps by itself. */
     bool cannot_freeze; /* The runtime has said so. */
@@ -23,6 +37,7 @@ struct worker_sleep {
 };
 
 /* ---- sleep.c ---- */
+void sleep_update_request(struct pod_worker *w, const struct pod_observed *observed);
 void sleep_measure_memory(struct pod_worker *w);
 
 /* ---- overcommit.c ---- */

@@ -154,6 +154,11 @@ static void plan_create(struct planner *p, const struct container_ref *c, const 
         planner_wait(p, rec, missing);
         return;
     }
+    if (p->observed->dependencies.awaits_memory) {
+        p->plan->wants_memory = true;
+        planner_wait(p, rec, "free memory on the node");
+        return;
+    }
     p->creations++;
     planner_add(p, (struct pod_action){ .act = ACT_CONTAINER_CREATE,
                                         .container = rec->name,

@@ -234,7 +234,10 @@ void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struc
         plan_active(&p);
         break;
     case STAGE_STOPPING:
-        plan_stopping(&p);
+        if (observed->dependencies.awaits_memory)
+            planner_wait(&p, NULL, "free memory on the node, to wake up and terminate");
+        else
+            plan_stopping(&p);
         plan_contents(&p);
         break;
     case STAGE_CLEANING:

@@ -310,6 +310,11 @@ static void sleep_plan_running(const struct sleep_history *h, const struct sleep
     int64_t sample_boot_ns = h->sampled_boot_ns + periods.sample_ns;
 
     step->pauses_probes = h->thawed_boot_ns && !sleep_is_due(step, in, h->thawed_boot_ns + unprobed_ns);
+    if (in->must_trim) {
+        step->pauses_probes = true;
+        step->act = h->is_probing ? SLEEP_NONE : SLEEP_TRIM_URGENT;
+        return;
+    }
     if (in->must_be_awake || !in->after_ms)
         return;
     if (!h->active_boot_ns) {

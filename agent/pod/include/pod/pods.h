@@ -78,6 +78,13 @@ struct pods_memory {
     int64_t swap_free_bytes;
     double swap_cost; /* the memory that a byte in swap occupies */
 };
+struct pods_balance {
+    bool is_freeing; /* Pods are being trimmed or stopped in turn, so an eviction may not be needed. */
+    bool is_busy;    /* The next call should come within a fraction of a second. */
+};
+/* Lets waiting pods start and stop as far as they fit, and trims idle ones if memory is low. Pods wait only while
+ * pods_on_memory_check() has a callback. */
+struct pods_balance pods_balance_memory(struct pods *p, const struct pods_memory *memory);
 /* Returns true, and the new amounts, if the node's offer beyond its allocatable resources has changed. */
 bool pods_update_offer(struct pods *p, const struct pods_memory *memory, struct overcommit_amounts *ret);
 

@@ -39,6 +39,7 @@ struct pod_dependencies {
     bool awaits_cpusets;        /* No container may be started yet. */
     bool awaits_network_policy; /* likewise */
     bool awaits_address;        /* likewise; see address_wait.h */
+    bool awaits_memory;         /* No container may be created or stopped yet; see wake_budget.h. */
     bool has_claims;            /* A resource claim may be prepared, so the pod's phase must not become terminal. */
 };
 

@@ -39,6 +39,7 @@ struct pod_plan {
     /* Why nothing is done for it, in words for people: the first container that waits, and for what. NULL: none does */
     const char *waits_for;
     const char *waiter; /* NULL: the pod as a whole */
+    bool wants_memory;  /* Only awaits_memory prevents the creation of a container. */
 };
 void pod_plan_done(struct pod_plan *p);
 DEFINE_CLEANUP_DONE(struct pod_plan, pod_plan_done)

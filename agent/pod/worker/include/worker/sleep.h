@@ -2,6 +2,7 @@
 /* sleep.h - applies the steps that decide/sleep.h plans. */
 #pragma once
 
+#include "decide/plan.h"
 #include "worker/worker.h"
 
 /* Starts the next step. Returns the boot time at which it needs another pass, or 0. */
@@ -15,3 +16,9 @@ struct pod_sleep_view worker_sleep_view(const struct pod_worker *w);
 /* ---- overcommit.c ---- */
 /* Returns true if the node is overcommitted, and the pod's requests need no real resources. */
 bool worker_is_overcommitted(const struct pod_worker *w);
+
+/* ---- wake_budget.c ---- */
+/* The first two precede the plan, and the third follows it. */
+bool worker_awaits_turn_to_start(struct pod_worker *w, const struct pod_observed *observed, const struct now *now);
+bool worker_awaits_turn_to_stop(struct pod_worker *w, const struct pod_observed *observed, const struct now *now);
+void worker_update_turn(struct pod_worker *w, enum pod_stage stage, bool wants_memory, const struct now *now);

@@ -159,6 +159,7 @@ struct pods {
     struct map quarantined;        /* by UID; see manager/quarantine.c */
     struct map asleep_by_address;  /* sleep.c */
     struct overcommit_offer offer; /* overcommit.c */
+    int64_t turn_boot_ns;          /* wake_budget.c: the last turn, or 0 */
     uint64_t last_reservation;
     struct loop_defer round;
     struct list detached_tasks; /* those whose worker has been freed */
