@@ -45,6 +45,16 @@ static void print_timeline(const char *socket, const char *uid)
         (void)fputs(buf_str(&timeline), stdout);
 }
 
+static void print_sleep(const char *socket, const struct k8s_pod *pod)
+{
+    AUTO(pod_sleeps_done) struct pod_sleeps sleeps = { NULL, NULL };
+    const char *stage = pod_sleeps_find(&sleeps, socket, pod);
+    const char *sentence = stage ? strchr(stage, ' ') : NULL;
+
+    if (sentence)
+        (void)printf("sleep: %.*s.%s\n", (int)(sentence - stage), stage, sentence);
+}
+
 static bool diagnose_pod(void *user, const char *socket, const struct k8s_pod *pod)
 {
     struct diagnosis *d = user;
@@ -63,6 +73,8 @@ static bool diagnose_pod(void *user, const char *socket, const struct k8s_pod *p
         (void)printf("%s/%s\n%s\n", pod->metadata.namespace, pod->metadata.name, buf_str(&text));
     else if (name)
         (void)printf("%s/%s: no problem found\n", pod->metadata.namespace, name);
+    if (name)
+        print_sleep(socket, pod);
     if (name)
         print_timeline(socket, pod->metadata.uid);
     return true;

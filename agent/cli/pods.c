@@ -148,7 +148,38 @@ int pod_location_find(const struct pod_arguments *a, struct pod_location *ret, s
     return r;
 }
 
+/* ---- sleep ---- */
+
+void pod_sleeps_done(struct pod_sleeps *s)
+{
+    free(s->socket);
+    strv_free(s->lines);
+}
+
+const char *pod_sleeps_find(struct pod_sleeps *s, const char *socket, const struct k8s_pod *pod)
+{
+    AUTO(free) char *prefix = xasprintf("%s ", str_or(pod->metadata.uid, ""));
+
+    if (!str_eq(s->socket, socket)) {
+        AUTO(buf_done) struct buf page = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
+
+        if (agent_socket_get(socket, "/sleeps", &page, NULL) < 0) /* An older agent has no such page. */
+            buf_clear(&page);
+        pod_sleeps_done(s);
+        *s = (struct pod_sleeps){ xstrdup(socket), strv_split(buf_str(&page), '\n') };
+    }
+    for (char **line = s->lines; *line; line++)
+        if (str_has_prefix(*line, prefix))
+            return *line + strlen(prefix);
+    return NULL;
+}
+
 /* ---- oarsman ps ---- */
+
+struct ps_listing {
+    bool has_heading;
+    struct pod_sleeps sleeps;
+};
 
 static void put_heading(void)
 {
@@ -156,8 +187,12 @@ static void put_heading(void)
                  "RESTARTS", "IP", "AGE");
 }
 
-static const char *container_state_column(const struct k8s_container_status *c)
+static const char *container_state_column(const struct k8s_container_status *c, const char *sleep_line)
 {
+    if (c->state.running && str_has_prefix(sleep_line, "Frozen "))
+        return "Sleeping:Frozen";
+    if (c->state.running && str_has_prefix(sleep_line, "Reclaimed "))
+        return "Sleeping:Reclaimed";
     if (c->state.running)
         return "Running";
     if (c->state.terminated)
@@ -167,7 +202,8 @@ static const char *container_state_column(const struct k8s_container_status *c)
     return "Waiting";
 }
 
-static void put_containers(const struct k8s_pod *pod, const struct k8s_container_status *statuses, size_t len)
+static void put_containers(const struct k8s_pod *pod, const struct k8s_container_status *statuses, size_t len,
+                           const char *sleep_line)
 {
     const struct k8s_pod_status *status = &pod->status;
     int64_t now_ns = clock_wall_ns(), start_ns = status->start_time.has ? status->start_time.unix_ns : now_ns;
@@ -187,21 +223,21 @@ static void put_containers(const struct k8s_pod *pod, const struct k8s_container
         const struct k8s_container_status *c = &statuses[i];
 
         (void)printf("%-16s %-32s %-20s %-12s %-24s %-8d %-16s %lld%s\n", pod->metadata.namespace, pod->metadata.name,
-                     c->name, str_or(status->phase, "Pending"), container_state_column(c), c->restart_count,
+                     c->name, str_or(status->phase, "Pending"), container_state_column(c, sleep_line), c->restart_count,
                      str_or(status->pod_ip, "-"), age, unit);
     }
 }
 
 static bool ps_each(void *user, const char *socket, const struct k8s_pod *pod)
 {
-    bool *has_heading = user;
+    struct ps_listing *listing = user;
+    const char *sleep_line = str_or(pod_sleeps_find(&listing->sleeps, socket, pod), "");
 
-    (void)socket;
-    if (!*has_heading)
+    if (!listing->has_heading)
         put_heading();
-    *has_heading = true;
-    put_containers(pod, pod->status.init_container_statuses.items, pod->status.init_container_statuses.len);
-    put_containers(pod, pod->status.container_statuses.items, pod->status.container_statuses.len);
+    listing->has_heading = true;
+    put_containers(pod, pod->status.init_container_statuses.items, pod->status.init_container_statuses.len, sleep_line);
+    put_containers(pod, pod->status.container_statuses.items, pod->status.container_statuses.len, sleep_line);
     return true;
 }
 
@@ -209,7 +245,7 @@ static int run_ps(int argc, char **argv)
 {
     AUTO(pod_arguments_done) struct pod_arguments a;
     struct err err = ERR_INIT;
-    bool has_heading = false;
+    struct ps_listing listing = { .has_heading = false };
 
     if (!pod_arguments_parse(&a, &command_ps, argc, argv))
         return a.line.code;
@@ -217,9 +253,11 @@ static int run_ps(int argc, char **argv)
         return command_fail("ps", "expected %s", command_ps.arguments);
     if (a.list_deleted)
         return deleted_pods_print(a.run_dir, &err) < 0 ? command_fail("ps", "%s", err.msg) : 0;
-    if (machine_pods_each(a.run_dir, ps_each, &has_heading, &err) < 0)
+    const int r = machine_pods_each(a.run_dir, ps_each, &listing, &err);
+    pod_sleeps_done(&listing.sleeps);
+    if (r < 0)
         return command_fail("ps", "%s", err.msg);
-    if (!has_heading)
+    if (!listing.has_heading)
         put_heading();
     return 0;
 }

@@ -45,6 +45,15 @@ DEFINE_CLEANUP_DONE(struct pod_arguments, pod_arguments_done)
 typedef bool (*machine_pod_fn)(void *user, const char *socket, const struct k8s_pod *pod);
 int machine_pods_each(const char *run_dir, machine_pod_fn each, void *user, struct err *err);
 
+struct pod_sleeps { /* All zero at first. It caches the page of one agent. */
+    char *socket;
+    char **lines;
+};
+void pod_sleeps_done(struct pod_sleeps *s);
+DEFINE_CLEANUP_DONE(struct pod_sleeps, pod_sleeps_done)
+/* Returns the pod's stage of sleep, a space and a sentence, or NULL if it requests no sleep. It is borrowed from s. */
+const char *pod_sleeps_find(struct pod_sleeps *s, const char *socket, const struct k8s_pod *pod);
+
 struct pod_location {
     char *socket;
     char *container; /* the requested container, or kubectl's default */

@@ -20,6 +20,24 @@ static bool sleep_value_frozen(const struct pod_sleep_view *sleep, double *ret)
     return sleep->frozen_boot_ns != 0;
 }
 
+static bool sleep_value_seconds(const struct pod_sleep_view *sleep, double *ret)
+{
+    *ret = (double)sleep->slept_ns / NS_PER_S;
+    return sleep->may_sleep;
+}
+
+static bool sleep_value_saved(const struct pod_sleep_view *sleep, double *ret)
+{
+    *ret = (double)sleep->saved_bytes;
+    return sleep->may_sleep;
+}
+
+static bool sleep_value_wakeups(const struct pod_sleep_view *sleep, double *ret)
+{
+    *ret = (double)sleep->wakeups;
+    return sleep->may_sleep;
+}
+
 /* Returns the number of series. */
 static size_t put_sleep_series(const struct daemon *d, const char *name, const char *type, const char *help,
                                sleep_value_fn value_of, struct buf *out)
@@ -49,6 +67,12 @@ void daemon_put_sleep_metrics(const struct daemon *d, struct buf *out)
     buf_printf(out, "oarsman_sleeping_pods %zu\n", asleep);
     (void)put_sleep_series(d, "oarsman_pod_frozen", "gauge", "A sleeping pod that is frozen. The value is always 1.",
                            sleep_value_frozen, out);
+    (void)put_sleep_series(d, "oarsman_pod_sleep_seconds_total", "counter", "Time for which a pod has been asleep.",
+                           sleep_value_seconds, out);
+    (void)put_sleep_series(d, "oarsman_pod_sleep_saved_bytes", "gauge", "Memory that a pod's current sleep has freed.",
+                           sleep_value_saved, out);
+    (void)put_sleep_series(d, "oarsman_pod_sleep_wakeups_total", "counter", "Number of times that this pod woke up.",
+                           sleep_value_wakeups, out);
 
     metric_expect(&pods_sleeps, "");
     for (size_t i = 0; i < ARRAY_LEN(causes); i++) {

@@ -190,6 +190,16 @@ static const char *condition_status(const char *type)
     return "";
 }
 
+static const char *sleep_message(void)
+{
+    const struct k8s_pod_status *s = world_status(&world, pod.uid);
+
+    for (size_t i = 0; i < s->conditions.len; i++)
+        if (str_eq(s->conditions.items[i].type, SLEEP_CONDITION))
+            return str_or(s->conditions.items[i].message, "");
+    return "";
+}
+
 static void assert_runtime_is_left_alone(void)
 {
     rt_fake_journal_clear(world.fake);
@@ -444,6 +454,48 @@ FACT(a_pod_that_grows_in_its_sleep_is_trimmed_again)
     pod.resident_bytes = 9 * MIB;
     assert_true(sleeps_after(3500000));
     assert_int_equal(count_calls("sandbox.trim"), 2 + 6);
+}
+
+FACT(the_condition_says_why_a_pod_is_awake_and_rarely_changes)
+{
+    create_pod("20s", "", "");
+    sim_run_for(world.loop, 1000);
+    assert_string_equal(condition_status(SLEEP_CONDITION), "False");
+    assert_non_null(strstr(sleep_message(), "once it has been Ready and idle"));
+    send_traffic();
+    sim_run_for(world.loop, 6000);
+    assert_non_null(strstr(sleep_message(), "traffic from " VISITOR " to port 80"));
+    pod.cpu_ns += NS_PER_S;
+    sim_run_for(world.loop, 6000);
+    assert_non_null(strstr(sleep_message(), "CPU usage"));
+    world_pod(&world, pod.uid)->reports = 0;
+    for (uint16_t port = 1; port <= 100; port++) {
+        send_packet(VISITOR, port);
+        sim_run_for(world.loop, 6000);
+    }
+    assert_in_range(world_pod(&world, pod.uid)->reports, 2, 4);
+    annotate("soon");
+    sim_run_for(world.loop, 1000);
+    assert_non_null(strstr(sleep_message(), "got \"soon\""));
+}
+
+FACT(a_pod_accounts_for_its_time_asleep_and_its_saved_memory)
+{
+    struct pod_view view;
+
+    create_pod("20s", "", "");
+    pod.resident_bytes = 50 * MIB;
+    sim_run_for(world.loop, 25000);
+    pod.resident_bytes = 10 * MIB;
+    sim_run_for(world.loop, 95000);
+    assert_true(pods_find_uid(world.pods, pod.uid, &view));
+    assert_int_equal(view.sleep.saved_bytes, 40 * MIB);
+    send_traffic();
+    sim_run_for(world.loop, 10000);
+    assert_true(pods_find_uid(world.pods, pod.uid, &view));
+    assert_in_range(view.sleep.slept_ns / NS_PER_S, 98, 105);
+    assert_int_equal(view.sleep.saved_bytes, 0);
+    assert_int_equal(view.sleep.wakeups, 1);
 }
 
 FACT(a_resize_does_not_end_a_sleep)

@@ -142,6 +142,13 @@ static bool answer_timeline(void *user, const char *uid, struct buf *out)
     return pods_describe_start(r->pods, uid, out);
 }
 
+static void answer_sleeps(void *user, struct buf *out)
+{
+    const struct runner *r = user;
+
+    pods_describe_sleep(r->pods, out);
+}
+
 /* ---- one container ---- */
 
 /* s may be NULL. The messages are the kubelet's. */
@@ -283,6 +290,7 @@ struct server_pods runner_server_pods(struct runner *r)
                                  .list = answer_list,
                                  .waits = answer_waits,
                                  .timeline = answer_timeline,
+                                 .sleeps = answer_sleeps,
                                  .find_log = answer_find_log,
                                  .probes = answer_probes,
                                  .volumes = answer_volumes,

@@ -5,6 +5,8 @@
  * The pod's actions do not wait for them, because the runtime wakes a pod for each operation that needs it.
  */
 #include <errno.h>
+#include <stdio.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 #include "base/effect.h"
@@ -76,16 +78,27 @@ static const struct ip_endpoint *sleep_find_user(const struct pod_worker *w, con
 
 void worker_free_sleep(struct pod_worker *w)
 {
-    if (w->sleep)
-        sleep_forget_addresses(w);
+    if (!w->sleep)
+        return;
+    sleep_forget_addresses(w);
+    w->record->live.why_awake = NULL;
+    free(w->sleep->refusal);
+    free(w->sleep->obstacle);
     free(TAKE_PTR(w->sleep));
 }
 
 /* ---- The request ---- */
 
+static void sleep_set_text(char **text, const char *value)
+{
+    free(*text);
+    *text = xstrdup(value);
+}
+
 static void sleep_refuse(struct pod_worker *w, const char *cause)
 {
     worker_need_sleep(w)->request.after_ms = 0;
+    sleep_set_text(&w->sleep->refusal, cause);
     if (worker_warning_is_new(&w->sleep->warning, cause))
         worker_event(w, REASON_SLEEP_REFUSED, cause);
 }
@@ -114,6 +127,8 @@ static bool sleep_read_request(struct pod_worker *w, const struct pod_observed *
     const bool is_wasm = class && pod->spec.containers.len == 1 &&
                          translate_prefers_wasm(pod, &set, providers->runtime);
 
+    if (w->sleep)
+        sleep_set_text(&w->sleep->refusal, NULL);
     if (r < 0) {
         sleep_refuse(w, err.msg);
     } else if (request.after_ms == 0) {
@@ -172,7 +187,7 @@ void pods_count_session(struct pods *p, const char *uid, int change)
         return;
     w->sessions += change;
     if (w->sleep) {
-        sleep_note_activity(&w->sleep->history, SLEEP_BY_OPERATION);
+        sleep_note_activity(&w->sleep->history, SLEEP_BY_OPERATION, clock_boot_ns());
         worker_dirty(w);
     }
 }
@@ -184,9 +199,9 @@ void worker_note_thaw(struct pod_worker *w, const char *cause)
     metric_count(&pods_thaws, cause);
     sleep_note_thaw(h, str_eq(cause, "timer"), clock_boot_ns());
     if (str_eq(cause, "fault"))
-        sleep_note_activity(h, SLEEP_BY_FAULT);
+        sleep_note_activity(h, SLEEP_BY_FAULT, clock_boot_ns());
     else if (str_eq(cause, "operation") && !w->record->resizing && h->asleep_boot_ns)
-        sleep_note_activity(h, SLEEP_BY_OPERATION);
+        sleep_note_activity(h, SLEEP_BY_OPERATION, clock_boot_ns());
 }
 
 static void sleep_count_wakeups(struct worker_sleep *s)
@@ -221,11 +236,12 @@ void sleep_measure_memory(struct pod_worker *w)
 static void sleep_end_sample(struct pod_worker *w, const struct rt_activity *activity)
 {
     struct worker_sleep *s = w->sleep;
+    const struct ip_endpoint *user = sleep_find_user(w, activity);
 
     if (s->history.asleep_boot_ns)
         sleep_measure_memory(w);
     const struct sleep_sample sample = {
-        .had_user = sleep_find_user(w, activity) || activity->has_more,
+        .had_user = user || activity->has_more,
         .had_packets = activity->had_packets,
         .is_incomplete = activity->is_incomplete,
         .cpu_total_ns = sleep_read_cpu(w),
@@ -235,8 +251,10 @@ static void sleep_end_sample(struct pod_worker *w, const struct rt_activity *act
 
     if (s->history.asleep_boot_ns)
         s->memory_asleep = s->memory;
+    if (cause == SLEEP_BY_TRAFFIC)
+        sleep_describe_flow(user, s->traffic, sizeof(s->traffic));
     if (cause != SLEEP_BY_NOTHING)
-        sleep_log_awake(w, cause == SLEEP_BY_TRAFFIC ? "traffic" : "CPU usage");
+        sleep_log_awake(w, cause == SLEEP_BY_TRAFFIC ? s->traffic : "CPU usage");
 }
 
 static void sleep_end_trim(struct pod_worker *w)
@@ -256,12 +274,15 @@ static void sleep_end_busy_step(struct pod_worker *w, enum sleep_act act, const 
     struct worker_sleep *s = w->sleep;
 
     sleep_log_awake(w, err->msg);
-    if (act == SLEEP_FREEZE)
+    if (act == SLEEP_FREEZE) {
+        sleep_set_text(&s->obstacle, err->msg);
         sleep_note_refused_freeze(&s->history, s->request.after_ms, clock_boot_ns());
-    else if (act == SLEEP_TRIM)
-        sleep_note_activity(&s->history, SLEEP_BY_TRAFFIC);
-    else
+    } else if (act == SLEEP_TRIM && err->code == -EBUSY) {
+        (void)snprintf(s->traffic, sizeof(s->traffic), "activity: %.64s", err->msg);
+        sleep_note_activity(&s->history, SLEEP_BY_TRAFFIC, clock_boot_ns());
+    } else {
         sleep_note_failure(&s->history, clock_boot_ns());
+    }
 }
 
 static void sleep_end_failed_step(struct pod_worker *w, enum sleep_act act, const struct err *err)
@@ -269,6 +290,8 @@ static void sleep_end_failed_step(struct pod_worker *w, enum sleep_act act, cons
     struct worker_sleep *s = w->sleep;
 
     sleep_note_failure(&s->history, clock_boot_ns());
+    if (act == SLEEP_FREEZE)
+        sleep_set_text(&s->obstacle, err->msg);
     if (err->code == -ENOTSUP && act == SLEEP_FREEZE)
         s->cannot_freeze = true;
     else if (err->code == -ENOTSUP && s->is_wasm)
@@ -329,6 +352,12 @@ static void sleep_start_step(struct pod_worker *w, enum sleep_act act, const cha
     struct worker_sleep *s = w->sleep;
 
     s->in_flight = act;
+    if (act == SLEEP_FREEZE)
+        sleep_set_text(&s->obstacle, NULL);
+    if (sleep_act_is_trim(act) && !s->history.asleep_boot_ns) {
+        sleep_measure_memory(w);
+        s->awake_bytes = s->memory.resident_bytes + s->memory.swap_bytes;
+    }
     if (act == SLEEP_TRIM_URGENT)
         s->must_trim = false;
     if (act == SLEEP_SAMPLE) {
@@ -355,6 +384,29 @@ static bool worker_must_be_awake(const struct pod_worker *w, const struct pod_ob
     if (probes_are_failing(w->pods->providers->probes, w->record->uid))
         return true;
     return observed->listed && !sleep_pod_is_settled(worker_pod(w), w->record, observed);
+}
+
+static struct sleep_explanation worker_explain_sleep(const struct pod_worker *w)
+{
+    return sleep_explain(&w->sleep->history, w->sleep->refusal, w->sessions > 0, w->sleep->traffic);
+}
+
+static bool worker_requests_sleep(const struct pod_worker *w)
+{
+    if (!w->sleep || !w->pods->settings->allows_sleep || w->record->stop != STOP_NONE)
+        return false;
+    return w->sleep->request.after_ms > 0 || w->sleep->refusal;
+}
+
+static void sleep_update_condition(struct pod_worker *w, const struct now *now)
+{
+    struct worker_sleep *s = w->sleep;
+    struct pod_live *live = &w->record->live;
+    const struct sleep_explanation current = worker_explain_sleep(w);
+
+    sleep_show(&s->shown, &current, live->shows_sleep, now->boot_ns);
+    live->shows_sleep = s->history.is_shown;
+    live->why_awake = worker_requests_sleep(w) ? &s->shown.explanation : NULL;
 }
 
 int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *observed, const struct now *now)
@@ -386,13 +438,13 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
 
     sleep_note_state(&s->history, is_frozen, now->boot_ns);
     if (in.must_be_awake)
-        sleep_note_activity(&s->history, SLEEP_BY_OPERATION);
+        sleep_note_activity(&s->history, SLEEP_BY_OPERATION, clock_boot_ns());
     sleep_count_wakeups(s);
     overcommit_note_pass(w);
     sleep_index_addresses(w, id ? sandbox : NULL);
     const struct sleep_step step = sleep_next_step(&s->history, &in);
 
-    w->record->live.shows_sleep = s->history.is_shown;
+    sleep_update_condition(w, now);
     s->pauses_probes = step.pauses_probes;
     if (step.act != SLEEP_NONE)
         sleep_start_step(w, step.act, id);
@@ -409,9 +461,49 @@ void worker_pause_probes(const struct pod_worker *w)
 
 struct pod_sleep_view worker_sleep_view(const struct pod_worker *w)
 {
-    const struct sleep_history *h = w->sleep ? &w->sleep->history : NULL;
+    const struct worker_sleep *s = w->sleep;
 
-    if (!h)
-        return (struct pod_sleep_view){ .is_asleep = false };
-    return (struct pod_sleep_view){ .is_asleep = h->asleep_boot_ns != 0, .frozen_boot_ns = h->frozen_boot_ns };
+    if (!s)
+        return (struct pod_sleep_view){ .may_sleep = false };
+    const bool is_asleep = s->history.asleep_boot_ns != 0;
+    const int64_t saved_bytes = MAX(s->awake_bytes - s->memory.resident_bytes, s->memory.swap_bytes);
+
+    return (struct pod_sleep_view){
+        .may_sleep = s->request.after_ms > 0 || is_asleep,
+        .is_asleep = is_asleep,
+        .frozen_boot_ns = s->history.frozen_boot_ns,
+        .slept_ns = sleep_total_ns(&s->history, clock_boot_ns()),
+        .saved_bytes = is_asleep ? saved_bytes : 0,
+        .wakeups = s->history.wakeups,
+    };
+}
+
+static const char *sleep_freeze_obstacle(const struct worker_sleep *s)
+{
+    if (s->request.freezing == FREEZE_NEVER)
+        return "its annotation or its restartPolicy forbids that";
+    if (s->obstacle)
+        return s->obstacle;
+    return "it has received packets within its idle time, or is running its timers";
+}
+
+void pods_describe_sleep(const struct pods *p, struct buf *out)
+{
+    const struct pod_worker *w;
+
+    for (size_t i = 0; (w = worker_next_active(p, &i));) {
+        if (!worker_requests_sleep(w))
+            continue;
+        const enum sleep_stage stage = sleep_stage_of(&w->sleep->history);
+        struct sleep_explanation why = worker_explain_sleep(w);
+
+        why.message[strcspn(why.message, "\n")] = '\0'; /* It can quote an annotation. */
+        buf_printf(out, "%s ", w->record->uid);
+        if (stage == SLEEP_FROZEN)
+            buf_puts(out, "Frozen The next packet thaws the pod\n");
+        else if (stage == SLEEP_RECLAIMED)
+            buf_printf(out, "Reclaimed The pod is not frozen, because %s\n", sleep_freeze_obstacle(w->sleep));
+        else
+            buf_printf(out, "Awake %s\n", why.message);
+    }
 }

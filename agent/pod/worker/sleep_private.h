@@ -27,8 +27,13 @@ struct worker_sleep {
     struct pod_memory memory_asleep; /* the last measurement during a sleep */
     int64_t measured_boot_ns;
     int64_t forced_boot_ns; /* when the budget last demanded a trim, or 0 */
-    bool must_trim;         /* That trim has not started yet. */
-    bool can_trim;          /* as of the last pass */
+    int64_t awake_bytes;    /* its memory before the current sleep; 0 if unknown */
+    struct sleep_shown shown;
+    char traffic[96]; /* what has last kept the pod awake */
+    char *refusal;    /* why it cannot sleep, or NULL */
+    char *obstacle;   /* why its last freeze has failed, or NULL */
+    bool must_trim;   /* That trim has not started yet. */
+    bool can_trim;    /* as of the last pass */
     bool pauses_probes;
     bool is_wasm;       /* Its only container is WebAssembly. A handler also sleeps by itself. */
     bool cannot_freeze; /* The runtime has said so. */

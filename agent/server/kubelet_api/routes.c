@@ -104,6 +104,15 @@ static void serve_timeline(struct server *s, struct httpd_request *r)
         httpd_answer_text(r, 404, "there is no pod with this UID\n");
 }
 
+static void serve_sleeps(struct server *s, struct httpd_request *r)
+{
+    AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
+
+    if (s->deps.pods.sleeps)
+        s->deps.pods.sleeps(s->deps.pods.user, &out);
+    httpd_answer(r, 200, "text/plain", buf_str(&out), out.len);
+}
+
 static void serve_node(struct server *s, struct httpd_request *r)
 {
     AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_K8S_OBJECT_BYTES);
@@ -126,6 +135,7 @@ static const struct server_route server_routes[] = {
     { "GET", "/runningpods/", ON_TLS_IF_DEBUGGING | ON_LOCAL, "pods|proxy", NULL, serve_running_pods },
     { "GET", "/waits", ON_LOCAL, NULL, NULL, serve_waits },
     { "GET", "/timeline/", ON_LOCAL, NULL, NULL, serve_timeline },
+    { "GET", "/sleeps", ON_LOCAL, NULL, NULL, serve_sleeps },
     { "GET", "/node", ON_LOCAL, NULL, NULL, serve_node },
     { "GET", "/metrics", ON_TLS | ON_LOCAL, "metrics", NULL, serve_metrics },
     { "GET", "/metrics/slis", ON_TLS | ON_LOCAL, "metrics", NULL, serve_slis },

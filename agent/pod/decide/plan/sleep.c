@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/sleep.h"
 
+#include <stdio.h>
 #include <sys/param.h>
 
 #include "base/limits.h"
@@ -67,6 +68,11 @@ enum sleep_stage sleep_stage_of(const struct sleep_history *h)
     return h->asleep_boot_ns ? SLEEP_RECLAIMED : SLEEP_AWAKE;
 }
 
+int64_t sleep_total_ns(const struct sleep_history *h, int64_t now_boot_ns)
+{
+    return h->slept_ns + (h->asleep_boot_ns ? now_boot_ns - h->asleep_boot_ns : 0);
+}
+
 static void sleep_start_window(struct sleep_history *h, int64_t now_boot_ns)
 {
     h->window_boot_ns = now_boot_ns;
@@ -86,28 +92,29 @@ static void sleep_begin(struct sleep_history *h, int64_t now_boot_ns)
 }
 
 /* A wake-up is always shown at once. */
-static void sleep_end(struct sleep_history *h)
+static void sleep_end(struct sleep_history *h, int64_t now_boot_ns)
 {
     if (!h->asleep_boot_ns)
         return;
+    h->slept_ns = sleep_total_ns(h, now_boot_ns);
     h->asleep_boot_ns = 0;
     h->active_samples = 0;
     h->is_shown = false;
     h->wakeups++;
 }
 
-void sleep_note_activity(struct sleep_history *h, enum sleep_cause cause)
+void sleep_note_activity(struct sleep_history *h, enum sleep_cause cause, int64_t now_boot_ns)
 {
     h->active_boot_ns = 0;
     h->cause = cause;
     if (!h->frozen_boot_ns)
-        sleep_end(h);
+        sleep_end(h, now_boot_ns);
 }
 
-static void sleep_note_cpu(struct sleep_history *h, uint64_t total_ns)
+static void sleep_note_cpu(struct sleep_history *h, uint64_t total_ns, int64_t now_boot_ns)
 {
     if (!total_ns || total_ns < h->cpu_total_ns)
-        sleep_note_activity(h, SLEEP_BY_FAULT);
+        sleep_note_activity(h, SLEEP_BY_FAULT, now_boot_ns);
     else if (!h->is_probing && h->cpu_total_ns)
         h->cpu_own_ns += total_ns - h->cpu_total_ns;
     h->cpu_total_ns = total_ns;
@@ -144,14 +151,14 @@ enum sleep_cause sleep_note_sample(struct sleep_history *h, int64_t after_ms, co
 {
     enum sleep_cause cause = SLEEP_BY_NOTHING;
 
-    sleep_note_cpu(h, sample->cpu_total_ns);
+    sleep_note_cpu(h, sample->cpu_total_ns, now_boot_ns);
     const bool has_worked = sleep_judge_cpu(h, after_ms, sample->had_packets, now_boot_ns);
     if (sample->had_user)
         cause = SLEEP_BY_TRAFFIC;
     else if (has_worked && h->active_boot_ns)
         cause = SLEEP_BY_CPU;
     if (cause != SLEEP_BY_NOTHING)
-        sleep_note_activity(h, cause);
+        sleep_note_activity(h, cause, now_boot_ns);
 
     if (!h->active_boot_ns || (sample->is_incomplete && !h->asleep_boot_ns)) {
         h->active_boot_ns = now_boot_ns;
@@ -172,7 +179,7 @@ enum sleep_cause sleep_note_sample(struct sleep_history *h, int64_t after_ms, co
 
 void sleep_note_probing(struct sleep_history *h, bool is_probing, uint64_t cpu_total_ns, int64_t now_boot_ns)
 {
-    sleep_note_cpu(h, cpu_total_ns);
+    sleep_note_cpu(h, cpu_total_ns, now_boot_ns);
     h->is_probing = is_probing;
     if (!is_probing)
         h->probed_boot_ns = now_boot_ns;
@@ -181,7 +188,7 @@ void sleep_note_probing(struct sleep_history *h, bool is_probing, uint64_t cpu_t
 void sleep_note_failure(struct sleep_history *h, int64_t now_boot_ns)
 {
     if (!h->asleep_boot_ns)
-        sleep_note_activity(h, SLEEP_BY_FAULT);
+        sleep_note_activity(h, SLEEP_BY_FAULT, now_boot_ns);
     h->failed_boot_ns = now_boot_ns;
 }
 
@@ -212,7 +219,7 @@ void sleep_note_thaw(struct sleep_history *h, bool is_for_timers, int64_t now_bo
     h->refreeze_boot_ns = is_for_timers ? now_boot_ns + TIMERS_RUN_MS * NS_PER_MS : 0;
     sleep_start_window(h, now_boot_ns);
     if (!h->active_boot_ns)
-        sleep_end(h);
+        sleep_end(h, now_boot_ns);
 }
 
 void sleep_restore(struct sleep_history *h, int64_t now_boot_ns)
@@ -363,4 +370,49 @@ struct sleep_step sleep_next_step(const struct sleep_history *h, const struct sl
         step.pauses_probes = h->frozen_boot_ns != 0;
     }
     return step;
+}
+
+/* ---- Why a pod is awake ---- */
+
+void sleep_describe_flow(const struct ip_endpoint *flow, char *ret, size_t bytes)
+{
+    if (!flow || flow->address.len == 0)
+        (void)snprintf(ret, bytes, "a large number of packets");
+    else if (flow->port == 0)
+        (void)snprintf(ret, bytes, "traffic from %s", IP_ADDRESS_TEXT(&flow->address));
+    else
+        (void)snprintf(ret, bytes, "traffic from %s to port %u", IP_ADDRESS_TEXT(&flow->address), flow->port);
+}
+
+struct sleep_explanation sleep_explain(const struct sleep_history *h, const char *refusal, bool has_session,
+                                       const char *traffic)
+{
+    struct sleep_explanation e = { .reason = REASON_NOT_IDLE_YET };
+
+    if (refusal)
+        e.reason = REASON_SLEEP_REFUSED;
+    else if (has_session)
+        e.reason = REASON_AWAKE_SESSION;
+    else if (h->cause == SLEEP_BY_TRAFFIC)
+        e.reason = REASON_AWAKE_TRAFFIC;
+    else if (h->cause == SLEEP_BY_CPU)
+        e.reason = REASON_AWAKE_CPU;
+    (void)snprintf(e.message, sizeof(e.message), reason_info(e.reason)->format, refusal ? refusal : traffic);
+    return e;
+}
+
+void sleep_show(struct sleep_shown *shown, const struct sleep_explanation *current, bool is_free, int64_t now_boot_ns)
+{
+    const int64_t interval_ns = SHOWN_INTERVAL_MS * NS_PER_MS;
+    const bool is_refused = current->reason == REASON_SLEEP_REFUSED ||
+                            shown->explanation.reason == REASON_SLEEP_REFUSED;
+
+    if (str_eq(shown->explanation.message, current->message))
+        return;
+    if (!is_free && !is_refused && shown->explanation.message[0]) { /* A refusal follows a change of the pod. */
+        if (now_boot_ns < shown->budget_boot_ns - interval_ns * (SHOWN_BURST - 1))
+            return;
+        shown->budget_boot_ns = MAX(shown->budget_boot_ns, now_boot_ns) + interval_ns;
+    }
+    shown->explanation = *current;
 }

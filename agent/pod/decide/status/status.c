@@ -386,16 +386,18 @@ static size_t add_resize(const struct conditions_in *in, struct k8s_pod_conditio
     return len;
 }
 
-/* A pod has this condition from its first sleep on. */
+/* A pod keeps this condition if it no longer requests sleep. */
 static size_t add_sleep_condition(const struct conditions_in *in, struct k8s_pod_condition *list)
 {
-    const bool is_asleep = in->r->live.shows_sleep;
-    if (!is_asleep && !pod_record_condition(in->r, SLEEP_CONDITION) &&
+    const struct sleep_explanation *why = in->r->live.why_awake;
+    struct verdict_of_condition v = { .ok = true, .reason_id = REASON_IDLE, .has_word = true };
+
+    if (!in->r->live.shows_sleep)
+        v = why ? no(why->reason, why->message) : (struct verdict_of_condition){ .ok = false };
+    if (!v.has_word && !pod_record_condition(in->r, SLEEP_CONDITION) &&
         !condition_find(&in->pod->status, SLEEP_CONDITION))
         return 0;
-    *list = conditions_condition(
-        in, SLEEP_CONDITION,
-        (struct verdict_of_condition){ .ok = is_asleep, .reason_id = REASON_IDLE, .has_word = is_asleep });
+    *list = conditions_condition(in, SLEEP_CONDITION, v);
     return 1;
 }
 

@@ -118,9 +118,14 @@ void pods_on_changed(struct pods *p, pods_reconciled_fn fn, void *user);
 /* ---- Views ---- */
 
 struct pod_sleep_view {
-    bool is_asleep;
+    bool may_sleep, is_asleep;
     int64_t frozen_boot_ns; /* since when it is frozen; 0 if it runs */
+    int64_t saved_bytes;    /* by the current sleep */
+    int64_t slept_ns;       /* These two count from the agent's start. */
+    uint64_t wakeups;
 };
+/* Writes a line for each pod that requests sleep: its UID, "Awake", "Reclaimed" or "Frozen", and a sentence. */
+void pods_describe_sleep(const struct pods *p, struct buf *out);
 
 struct pod_view { /* borrowed until the next round of the loop */
     const char *uid, *namespace_, *name;

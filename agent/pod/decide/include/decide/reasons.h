@@ -66,6 +66,10 @@ enum pod_reason {
     REASON_SLEEP_REFUSED,   /* cause */
     REASON_SLEEP_FAILED,    /* error */
     REASON_IDLE,
+    REASON_NOT_IDLE_YET,
+    REASON_AWAKE_TRAFFIC, /* description */
+    REASON_AWAKE_CPU,
+    REASON_AWAKE_SESSION,
     REASON_PULL_SECRETS,     /* names, separated by commas */
     REASON_DNS_CONFIG,       /* message */
     REASON_NO_CLUSTER_DNS,   /* pod */

@@ -175,7 +175,8 @@ struct pod_live {
     bool replaced;     /* The reason in unsupported is that the node does the pod's job itself. */
     bool reported_unsupported, reported_network;
 
-    bool shows_sleep; /* The status has the condition of sleep.h. */
+    bool shows_sleep;                          /* The condition of sleep.h is true. */
+    const struct sleep_explanation *why_awake; /* borrowed: why it is false; NULL if the pod requests no sleep */
 
     bool has_own_status;   /* This agent has computed a status. */
     bool status_delivered; /* The API server has the latest status. */

@@ -16,6 +16,7 @@
 #pragma once
 
 #include "decide/observed.h"
+#include "decide/reasons.h"
 #include "decide/sleep_request.h"
 
 #define SLEEP_CONDITION "oarsman.dev/Sleeping"
@@ -55,6 +56,7 @@ struct sleep_history {        /* All zero at first. A time is 0 if the event has
 
     uint64_t active_samples; /* since the last sleep */
     uint64_t wakeups;
+    int64_t slept_ns;         /* in the sleeps that have ended */
     unsigned refused_freezes; /* since the last packet */
     enum sleep_cause cause;
     bool is_calm; /* The last sample had little CPU usage. */
@@ -64,6 +66,7 @@ struct sleep_history {        /* All zero at first. A time is 0 if the event has
 };
 
 enum sleep_stage sleep_stage_of(const struct sleep_history *h);
+int64_t sleep_total_ns(const struct sleep_history *h, int64_t now_boot_ns);
 
 struct sleep_sample {
     bool had_user, had_packets, is_incomplete; /* See struct rt_activity. */
@@ -75,7 +78,7 @@ enum sleep_cause sleep_note_sample(struct sleep_history *h, int64_t after_ms, co
                                    int64_t now_boot_ns);
 void sleep_note_probing(struct sleep_history *h, bool is_probing, uint64_t cpu_total_ns, int64_t now_boot_ns);
 /* The idle time starts again. The pod wakes at once, or if it is frozen, with its thaw. */
-void sleep_note_activity(struct sleep_history *h, enum sleep_cause cause);
+void sleep_note_activity(struct sleep_history *h, enum sleep_cause cause, int64_t now_boot_ns);
 void sleep_note_failure(struct sleep_history *h, int64_t now_boot_ns);
 /* The pod is asleep from now on, unless it was active during the trim. */
 void sleep_note_trim(struct sleep_history *h, int64_t now_boot_ns);
@@ -116,3 +119,23 @@ struct sleep_step {
     int64_t next_boot_ns; /* when to decide again; 0: only after a change */
 };
 struct sleep_step sleep_next_step(const struct sleep_history *h, const struct sleep_input *in);
+
+/* ---- Why a pod is awake ---- */
+
+enum { SLEEP_MESSAGE_BYTES = 256 };
+struct sleep_explanation {
+    enum pod_reason reason;
+    char message[SLEEP_MESSAGE_BYTES];
+};
+/* refusal may be NULL. traffic describes the last activity of that kind. */
+struct sleep_explanation sleep_explain(const struct sleep_history *h, const char *refusal, bool has_session,
+                                       const char *traffic);
+/* flow may be NULL. */
+void sleep_describe_flow(const struct ip_endpoint *flow, char *ret, size_t bytes);
+
+struct sleep_shown { /* in the pod's condition; all zero at first */
+    struct sleep_explanation explanation;
+    int64_t budget_boot_ns;
+};
+/* Each change costs a write to the API server, so few are shown at once. is_free: The condition changes anyway. */
+void sleep_show(struct sleep_shown *shown, const struct sleep_explanation *current, bool is_free, int64_t now_boot_ns);

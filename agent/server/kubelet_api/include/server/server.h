@@ -94,6 +94,7 @@ struct server_pods {
     void (*waits)(void *user, struct buf *out); /* why pods wait: a line each, its UID and a sentence */
     bool (*timeline)(void *user, const char *uid, struct buf *out); /* of its last start; false: there is no such pod */
     void (*probes)(void *user, struct buf *out);                    /* Prometheus text; NULL: nothing is probed */
+    void (*sleeps)(void *user, struct buf *out);                    /* See pods_describe_sleep(). */
     size_t (*volumes)(void *user, struct arena *arena, const struct server_volume **ret);
     /* Where the log is, and of which run of the container; both are the server's to free. The subject is the pod's.
      * 0; SERVER_NOT_FOUND and SERVER_BAD_REQUEST with the text for the client in err. */
