@@ -27,6 +27,7 @@
 #include "base/version.h"
 #include "daemon_private.h"
 #include "health/service_manager.h"
+#include "leftovers/former.h"
 #include "leftovers/leftovers.h"
 
 static const char mod[] = "agent";
@@ -56,6 +57,8 @@ static int prepare_process(struct daemon *d, struct err *err)
     if (geteuid() != 0)
         return err_set(err, -EPERM, "must be run as root, to create namespaces, mounts and cgroups");
     if (leftovers_refuse_running_kubelet(d->config, LEFTOVERS_ROOT_AND_LOGS, err) < 0)
+        return err->code;
+    if (former_refuse(d->config, FORMER_OWN_DIRS, err) < 0)
         return err->code;
     if (service_manager_open(err) < 0)
         return err->code;

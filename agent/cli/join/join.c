@@ -24,6 +24,7 @@
 #include "base/str.h"
 #include "join/files.h"
 #include "k8s/subject_access_review.h"
+#include "leftovers/former.h"
 #include "node/registration.h"
 #include "pki/pki.h"
 #include "service_flags.h"
@@ -180,6 +181,8 @@ static void join_check(struct join *j, const struct config *c, struct complaints
                                  .joins_again = joined,
                                  .has_identity = is_node };
     preflight_machine(&p, out);
+    if (!joined && !out->texts && former_refuse(c, FORMER_STOPPED_DIRS, &err) < 0)
+        complaints_add(out, "%s", err.msg);
     const char *server = j->target.server;
     if (join_check_cluster(j, &p, out, &err) < 0)
         complaints_add(out, "%s: %s", server, err.msg);

@@ -83,9 +83,8 @@ static void preflight_port(const struct preflight *p, struct complaints *out)
         return;
     AUTO(free) char *check = xasprintf("Port-%lld", (long long)c->port);
     AUTO(free)
-    char *text = xasprintf("port %lld is in use: does a kubelet run here? (systemctl disable --now kubelet, "
-                           "k3s-agent or k0sworker; ss -ltnp "
-                           "shows the process; --port chooses another one)",
+    char *text = xasprintf("port %lld is in use: does a kubelet run here? (disable kubelet, k3s-agent or "
+                           "k0sworker, and end its containers; ss -ltnp shows the process; --port chooses another one)",
                            (long long)c->port);
     preflight_report(p, check, text, out);
 }

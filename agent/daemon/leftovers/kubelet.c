@@ -8,6 +8,7 @@
  *   an invisible process lists one of the directories       a kubelet does that periodically
  *
  * Files, stale sockets and running containers alone are no sign, because a stopped kubelet leaves them behind.
+ * former.c finds those containers.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -81,17 +82,24 @@ static int kubelet_serves(const char *dir, struct kubelet_use *ret, struct err *
     return process_is_foreign(pid, err);
 }
 
-static int kubelet_find_socket(const struct config *config, struct kubelet_use *ret, struct err *err)
+static int kubelet_find_socket(const char *root_dir, struct kubelet_use *ret, struct err *err)
 {
     static const char *const names[] = { "pod-resources", "device-plugins" };
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < ARRAY_LEN(names); i++) {
-        AUTO(free) char *dir = xasprintf("%s/%s", config->root_dir, names[i]);
+        AUTO(free) char *dir = xasprintf("%s/%s", root_dir, names[i]);
 
         r = kubelet_serves(dir, ret, err);
     }
     return r;
+}
+
+int kubelet_listens_in(const char *root_dir, struct err *err)
+{
+    struct kubelet_use use;
+
+    return kubelet_find_socket(root_dir, &use, err);
 }
 
 /* ---- an invisible or embedded kubelet, whose sockets are not in the root directory ---- */
@@ -228,7 +236,7 @@ static int kubelet_find_in_logs(const struct config *config, struct kubelet_use 
 int leftovers_refuse_running_kubelet(const struct config *config, enum leftovers_dirs dirs, struct err *err)
 {
     struct kubelet_use use = { .pid = 0 };
-    int r = kubelet_find_socket(config, &use, err);
+    int r = kubelet_find_socket(config->root_dir, &use, err);
 
     if (r == 0)
         r = kubelet_find_process(config, dirs, &use, err);

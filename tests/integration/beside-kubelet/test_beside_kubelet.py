@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""oarsman refuses the directories of a running kubelet. Usage: test_beside_kubelet.py OARSMAN [CLASS[.test]]"""
+"""oarsman refuses the node of a kubelet or its containers. Usage: test_beside_kubelet.py OARSMAN [CLASS[.test]]"""
 
 import fcntl
 import os
@@ -98,6 +98,37 @@ class BesideKubelet(unittest.TestCase):
         with (self.dir / f"logs/default_web_{UID}/c/0.log").open("w"):
             self.assert_refuses("logs", ISOLATED)
         self.assert_refuses("root/pods", ISOLATED)
+
+    def start_container(self, cgroup):
+        """Starts a process in that cgroup. Its parent has the name of containerd's shim."""
+        hierarchy = Path("/sys/fs/cgroup/pids" if Path("/sys/fs/cgroup/pids").is_dir() else "/sys/fs/cgroup")
+        path = hierarchy
+        for name in f"oarsman-beside-{os.getpid()}/{cgroup}".split("/"):
+            path /= name
+            if not path.exists():
+                path.mkdir()
+                self.addCleanup(path.rmdir)
+        shim = self.dir / "containerd-shim-runc-v2"
+        if not shim.exists():
+            shim.symlink_to("/bin/sh")
+        script = 'sh -c \'echo $$ >"$0/cgroup.procs"; echo; exec cat\' "$0"; exit'
+        container = self.enterContext(subprocess.Popen([shim, "-c", script, path], stdin=subprocess.PIPE,
+                                                       stdout=subprocess.PIPE))
+        container.stdout.readline()
+        return container
+
+    def test_the_containers_of_a_stopped_kubelet_count(self):
+        (self.dir / f"root/pods/{UID}/plugins").mkdir(parents=True)
+        (self.dir / f"logs/default_web_{UID}/c").mkdir(parents=True)
+        self.start_container("docker/0123")
+        self.start_container(f"docker/4567/kubepods/pod{UID[:-1]}2/89ab")
+        self.assert_accepts("root")
+        container = self.start_container(f"kubepods/burstable/pod{UID}/cdef")
+        for shared in "root", "logs":
+            self.assertRegex(self.run_oarsman(shared, (), "agent", "--node-ip=192.0.2.1"),
+                             f"former node agent still run .*{UID}.*k3s-killall.sh")
+        container.communicate()
+        self.assert_accepts("root")
 
     def run_in_private_var(self, script):
         dirs = "/var/lib/oarsman/places /var/lib/kubelet/device-plugins"

@@ -9,3 +9,4 @@ oarsman_unit_test(test_service_flags SOURCES ${cli}/service_flags.c INCLUDE ${cl
 oarsman_unit_test(test_firewall SOURCES ${cli}/firewall.c ${cli}/ruleset.c INCLUDE ${cli} LINK base_io)
 oarsman_unit_test(test_join_parsers LINK agent_join_parsers)
 oarsman_unit_test(test_ruleset SOURCES ${cli}/ruleset.c INCLUDE ${cli} LINK base)
+oarsman_unit_test(test_former LINK agent_leftovers)
