@@ -27,12 +27,18 @@
 #include "client_private.h"
 #include "snapshot_items.h"
 
-#define LIMIT_SNAPSHOT_BYTES_PER_S (4 * KIB)   /* the average write rate of one snapshot, to spare flash storage */
-#define LIMIT_SNAPSHOT_BURST_BYTES (512 * KIB) /* written without that limit after a quiet period */
-/* One namespace can fill a file. It must not keep the changes of all others out of it for hours. */
-#define LIMIT_SNAPSHOT_DELAY_MS (15 * INT64_C(60000))
+/* The write rates of one snapshot, to spare flash storage. */
+static const struct {
+    int64_t bytes_per_day;
+    int64_t burst_bytes;  /* written without that limit after a quiet period */
+    int64_t max_delay_ms; /* One namespace can fill a file, and must not keep all others out of it for ever. */
+} snapshot_rates[SNAPSHOT_URGENCY_NR] = {
+    [SNAPSHOT_ROUTINE] = { 10 * MIB, 2 * MIB, 6 * INT64_C(3600000) },
+    [SNAPSHOT_URGENT] = { 1000 * MIB, 2 * MIB, 15 * INT64_C(60000) },
+};
 
-#define WRITE_OVERHEAD_BYTES (16 * KIB) /* an estimate for the journal and the directory */
+#define DAY_MS               INT64_C(86400000)
+#define WRITE_OVERHEAD_BYTES (72 * KIB) /* two commits of ext4's journal, and their checkpoints */
 #define CHUNK_BYTES          (64 * KIB)
 #define PEM_BEGIN            "-----BEGIN CERTIFICATE-----"
 #define HEAD_START           "{\"version\":1,\"source\":\""
@@ -65,7 +71,9 @@ struct snapshot {
     struct list jobs;             /* The first one is running. */
     struct snapshot_job *restore; /* Set while restoring. It is in jobs until the file has been read. */
     bool dirty, marked;
-    int64_t next_write_ms;
+    bool (*is_urgent)(const struct k8s_object *before, const struct k8s_object *after);
+    enum snapshot_urgency urgency; /* of the changes that are not saved */
+    int64_t next_write_ms[SNAPSHOT_URGENCY_NR];
 };
 
 struct snapshot_job {
@@ -80,6 +88,7 @@ struct snapshot_job {
     struct k8s_object **objects;
     size_t len, cap, delivered, written_bytes;
     struct snapshot_omissions omissions;
+    enum snapshot_urgency urgency;
     bool found;
     struct err err;
 };
@@ -377,20 +386,22 @@ void snapshot_supersede(struct snapshot *s)
 
 /* ---- saving ---- */
 
-int64_t snapshot_next_write_ms(int64_t previous_ms, int64_t now_ms, size_t bytes)
+int64_t snapshot_next_write_ms(enum snapshot_urgency urgency, int64_t previous_ms, int64_t now_ms, size_t bytes)
 {
-    const int64_t rate = (int64_t)LIMIT_SNAPSHOT_BYTES_PER_S;
-    const int64_t oldest_ms = now_ms - (int64_t)LIMIT_SNAPSHOT_BURST_BYTES * 1000 / rate;
+    const int64_t bytes_per_day = snapshot_rates[urgency].bytes_per_day;
+    const int64_t oldest_ms = now_ms - snapshot_rates[urgency].burst_bytes * DAY_MS / bytes_per_day;
     const int64_t start_ms = previous_ms > oldest_ms ? previous_ms : oldest_ms;
-    const int64_t next_ms = start_ms + (int64_t)(bytes + WRITE_OVERHEAD_BYTES) * 1000 / rate;
-    const int64_t latest_ms = now_ms + LIMIT_SNAPSHOT_DELAY_MS;
+    const int64_t next_ms = start_ms + (int64_t)(bytes + WRITE_OVERHEAD_BYTES) * DAY_MS / bytes_per_day;
+    const int64_t latest_ms = now_ms + snapshot_rates[urgency].max_delay_ms;
 
     return next_ms < latest_ms ? next_ms : latest_ms;
 }
 
 /* The extra millisecond for each object keeps a large write away from the owner's work on the same change. */
-static void save_in(struct snapshot *s, int64_t delay_ms)
+static void save_in(struct snapshot *s, enum snapshot_urgency urgency, int64_t delay_ms)
 {
+    if (!s->dirty || urgency > s->urgency)
+        s->urgency = urgency;
     s->dirty = true;
     loop_timer_start(&s->timer, delay_ms + (int64_t)map_len(s->owner.objects));
 }
@@ -411,11 +422,13 @@ static void log_omitted_objects(const struct snapshot *s, const struct snapshot_
 static void on_snapshot_saved(struct snapshot_job *job)
 {
     struct snapshot *s = job->snapshot;
+    int64_t *next_write_ms = &s->next_write_ms[job->urgency];
 
     log_omitted_objects(s, &job->omissions);
-    s->next_write_ms = snapshot_next_write_ms(s->next_write_ms, clock_boot_ms(), job->written_bytes);
+    *next_write_ms = snapshot_next_write_ms(job->urgency, *next_write_ms, clock_boot_ms(), job->written_bytes);
+    /* A failure has hardly written anything, so its retry need not wait for long. */
     if (job->err.code && s->state == SNAPSHOT_SAVING)
-        save_in(s, RETRY_MS);
+        save_in(s, SNAPSHOT_URGENT, RETRY_MS);
     job_free(job);
 }
 
@@ -428,6 +441,7 @@ static void save_changes(struct snapshot *s)
     s->dirty = false;
     mark_listed(s);
     struct snapshot_job *job = job_new(s, run_snapshot_save, on_snapshot_saved);
+    job->urgency = s->urgency;
     job->objects = xcalloc(map_len(s->owner.objects) + 1, sizeof(struct k8s_object *));
     map_each(object, s->owner.objects)
         job->objects[job->len++] = k8s_object_ref(object);
@@ -439,7 +453,7 @@ void snapshot_start_saving(struct snapshot *s)
     if (!s || s->state == SNAPSHOT_SAVING)
         return;
     s->state = SNAPSHOT_SAVING;
-    save_in(s, SETTLE_MS);
+    save_in(s, SNAPSHOT_URGENT, SETTLE_MS);
 }
 
 static const struct json_field *find_embedded_field(const struct json_type *type, const char *key)
@@ -470,10 +484,12 @@ void snapshot_changed(struct snapshot *s, const struct k8s_object *before, const
     if (!s || s->state != SNAPSHOT_SAVING)
         return;
     mark_listed(s);
-    if (s->dirty)
+    const bool is_urgent = s->is_urgent && s->is_urgent(before, after);
+    const enum snapshot_urgency urgency = is_urgent ? SNAPSHOT_URGENT : SNAPSHOT_ROUTINE;
+    if (s->dirty && urgency <= s->urgency)
         return;
     if (!before || !after || hash_without_version(before) != hash_without_version(after))
-        save_in(s, SETTLE_MS);
+        save_in(s, urgency, SETTLE_MS);
 }
 
 void snapshots_certificates_changed(struct snapshots *all)
@@ -483,8 +499,8 @@ void snapshots_certificates_changed(struct snapshots *all)
     if (!all)
         return;
     map_each(s, &all->by_name)
-        if (s->state == SNAPSHOT_SAVING && !s->dirty)
-            save_in(s, SETTLE_MS);
+        if (s->state == SNAPSHOT_SAVING)
+            save_in(s, SNAPSHOT_URGENT, SETTLE_MS);
 }
 
 /* ---- lifecycle ---- */
@@ -500,8 +516,8 @@ static void snapshot_on_timer(struct loop_timer *t)
         job_submit(s->restore);
     } else if (s->state == SNAPSHOT_RESTORING) {
         deliver_objects(s);
-    } else if (now_ms < s->next_write_ms) {
-        loop_timer_start(t, s->next_write_ms - now_ms);
+    } else if (now_ms < s->next_write_ms[s->urgency]) {
+        loop_timer_start(t, s->next_write_ms[s->urgency] - now_ms);
     } else if (!list_empty(&s->jobs)) {
         loop_timer_start(t, SETTLE_MS);
     } else {
@@ -524,7 +540,7 @@ struct snapshot *snapshot_open(struct k8s_client *client, const struct k8s_watch
         s->path = xasprintf("%s/%s.json", all->dir, opts->snapshot);
         s->temporary = xasprintf("%s/.%s.json.tmp", all->dir, opts->snapshot);
         s->marker = xasprintf("%s/%s.listed", all->run_dir, opts->snapshot);
-        s->next_write_ms = INT64_MIN;
+        s->next_write_ms[SNAPSHOT_ROUTINE] = s->next_write_ms[SNAPSHOT_URGENT] = INT64_MIN;
         list_init(&s->jobs);
         loop_timer_init(&s->timer, client->loop, "snapshot", snapshot_on_timer);
         (void)map_put(&all->by_name, opts->snapshot, s);
@@ -533,6 +549,7 @@ struct snapshot *snapshot_open(struct k8s_client *client, const struct k8s_watch
     s->state = SNAPSHOT_WAITING;
     s->owner = *owner;
     s->kind = opts->kind;
+    s->is_urgent = opts->snapshot_is_urgent;
     s->query = xasprintf("%s\n%s\n%s\n%s", k8s_kinds[opts->kind].plural, str_or(opts->namespace, ""),
                          str_or(opts->field_selector, ""), str_or(opts->label_selector, ""));
     return s;

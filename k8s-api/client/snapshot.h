@@ -36,5 +36,6 @@ void snapshots_certificates_changed(struct snapshots *all);
 
 /* Compares two values of the file's key "source". Pure. */
 bool snapshot_sources_match(const char *a, const char *b);
+enum snapshot_urgency { SNAPSHOT_ROUTINE, SNAPSHOT_URGENT, SNAPSHOT_URGENCY_NR }; /* Each has its own write rate. */
 /* Returns the earliest time of the next write, after one of that size. Pure. */
-int64_t snapshot_next_write_ms(int64_t previous_ms, int64_t now_ms, size_t bytes);
+int64_t snapshot_next_write_ms(enum snapshot_urgency urgency, int64_t previous_ms, int64_t now_ms, size_t bytes);

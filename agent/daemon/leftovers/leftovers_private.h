@@ -60,5 +60,5 @@ int kubelet_find_process(const struct config *config, enum leftovers_dirs dirs, 
 int process_is_foreign(const char *pid, struct err *err);
 
 int kubelet_listens_in(const char *root_dir, struct err *err); /* kubelet.c: 1, 0 or an error */
-void layers_collect(struct leftovers *l);   /* layers.c */
-void pod_dirs_collect(struct leftovers *l); /* pod_dirs.c */
+void layers_collect(struct leftovers *l);                      /* layers.c */
+void pod_dirs_collect(struct leftovers *l);                    /* pod_dirs.c */

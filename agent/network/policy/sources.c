@@ -13,13 +13,45 @@ enum {
     FORBIDDEN_GRACE_MS = 15000, /* An API server refuses requests until it has loaded its RBAC rules. */
 };
 
+/* A change of a policy or of labels can forbid traffic, and a power failure must not allow it again. */
+static bool policy_change_is_urgent(const struct k8s_object *before, const struct k8s_object *after)
+{
+    (void)before;
+    (void)after;
+    return true;
+}
+
+/* Both kinds of peer start with their metadata. */
+static bool peer_change_is_urgent(const struct k8s_object *before, const struct k8s_object *after)
+{
+    if (!before || !after)
+        return false;
+    const struct peer_metadata *old = k8s_object_get(before), *now = k8s_object_get(after);
+    if (old->labels.len != now->labels.len)
+        return true;
+    for (size_t i = 0; i < old->labels.len; i++) {
+        const struct json_pair *a = &old->labels.items[i], *b = &now->labels.items[i];
+
+        if (!str_eq(a->key, b->key) || !str_eq(a->value, b->value))
+            return true;
+    }
+    return false;
+}
+
 static const struct k8s_watch_opts source_opts[POLICY_SOURCE_NR] = {
     [WATCH_POLICIES] = { .kind = K8S_KIND_NETWORK_POLICY,
                          .type = &stored_policy_type,
                          .snapshot = "network-policies",
+                         .snapshot_is_urgent = policy_change_is_urgent,
                          .relist_after_trouble = true },
-    [WATCH_PEER_PODS] = { .kind = K8S_KIND_POD, .type = &peer_pod_type, .snapshot = "peer-pods" },
-    [WATCH_NAMESPACES] = { .kind = K8S_KIND_NAMESPACE, .type = &peer_namespace_type, .snapshot = "namespaces" },
+    [WATCH_PEER_PODS] = { .kind = K8S_KIND_POD,
+                          .type = &peer_pod_type,
+                          .snapshot = "peer-pods",
+                          .snapshot_is_urgent = peer_change_is_urgent },
+    [WATCH_NAMESPACES] = { .kind = K8S_KIND_NAMESPACE,
+                           .type = &peer_namespace_type,
+                           .snapshot = "namespaces",
+                           .snapshot_is_urgent = peer_change_is_urgent },
 };
 
 static void source_feed_plan(struct policy_source *s, struct k8s_object_id id, struct k8s_object *object)

@@ -58,6 +58,8 @@ struct k8s_watch_opts {
                          authorizer sees a new pod a little later than the node does */
     /* A file name that no other watch uses, such as "services". NULL: no snapshot. */
     const char *snapshot;
+    /* Whether a change must be saved within seconds. Others may wait for hours. NULL: none is urgent. */
+    bool (*snapshot_is_urgent)(const struct k8s_object *before, const struct k8s_object *after);
     bool restore_if_forbidden;         /* A 403 also restores the snapshot. */
     k8s_watch_restored_fn on_restored; /* NULL: not wanted */
     /* The server has accepted a watch request, for the first time since an on_trouble. NULL: not wanted. */

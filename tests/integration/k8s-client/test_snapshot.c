@@ -75,6 +75,11 @@ static void serve(const char *script)
     assert_int_equal(file_write_atomic(AT_FDCWD, fact_path("script"), script, strlen(script), 0600, 0, NULL), 0);
 }
 
+static bool is_addition(const struct k8s_object *before, const struct k8s_object *after)
+{
+    return !before && after;
+}
+
 static void start_at(const char *host, const char *script)
 {
     AUTO(free)
@@ -96,6 +101,7 @@ static void start_at(const char *host, const char *script)
                                               .namespace = "scripted",
                                               .label_selector = fact_path("script"),
                                               .snapshot = "maps",
+                                              .snapshot_is_urgent = is_addition,
                                               .on_restored = on_restored,
                                               .on_resumed = on_resumed,
                                               .relist_after_trouble = relists });
@@ -258,26 +264,56 @@ FACT(a_large_snapshot_is_complete_and_its_restore_can_be_stopped)
     assert_int_equal(k8s_watch_len(&watch), 1200);
 }
 
-FACT(a_full_snapshot_is_written_again_after_a_quarter_of_an_hour)
+static void wait_until_saved(const char *text)
 {
-    assert_int_equal(snapshot_next_write_ms(INT64_MIN, 0, 64 * MIB), 900000);
-    assert_int_equal(snapshot_next_write_ms(900000, 900000, 256 * MIB), 1800000);
+    AUTO(buf_done) struct buf saved = BUF_TEXT;
+
+    while (!strstr(buf_str(&saved), text)) {
+        (void)loop_once(loop, 50);
+        buf_clear(&saved);
+        (void)file_read(AT_FDCWD, FILE_PATH, &saved, NULL);
+    }
+}
+
+FACT(an_urgent_change_overtakes_one_that_waits_for_the_write_rate)
+{
+    AUTO(buf_done) struct buf script = BUF_TEXT;
+
+    for (int i = 0; i < 4; i++) /* This write uses up the burst. */
+        buf_printf(&script, "large%d:2:%0*d ", i, 600 * 1024, 0);
+    start("large0:1:x large1:1:x large2:1:x large3:1:first a:1:x");
+    wait_until_saved("first");
+    buf_puts(&script, "a:2:second");
+    serve(buf_str(&script));
+    wait_until_saved("second");
+    buf_clear(&events);
+    serve("a:3:third");
+    expect("~a ");
+    serve("a:3:third urgent:4:x");
+    wait_until_saved("urgent");
+}
+
+FACT(an_urgent_change_of_a_full_snapshot_waits_for_a_quarter_of_an_hour)
+{
+    assert_int_equal(snapshot_next_write_ms(SNAPSHOT_URGENT, INT64_MIN, 0, 64 * MIB), 900000);
+    assert_int_equal(snapshot_next_write_ms(SNAPSHOT_URGENT, 900000, 900000, 256 * MIB), 1800000);
 }
 
 FACT(constant_changes_write_a_bounded_amount_each_day)
 {
-    static const size_t sizes[] = { 100, 50 * KIB, 3 * MIB };
+    static const size_t sizes[] = { 100, 18 * KIB, 2 * MIB };
 
-    assert_true(snapshot_next_write_ms(INT64_MIN, 0, 50 * KIB) <= 0);
+    assert_true(snapshot_next_write_ms(SNAPSHOT_ROUTINE, INT64_MIN, 0, 50 * KIB) <= 0);
     for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
         int64_t next_ms = INT64_MIN;
         uint64_t writes = 0;
 
         for (int64_t now_ms = 0; now_ms < 86400000; now_ms += 1000)
             if (now_ms >= next_ms) {
-                next_ms = snapshot_next_write_ms(next_ms, now_ms, sizes[i]);
+                next_ms = snapshot_next_write_ms(SNAPSHOT_ROUTINE, next_ms, now_ms, sizes[i]);
                 writes++;
             }
-        assert_in_range(writes, 24, 350 * MIB / sizes[i]);
+        /* Four files can change constantly: those of endpoints, pods, Services and Nodes. */
+        assert_in_range(writes, 4, 50 * MIB / 4 / (sizes[i] + 72 * KIB) + 1);
     }
 }
