@@ -293,7 +293,7 @@ const struct setting settings[] = {
       .help = "with network.mode cni, create the iptables chains KUBE-IPTABLES-HINT and KUBE-FIREWALL" },
     { KUBELET("protectKernelDefaults"), BOOL(protect_kernel_defaults), .flag = "protect-kernel-defaults",
       .fallback = "false",
-      .help = "refuse to start if sysctls differ from the kubelet's defaults; the agent never sets them" },
+      .help = "refuse to start if sysctls differ from the kubelet's defaults, instead of setting them" },
     { KUBELET("seccompDefault"), BOOL(seccomp_default), .flag = "seccomp-default", .fallback = "false",
       .help = "use the RuntimeDefault seccomp profile for containers that specify none" },
     { KUBELET("allowedUnsafeSysctls"), STRINGS(allowed_unsafe_sysctls), .flag = "allowed-unsafe-sysctls",

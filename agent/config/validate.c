@@ -650,34 +650,34 @@ char *config_tls_priorities(const struct config *c)
 
 /* ---- protectKernelDefaults: the kernel's settings that a kubelet expects, or else changes ---- */
 
-static const struct {
-    const char *path;
-    int64_t expected;
-} sysctls[] = {
+const struct config_kernel_parameter config_kernel_parameters[] = {
     { "vm/overcommit_memory", 1 },
     { "vm/panic_on_oom", 0 },
     { "kernel/panic", 10 },
     { "kernel/panic_on_oops", 1 },
     { "kernel/keys/root_maxkeys", 1000000 },
     { "kernel/keys/root_maxbytes", 25000000 },
+    { NULL, 0 },
 };
 
 enum { VALUE_BYTES = 64 };
 
 void kernel_check(const struct config *c, const char *proc_sys, struct findings *findings)
 {
-    for (size_t i = 0; c->protect_kernel_defaults && i < ARRAY_LEN(sysctls); i++) {
+    if (!c->protect_kernel_defaults)
+        return;
+    for (const struct config_kernel_parameter *p = config_kernel_parameters; p->path; p++) {
         AUTO(buf_done) struct buf value = BUF_INIT(VALUE_BYTES);
-        AUTO(free) char *path = xasprintf("%s/%s", proc_sys, sysctls[i].path);
+        AUTO(free) char *path = xasprintf("%s/%s", proc_sys, p->path);
         int64_t actual;
 
         if (file_read(AT_FDCWD, path, &value, NULL) < 0)
             continue; /* a kernel without it */
         AUTO(free) char *word = xstrndup(buf_str(&value), strcspn(buf_str(&value), "\n"));
-        if (str_to_i64(word, INT64_MIN, INT64_MAX, &actual) < 0 || actual != sysctls[i].expected)
+        if (str_to_i64(word, INT64_MIN, INT64_MAX, &actual) < 0 || actual != p->value)
             findings_refuse_value(findings, c, &c->protect_kernel_defaults,
-                                  "invalid kernel flag: %s, expected value: %lld, actual value: %s", sysctls[i].path,
-                                  (long long)sysctls[i].expected, word);
+                                  "invalid kernel flag: %s, expected value: %lld, actual value: %s", p->path,
+                                  (long long)p->value, word);
     }
 }
 

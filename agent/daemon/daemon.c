@@ -100,6 +100,7 @@ static const struct start_step start_steps[] = {
     { .may_fail = daemon_open_pods },             /* pod.c */
     { .run = daemon_collect_leftovers },          /* pod.c */
     { .may_fail = daemon_apply_node_limits },     /* machine.c */
+    { .run = daemon_set_kernel_parameters },      /* machine.c */
     { .run = daemon_start_nri },                  /* machine.c */
     { .run = daemon_preload_images },             /* machine.c */
     { .run = daemon_warn_about_machine },         /* machine.c */

@@ -205,6 +205,7 @@ int daemon_create_plugin_dirs(struct daemon *d, struct err *err);
 void daemon_discover_plugins(struct daemon *d);
 /* Sets the agent's oom_score_adj and the limits of the reserved cgroups, and follows the limits of all pods. */
 int daemon_apply_node_limits(struct daemon *d, struct err *err);
+void daemon_set_kernel_parameters(struct daemon *d);
 void daemon_start_nri(struct daemon *d);
 void daemon_preload_images(struct daemon *d);
 /* Logs the settings that have no effect on this machine, and a missing address. */

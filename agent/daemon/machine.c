@@ -25,6 +25,7 @@
 #include "decide/oom.h"
 #include "health/health.h"
 #include "health/service_manager.h"
+#include "machine/kernel.h"
 #include "machine/oom_watcher.h"
 #include "node/resources.h"
 #include "selinux_labels/policy.h"
@@ -166,6 +167,18 @@ int daemon_apply_node_limits(struct daemon *d, struct err *err)
     if (r < 0)
         return r;
     return limit_reserved(d, "kube-reserved", "kube reserved", c->kube_reserved_cgroup, &c->kube_reserved, err);
+}
+
+/* ---- the kernel ---- */
+
+void daemon_set_kernel_parameters(struct daemon *d)
+{
+    struct err err = ERR_INIT;
+
+    if (d->config->protect_kernel_defaults || !machine_is_own())
+        return;
+    if (machine_set_kernel_parameters("/proc/sys", &err) < 0)
+        log_warn(mod, "cannot set a kernel parameter", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 
 /* ---- OOM kills ---- */

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,9 +13,12 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "cgroup/cgroup.h"
+#include "machine/kernel.h"
 
 enum { LABEL_MAX = 63 };
 
@@ -89,6 +93,16 @@ static void preflight_port(const struct preflight *p, struct complaints *out)
     preflight_report(p, check, text, out);
 }
 
+static void preflight_cgroups(const struct preflight *p, struct complaints *out)
+{
+    AUTO(buf_done) struct buf controllers = BUF_INIT(LIMIT_CONFIG_BYTES), subsystems = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    (void)file_read(AT_FDCWD, "/sys/fs/cgroup/cgroup.controllers", &controllers, NULL);
+    (void)file_read(AT_FDCWD, "/proc/cgroups", &subsystems, NULL);
+    if (machine_memory_cgroup_is_off(buf_str(&controllers), buf_str(&subsystems)))
+        preflight_report(p, "SystemVerification", "the memory cgroup is off: " RT_CGROUP_MEMORY_ADVICE, out);
+}
+
 void preflight_machine(const struct preflight *p, struct complaints *out)
 {
     AUTO(free) char *flags = xasprintf("%s/kubeadm-flags.env", p->config->root_dir); /* kubeadm writes this file. */
@@ -98,6 +112,7 @@ void preflight_machine(const struct preflight *p, struct complaints *out)
         complaints_add(out,
                        "the name %s has %zu characters, but a label value allows only %d: set another with --node-name",
                        p->facts->name, len, LABEL_MAX);
+    preflight_cgroups(p, out);
     if (p->joins_again)
         return;
     AUTO(free)

@@ -26,7 +26,7 @@ struct preflight {
     bool joins_again;    /* this machine has joined before; its agent may run */
     bool has_identity;   /* The kubeconfig has usable credentials. */
 };
-/* The name, the kubelet API's port, and whether another program made this machine a node. */
+/* The name, the cgroups, the kubelet API's port, and whether another program made this machine a node. */
 void preflight_machine(const struct preflight *p, struct complaints *out);
 /* node: the cluster's Node of this name; NULL: none. Pure. */
 void preflight_name(const struct preflight *p, const struct k8s_node *node, struct complaints *out);

@@ -264,6 +264,8 @@ static int find_hierarchies(struct rt_cgroups *c, const char *mounts_path, struc
                              &cgroup_files_access);
     if (v1 || (v2 && offers_cpu_and_memory(&c->items[c->len - 1])))
         return 0;
+    if (v2 || any_v1)
+        return err_set(err, -ENOTSUP, "the cgroup controller memory or cpu is not available: " RT_CGROUP_MEMORY_ADVICE);
     return err_set(err, -ENOTSUP,
                    "no cgroup hierarchy with the cpu and memory controllers is mounted (mount version 2 on "
                    "/sys/fs/cgroup, or version 1 below it)");

@@ -256,6 +256,13 @@ int config_translate(const char *name, const char *text, size_t len, const char 
 /* Checks what a single value's type cannot express. Names the setting in the error. */
 int config_validate(const struct config *c, struct err *err);
 
+/* The agent sets these as a kubelet does, or with protectKernelDefaults requires them. The last path is NULL. */
+struct config_kernel_parameter {
+    const char *path; /* below /proc/sys */
+    int64_t value;
+};
+extern const struct config_kernel_parameter config_kernel_parameters[];
+
 /* Parses the setting rlimits or max_rlimits. Pure. */
 struct rlimits;
 int config_rlimits(const struct config_map *setting, struct rlimits *ret, struct err *err);
