@@ -22,12 +22,14 @@
 #include "base/file.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "join/advice.h"
 #include "join/files.h"
 #include "k8s/subject_access_review.h"
 #include "leftovers/former.h"
 #include "node/registration.h"
 #include "pki/pki.h"
 #include "service_flags.h"
+#include "translate/translate.h"
 
 /* network is NULL while the mode has not been chosen. */
 static int write_settings(const struct join *j, const struct network_settings *network, struct err *err)
@@ -302,6 +304,20 @@ static int join_load_config(const struct join *j, struct config *ret, struct err
     return config_parse(ret, (int)strv_len(argv), argv, NULL, err);
 }
 
+/* The agent replaces the stub of systemd-resolved with the servers behind it. */
+static void join_check_resolver(const struct join *j, const struct config *c, struct buf *out)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_RESOLV_CONF_BYTES), behind = BUF_INIT(LIMIT_RESOLV_CONF_BYTES);
+    AUTO(strv_free) char **servers = NULL, **searches = NULL;
+
+    if (str_empty(c->resolv_conf) || file_read(AT_FDCWD, c->resolv_conf, &text, NULL) < 0)
+        return;
+    if (strstr(buf_str(&text), "nameserver 127.0.0.53"))
+        (void)file_read(AT_FDCWD, "/run/systemd/resolve/resolv.conf", &behind, NULL);
+    translate_resolv_conf(buf_str(behind.len ? &behind : &text), &servers, &searches);
+    join_describe_resolver(c->resolv_conf, servers, j->facts.ips[0], out);
+}
+
 static int join_start(struct join *j, const struct k8s_node *node, struct err *err)
 {
     AUTO(buf_done) struct buf advice = BUF_TEXT;
@@ -315,6 +331,9 @@ static int join_start(struct join *j, const struct k8s_node *node, struct err *e
     if (r != JOIN_NO_SERVICE)
         join_verify_agent(j, &c);
     join_verify_network(j, &c);
+    join_check_resolver(j, &c, &advice);
+    if (j->kind == &join_k3s)
+        join_describe_k3s_upgrades(j, &advice);
     if (j->is_k0s && !strstr(c.root_dir, "k0s"))
         buf_puts(&advice, "note: CSI drivers that are set up for k0s need --root-dir /var/lib/k0s/kubelet\n");
     if (j->is_k0s)

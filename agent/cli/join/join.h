@@ -9,6 +9,7 @@
 #include "join/settings.h"
 #include "join/token.h"
 #include "k8s/rest.h"
+#include "k8s/watch.h"
 
 struct join;
 
@@ -71,6 +72,9 @@ struct k8s_access *join_access(const struct join *j, const struct join_target *t
 /* Gets an object, or the server's version if request is NULL. ret_outcome may be NULL. */
 struct k8s_object *join_read(struct join *j, const struct join_target *target, const struct k8s_request *request,
                              enum k8s_outcome *ret_outcome, struct err *err);
+/* Lists objects, and calls fn for each. It does not retry. */
+int join_list(struct join *j, const struct join_target *target, const struct k8s_watch_opts *opts,
+              void (*fn)(void *user, const struct k8s_object *object), void *user, struct err *err);
 #define JOIN_CONFIG_MAP(namespace_, name_) \
     (&(struct k8s_request){ .kind = K8S_KIND_CONFIG_MAP, .namespace = (namespace_), .name = (name_) })
 const char *join_config_map_value(const struct k8s_object *o, const char *key); /* o may be NULL. */
@@ -86,6 +90,10 @@ void join_pause(struct join *j, int64_t ms);
 
 int join_take_kubelet_config(struct join *j, const char *name, const char *text, struct err *err);
 int join_enroll_by_request(struct join *j, const char *kubeconfig, struct err *err);
+
+/* ---- k3s.c ---- */
+
+void join_describe_k3s_upgrades(struct join *j, struct buf *out);
 
 /* ---- service.c ---- */
 

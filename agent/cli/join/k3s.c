@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "join/advice.h"
 #include "join/files.h"
 #include "join/join.h"
 
@@ -194,6 +195,14 @@ static int k3s_discover(struct join *j, struct err *err)
     return 0;
 }
 
+static bool has_wasmtime_program(const struct join *j)
+{
+    for (char **flag = j->line.settings; *flag; flag++)
+        if (str_has_prefix(*flag, "--runtime-handlers=") && strstr(*flag, "wasmtime="))
+            return true;
+    return false;
+}
+
 static int k3s_read_settings(struct join *j, struct err *err)
 {
     const struct k3s_config *config = &j->k3s.config;
@@ -224,7 +233,41 @@ static int k3s_read_settings(struct join *j, struct err *err)
                       "    → kubectl annotate node %s flannel.alpha.coreos.com/public-ip-overwrite=ADDRESS\n",
                       j->facts.ips[0], j->facts.name);
     k3s_config_translate(config, j->k3s.url, &j->settings);
+    if (!has_wasmtime_program(j)) /* k3s creates a RuntimeClass with that handler. */
+        buf_puts(&j->settings.own, "wasm: {handlers: [wasm, spin, wasmtime]}\n");
     return 0;
+}
+
+/* ---- system-upgrade-controller ---- */
+
+#define LABELLED_METADATA_FIELDS(F)                                \
+    F(value, const char *, name, "name", 0)                        \
+    F(value, const char *, namespace, "namespace", 0)              \
+    F(value, const char *, resource_version, "resourceVersion", 0) \
+    F(value, struct json_map, labels, "labels", 0)
+JSON_STRUCT(labelled_metadata, LABELLED_METADATA_FIELDS);
+JSON_TYPE(labelled_metadata, LABELLED_METADATA_FIELDS);
+
+#define LABELLED_NODE_FIELDS(F) F(embed, labelled_metadata, metadata, "metadata", 0)
+JSON_STRUCT(labelled_node, LABELLED_NODE_FIELDS);
+JSON_TYPE(labelled_node, LABELLED_NODE_FIELDS);
+
+static void k3s_take_plans(void *plans, const struct k8s_object *object)
+{
+    const struct labelled_node *node = k8s_object_get(object);
+
+    join_collect_upgrade_plans(&node->metadata.labels, plans);
+}
+
+/* If the Nodes cannot be listed, the advice for unknown plans applies. */
+void join_describe_k3s_upgrades(struct join *j, struct buf *out)
+{
+    const struct k8s_watch_opts nodes = { .kind = K8S_KIND_NODE, .type = &labelled_node_type };
+    AUTO(strv_free) char **plans = strv_new();
+
+    (void)join_list(j, &j->target, &nodes, k3s_take_plans, &plans, &(struct err)ERR_INIT);
+    strv_sort(plans);
+    join_describe_upgrade_plans(j->facts.name, plans, out);
 }
 
 /* ---- certificates ---- */

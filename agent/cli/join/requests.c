@@ -112,6 +112,61 @@ struct k8s_object *join_read(struct join *j, const struct join_target *target, c
     return a.object;
 }
 
+struct join_listing {
+    struct k8s_watch watch;
+    struct loop_timer deadline;
+    struct err *err;
+};
+
+static void join_on_listed_object(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                                  struct k8s_object *last)
+{
+    (void)w;
+    (void)before;
+    (void)after;
+    (void)last;
+}
+
+static void join_on_listed(struct k8s_watch *w, bool first)
+{
+    (void)first;
+    loop_stop(container_of(w, struct join_listing, watch)->deadline.loop);
+}
+
+static void join_on_list_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err, int64_t retry_ms)
+{
+    struct join_listing *l = container_of(w, struct join_listing, watch);
+
+    (void)outcome;
+    (void)retry_ms;
+    err_copy(l->err, err);
+    loop_stop(l->deadline.loop);
+}
+
+int join_list(struct join *j, const struct join_target *target, const struct k8s_watch_opts *opts,
+              void (*fn)(void *user, const struct k8s_object *object), void *user, struct err *err)
+{
+    struct k8s_access *access = join_access(j, target, err);
+    struct err cause = { .code = -ETIMEDOUT, .msg = "the API server does not respond" };
+    struct join_listing l = { .err = &cause };
+    struct k8s_object *object;
+
+    if (!access)
+        return err->code;
+    AUTO(k8s_client_free) struct k8s_client *client = k8s_client_new(j->loop, access, NULL);
+    loop_timer_init(&l.deadline, j->loop, "list", join_on_pause_end);
+    loop_timer_start(&l.deadline, REQUEST_MS);
+    k8s_watch_init(&l.watch, join_on_listed_object, join_on_listed, join_on_list_trouble);
+    k8s_watch_start(&l.watch, client, opts);
+    loop_run(j->loop);
+    const bool is_listed = k8s_watch_listed(&l.watch);
+    for (size_t i = 0; is_listed && k8s_watch_next(&l.watch, &i, &object);)
+        fn(user, object);
+    k8s_watch_stop(&l.watch);
+    loop_timer_stop(&l.deadline);
+    return is_listed ? 0 : err_set(err, -EIO, "%s", cause.msg);
+}
+
 const char *join_config_map_value(const struct k8s_object *o, const char *key)
 {
     const struct k8s_config_map *map = K8S_OBJECT_AS(o, k8s_config_map);

@@ -11,6 +11,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "translate/resolver.h"
 #include "translate/translate.h"
 
 #define SERVERS_MAX      3
@@ -73,14 +74,18 @@ static void read_line(struct lists *l, char *line)
     }
 }
 
-/* systemd-resolved on the node's own loopback answers nobody in another network. Other servers are taken at their
- * word. */
-static void leave_out_resolved(struct lists *l)
+/* In a pod's network, a server on loopback is the pod itself, and CoreDNS exits when it forwards queries to itself.
+ * Such a server may also listen on the node's address, as dnsmasq and Pi-hole do. */
+static void replace_local_servers(struct lists *l, const struct pod_settings *settings)
 {
     AUTO(strv_free) char **all = TAKE(l->servers, strv_new());
+    const bool is_machines = resolver_file_is_machines(settings->resolv_conf_path);
+
     for (size_t i = 0; all[i]; i++)
-        if (!str_eq(all[i], "127.0.0.53"))
+        if (is_machines ? !resolver_is_local(all[i]) : !str_eq(all[i], "127.0.0.53"))
             strv_push(&l->servers, all[i]);
+    if (is_machines && all[0] && !l->servers[0] && settings->policy.host_ips_len > 0)
+        strv_push(&l->servers, settings->policy.host_ips[0]);
 }
 
 static void read_host(struct lists *l, const char *text)
@@ -246,7 +251,7 @@ int translate_dns(const struct pod_settings *settings, const struct k8s_pod *pod
     struct lists l = { strv_new(), strv_new(), strv_new() };
     read_host(&l, settings->resolv_conf);
     if (!pod->spec.host_network)
-        leave_out_resolved(&l);
+        replace_local_servers(&l, settings);
     ret->no_cluster = !apply_policy(&l, settings, pod);
     apply_pod(&l, pod->spec.dns_config);
     merge_duplicates(&l.searches, "");

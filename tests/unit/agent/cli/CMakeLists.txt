@@ -11,3 +11,4 @@ oarsman_unit_test(test_firewall SOURCES ${cli}/firewall.c ${cli}/ruleset.c INCLU
 oarsman_unit_test(test_join_parsers LINK agent_join_parsers)
 oarsman_unit_test(test_ruleset SOURCES ${cli}/ruleset.c INCLUDE ${cli} LINK base)
 oarsman_unit_test(test_former LINK agent_leftovers)
+oarsman_unit_test(test_join_advice SOURCES ${cli}/join/advice.c INCLUDE ${cli} LINK agent_translate base_json)

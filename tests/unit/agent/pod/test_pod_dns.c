@@ -97,6 +97,30 @@ FACT(without_the_clusters_servers_pods_have_the_nodes)
     }
 }
 
+FACT(a_pod_never_gets_the_machines_loopback_as_its_server)
+{
+    static const char *const host_ips[] = { "192.0.2.10" };
+    static const struct {
+        const char *path, *text, *spec, *servers;
+    } cases[] = {
+        { "/etc/resolv.conf", "nameserver 127.0.0.1\nnameserver ::1\n", "", "192.0.2.10" },
+        { "/etc/resolv.conf", "nameserver 127.0.1.1\nnameserver 192.0.2.1\n", "", "192.0.2.1" },
+        { "/etc/resolv.conf", "nameserver 127.0.0.1\n", "'hostNetwork':true,", "127.0.0.1" },
+        { "/etc/resolv.conf", "", "", "" },
+        { "/etc/for-pods.conf", "nameserver 127.0.0.1\n", "", "127.0.0.1" },
+    };
+    settings.policy = (struct pod_policy){ .host_ips = host_ips, .host_ips_len = 1 };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free) char *json = xasprintf("{'spec':{%s'dnsPolicy':'Default','containers':[]}}", cases[i].spec);
+        struct dns_config dns;
+
+        settings.resolv_conf_path = cases[i].path;
+        settings.resolv_conf = cases[i].text;
+        assert_int_equal(translate_dns(&settings, use(json), arena, &dns), 0);
+        assert_string_equal(join(&dns.servers), cases[i].servers);
+    }
+}
+
 FACT(too_much_dns_is_cut_and_said)
 {
     struct dns_config dns;

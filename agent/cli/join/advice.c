@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "join/advice.h"
+
+#include "base/str.h"
+#include "translate/resolver.h"
+
+#define PLAN_LABEL    "plan.upgrade.cattle.io/"
+#define PLAN_SELECTOR "{key: node.oarsman.dev/engine, operator: DoesNotExist}"
+
+enum { LIMIT_UPGRADE_PLANS = 16 };
+
+void join_describe_resolver(const char *path, char *const *servers, const char *node_ip, struct buf *out)
+{
+    if (!*servers)
+        return;
+    for (char *const *server = servers; *server; server++)
+        if (!resolver_is_local(*server))
+            return;
+    buf_printf(out, "warning: %s names only the resolver %s, which pods cannot reach", path, *servers);
+    if (resolver_file_is_machines(path))
+        buf_printf(out, ", so pods such as CoreDNS use %s\n    → let the resolver serve pods on that address, or add",
+                   node_ip);
+    else
+        buf_puts(out, ", so CoreDNS would crash on this node\n    → add");
+    buf_puts(out, " --resolv-conf=FILE with other servers to the agent's flags\n");
+}
+
+void join_collect_upgrade_plans(const struct json_map *labels, char ***plans)
+{
+    for (size_t i = 0; i < labels->len; i++) {
+        const char *key = labels->items[i].key;
+
+        if (str_has_prefix(key, PLAN_LABEL) && !strv_has(*plans, key) && strv_len(*plans) < LIMIT_UPGRADE_PLANS)
+            strv_push(plans, key);
+    }
+}
+
+/* A node may not read the plans, and one that has not finished on any node has left no label. */
+void join_describe_upgrade_plans(const char *node, char *const *plans, struct buf *out)
+{
+    if (!*plans) {
+        buf_puts(out, "note: this node would stall a plan of system-upgrade-controller. If you use one, add to its\n"
+                      "nodeSelector.matchExpressions: " PLAN_SELECTOR "\n");
+        return;
+    }
+    buf_printf(out,
+               "warning: the cluster uses system-upgrade-controller, whose plans stall at this node, so other nodes "
+               "get no upgrades\n    → kubectl label --overwrite node %s",
+               node);
+    for (; *plans; plans++)
+        buf_printf(out, " %s=disabled", *plans);
+    buf_puts(out, "\n    → or, for all oarsman nodes, add to each plan's nodeSelector.matchExpressions: " PLAN_SELECTOR
+                  "\n");
+}
