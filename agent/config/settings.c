@@ -37,7 +37,8 @@ const struct setting settings[] = {
     { .flag = "node-ip",
       STRINGS(node_ips),
       .last_counts = true,
-      .help = "node IP address, or one per IP family; '::' prefers IPv6; chosen by the routes if empty" },
+      .help = "node IP address, or one per IP family; '::' prefers IPv6; '0.0.0.0,::' finds both; "
+              "chosen by the routes if empty" },
     { .flag = "cloud-provider",
       STRING(cloud_provider),
       .help = "external: a cloud controller manager sets the node's addresses and removes its initial taint" },

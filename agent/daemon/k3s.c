@@ -4,18 +4,29 @@
  *
  * Their agents contain kube-proxy and a policy controller, so the server issues a certificate for each. The built-in
  * network uses those, and therefore needs no RBAC objects of its own.
+ *
+ * After "k3s certificate rotate-ca", the old CAs still vouch for the new ones. The agent downloads those while that
+ * holds, and has its certificates signed again.
  */
 #include "pki/k3s.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
 
 #include "api_servers/api_servers.h"
+#include "base/certificate.h"
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "daemon_private.h"
 #include "k8s/identity_file.h"
+
+enum { CA_FIRST_MS = 5000, CA_PERIOD_MS = 600000, CA_RETRY_MS = 60000, CA_REQUEST_MS = 30000 };
 
 struct k3s_identity {
     struct daemon *daemon;
@@ -27,7 +38,19 @@ struct k3s_identity {
 struct daemon_k3s {
     struct http_pool *pool;
     struct k3s_identity proxy, controller;
+    struct daemon *daemon;
+    struct loop_timer ca_timer;
+    struct http_call ca_call;
+    bool wants_client_ca; /* The server's CA is downloaded first. */
 };
+
+static struct http_pool *k3s_pool(struct daemon *d, const struct k8s_access *access)
+{
+    if (!d->cluster.k3s->pool)
+        d->cluster.k3s->pool = http_pool_new(
+            d->loop, &(struct http_pool_opts){ .name = "k3s", .proxy = access->proxy, .single_use = true });
+    return d->cluster.k3s->pool;
+}
 
 int daemon_send_to_k3s(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
                        struct err *err)
@@ -46,11 +69,8 @@ int daemon_send_to_k3s(void *user, struct http_call *call, const struct pki_subj
         return err->code;
     if (k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, err) < 0)
         return err->code;
-    if (!d->cluster.k3s->pool)
-        d->cluster.k3s->pool = http_pool_new(
-            d->loop, &(struct http_pool_opts){ .name = "k3s", .proxy = access->proxy, .single_use = true });
     const struct k3s_server server = { .url = url, .tls = access->tls, .node_password = password };
-    return k3s_request_certificate(call, d->cluster.k3s->pool, &server, subject, key, err);
+    return k3s_request_certificate(call, k3s_pool(d, access), &server, subject, key, err);
 }
 
 static int k3s_identity_send(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
@@ -101,6 +121,112 @@ static int k3s_identity_open(struct k3s_identity *identity, struct daemon *d, en
     return 0;
 }
 
+/* ---- the CAs ---- */
+
+/* Returns 1 if the file has changed, 0 or an error. */
+static int k3s_store_authority(const char *path, const char *pem, struct err *err)
+{
+    AUTO(buf_done) struct buf stored = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    if (file_read_optional(AT_FDCWD, path, &stored, err) < 0)
+        return err->code;
+    if (str_eq(buf_str(&stored), pem))
+        return 0;
+    if (file_write_atomic(AT_FDCWD, path, pem, strlen(pem), 0600, FILE_SYNC, err) < 0)
+        return err->code;
+    log_info("agent", "stored the cluster's new CA", "path=" LOG_Q, LOG_QUOTE(path));
+    return 1;
+}
+
+/* The kubeconfig of an earlier release embeds the CA. The client follows the file from its next start on. */
+static int k3s_store_server_authority(const struct config *c, const char *pem, struct err *err)
+{
+    AUTO(free) char *copy = xstrdup(c->kubeconfig);
+    AUTO(free) char *path = xasprintf("%s/pki/ca.crt", dirname(copy));
+    AUTO(buf_done) struct buf kubeconfig = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
+    const int r = k3s_store_authority(path, pem, err);
+
+    if (r < 0)
+        return r;
+    if (file_read(AT_FDCWD, c->kubeconfig, &kubeconfig, err) < 0)
+        return err->code;
+    AUTO(free) char *text = k3s_kubeconfig_name_authority(buf_str(&kubeconfig), path);
+    return text ? file_write_atomic(AT_FDCWD, c->kubeconfig, text, strlen(text), 0600, FILE_SYNC, err) : 0;
+}
+
+static int k3s_take_authority(struct daemon_k3s *k3s, const char *pem, struct err *err)
+{
+    const struct daemon *d = k3s->daemon;
+
+    if (k3s_check_status(http_call_status(&k3s->ca_call), pem, err) < 0)
+        return err->code;
+    if (certificate_check_authorities(pem, err) < 0)
+        return err->code;
+    if (!k3s->wants_client_ca)
+        return k3s_store_server_authority(d->config, pem, err);
+    const int r = k3s_store_authority(d->config->client_ca_file, pem, err);
+    if (r <= 0)
+        return r;
+    pki_renew_now(d->cluster.certificates.client);
+    pki_renew_now(d->cluster.certificates.serving);
+    pki_renew_now(k3s->proxy.pki);
+    pki_renew_now(k3s->controller.pki);
+    return 0;
+}
+
+static void k3s_retry_authorities(struct daemon_k3s *k3s, const struct err *err)
+{
+    if (log_is_news(clock_boot_ms(), "k3s CAs %d", err->code))
+        log_info("agent", "cannot check for new CAs of the cluster, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    loop_timer_start(&k3s->ca_timer, CA_RETRY_MS);
+}
+
+static void k3s_on_authority(struct http_call *call, const struct err *failure)
+{
+    struct daemon_k3s *k3s = container_of(call, struct daemon_k3s, ca_call);
+    struct err err = *failure;
+
+    if (err.code || k3s_take_authority(k3s, buf_str(http_call_body(call)), &err) < 0) {
+        k3s_retry_authorities(k3s, &err);
+        return;
+    }
+    k3s->wants_client_ca = !k3s->wants_client_ca;
+    loop_timer_start(&k3s->ca_timer, k3s->wants_client_ca ? 0 : CA_PERIOD_MS);
+}
+
+static void k3s_on_ca_timer(struct loop_timer *timer)
+{
+    struct daemon_k3s *k3s = container_of(timer, struct daemon_k3s, ca_timer);
+    struct daemon *d = k3s->daemon;
+    AUTO(free) char *base = api_servers_url_in_use(d->cluster.api_servers, d->config->k3s_url);
+    AUTO(free) char *url = xasprintf("%s/%s-ca.crt", base, k3s->wants_client_ca ? "client" : "server");
+    AUTO(k8s_access_free) struct k8s_access *access = NULL;
+    struct err err = ERR_INIT;
+
+    if (k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, &err) < 0) {
+        k3s_retry_authorities(k3s, &err);
+        return;
+    }
+    const struct http_request request = {
+        .method = "GET", .url = url, .tls = access->tls, .total_timeout_ms = CA_REQUEST_MS
+    };
+    if (http_call_start(&k3s->ca_call, k3s_pool(d, access), &request, &err) < 0)
+        k3s_retry_authorities(k3s, &err);
+}
+
+/* Only the files that "oarsman join" has written are replaced. */
+static void k3s_follow_authorities(struct daemon *d)
+{
+    struct daemon_k3s *k3s = d->cluster.k3s;
+
+    if (!str_has_suffix(str_or(d->config->client_ca_file, ""), "/" K3S_CLIENT_CA_FILE))
+        return;
+    k3s->daemon = d;
+    http_call_init(&k3s->ca_call, NULL, NULL, k3s_on_authority);
+    loop_timer_init(&k3s->ca_timer, d->loop, "k3s CAs", k3s_on_ca_timer);
+    loop_timer_start(&k3s->ca_timer, CA_FIRST_MS);
+}
+
 int daemon_open_k3s(struct daemon *d, const struct k8s_client_opts *opts, struct err *err)
 {
     d->cluster.proxy_client = d->cluster.policy_client = d->cluster.client;
@@ -111,6 +237,7 @@ int daemon_open_k3s(struct daemon *d, const struct k8s_client_opts *opts, struct
                        "k3sURL: expected https://HOST:PORT/v1-k3s or https://HOST:PORT/v1-rke2, got \"%s\"",
                        d->config->k3s_url);
     d->cluster.k3s = NEW(struct daemon_k3s);
+    k3s_follow_authorities(d);
     if (!str_eq(d->config->network_services, "builtin"))
         return 0;
     if (k3s_identity_open(&d->cluster.k3s->proxy, d, PKI_K3S_PROXY, opts, err) < 0)

@@ -41,7 +41,7 @@ char *join_authority_path(const char *kubeconfig)
 
 char *join_client_authority_path(const char *cert_dir)
 {
-    return xasprintf("%s/k3s-client-ca.crt", cert_dir);
+    return xasprintf("%s/" K3S_CLIENT_CA_FILE, cert_dir);
 }
 
 int join_remove_foreign_serving_certificate(const char *cert_dir, const char *authority_path, const char *node,

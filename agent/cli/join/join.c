@@ -26,7 +26,9 @@
 #include "join/files.h"
 #include "k8s/subject_access_review.h"
 #include "leftovers/former.h"
+#include "machine/addresses.h"
 #include "node/registration.h"
+#include "pki/k3s.h"
 #include "pki/pki.h"
 #include "service_flags.h"
 #include "translate/translate.h"
@@ -65,6 +67,15 @@ static int write_authorities(const struct join *j, struct err *err)
     }
     return join_remove_foreign_serving_certificate(j->cert_dir, server_ca, j->facts.name,
                                                    clock_wall_ns() / NS_PER_S - j->ahead_s, err);
+}
+
+/* The agent of a k3s node keeps the file with the CA up to date. */
+static int write_kubeconfig(const struct join *j, const char *text, struct err *err)
+{
+    AUTO(free) char *server_ca = join_authority_path(j->kubeconfig);
+    AUTO(free) char *with_file = j->kind == &join_k3s ? k3s_kubeconfig_name_authority(text, server_ca) : NULL;
+
+    return join_write_file(j->kubeconfig, str_or(with_file, text), err);
 }
 
 /* ---- checks ---- */
@@ -140,6 +151,41 @@ static bool join_is_repeated(const struct join *j)
            strstr(buf_str(&config), arena_printf(j->arena, "%s/v1-", j->target.server));
 }
 
+/* A server that was installed again has the old address, but another CA. */
+static int join_skip(struct join *j)
+{
+    AUTO(free) char *path = join_authority_path(j->kubeconfig);
+    AUTO(buf_done) struct buf authority = BUF_INIT(LIMIT_CONFIG_BYTES);
+    struct err err = ERR_INIT;
+    const int r = file_read_optional(AT_FDCWD, path, &authority, &err);
+
+    if (r < 0)
+        return command_fail("join", "%s", err.msg);
+    if (r == PATH_PRESENT && j->kind->is_other_cluster(j, buf_str(&authority)))
+        return command_fail("join",
+                            "this machine has joined another cluster at %s, whose CA is in %s: stop the agent, run "
+                            "oarsman reset, and join again",
+                            j->target.server, path);
+    (void)puts("this machine has already joined that cluster, so the arguments of join were not applied");
+    /* That join may have been interrupted before it enabled the service. */
+    if (agent_service_is_installed() && agent_service_enable(false, &err) < 0)
+        return command_fail("join", "%s", err.msg);
+    return 0;
+}
+
+/* The flag names no address, so the node follows DHCP and SLAAC. */
+static void join_use_both_families(struct join *j)
+{
+    const char *flag = j->settings.prefers_ipv6 ? "::,0.0.0.0" : "0.0.0.0,::";
+    AUTO(strv_free) char **wanted = strv_split(flag, ','), **found = NULL;
+
+    if (machine_addresses(wanted, j->target.server, &found, &(struct err)ERR_INIT) < 0 || strv_len(found) < 2)
+        return;
+    strv_pushf(&j->line.settings, "--node-ip=%s", flag);
+    strv_free(j->facts.ips);
+    j->facts.ips = TAKE_PTR(found);
+}
+
 /* Collects all problems, so that one attempt reports everything. */
 static void join_check(struct join *j, const struct config *c, struct complaints *out)
 {
@@ -188,6 +234,8 @@ static void join_check(struct join *j, const struct config *c, struct complaints
     const char *server = j->target.server;
     if (join_check_cluster(j, &p, out, &err) < 0)
         complaints_add(out, "%s: %s", server, err.msg);
+    if (j->settings.is_dual_stack && strv_len(c->node_ips) == 0)
+        join_use_both_families(j);
     if (llabs(j->ahead_s) > CLOCK_OFF_S) {
         FILE *stream = out->texts ? stderr : stdout;
 
@@ -372,7 +420,7 @@ static int join_finish(struct join *j, const char *pending, const struct network
     }
     if (join_configure_service(j, err) < 0)
         return err->code;
-    if (join_write_file(j->kubeconfig, buf_str(&kubeconfig), err) < 0)
+    if (write_kubeconfig(j, buf_str(&kubeconfig), err) < 0)
         return err->code;
     (void)printf("joined %s as node %s: %s, %s\n", j->target.server + strlen("https://"), j->facts.name, j->kubeconfig,
                  j->config);
@@ -426,15 +474,8 @@ static int join_run(struct join *j)
         r = join_read_input(j, &err);
     if (r < 0)
         complaints_add(&found, "%s", err.msg);
-    if (!found.texts && j->skip_if_joined && join_is_repeated(j)) {
-        (void)puts("this machine has already joined that cluster, so the arguments of join were not applied");
-        /* That join may have been interrupted before it enabled the service. */
-        if (!agent_service_is_installed())
-            return 0;
-        if (agent_service_enable(false, &err) < 0)
-            return command_fail("join", "%s", err.msg);
-        return 0;
-    }
+    if (!found.texts && j->skip_if_joined && join_is_repeated(j))
+        return join_skip(j);
     join_check_service_flags(j, &found);
     if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, NULL, &err) < 0)
         complaints_add(&found, "%s", err.msg);

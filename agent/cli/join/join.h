@@ -18,6 +18,8 @@ struct join_kind {
     const char *token_command; /* It prints a new token. */
     /* Checks the arguments, and sets target.server. */
     int (*parse)(struct join *j, struct err *err);
+    /* Returns whether the arguments prove that the cluster has another CA than this one, which is in PEM. */
+    bool (*is_other_cluster)(struct join *j, const char *authority);
     /* Verifies the server, and completes the target. It is optional. */
     int (*discover)(struct join *j, struct err *err);
     int (*read_settings)(struct join *j, struct err *err);
@@ -57,6 +59,7 @@ struct join {
     bool name_is_unchecked; /* The token may not read Nodes. */
     bool is_k0s;            /* It is also set if kubeadm's arguments have joined k0s. */
     int64_t timeout_ns, waits_since_ns;
+    bool tries_once; /* join_http() does not retry. */
     struct ip_address server_ip;
     int64_t ahead_s; /* how far this machine's clock is ahead of the cluster's */
 };
@@ -85,10 +88,13 @@ typedef int (*join_send_fn)(struct http_call *call, struct http_pool *pool, cons
 int join_http(struct join *j, join_send_fn start, const void *user, const char **ret_body, struct err *err);
 int join_http_get(struct join *j, const struct http_request *request, const char **ret_body, struct err *err);
 void join_pause(struct join *j, int64_t ms);
+/* Pauses before a retry, or returns false once --discovery-timeout has passed since the first failure. */
+bool join_wait_for_server(struct join *j, const struct err *cause);
 
 /* ---- kubeadm.c, also for k0s ---- */
 
 int join_take_kubelet_config(struct join *j, const char *name, const char *text, struct err *err);
+bool join_names_other_authority(struct join *j, const char *authority);
 int join_enroll_by_request(struct join *j, const char *kubeconfig, struct err *err);
 
 /* ---- k3s.c ---- */

@@ -55,6 +55,7 @@ static int k0s_read_settings(struct join *j, struct err *err)
 const struct join_kind join_k0s = {
     .token_command = "k0s token create --role worker",
     .parse = k0s_parse,
+    .is_other_cluster = join_names_other_authority,
     .read_settings = k0s_read_settings,
     .enroll = join_enroll_by_request,
 };

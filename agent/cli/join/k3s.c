@@ -56,6 +56,16 @@ static int k3s_get(struct join *j, const char *base, const char *name, const cha
     return join_http_get(j, &request, ret_body, err);
 }
 
+static int k3s_get_once(struct join *j, const char *base, const char *name, struct err *err)
+{
+    const char *body = NULL;
+
+    j->tries_once = true;
+    const int r = k3s_get(j, base, name, &body, err);
+    j->tries_once = false;
+    return r;
+}
+
 struct k3s_signing {
     struct k3s_server server;
     struct pki_subject subject;
@@ -130,6 +140,21 @@ static void k3s_choose_server_name(struct join *j)
         j->target.server_name = "kubernetes";
 }
 
+/* A short token has no hash, so the server's certificate decides. A server that cannot be reached proves nothing. */
+static bool k3s_is_other_cluster(struct join *j, const char *authority)
+{
+    AUTO(free) char *pinned = NULL;
+    struct err cause = ERR_INIT;
+
+    if (j->k3s.token.ca_hash)
+        return k3s_pinned_authorities(authority, j->k3s.token.ca_hash, &pinned, &cause) == -EKEYREJECTED;
+    j->target.authority = authority;
+    if (k3s_get_once(j, j->address, "ping", &cause) != -ECOMM)
+        return false;
+    j->target.server_name = "kubernetes";
+    return k3s_get_once(j, j->address, "ping", &cause) == -ECOMM;
+}
+
 static int k3s_try_program(struct join *j, bool is_rke2, struct err *err)
 {
     const char *body = NULL;
@@ -167,6 +192,58 @@ static int k3s_read_config(struct join *j, struct err *err)
                    program);
 }
 
+/* If both share a port, the given one stays, because a load balancer may have mapped it. */
+static bool k3s_has_own_api_port(const struct join *j)
+{
+    return j->k3s.config.supervisor_port && j->k3s.config.supervisor_port != j->k3s.config.api_port;
+}
+
+/* A server that runs only etcd says so on k3s, and does not listen on the API's port on RKE2. */
+static bool k3s_lacks_api_server(struct join *j, struct err *cause)
+{
+    if (k3s_get_once(j, j->target.server, "version", cause) != -EAGAIN)
+        return false;
+    if (str_has_prefix(cause->msg, "HTTP "))
+        return strstr(cause->msg, "apiserver disabled");
+    return k3s_has_own_api_port(j);
+}
+
+static void k3s_move_to_server(struct join *j, const char *server)
+{
+    const int supervisor_port = j->k3s.config.supervisor_port;
+    const char *supervisor = k3s_has_own_api_port(j) ? join_server_with_port(server, supervisor_port, j->arena)
+                                                     : server;
+
+    (void)printf("%s has no API server, so the node uses %s\n", j->address, server);
+    buf_printf(&j->settings.own, "# The join was given %s\n", j->k3s.url); /* --skip-if-joined looks for it. */
+    j->k3s.url = arena_printf(j->arena, "%s/v1-%s", supervisor, k3s_program(j->k3s.url));
+    j->target.server = server;
+}
+
+static int k3s_find_api_server(struct join *j, struct err *err)
+{
+    struct err cause = ERR_INIT;
+
+    while (k3s_lacks_api_server(j, &cause)) {
+        const char *body = NULL;
+
+        if (k3s_get(j, j->k3s.url, "apiservers", &body, err) < 0)
+            return err_wrap(err, "list the API servers");
+        AUTO(strv_free) char **addresses = k3s_api_servers_parse(body);
+        for (char **address = addresses; *address; address++) {
+            const char *server = join_server_url(*address, j->arena);
+
+            if (server && k3s_get_once(j, server, "version", &(struct err)ERR_INIT) != -EAGAIN) {
+                k3s_move_to_server(j, server);
+                return 0;
+            }
+        }
+        if (!join_wait_for_server(j, &cause))
+            return err_set(err, -EAGAIN, "%s, and none of the cluster's other API servers responds", cause.msg);
+    }
+    return 0;
+}
+
 /* The API server does not accept the token. kube-proxy's certificate can check the node's name instead, and leaves no
  * trace in the cluster. */
 static int k3s_discover(struct join *j, struct err *err)
@@ -184,11 +261,12 @@ static int k3s_discover(struct join *j, struct err *err)
     if (!j->k3s.token.ca_hash)
         (void)fputs("warning: a short token cannot verify the server; the full one starts with K10 and a hash\n",
                     stderr);
-    /* If both share a port, the given one stays, because a load balancer may have mapped it. */
-    if (config->supervisor_port && config->supervisor_port != config->api_port) {
+    if (k3s_has_own_api_port(j))
         j->target.server = join_server_with_port(j->address, config->api_port, j->arena);
+    if (k3s_find_api_server(j, err) < 0)
+        return err->code;
+    if (j->target.server != j->address)
         k3s_choose_server_name(j);
-    }
     AUTO(free) char *cert = str_base64_encode(c.cert, strlen(c.cert)), *key = str_base64_encode(c.key, strlen(c.key));
     j->target.user =
         arena_printf(j->arena, "{\"client-certificate-data\":\"%s\",\"client-key-data\":\"%s\"}", cert, key);
@@ -326,6 +404,7 @@ static int k3s_enroll(struct join *j, const char *kubeconfig, struct err *err)
 const struct join_kind join_k3s = {
     .token_command = "k3s token create",
     .parse = k3s_parse,
+    .is_other_cluster = k3s_is_other_cluster,
     .discover = k3s_discover,
     .read_settings = k3s_read_settings,
     .enroll = k3s_enroll,

@@ -120,6 +120,15 @@ static int kubeadm_parse(struct join *j, struct err *err)
 
 /* ---- the cluster ---- */
 
+bool join_names_other_authority(struct join *j, const char *authority)
+{
+    if (j->target.authority)
+        return !join_authorities_overlap(j->target.authority, authority);
+    if (strv_len(j->hashes) == 0)
+        return false;
+    return discovery_check_authority(authority, (const char *const *)j->hashes, &(struct err)ERR_INIT) < 0;
+}
+
 static int kubeadm_read_cluster_info(struct join *j, struct err *err)
 {
     const char *id = arena_strndup(j->arena, j->discovery_token, strcspn(j->discovery_token, "."));
@@ -221,6 +230,7 @@ int join_enroll_by_request(struct join *j, const char *kubeconfig, struct err *e
 const struct join_kind join_kubeadm = {
     .token_command = TOKEN_COMMAND,
     .parse = kubeadm_parse,
+    .is_other_cluster = join_names_other_authority,
     .discover = kubeadm_discover,
     .read_settings = kubeadm_read_settings,
     .enroll = join_enroll_by_request,

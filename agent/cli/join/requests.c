@@ -28,13 +28,14 @@ void join_pause(struct join *j, int64_t ms)
     loop_run(j->loop);
 }
 
+/* A load balancer without a server accepts the connection, and closes it before or during the TLS handshake. */
 static bool is_not_listening(int code)
 {
-    return code == -ECONNREFUSED || code == -EHOSTUNREACH || code == -ETIMEDOUT;
+    return code == -ECONNREFUSED || code == -EHOSTUNREACH || code == -ETIMEDOUT || code == -ECONNRESET ||
+           code == -EPROTO;
 }
 
-/* Pauses before a retry, or returns false once --discovery-timeout has passed since the first failure. */
-static bool join_wait_for_server(struct join *j, const struct err *cause)
+bool join_wait_for_server(struct join *j, const struct err *cause)
 {
     const int64_t now_ns = clock_boot_ns();
 
@@ -191,6 +192,8 @@ static void join_on_response(struct http_call *call, const struct err *failure)
     err_clear(&r->err);
     if (failure->code) /* Its own code could be mistaken for a status. */
         (void)err_set(&r->err, is_not_listening(failure->code) ? -EAGAIN : -ECOMM, "%s", failure->msg);
+    else if (http_call_status(call) == 502 || http_call_status(call) == 504) /* from a load balancer */
+        (void)err_set(&r->err, -EAGAIN, "HTTP %d", http_call_status(call));
     else
         (void)k3s_check_status(http_call_status(call), r->body, &r->err);
     loop_stop(r->join->loop);
@@ -206,7 +209,7 @@ int join_http(struct join *j, join_send_fn start, const void *user, const char *
         if (start(&r.call, pool, user, err) < 0)
             return err->code;
         loop_run(j->loop);
-        if (r.err.code != -EAGAIN)
+        if (r.err.code != -EAGAIN || j->tries_once)
             break;
         if (!join_wait_for_server(j, &r.err))
             break;

@@ -7,6 +7,9 @@
 #include "base/json_write.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/yaml.h"
+
+enum { LIMIT_API_SERVERS = 32 };
 
 void join_settings_done(struct join_settings *s)
 {
@@ -74,6 +77,21 @@ int k3s_config_parse(const char *text, size_t len, struct arena *arena, struct k
     return 0;
 }
 
+char **k3s_api_servers_parse(const char *text)
+{
+    AUTO(yaml_reader_free) struct yaml_reader *reader = yaml_reader_new("apiservers", text, strlen(text));
+    const struct yaml_node *root = NULL;
+    char **addresses = strv_new();
+    size_t len = 0;
+
+    if (yaml_next_tree(reader, &root, &(struct err)ERR_INIT) != 0 || root->kind != YAML_LIST)
+        return addresses;
+    for (const struct yaml_node *item = root->first; item && len < LIMIT_API_SERVERS; item = item->next, len++)
+        if (item->kind == YAML_STRING)
+            strv_push(&addresses, item->text);
+    return addresses;
+}
+
 void k3s_config_translate(const struct k3s_config *config, const char *url, struct join_settings *out)
 {
     /* These thresholds are fixed in k3s's agent. The kubelet's would evict pods that k3s runs on a small machine. */
@@ -92,6 +110,7 @@ void k3s_config_translate(const struct k3s_config *config, const char *url, stru
     if (k3s_encrypts(config))
         k3s_translate_encryption(config, &out->builtin);
     out->is_dual_stack = config->pod_ranges.len > 1;
+    out->prefers_ipv6 = out->is_dual_stack && strchr(str_or(config->pod_ranges.items[0].ip, ""), ':');
     out->has_tunnel = !str_eq(config->egress_mode, "disabled");
 }
 

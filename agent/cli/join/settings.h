@@ -8,7 +8,7 @@
 struct join_settings {
     struct buf kubelet, own; /* lines of the KubeletConfiguration and of the OarsmanConfiguration */
     struct buf builtin;      /* further members of "network" for the built-in one, each after a comma */
-    bool is_dual_stack;
+    bool is_dual_stack, prefers_ipv6;
     bool has_tunnel; /* The API server reaches the node through a connection that the node opens. */
 };
 #define JOIN_SETTINGS_INIT                                                            \
@@ -39,6 +39,8 @@ JSON_STRUCT(k3s_range, K3S_RANGE_FIELDS);
 JSON_STRUCT(k3s_config, K3S_CONFIG_FIELDS);
 
 int k3s_config_parse(const char *text, size_t len, struct arena *arena, struct k3s_config *ret, struct err *err);
+/* Parses the response to /v1-k3s/apiservers. An invalid one lists nothing. The caller frees the result. */
+char **k3s_api_servers_parse(const char *text);
 /* url has the form "https://HOST:PORT/v1-k3s". */
 void k3s_config_translate(const struct k3s_config *config, const char *url, struct join_settings *out);
 

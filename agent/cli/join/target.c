@@ -117,3 +117,27 @@ const char *join_server_with_port(const char *url, int port, struct arena *arena
 
     return arena_printf(arena, "%.*s:%d", (int)len, url, port);
 }
+
+static char *target_without_whitespace(const char *text)
+{
+    struct buf out = BUF_TEXT;
+
+    for (; *text; text++)
+        if (!strchr(" \t\r\n", *text))
+            buf_putc(&out, *text);
+    return buf_take(&out);
+}
+
+bool join_authorities_overlap(const char *a, const char *b)
+{
+    static const char begin[] = "BEGINCERTIFICATE-----";
+    AUTO(free) char *first = target_without_whitespace(a), *second = target_without_whitespace(b);
+
+    for (const char *at = strstr(first, begin); at; at = strstr(at + 1, begin)) {
+        AUTO(free) char *body = xstrndup(at + strlen(begin), strcspn(at + strlen(begin), "-"));
+
+        if (*body && strstr(second, body))
+            return true;
+    }
+    return false;
+}

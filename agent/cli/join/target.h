@@ -26,3 +26,6 @@ const char *join_token_user(const char *token, struct arena *arena);
 /* Returns "https://HOST[:PORT]" for that URL or for "HOST[:PORT]", and otherwise NULL. */
 const char *join_server_url(const char *address, struct arena *arena);
 const char *join_server_with_port(const char *url, int port, struct arena *arena);
+
+/* Returns whether two PEM bundles have a certificate in common. */
+bool join_authorities_overlap(const char *a, const char *b);

@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/ip.h"
+#include "base/json_write.h"
 #include "base/limits.h"
 #include "base/pem.h"
 #include "base/presence.h"
@@ -234,4 +235,18 @@ const char *k3s_program_of_authority(const char *bundle)
     if (str_has_prefix(name, "rke2-"))
         return "rke2";
     return NULL;
+}
+
+char *k3s_kubeconfig_name_authority(const char *kubeconfig, const char *path)
+{
+    const char *line = strstr(kubeconfig, "\n    certificate-authority-data: ");
+    struct buf out = BUF_TEXT;
+
+    if (!line)
+        return NULL;
+    buf_add(&out, kubeconfig, (size_t)(line - kubeconfig));
+    buf_puts(&out, "\n    certificate-authority: ");
+    json_write_string(&(struct json_writer)JSON_WRITER(&out), path);
+    buf_puts(&out, line + 1 + strcspn(line + 1, "\n"));
+    return buf_take(&out);
 }

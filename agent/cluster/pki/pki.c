@@ -346,6 +346,15 @@ bool pki_has_renewed(const struct pki *p)
     return p->came_s != 0;
 }
 
+void pki_renew_now(struct pki *p)
+{
+    if (!p)
+        return;
+    p->renew_at_once = true;
+    p->not_before_boot_ms = 0;
+    loop_timer_start(&p->timer, 0);
+}
+
 struct pki *pki_free(struct pki *p)
 {
     if (!p)

@@ -218,14 +218,57 @@ static int addresses_choose(bool six_first, char ***ret, struct err *err)
                    "this machine has no default route with an address: set the node's address with --node-ip");
 }
 
+static bool is_unspecified(const char *address)
+{
+    return str_eq(address, "0.0.0.0") || str_eq(address, "::");
+}
+
+/* Appends an address of one family, or returns -EADDRNOTAVAIL. */
+static int address_of_family(bool is_six, const char *server, char ***ret, struct err *err)
+{
+    AUTO(strv_free) char **chosen = strv_new();
+    char towards[INET6_ADDRSTRLEN];
+    int r;
+
+    if (find_towards(server, towards) && is_six == (strchr(towards, ':') != NULL)) {
+        r = replace_virtual_ip(towards, err);
+        strv_push(&chosen, towards);
+    } else {
+        r = addresses_choose(is_six, &chosen, err);
+    }
+    if (r < 0)
+        return r;
+    if (is_six != (strchr(chosen[0], ':') != NULL))
+        return err_set(err, -EADDRNOTAVAIL, "this machine has no default route with an IPv%d address", is_six ? 6 : 4);
+    strv_push(ret, chosen[0]);
+    return 0;
+}
+
+/* The second address may come later. The first is required, so that the node's primary family never changes. */
+static int addresses_of_both_families(bool six_first, const char *server, char ***ret, struct err *err)
+{
+    struct err cause = ERR_INIT;
+    int r = address_of_family(six_first, server, ret, err);
+
+    if (r < 0)
+        return r;
+    r = address_of_family(!six_first, server, ret, &cause);
+    if (r == 0 || r == -EADDRNOTAVAIL)
+        return 0;
+    err_copy(err, &cause);
+    return r;
+}
+
 int machine_addresses(char *const *wanted, const char *server, char ***ret, struct err *err)
 {
     char towards[INET6_ADDRSTRLEN];
     AUTO(strv_free) char **found = strv_new();
     int r = 0;
     const char *only = wanted && wanted[0] && !wanted[1] ? wanted[0] : NULL;
-    if (str_eq(only, "0.0.0.0") || str_eq(only, "::"))
+    if (is_unspecified(only))
         r = addresses_choose(str_eq(only, "::"), &found, err);
+    else if (wanted && is_unspecified(wanted[0]) && is_unspecified(wanted[1]))
+        r = addresses_of_both_families(str_eq(wanted[0], "::"), server, &found, err);
     else if (wanted && wanted[0])
         r = check_wanted(wanted, &found, err);
     else if (!find_towards(server, towards))

@@ -32,6 +32,7 @@ var (
 	password  = flag.String("password", "", "password of the users node and server")
 	life      = flag.Duration("certificate-life", 365*24*time.Hour, "lifetime of issued certificates")
 	overrides = flag.String("config", "{}", "JSON object whose fields replace those of the agent configuration")
+	etcdOnly  = flag.Bool("disable-apiserver", false, "refuse the API's requests, as a server that runs only etcd does")
 	ownKeys   = flag.Bool("ignore-csr", false, "send a private key with each certificate, as older servers do")
 )
 
@@ -56,7 +57,7 @@ func keyPair(name string) tls.Certificate {
 
 func authority(name string) *x509.CertPool {
 	pool := x509.NewCertPool()
-	pool.AddCert(keyPair(name).Leaf)
+	pool.AppendCertsFromPEM(readPKI(name + ".crt"))
 	return pool
 }
 
@@ -207,7 +208,11 @@ func main() {
 	for name, handler := range s.joinHandlers() {
 		mux.Handle(prefix+name, s.require(handler, *program+":agent", "system:nodes", "system:bootstrappers"))
 	}
-	if *apiListen == "" {
+	if *etcdOnly {
+		mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+			sendError(w, http.StatusServiceUnavailable, "apiserver disabled")
+		})
+	} else if *apiListen == "" {
 		mux.Handle("/", s.apiProxy())
 	} else {
 		go serve(*apiListen, s.apiProxy())

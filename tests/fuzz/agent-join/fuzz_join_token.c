@@ -16,6 +16,8 @@ static void fuzz_as_response(const char *text, struct arena *arena, struct err *
 
     if (k3s_config_parse(text, strlen(text), arena, &config, err) == 0)
         k3s_config_translate(&config, "https://server/v1-k3s", &settings);
+    strv_free(k3s_api_servers_parse(text));
+    (void)join_authorities_overlap(text, text);
     (void)k0s_profile_translate(&(struct json_map){ profile, ARRAY_LEN(profile) }, &settings, err);
     assert(k3s_pinned_authorities(text, "00", &pinned, err) < 0);
     assert(k3s_check_status(500, text, err) < 0 && !strchr(err->msg, '\n'));

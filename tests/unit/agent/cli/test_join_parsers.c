@@ -163,3 +163,21 @@ FACT(the_load_balancer_of_k0s_becomes_loopback_ports)
     assert_int_equal(k0s_profile_translate(&(struct json_map){ profile, 2 }, &s, NULL), 0);
     assert_non_null(strstr(buf_str(&s.own), "[\"8\", \"7132:9\"]"));
 }
+
+FACT(the_list_of_api_servers_has_only_addresses)
+{
+    AUTO(strv_free) char **listed = k3s_api_servers_parse("[\"10.0.0.1:6443\", 7, \"[fd00::1]:6443\"]");
+    AUTO(strv_free) char **none = k3s_api_servers_parse("null");
+
+    assert_int_equal(strv_len(listed), 2);
+    assert_string_equal(listed[1], "[fd00::1]:6443");
+    assert_null(none[0]);
+}
+
+FACT(one_shared_certificate_makes_the_same_cluster)
+{
+#define PEM(body) "-----BEGIN CERTIFICATE-----\n" body "\n-----END CERTIFICATE-----\n"
+    assert_true(join_authorities_overlap(PEM("AAAA") PEM("BB\r\nBB"), PEM("BBBB")));
+    assert_false(join_authorities_overlap(PEM("AAAA"), PEM("BBBB")));
+    assert_false(join_authorities_overlap(PEM(""), PEM("BBBB")));
+}

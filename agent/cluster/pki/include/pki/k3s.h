@@ -10,7 +10,9 @@
 #include "base/http.h"
 #include "pki/pki.h"
 
-#define K3S_PASSWORD_FILE "k3s-node-password" /* It is in the certificate directory. */
+/* Both are in the certificate directory. */
+#define K3S_PASSWORD_FILE  "k3s-node-password"
+#define K3S_CLIENT_CA_FILE "k3s-client-ca.crt"
 
 struct k3s_server {
     const char *url; /* "https://HOST:PORT/v1-k3s" */
@@ -36,3 +38,6 @@ int k3s_parse_certificate(const char *body, const char *key, struct certificate 
 int k3s_pinned_authorities(const char *bundle, const char *hash, char **ret, struct err *err);
 /* Returns the program whose name starts the CA's common name, or NULL. Pure. */
 const char *k3s_program_of_authority(const char *bundle);
+/* Returns a kubeconfig of k8s_kubeconfig_write() with a file in place of its embedded CA, or NULL if it embeds none.
+ * The caller frees it. Pure. */
+char *k3s_kubeconfig_name_authority(const char *kubeconfig, const char *path);

@@ -56,6 +56,7 @@ struct pki;
 extern struct metric pki_failures[]; /* by enum pki_use: requests that brought no certificate */
 struct pki *pki_new(const struct pki_opts *opts);
 bool pki_has_renewed(const struct pki *p); /* It has received a certificate since pki_new(). */
+void pki_renew_now(struct pki *p);         /* NULL */
 struct pki *pki_free(struct pki *p);       /* NULL */
 DEFINE_CLEANUP(struct pki *, pki_free)
 
