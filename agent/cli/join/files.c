@@ -44,6 +44,13 @@ char *join_client_authority_path(const char *cert_dir)
     return xasprintf("%s/" K3S_CLIENT_CA_FILE, cert_dir);
 }
 
+char *join_registries_dir(const char *config)
+{
+    AUTO(free) char *absolute = path_absolute(config);
+
+    return xasprintf("%s/converted-registries", dirname(absolute));
+}
+
 int join_remove_foreign_serving_certificate(const char *cert_dir, const char *authority_path, const char *node,
                                             int64_t now_s, struct err *err)
 {
@@ -183,6 +190,9 @@ static int join_remove(const char *config, bool has_service, struct err *err)
         if (disable_service(err) < 0)
             return err->code;
     }
+    AUTO(free) char *registries = join_registries_dir(config);
+    if (path_remove_tree(registries, err) < 0)
+        return err->code;
     AUTO(free) char *authority = join_authority_path(m.kubeconfig);
     AUTO(free) char *pending = xasprintf("%s" JOIN_PENDING_SUFFIX, m.kubeconfig);
     /* The configuration names the other files, so it is removed last. */

@@ -15,6 +15,7 @@ struct err;
 char *join_config_header(const char *node, const char *kubeconfig, const char *cert_dir);
 char *join_authority_path(const char *kubeconfig);
 char *join_client_authority_path(const char *cert_dir);
+char *join_registries_dir(const char *config); /* for the hosts.toml files from registries.yaml */
 
 /* The agent would serve another cluster's certificate until it expires. One of this cluster stays, because a new one
  * may need a manual approval. */

@@ -96,11 +96,39 @@ static void join_read_name_variables(struct join *j)
 {
     const char *name = str_or(join_variable(j, "K3S", "NODE_NAME"), join_variable(j, "RKE2", "NODE_NAME"));
 
-    for (char **flag = j->line.settings; *flag; flag++)
-        if (str_has_prefix(*flag, "--hostname-override="))
-            return;
     if (name)
-        strv_pushf(&j->line.settings, "--hostname-override=%s", name);
+        join_add_default_flag(j, arena_printf(j->arena, "--hostname-override=%s", name));
+}
+
+/* The address may come from those files too, so a short token counts as k3s's without one. */
+static bool may_be_for_k3s(const struct join *j)
+{
+    if (has_kubeadm_option(j) || k0s_token_has_prefix(j->token))
+        return false;
+    return !j->address || join_recognize(j) == &join_k3s;
+}
+
+static int join_find_files_of_k3s(struct join *j, struct err *err)
+{
+    const bool prefers_rke2 = j->address && str_has_suffix(j->address, ":9345");
+
+    if (!may_be_for_k3s(j))
+        return 0;
+    if (join_read_former_files(j, &former_agents[prefers_rke2 ? FORMER_RKE2 : FORMER_K3S], err) < 0)
+        return err->code;
+    if (*j->former.files)
+        return 0;
+    return join_read_former_files(j, &former_agents[prefers_rke2 ? FORMER_K3S : FORMER_RKE2], err);
+}
+
+static int join_take_former_token(struct join *j, struct err *err)
+{
+    if (j->token)
+        return 0;
+    j->token_file = j->former.settings.token_file;
+    j->token = j->former.settings.token;
+    j->token_source = "the former agent's token";
+    return join_read_token(j, err);
 }
 
 int join_read_input(struct join *j, struct err *err)
@@ -111,12 +139,19 @@ int join_read_input(struct join *j, struct err *err)
         join_read_token_variables(j);
     if (join_read_token(j, err) < 0)
         return err->code;
+    if (!j->address && !has_kubeadm_option(j) && !k0s_token_has_prefix(j->token))
+        j->address = str_or(join_variable(j, "K3S", "URL"), join_variable(j, "RKE2", "URL"));
+    if (join_find_files_of_k3s(j, err) < 0)
+        return err->code;
+    if (may_be_for_k3s(j)) {
+        j->address = str_or(j->address, j->former.settings.server);
+        if (join_take_former_token(j, err) < 0)
+            return err->code;
+    }
     if (!j->token && !has_kubeadm_option(j))
         return err_set(err, -EINVAL,
                        "expected a token in --token, --token-file, K3S_TOKEN, RKE2_TOKEN or K0S_TOKEN "
                        "(set variables after sudo): see oarsman help join");
-    if (!j->address && !has_kubeadm_option(j) && !k0s_token_has_prefix(j->token))
-        j->address = str_or(join_variable(j, "K3S", "URL"), join_variable(j, "RKE2", "URL"));
     j->kind = join_recognize(j);
     if (j->kind != &join_kubeadm && has_kubeadm_option(j))
         return err_set(

@@ -106,6 +106,8 @@ static int join_check_cluster(struct join *j, const struct preflight *p, struct 
     if (!out->texts) {
         if (j->kind->read_settings(j, err) < 0)
             return err->code;
+        if (join_take_former_kubelet_config(j, err) < 0)
+            return err->code;
     }
     j->name_is_unchecked = outcome == K8S_FORBIDDEN;
     return 0;
@@ -440,6 +442,8 @@ static int join_cluster(struct join *j, const struct config *c, struct err *err)
         return err->code;
     if (write_authorities(j, err) < 0)
         return err->code;
+    if (join_write_registries(j, err) < 0)
+        return err->code;
     if (j->kind->enroll(j, pending, err) < 0)
         return err->code;
     const int r = join_finish(j, pending, is_chosen ? &choice : NULL, err);
@@ -460,6 +464,12 @@ static int join_or_withdraw(struct join *j, const struct config *c, struct err *
     return r;
 }
 
+static void print_flag_warning(void *user, const char *text)
+{
+    (void)user;
+    (void)printf("note: %s\n", text);
+}
+
 static int join_run(struct join *j)
 {
     AUTO(config_done) struct config config;
@@ -476,8 +486,11 @@ static int join_run(struct join *j)
         complaints_add(&found, "%s", err.msg);
     if (!found.texts && j->skip_if_joined && join_is_repeated(j))
         return join_skip(j);
+    if (!found.texts && join_apply_former_files(j, &err) < 0)
+        complaints_add(&found, "%s", err.msg);
     join_check_service_flags(j, &found);
-    if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, NULL, &err) < 0)
+    const struct config_warn warn = { .fn = strv_len(j->former.files) ? print_flag_warning : NULL };
+    if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, &warn, &err) < 0)
         complaints_add(&found, "%s", err.msg);
     if (!found.texts) {
         r = join_network_settings(j->line.settings, &j->network.requested, &err);
@@ -535,6 +548,8 @@ static int run_join(int argc, char **argv)
         j.line.code = join_run(&j);
     }
     join_settings_done(&j.settings);
+    former_settings_done(&j.former.settings);
+    strv_free(j.former.files);
     machine_facts_done(&j.facts);
     loop_free(j.loop);
     strv_free(j.hashes);

@@ -4,8 +4,10 @@
 
 #include "base/ip.h"
 #include "command.h"
+#include "join/former_options.h"
 #include "join/network.h"
 #include "join/preflight.h"
+#include "join/registries.h"
 #include "join/settings.h"
 #include "join/token.h"
 #include "k8s/rest.h"
@@ -27,6 +29,18 @@ struct join_kind {
     int (*enroll)(struct join *j, const char *kubeconfig, struct err *err);
 };
 extern const struct join_kind join_kubeadm, join_k0s, join_k3s;
+
+/* A program that may have made this machine a node. */
+struct former_agent {
+    const char *service;
+    const char *server_service; /* It runs the control plane instead. */
+    const char *variable_prefix;
+    const char *config_dir; /* It has config.yaml and registries.yaml. NULL for other programs than k3s and RKE2. */
+    const char *data_dir;
+    const char *variable_files[2]; /* besides those in /etc/default and /etc/sysconfig */
+};
+enum { FORMER_K3S, FORMER_RKE2, FORMER_K0S, FORMER_KUBELET, FORMER_AGENT_NR };
+extern const struct former_agent former_agents[FORMER_AGENT_NR];
 
 struct join {
     /* These are the options. */
@@ -52,6 +66,11 @@ struct join {
         const char *url;
         struct k3s_config config;
     } k3s;
+    struct {
+        char **files; /* that were read */
+        struct former_settings settings;
+        struct registry_files registries;
+    } former;
     struct machine_facts facts;
     char *cert_dir;
     struct join_settings settings;
@@ -68,6 +87,16 @@ struct join {
 
 /* Takes the address and the token from the arguments, a file or the environment, and recognizes the kind of cluster. */
 int join_read_input(struct join *j, struct err *err);
+
+/* ---- former_files.c ---- */
+
+/* Fills j->former. Files that do not exist are no error. */
+int join_read_former_files(struct join *j, const struct former_agent *agent, struct err *err);
+/* Adds the flags that the command does not have itself, and prints which files and keys count. */
+int join_apply_former_files(struct join *j, struct err *err);
+int join_take_former_kubelet_config(struct join *j, struct err *err);
+int join_write_registries(const struct join *j, struct err *err);
+void join_add_default_flag(struct join *j, const char *flag); /* "--NAME=VALUE", unless that flag is set */
 
 /* ---- requests.c ---- */
 

@@ -71,9 +71,10 @@
 /* Mirrors, and their hosts.toml files */
 #define LIMIT_HOSTS_FILE_BYTES (256 * KIB)
 #define LIMIT_HOSTS            32 /* This includes the server. */
-#define LIMIT_HOSTS_CAS        64 /* This and the next two limits apply to each host. */
+#define LIMIT_HOSTS_CAS        64 /* This and the next three limits apply to each host. */
 #define LIMIT_HOSTS_CLIENTS    8
 #define LIMIT_HOSTS_HEADERS    32
+#define LIMIT_HOSTS_REWRITES   32
 #define LIMIT_HOSTS_WARNINGS   16   /* Further warnings about the same file are dropped. */
 #define LIMIT_REGISTRY_LOGINS  1024 /* This limits the redirect targets and token servers of one host. */
 #define LIMIT_TOML_DEPTH       16   /* This limits the nesting of arrays and inline tables. */

@@ -11,7 +11,7 @@ oarsman_component(rt_digest
 # References and access rules are pure, so that the pod logic and the configuration can link them.
 oarsman_component(rt_image_names
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  SOURCES names/access.c names/ref.c
+  SOURCES names/access.c names/ref.c names/rewrite.c
   LINK base rt_contract
   LINK_PRIVATE rt_digest)
 

@@ -156,6 +156,14 @@ class Mirrors(Case):
         self.assertEqual(targets(origin), ["HEAD /v2/x/manifests/1"])
         self.assertEqual(len(mirror.asked_for(f"manifests/{self.digest}")), 1)
 
+    def test_a_rewrite_changes_the_repository_only_on_its_host(self):
+        mirror, origin = self.host(), self.host()
+        mirror.faults["1"] = mirror.answer(404, b"")
+        self.write("_default/hosts.toml", f'[host."http://{mirror.address}".rewrite]\n"^y" = "z"\n"^(.*)" = "hub/$1"')
+        self.manifest(f"{origin.address}/x:1")
+        self.assertIn(" /v2/hub/x/manifests/1?ns=", targets(mirror)[0])
+        self.assertIn(" /v2/x/manifests/1", targets(origin)[0])
+
     def test_a_server_keeps_the_node_from_the_registry(self):
         mirror, origin = self.host(), self.host()
         self.write("_default/hosts.toml", f'server = "http://{mirror.address}/v2/proxy"\noverride_path = true')

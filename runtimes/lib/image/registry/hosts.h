@@ -27,6 +27,10 @@ struct hosts_client {
     const char *cert, *key;           /* hosts_load() reads these PEM texts. */
 };
 
+struct hosts_rewrite { /* See image/rewrite.h. */
+    const char *pattern, *replacement;
+};
+
 struct hosts_entry {
     enum hosts_scheme scheme;
     const char *host; /* It may have a port. */
@@ -44,6 +48,8 @@ struct hosts_entry {
     size_t clients_len;
     struct http_header headers[LIMIT_HOSTS_HEADERS];
     size_t headers_len;
+    struct hosts_rewrite rewrites[LIMIT_HOSTS_REWRITES]; /* The first that changes the repository counts. */
+    size_t rewrites_len;
 };
 
 /* Everything in it lives in the arena that was given to the function that filled it. The arena has no maximum. */

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "hosts.h"
+#include "image/rewrite.h"
 #include "toml.h"
 
 #define DOCKER_HUB          "docker.io"
@@ -202,6 +203,26 @@ static int hosts_read_dial_timeout(struct hosts_parser *p, const struct toml_val
     return 0;
 }
 
+/* This key is from the containerd of k3s and RKE2. */
+static int hosts_read_rewrites(struct hosts_parser *p, const struct toml_value *v)
+{
+    struct hosts_entry *e = p->entry;
+    struct err cause = ERR_INIT;
+
+    if (v->type != TOML_TABLE)
+        return hosts_fail(p, v, "\"rewrite\" must be a table");
+    for (const struct toml_value *rule = v->first; rule; rule = rule->next) {
+        if (rule->type != TOML_STRING)
+            return hosts_fail(p, rule, "the replacement of a rewrite must be a string");
+        if (e->rewrites_len == LIMIT_HOSTS_REWRITES)
+            return hosts_fail(p, rule, "a host has more than %d rewrites", LIMIT_HOSTS_REWRITES);
+        if (rt_image_rewrite_check(rule->key, &cause) < 0)
+            return hosts_fail(p, rule, "the pattern of a rewrite: %s", cause.msg);
+        e->rewrites[e->rewrites_len++] = (struct hosts_rewrite){ rule->key, rule->string };
+    }
+    return 0;
+}
+
 static const struct {
     const char *name;
     int (*read)(struct hosts_parser *p, const struct toml_value *v);
@@ -213,6 +234,7 @@ static const struct {
     { "override_path", hosts_read_override_path },
     { "header", hosts_read_headers },
     { "dial_timeout", hosts_read_dial_timeout },
+    { "rewrite", hosts_read_rewrites },
 };
 
 /* Appends an entry with the settings of the table, but without an address. */

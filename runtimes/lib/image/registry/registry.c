@@ -342,7 +342,7 @@ static char *registry_request_url(const struct registry_get *g)
         return xstrdup(g->target);
     AUTO(free) char *api = registry_api_url(g->host, &g->route);
     struct buf url = BUF_TEXT;
-    buf_printf(&url, "%s/%s/%s", api, g->registry->path, g->path);
+    buf_printf(&url, "%s/%s/%s", api, g->host->repository, g->path);
     if (g->host->entry->is_mirror) {
         buf_puts(&url, "?ns=");
         registry_url_encode(&url, g->registry->domain);

@@ -211,11 +211,12 @@ struct registry_login {
 
 struct registry_host {
     const struct hosts_entry *entry;
-    const char *name;   /* Messages use this URL. */
-    bool may_fall_back; /* from TLS to plain HTTP */
-    bool slow;          /* A request has timed out without a response. */
-    bool patient;       /* Requests get the full timeout; see registry_timeout_ms(). */
-    bool given_up;      /* It has outlasted the full timeout, or demands a long pause. */
+    const char *name;       /* Messages use this URL. */
+    const char *repository; /* after the host's rewrites */
+    bool may_fall_back;     /* from TLS to plain HTTP */
+    bool slow;              /* A request has timed out without a response. */
+    bool patient;           /* Requests get the full timeout; see registry_timeout_ms(). */
+    bool given_up;          /* It has outlasted the full timeout, or demands a long pause. */
     /* The first index is registry_route.system_cas. The second is the client certificate; the last column has none.
      * NULL means the system's CAs without a client certificate. */
     struct http_tls *tls[2][LIMIT_HOSTS_CLIENTS + 1];

@@ -179,7 +179,7 @@ static int ask_for_token(struct registry_login *l, struct err *err)
 {
     const struct rt_auth *a = login_credential(l);
     AUTO(buf_done) struct buf query = BUF_TEXT;
-    AUTO(free) char *usual = xasprintf("repository:%s:pull", l->registry->path);
+    AUTO(free) char *usual = xasprintf("repository:%s:pull", l->owner->repository);
     const char *scopes = str_or(l->challenge.scope, usual), *realm = l->challenge.realm;
     bool refresh = !str_empty(a->identity_token);
     if (refresh) {

@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "base/work.h"
 #include "image/keyring.h"
+#include "image/rewrite.h"
 #include "registry.h"
 
 /* The failures of all hosts share this much of an error. The callers' context needs the rest. */
@@ -161,8 +162,9 @@ void registry_prepare_retry(struct registry *r)
 /* ---- loading the hosts ---- */
 
 /* Returns the repository's name on a mirror, whose URL may add a prefix to it. The caller frees it. */
-static char *registry_name_on_mirror(const struct registry *r, const struct hosts_entry *e)
+static char *registry_name_on_mirror(const struct registry_host *h)
 {
+    const struct hosts_entry *e = h->entry;
     const char *prefix = e->path;
     size_t len = strlen(prefix);
     if (str_has_suffix(prefix, "/v2")) {
@@ -171,7 +173,7 @@ static char *registry_name_on_mirror(const struct registry *r, const struct host
         prefix += strlen("/v2");
         len -= strlen("/v2");
     }
-    return xasprintf("%s%.*s/%s", e->host, (int)len, prefix, r->path);
+    return xasprintf("%s%.*s/%s", e->host, (int)len, prefix, h->repository);
 }
 
 /* A mirror gets its own credentials first, then those of the image's registry, as in containerd. It may reject foreign
@@ -180,7 +182,7 @@ static void registry_choose_auths(struct registry *r, struct registry_host *h)
 {
     const struct rt_auths *all = &r->auths;
     struct rt_auth *chosen = arena_alloc(r->arena, (all->others_len + all->len + 1) * sizeof(*chosen));
-    AUTO(free) char *name = registry_name_on_mirror(r, h->entry);
+    AUTO(free) char *name = registry_name_on_mirror(h);
     /* In an image's name, any other first component would be read as a repository on Docker Hub. */
     const bool nameable = strpbrk(h->entry->host, ".:") || str_eq(h->entry->host, "localhost");
     size_t len = 0;
@@ -197,11 +199,23 @@ static void registry_choose_auths(struct registry *r, struct registry_host *h)
         h->own.auths_len++; /* the anonymous attempt */
 }
 
+static const char *registry_rewrite(const struct registry *r, const struct hosts_entry *e)
+{
+    for (size_t i = 0; i < e->rewrites_len; i++) {
+        AUTO(free) char *rewritten = rt_image_rewrite(e->rewrites[i].pattern, e->rewrites[i].replacement, r->path);
+
+        if (rewritten)
+            return arena_strdup(r->arena, rewritten);
+    }
+    return r->path;
+}
+
 static int registry_add_host(struct registry *r, const struct hosts_entry *e, struct err *err)
 {
     struct registry_host *h = &r->hosts[r->hosts_len++];
     const bool plain = e->implicit ? r->plain_http : e->scheme == HOSTS_HTTP;
     h->entry = e;
+    h->repository = registry_rewrite(r, e);
     h->may_fall_back = e->implicit ? registry_is_loopback(e->host) : e->scheme == HOSTS_HTTPS_OR_HTTP;
     h->name = arena_printf(r->arena, "%s%s", e->host, str_eq(e->path, "/v2") ? "" : e->path);
     const int rc = registry_routes_init(r, h, plain, err);
