@@ -3,7 +3,8 @@ add_subdirectory(virtual_node)
 
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 oarsman_component(agent_join_parsers
-  SOURCES join/token.c join/target.c join/settings.c join/former_options.c join/registries.c join/shell_text.c
+  SOURCES join/token.c join/target.c join/settings.c join/former_options.c join/registries.c
+    join/replace_plan.c join/shell_text.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK base base_yaml agent_pki
   LINK_PRIVATE agent_config rt_image_names PkgConfig::ZLIB)
@@ -12,6 +13,7 @@ oarsman_program(oarsman
     play/play.c play/controllers.c play/claims.c play/machine.c play/report.c play/services.c
     join/join.c join/input.c join/requests.c join/kubeadm.c join/k0s.c join/k3s.c join/preflight.c join/files.c
     join/advice.c join/former_files.c join/network.c join/probe.c join/service.c join/verify.c
+    join/replace.c join/replace_containers.c join/replace_network.c
     deleted_pods.c diagnose_connection.c agent_service.c manual.c service_flags.c status.c virtual_node.c
   LINK agent_join_parsers agent_daemon agent_config agent_credentials agent_cri agent_csi agent_instance agent_machine agent_runtime agent_node agent_policy agent_routes agent_pinning agent_pki agent_pod_io agent_translate agent_runner agent_refs agent_sources agent_logs agent_server agent_streams rt_cgroup rt_image rt_network rt_wasm_cache agent_leftovers agent_virtual_node base_state_file)
 target_include_directories(oarsman PRIVATE play)

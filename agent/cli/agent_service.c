@@ -18,7 +18,9 @@
 enum { SERVICE_COMMAND_MS = 120000 };
 
 struct service_commands {
-    const char *exists, *enable, *start, *restart, *disable, *log;
+    const char *exists, *enable, *start, *restart, *stop, *disable, *log;
+    /* These are for any service, whose name replaces NAME. */
+    const char *is_running, *is_enabled, *turn_off[2], *turn_on[2];
     const char *flag_syntax;
 };
 
@@ -27,7 +29,12 @@ static const struct service_commands systemd_commands = {
     .enable = "systemctl enable oarsman.service",
     .start = "systemctl start oarsman.service",
     .restart = "systemctl restart oarsman.service",
+    .stop = "systemctl stop oarsman.service",
     .disable = "systemctl disable oarsman.service",
+    .is_running = "systemctl is-active NAME",
+    .is_enabled = "systemctl is-enabled NAME",
+    .turn_off = { "systemctl disable NAME", "systemctl stop NAME" },
+    .turn_on = { "systemctl enable NAME", "systemctl start NAME" },
     .log = "journalctl -u oarsman",
     .flag_syntax = " \t\r\n\"'\\",
 };
@@ -37,7 +44,12 @@ static const struct service_commands openrc_commands = {
     .enable = "rc-update add oarsman default",
     .start = "rc-service oarsman start",
     .restart = "rc-service oarsman restart",
+    .stop = "rc-service oarsman stop",
     .disable = "rc-update del oarsman default",
+    .is_running = "rc-service NAME status",
+    .is_enabled = "test -e /etc/runlevels/default/NAME",
+    .turn_off = { "rc-update del NAME default", "rc-service NAME stop" },
+    .turn_on = { "rc-update add NAME default", "rc-service NAME start" },
     .log = "tail /var/log/oarsman.log",
     .flag_syntax = " \t\n",
 };
@@ -93,6 +105,48 @@ int agent_service_enable(bool restart, struct err *err)
 int agent_service_disable(struct err *err)
 {
     return service_command_run(service_commands_or_default()->disable, err);
+}
+
+int agent_service_stop(struct err *err)
+{
+    return service_command_run(service_commands_or_default()->stop, err);
+}
+
+static int other_service_run(const char *pattern, const char *name, struct err *err)
+{
+    const char *mark = strstr(pattern, "NAME");
+    AUTO(free) char *command = xasprintf("%.*s%s%s", (int)(mark - pattern), pattern, name, mark + strlen("NAME"));
+
+    return service_command_run(command, err);
+}
+
+bool other_service_is_wanted(const char *name)
+{
+    const struct service_commands *commands = service_commands_find();
+
+    if (!commands)
+        return false;
+    return other_service_run(commands->is_running, name, NULL) == 0 ||
+           other_service_run(commands->is_enabled, name, NULL) == 0;
+}
+
+/* OpenRC fails to disable a service that is disabled. */
+int other_service_turn_off(const char *name, struct err *err)
+{
+    const struct service_commands *commands = service_commands_or_default();
+    const bool is_enabled = other_service_run(commands->is_enabled, name, NULL) == 0;
+
+    if (is_enabled && other_service_run(commands->turn_off[0], name, err) < 0)
+        return err->code;
+    return other_service_run(commands->turn_off[1], name, err);
+}
+
+int other_service_turn_on(const char *name, struct err *err)
+{
+    const struct service_commands *commands = service_commands_or_default();
+    const int r = other_service_run(commands->turn_on[0], name, err);
+
+    return r < 0 ? r : other_service_run(commands->turn_on[1], name, err);
 }
 
 const char *agent_service_log_command(void)

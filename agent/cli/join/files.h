@@ -7,9 +7,10 @@
 
 struct err;
 
-#define JOIN_CONFIG         "/etc/oarsman/config.yaml"
-#define JOIN_FLAGS_FILE     "/etc/default/oarsman"
-#define JOIN_PENDING_SUFFIX ".joining" /* The kubeconfig has this suffix until the network mode is chosen. */
+#define JOIN_CONFIG           "/etc/oarsman/config.yaml"
+#define JOIN_FLAGS_FILE       "/etc/default/oarsman"
+#define JOIN_PENDING_SUFFIX   ".joining"   /* The kubeconfig has this suffix until the network mode is chosen. */
+#define JOIN_REPLACING_SUFFIX ".replacing" /* Beside the configuration, this file records an unfinished conversion. */
 
 /* Returns the comments that start the configuration. They tell join_undo() where the other files are. */
 char *join_config_header(const char *node, const char *kubeconfig, const char *cert_dir);

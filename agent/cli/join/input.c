@@ -36,6 +36,8 @@ static int join_read_arguments(struct join *j, struct err *err)
             (void)fputs("warning: an extra argument is ignored\n", stderr);
         }
     }
+    if (j->is_confirmed && !j->replaces)
+        return err_set(err, -EINVAL, "--yes is only for --replace");
     if (j->token && j->token_file)
         return err_set(err, -EINVAL, "expected either a token or --token-file, got both");
     return 0;
@@ -123,7 +125,7 @@ static int join_find_files_of_k3s(struct join *j, struct err *err)
 
 static int join_take_former_token(struct join *j, struct err *err)
 {
-    if (j->token)
+    if (j->token || j->replace.agent == &former_agents[FORMER_K0S]) /* k0s empties its token's file. */
         return 0;
     j->token_file = j->former.settings.token_file;
     j->token = j->former.settings.token;
@@ -141,7 +143,11 @@ int join_read_input(struct join *j, struct err *err)
         return err->code;
     if (!j->address && !has_kubeadm_option(j) && !k0s_token_has_prefix(j->token))
         j->address = str_or(join_variable(j, "K3S", "URL"), join_variable(j, "RKE2", "URL"));
-    if (join_find_files_of_k3s(j, err) < 0)
+    if (j->replaces && replace_find_agent(j, err) < 0)
+        return err->code;
+    if (j->replaces && !j->token && !has_kubeadm_option(j))
+        replace_use_former_identity(j);
+    if (!j->replace.agent && join_find_files_of_k3s(j, err) < 0)
         return err->code;
     if (may_be_for_k3s(j)) {
         j->address = str_or(j->address, j->former.settings.server);

@@ -19,6 +19,7 @@
 
 #include "agent_service.h"
 #include "base/clock.h"
+#include "base/effect.h"
 #include "base/file.h"
 #include "base/presence.h"
 #include "base/str.h"
@@ -102,6 +103,9 @@ static int join_check_cluster(struct join *j, const struct preflight *p, struct 
         return err_wrap(err, "the token or CA is for another cluster or address, or this machine's clock is wrong");
     if (outcome != K8S_OK && outcome != K8S_NOT_FOUND && outcome != K8S_FORBIDDEN)
         return err->code;
+    j->has_node = node != NULL;
+    if (node && j->replaces && strv_len(p->config->node_ips) == 0)
+        replace_keep_addresses(j, K8S_OBJECT_AS(node, k8s_node));
     preflight_name(p, K8S_OBJECT_AS(node, k8s_node), out);
     if (!out->texts) {
         if (j->kind->read_settings(j, err) < 0)
@@ -216,7 +220,7 @@ static void join_check(struct join *j, const struct config *c, struct complaints
         complaints_add(out, "%s", err.msg);
         return;
     }
-    if (joined && is_node)
+    if (joined && is_node && !j->replace.resumes)
         complaints_add(out, "this machine has joined a cluster: %s exists (oarsman reset undoes it)", j->kubeconfig);
     if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
         complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",
@@ -229,14 +233,16 @@ static void join_check(struct join *j, const struct config *c, struct complaints
                                  .kubeconfig = j->kubeconfig,
                                  .ignored = ignored,
                                  .joins_again = joined,
+                                 .replaces = j->replaces,
+                                 .stops_service = j->replace.service,
                                  .has_identity = is_node };
     preflight_machine(&p, out);
-    if (!joined && !out->texts && former_refuse(c, FORMER_STOPPED_DIRS, &err) < 0)
+    if (!joined && !j->replaces && !out->texts && former_refuse(c, FORMER_STOPPED_DIRS, &err) < 0)
         complaints_add(out, "%s", err.msg);
     const char *server = j->target.server;
     if (join_check_cluster(j, &p, out, &err) < 0)
         complaints_add(out, "%s: %s", server, err.msg);
-    if (j->settings.is_dual_stack && strv_len(c->node_ips) == 0)
+    if (j->settings.is_dual_stack && strv_len(c->node_ips) == 0 && !j->replace.has_set_addresses)
         join_use_both_families(j);
     if (llabs(j->ahead_s) > CLOCK_OFF_S) {
         FILE *stream = out->texts ? stderr : stdout;
@@ -375,11 +381,13 @@ static int join_start(struct join *j, const struct k8s_node *node, struct err *e
 
     if (join_load_config(j, &c, err) < 0)
         return err->code;
+    effect("start the service");
     const int r = join_start_service(j, err);
     if (r < 0)
         return r;
-    if (r != JOIN_NO_SERVICE)
-        join_verify_agent(j, &c);
+    const bool has_failed = r != JOIN_NO_SERVICE && !join_verify_agent(j, &c);
+    if (has_failed && j->replaces)
+        return err_set(err, -EIO, "the agent has not taken over the node");
     join_verify_network(j, &c);
     join_check_resolver(j, &c, &advice);
     if (j->kind == &join_k3s)
@@ -394,8 +402,22 @@ static int join_start(struct join *j, const struct k8s_node *node, struct err *e
                    "  kubectl get --raw /api/v1/nodes/%s/proxy/healthz\n",
                    j->facts.name);
     join_describe_daemonsets(node, &advice);
-    join_describe_taints(node, &advice);
+    if (!j->replaces) /* The Node keeps the taints that it has. */
+        join_describe_taints(node, &advice);
     (void)fputs(buf_str(&advice), stdout);
+    return 0;
+}
+
+static int join_take_over(struct join *j, const struct config *c, const char *kubeconfig, struct err *err)
+{
+    struct join_target node;
+
+    if (join_target_parse(j->kubeconfig, kubeconfig, strlen(kubeconfig), j->arena, &node, err) < 0)
+        return err->code;
+    if (j->replaces && replace_stop_former(j, c, &node, err) < 0)
+        return err->code;
+    if (j->kind == &join_k3s && j->has_node)
+        join_clear_marks_of_k3s(j, &node);
     return 0;
 }
 
@@ -420,6 +442,9 @@ static int join_finish(struct join *j, const char *pending, const struct network
         if (join_choose_by_probe(j, pending, &c, &node, j->arena, &probed, err) < 0)
             return err->code;
     }
+    if (join_take_over(j, &c, buf_str(&kubeconfig), err) < 0)
+        return err->code;
+    effect("configure the service");
     if (join_configure_service(j, err) < 0)
         return err->code;
     if (write_kubeconfig(j, buf_str(&kubeconfig), err) < 0)
@@ -464,6 +489,21 @@ static int join_or_withdraw(struct join *j, const struct config *c, struct err *
     return r;
 }
 
+static int join_and_replace(struct join *j, const struct config *c)
+{
+    struct err err = ERR_INIT;
+
+    if (replace_begin(j, c, &err) < 0)
+        return command_fail("join", "%s", err.msg);
+    if (join_cluster(j, c, &err) < 0) {
+        (void)fflush(stdout);
+        (void)command_fail("join", "%s", err.msg);
+        replace_undo(j, c);
+        return 1;
+    }
+    return replace_finish(j, &err) < 0 ? command_fail("join", "%s", err.msg) : 0;
+}
+
 static void print_flag_warning(void *user, const char *text)
 {
     (void)user;
@@ -484,10 +524,13 @@ static int join_run(struct join *j)
         r = join_read_input(j, &err);
     if (r < 0)
         complaints_add(&found, "%s", err.msg);
-    if (!found.texts && j->skip_if_joined && join_is_repeated(j))
+    const bool may_skip = (j->skip_if_joined || j->replaces) && !j->replace.resumes;
+    if (!found.texts && may_skip && join_is_repeated(j))
         return join_skip(j);
     if (!found.texts && join_apply_former_files(j, &err) < 0)
         complaints_add(&found, "%s", err.msg);
+    if (j->replaces)
+        replace_add_flags(j);
     join_check_service_flags(j, &found);
     const struct config_warn warn = { .fn = strv_len(j->former.files) ? print_flag_warning : NULL };
     if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, &warn, &err) < 0)
@@ -505,6 +548,8 @@ static int join_run(struct join *j)
         (void)command_fail("join", "%s", *text);
     if (found.texts)
         return 1;
+    if (j->replaces)
+        return join_and_replace(j, &config);
     return join_or_withdraw(j, &config, &err) < 0 ? command_fail("join", "%s", err.msg) : 0;
 }
 
@@ -527,29 +572,45 @@ static void imply_builtin_network(char ***flags)
         strv_push(flags, "--network-services=builtin");
 }
 
+/* A converted node keeps its identity beside its configuration. The usual paths belong to the former agent. */
+static const char *join_choose_paths(struct join *j)
+{
+    const char *dir = dirname(arena_strdup(j->arena, j->config));
+    const char *own = arena_printf(j->arena, "%s/kubelet.conf", dir);
+    AUTO(free) char *joined = NULL;
+
+    (void)join_node_name(j->config, &joined, &(struct err)ERR_INIT);
+    const char *record = arena_printf(j->arena, "%s" JOIN_REPLACING_SUFFIX, j->config);
+    const bool is_converting = j->replaces && (!joined || path_presence(record, NULL) == PATH_PRESENT);
+    const bool is_converted = joined && !j->kubeconfig && path_presence(own, NULL) == PATH_PRESENT;
+    if (!is_converting && !is_converted)
+        return str_or(j->kubeconfig, "/etc/kubernetes/kubelet.conf");
+    join_add_default_flag(j, arena_printf(j->arena, "--cert-dir=%s/pki", dir));
+    return str_or(j->kubeconfig, own);
+}
+
 static int run_join(int argc, char **argv)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
-    struct join j = { .kubeconfig = "/etc/kubernetes/kubelet.conf",
-                      .config = JOIN_CONFIG,
-                      .arena = arena,
-                      .settings = JOIN_SETTINGS_INIT };
+    struct join j = { .config = JOIN_CONFIG, .arena = arena, .settings = JOIN_SETTINGS_INIT };
 
     if (command_parse(&command_join, argc, argv, &j, &j.line)) {
         if (j.node_name)
             strv_pushf(&j.line.settings, "--hostname-override=%s", j.node_name);
         /* The service and "oarsman reset" have other working directories. */
-        AUTO(free) char *kubeconfig = path_absolute(j.kubeconfig), *config = path_absolute(j.config);
+        AUTO(free) char *config = path_absolute(j.config);
         AUTO(strv_free) char **typed = j.line.settings;
         j.line.settings = config_flags_normalize(typed);
         imply_builtin_network(&j.line.settings);
-        j.kubeconfig = kubeconfig;
         j.config = config;
+        AUTO(free) char *kubeconfig = path_absolute(join_choose_paths(&j));
+        j.kubeconfig = kubeconfig;
         j.line.code = join_run(&j);
     }
     join_settings_done(&j.settings);
     former_settings_done(&j.former.settings);
     strv_free(j.former.files);
+    map_done(&j.replace.grace_ms);
     machine_facts_done(&j.facts);
     loop_free(j.loop);
     strv_free(j.hashes);
@@ -567,6 +628,9 @@ static const struct command_option join_options[] = {
     { 's', "server", "ADDRESS", "the same as the argument (default: K3S_URL or RKE2_URL)",
       offsetof(struct join, address) },
     { '\0', "profile", "NAME", "worker profile of k0s (default: default)", offsetof(struct join, profile) },
+    { '\0', "replace", NULL, "convert a node of k3s, RKE2, k0s or kubeadm: stop its agent and its containers first",
+      offsetof(struct join, replaces) },
+    { 'y', "yes", NULL, "with --replace, do not ask for confirmation", offsetof(struct join, is_confirmed) },
     { '\0', "skip-if-joined", NULL, "succeed without a change if this machine has joined that server",
       offsetof(struct join, skip_if_joined) },
     { '\0', "discovery-timeout", "DURATION",
@@ -588,7 +652,8 @@ static const struct command_option join_options[] = {
       offsetof(struct join, ignored_checks) },
     { '\0', "cri-socket", "SOCKET", "has no effect; accepted for compatibility with kubeadm",
       offsetof(struct join, cri_socket) },
-    { '\0', "kubeconfig", "FILE", "kubeconfig to write (default /etc/kubernetes/kubelet.conf)",
+    { '\0', "kubeconfig", "FILE",
+      "kubeconfig to write (default /etc/kubernetes/kubelet.conf; with --replace, beside --config)",
       offsetof(struct join, kubeconfig) },
     { '\0', "config", "FILE", "configuration file to write (default /etc/oarsman/config.yaml)",
       offsetof(struct join, config) },
@@ -598,12 +663,14 @@ static const char *const join_examples[] = {
     "kubeadm token create --print-join-command    # prints the whole line; type oarsman instead of kubeadm",
     "oarsman join 10.0.0.1:6443 --token abcdef.0123456789abcdef --discovery-token-ca-cert-hash sha256:…",
     "oarsman join https://10.0.0.1:6443 --token-file node-token    # k3s; RKE2 has port 9345",
-    "oarsman join --token-file worker-token    # k0s", NULL
+    "oarsman join --token-file worker-token    # k0s",
+    "oarsman join --replace    # on a worker that runs another agent",
+    NULL
 };
 
 const struct command command_join = {
     .name = "join",
-    .arguments = "[ADDRESS] --token TOKEN | --token-file FILE | --discovery-file FILE …",
+    .arguments = "[ADDRESS] --token TOKEN | --token-file FILE | --discovery-file FILE | --replace …",
     .summary = "add this machine to a cluster as a node",
     .about =
         "Checks the machine and the cluster first, and writes nothing if it finds a problem. Then it copies the cluster's kubelet\n"

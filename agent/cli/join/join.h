@@ -50,7 +50,7 @@ struct join {
     const char *profile, *timeout;
     const char *kubeconfig, *config, *node_name;
     const char *cri_socket;
-    bool any_authority, skip_if_joined;
+    bool any_authority, skip_if_joined, replaces, is_confirmed;
     struct command_line line; /* Its settings are the agent's. */
 
     struct arena *arena;
@@ -71,10 +71,18 @@ struct join {
         struct former_settings settings;
         struct registry_files registries;
     } former;
+    struct {
+        const struct former_agent *agent; /* NULL if the machine has no sign of one */
+        const char *service;              /* It is stopped, and started again after a failure. NULL: none. */
+        bool resumes;                     /* An earlier command was interrupted. */
+        bool has_set_addresses;           /* It has added --node-ip. */
+        struct map grace_ms;              /* a pod's UID → int64_t */
+    } replace;
     struct machine_facts facts;
     char *cert_dir;
     struct join_settings settings;
     struct network_evidence network;
+    bool has_node;          /* The cluster already has a Node of this name. */
     bool name_is_unchecked; /* The token may not read Nodes. */
     bool is_k0s;            /* It is also set if kubeadm's arguments have joined k0s. */
     int64_t timeout_ns, waits_since_ns;
@@ -97,6 +105,25 @@ int join_apply_former_files(struct join *j, struct err *err);
 int join_take_former_kubelet_config(struct join *j, struct err *err);
 int join_write_registries(const struct join *j, struct err *err);
 void join_add_default_flag(struct join *j, const char *flag); /* "--NAME=VALUE", unless that flag is set */
+
+/* ---- replace.c: the steps of --replace, in their order ---- */
+
+int replace_find_agent(struct join *j, struct err *err); /* It also reads that agent's files. */
+void replace_use_former_identity(struct join *j);        /* in place of a token */
+void replace_add_flags(struct join *j);
+void replace_keep_addresses(struct join *j, const struct k8s_node *node);
+/* Prints the plan, asks, and records the conversion. After that, replace_finish() or replace_undo() must follow. */
+int replace_begin(struct join *j, const struct config *c, struct err *err);
+/* node has the node's new identity. */
+int replace_stop_former(struct join *j, const struct config *c, const struct join_target *node, struct err *err);
+int replace_finish(const struct join *j, struct err *err);
+void replace_undo(const struct join *j, const struct config *c); /* It prints the outcome. */
+
+/* ---- replace_containers.c, replace_network.c ---- */
+
+int replace_read_grace_periods(struct join *j, const struct join_target *node, struct err *err);
+int replace_stop_containers(struct join *j, const struct config *c, struct err *err);
+int replace_remove_network(const char *data_dir, struct err *err); /* data_dir may be NULL. */
 
 /* ---- requests.c ---- */
 
@@ -128,6 +155,8 @@ int join_enroll_by_request(struct join *j, const char *kubeconfig, struct err *e
 
 /* ---- k3s.c ---- */
 
+/* Removes what k3s's agent has told the server about itself from the Node. node has the node's identity. */
+void join_clear_marks_of_k3s(struct join *j, const struct join_target *node);
 void join_describe_k3s_upgrades(struct join *j, struct buf *out);
 
 /* ---- service.c ---- */
@@ -140,5 +169,5 @@ int join_start_service(const struct join *j, struct err *err);
 /* ---- verify.c: these print warnings, because the machine has joined by then ---- */
 
 void join_verify_network(const struct join *j, const struct config *c);
-/* Waits for the agent that the service has started. */
-void join_verify_agent(struct join *j, const struct config *c);
+/* Waits for the agent that the service has started. Returns whether it has registered the node. */
+bool join_verify_agent(struct join *j, const struct config *c);

@@ -316,6 +316,28 @@ static int k3s_read_settings(struct join *j, struct err *err)
     return 0;
 }
 
+/* With the egress label, the server would send the traffic for the node's pods into its tunnel. */
+void join_clear_marks_of_k3s(struct join *j, const struct join_target *node)
+{
+    const char *program = k3s_program(j->k3s.url);
+    const char *patch = arena_printf(j->arena,
+                                     "{\"metadata\":{\"annotations\":{\"%s.io/internal-ip\":null},"
+                                     "\"labels\":{\"%s.io/internal-ip\":null,\"egress.%s.io/cluster\":null}}}",
+                                     program, program, program);
+    const struct k8s_request request = { .verb = K8S_PATCH,
+                                         .kind = K8S_KIND_NODE,
+                                         .name = j->facts.name,
+                                         .body = patch,
+                                         .body_len = strlen(patch),
+                                         .patch_type = K8S_MERGE_PATCH };
+    enum k8s_outcome outcome;
+    struct err err = ERR_INIT;
+    AUTO(k8s_object_unref) struct k8s_object *patched = join_read(j, node, &request, &outcome, &err);
+
+    if (!patched && outcome != K8S_NOT_FOUND)
+        (void)fprintf(stderr, "warning: cannot remove the former agent's labels from the Node: %s\n", err.msg);
+}
+
 /* ---- system-upgrade-controller ---- */
 
 #define LABELLED_METADATA_FIELDS(F)                                \

@@ -87,8 +87,8 @@ static void preflight_port(const struct preflight *p, struct complaints *out)
         return;
     AUTO(free) char *check = xasprintf("Port-%lld", (long long)c->port);
     AUTO(free)
-    char *text = xasprintf("port %lld is in use: does a kubelet run here? (disable kubelet, k3s-agent or "
-                           "k0sworker, and end its containers; ss -ltnp shows the process; --port chooses another one)",
+    char *text = xasprintf("port %lld is in use: does a kubelet run here? (--replace converts a node of k3s, "
+                           "RKE2, k0s or kubeadm; ss -ltnp shows the process; --port chooses another one)",
                            (long long)c->port);
     preflight_report(p, check, text, out);
 }
@@ -116,11 +116,14 @@ void preflight_machine(const struct preflight *p, struct complaints *out)
     if (p->joins_again)
         return;
     AUTO(free)
-    char *text = xasprintf("this machine is already the node of a kubelet: %s exists (kubeadm reset undoes it)",
-                           p->has_identity ? p->kubeconfig : flags);
-    if (p->has_identity || path_presence(flags, NULL) != PATH_ABSENT)
+    char *text =
+        xasprintf("this machine is already the node of a kubelet: %s exists (--replace converts it, and kubeadm reset "
+                  "undoes it)",
+                  p->has_identity ? p->kubeconfig : flags);
+    if (p->has_identity || (!p->replaces && path_presence(flags, NULL) != PATH_ABSENT))
         preflight_report(p, "FileAvailable--etc-kubernetes-kubelet.conf", text, out);
-    preflight_port(p, out);
+    if (!p->stops_service)
+        preflight_port(p, out);
 }
 
 /* ---- the cluster ---- */

@@ -24,6 +24,8 @@ struct preflight {
     const char *kubeconfig;
     const char *ignored; /* "all", or names of kubeadm's checks, with commas; NULL: none */
     bool joins_again;    /* this machine has joined before; its agent may run */
+    bool replaces;       /* The join converts the node of another agent. */
+    bool stops_service;  /* That agent runs until then. */
     bool has_identity;   /* The kubeconfig has usable credentials. */
 };
 /* The name, the cgroups, the kubelet API's port, and whether another program made this machine a node. */

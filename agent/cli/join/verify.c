@@ -129,7 +129,7 @@ static void join_warn_about_trouble(const struct config *c)
     }
 }
 
-void join_verify_agent(struct join *j, const struct config *c)
+bool join_verify_agent(struct join *j, const struct config *c)
 {
     const int64_t start_ms = clock_boot_ms();
     AUTO(free) char *trouble = NULL;
@@ -142,12 +142,15 @@ void join_verify_agent(struct join *j, const struct config *c)
         trouble = join_agent_page(c, "/trouble");
         missing = trouble ? join_missing_step(j, c)
                           : arena_printf(j->arena, "the agent does not respond\n    → %s", agent_service_log_command());
-    } while (missing && clock_boot_ms() - start_ms < (trouble ? SETTLE_MS : START_MS));
+    } while (missing && clock_boot_ms() - start_ms < (trouble || j->replaces ? SETTLE_MS : START_MS));
     join_warn(missing);
     join_warn_about_trouble(c);
-    if (missing)
-        return;
+    if (missing) {
+        AUTO(free) char *node = join_agent_page(c, "/node");
+        return node || (trouble && !c->register_node);
+    }
     const char *certificate = c->server_tls_bootstrap ? ", and has a serving certificate" : "";
     const char *tunnel = str_empty(c->api_server_tunnel_url) ? "" : " and a tunnel for logs and exec";
     (void)printf("the node is registered%s%s\n", certificate, tunnel);
+    return true;
 }

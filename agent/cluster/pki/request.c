@@ -136,6 +136,22 @@ static bool is_issued_to(gnutls_x509_crt_t crt, const char *user)
     return valid && str_eq(subject.common_name, user);
 }
 
+char *pki_node_of_certificate(const char *pem)
+{
+    static const char prefix[] = "system:node:";
+    const gnutls_datum_t text = pem_datum(pem);
+    char name[512] = "";
+    size_t len = sizeof(name) - 1;
+    gnutls_x509_crt_t crt;
+
+    if (gnutls_x509_crt_init(&crt) < 0)
+        return NULL;
+    if (gnutls_x509_crt_import(crt, &text, GNUTLS_X509_FMT_PEM) >= 0)
+        (void)gnutls_x509_crt_get_dn_by_oid(crt, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name, &len);
+    gnutls_x509_crt_deinit(crt);
+    return str_has_prefix(name, prefix) ? xstrdup(name + strlen(prefix)) : NULL;
+}
+
 static char *expected_common_name(const struct pki_subject *s)
 {
     if (s->use == PKI_K3S_PROXY)

@@ -211,7 +211,7 @@ int former_refuse(const struct config *config, enum former_scope scope, struct e
         return 0;
     return err_set(err, -EBUSY,
                    "the containers of a former node agent still run (such as pid %d of the pod with UID %s), so their "
-                   "pods would run twice: disable that agent, and end them with k3s-killall.sh, rke2-killall.sh or "
-                   "a reboot",
+                   "pods would run twice: convert the node with oarsman join --replace, or disable that agent and end "
+                   "them with k3s-killall.sh, rke2-killall.sh or a reboot",
                    (int)found->pid, found->pod_uid);
 }

@@ -10,7 +10,7 @@ oarsman_component(rt_network
           bridge/link.c bridge/masquerade.c bridge/mtu.c bridge/pod.c bridge/range.c bridge/rules.c bridge/settings.c bridge/unlink.c
           cni/cni.c cni/collect.c cni/format.c cni/host.c cni/host_local.c cni/netns.c cni/records.c cni/release.c
           cni/status.c cni/watch.c
-          kernel/conntrack.c kernel/netlink.c kernel/netlink_route.c kernel/netlink_route_monitor.c kernel/nfnetlink.c
+          kernel/conntrack.c kernel/links.c kernel/netlink.c kernel/netlink_route.c kernel/netlink_route_monitor.c kernel/nfnetlink.c
           kernel/nft.c kernel/nft_transaction.c kernel/nft_watch.c kernel/util_chains.c
           kernel/metrics.c kernel/netlink_tc.c kernel/xtables.c
           policy/commit.c policy/counter.c policy/drop_log.c policy/drop_parse.c policy/match.c policy/namespace.c

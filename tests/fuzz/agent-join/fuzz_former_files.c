@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_former_files.c - reads the input as each of the files of a former node agent. */
+/* fuzz_former_files.c - reads the input as each of the files of a former node agent, and as its rules. */
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -7,6 +7,7 @@
 #include "image/rewrite.h"
 #include "join/former_options.h"
 #include "join/registries.h"
+#include "join/replace_plan.h"
 #include "join/shell_text.h"
 #include "registry/hosts.h"
 
@@ -52,7 +53,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     AUTO(free) char *text = xstrndup((const char *)data, len);
+    AUTO(buf_done) struct buf deletions = BUF_TEXT;
 
+    replace_delete_rules(text, &deletions);
     fuzz_as_options(text, strlen(text), arena);
     fuzz_as_registries(text, strlen(text), arena);
     return 0;

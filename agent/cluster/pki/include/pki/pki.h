@@ -85,6 +85,9 @@ int pki_bootstrap(struct k8s_access *credentials, const char *kubeconfig, const 
  * 0. An I/O error or a shortage leaves that unknown, and is returned. Blocking (small files). */
 int pki_is_bootstrapped(const char *kubeconfig, const char *node_name, struct err *err);
 
+/* Returns NAME if the certificate is for system:node:NAME, and otherwise NULL. The caller frees it. Pure. */
+char *pki_node_of_certificate(const char *pem);
+
 /* Verification of a cluster by bootstrap token and hash, as kubeadm does it. Pure. */
 bool discovery_is_token(const char *token); /* "abcdef.0123456789abcdef" */
 /* jws: a detached signature of text, "HEADER..SIGNATURE". -EKEYREJECTED: it was not made with this token. */
