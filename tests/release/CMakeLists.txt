@@ -9,6 +9,8 @@ foreach(test versions tarball packages chart source nvidia)
   distribution_test(${test} ${CMAKE_CURRENT_SOURCE_DIR}/${test} ${CMAKE_BINARY_DIR}-release/dist)
 endforeach()
 distribution_test(arm64 ${CMAKE_CURRENT_SOURCE_DIR}/arm64 ${CMAKE_BINARY_DIR}-cross-release/dist)
+distribution_test(arm64_node ${CMAKE_CURRENT_SOURCE_DIR}/arm64-node ${CMAKE_BINARY_DIR}-cross-release/dist)
+set_tests_properties(distribution_arm64_node PROPERTIES TIMEOUT 3600)
 distribution_test(image ${CMAKE_CURRENT_SOURCE_DIR}/image ${CMAKE_BINARY_DIR}-release/dist amd64)
 distribution_test(arm64_image ${CMAKE_CURRENT_SOURCE_DIR}/image ${CMAKE_BINARY_DIR}-cross-release/dist arm64)
 # As a node, the static agent uses the libraries that "oarsman play" does not: HTTP/2, the TLS server and WebSockets.
