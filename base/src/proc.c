@@ -141,12 +141,18 @@ struct discard {
     char *owner;
 };
 
+static void abandon_pipe(int fd)
+{
+    (void)fcntl(fd, F_SETFL, O_NONBLOCK | PROC_PIPE_ABANDONED);
+    (void)close(fd);
+}
+
 static void discard_free(struct discard *d)
 {
     loop_fd_stop(&d->source);
     loop_timer_stop(&d->pause);
     list_remove(&d->node);
-    (void)close(d->fd);
+    abandon_pipe(d->fd);
     free(d->owner);
     free(d);
 }
@@ -199,7 +205,7 @@ void proc_discard(struct loop *loop, int fd, const char *owner)
     struct discard *d;
 
     if (has_no_writer || !discard_is_allowed(loop, owner)) {
-        (void)close(fd);
+        abandon_pipe(fd);
         return;
     }
     d = NEW(struct discard);

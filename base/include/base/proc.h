@@ -95,7 +95,9 @@ int proc_capture_fd(const struct proc *p, int child_fd);
 
 /* Takes the non-blocking read end of a pipe, and discards its data until the last writer has closed it or the loop is
  * freed, so that the writers get no SIGPIPE. Beyond LIMIT_PROC_DISCARDS_EACH pipes of one owner, or LIMIT_PROC_DISCARDS
- * in all, the pipe is closed instead. */
+ * in all, the pipe is closed instead. It first gets the status flag PROC_PIPE_ABANDONED, for another process that has
+ * a duplicate. */
+#define PROC_PIPE_ABANDONED O_APPEND /* It has no other meaning for a read end. */
 void proc_discard(struct loop *loop, int fd, const char *owner);
 
 /* Blocking twin for workers, helpers and tests: 0 and the exit, or -errno. out and error_out (may

@@ -5,6 +5,8 @@
  * A command can leave background jobs that write to its pipes. The agent discards that output, but without another
  * reader the jobs would get SIGPIPE when the agent ends. It therefore sends a datagram for each pipe to a socket in the
  * bundle. conmon and older supervisors have no such socket.
+ *
+ * The supervisor also discards the output of a pipe that has the flag PROC_PIPE_ABANDONED, whose writers would block.
  */
 #pragma once
 

@@ -2,7 +2,8 @@
 /*
  * exec_pipes.c - holds the output pipes of the container's commands, as rt/exec_pipes.h describes.
  *
- * A pipe is not read while the agent that has sent it runs. It is closed when its last writer has gone.
+ * A pipe is not read until the agent that has sent it has ended, or has abandoned it.
+ * It is closed when its last writer has gone.
  */
 #include "rt/exec_pipes.h"
 
@@ -10,6 +11,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -17,10 +19,12 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/proc.h"
 #include "run.h"
 
 /* The supervisor is outside the container's cgroup, so a pause after each round bounds what the writers can cost. */
 enum { DISCARD_READ_BYTES = 8 * KIB, DISCARD_READS = 8, DISCARD_PAUSE_MS = 20 };
+enum { ABANDONED_CHECK_MS = 1000 }; /* the pause after data that turned out to be the agent's */
 
 int run_exec_pipes_open(struct run_exec_pipes *pipes, struct err *err)
 {
@@ -37,20 +41,20 @@ int run_exec_pipes_open(struct run_exec_pipes *pipes, struct err *err)
 
 size_t run_exec_pipes_watch(const struct run_exec_pipes *pipes, struct pollfd *p, int *timeout_ms)
 {
-    const int64_t pause_ms = pipes->resume_boot_ms - clock_boot_ms();
+    const int64_t now_ms = clock_boot_ms();
     size_t len = 0;
 
     p[len++] = (struct pollfd){ .fd = pipes->socket_fd, .events = POLLIN };
     for (size_t i = 0; i < pipes->len; i++) {
         const struct run_exec_pipe *held = &pipes->items[i];
-        const bool is_read = held->agent_fd < 0 && pause_ms <= 0;
+        const int64_t pause_ms = (held->agent_fd < 0 ? pipes->resume_boot_ms : held->check_boot_ms) - now_ms;
 
+        if (pause_ms > 0 && (*timeout_ms < 0 || pause_ms < *timeout_ms))
+            *timeout_ms = (int)pause_ms;
         /* A hangup is reported even without any events. */
-        p[len++] = (struct pollfd){ .fd = held->fd, .events = is_read ? POLLIN : 0 };
+        p[len++] = (struct pollfd){ .fd = held->fd, .events = pause_ms > 0 ? 0 : POLLIN };
         p[len++] = (struct pollfd){ .fd = held->agent_fd };
     }
-    if (pause_ms > 0 && (*timeout_ms < 0 || pause_ms < *timeout_ms))
-        *timeout_ms = (int)pause_ms;
     return len;
 }
 
@@ -74,7 +78,8 @@ static void receive_exec_pipe(struct run_exec_pipes *pipes)
     AUTO(close) int agent_fd = fds[RT_EXEC_PIPE_AGENT];
     if (agent_fd < 0 || pipes->len == LIMIT_PROC_DISCARDS_EACH)
         return;
-    if (fcntl(fd, F_SETFL, O_NONBLOCK) < 0)
+    int is_nonblocking = 1;
+    if (ioctl(fd, FIONBIO, &is_nonblocking) < 0) /* Unlike F_SETFL, this cannot lose a flag that the agent sets. */
         return;
     pipes->items[pipes->len++] = (struct run_exec_pipe){ .fd = TAKE_FD(fd), .agent_fd = TAKE_FD(agent_fd) };
 }
@@ -88,6 +93,15 @@ static void discard_exec_output(int fd)
             return;
 }
 
+static void take_over_if_abandoned(struct run_exec_pipe *held)
+{
+    const int flags = fcntl(held->fd, F_GETFL);
+
+    if (flags >= 0 && (flags & PROC_PIPE_ABANDONED))
+        cleanup_close(&held->agent_fd);
+    held->check_boot_ms = clock_boot_ms() + ABANDONED_CHECK_MS;
+}
+
 void run_exec_pipes_handle(struct run_exec_pipes *pipes, const struct pollfd *p)
 {
     for (size_t i = pipes->len; i-- > 0;) {
@@ -99,11 +113,13 @@ void run_exec_pipes_handle(struct run_exec_pipes *pipes, const struct pollfd *p)
             cleanup_close(&held->fd);
             cleanup_close(&held->agent_fd);
             *held = pipes->items[--pipes->len];
+        } else if (agent_events) {
+            cleanup_close(&held->agent_fd);
+        } else if (output_events && held->agent_fd >= 0) {
+            take_over_if_abandoned(held);
         } else if (output_events) {
             discard_exec_output(held->fd);
             pipes->resume_boot_ms = clock_boot_ms() + DISCARD_PAUSE_MS;
-        } else if (agent_events) {
-            cleanup_close(&held->agent_fd);
         }
     }
     if (p[0].revents)

@@ -197,7 +197,8 @@ void run_log_flush(struct run_log *log, enum run_log_stream stream);
 struct pollfd;
 struct run_exec_pipe {
     int fd;
-    int agent_fd; /* -1: the agent has ended */
+    int agent_fd;          /* -1: the agent has ended, or has abandoned the pipe */
+    int64_t check_boot_ms; /* Until then, data is no reason to check for the latter. */
 };
 struct run_exec_pipes {
     int socket_fd;

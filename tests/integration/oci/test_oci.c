@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Containers of the OCI backend, for real: what they get, and how they end. */
+#include <fcntl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/proc.h"
 #include "fact.h"
 #include "world.h"
 
@@ -452,6 +454,32 @@ FACT(background_jobs_can_write_after_the_agent_has_ended)
     execute(a.id, 60000, "sh",
             "cd /tmp; touch go; until [ -s of-hook -a -s of-session ]; do sleep 0.05; done; cat of-*", &x);
     assert_string_equal(x.output, "0\n0\n");
+    assert_int_equal(world_remove(&w, a.id).code, 0);
+}
+
+FACT(background_jobs_can_write_when_the_agent_has_no_room_for_their_pipes)
+{
+    struct rt_container_config c = world_shell(&w, "crowded", "sleep 1000");
+    int writers[LIMIT_PROC_DISCARDS_EACH];
+    struct executed x;
+
+    if (getenv("OARSMAN_TEST_RUNTIME"))
+        SKIP("only oarsman-run does this");
+    const struct answer a = world_create(&w, &c);
+
+    assert_int_equal(world_start(&w, a.id).code, 0);
+    for (size_t i = 0; i < ARRAY_LEN(writers); i++) { /* The supervisor does not know these. */
+        int ends[2];
+
+        assert_int_equal(pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
+        proc_discard(w.loop, ends[0], a.id);
+        writers[i] = ends[1];
+    }
+    execute(a.id, 0, "sh", WRITING_JOB("of-hook"), &x);
+    execute(a.id, 60000, "sh", "cd /tmp; touch go; until [ -s of-hook ]; do sleep 0.05; done; cat of-hook", &x);
+    assert_string_equal(x.output, "0\n");
+    for (size_t i = 0; i < ARRAY_LEN(writers); i++)
+        (void)close(writers[i]);
     assert_int_equal(world_remove(&w, a.id).code, 0);
 }
 
