@@ -310,6 +310,8 @@ static int check_claimed(const struct volume_request *req, const struct k8s_volu
     bool device = pod_has_device(req->pod, v->name), elsewhere = false;
     AUTO(free) char *options = volume_mount_options(pv && pv->spec.host_path && !device ? pv : NULL, false);
 
+    if (brought_as(req, v)) /* It was checked before its driver was called, and may have no link now. */
+        return 0;
     for (const char *const *name = pv ? req->elsewhere : NULL; name && *name; name++)
         elsewhere = elsewhere || str_eq(*name, pv->metadata.name);
     const int accepted = elsewhere || *options ? claim_is_set_up(req, v, err) : 1;

@@ -140,6 +140,7 @@ struct csi_mount { /* a staging path or a target path */
     struct k8s_csi_persistent_volume_source source; /* An inline volume's source is converted. */
     struct k8s_secret_reference inline_secret;
     char **names;             /* A pod can have several volumes with the same claim. */
+    char **group_proofs;      /* those of struct csi_volume */
     struct err set_up_err;    /* the result of the last set-up */
     bool error_is_unreported; /* That set-up has failed after the end of its request. */
     bool is_read_only, needs_fs_group, has_stats;

@@ -9,6 +9,7 @@
 #include "base/array.h"
 #include "base/effect.h"
 #include "base/file.h"
+#include "base/presence.h"
 #include "base/str.h"
 #include "base/utf8.h"
 #include "base/work.h"
@@ -190,13 +191,18 @@ static int get_driver_secret(struct csi_operation *op)
 struct record_work { /* Its strings belong to mounts, which outlive their operation. */
     struct work work;
     struct csi_record record;
-    struct csi_data data; /* Without a driver, the record is removed. */
+    struct csi_data data;            /* Without a driver, the record is removed. */
+    const char *const *stale_proofs; /* files to remove; in the operation's arena */
+    size_t stale_proofs_len;
 };
 
 static int record_work_run(void *request, struct err *err)
 {
     const struct record_work *w = request;
 
+    for (size_t i = 0; i < w->stale_proofs_len; i++)
+        if (path_unlink(w->stale_proofs[i], err) < 0)
+            return err->code;
     return w->data.driver ? csi_record_write(&w->record, &w->data, err) : csi_record_remove(&w->record, err);
 }
 
@@ -252,6 +258,38 @@ static void on_record_work(void *user, const struct err *err)
         csi_resume(op);
 }
 
+static bool agent_applies_fs_group(const struct csi_operation *op)
+{
+    const struct csi_mount *t = op->target;
+    const char *policy = op->driver->fs_group_policy;
+    const bool is_local = !t->spec || csi_has_access_mode(t, "ReadWriteOnce") ||
+                          csi_has_access_mode(t, "ReadWriteOncePod");
+
+    if (t->record.is_block || t->is_read_only || csi_supports(&op->volume->state, CSI_VOLUME_MOUNT_GROUP))
+        return false;
+    if (str_eq(policy, "None"))
+        return false;
+    if (str_eq(policy, "File"))
+        return true;
+    return is_local && !str_empty(t->source.fs_type);
+}
+
+/* The next agent takes a mount with a proof as finished, so an earlier mount's proof is removed first. */
+static void add_stale_proofs(const struct csi_operation *op, struct record_work *w)
+{
+    const struct csi_mount *t = op->target;
+
+    if (op->action.op != CSI_PUBLISH || t->record.source || !agent_applies_fs_group(op))
+        return;
+    const size_t len = strv_len(t->group_proofs);
+    const char **paths = arena_alloc(op->arena, (len + 1) * sizeof(*paths));
+
+    for (size_t i = 0; i < len; i++)
+        paths[i] = arena_strdup(op->arena, t->group_proofs[i]);
+    w->stale_proofs = paths;
+    w->stale_proofs_len = len;
+}
+
 /* A set-up writes the path's record, and a teardown removes it. */
 static int update_record(struct csi_operation *op)
 {
@@ -261,6 +299,7 @@ static int update_record(struct csi_operation *op)
     w->record = op->mount->record;
     w->data = op->target ? op->target->record.data : (struct csi_data){ .driver = NULL };
     w->data.label = op->volume->state.label;
+    add_stale_proofs(op, w);
     op->is_committed = true;
     list_push_back(&op->volume->csi->works, &w->work.node);
     work_start(&w->work, op->volume->csi->opts.loop, WORKER_RUNTIME, record_work_run, on_record_work, op);
@@ -346,22 +385,6 @@ static int check_lifecycle_mode(struct csi_operation *op)
                            "supported by driver %s (%s)",
                    wanted, op->volume->driver,
                    modes ? arena_printf(op->arena, "only supports [%s]", modes) : "no CSIDriver object");
-}
-
-static bool agent_applies_fs_group(const struct csi_operation *op)
-{
-    const struct csi_mount *t = op->target;
-    const char *policy = op->driver->fs_group_policy;
-    const bool is_local = !t->spec || csi_has_access_mode(t, "ReadWriteOnce") ||
-                          csi_has_access_mode(t, "ReadWriteOncePod");
-
-    if (t->record.is_block || t->is_read_only || csi_supports(&op->volume->state, CSI_VOLUME_MOUNT_GROUP))
-        return false;
-    if (str_eq(policy, "None"))
-        return false;
-    if (str_eq(policy, "File"))
-        return true;
-    return is_local && !str_empty(t->source.fs_type);
 }
 
 static int call_publish(struct csi_operation *op)

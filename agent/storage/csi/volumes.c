@@ -129,6 +129,7 @@ static struct csi_mount *mount_new(struct csi_node_volume *v, const struct csi_r
     struct csi_mount *m = NEW(struct csi_mount);
 
     *m = (struct csi_mount){ .path.state = state, .record = *record, .arena = arena_ref(arena), .names = strv_new() };
+    m->group_proofs = strv_new();
     m->owner = record->pod_uid ? csi_pod_get(v->csi, record->pod_uid) : NULL;
     if (m->owner)
         list_push_back(&m->owner->targets, &m->pod_node);
@@ -147,6 +148,7 @@ static void mount_free(struct csi_mount *m)
     k8s_object_unref(m->pod);
     k8s_object_unref(m->persistent);
     strv_free(m->names);
+    strv_free(m->group_proofs);
     free(m->tokens.json);
     arena_unref(m->arena);
     free(m);
@@ -683,6 +685,8 @@ static int add_wanted_target(struct csi_pod *pod, const struct csi_volume *wante
     const bool has_writer = *t->names && !t->is_read_only; /* Several volumes of the pod can share the target. */
     t->is_read_only = wants_read_only && !has_writer;
     strv_push(&t->names, wanted->volume->name);
+    if (wanted->group_proof)
+        strv_push(&t->group_proofs, wanted->group_proof);
     provide_staging(t);
     return 0;
 }

@@ -365,6 +365,7 @@ static int check_driver_volume(const struct step *s, const struct k8s_volume *v,
 static void set_up_by_drivers(struct step *s)
 {
     const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
+    const struct k8s_pod_security_context *psc = pod->spec.security_context;
     AUTO(free) struct csi_volume *wanted = xcalloc(s->results_len + 1, sizeof(*wanted));
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     size_t len = 0;
@@ -379,9 +380,13 @@ static void set_up_by_drivers(struct step *s)
             if (check_driver_volume(s, r->spec, pv, &r->err) < 0)
                 continue;
         }
-        wanted[len++] = (struct csi_volume){ .volume = r->spec,
-                                             .persistent = persistent,
-                                             .label = pv ? choose_mount_label(pod, r->spec->name, arena) : NULL };
+        struct csi_volume *volume = &wanted[len++];
+
+        *volume = (struct csi_volume){ .volume = r->spec, .persistent = persistent };
+        if (pv)
+            volume->label = choose_mount_label(pod, r->spec->name, arena);
+        if (pv && psc && psc->fs_group.has) /* That is the claim's link. */
+            volume->group_proof = pod_volume_path(s->port->settings->root_dir, pod, r->spec->name, arena);
     }
     if (len == 0) {
         set_up_external(s);

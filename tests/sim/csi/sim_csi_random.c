@@ -198,7 +198,7 @@ static void pod_set_up(struct sim_pod *pod)
 
     for (size_t i = 0; i < pod->volumes_len; i++)
         volumes[i] = (struct csi_volume){ &K8S_OBJECT_AS(pod->object, k8s_pod)->spec.volumes.items[i],
-                                          pod->volumes[i]->object, NULL };
+                                          .persistent = pod->volumes[i]->object };
     disk_put_directory(pod->dir);
     pod->request = POD_SETS_UP;
     pod->request_ms = sim_now_ms();

@@ -54,6 +54,7 @@ struct csi_volume {
     const struct k8s_volume *volume; /* It points into the Pod. */
     struct k8s_object *persistent;   /* the PersistentVolume, or NULL for an inline volume */
     const char *label;               /* A driver with seLinuxMount mounts it with this SELinux label. It may be NULL. */
+    const char *group_proof; /* This file says that the mount has its fsGroup. It is removed before a new mount. */
 };
 typedef void (*csi_done_fn)(void *user, const struct err *err); /* err has the reason and message of the event. */
 /* Publishes the volumes that are not published yet, each independently. done() gets the first of their errors. The
