@@ -98,9 +98,12 @@ static bool is_place_taken(const struct step *than, const char *place)
     struct step *s;
 
     list_each(s, &than->port->steps, struct step, node) {
-        for (size_t i = 0; s != than && is_working(s) && i < s->programs.todo.len; i++)
+        for (size_t i = 0; s != than && is_working(s) && i < s->programs.todo.len; i++) {
+            if (s->is_detached && programs_task_has_ended(&s->programs, i))
+                continue;
             if (str_eq(s->programs.todo.items[i].place, place))
                 return true;
+        }
     }
     return false;
 }
@@ -111,6 +114,9 @@ static bool is_busy(const struct pod_volumes *v, const struct step *than)
 
     list_each(s, &v->steps, struct step, node) {
         const bool conflicts = than->is_refresh && !s->teardown ? s->stage == STEP_WORKING : is_working(s);
+
+        if (s->is_detached && !than->teardown)
+            continue;
         if (s != than && conflicts && str_eq(s->uid, than->uid))
             return true;
     }
@@ -152,7 +158,9 @@ static void volumes_on_programs(struct programs *p)
         if (p->todo.items[i].err.code) /* The next teardown retries, because nothing of this pod is left. */
             log_warn(mod, "cannot unmount a disk", "error=" LOG_Q, LOG_QUOTE(p->todo.items[i].err.msg));
     s->mounted = true;
-    if (s->teardown || s->cancelled)
+    if (s->is_detached)
+        mounts_store_late_results(s);
+    if (s->teardown || s->cancelled || s->is_detached)
         step_end(s);
     else
         set_up_after_tasks(s);
@@ -313,7 +321,7 @@ void pod_volumes_cancel(struct pod_volumes *v, const char *uid)
     if (v->csi) /* Drivers may be at work without a step. */
         csi_cancel(v->csi, uid);
     list_each(s, &v->steps, struct step, node) {
-        if (!s->teardown && s->done && str_eq(s->uid, uid))
+        if (!s->teardown && (s->done || s->is_detached) && str_eq(s->uid, uid))
             cancel_step(s);
     }
 }

@@ -10,6 +10,7 @@ struct prepared_pod {
     uintptr_t content;       /* the hash of all sources of its volumes at the last prepare; 0: they are not complete */
     struct map ready;        /* its volumes without content that are set up: name → 1 + its CSI publication */
     struct map content_dirs; /* the set of the directories of those with content, unless they are external */
+    struct map late_results; /* name → struct err, which is -EINPROGRESS until the mount ends (detached.c) */
     int64_t written_wall_ns; /* when a worker last wrote or compared them */
 };
 void prepared_pod_free(struct prepared_pod *p);

@@ -150,6 +150,16 @@ void programs_start(struct programs *p, struct loop *loop)
     start_waiting_tasks(p);
 }
 
+bool programs_task_has_ended(const struct programs *p, size_t i)
+{
+    return p->runs[i].state == TASK_ENDED;
+}
+
+bool programs_await_only_servers(const struct programs *p)
+{
+    return !p->disk_is_busy && p->running_len < PROGRAMS_AT_ONCE;
+}
+
 void programs_cancel(struct programs *p)
 {
     p->cancelled = true;

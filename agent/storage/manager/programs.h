@@ -25,5 +25,7 @@ struct programs {
 };
 /* todo is set, and p's from now on. done may be called from within. */
 void programs_start(struct programs *p, struct loop *loop);
-void programs_cancel(struct programs *p); /* done comes soon, and unfinished tasks fail */
-void programs_done(struct programs *p);   /* frees; done is not called any more */
+bool programs_task_has_ended(const struct programs *p, size_t i);
+bool programs_await_only_servers(const struct programs *p); /* All tasks have begun, and none is at work on a disk. */
+void programs_cancel(struct programs *p);                   /* done comes soon, and unfinished tasks fail */
+void programs_done(struct programs *p);                     /* frees; done is not called any more */

@@ -62,7 +62,7 @@ static uintptr_t content_hash(const struct step *s)
     return (uintptr_t)str_hash(buf_str(&text), text.len);
 }
 
-static struct prepared_pod *prepared_pod_of(const struct step *s)
+struct prepared_pod *prepared_pod_of(const struct step *s)
 {
     struct prepared_pod *p = map_get(&s->port->prepared, s->uid);
 
@@ -79,6 +79,7 @@ void prepared_pod_free(struct prepared_pod *p)
         return;
     map_done(&p->ready);
     map_done(&p->content_dirs);
+    map_destroy(&p->late_results, free);
     free(p);
 }
 
@@ -275,6 +276,7 @@ static void set_up_external(struct step *s)
 {
     volume_tasks_done(&s->found);
     memset(s->task_numbers, 0, s->results_len * sizeof(*s->task_numbers));
+    mounts_take_late_results(s);
     select_pending(s, true);
     if (s->pending_len > 0)
         step_start_child(s, external_set_up_run, external_on_set_up);
@@ -490,7 +492,7 @@ static bool drivers_delay_a_volume(const struct step *s)
     return false;
 }
 
-/* The results come only with the end of the step, which an NFS server or a disk check can delay for minutes. */
+/* The results come only with the end of the step, which a hung mount or a disk check can delay for minutes. */
 static void report_known_errors(struct step *s)
 {
     for (size_t i = 0; i < s->results_len; i++) {
@@ -509,13 +511,21 @@ static void on_prepare_waiting(struct loop_timer *t)
 {
     struct step *s = container_of(t, struct step, waiting);
 
-    if (s->cancelled || !s->done)
+    if (s->cancelled || (!s->done && !s->is_detached))
         return;
+    loop_timer_start(t, WAITING_CHECK_MS);
+    if (s->is_detached) {
+        mounts_store_late_results(s);
+        return;
+    }
+    if (s->stage == STEP_MOUNTING && mounts_delay_a_retry(s)) {
+        mounts_detach(s);
+        return;
+    }
     if (s->stage == STEP_DRIVERS && drivers_delay_a_volume(s))
         csi_detach_set_up(s->port->csi, s->uid);
     if (s->warn && (s->stage == STEP_ISOLATED || s->stage == STEP_MOUNTING))
         report_known_errors(s);
-    loop_timer_start(t, WAITING_CHECK_MS);
 }
 
 /* ---- new steps ---- */

@@ -51,6 +51,7 @@ struct step {
     struct loop_timer waiting; /* It repeats while a prepare takes long. */
     bool *is_reported;         /* for each result: warn() has got its error */
     pod_volumes_warn_fn warn;
+    bool is_detached; /* It has been answered, and only its programs go on. */
 
     /* A teardown */
     bool released;     /* All but the volumes of drivers are unmounted. */
@@ -74,3 +75,11 @@ void step_finish_soon(struct step *s); /* The same in a later round of the loop,
 void set_up_start(struct step *s);
 void set_up_after_tasks(struct step *s);
 void prepared_pod_update(const struct step *s); /* at the end of a step */
+struct prepared_pod *prepared_pod_of(const struct step *s);
+
+/* ---- detached.c ---- */
+
+bool mounts_delay_a_retry(const struct step *s); /* in the stage STEP_MOUNTING */
+void mounts_detach(struct step *s);              /* Calls done(). The step stays. */
+void mounts_store_late_results(struct step *s);  /* of a detached step */
+void mounts_take_late_results(struct step *s);   /* for a later prepare */

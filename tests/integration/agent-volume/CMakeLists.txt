@@ -15,7 +15,7 @@ oarsman_unit_test(test_volume_claims INCLUDE ${volume} LINK agent_volume)
 # The test replaces agent/storage/csi.
 set(manager ${PROJECT_SOURCE_DIR}/agent/storage/manager)
 oarsman_unit_test(test_volume_manager SOURCES ${manager}/access.c ${manager}/expiry.c ${manager}/manager.c
-  ${manager}/programs.c ${manager}/repair.c ${manager}/set_up.c
+  ${manager}/detached.c ${manager}/programs.c ${manager}/repair.c ${manager}/set_up.c
   INCLUDE ${volume} $<TARGET_PROPERTY:agent_volume_manager,INCLUDE_DIRECTORIES>
   LINK agent_volume agent_translate rt_selinux base_io)
 target_link_options(test_volume_manager PRIVATE -Wl,--wrap=volume_set_up)

@@ -4,9 +4,12 @@
  *
  * mount.nfs and the CSI drivers are fakes. Mounts are made in a mount namespace of the test's own.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/loop.h"
@@ -24,6 +27,10 @@ enum { VOLUMES_MAX = 24 };
 static const char mount_nfs[] = "#!/bin/sh\n"
                                 "case $1 in\n"
                                 "no:*) echo \"access to $1 denied\" >&2; exit 32 ;;\n"
+                                "slow:*) d=${0%/*}; echo >>$d/attempts\n"
+                                "  until [ -s $d/code ]; do sleep 0.05; done\n"
+                                "  [ $(cat $d/code) = 0 ] && exec mount -t tmpfs slow \"$2\"\n"
+                                "  echo too late; exit 32 ;;\n"
                                 "*) exec mount -t tmpfs \"$1\" \"$2\" ;;\n"
                                 "esac\n";
 
@@ -212,4 +219,115 @@ FACT(a_hung_volume_does_not_hold_back_later_ones)
     expect_error(1, "MountVolume.SetUp failed for volume \"hangs\"");
     expect_set_up(2);
     expect_set_up(3);
+}
+
+/* ---- a server that does not respond ---- */
+
+struct slow_pod {
+    struct pod_settings settings;
+    struct pod_volumes *manager;
+    struct k8s_object *object;
+    bool has_news;
+};
+
+static void on_news(void *user, const char *uid)
+{
+    (void)uid;
+    *(bool *)user = true;
+}
+
+static void run_until(const bool *flag)
+{
+    while (!*flag)
+        (void)loop_once(loop, 50);
+}
+
+static void prepare_again(struct slow_pod *p)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(p->object, k8s_pod);
+    struct pod_volumes_request request = { .pod = p->object, .volumes = results, .volumes_len = pod->spec.volumes.len };
+    bool is_prepared = false;
+
+    for (size_t i = 0; i < request.volumes_len; i++)
+        results[i] = (struct volume_result){ .spec = &pod->spec.volumes.items[i] };
+    pod_volumes_prepare(p->manager, &request, on_done, &is_prepared);
+    run_until(&is_prepared);
+}
+
+/* Afterwards the first volume still hangs, and the second has been set up by its retry. */
+static void slow_pod_begin(struct slow_pod *p)
+{
+    AUTO(free)
+    char *json = xasprintf("{'metadata':{'uid':'u'},'spec':{'volumes':[{'name':'a','nfs':{'server':'slow','path':'/'}},"
+                           "{'name':'b','hostPath':{'path':'%s/late','type':'Directory'}}]}}",
+                           fact_folder());
+
+    (void)unlink(fact_path("attempts"));
+    (void)unlink(fact_path("code"));
+    (void)rmdir(fact_path("late"));
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    *p = (struct slow_pod){ .settings.root_dir = fact_folder(), .object = fact_object(&k8s_pod_type, json) };
+    p->manager = pod_volumes_new(loop, &p->settings, NULL);
+    pod_volumes_on_damage(p->manager, on_news, &p->has_news);
+    prepare_again(p);
+    assert_int_equal(results[0].err.code, -EINPROGRESS);
+    expect_error(1, "is not a directory");
+
+    assert_int_equal(mkdir(fact_path("late"), 0755), 0);
+    prepare_again(p);
+    assert_int_equal(results[0].err.code, -EINPROGRESS);
+    expect_set_up(1);
+}
+
+static void slow_server_answers(struct slow_pod *p, const char *code)
+{
+    assert_int_equal(file_write_atomic(AT_FDCWD, fact_path("code"), code, strlen(code), 0644, 0, NULL), 0);
+    run_until(&p->has_news);
+}
+
+static void slow_pod_end(struct slow_pod *p, off_t attempts)
+{
+    bool is_torn_down = false;
+    struct stat st;
+
+    pod_volumes_teardown(p->manager, "u", on_done, &is_torn_down);
+    run_until(&is_torn_down);
+    assert_int_equal(stat(fact_path("attempts"), &st), 0);
+    assert_int_equal(st.st_size, attempts);
+    pod_volumes_free(p->manager);
+    loop_free(loop);
+    k8s_object_unref(p->object);
+}
+
+FACT(a_volume_is_retried_while_an_nfs_mount_hangs)
+{
+    struct slow_pod p;
+
+    slow_pod_begin(&p);
+    slow_server_answers(&p, "0");
+    prepare_again(&p);
+    expect_set_up(0);
+    slow_pod_end(&p, 1);
+}
+
+FACT(the_late_error_of_an_nfs_mount_is_reported_once)
+{
+    struct slow_pod p;
+
+    slow_pod_begin(&p);
+    slow_server_answers(&p, "32");
+    prepare_again(&p);
+    expect_error(0, "too late");
+    slow_server_answers(&p, "0");
+    prepare_again(&p);
+    expect_set_up(0);
+    slow_pod_end(&p, 2);
+}
+
+FACT(a_teardown_ends_an_nfs_mount_that_has_outlasted_its_prepare)
+{
+    struct slow_pod p;
+
+    slow_pod_begin(&p);
+    slow_pod_end(&p, 1);
 }

@@ -24,7 +24,7 @@ struct pod_volumes_request {
 };
 /* Sets up or updates volumes. It takes the objects. Just before done(), it stores the results in request->volumes;
  * done() gets only an error that belongs to no single volume. A teardown or pod_volumes_cancel() ends it early with
- * -ECANCELED. A volume with -EINPROGRESS has not failed: its driver goes on, and a later prepare gets the result. */
+ * -ECANCELED. A volume with -EINPROGRESS has not failed: its mount goes on, and a later prepare gets the result. */
 void pod_volumes_prepare(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user);
 /* The same for volumes with content. It does not wait for the drivers or the external volumes of a prepare. */
 void pod_volumes_refresh(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user);
