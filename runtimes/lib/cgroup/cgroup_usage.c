@@ -278,7 +278,7 @@ int rt_cgroup_read_usage(struct rt_cgroup_reader *reader, const char *path, unsi
     u->memory_working_set_bytes = u->memory_usage_bytes > u->memory_inactive_file_bytes
                                       ? u->memory_usage_bytes - u->memory_inactive_file_bytes
                                       : 0;
-    if (u->memory_limit_bytes >= (uint64_t)INT64_MAX - 4096) /* version 1 has a huge number for "none" */
+    if (u->memory_limit_bytes > (uint64_t)INT64_MAX / 2) /* In version 1, "none" is INT64_MAX in whole pages. */
         u->memory_limit_bytes = UINT64_MAX;
     *ret = *u;
     return 0;

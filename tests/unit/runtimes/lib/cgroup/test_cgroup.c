@@ -217,6 +217,16 @@ FACT(usage_is_read_from_its_files)
     assert_int_equal(rt_cgroup_usage(t->c, "/q", &u, NULL), -ENOENT);
 }
 
+FACT(no_memory_limit_is_recognized_with_pages_of_any_size)
+{
+    struct rt_cgroup_usage u;
+
+    assert_int_equal(rt_cgroup_make(t->c, "/p", NULL, NULL), 0);
+    put("fs/p/memory.max", "9223372036854710272\n"); /* what version 1 shows with pages of 64 KiB */
+    assert_int_equal(rt_cgroup_usage(t->c, "/p", &u, NULL), 0);
+    assert_int_equal(u.memory_limit_bytes, UINT64_MAX);
+}
+
 FACT(a_limit_that_is_met_can_be_waited_for)
 {
     char what[4096];
