@@ -415,6 +415,8 @@ static void end_volumes(const struct action_update *u, const struct pod_result *
     struct pod_live *live = &u->r->live;
     bool is_set_up = result->act != ACT_VOLUMES_TEARDOWN;
     struct retry *retry = is_set_up ? &live->volumes : &live->volumes_teardown;
+    /* The mount that the prepare has left in progress may have ended while other volumes were set up. */
+    const bool may_have_result = result->code == -EINPROGRESS && live->volumes_stale;
 
     if (!is_set_up) {
         live->volumes_stale = false;
@@ -432,6 +434,8 @@ static void end_volumes(const struct action_update *u, const struct pod_result *
     if (is_set_up && result->code != -ECANCELED && result->code != -EINPROGRESS)
         report_volume_errors(u, result);
     backoff_fail(retry, BACKOFF_STEP, u->policy, u->now, result->reason, result->message);
+    if (may_have_result)
+        retry->not_before_boot_ns = 0;
 }
 
 static void end_directory_remove(const struct action_update *u, const struct pod_result *result)

@@ -306,6 +306,20 @@ FACT(what_volumes_show_is_brought_up_to_date_and_failing_at_that_takes_nothing_a
     assert_string_equal(scene_plan(60000), "");
 }
 
+FACT(a_mount_that_ends_during_a_prepare_needs_no_back_off)
+{
+    const struct pod_result waiting = { .act = ACT_VOLUMES_PREPARE, .code = -EINPROGRESS, .message = "waiting" };
+
+    expect("s0 -volumes", 0, "volumes.prepare");
+    scene_begin(0);
+    scene.record->live.volumes_stale = true;
+    scene_end(waiting, 0);
+    assert_string_equal(scene_plan(0), "volumes.prepare");
+    scene_begin(0);
+    scene_end(waiting, 0);
+    assert_string_equal(scene_plan(0), "");
+}
+
 FACT(contents_are_refreshed_while_another_volume_waits_or_fails)
 {
     const struct pod_result refreshed = { .act = ACT_VOLUMES_REFRESH, .code = -ENOSPC };
