@@ -748,6 +748,16 @@ void csi_detach_set_up(struct csi *c, const char *uid)
     loop_defer_start(&pod->check);
 }
 
+void csi_mark_broken(struct csi *c, const char *uid, const char *name)
+{
+    struct csi_mount *t = csi_find_target(c, uid, NULL, name);
+
+    if (!t || t->path.state != CSI_MOUNTED)
+        return;
+    t->path.state = CSI_UNCERTAIN;
+    pass_schedule(&t->volume->pass);
+}
+
 void csi_cancel(struct csi *c, const char *uid)
 {
     struct csi_pod *pod = map_get(&c->pods, uid);

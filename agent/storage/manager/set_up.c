@@ -237,6 +237,12 @@ static void log_refusals(const struct k8s_pod *pod, const char *volume, const st
              str_or(pod->metadata.name, ""), volume, refusals->len, LOG_QUOTE(first.msg));
 }
 
+/* These are the errors of a FUSE server that has died, and of a network file system that has lost its export. */
+static bool mount_is_broken(const struct err *err)
+{
+    return err->code == -ENOTCONN || err->code == -ESTALE || err->code == -EHOSTDOWN || err->code == -EIO;
+}
+
 static void external_on_set_up(struct isolated *child, const struct isolated_result *r)
 {
     struct step *s = container_of(child, struct step, child);
@@ -252,6 +258,8 @@ static void external_on_set_up(struct isolated *child, const struct isolated_res
         if (results[i].lacks_propagation)
             warn_of_private_mount(s, volume->spec->name);
         volume->err = results[i].err;
+        if (s->publications[s->pending[i]] && mount_is_broken(&volume->err))
+            csi_mark_broken(s->port->csi, s->uid, volume->spec->name);
         if (results[i].needs_task)
             s->task_numbers[s->pending[i]] = 1 + volume_tasks_add(&s->found, &request, volume->spec);
         else if (!volume->err.code)

@@ -108,6 +108,11 @@ void csi_detach_set_up(struct csi *c, const char *uid)
     (void)c, (void)uid;
 }
 
+void csi_mark_broken(struct csi *c, const char *uid, const char *name)
+{
+    (void)c, (void)uid, (void)name;
+}
+
 void csi_cancel(struct csi *c, const char *uid)
 {
     (void)c, (void)uid;

@@ -70,6 +70,8 @@ void csi_cancel(struct csi *c, const char *uid); /* No volume is set up any more
 const struct err *csi_set_up_error(const struct csi *c, const char *uid, const char *name);
 /* Returns the borrowed target path, or NULL. *ret_to_own is true if the agent must apply the pod's fsGroup. */
 const char *csi_published(const struct csi *c, const char *uid, const char *name, bool *ret_to_own);
+/* The next set-up calls NodePublishVolume again, in which a driver can repair the mount. */
+void csi_mark_broken(struct csi *c, const char *uid, const char *name);
 struct csi_publication { /* the last NodePublishVolume after which the agent must apply the pod's fsGroup */
     uint32_t number;     /* It counts from 1, and retry() announces each republish. 0: there was none. */
     enum volume_publication kind;
