@@ -64,7 +64,11 @@ int64_t early_check_pause_ms(const struct early_check_input *in)
 /* The check should end before the regular one is due. A command is also followed by its pause. */
 int64_t early_check_margin_ms(const struct early_check_input *in)
 {
-    return in->type == EARLY_CHECK_EXEC ? in->duration_ms * (1 + EXEC_PAUSE_PER_DURATION) : in->duration_ms;
+    if (in->type == EARLY_CHECK_EXEC)
+        return in->duration_ms * (1 + EXEC_PAUSE_PER_DURATION);
+    if (in->duration_ms >= in->timeout_ms)
+        return 0; /* See early_checks_timeout_ms(). */
+    return in->duration_ms;
 }
 
 /* ---- The state of one probe ---- */
@@ -119,6 +123,15 @@ int64_t early_checks_plan_next(struct early_checks *e, struct early_check_counts
     }
     e->is_current = true;
     return pause_ms;
+}
+
+/* Many servers listen long before they serve. A request that waits in their backlog is answered as soon as they do, so
+ * one should be waiting at all times. */
+int64_t early_checks_timeout_ms(const struct early_checks *e, int64_t timeout_ms, int64_t due_ms, int64_t now_ms)
+{
+    if (!e->is_current || e->type != EARLY_CHECK_NETWORK || e->duration_ms < timeout_ms)
+        return timeout_ms;
+    return min_i64(timeout_ms, max_i64(due_ms - now_ms, 1));
 }
 
 static int64_t until_next_tick_ms(int64_t now_ms, int64_t tick_ms)

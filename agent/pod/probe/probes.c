@@ -59,6 +59,7 @@ struct probe {
     int64_t due_ms;      /* of the current or the next regular check; boot time */
     struct check *check; /* under way; NULL: none */
     int64_t check_began_ms;
+    int64_t check_timeout_ms;
     struct early_checks early;
     struct port_watch port_watch;
     struct loop_timer port_timer;
@@ -273,6 +274,8 @@ static void probe_record_duration(struct probe *p)
     const int64_t duration_ms = clock_boot_ms() - p->check_began_ms;
     const bool may_have_retried = p->target.probe->grpc && !probe_check_is_early(p);
 
+    if (duration_ms >= p->check_timeout_ms && p->check_timeout_ms < probe_timeout_ms(p->target.probe))
+        return; /* It was cut short for the regular check. */
     if (!may_have_retried || duration_ms < p->early.duration_ms)
         p->early.duration_ms = duration_ms;
 }
@@ -332,6 +335,7 @@ static void probe_answered(void *user, enum check_answer answer, const char *tex
 static void probe_ask(struct probe *p)
 {
     const struct probe_target *t = &p->target;
+    const int64_t now_ms = clock_boot_ms();
     const struct check_question question = {
         .exec = t->probe->exec,
         .http_get = t->probe->http_get,
@@ -342,10 +346,11 @@ static void probe_ask(struct probe *p)
         .address = t->address,
         .failure_is_ignored = probe_ignores_failure(p),
         .fails_fast = probe_check_is_early(p),
-        .timeout_ms = probe_timeout_ms(t->probe),
+        .timeout_ms = early_checks_timeout_ms(&p->early, probe_timeout_ms(t->probe), p->due_ms, now_ms),
     };
 
-    p->check_began_ms = clock_boot_ms();
+    p->check_began_ms = now_ms;
+    p->check_timeout_ms = question.timeout_ms;
     p->check = check_start(p->pod->all->checks, &question, probe_answered, p);
 }
 

@@ -64,6 +64,9 @@ void early_checks_end(struct early_checks *e);
 /* Returns the time until the probe's next check: an early one, or the regular one at due_ms. It sets is_current. */
 int64_t early_checks_plan_next(struct early_checks *e, struct early_check_counts *counts, int64_t timeout_ms,
                                int64_t due_ms, int64_t now_ms);
+/* Returns the timeout of the check that begins now. After a network check has timed out, an early one ends at due_ms at
+ * the latest. */
+int64_t early_checks_timeout_ms(const struct early_checks *e, int64_t timeout_ms, int64_t due_ms, int64_t now_ms);
 
 /* Returns the time until the next lookup of the container's port, or -1 if none is needed any more. */
 int64_t early_checks_port_wait_ms(const struct early_checks *e, int64_t now_ms);

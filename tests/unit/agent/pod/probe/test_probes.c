@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/loop.h"
+#include "base/minmax.h"
 #include "base/str.h"
 #include "fact.h"
 #include "k8s/object.h"
@@ -33,6 +34,7 @@ static struct world {
     size_t other_checks;
     int64_t
         good_from_ms; /* if not 0: checks fail before this time and succeed from then on, without "ask" in the story */
+    bool hangs;       /* Until good_from_ms, the server accepts connections but does not respond. */
     struct buf story; /* "1000 ask; 1000 passed readiness a#0" */
 } w;
 
@@ -49,6 +51,14 @@ static void on_answer(struct loop_timer *t)
            : c.answer == '~' ? CHECK_BROKEN
                              : CHECK_UNKNOWN,
            "so");
+}
+
+static void answer_after_hang(struct check *c, int64_t timeout_ms)
+{
+    const int64_t hang_ms = max_i64(w.good_from_ms - sim_now_ms(), 0);
+
+    c->answer = hang_ms < timeout_ms ? '+' : '-';
+    loop_timer_start(&c->timer, min_i64(hang_ms, timeout_ms));
 }
 
 struct check *check_start(struct checks *checks, const struct check_question *question, check_done_fn done, void *user)
@@ -72,7 +82,9 @@ struct check *check_start(struct checks *checks, const struct check_question *qu
     assert_int_equal(w.under_way, 0); /* The checks of a probe never overlap. */
     w.under_way++;
     w.checks++;
-    if (w.good_from_ms)
+    if (w.hangs)
+        answer_after_hang(c, question->timeout_ms);
+    else if (w.good_from_ms)
         c->answer = sim_now_ms() >= w.good_from_ms ? '+' : '-';
     else
         buf_printf(&w.story, "%lld ask; ", (long long)sim_now_ms());
@@ -430,11 +442,29 @@ FACT(a_server_that_is_never_ready_is_checked_rarely_after_a_minute)
 
 FACT(early_checks_that_time_out_delay_no_restart)
 {
-    w.answer_ms = 9000;
+    w.hangs = true;
     start_early(PROBE_STARTUP, "'periodSeconds':10,'timeoutSeconds':9,'failureThreshold':2", INT64_MAX);
     sim_run_for(w.loop, 60000);
     expect("containers/a Unhealthy: Startup probe failed: so; "
            "containers/a Unhealthy: Startup probe failed: so; 29000 startup failed a#0; ");
+}
+
+FACT(a_server_that_listens_long_before_it_serves_is_ready_as_soon_as_it_serves)
+{
+    static const char *const probes[] = { "'periodSeconds':10,'timeoutSeconds':5",
+                                          GRPC "'periodSeconds':10,'timeoutSeconds':5",
+                                          "'periodSeconds':10,'timeoutSeconds':3" };
+
+    w.hangs = true;
+    for (size_t i = 0; i < ARRAY_LEN(probes); i++) {
+        for (int64_t start_ms = 700; start_ms < 30000; start_ms += 700) {
+            buf_clear(&w.story);
+            start_early(PROBE_READINESS, probes[i], sim_now_ms() + start_ms);
+            sim_run_for(w.loop, start_ms + 100);
+            assert_non_null(strstr(buf_str(&w.story), "readiness passed"));
+            probes_set(w.probes, w.pod, NULL, 0);
+        }
+    }
 }
 
 FACT(successes_stay_a_period_apart_after_an_early_check_has_delayed_a_regular_one)
