@@ -66,6 +66,22 @@ FACT(a_container_is_killed_when_its_probe_has_failed_so_often_and_not_before)
     assert_true(world_saw_event(&world, "web/c Killing Container c failed liveness probe, will be restarted"));
 }
 
+FACT(an_early_success_of_the_startup_probe_brings_no_liveness_failure_nearer)
+{
+    /* The startup probe can pass from 1 s on, and its period ends at 30 s. The liveness probe passes from 45 s on. */
+    const char *uid = world_create(&world,
+                                   "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"
+                                   "'server:1','startupProbe':{'exec':{'command':['1','9999','9999']},"
+                                   "'periodSeconds':30},'livenessProbe':{'exec':{'command':['45','100','9999']},"
+                                   "'periodSeconds':10,'failureThreshold':3}}]}}");
+    sim_run_for(world.loop, 3000);
+    assert_true(world_container(&world, uid, "c")->ready);
+    sim_run_for(world.loop, 96000);
+    assert_int_equal(world_container(&world, uid, "c")->restart_count, 0);
+    sim_run_for(world.loop, 40000);
+    assert_int_equal(world_container(&world, uid, "c")->restart_count, 1);
+}
+
 FACT(sidecars_begin_before_the_app_and_end_after_it_in_reverse)
 {
     rt_fake_script(world.fake, "slow:1", &(struct rt_fake_script){ .present = true, .stop_ms = 4000 });

@@ -17,6 +17,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/metric_labels.h"
+#include "base/minmax.h"
 #include "base/str.h"
 #include "port_watch.h"
 #include "probe/early_check.h"
@@ -60,6 +61,7 @@ struct probe {
     struct check *check; /* under way; NULL: none */
     int64_t check_began_ms;
     int64_t check_timeout_ms;
+    int64_t forestalled_ms; /* when the regular check was due that an early success has made needless; 0: none */
     struct early_checks early;
     struct port_watch port_watch;
     struct loop_timer port_timer;
@@ -312,6 +314,8 @@ static void probe_answered(void *user, enum check_answer answer, const char *tex
         probe_schedule(p);
         return;
     }
+    if (p->early.is_current)
+        p->forestalled_ms = p->due_ms;
     /* The periods count from the first success, so the next one is a period apart. That may also be the success of a
      * regular check, which a slow early one has delayed. */
     if (p->early.are_on && has_succeeded)
@@ -401,7 +405,7 @@ static void probe_on_port_timer(struct loop_timer *t)
         probe_schedule(p);
 }
 
-static struct probe *probe_new(struct probed_pod *pod, const struct probe_target *target)
+static struct probe *probe_new(struct probed_pod *pod, const struct probe_target *target, int64_t not_before_ms)
 {
     struct probe *p = NEW(struct probe);
     struct now now = clock_now();
@@ -416,6 +420,7 @@ static struct probe *probe_new(struct probed_pod *pod, const struct probe_target
     loop_timer_init(&p->port_timer, pod->all->loop, "port of a probe", probe_on_port_timer);
     list_push_back(&pod->probes, &p->node);
     p->due_ms = probe_first_ms(target, &now, &pod->all->began, str_hash(name, strlen(name)));
+    p->due_ms = max_i64(p->due_ms, not_before_ms);
     probe_begin_early_checks(p);
     port_watch_begin(&p->port_watch, &pod->all->port_watches, target);
     probe_schedule_port_lookup(p);
@@ -437,6 +442,17 @@ static struct probed_pod *probed_pod_free(struct probed_pod *pod)
     return NULL;
 }
 
+/* An early success of the startup probe must not bring a restart nearer. The liveness probe therefore waits until the
+ * regular check that would have enabled it. Returns 0 for the other kinds. */
+static int64_t probe_not_before_ms(const struct map existing[PROBE_KIND_NR], const struct probe_target *t)
+{
+    const struct probe *startup = map_get(&existing[PROBE_STARTUP], t->spec->name);
+
+    if (t->kind != PROBE_LIVENESS || !startup || startup->target.attempt != t->attempt)
+        return 0;
+    return startup->forestalled_ms;
+}
+
 /* existing has the pod's probes by their container's name, for each kind. */
 static void probed_pod_take(struct probed_pod *pod, const struct map existing[PROBE_KIND_NR],
                             const struct probe_target *t)
@@ -444,7 +460,7 @@ static void probed_pod_take(struct probed_pod *pod, const struct map existing[PR
     struct probe *p = map_get(&existing[t->kind], t->spec->name);
 
     if (!p || p->target.attempt != t->attempt)
-        p = probe_new(pod, t);
+        p = probe_new(pod, t, probe_not_before_ms(existing, t));
     if (!str_eq(p->target.address, t->address)) {
         free((char *)(uintptr_t)p->target.address);
         p->target.address = xstrdup(t->address);
