@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/subject.h"
+#include "decide/prefetch.h"
 #include "decide/update.h"
 #include "worker/events.h"
 
@@ -88,14 +89,6 @@ void actions_cancel(struct pod_worker *w)
     }
 }
 
-static bool any_container_names_image(const struct k8s_pod *pod, const char *image)
-{
-    for (size_t i = 0; i < containers_len(pod); i++)
-        if (str_eq(containers_at(pod, i).spec->image, image))
-            return true;
-    return false;
-}
-
 void actions_cancel_outdated_prefetches(struct pod_worker *w)
 {
     struct pod_task *task;
@@ -107,7 +100,7 @@ void actions_cancel_outdated_prefetches(struct pod_worker *w)
             continue;
         if (a->planned.image.volume)
             continue; /* The image of a volume cannot change. */
-        if (!any_container_names_image(worker_pod(w), a->planned.image.image))
+        if (!prefetch_is_needed(worker_pod(w), w->record, a->planned.image.image))
             action_cancel_operation(a);
     }
 }

@@ -40,6 +40,25 @@ bool prefetch_any_in_flight(const struct pod_record *r)
     return count_prefetches_in_flight(r) > 0;
 }
 
+static bool container_has_had_run(const struct container_record *rec)
+{
+    return rec->current->state != RT_CONTAINER_NONE || rec->previous->state != RT_CONTAINER_NONE;
+}
+
+bool prefetch_is_needed(const struct k8s_pod *pod, const struct pod_record *r, const char *image)
+{
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_container *spec = containers_at(pod, i).spec;
+        const struct container_record *rec = container_record_at(r, i, spec->name);
+
+        if (!str_eq(spec->image, image))
+            continue;
+        if (!rec || (!container_has_had_run(rec) && rec->live.images_present == 0))
+            return true;
+    }
+    return false;
+}
+
 int64_t prefetch_take_duration_ns(struct pod_record *r, const char *image, const struct now *now)
 {
     struct prefetch *prefetch = prefetch_find(r, image);
@@ -109,7 +128,7 @@ static size_t prefetches_at_once(const struct pod_policy *policy)
 
 static bool container_awaits_first_turn(const struct planner *p, const struct container_record *rec)
 {
-    if (rec->current->state != RT_CONTAINER_NONE || rec->previous->state != RT_CONTAINER_NONE)
+    if (container_has_had_run(rec))
         return false;
     if (rec->live.image_name)
         return false; /* It has begun to check its images. */

@@ -169,6 +169,28 @@ FACT(the_policy_always_pulls_again_at_the_containers_turn)
     expect_plan("s0 i=exit:0", 300, "image.pull a");
 }
 
+FACT(a_prefetch_is_needless_once_its_container_has_pulled_the_image_itself)
+{
+    scene_use(INIT_AND("{'name':'a','image':'one','imagePullPolicy':'Always'}"));
+    scene_see("s0 i=run", 100);
+    scene_begin(100);
+    end_prefetch(ACT_PREFETCH_CHECK, "one", 0, NULL, 100);
+    scene_begin(100);
+    assert_true(prefetch_is_needed(scene.pod, scene.record, "one"));
+    assert_false(prefetch_is_needed(scene.pod, scene.record, "replaced"));
+
+    scene_see("s0 i=exit:0", 300);
+    scene_begin(300);
+    (void)events_of(ACT_IMAGE_CHECK, "a", 300);
+    expect_plan("s0 i=exit:0", 300, "image.pull a");
+    scene_begin(300);
+    assert_true(prefetch_is_needed(scene.pod, scene.record, "one")); /* The two pulls may share layers. */
+    (void)events_of(ACT_IMAGE_PULL, "a", 400);
+    assert_false(prefetch_is_needed(scene.pod, scene.record, "one"));
+    scene_see("s0 i=exit:0 a=run", 500);
+    assert_false(prefetch_is_needed(scene.pod, scene.record, "one"));
+}
+
 FACT(a_cancelled_prefetch_is_no_longer_in_flight)
 {
     scene_use(INIT_AND("{'name':'a','image':'one'}"));

@@ -28,6 +28,9 @@ struct prefetch { /* an entry of pod_live.prefetches */
 /* Returns NULL if no prefetch of the image has begun. */
 struct prefetch *prefetch_find(const struct pod_record *r, const char *image);
 bool prefetch_any_in_flight(const struct pod_record *r);
+/* Returns false if no container names the image, or if all that do have got it. A prefetch that went on could move the
+ * tag back to the image that it named before their turn. */
+bool prefetch_is_needed(const struct k8s_pod *pod, const struct pod_record *r, const char *image);
 /* Returns how long a prefetch that no event has reported has pulled the image, or 0. The caller reports it. */
 int64_t prefetch_take_duration_ns(struct pod_record *r, const char *image, const struct now *now);
 
