@@ -191,6 +191,22 @@ FACT(a_prefetch_is_needless_once_its_container_has_pulled_the_image_itself)
     assert_false(prefetch_is_needed(scene.pod, scene.record, "one"));
 }
 
+FACT(changes_of_an_image_cause_a_limited_number_of_prefetches)
+{
+    const struct now now = fixture_now(100);
+
+    scene_use(INIT_AND("{'name':'a','image':'one'}"));
+    for (int i = 0; i < 64; i++) {
+        const char *image = arena_printf(scene.arena, "former-%d", i);
+        const struct pod_action check = { .act = ACT_PREFETCH_CHECK, .image = { .image = image } };
+
+        expect_plan("s0 i=run", 100, "prefetch.check one");
+        prefetch_record_start(scene.record, &check, &now);
+        end_prefetch(ACT_PREFETCH_CHECK, image, 0, "sha256:1", 100);
+    }
+    expect_plan("s0 i=run", 100, "");
+}
+
 FACT(a_cancelled_prefetch_is_no_longer_in_flight)
 {
     scene_use(INIT_AND("{'name':'a','image':'one'}"));
