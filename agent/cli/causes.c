@@ -224,6 +224,36 @@ static size_t check_container(const struct k8s_pod *pod, const struct k8s_contai
     return 0;
 }
 
+static bool names_sidecar(const struct k8s_pod *pod, const char *name)
+{
+    for (size_t i = 0; i < pod->spec.init_containers.len; i++)
+        if (str_eq(pod->spec.init_containers.items[i].name, name))
+            return str_eq(pod->spec.init_containers.items[i].restart_policy, "Always");
+    return false;
+}
+
+static void put_pending_cause(const struct k8s_pod *pod, struct buf *out)
+{
+    for (size_t i = 0; i < pod->status.init_container_statuses.len; i++) {
+        const struct k8s_container_status *s = &pod->status.init_container_statuses.items[i];
+        const bool is_sidecar = names_sidecar(pod, s->name);
+
+        if (!s->state.running || (is_sidecar && s->started.value))
+            continue;
+        if (is_sidecar) {
+            buf_printf(out, "sidecar %s: it runs, but has not started\n", s->name);
+            buf_puts(out, "    → its startup probe fails, or has not passed yet: the pod's events say how\n");
+        } else {
+            buf_printf(out, "init container %s: it has not finished yet\n", s->name);
+            put_container_remedy(out, "if this persists, read its log: oarsman logs POD", pod, s, true);
+        }
+        return;
+    }
+    buf_puts(out,
+             "pod: it is being created\n    → if this persists, volumes or its network are missing: the pod's events "
+             "(FailedMount, FailedCreatePodSandBox) say which\n");
+}
+
 size_t check_pod(const struct k8s_pod *pod, struct buf *out)
 {
     const struct k8s_pod_status *s = &pod->status;
@@ -247,10 +277,7 @@ size_t check_pod(const struct k8s_pod *pod, struct buf *out)
         found++;
     }
     if (!found && str_eq(str_or(s->phase, "Pending"), "Pending")) {
-        buf_puts(
-            out,
-            "pod: it is being created\n    → if this persists, volumes or its network are missing: the pod's events "
-            "(FailedMount, FailedCreatePodSandBox) say which\n");
+        put_pending_cause(pod, out);
         found++;
     }
     return found;

@@ -6,6 +6,8 @@
 #include "fact.h"
 #include "k8s/object.h"
 
+#define WITH_SIDECAR "spec: {initContainers: [{name: s, restartPolicy: Always}]}"
+
 static const struct {
     bool node;
     const char *status, *reported; /* the beginning; "": nothing is wrong */
@@ -13,6 +15,12 @@ static const struct {
     { false, "{phase: Running, containerStatuses: [{name: a, ready: true, state: {running: {}}}]}", "" },
     { false, "{phase: Succeeded, containerStatuses: [{name: a, state: {terminated: {exitCode: 0}}}]}", "" },
     { false, "{phase: Pending}", "pod: it is being created" },
+    { false, "{phase: Pending, initContainerStatuses: [{name: i, started: true, state: {running: {}}}]}",
+      "init container i: it has not finished yet\n    → if this persists, read its log: oarsman logs -c i x\n" },
+    { false, "{phase: Pending, initContainerStatuses: [{name: s, state: {running: {}}}]}\n" WITH_SIDECAR,
+      "sidecar s: it runs, but has not started" },
+    { false, "{phase: Pending, initContainerStatuses: [{name: s, started: true, state: {running: {}}}]}\n" WITH_SIDECAR,
+      "pod: it is being created" },
     { false,
       "{phase: Pending, containerStatuses: [{name: a, state: {waiting: {reason: ImagePullBackOff, message: no such tag}}}]}",
       "container a: its image cannot be pulled (ImagePullBackOff)\n    no such tag\n    → check name" },
