@@ -5,8 +5,8 @@
  * Three rules accept the packets from the bridge, those to the bridge, and the connections that a Service leads from
  * one other machine to another. They name no tunnel and no address, so they never change.
  *
- *   FORWARD      It gets them if it drops what no rule has accepted. They come last before that, so the
- *                administrator's rules win.
+ *   FORWARD      It gets them if it drops what no rule has accepted. They come last before that and its log, so
+ *                the administrator's rules win.
  *   DOCKER-USER  It precedes the administrator's rules, so it gets only rules for packets to the bridges that Docker
  *                has closed. In the mode "docker", it gets the three rules instead of FORWARD.
  *
@@ -33,6 +33,8 @@ enum target_effect {
     TARGET_DROPS_ALL,   /* all that it does not accept */
     TARGET_DENIES_SOME, /* It has rules against particular traffic, which ours must not precede. */
 };
+
+enum rule_role { RULE_MAY_DECIDE, RULE_LOGS, RULE_DOES_NOTHING };
 
 struct listed_chain {
     char **rules; /* each without "-A CHAIN " */
@@ -103,17 +105,45 @@ static char *unconditional_target(const char *rule)
 }
 
 /* "-p tcp -j REJECT --reject-with tcp-reset" and rules for invalid packets are parts of a usual final chain. */
-static bool denies_particular_traffic(const char *rule)
+static bool selects_particular_traffic(const char *rule)
 {
     static const char *const selectors[] = { " -s ", " -d ", " -i ", " -o ", " --dport", " --match-set ", "-range " };
     AUTO(free) char *words = xasprintf(" %s", rule);
 
-    if (str_has_suffix(rule, "-j ACCEPT") || strstr(words, " -j LOG"))
-        return false;
     for (size_t i = 0; i < ARRAY_LEN(selectors); i++)
         if (strstr(words, selectors[i]))
             return true;
     return false;
+}
+
+static bool is_log_rule(const char *rule)
+{
+    AUTO(free) char *words = xasprintf(" %s ", rule);
+
+    return strstr(words, " -j LOG ") || strstr(words, " -j NFLOG ");
+}
+
+static bool denies_particular_traffic(const char *rule)
+{
+    return !str_has_suffix(rule, "-j ACCEPT") && !is_log_rule(rule) && selects_particular_traffic(rule);
+}
+
+static bool logs_all_traffic(const char *rule)
+{
+    return is_log_rule(rule) && !selects_particular_traffic(rule);
+}
+
+static enum rule_role role_of_rule(const struct map *chains, const char *rule)
+{
+    AUTO(free) char *target = unconditional_target(rule);
+    const struct listed_chain *chain = target ? map_get(chains, target) : NULL;
+
+    if (!chain)
+        return logs_all_traffic(rule) ? RULE_LOGS : RULE_MAY_DECIDE;
+    for (char **inner = chain->rules; *inner; inner++)
+        if (!logs_all_traffic(*inner))
+            return RULE_MAY_DECIDE;
+    return chain->rules[0] ? RULE_LOGS : RULE_DOES_NOTHING;
 }
 
 static enum target_effect effect_of_target(const struct map *chains, const char *target, int depth)
@@ -253,31 +283,60 @@ static void put_rule_replacement(const struct listed_chain *chain, const char *n
 
 struct chain_survey {
     bool has_ours;
-    bool has_catch_all;  /* A rule drops all remaining packets. */
-    size_t rules_before; /* those of others that precede that rule, or the end */
-    bool is_misplaced;   /* One of ours follows that rule, or hides one of the administrator's. */
+    bool drops_the_rest; /* by its policy, or by a rule for all packets */
+    size_t rules_before; /* those of others that belong before ours */
 };
 
+/* The rules that log directly before the drop would report the packets of pods as blocked, as ufw's do. */
 static struct chain_survey survey_chain(const struct map *chains, const struct listed_chain *chain, const char *bridge)
 {
     struct chain_survey s = { .has_ours = false };
+    size_t rules_before_log = SIZE_MAX;
+    bool has_catch_all = false;
 
     for (char **rule = chain->rules; *rule; rule++) {
         if (is_marked_rule(*rule, bridge)) {
-            s.is_misplaced |= s.has_catch_all;
             s.has_ours = true;
             continue;
         }
         AUTO(free) char *target = unconditional_target(*rule);
 
-        s.has_catch_all |= effect_of_target(chains, target, 0) == TARGET_DROPS_ALL;
-        if (s.has_catch_all)
+        has_catch_all |= effect_of_target(chains, target, 0) == TARGET_DROPS_ALL;
+        if (has_catch_all)
             continue;
+        const enum rule_role role = role_of_rule(chains, *rule);
+
+        if (role == RULE_MAY_DECIDE)
+            rules_before_log = SIZE_MAX;
+        if (role == RULE_LOGS && rules_before_log == SIZE_MAX)
+            rules_before_log = s.rules_before;
         s.rules_before++;
-        /* Programs that only accept, such as a second agent, would otherwise compete for the last position. */
-        s.is_misplaced |= s.has_ours && !str_has_suffix(*rule, "-j ACCEPT");
     }
+    s.drops_the_rest = has_catch_all || chain->has_drop_policy;
+    if (s.drops_the_rest && rules_before_log != SIZE_MAX)
+        s.rules_before = rules_before_log;
     return s;
+}
+
+/* Whether one of our rules comes too late, or hides one of the administrator's. */
+static bool has_misplaced_rule(const struct listed_chain *chain, size_t rules_before, const char *bridge)
+{
+    size_t others = 0;
+    bool follows_ours = false;
+
+    for (char **rule = chain->rules; *rule; rule++) {
+        if (is_marked_rule(*rule, bridge)) {
+            if (others > rules_before)
+                return true;
+            follows_ours = true;
+            continue;
+        }
+        others++;
+        /* Programs that only accept, such as a second agent, would otherwise compete for the last position. */
+        if (follows_ours && others <= rules_before && !str_has_suffix(*rule, "-j ACCEPT"))
+            return true;
+    }
+    return false;
 }
 
 static void plan_forward_chain(const struct forward_rules *want, const struct map *chains, struct buf *ret)
@@ -289,9 +348,9 @@ static void plan_forward_chain(const struct forward_rules *want, const struct ma
         return;
     const struct chain_survey s = survey_chain(chains, chain, want->bridge);
 
-    if (want->mode == RT_FORWARD_RULES_AUTO && (chain->has_drop_policy || s.has_catch_all || s.has_ours))
+    if (want->mode == RT_FORWARD_RULES_AUTO && (s.drops_the_rest || s.has_ours))
         want_bridge_rules(&wanted, want);
-    if (s.is_misplaced || !has_wanted_rules(chain, &wanted, want->bridge))
+    if (has_misplaced_rule(chain, s.rules_before, want->bridge) || !has_wanted_rules(chain, &wanted, want->bridge))
         put_rule_replacement(chain, "FORWARD", &wanted, s.rules_before + 1, want->bridge, ret);
 }
 

@@ -16,6 +16,8 @@
 #define TO_DOCKER     " -i br -o d0 -m comment --comment \"oarsman:br\" -j ACCEPT\n"
 #define DOCKER_CLOSES "-A DOCKER ! -i d0 -o d0 -j DROP\n"
 
+#define UFW_END "-N track\n-A FORWARD -j log\n-A FORWARD -j track\n-A log -m limit --limit 3/min -j LOG\n"
+
 #define INSERT(where) "-I " where TO "-I " where FROM
 
 static void assert_plan(enum rt_forward_rules mode, const char *listing, const char *expected)
@@ -55,6 +57,26 @@ FACT(the_rules_come_last_before_whatever_drops_the_rest)
         { OPEN "-A FORWARD -j DROP\n" PRESENT, DELETE INSERT("FORWARD 1") },
         { CLOSED PRESENT PRESENT, DELETE DELETE INSERT("FORWARD 1") },
         { CLOSED "-A FORWARD" FROM, "-D FORWARD" FROM INSERT("FORWARD 1") },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_plan(RT_FORWARD_RULES_AUTO, cases[i].listing, cases[i].commands);
+}
+
+FACT(the_rules_precede_the_log_of_dropped_packets)
+{
+    static const struct {
+        const char *listing, *commands;
+    } cases[] = {
+        { OPEN "-A FORWARD -j LOG --log-prefix \"rejecting: \"\n-A FORWARD -j REJECT\n", INSERT("FORWARD 1") },
+        { CLOSED "-A FORWARD -j user\n" UFW_END, INSERT("FORWARD 2") },
+        { CLOSED "-A FORWARD -j user\n" PRESENT UFW_END, "" },
+        { CLOSED "-A FORWARD -j user\n" UFW_END PRESENT, DELETE INSERT("FORWARD 2") },
+        { CLOSED PRESENT UFW_END "-A track -d 192.0.2.1/32 -j DROP\n", DELETE INSERT("FORWARD 3") },
+        { CLOSED PRESENT UFW_END "-A log -d 192.0.2.1/32 -j DROP\n", DELETE INSERT("FORWARD 3") },
+        { CLOSED "-A FORWARD -j NFLOG\n-A FORWARD -d 192.0.2.1/32 -j DROP\n", INSERT("FORWARD 3") },
+        { CLOSED "-A FORWARD -d 192.0.2.1/32 -j LOG\n", INSERT("FORWARD 2") },
+        { OPEN PRESENT "-A FORWARD -j LOG\n", DELETE INSERT("FORWARD 2") },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
