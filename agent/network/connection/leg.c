@@ -170,9 +170,11 @@ static bool leg_is_masqueraded(const struct tracer *t, const struct leg *leg)
 {
     if (leg->masquerades)
         return true;
-    if (leg->client->kind == HOST_LOCAL_POD)
-        return rt_network_masquerades(t->opts->network, &leg->flow.client, &leg->flow.server.address);
-    return leg->server->kind == HOST_REMOTE_POD && leg->server->peer.is_tunneled;
+    if (leg->client->kind != HOST_LOCAL_POD)
+        return leg->server->kind == HOST_REMOTE_POD && leg->server->peer.is_tunneled;
+    if (routes_view_masquerades_for(t->routes, &leg->flow.server.address))
+        return true;
+    return rt_network_masquerades(t->opts->network, &leg->flow.client, &leg->flow.server.address);
 }
 
 /* The guard of the cluster's range does not apply to the node's own connections. */

@@ -277,16 +277,16 @@ static void remove_covered_ranges(struct rt_cidrs *ranges)
     ranges->len = len;
 }
 
-static struct rt_cidrs plan_cluster_ranges(const struct encryption_input *in, struct arena *arena)
+static struct rt_cidrs plan_cluster_ranges(const struct encryption_input *in, const struct machines *m,
+                                           struct arena *arena)
 {
     const struct rt_cidrs *configured = &in->settings->cluster;
     const size_t most = (in->peers_len + 3) * RT_ROUTE_FAMILY_NR + configured->len;
-    const struct machines m = list_machines(in);
     struct rt_cidrs cluster = { .items = arena_alloc(arena, most * sizeof(*cluster.items)) };
 
     for (size_t i = 0; i < configured->len; i++)
         cluster.items[cluster.len++] = configured->items[i];
-    add_cluster_ranges(&cluster, in, &m, in->self);
+    add_cluster_ranges(&cluster, in, m, in->self);
     if (cluster.len == 0) { /* Pods may start as soon as the node has a range, and it could be anywhere. */
         cluster.items[cluster.len++] = (struct cidr){ .address_len = 4 };
         cluster.items[cluster.len++] = (struct cidr){ .address_len = 16 };
@@ -296,19 +296,38 @@ static struct rt_cidrs plan_cluster_ranges(const struct encryption_input *in, st
 
         if (!cidr_overlaps(pool, &in->self->family[f].pods))
             continue;
-        if (!has_machine(&m, pool) && !has_other_network(in, pool))
+        if (!has_machine(m, pool) && !has_other_network(in, pool))
             cluster.items[cluster.len++] = *pool;
     }
     for (size_t i = 0; i < in->peers_len; i++)
-        add_cluster_ranges(&cluster, in, &m, &in->peers[i]);
-    free(m.addresses);
+        add_cluster_ranges(&cluster, in, m, &in->peers[i]);
     remove_covered_ranges(&cluster);
     return cluster;
 }
 
+static struct rt_cidrs plan_machine_ranges(const struct machines *m, struct arena *arena)
+{
+    struct rt_cidrs ranges = { .items = arena_alloc(arena, m->len * sizeof(*ranges.items)) };
+
+    for (const struct ip_address *a = m->addresses; a < m->addresses + m->len; a++) {
+        struct cidr range = { .address_len = a->len, .prefix_len = 8u * a->len };
+
+        if (!a->len)
+            continue;
+        memcpy(range.address, a->bytes, a->len);
+        ranges.items[ranges.len++] = range;
+    }
+    remove_covered_ranges(&ranges);
+    return ranges;
+}
+
 void encryption_plan_finish(struct encryption_plan *plan, const struct encryption_input *in, struct arena *arena)
 {
+    const struct machines m = list_machines(in);
+
     for (size_t i = 0; i < ARRAY_LEN(plan->links); i++)
         merge_wireguard_peers(&plan->links[i]);
-    plan->cluster = plan_cluster_ranges(in, arena);
+    plan->cluster = plan_cluster_ranges(in, &m, arena);
+    plan->machines = plan_machine_ranges(&m, arena);
+    free(m.addresses);
 }

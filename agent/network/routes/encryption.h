@@ -19,7 +19,7 @@ struct encryption_settings {
 
 struct encryption_plan {
     struct rt_wireguard_link links[RT_ROUTE_FAMILY_NR];
-    struct rt_cidrs peers, cluster; /* as in struct rt_tunnel_rules */
+    struct rt_cidrs peers, cluster, machines; /* as in struct rt_tunnel_rules */
 };
 
 /* The cluster as this node sees it. */

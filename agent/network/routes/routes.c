@@ -188,7 +188,8 @@ static void apply_tunnels(struct routes *r, const struct route_pass *p)
                                                     smaller_mtu(ipv6, p->encryptor->mtu[RT_ROUTE_IPV6]) },
                                            .peers = p->plan.encryption.peers,
                                            .cluster = p->plan.encryption.cluster,
-                                           .routed = p->encryptor->routed };
+                                           .routed = p->encryptor->routed,
+                                           .machines = p->plan.encryption.machines };
     const unsigned mtu = smaller_mtu(rules.mtu[RT_ROUTE_IPV4], rules.mtu[RT_ROUTE_IPV6]);
     AUTO(free) char *problem = NULL;
 

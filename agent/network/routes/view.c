@@ -165,16 +165,24 @@ struct routes_peer routes_view_find(const struct routes_view *view, const struct
 
 /* ---- The guard of runtimes/lib/network/routes/tunnel_rules.c ---- */
 
-bool routes_view_guards_server(const struct routes_view *view, const struct ip_address *server)
+static bool ranges_have_address(const struct rt_cidrs *ranges, const struct ip_address *address)
 {
-    const struct rt_cidrs *cluster = &view->input.plan->encryption.cluster;
-
-    if (!view->input.plan->arena) /* Until the first plan, the guard covers all addresses. */
-        return view->input.encrypts;
-    for (size_t i = 0; i < cluster->len; i++)
-        if (range_has_address(&cluster->items[i], server))
+    for (size_t i = 0; i < ranges->len; i++)
+        if (range_has_address(&ranges->items[i], address))
             return true;
     return false;
+}
+
+bool routes_view_masquerades_for(const struct routes_view *view, const struct ip_address *server)
+{
+    return ranges_have_address(&view->input.plan->encryption.machines, server);
+}
+
+bool routes_view_guards_server(const struct routes_view *view, const struct ip_address *server)
+{
+    if (!view->input.plan->arena) /* Until the first plan, the guard covers all addresses. */
+        return view->input.encrypts;
+    return ranges_have_address(&view->input.plan->encryption.cluster, server);
 }
 
 bool routes_view_guards_client(const struct routes_view *view, const struct ip_address *client)

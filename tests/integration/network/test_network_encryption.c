@@ -34,6 +34,7 @@ static const struct family {
 };
 static struct cidr peers[] = { { { 10, 1, 1 }, 4, 24 }, { { 0xfd, 1, [7] = 1 }, 16, 64 } };
 static struct cidr cluster[] = { { { 10, 1 }, 4, 16 }, { { 10, 1, 1 }, 4, 24 }, { { 0xfd, 1 }, 16, 56 } };
+static struct cidr routed[] = { { { 192, 0, 2 }, 4, 24 }, { { 0x20, 1, 0xd, 0xb8 }, 16, 64 } };
 static const struct rt_tunnel_rules rules = { .peers = { peers, ARRAY_LEN(peers) },
                                               .cluster = { cluster, ARRAY_LEN(cluster) } };
 
@@ -64,8 +65,11 @@ static void enter(void)
         " chain in { type nat hook prerouting priority -101; goto dnat_; };"
         " chain out { type nat hook output priority -101; goto dnat_; }; }'");
     assert_int_equal(loop_new(&loop, NULL), 0);
-    assert_int_equal(node_start(loop, &(struct rt_network_config){ .cidr = NODE_CIDR ",fd00:85::/64" }, &network, NULL),
-                     0);
+    static const char *const unmasqueraded[] = { "192.0.2.0/24", "2001:db8::/64" };
+    const struct rt_network_config config = { .cidr = NODE_CIDR ",fd00:85::/64",
+                                              .non_masquerade_cidrs = { unmasqueraded, ARRAY_LEN(unmasqueraded) } };
+
+    assert_int_equal(node_start(loop, &config, &network, NULL), 0);
     const struct node_result r = node_attach(
         loop, network, &(struct rt_network_pod){ .sandbox_id = "pod", .netns_path = node_add_netns("pod") });
 
@@ -196,7 +200,6 @@ FACT(deleted_rules_come_back)
 
 FACT(pods_take_connections_in_clear_only_from_routed_networks)
 {
-    struct cidr routed[] = { { { 192, 0, 2 }, 4, 24 }, { { 0x20, 1, 0xd, 0xb8 }, 16, 64 } };
     struct rt_tunnel_rules changed = rules;
 
     restart(true);
@@ -211,6 +214,30 @@ FACT(pods_take_connections_in_clear_only_from_routed_networks)
     set_rules(&changed, false);
     EACH_FAMILY(f)
     assert_false(datagram_arrives(OUTSIDE, POD, f->pod, 50));
+}
+
+static void expect_outside_to_see(const char *address, const char *client)
+{
+    AUTO(close) int server = node_listen_dual_stack(OUTSIDE, SOCK_STREAM, 80);
+
+    assert_string_equal(str_or(node_reach(POD, SOCK_STREAM, address, 80, server), "nobody"), client);
+}
+
+FACT(a_node_in_a_routed_network_does_not_see_the_addresses_of_pods)
+{
+    struct cidr machines[] = { { { 192, 0, 2, 2 }, 4, 32 }, { { 0x20, 1, 0xd, 0xb8, [15] = 2 }, 16, 128 } };
+    struct rt_tunnel_rules changed = rules;
+
+    restart(true);
+    changed.routed = (struct rt_cidrs){ routed, ARRAY_LEN(routed) };
+    set_rules(&changed, false);
+    expect_pod_packets_to_stay();
+    expect_outside_to_see(NODE_OUTSIDE, families[RT_ROUTE_IPV4].pod);
+    expect_outside_to_see("2001:db8::2", families[RT_ROUTE_IPV6].pod);
+    changed.machines = (struct rt_cidrs){ machines, ARRAY_LEN(machines) };
+    set_rules(&changed, false);
+    expect_outside_to_see(NODE_OUTSIDE, NODE_ADDRESS);
+    expect_outside_to_see("2001:db8::2", "2001:db8::1");
 }
 
 FACT(unreachable_routes_hold_without_the_rules)

@@ -76,6 +76,17 @@ static void put_guard_drops(const char *match, const char *field, const char *se
                    tunnel_words[f].suffix);
 }
 
+/* The bridge does not masquerade towards routed networks, but a node in one drops the address of a pod. */
+static void put_machine_masquerading(const struct rt_cidrs *machines, const char *from_pod, struct buf *ret)
+{
+    put_cidr_sets("machines", machines, ret);
+    buf_puts(ret, "\tchain to_machines {\n\t\ttype nat hook postrouting priority 101; policy accept;\n");
+    for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        buf_printf(ret, "\t\t%s %s daddr @machines%s masquerade fully-random\n", from_pod, tunnel_words[f].ip,
+                   tunnel_words[f].suffix);
+    buf_puts(ret, "\t}\n");
+}
+
 void tunnel_rules_guard(const struct rt_tunnel_rules *rules, const char *bridge, struct buf *ret)
 {
     AUTO(free) char *from_pod = xasprintf("iifname \"%s\" oifname != @trusted", bridge);
@@ -103,4 +114,6 @@ void tunnel_rules_guard(const struct rt_tunnel_rules *rules, const char *bridge,
     put_guard_drops("oifname != @trusted", "daddr", "peers", ret);
     put_guard_drops("oifname != @trusted ct status dnat", "daddr", "cluster", ret);
     buf_puts(ret, "\t}\n");
+    if (rules->routed.len)
+        put_machine_masquerading(&rules->machines, from_pod, ret);
 }

@@ -177,6 +177,16 @@ static int configure_wireguard_device(const struct rt_wireguard *w, struct wireg
     return r < 0 ? err_errno(err, -r, "configure %s for UDP port %u", link->name, link->tunnel.port) : 0;
 }
 
+/* The default port is also that of the machine's own VPN, if it has one. */
+static int explain_link_failure(const struct overlay_link *link, struct err *err)
+{
+    if (err->code != -EADDRINUSE)
+        return err->code;
+    return err_set(err, -EADDRINUSE,
+                   "%s needs UDP port %u, which another WireGuard link or program has: set network.wireguard.port",
+                   link->name, link->tunnel.port);
+}
+
 int rt_wireguard_set(struct rt_wireguard *w, enum rt_route_family which, const struct rt_wireguard_link *wanted,
                      unsigned *ret_mtu, struct err *err)
 {
@@ -198,13 +208,13 @@ int rt_wireguard_set(struct rt_wireguard *w, enum rt_route_family which, const s
     }
     link->tunnel.port = wanted->port;
     if (configure_wireguard_device(w, &s, link, &device, err) < 0)
-        return err->code;
+        return explain_link_failure(link, err);
 
     /* Unlike VXLAN, WireGuard fragments its own IPv6 packets, so it carries IPv6's minimum on any interface. */
     const unsigned mtu = overlay_capacity(nl, &wanted->local, WIREGUARD_OVERHEAD, wanted->max_mtu);
 
     if (overlay_link_configure(nl, link, mtu, wanted->addresses, err) < 0)
-        return err->code;
+        return explain_link_failure(link, err);
     *ret_mtu = mtu;
     return sync_wireguard_peers(w, &s, &device, &w->written[which], wanted, err);
 }

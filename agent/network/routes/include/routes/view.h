@@ -38,3 +38,5 @@ struct routes_peer routes_view_find(const struct routes_view *view, const struct
  * from a pod or through a Service, and the second one to a pod's own address. */
 bool routes_view_guards_server(const struct routes_view *view, const struct ip_address *server);
 bool routes_view_guards_client(const struct routes_view *view, const struct ip_address *client);
+/* Returns whether encryption masquerades a pod's connection to this server, whatever nonMasqueradeCIDRs says. */
+bool routes_view_masquerades_for(const struct routes_view *view, const struct ip_address *server);

@@ -19,9 +19,10 @@ struct rt_cidrs {
 struct rt_tunnel_rules {
     unsigned mtu[RT_ROUTE_FAMILY_NR]; /* the largest packet of each family that a tunnel carries; 0: there is none */
     /* The rest applies only with encryption. */
-    struct rt_cidrs peers;   /* the pod CIDRs of other nodes: nothing is sent to or accepted from them in clear */
-    struct rt_cidrs cluster; /* where further pods may be: pods and Services send nothing there in clear */
-    struct rt_cidrs routed;  /* They may connect to this node's pods without a tunnel. */
+    struct rt_cidrs peers;    /* the pod CIDRs of other nodes: nothing is sent to or accepted from them in clear */
+    struct rt_cidrs cluster;  /* where further pods may be: pods and Services send nothing there in clear */
+    struct rt_cidrs routed;   /* They may connect to this node's pods without a tunnel. */
+    struct rt_cidrs machines; /* the nodes and the API servers: pods are masqueraded towards them, even if routed */
 };
 
 struct rt_tunnel_table;

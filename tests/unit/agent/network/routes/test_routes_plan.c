@@ -504,6 +504,18 @@ FACT(encryption_guards_the_pods_of_unknown_nodes_but_no_machine)
     expect_guarded((struct test_case){ .self.cidr = "none" }, "", "0.0.0.0/0 ::/0");
 }
 
+FACT(encryption_lists_each_address_of_the_nodes_and_the_api_server_once)
+{
+    const struct test_case c = { .encrypts = true,
+                                 .peers = { { NEAR, .ip6 = "fd00::2", .meta = WIREGUARD(FAR, KEY_B) } } };
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    for (size_t i = 0; i < plan.encryption.machines.len; i++)
+        buf_printf(&text, "%s ", CIDR_TEXT(&plan.encryption.machines.items[i]));
+    assert_string_equal(buf_str(&text), "10.9.0.1/32 192.0.2.1/32 " NEAR "/32 " FAR "/32 fd00::2/128 ");
+}
+
 FACT(a_status_report_is_no_change)
 {
     AUTO(k8s_object_unref) struct k8s_object *before = decode_node("metadata: {name: a, resourceVersion: '1'}");
