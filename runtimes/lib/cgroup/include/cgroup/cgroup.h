@@ -29,7 +29,8 @@ struct rt_cgroups;
 
 extern struct metric rt_cgroup_seconds; /* to create, update and destroy one: "operation_type" */
 
-#define RT_CGROUP_MEMORY_ADVICE "on a Raspberry Pi, add cgroup_enable=memory to /boot/firmware/cmdline.txt and reboot"
+#define RT_CGROUP_MEMORY_ADVICE \
+    "on a Raspberry Pi, add cgroup_enable=memory to the first line of /boot/firmware/cmdline.txt and reboot"
 
 struct rt_cgroups_config {
     const char *mounts_path; /* NULL: this machine's. A test's own (man 5 fstab): version 2 alone is looked for in it */
