@@ -439,9 +439,22 @@ static bool is_confirmed(const struct reset *r)
     return fgets(answer, sizeof(answer), stdin) && (answer[0] == 'y' || answer[0] == 'Y');
 }
 
+/* The cluster goes on waiting for the node. A Node that returns to its former agent would still attract pods for
+ * oarsman, and be skipped by upgrade plans. */
+static void print_next_step(const char *node, const char *former_service)
+{
+    if (!former_service) {
+        (void)printf("this machine is no longer a node; remove it from the cluster: kubectl delete node %s\n", node);
+        return;
+    }
+    (void)printf("to return the node to its former agent, enable and start the service %s, and remove oarsman's labels "
+                 "from the Node %s\n",
+                 former_service, node);
+}
+
 static int reset_all(struct reset *r)
 {
-    AUTO(free) char *node = NULL;
+    AUTO(free) char *node = NULL, *former_service = join_replaced_service(r->config);
     struct err err = ERR_INIT;
 
     if (join_node_name(r->config, &node, &err) < 0)
@@ -463,8 +476,8 @@ static int reset_all(struct reset *r)
         remove_state_dir(r, *dir);
     if (node && !r->failed && join_undo(r->config, &err) < 0)
         r->failed = command_fail("reset", "%s", err.msg);
-    else if (node && !r->failed) /* the cluster goes on waiting for it */
-        (void)printf("this machine is no longer a node; remove it from the cluster: kubectl delete node %s\n", node);
+    else if (node && !r->failed)
+        print_next_step(node, former_service);
     if (!r->found)
         (void)puts("nothing of oarsman is left on this machine");
     else if (r->pods_ended)

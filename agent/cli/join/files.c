@@ -141,6 +141,19 @@ int join_node_name(const char *config, char **ret, struct err *err)
     return r < 0 ? r : 0;
 }
 
+char *join_replaced_service(const char *config)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    if (file_read(AT_FDCWD, config, &text, NULL) < 0)
+        return NULL;
+    const char *mark = strstr(buf_str(&text), "\n" JOIN_REPLACED_MARK);
+    if (!mark)
+        return NULL;
+    const char *name = mark + strlen("\n" JOIN_REPLACED_MARK);
+    return xstrndup(name, strcspn(name, "\n"));
+}
+
 static int remove_keys_in(const char *dir, struct err *err)
 {
     AUTO(free) char *password = xasprintf("%s/" K3S_PASSWORD_FILE, dir), *client_ca = join_client_authority_path(dir);

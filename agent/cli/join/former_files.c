@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <net/if.h>
 #include <stdio.h>
-#include <strings.h>
 
 #include "base/file.h"
 #include "base/local_addresses.h"
@@ -12,25 +11,23 @@
 #include "base/str.h"
 #include "join/files.h"
 #include "join/join.h"
-#include "join/shell_text.h"
 
-#define NODE_ID_PATH "/etc/rancher/node/id"
+#define NODE_ID_PATH            "/etc/rancher/node/id"
+#define CREDENTIAL_PROVIDER_DIR "/var/lib/rancher/credentialprovider"
 
 const struct former_agent former_agents[FORMER_AGENT_NR] = {
     [FORMER_K3S] = { .service = "k3s-agent",
                      .server_service = "k3s",
                      .variable_prefix = "K3S_",
                      .config_dir = "/etc/rancher/k3s",
-                     .data_dir = "/var/lib/rancher/k3s",
-                     .variable_files = { "/etc/systemd/system/k3s-agent.service.env",
-                                         "/etc/rancher/k3s/k3s-agent.env" } },
+                     .data_dir = "/var/lib/rancher/k3s" },
     [FORMER_RKE2] = { .service = "rke2-agent",
                       .server_service = "rke2-server",
                       .variable_prefix = "RKE2_",
                       .config_dir = "/etc/rancher/rke2",
                       .data_dir = "/var/lib/rancher/rke2" },
     [FORMER_K0S] = { .service = "k0sworker", .server_service = "k0scontroller", .data_dir = "/var/lib/k0s" },
-    [FORMER_KUBELET] = { .service = "kubelet", .variable_files = { "/var/lib/kubelet/kubeadm-flags.env" } },
+    [FORMER_KUBELET] = { .service = "kubelet", .variable_file = "/var/lib/kubelet/kubeadm-flags.env" },
 };
 
 struct former_reading {
@@ -59,88 +56,30 @@ static int former_read_file(struct join *j, const char *path, struct buf *ret, s
     return r;
 }
 
-static int former_collect_file(int dir_fd, const char *name, void *user)
-{
-    struct stat st;
-
-    if (fstatat(dir_fd, name, &st, 0) == 0 && !S_ISDIR(st.st_mode))
-        strv_push(user, name);
-    return 0;
-}
-
-/* Appends path, and then its drop-ins with those extensions in their order. */
-static int former_list_with_drop_ins(const char *path, const char *extension, const char *other_extension,
-                                     char ***paths, struct err *err)
-{
-    AUTO(free) char *dir = xasprintf("%s.d", path);
-    AUTO(strv_free) char **names = strv_new();
-
-    strv_push(paths, path);
-    if (path_each(dir, former_collect_file, &names, err) < 0)
-        return err->code;
-    strv_sort(names);
-    for (char **name = names; *name; name++) {
-        const char *dot = str_or(strrchr(*name, '.'), "");
-
-        if (!strcasecmp(dot, extension) || !strcasecmp(dot, other_extension))
-            strv_pushf(paths, "%s/%s", dir, *name);
-    }
-    return 0;
-}
-
-enum former_syntax { SYNTAX_VARIABLES, SYNTAX_UNIT, SYNTAX_OPENRC };
-
-static int former_read_service_file(struct former_reading *r, const char *path, enum former_syntax syntax)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-    struct arena *arena = r->join->arena;
-    const char *source = arena_strdup(arena, path);
-    struct map variables = { 0 };
-    const int presence = former_read_file(r->join, path, &text, r->err);
-
-    if (presence != PATH_PRESENT)
-        return presence < 0 ? presence : 0;
-    if (strlen(buf_str(&text)) != text.len)
-        return err_set(r->err, -EINVAL, "%s: expected text in UTF-8", path);
-    if (syntax == SYNTAX_UNIT)
-        shell_read_unit(buf_str(&text), arena, &variables);
-    else
-        shell_read_variables(buf_str(&text), arena, &variables);
-    const char *command_line = map_remove(&variables, syntax == SYNTAX_UNIT ? "ExecStart" : "command_args");
-    if (command_line) {
-        r->command_line = command_line;
-        r->command_source = source;
-    }
-    if (syntax != SYNTAX_OPENRC) /* Its other variables configure OpenRC. */
-        former_options_add_variables(&r->options, source, r->agent->variable_prefix, &variables);
-    map_done(&variables);
-    return 0;
-}
-
-/* The kubelet's unit only refers to its variables. */
 static int former_read_service(struct former_reading *r)
 {
-    const struct former_agent *agent = r->agent;
-    struct arena *arena = r->join->arena;
-    AUTO(strv_free) char **units = strv_new();
-    const char *const variable_files[] = { arena_printf(arena, "/etc/default/%s", agent->service),
-                                           arena_printf(arena, "/etc/sysconfig/%s", agent->service),
-                                           agent->variable_files[0], agent->variable_files[1] };
+    struct join *j = r->join;
+    AUTO(former_services_done) struct former_services installed = { .workers = NULL };
+    AUTO(former_service_done) struct former_service service = { .name = NULL };
+    const char *name;
+    void *value;
 
-    if (agent != &former_agents[FORMER_KUBELET]) {
-        const char *unit = arena_printf(arena, "/etc/systemd/system/%s.service", agent->service);
+    if (former_services_list(r->agent, &installed, r->err) < 0)
+        return r->err->code;
+    const char *chosen = str_or(j->replace.service, str_or(installed.workers[0], r->agent->service));
+    if (former_service_read(r->agent, chosen, j->arena, &service, r->err) < 0)
+        return r->err->code;
+    r->command_line = str_or(service.command_line, "");
+    r->command_source = service.command_source;
+    for (char **path = service.files; *path; path++) {
+        AUTO(map_done) struct map own = MAP_INIT;
 
-        if (former_read_service_file(r, arena_printf(arena, "/etc/init.d/%s", agent->service), SYNTAX_OPENRC) < 0)
-            return r->err->code;
-        if (former_list_with_drop_ins(unit, ".conf", ".conf", &units, r->err) < 0)
-            return r->err->code;
+        for (size_t i = 0; map_next(&service.variables, &i, &name, &value);)
+            if (str_eq(map_get(&service.sources, name), *path))
+                (void)map_put(&own, name, value);
+        former_options_add_variables(&r->options, arena_strdup(j->arena, *path), r->agent->variable_prefix, &own);
+        strv_push(&j->former.files, *path);
     }
-    for (char **unit = units; *unit; unit++)
-        if (former_read_service_file(r, *unit, SYNTAX_UNIT) < 0)
-            return r->err->code;
-    for (size_t i = 0; i < ARRAY_LEN(variable_files); i++)
-        if (variable_files[i] && former_read_service_file(r, variable_files[i], SYNTAX_VARIABLES) < 0)
-            return r->err->code;
     return 0;
 }
 
@@ -156,7 +95,8 @@ static int former_read_config(struct former_reading *r)
     if (strstr(main_path, "://"))
         return err_set(r->err, -ENOTSUP, "%s reads its configuration from a URL: save it as %s/config.yaml instead",
                        r->agent->service, r->agent->config_dir);
-    if (former_list_with_drop_ins(main_path, ".yaml", ".yml", &paths, r->err) < 0)
+    strv_push(&paths, main_path);
+    if (former_list_files(arena_printf(arena, "%s.d", main_path), ".yaml", ".yml", &paths, r->err) < 0)
         return r->err->code;
     for (char **path = paths; *path; path++) {
         AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
@@ -185,22 +125,65 @@ static int former_read_registries(struct join *j, const struct former_agent *age
     return 0;
 }
 
+/* Since 1.32, the kubelet of k3s and RKE2 has a drop-in directory. They generate the files that are skipped here. */
+static int former_find_kubelet_configs(struct join *j, const struct former_agent *agent, struct err *err)
+{
+    const struct former_settings *s = &j->former.settings;
+    const char *dir = arena_printf(j->arena, "%s/agent/etc/kubelet.conf.d", str_or(s->data_dir, agent->data_dir));
+    AUTO(strv_free) char **paths = strv_new();
+
+    if (former_list_files(dir, ".conf", ".conf", &paths, err) < 0)
+        return err->code;
+    for (char **path = paths; *path; path++) {
+        const char *name = *path + strlen(dir) + 1;
+        const bool is_defaults = str_eq(name, "00-k3s-defaults.conf") || str_eq(name, "00-rke2-defaults.conf");
+
+        if (is_defaults || str_eq(name, "10-cli-config.conf") || str_eq(*path, s->kubelet_config_file))
+            continue;
+        strv_push(&j->former.kubelet_configs, *path);
+        strv_push(&j->former.files, *path);
+    }
+    return 0;
+}
+
+/* k3s uses these paths without an option. */
+static void former_add_credential_providers(struct former_options *options)
+{
+    if (path_presence(CREDENTIAL_PROVIDER_DIR "/config.yaml", NULL) == PATH_PRESENT)
+        former_options_add_arguments(options, CREDENTIAL_PROVIDER_DIR,
+                                     "--image-credential-provider-bin-dir=" CREDENTIAL_PROVIDER_DIR "/bin "
+                                     "--image-credential-provider-config=" CREDENTIAL_PROVIDER_DIR "/config.yaml");
+}
+
 int join_read_former_files(struct join *j, const struct former_agent *agent, struct err *err)
 {
     AUTO(former_reading_done)
     struct former_reading r = { .join = j, .agent = agent, .options.arena = j->arena, .command_line = "", .err = err };
+    struct former_settings *s = &j->former.settings;
 
-    if (!j->former.files)
+    if (!j->former.files) {
         j->former.files = strv_new();
-    former_settings_done(&j->former.settings);
+        j->former.kubelet_configs = strv_new();
+    }
+    former_settings_done(s);
+    if (agent->config_dir)
+        former_add_credential_providers(&r.options);
     if (former_read_service(&r) < 0)
         return err->code;
     if (agent->config_dir && former_read_config(&r) < 0)
         return err->code;
     former_options_add_arguments(&r.options, r.command_source, r.command_line);
-    if (former_options_convert(&r.options, &j->former.settings, err) < 0)
+    if (former_options_convert(&r.options, s, err) < 0)
         return err->code;
-    return agent->config_dir ? former_read_registries(j, agent, err) : 0;
+    if (s->kubelet_config_file)
+        strv_push(&j->former.kubelet_configs, s->kubelet_config_file);
+    if (!agent->config_dir)
+        return 0;
+    if (s->profile) /* Only that of k0s is converted. RKE2's selects a hardening benchmark. */
+        strv_pushf(&s->notes, "%s: no effect: profile", agent->service);
+    if (former_find_kubelet_configs(j, agent, err) < 0)
+        return err->code;
+    return former_read_registries(j, agent, err);
 }
 
 /* ---- applying ---- */
@@ -322,16 +305,13 @@ int join_apply_former_files(struct join *j, struct err *err)
     return 0;
 }
 
-/* The file's fields replace those of the cluster. Each field is one line. */
-int join_take_former_kubelet_config(struct join *j, struct err *err)
+/* The file's fields replace the earlier ones. Each field is one line. */
+static int former_take_kubelet_config(struct join *j, const char *path, struct err *err)
 {
-    const char *path = j->former.settings.kubelet_config_file;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
 
-    if (!path)
-        return 0;
     if (file_read(AT_FDCWD, path, &text, err) < 0)
-        return err_wrap(err, "the former kubelet's --config");
+        return err_wrap(err, "the former kubelet's configuration");
     AUTO(strv_free) char **earlier = strv_split(buf_str(&j->settings.kubelet), '\n');
     buf_clear(&j->settings.kubelet);
     if (join_take_kubelet_config(j, path, buf_str(&text), err) < 0)
@@ -343,6 +323,14 @@ int join_take_former_kubelet_config(struct join *j, struct err *err)
         if (**line && !strstr(own, key))
             buf_printf(&j->settings.kubelet, "%s\n", *line);
     }
+    return 0;
+}
+
+int join_take_former_kubelet_config(struct join *j, struct err *err)
+{
+    for (char **path = j->former.kubelet_configs; path && *path; path++)
+        if (former_take_kubelet_config(j, *path, err) < 0)
+            return err->code;
     return 0;
 }
 

@@ -128,6 +128,11 @@ static const char *former_key_of_variable(const char *name, const char *prefix)
     return name;
 }
 
+bool former_variable_is_option(const char *name, const char *prefix)
+{
+    return former_key_find(former_key_of_variable(name, prefix)) != NULL;
+}
+
 void former_options_add_variables(struct former_options *o, const char *source, const char *prefix,
                                   const struct map *variables)
 {

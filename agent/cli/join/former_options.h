@@ -25,6 +25,7 @@ DEFINE_CLEANUP_DONE(struct former_options, former_options_done)
 /* source names the file for messages. prefix is "K3S_" or "RKE2_", and NULL for other programs. */
 void former_options_add_variables(struct former_options *o, const char *source, const char *prefix,
                                   const struct map *variables);
+bool former_variable_is_option(const char *name, const char *prefix);
 int former_options_add_yaml(struct former_options *o, const char *source, const char *text, size_t len,
                             struct err *err);
 void former_options_add_arguments(struct former_options *o, const char *source, const char *command_line);

@@ -239,6 +239,8 @@ static void join_check(struct join *j, const struct config *c, struct complaints
     preflight_machine(&p, out);
     if (!joined && !j->replaces && !out->texts && former_refuse(c, FORMER_STOPPED_DIRS, &err) < 0)
         complaints_add(out, "%s", err.msg);
+    if (!joined && !j->replaces && !out->texts)
+        replace_check_services(c, out);
     const char *server = j->target.server;
     if (join_check_cluster(j, &p, out, &err) < 0)
         complaints_add(out, "%s: %s", server, err.msg);
@@ -529,8 +531,8 @@ static int join_run(struct join *j)
         return join_skip(j);
     if (!found.texts && join_apply_former_files(j, &err) < 0)
         complaints_add(&found, "%s", err.msg);
-    if (j->replaces)
-        replace_add_flags(j);
+    if (!found.texts && j->replaces && replace_add_flags(j, &err) < 0)
+        complaints_add(&found, "%s", err.msg);
     join_check_service_flags(j, &found);
     const struct config_warn warn = { .fn = strv_len(j->former.files) ? print_flag_warning : NULL };
     if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, &warn, &err) < 0)
@@ -610,7 +612,9 @@ static int run_join(int argc, char **argv)
     join_settings_done(&j.settings);
     former_settings_done(&j.former.settings);
     strv_free(j.former.files);
-    map_done(&j.replace.grace_ms);
+    strv_free(j.former.kubelet_configs);
+    certificate_done(&j.k3s.former_identity);
+    map_done(&j.replace.pods);
     machine_facts_done(&j.facts);
     loop_free(j.loop);
     strv_free(j.hashes);

@@ -2,6 +2,7 @@
 /* join.h - the state of "oarsman join", and what each kind of cluster implements. All functions block. */
 #pragma once
 
+#include "base/certificate.h"
 #include "base/ip.h"
 #include "command.h"
 #include "join/former_options.h"
@@ -32,12 +33,12 @@ extern const struct join_kind join_kubeadm, join_k0s, join_k3s;
 
 /* A program that may have made this machine a node. */
 struct former_agent {
-    const char *service;
+    const char *service;        /* its usual name */
     const char *server_service; /* It runs the control plane instead. */
     const char *variable_prefix;
     const char *config_dir; /* It has config.yaml and registries.yaml. NULL for other programs than k3s and RKE2. */
     const char *data_dir;
-    const char *variable_files[2]; /* besides those in /etc/default and /etc/sysconfig */
+    const char *variable_file; /* besides those that are named after the service */
 };
 enum { FORMER_K3S, FORMER_RKE2, FORMER_K0S, FORMER_KUBELET, FORMER_AGENT_NR };
 extern const struct former_agent former_agents[FORMER_AGENT_NR];
@@ -65,9 +66,11 @@ struct join {
         struct k3s_token token;
         const char *url;
         struct k3s_config config;
+        struct certificate former_identity; /* It replaces the token if it is set. */
     } k3s;
     struct {
-        char **files; /* that were read */
+        char **files;           /* that were read */
+        char **kubelet_configs; /* files with a KubeletConfiguration, in their order */
         struct former_settings settings;
         struct registry_files registries;
     } former;
@@ -76,7 +79,7 @@ struct join {
         const char *service;              /* It is stopped, and started again after a failure. NULL: none. */
         bool resumes;                     /* An earlier command was interrupted. */
         bool has_set_addresses;           /* It has added --node-ip. */
-        struct map grace_ms;              /* a pod's UID → int64_t */
+        struct map pods;                  /* a pod's UID → struct replace_pod */
     } replace;
     struct machine_facts facts;
     char *cert_dir;
@@ -96,6 +99,35 @@ struct join {
 /* Takes the address and the token from the arguments, a file or the environment, and recognizes the kind of cluster. */
 int join_read_input(struct join *j, struct err *err);
 
+/* ---- former_service.c ---- */
+
+struct former_service {
+    const char *name;
+    struct arena *arena;
+    const char *command_line, *command_source; /* NULL if no file defines the service */
+    struct map variables, sources;             /* a name → its value, and the file that sets it */
+    char **files;                              /* that were read */
+    char **named_files;                        /* by EnvironmentFile= */
+};
+void former_service_done(struct former_service *s);
+DEFINE_CLEANUP_DONE(struct former_service, former_service_done)
+/* The caller ends *ret, also after an error. */
+int former_service_read(const struct former_agent *agent, const char *name, struct arena *arena,
+                        struct former_service *ret, struct err *err);
+bool former_service_is_of(const struct former_agent *agent, const char *name); /* Pure */
+
+struct former_services {
+    char **workers, **servers;
+};
+void former_services_done(struct former_services *s);
+DEFINE_CLEANUP_DONE(struct former_services, former_services_done)
+/* Lists the installed services, whether they run or not. The caller ends *ret, also after an error. */
+int former_services_list(const struct former_agent *agent, struct former_services *ret, struct err *err);
+
+/* Appends the files of dir that have one of the extensions, in their order. Without extensions, it appends all. */
+int former_list_files(const char *dir, const char *extension, const char *other_extension, char ***paths,
+                      struct err *err);
+
 /* ---- former_files.c ---- */
 
 /* Fills j->former. Files that do not exist are no error. */
@@ -110,7 +142,8 @@ void join_add_default_flag(struct join *j, const char *flag); /* "--NAME=VALUE",
 
 int replace_find_agent(struct join *j, struct err *err); /* It also reads that agent's files. */
 void replace_use_former_identity(struct join *j);        /* in place of a token */
-void replace_add_flags(struct join *j);
+int replace_add_flags(struct join *j, struct err *err);
+int replace_load_k3s_identity(const struct join *j, struct certificate *ret, struct err *err);
 void replace_keep_addresses(struct join *j, const struct k8s_node *node);
 /* Prints the plan, asks, and records the conversion. After that, replace_finish() or replace_undo() must follow. */
 int replace_begin(struct join *j, const struct config *c, struct err *err);
@@ -119,9 +152,12 @@ int replace_stop_former(struct join *j, const struct config *c, const struct joi
 int replace_finish(const struct join *j, struct err *err);
 void replace_undo(const struct join *j, const struct config *c); /* It prints the outcome. */
 
+/* For a join without --replace: complains if a former agent would start again at the next boot. */
+void replace_check_services(const struct config *c, struct complaints *out);
+
 /* ---- replace_containers.c, replace_network.c ---- */
 
-int replace_read_grace_periods(struct join *j, const struct join_target *node, struct err *err);
+int replace_read_pods(struct join *j, const struct join_target *node, struct err *err);
 int replace_stop_containers(struct join *j, const struct config *c, struct err *err);
 int replace_remove_network(const char *data_dir, struct err *err); /* data_dir may be NULL. */
 

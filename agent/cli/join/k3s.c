@@ -35,11 +35,17 @@ static int k3s_parse(struct join *j, struct err *err)
 static int k3s_tls(const struct join *j, struct http_tls **ret, struct err *err)
 {
     const char *ca = j->target.authority;
+    const struct certificate *identity = &j->k3s.former_identity;
+    const struct http_tls_opts opts = { .ca = ca,
+                                        .ca_len = ca ? strlen(ca) : 0,
+                                        .cert = identity->cert,
+                                        .cert_len = identity->cert ? strlen(identity->cert) : 0,
+                                        .key = identity->key,
+                                        .key_len = identity->key ? strlen(identity->key) : 0,
+                                        .insecure = !ca,
+                                        .server_name = j->target.server_name };
 
-    return http_tls_new(
-        &(struct http_tls_opts){
-            .ca = ca, .ca_len = ca ? strlen(ca) : 0, .insecure = !ca, .server_name = j->target.server_name },
-        ret, err);
+    return http_tls_new(&opts, ret, err);
 }
 
 /* The token is sent only once the CA is known. */
@@ -192,6 +198,22 @@ static int k3s_read_config(struct join *j, struct err *err)
                    program);
 }
 
+/* k3s's agent needs its token only for its first start, so the token may have expired or been rotated since. */
+static int k3s_authenticate(struct join *j, struct err *err)
+{
+    struct err cause = ERR_INIT;
+    const int r = k3s_read_config(j, err);
+
+    if (r != -EKEYREJECTED || replace_load_k3s_identity(j, &j->k3s.former_identity, &cause) < 0)
+        return r;
+    j->k3s.token.authorization = NULL;
+    if (k3s_read_config(j, &cause) < 0)
+        return r;
+    err_clear(err);
+    (void)puts("note: the server rejects the token, so the former agent's certificate takes its place");
+    return 0;
+}
+
 /* If both share a port, the given one stays, because a load balancer may have mapped it. */
 static bool k3s_has_own_api_port(const struct join *j)
 {
@@ -254,7 +276,7 @@ static int k3s_discover(struct join *j, struct err *err)
     if (k3s_read_authority(j, err) < 0)
         return err->code;
     k3s_choose_server_name(j);
-    if (k3s_read_config(j, err) < 0)
+    if (k3s_authenticate(j, err) < 0)
         return err->code;
     if (k3s_issue(j, PKI_K3S_PROXY, NULL, &c, err) < 0)
         return err->code;

@@ -27,8 +27,11 @@
 #include "machine/addresses.h"
 #include "pki/pki.h"
 
-#define API_SERVER_MANIFEST "/etc/kubernetes/manifests/kube-apiserver.yaml"
-#define CONTENT_DIR         "containerd/io.containerd.content.v1.content"
+#define KUBEADM_MANIFESTS_DIR "/etc/kubernetes/manifests"
+#define API_SERVER_MANIFEST   KUBEADM_MANIFESTS_DIR "/kube-apiserver.yaml"
+#define CONTENT_DIR           "containerd/io.containerd.content.v1.content"
+
+enum { KUBELET_PORT = 10250 };
 
 /* ---- the former agent ---- */
 
@@ -46,23 +49,59 @@ static int replace_read_record(struct join *j, struct err *err)
     if (r < 0)
         return r;
     j->replace.resumes = r == PATH_PRESENT;
-    for (const struct former_agent *agent = former_agents; agent < former_agents + FORMER_AGENT_NR; agent++)
-        if (str_eq(buf_str(&text), agent->service))
-            j->replace.service = agent->service;
+    for (const struct former_agent *agent = former_agents; agent < former_agents + FORMER_AGENT_NR; agent++) {
+        if (former_service_is_of(agent, buf_str(&text))) {
+            j->replace.agent = agent;
+            j->replace.service = arena_strdup(j->arena, buf_str(&text));
+        }
+    }
     return 0;
 }
 
-static int replace_refuse_control_plane(const struct join *j, struct err *err)
+static const char *replace_first_wanted(char *const *services)
 {
-    const char *sign = path_presence(API_SERVER_MANIFEST, NULL) == PATH_PRESENT ? API_SERVER_MANIFEST : NULL;
+    while (*services && !other_service_is_wanted(*services))
+        services++;
+    return *services;
+}
 
-    for (size_t i = 0; !j->replace.service && i < FORMER_AGENT_NR; i++)
-        if (former_agents[i].server_service && other_service_is_wanted(former_agents[i].server_service))
-            sign = former_agents[i].server_service;
-    if (!sign)
-        return 0;
-    return err_set(err, -ENOTSUP, "--replace: this machine runs the control plane (%s), and only workers are converted",
-                   sign);
+/* The service manager may know the usual names from other directories than those that are listed. */
+static int replace_find_service(struct join *j, const struct former_agent *agent, const char **server, struct err *err)
+{
+    AUTO(former_services_done) struct former_services all = { .workers = NULL };
+
+    if (former_services_list(agent, &all, err) < 0)
+        return err->code;
+    if (!strv_has(all.servers, agent->service))
+        strv_push(&all.workers, agent->service);
+    if (agent->server_service && !strv_has(all.workers, agent->server_service))
+        strv_push(&all.servers, agent->server_service);
+    j->replace.service = arena_strdup(j->arena, replace_first_wanted(all.workers));
+    if (j->replace.service)
+        j->replace.agent = agent;
+    else if (!*server)
+        *server = arena_strdup(j->arena, replace_first_wanted(all.servers));
+    return 0;
+}
+
+/* k3s-killall.sh stops the service without disabling it. A node with another port can run beside that agent. */
+void replace_check_services(const struct config *c, struct complaints *out)
+{
+    for (size_t i = 0; c->port == KUBELET_PORT && i < FORMER_KUBELET; i++) {
+        AUTO(former_services_done) struct former_services all = { .workers = NULL };
+        struct err err = ERR_INIT;
+
+        if (former_services_list(&former_agents[i], &all, &err) < 0) {
+            complaints_add(out, "%s", err.msg);
+            return;
+        }
+        const char *service = replace_first_wanted(all.workers);
+        if (service)
+            complaints_add(out,
+                           "the service %s starts at boot, so pods would run twice: convert the node with --replace, "
+                           "or disable that service",
+                           service);
+    }
 }
 
 static const char *replace_data_dir(const struct join *j)
@@ -80,22 +119,29 @@ static const char *replace_former_kubeconfig(const struct join *j, const struct 
 
 int replace_find_agent(struct join *j, struct err *err)
 {
+    const struct former_agent *const end = former_agents + FORMER_AGENT_NR;
+    const char *server = path_presence(API_SERVER_MANIFEST, NULL) == PATH_PRESENT ? API_SERVER_MANIFEST : NULL;
+
     if (replace_read_record(j, err) < 0)
         return err->code;
-    for (size_t i = 0; !j->replace.service && i < FORMER_AGENT_NR; i++)
-        if (other_service_is_wanted(former_agents[i].service))
-            j->replace.service = former_agents[i].service;
-    for (const struct former_agent *agent = former_agents; agent < former_agents + FORMER_AGENT_NR; agent++) {
-        const char *sign = str_or(agent->config_dir, replace_former_kubeconfig(j, agent));
-
-        if (j->replace.service ? j->replace.service == agent->service : path_presence(sign, NULL) == PATH_PRESENT) {
+    for (const struct former_agent *agent = former_agents; !j->replace.agent && agent < end; agent++)
+        if (replace_find_service(j, agent, &server, err) < 0)
+            return err->code;
+    if (server)
+        return err_set(err, -ENOTSUP,
+                       "--replace: this machine runs the control plane (%s), and only workers are converted", server);
+    for (const struct former_agent *agent = former_agents; !j->replace.agent && agent < end; agent++)
+        if (path_presence(str_or(agent->config_dir, replace_former_kubeconfig(j, agent)), NULL) == PATH_PRESENT)
             j->replace.agent = agent;
-            break;
-        }
-    }
-    if (replace_refuse_control_plane(j, err) < 0)
-        return err->code;
     return j->replace.agent ? join_read_former_files(j, j->replace.agent, err) : 0;
+}
+
+int replace_load_k3s_identity(const struct join *j, struct certificate *ret, struct err *err)
+{
+    if (!j->replace.agent || !j->replace.agent->config_dir)
+        return err_set(err, -ENOENT, "no agent of k3s or RKE2 is being converted");
+    const char *stem = arena_printf(j->arena, "%s/agent/client-kubelet", replace_data_dir(j));
+    return certificate_load(arena_printf(j->arena, "%s.crt", stem), arena_printf(j->arena, "%s.key", stem), ret, err);
 }
 
 /* A kubelet keeps no token, but its certificate may request another one for the same name. */
@@ -107,40 +153,74 @@ void replace_use_former_identity(struct join *j)
         j->discovery_file = kubeconfig;
 }
 
-static void replace_keep_name(struct join *j)
+static int replace_load_identity(const struct join *j, struct certificate *ret, struct err *err)
 {
     const char *kubeconfig = j->replace.agent ? replace_former_kubeconfig(j, j->replace.agent) : NULL;
     AUTO(k8s_access_free) struct k8s_access *access = NULL;
-    AUTO(certificate_done) struct certificate identity = { 0 };
-    struct err cause = ERR_INIT;
 
-    if (!kubeconfig || k8s_kubeconfig_load(kubeconfig, NULL, &access, &cause) < 0)
-        return;
-    if (k8s_access_get_certificate(access, &identity, &cause) != 0 || !identity.cert)
+    if (!kubeconfig)
+        return replace_load_k3s_identity(j, ret, err);
+    if (k8s_kubeconfig_load(kubeconfig, NULL, &access, err) < 0)
+        return err->code;
+    return k8s_access_get_certificate(access, ret, err);
+}
+
+/* The hostname may have changed since the former agent has started, and local volumes belong to the Node's name. */
+static void replace_keep_name(struct join *j)
+{
+    AUTO(certificate_done) struct certificate identity = { 0 };
+
+    if (replace_load_identity(j, &identity, &(struct err)ERR_INIT) != 0 || !identity.cert)
         return;
     AUTO(free) char *name = pki_node_of_certificate(identity.cert);
     if (name)
         join_add_default_flag(j, arena_printf(j->arena, "--hostname-override=%s", name));
 }
 
-/* The Node exists, so it keeps its own taints. Layers that the former containerd has downloaded are used again. */
-void replace_add_flags(struct join *j)
+/* Adds the flag if the directory has a file. k3s's lists of images do not count. */
+static int replace_keep_dir(struct join *j, const char *flag, const char *dir, struct err *err)
+{
+    AUTO(strv_free) char **paths = strv_new();
+
+    if (former_list_files(dir, NULL, NULL, &paths, err) < 0)
+        return err->code;
+    for (char **path = paths; *path; path++)
+        if (!str_has_suffix(*path, ".txt") && strrchr(*path, '/')[1] != '.')
+            join_add_default_flag(j, arena_printf(j->arena, "%s=%s", flag, dir));
+    return 0;
+}
+
+/* RKE2's own static pod is kube-proxy, which needs a proxy inside RKE2's agent. */
+static int replace_keep_pods_and_images(struct join *j, struct err *err)
 {
     const struct former_agent *agent = j->replace.agent;
     const char *data_dir = replace_data_dir(j);
-    const bool is_k0s = agent == &former_agents[FORMER_K0S];
 
+    if (agent == &former_agents[FORMER_KUBELET])
+        return replace_keep_dir(j, "--pod-manifest-path", KUBEADM_MANIFESTS_DIR, err);
+    const char *base = agent->config_dir ? arena_printf(j->arena, "%s/agent", data_dir) : data_dir;
+    const char *content_dir = arena_printf(j->arena, "%s/" CONTENT_DIR, base);
+    if (path_presence(content_dir, NULL) == PATH_PRESENT) /* Its layers need no download. */
+        join_add_default_flag(j, arena_printf(j->arena, "--containerd-content-dir=%s", content_dir));
+    if (replace_keep_dir(j, "--image-preload-dir", arena_printf(j->arena, "%s/images", base), err) < 0)
+        return err->code;
+    if (agent != &former_agents[FORMER_K3S])
+        return 0;
+    return replace_keep_dir(j, "--pod-manifest-path", arena_printf(j->arena, "%s/pod-manifests", base), err);
+}
+
+/* The Node exists, so it keeps its own taints. */
+int replace_add_flags(struct join *j, struct err *err)
+{
     replace_keep_name(j);
     join_add_default_flag(j, "--register-taint=false");
-    if (is_k0s) {
-        join_add_default_flag(j, arena_printf(j->arena, "--root-dir=%s/kubelet", data_dir));
+    if (j->replace.agent == &former_agents[FORMER_K0S]) {
+        join_add_default_flag(j, arena_printf(j->arena, "--root-dir=%s/kubelet", replace_data_dir(j)));
         j->profile = str_or(j->profile, j->former.settings.profile);
     }
-    if (!data_dir)
-        return;
-    const char *content_dir = arena_printf(j->arena, "%s/%s" CONTENT_DIR, data_dir, is_k0s ? "" : "agent/");
-    if (path_presence(content_dir, NULL) == PATH_PRESENT)
-        join_add_default_flag(j, arena_printf(j->arena, "--containerd-content-dir=%s", content_dir));
+    if (j->replace.service)
+        buf_printf(&j->settings.own, JOIN_REPLACED_MARK "%s\n", j->replace.service);
+    return j->replace.agent ? replace_keep_pods_and_images(j, err) : 0;
 }
 
 /* On a machine with several addresses, the former agent may have chosen another one than oarsman would. */
@@ -211,7 +291,7 @@ int replace_begin(struct join *j, const struct config *c, struct err *err)
 /* Once the kubeconfig exists, the links and rules may be those of oarsman and its pods. */
 int replace_stop_former(struct join *j, const struct config *c, const struct join_target *node, struct err *err)
 {
-    if (replace_read_grace_periods(j, node, err) < 0)
+    if (replace_read_pods(j, node, err) < 0)
         return err->code;
     if (j->replace.service) {
         (void)printf("stopping %s\n", j->replace.service);

@@ -19,37 +19,61 @@
 #include "leftovers/former.h"
 
 enum { DEFAULT_GRACE_S = 30, LONGEST_GRACE_S = 86400, ROUND_MS = 200, KILL_MS = 60000 };
+enum { SERVING_PRIORITY = 1000000000 }; /* the highest outside of the system's classes, which Longhorn takes */
 
-/* ---- grace periods ---- */
+/* ---- the pods ---- */
 
-static void replace_take_grace(void *user, const struct k8s_object *object)
+struct replace_pod {
+    int64_t grace_ms;
+    bool serves_others; /* It may provide the volumes or the network of other pods, so it is stopped after them. */
+};
+
+static void replace_take_pod(void *user, const struct k8s_object *object)
 {
     struct join *j = user;
     const struct k8s_pod *pod = k8s_object_get(object);
     const struct opt_i64 given = pod->spec.termination_grace_period_seconds;
     const int64_t seconds = given.has && given.value >= 0 ? given.value : DEFAULT_GRACE_S;
-    int64_t *grace_ms = ARENA_NEW(j->arena, int64_t);
+    struct replace_pod *entry = ARENA_NEW(j->arena, struct replace_pod);
 
-    *grace_ms = (seconds < LONGEST_GRACE_S ? seconds : LONGEST_GRACE_S) * 1000;
-    (void)map_put(&j->replace.grace_ms, str_or(pod->metadata.uid, ""), grace_ms);
+    entry->grace_ms = (seconds < LONGEST_GRACE_S ? seconds : LONGEST_GRACE_S) * 1000;
+    entry->serves_others = pod->spec.priority.has && pod->spec.priority.value >= SERVING_PRIORITY;
+    for (size_t i = 0; i < pod->metadata.owner_references.len; i++)
+        entry->serves_others |= str_eq(pod->metadata.owner_references.items[i].kind, "DaemonSet");
+    (void)map_put(&j->replace.pods, str_or(pod->metadata.uid, ""), entry);
 }
 
-int replace_read_grace_periods(struct join *j, const struct join_target *node, struct err *err)
+int replace_read_pods(struct join *j, const struct join_target *node, struct err *err)
 {
     const struct k8s_watch_opts pods = { .kind = K8S_KIND_POD,
                                          .field_selector = arena_printf(j->arena, "spec.nodeName=%s", j->facts.name) };
 
-    return join_list(j, node, &pods, replace_take_grace, j, err) < 0 ? err_wrap(err, "list the node's pods") : 0;
+    return join_list(j, node, &pods, replace_take_pod, j, err) < 0 ? err_wrap(err, "list the node's pods") : 0;
 }
 
 /* The API server knows a static pod by another UID. */
+static struct replace_pod replace_pod_of(const struct join *j, const struct former_process *p)
+{
+    const struct replace_pod *known = map_get(&j->replace.pods, p->pod_uid);
+
+    return known ? *known : (struct replace_pod){ .grace_ms = DEFAULT_GRACE_S * 1000, .serves_others = true };
+}
+
 static struct replace_process replace_describe(const struct join *j, const struct former_process *p)
 {
-    const int64_t *grace_ms = map_get(&j->replace.grace_ms, p->pod_uid);
-
     return (struct replace_process){ .is_sandbox = p->is_leader && str_eq(p->name, "pause"),
                                      .is_leader = p->is_leader,
-                                     .grace_ms = grace_ms ? *grace_ms : DEFAULT_GRACE_S * 1000 };
+                                     .grace_ms = replace_pod_of(j, p).grace_ms };
+}
+
+static void replace_drop_serving_pods(const struct join *j, struct former_process **link)
+{
+    while (*link) {
+        if (replace_pod_of(j, *link).serves_others)
+            *link = (*link)->next;
+        else
+            link = &(*link)->next;
+    }
 }
 
 /* ---- network namespaces ---- */
@@ -129,7 +153,7 @@ static int replace_run_round(const struct join *j, const struct former_process *
     return 0;
 }
 
-int replace_stop_containers(struct join *j, const struct config *c, struct err *err)
+static int replace_stop_group(struct join *j, const struct config *c, bool spares_serving_pods, struct err *err)
 {
     const int64_t start_ms = clock_boot_ms();
     int64_t longest_grace_ms = 0;
@@ -140,6 +164,8 @@ int replace_stop_containers(struct join *j, const struct config *c, struct err *
 
         if (former_find(c, FORMER_STOPPED_DIRS, arena, &processes, err) < 0)
             return err->code;
+        if (spares_serving_pods)
+            replace_drop_serving_pods(j, &processes);
         if (!processes)
             return 0;
         round.elapsed_ms = clock_boot_ms() - start_ms;
@@ -149,8 +175,18 @@ int replace_stop_containers(struct join *j, const struct config *c, struct err *
             return err->code;
         if (replace_run_round(j, processes, &round, &longest_grace_ms, err) < 0)
             return err->code;
-        if (round.is_first)
-            (void)printf("waiting up to %lld s for the containers to end\n", (long long)(longest_grace_ms / 1000));
+        if (round.is_first) {
+            (void)printf("waiting up to %lld s for the containers%s to end\n", (long long)(longest_grace_ms / 1000),
+                         spares_serving_pods ? "" : " of system pods");
+            (void)fflush(stdout);
+        }
         join_pause(j, ROUND_MS);
     }
+}
+
+int replace_stop_containers(struct join *j, const struct config *c, struct err *err)
+{
+    const int r = replace_stop_group(j, c, true, err);
+
+    return r < 0 ? r : replace_stop_group(j, c, false, err);
 }

@@ -2,11 +2,13 @@
 #include "join/shell_text.h"
 
 #include "base/buf.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define BLANKS          " \t"
+#define ESCAPED_SPACE   "\\x20" /* in the unit that k0s writes */
 #define NAME_CHARS      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
 /* Returns the text with "\n" as its line end, and without comments and continuations. The caller frees it. */
@@ -39,14 +41,18 @@ static const char *shell_unquote(const char *text, const char *ends, struct buf 
     for (; *text && (quote || !strchr(ends, *text)); text++) {
         const bool escapes = *text == '\\' && text[1] && quote != '\'' && (!quote || strchr("\"\\$`", text[1]));
 
-        if (escapes)
+        if (str_has_prefix(text, ESCAPED_SPACE)) {
+            buf_putc(out, ' ');
+            text += strlen(ESCAPED_SPACE) - 1;
+        } else if (escapes) {
             buf_putc(out, *++text);
-        else if (*text == quote)
+        } else if (*text == quote) {
             quote = '\0';
-        else if (!quote && (*text == '"' || *text == '\''))
+        } else if (!quote && (*text == '"' || *text == '\'')) {
             quote = *text;
-        else
+        } else {
             buf_putc(out, *text);
+        }
     }
     return text;
 }
@@ -105,24 +111,64 @@ void shell_read_variables(const char *text, struct arena *arena, struct map *var
     }
 }
 
-void shell_read_unit(const char *text, struct arena *arena, struct map *variables)
+/* Replaces the specifiers that the units of node agents use. The caller frees the result. */
+static char *shell_fill_specifiers(const char *text, const char *service)
 {
-    AUTO(free) char *normal = shell_normalize(text);
-    AUTO(strv_free) char **lines = strv_split(normal, '\n');
+    struct buf out = BUF_TEXT;
+
+    for (; *text; text++) {
+        if (*text != '%' || !text[1] || !strchr("%Nnp", text[1])) {
+            buf_putc(&out, *text);
+            continue;
+        }
+        text++;
+        buf_printf(&out, "%s%s", *text == '%' ? "%" : service, *text == 'n' ? ".service" : "");
+    }
+    return buf_take(&out);
+}
+
+void shell_read_unit(const char *text, const char *service, struct arena *arena, struct map *variables, char ***files)
+{
+    AUTO(free) char *normal = shell_normalize(text), *filled = shell_fill_specifiers(normal, service);
+    AUTO(strv_free) char **lines = strv_split(filled, '\n');
 
     for (char **line = lines; *line; line++) {
         AUTO(free) char *key = NULL;
         const char *value = shell_split_assignment(*line, &key);
-        AUTO(strv_free) char **assignments = shell_split_words(str_eq(key, "Environment") ? value : "");
+        AUTO(strv_free) char **words = shell_split_words(str_or(value, ""));
 
         if (str_eq(key, "ExecStart"))
             (void)map_put(variables, key, arena_strdup(arena, value));
-        for (char **assignment = assignments; *assignment; assignment++) {
+        if (str_eq(key, "EnvironmentFile") && *words)
+            strv_push(files, *words + (**words == '-'));
+        for (char **word = words; str_eq(key, "Environment") && *word; word++) {
             AUTO(free) char *name = NULL;
-            const char *assigned = shell_split_assignment(*assignment, &name);
+            const char *assigned = shell_split_assignment(*word, &name);
 
             if (assigned)
                 (void)map_put(variables, name, arena_strdup(arena, assigned));
         }
     }
+}
+
+const char *shell_expand(const char *text, const struct map *variables, struct arena *arena, char ***used)
+{
+    AUTO(buf_done) struct buf out = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+    while (*text && !buf_too_large(&out)) {
+        const bool has_braces = str_has_prefix(text, "${");
+        const char *start = text + 1 + has_braces;
+        const size_t len = *text == '$' ? strspn(start, NAME_CHARS) : 0;
+
+        if (len == 0 || (has_braces && start[len] != '}')) {
+            buf_putc(&out, *text);
+            text += str_has_prefix(text, "$$") ? 2 : 1;
+            continue;
+        }
+        AUTO(free) char *name = xstrndup(start, len);
+        buf_puts(&out, str_or(map_get(variables, name), ""));
+        strv_push(used, name);
+        text = start + len + has_braces;
+    }
+    return arena_strdup(arena, buf_str(&out));
 }

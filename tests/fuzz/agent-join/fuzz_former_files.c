@@ -16,10 +16,12 @@ static void fuzz_as_options(const char *text, size_t len, struct arena *arena)
     AUTO(former_options_done) struct former_options options = { .arena = arena };
     AUTO(former_settings_done) struct former_settings settings = { .flags = NULL };
     AUTO(map_done) struct map variables = MAP_INIT;
+    AUTO(strv_free) char **files = strv_new(), **used = strv_new();
     struct err err = ERR_INIT;
 
     shell_read_variables(text, arena, &variables);
-    shell_read_unit(text, arena, &variables);
+    shell_read_unit(text, "k3s", arena, &variables, &files);
+    (void)shell_expand(text, &variables, arena, &used);
     former_options_add_variables(&options, "FILE", "K3S_", &variables);
     (void)former_options_add_yaml(&options, "FILE", text, len, &err);
     former_options_add_arguments(&options, "FILE", text);

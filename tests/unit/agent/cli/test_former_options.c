@@ -112,12 +112,31 @@ FACT(variables_are_read_as_by_systemd_and_the_shell)
 
 FACT(the_unit_of_the_installer_has_arguments)
 {
+    AUTO(strv_free) char **files = strv_new();
+
     shell_read_unit(
         "[Service]\r\nEnvironment=\"A=1 2\" B=3\r\nExecStartPre=-/sbin/modprobe overlay\r\n"
         "ExecStart=/usr/local/bin/k3s \\\r\n    agent \\\r\n\t'--node-label' \\\r\n\t'a=b' \\\r\n\r\nUser=x\r\n",
-        options.arena, &variables);
+        "k3s", options.arena, &variables, &files);
     AUTO(strv_free) char **words = shell_split_words(map_get(&variables, "ExecStart"));
     assert_string_equal(joined(words), "/usr/local/bin/k3s | agent | --node-label | a=b");
     assert_string_equal(map_get(&variables, "A"), "1 2");
     assert_int_equal(map_len(&variables), 3);
+}
+
+FACT(a_unit_has_specifiers_variables_and_escaped_spaces)
+{
+    AUTO(strv_free) char **files = strv_new(), **used = strv_new();
+
+    shell_read_unit(
+        "EnvironmentFile=-/etc/default/%N\nEnvironmentFile=/etc/%n.env\n"
+        "Environment=\"MORE=--node-label a=b\"\n"
+        "ExecStart=k0s $MORE ${UNSET}--token=a$$b --kubelet-extra-args=--max-pods=5\\x20--eviction-hard=x<5%%\n",
+        "worker", options.arena, &variables, &files);
+    const char *command_line = shell_expand(map_remove(&variables, "ExecStart"), &variables, options.arena, &used);
+    assert_string_equal(joined(used), "MORE | UNSET");
+    assert_string_equal(joined(files), "/etc/default/worker | /etc/worker.service.env");
+    former_options_add_arguments(&options, "unit", command_line);
+    expect("--node-labels=a=b | --max-pods=5 | --eviction-hard=x<5%", "");
+    assert_string_equal(settings.token, "a$b");
 }
