@@ -115,11 +115,13 @@ struct pem_removal {
     struct err *err;
 };
 
+/* An interrupted write leaves its key in ".NAME.tmp", and the next write has another date in its name. */
 static int store_remove_pem(int dirfd, const char *name, void *user)
 {
     const struct pem_removal *r = user;
+    const bool is_temporary = name[0] == '.';
 
-    if (!str_has_prefix(name, r->prefix) || !str_has_suffix(name, ".pem"))
+    if (!str_has_prefix(name + is_temporary, r->prefix) || !str_has_suffix(name, is_temporary ? ".pem.tmp" : ".pem"))
         return 0;
     if (unlinkat(dirfd, name, 0) < 0 && errno != ENOENT)
         return err_errno(r->err, errno, "remove %s/%s", r->dir, name);
