@@ -423,7 +423,7 @@ static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_st
         list[len++] = conditions_condition(in, always[i].type, always[i].compute(in));
     if (disrupted)
         list[len++] = disruption(in);
-    if (pod_may_restart_all(in->pod))
+    if (pod_may_restart_all(in->pod) && in->r->verdict != VERDICT_REJECTED)
         list[len++] = conditions_condition(in, restarting_all, all_restarting(in));
     len += add_resize(in, &list[len]);
     len += add_sleep_condition(in, &list[len]);

@@ -186,6 +186,8 @@ FACT(a_node_shutdown_fails_only_a_pod_that_does_not_exit_with_0)
 
 FACT(a_refused_pod_has_reason_and_message_and_nothing_else)
 {
+    scene_use("{'spec':{'containers':[{'name':'a','image':'i','restartPolicy':'Never','restartPolicyRules':["
+              "{'action':'RestartAllContainers','exitCodes':{'operator':'In','values':[1]}}]}]}}");
     scene.record->verdict = VERDICT_REJECTED;
     record_string(&scene.record->verdict_reason, "OutOfcpu");
     record_string(&scene.record->verdict_message, "Node didn't have enough resource: cpu");
