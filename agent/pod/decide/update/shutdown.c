@@ -48,6 +48,9 @@ bool record_withdraw_shutdown(struct pod_record *r, const struct k8s_pod *pod)
     r->phase = phase_before_shutdown(r);
     record_string(&r->reason, NULL);
     record_string(&r->message, NULL);
+    for (size_t i = 0; i < r->containers_len; i++) /* All restart rules apply to these exits now. */
+        if (r->containers[i].stop == RUN_STOP_POD)
+            r->containers[i].stop = RUN_STOP_NONE;
 
     const bool was_admitted = r->verdict == VERDICT_ADMITTED;
     r->verdict = VERDICT_NONE;

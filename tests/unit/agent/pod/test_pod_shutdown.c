@@ -14,6 +14,7 @@ static void shut_down(const char *reason, const char *before, const char *after)
 
     scene_see(before, 400);
     record_eviction(scene.record, reason, "Why.", 30000, &now);
+    scene_see(before, 1000); /* The runs get the reason for their stop. */
     scene_see(after, 1000);
     record_status(scene.record, pod_status(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, scene.arena));
     record_nothing_created(scene.record);
@@ -51,6 +52,17 @@ FACT(a_pod_that_returns_keeps_its_history)
     assert_true(record_withdraw_shutdown(scene.record, scene.pod));
     scene_see("s1 a.1=run", 2000);
     scene_tells(2000, "'phase':'Running' & 'restartCount':1 & 'exitCode':143");
+}
+
+FACT(an_exit_in_the_shutdown_can_restart_all_containers_of_a_pod_that_returns)
+{
+    scene_use("{'spec':{'containers':[{'name':'a','image':'i','restartPolicy':'Never','restartPolicyRules':["
+              "{'action':'RestartAllContainers','exitCodes':{'operator':'In','values':[143]}}]},"
+              "{'name':'b','image':'i','restartPolicy':'Never'}]}}");
+    shut_down("Terminated", "s0 a=run b=run", "s0 a=exit:143 b=exit");
+    assert_true(record_withdraw_shutdown(scene.record, scene.pod));
+    scene_see("s1 +images", 5000);
+    assert_string_equal(scene_plan(5000), "container.create a, container.create b");
 }
 
 FACT(an_end_that_the_server_has_received_is_final)
