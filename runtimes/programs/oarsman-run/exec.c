@@ -18,6 +18,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/proc.h"
+#include "base/sanitizer.h"
 #include "base/str.h"
 #include "run.h"
 
@@ -147,6 +148,15 @@ static int close_if_inherited(int dir_fd, const char *name, void *user)
 }
 
 static pid_t command_pid;
+
+#if ADDRESS_SANITIZED
+/* The leak check at exit would start a process in the container's PID namespace, and spin if that one is killed. */
+int __lsan_is_turned_off(void);
+int __lsan_is_turned_off(void)
+{
+    return command_pid != 0;
+}
+#endif
 
 static void forward_to_command(int signum)
 {
