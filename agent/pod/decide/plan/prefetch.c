@@ -161,11 +161,12 @@ static void plan_one_prefetch(struct prefetch_planner *pp, const struct image_wa
 /* An image that an earlier container names is left to that container, and to its prefetch. */
 static void plan_container_prefetches(struct prefetch_planner *pp, const struct k8s_container *spec, bool is_waiting)
 {
-    struct image_want want;
+    size_t volumes_len;
+    AUTO(free) const struct k8s_volume **volumes = container_image_volumes(pp->p->pod, spec, &volumes_len);
 
-    for (size_t i = 0; i < PREFETCHES_MAX && map_len(&pp->visited) < PREFETCHES_MAX; i++) {
-        if (!container_image_at(pp->p->pod, spec, i, &want))
-            return;
+    for (size_t i = 0; i <= volumes_len && map_len(&pp->visited) < PREFETCHES_MAX; i++) {
+        const struct image_want want = i == 0 ? image_of_container(spec) : image_of_volume(volumes[i - 1]);
+
         if (str_empty(want.image) || map_get(&pp->visited, want.image))
             continue;
         (void)map_put(&pp->visited, want.image, pp);

@@ -184,20 +184,28 @@ const struct k8s_volume **container_image_volumes(const struct k8s_pod *pod, con
     return volumes;
 }
 
+struct image_want image_of_container(const struct k8s_container *c)
+{
+    return (struct image_want){ str_or(c->image, ""), c->image_pull_policy, NULL };
+}
+
+struct image_want image_of_volume(const struct k8s_volume *v)
+{
+    return (struct image_want){ str_or(v->image->reference, ""), v->image->pull_policy, v->name };
+}
+
 bool container_image_at(const struct k8s_pod *pod, const struct k8s_container *c, size_t i, struct image_want *ret)
 {
     size_t len;
 
-    *ret = (struct image_want){ str_or(c->image, ""), c->image_pull_policy, NULL };
+    *ret = image_of_container(c);
     if (i == 0)
         return true;
     AUTO(free) const struct k8s_volume **volumes = container_image_volumes(pod, c, &len);
 
     if (i > len)
         return false;
-    const struct k8s_volume *v = volumes[i - 1];
-
-    *ret = (struct image_want){ str_or(v->image->reference, ""), v->image->pull_policy, v->name };
+    *ret = image_of_volume(volumes[i - 1]);
     return true;
 }
 

@@ -77,6 +77,8 @@ struct image_want {
     const char *image, *pull_policy;
     const char *volume; /* NULL: the container's own */
 };
+struct image_want image_of_container(const struct k8s_container *c);
+struct image_want image_of_volume(const struct k8s_volume *v); /* v must be an image volume. */
 bool container_image_at(const struct k8s_pod *pod, const struct k8s_container *c, size_t i, struct image_want *ret);
 /* Those image volumes, each once and in the pod's order. The caller frees the array. */
 const struct k8s_volume **container_image_volumes(const struct k8s_pod *pod, const struct k8s_container *c,
