@@ -318,7 +318,7 @@ void csi_volume_on_outcome(const struct csi_operation *op)
         log_warn("csi", "unmounted a volume whose driver is unknown", "path=" LOG_Q, LOG_QUOTE(m->record.path));
     if (op->err.code && op->target && op->action.op != CSI_GET_STATS && m->path.state == CSI_MOUNTED)
         report_failed_refresh(op);
-    if (!op->err.code && op->action.op == CSI_PUBLISH)
+    if (!op->err.code && op->target && op->action.op == CSI_PUBLISH)
         count_publication(op);
     const bool was_set_up_alone = op->target && m->path.goal == CSI_SET_UP && m->owner->goal == CSI_KEEP;
     csi_apply_outcome(&v->state, &op->action, &outcome);

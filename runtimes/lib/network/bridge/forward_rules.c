@@ -184,7 +184,7 @@ static bool is_marked_rule(const char *rule, const char *bridge)
 /* Versions of iptables print matches differently, so rules are told apart by their interfaces and the match's name. */
 static char *key_of_rule(const char *rule)
 {
-    const char *matches = str_has_prefix(rule, "-m ") ? rule : strstr(rule, " -m ");
+    const char *matches = str_has_prefix(rule, "-m ") ? NULL : strstr(rule, " -m ");
     const int interfaces_len = matches ? (int)(matches - rule) : 0;
 
     return xasprintf("%.*s%s", interfaces_len, rule, strstr(rule, "-m connmark ") ? " transit" : "");
