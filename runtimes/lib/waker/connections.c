@@ -4,6 +4,7 @@
  * of events, a response that the pod owes, or a timeout that its server must apply. See sock_diag(7).
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/inet_diag.h>
 #include <linux/rtnetlink.h>
 #include <netinet/in.h>
@@ -11,10 +12,12 @@
 #include <stddef.h>
 #include <sys/socket.h>
 
+#include "base/file.h"
 #include "base/mem.h"
+#include "base/str.h"
 #include "waker_private.h"
 
-enum { DUMP_BYTES = 8192 };
+enum { DUMP_BYTES = 8192, DEFAULT_FIRST_EPHEMERAL = 32768 };
 /* A server gets extra time to close an unused connection. If its timer expires during the freeze instead, it may close
  * the connection after the thaw, before it reads the request that has caused the thaw. */
 enum { SILENCE_IDLE_TIMES = 2 };
@@ -115,7 +118,7 @@ static bool listeners_add(const struct connection *c, void *user)
 {
     struct listeners *l = user;
 
-    if (c->port < EPHEMERAL_PORT_MIN || listeners_contain(l, c->port))
+    if (c->port < l->first_ephemeral || listeners_contain(l, c->port))
         return false;
     if (l->len == LIMIT_LISTENERS)
         return true;
@@ -123,9 +126,23 @@ static bool listeners_add(const struct connection *c, void *user)
     return false;
 }
 
+/* A pod can change the range with a sysctl. The file shows that of the reader's network namespace. */
+static uint16_t listeners_read_first_ephemeral(void)
+{
+    AUTO(buf_done) struct buf range = BUF_INIT(64);
+    int64_t port;
+
+    if (file_read(AT_FDCWD, "/proc/sys/net/ipv4/ip_local_port_range", &range, NULL) < 0)
+        return DEFAULT_FIRST_EPHEMERAL;
+    AUTO(free) char *first = xstrndup(buf_str(&range), strcspn(buf_str(&range), " \t"));
+    return str_to_i64(first, 1, UINT16_MAX, &port) == 0 ? (uint16_t)port : DEFAULT_FIRST_EPHEMERAL;
+}
+
 bool listeners_have(struct listeners *l, uint16_t port)
 {
-    if (port < EPHEMERAL_PORT_MIN)
+    if (!l->first_ephemeral)
+        l->first_ephemeral = listeners_read_first_ephemeral();
+    if (port < l->first_ephemeral)
         return true;
     if (!l->are_read) {
         l->are_read = true;

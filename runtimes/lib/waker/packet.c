@@ -5,9 +5,11 @@
  * Anybody can send these bytes. A wrong result loses no request: any packet thaws a frozen pod.
  */
 #include <netinet/in.h>
+#include <strings.h>
 #include <sys/param.h>
 
 #include "base/cidr.h"
+#include "base/mem.h"
 #include "rt/runtime.h"
 #include "waker_private.h"
 
@@ -78,6 +80,33 @@ static bool payload_has_prefix(const uint8_t *payload, size_t len, const char *p
     return len >= strlen(prefix) && memcmp(payload, prefix, strlen(prefix)) == 0;
 }
 
+static bool user_agent_is_monitor(const uint8_t *value, size_t len)
+{
+    static const char *const monitors[] = {
+        /* Scrapers */
+        "Prometheus/", "vm_promscrape", "vmagent", "Alloy/", "GrafanaAgent/", "Datadog Agent/",
+        /* The checks of load balancers and of uptime monitors */
+        "ELB-HealthChecker/", "GoogleHC/", "Envoy/HC", "Consul Health Check", "kube-probe/", "Blackbox Exporter/",
+        "Blackbox-Exporter/", "Uptime-Kuma/", "Gatus/"
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(monitors); i++)
+        if (payload_has_prefix(value, len, monitors[i]))
+            return true;
+    return false;
+}
+
+static bool request_is_from_monitor(const uint8_t *payload, size_t len)
+{
+    static const char header[] = "\nUser-Agent: ";
+    const size_t header_len = strlen(header);
+
+    for (size_t at = 0; at + header_len <= len; at++)
+        if (payload[at] == '\n' && strncasecmp((const char *)payload + at, header, header_len) == 0)
+            return user_agent_is_monitor(payload + at + header_len, len - at - header_len);
+    return false;
+}
+
 static bool monitoring_has_request(const struct rt_monitoring *m, const uint8_t *payload, size_t len)
 {
     size_t start;
@@ -98,7 +127,7 @@ static bool monitoring_has_request(const struct rt_monitoring *m, const uint8_t 
         if (payload[end] == ' ' || payload[end] == '?')
             return true;
     }
-    return false;
+    return request_is_from_monitor(payload, len);
 }
 
 /* A balancer's check opens and closes a connection, but sends no data. */
@@ -132,6 +161,6 @@ enum packet_kind packet_classify(const uint8_t *data, size_t len, const struct r
         return PACKET_BACKGROUND;
     if (p.protocol == IPPROTO_TCP)
         return packet_classify_tcp(&p, monitoring);
-    const bool is_dns_reply = packet_read_u16(p.body) == DNS_PORT && ret_flow->port >= EPHEMERAL_PORT_MIN;
+    const bool is_dns_reply = packet_read_u16(p.body) == DNS_PORT && ret_flow->port >= IPPORT_RESERVED;
     return is_dns_reply ? PACKET_BACKGROUND : PACKET_REQUEST;
 }

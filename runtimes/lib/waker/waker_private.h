@@ -39,8 +39,7 @@ enum { PROBE_HOPS_MAX = 3 }; /* Some CNI plugins route between the node and its 
 unsigned short traffic_filter(bool is_asleep, bool is_loopback, struct sock_filter ret[TRAFFIC_FILTER_MAX]);
 
 /* ---- packet.c. Pure. ---- */
-enum { PACKET_HEAD_BYTES = 192 }; /* The filter passes on this much of a packet. */
-enum { EPHEMERAL_PORT_MIN = 32768 };
+enum { PACKET_HEAD_BYTES = 512 }; /* The filter passes on this much of a packet. */
 enum packet_kind {
     PACKET_BACKGROUND,
     PACKET_REQUEST,
@@ -52,7 +51,8 @@ enum packet_kind packet_classify(const uint8_t *data, size_t len, const struct r
 
 /* ---- connections.c ---- */
 enum { LIMIT_LISTENERS = 32 };
-struct listeners { /* the TCP ports from EPHEMERAL_PORT_MIN upwards on which the pod listens; all zero at first */
+struct listeners { /* the TCP ports from first_ephemeral upwards on which the pod listens; all zero at first */
+    uint16_t first_ephemeral; /* The pod's outgoing connections have no lower port. */
     uint16_t ports[LIMIT_LISTENERS];
     size_t len;
     bool are_read, are_incomplete;

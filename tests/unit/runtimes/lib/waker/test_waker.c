@@ -90,6 +90,11 @@ static const struct request_case {
     { "longer path", "GET /metrics/mine HTTP/1.1", PACKET_REQUEST_IF_LISTENING, .port = 80 },
     { "path that is cut off", "GET /metrics", PACKET_REQUEST_IF_LISTENING, .port = 80 },
     { "other method", "POST /metrics HTTP/1.1", PACKET_REQUEST_IF_LISTENING, .port = 80 },
+    { "scraper", "GET /a HTTP/1.1\r\nHost: a\r\nUser-Agent: Prometheus/3.5\r\n", PACKET_BACKGROUND, .port = 80 },
+    { "balancer", "GET / HTTP/1.1\r\nuser-agent: Envoy/HC\r\n", PACKET_BACKGROUND, .port = 80 },
+    { "browser", "GET / HTTP/1.1\r\nUser-Agent: Mozilla/5.0\r\n", PACKET_REQUEST_IF_LISTENING, .port = 80 },
+    { "alert", "POST / HTTP/1.1\r\nUser-Agent: Prometheus/3.5\r\n", PACKET_REQUEST_IF_LISTENING, .port = 80 },
+    { "agent that is cut off", "GET / HTTP/1.1\r\nUser-Agent: Prom", PACKET_REQUEST_IF_LISTENING, .port = 80 },
     { "HAProxy", "OPTIONS / HTTP/1.0", PACKET_BACKGROUND, .port = 80 },
     { "listed source", "hello", PACKET_BACKGROUND, .port = 80, .source = 0x83 },
     { "another pod's probe", "hello", PACKET_BACKGROUND, .port = 80, .ttl = RT_PROBE_TTL - 1 },
@@ -129,6 +134,15 @@ FACT(monitoring_is_not_a_request)
         check_request(&request_cases[i], false);
         check_request(&request_cases[i], true);
     }
+}
+
+FACT(a_pod_with_low_ephemeral_ports_does_not_listen_on_all_of_them)
+{
+    struct listeners l = { .first_ephemeral = 1024, .ports = { 8080 }, .len = 1, .are_read = true };
+
+    assert_true(listeners_have(&l, 80));
+    assert_true(listeners_have(&l, 8080));
+    assert_false(listeners_have(&l, 8081));
 }
 
 FACT(connections_prevent_a_trim_or_a_freeze)
