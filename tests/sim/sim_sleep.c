@@ -7,6 +7,7 @@
 #include "base/str.h"
 #include "decide/sleep.h"
 #include "k8s/runtime_class.h"
+#include "pod/pinning.h"
 #include "story.h"
 #include "world_private.h"
 
@@ -600,6 +601,78 @@ FACT(a_lack_of_memory_ends_the_idle_time_early)
     balance_with(50);
     assert_true(sleeps_after(1000));
     assert_false(is_frozen_after(60000));
+}
+
+/* ---- The offer of a node with one CPU ---- */
+
+static void overcommit_one_cpu(void)
+{
+    static struct k8s_resource items[3];
+    static const struct k8s_resource_list allocatable = { items, ARRAY_LEN(items) };
+
+    items[0] = (struct k8s_resource){ "cpu", k8s_quantity_from_value(1, K8S_DECIMAL_SI) };
+    items[1] = (struct k8s_resource){ "memory", k8s_quantity_from_value(GIB, K8S_BINARY_SI) };
+    items[2] = (struct k8s_resource){ "pods", k8s_quantity_from_value(110, K8S_DECIMAL_SI) };
+    world.settings.node.allocatable = &allocatable;
+    world.settings.overcommit_factor = 4;
+}
+
+/* Returns the offered millicores if they have changed, or else -1. */
+static int64_t new_offer_after(int64_t ms, int64_t swap_free_bytes)
+{
+    const struct pods_memory memory = { .headroom_bytes = GIB, .swap_free_bytes = swap_free_bytes };
+    struct overcommit_amounts offer;
+
+    sim_run_for(world.loop, ms);
+    return pods_update_offer(world.pods, &memory, &offer) ? offer.cpu_milli : -1;
+}
+
+FACT(a_new_agent_offers_nothing_before_it_knows_its_pods_and_their_swap)
+{
+    overcommit_one_cpu();
+    create_pod("20s", "", "");
+    pod.swap_bytes = 80 * MIB;
+    assert_true(is_frozen_after(ASLEEP_BY_MS));
+    restart_agent();
+    assert_int_equal(new_offer_after(0, 0), -1);
+    assert_int_equal(new_offer_after(500, 0), -1);
+    assert_int_equal(new_offer_after(4000, 0), 992);
+    assert_int_equal(new_offer_after(10000, 0), -1);
+}
+
+FACT(a_guaranteed_pod_adds_nothing_on_a_node_that_pins_cpus)
+{
+    static struct pod_pinning pinning;
+
+    overcommit_one_cpu();
+    pod.uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':'server:1',"
+                                   "'resources':{'requests':{'cpu':'1','memory':'1Mi'},"
+                                   "'limits':{'cpu':'1','memory':'1Mi'}}}]}}");
+    annotate("20s");
+    assert_int_equal(new_offer_after(ASLEEP_BY_MS, GIB), -1);
+    assert_int_equal(new_offer_after(4000, GIB), 992);
+    world.providers.pinning = &pinning; /* It has no operations, so the loop must not run. */
+    struct overcommit_amounts offer;
+    assert_true(pods_update_offer(world.pods, &(struct pods_memory){ .swap_free_bytes = GIB }, &offer));
+    world.providers.pinning = NULL;
+    assert_int_equal(offer.cpu_milli, 0);
+}
+
+FACT(a_new_agent_admits_a_pod_into_the_room_of_one_that_sleeps_by_its_runtime_class)
+{
+    const struct json_pair after = { SLEEP_ANNOTATION, "20s" };
+    const struct k8s_runtime_class class = { .metadata = { .name = "idle", .annotations = { &after, 1 } } };
+
+    overcommit_one_cpu();
+    assert_int_equal(k8s_object_new(&k8s_runtime_class_type, &class, NULL, &world.runtime_class, NULL), 0);
+    create_pod(NULL, "'runtimeClassName':'idle',", "");
+    assert_true(sleeps_after(ASLEEP_BY_MS));
+    world_kill_agent(&world);
+    const char *next = world_create(&world, "{'metadata':{'name':'next'},'spec':{'containers':[{'name':'c',"
+                                            "'image':'server:1','resources':{'requests':{'cpu':'500m'}}}]}}");
+    world_start_agent(&world);
+    sim_run_for(world.loop, 5000);
+    assert_string_equal(world_phase(&world, next), "Running");
 }
 
 /* Half of the changes come while a call of the runtime is under way at the end of the idle time. */

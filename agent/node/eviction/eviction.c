@@ -224,7 +224,7 @@ static void attempt_finish(struct eviction *e, struct attempt *a, const struct m
             continue;
         if (!pod.sandbox_id && used <= 0) /* A pod without a sandbox may hold nothing. */
             continue;
-        candidates[len++] = (struct candidate){ pod.allocated, measured };
+        candidates[len++] = (struct candidate){ pod.allocated, measured, pod.sleep.is_overcommitted };
         if (used < 0)
             complete = false;
     }

@@ -73,15 +73,17 @@ static int64_t ranking_request(const struct k8s_pod *pod, enum eviction_resource
 
 /* Ranks are compared key by key, and the pod with the smallest rank is evicted. */
 struct rank {
-    int64_t keys[4];
+    int64_t keys[5];
 };
 
 static struct rank candidate_rank(const struct shortage *s, const struct candidate *c)
 {
     const int64_t used = policy_usage(s, c->usage), request = ranking_request(c->pod, s->resource);
     const bool known = used >= 0, within_request = known && s->resource != RESOURCE_PIDS && used <= request;
+    const bool is_backed = within_request && !(s->resource == RESOURCE_MEMORY && c->is_overcommitted);
+    const int64_t slack = request - (known ? used : 0);
 
-    return (struct rank){ { within_request, c->pod->spec.priority.value, known, request - (known ? used : 0) } };
+    return (struct rank){ { within_request, is_backed, c->pod->spec.priority.value, known, slack } };
 }
 
 static bool rank_precedes(const struct rank *a, const struct rank *b)

@@ -47,6 +47,7 @@ struct pod_usage {
 struct candidate {
     const struct k8s_pod *pod;
     const struct pod_usage *usage; /* NULL if the pod could not be measured */
+    bool is_overcommitted;         /* It may sleep, so no real memory backs its request. */
 };
 
 /* Returns the pod's usage of the resource that is short, or -1 if it is unknown. */
@@ -54,7 +55,8 @@ int64_t policy_usage(const struct shortage *s, const struct pod_usage *usage);
 /*
  * Returns the pod to evict, or NULL if all are critical. Pods that exceed their request come first, then those of lower
  * priority, then those with the larger excess. Requests play no part for PIDs and inodes. A pod whose usage is unknown
- * is taken to exceed its request by more than any other.
+ * is taken to exceed its request by more than any other. Among the pods within their memory request, those that are
+ * overcommitted come first.
  */
 const struct candidate *policy_choose_victim(const struct shortage *s, const struct candidate *pods, size_t len);
 /* Returns the kubelet's message for the pod's status and event, and the event's annotations, both in the arena. */

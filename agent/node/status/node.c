@@ -408,6 +408,7 @@ const struct k8s_node *node_latest_object(const struct node *n)
 
 void node_set_offer(struct node *n, int64_t cpu_milli, int64_t memory_bytes)
 {
+    n->has_offer = true;
     n->offered_cpu_milli = cpu_milli;
     n->offered_memory_bytes = memory_bytes;
     node_status_soon(n);

@@ -37,6 +37,11 @@ void node_resources(const struct machine_facts *facts, const struct config *conf
 struct k8s_resource_list node_with_offer(const struct k8s_resource_list *list, int64_t cpu_milli, int64_t memory_bytes,
                                          struct arena *arena);
 
+/* Returns a copy of real with as much CPU and memory as stored has, if that is within the factor. */
+struct k8s_resource_list node_with_stored_offer(const struct k8s_resource_list *real,
+                                                const struct k8s_resource_list *stored, int64_t factor,
+                                                struct arena *arena);
+
 /* The list with what device plugins say of their resources, capacity or allocatable; those that have gone are left
  * out. */
 struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list, const struct device_resource *devices,
@@ -224,8 +229,9 @@ struct node {
     struct arena *status_arena;
     struct k8s_node_status status; /* as sent or about to be sent last; parts lie in status_arena and in status_of */
     struct k8s_object *status_of;
-    int64_t offered_cpu_milli, offered_memory_bytes; /* See node_set_offer(). */
-    struct k8s_resource_list real_allocatable;       /* that of status without the offer, in the same arena */
+    bool has_offer; /* See node_set_offer(). */
+    int64_t offered_cpu_milli, offered_memory_bytes;
+    struct k8s_resource_list real_allocatable; /* that of status without the offer, in the same arena */
     struct arena *allocatable_arena;
     struct k8s_resource_list allocatable;
     struct node_listing *listing; /* NULL: none is under way */

@@ -108,7 +108,13 @@ static struct k8s_resource_list status_compute(const struct node *n, const struc
     if (n->opts.volumes_in_use)
         fill_in_use(n, arena, ret);
     const struct k8s_resource_list real = ret->allocatable;
-    ret->allocatable = node_with_offer(&real, n->offered_cpu_milli, n->offered_memory_bytes, arena);
+    const int64_t factor = n->config->pod_sleep_overcommit;
+
+    /* If the offer ended with each restart, the scheduler could preempt most pods to make room for one. */
+    if (factor > 1 && !n->has_offer && str_eq(before->node_info.boot_id, n->facts->boot_id))
+        ret->allocatable = node_with_stored_offer(&real, &before->allocatable, factor, arena);
+    else
+        ret->allocatable = node_with_offer(&real, n->offered_cpu_milli, n->offered_memory_bytes, arena);
     return real;
 }
 

@@ -166,6 +166,28 @@ struct k8s_resource_list node_with_offer(const struct k8s_resource_list *list, i
     return (struct k8s_resource_list){ .items = items, .len = list->len };
 }
 
+static int64_t stored_offer_milli(const struct k8s_resource_list *real, const struct k8s_resource_list *stored,
+                                  const char *name, int64_t factor)
+{
+    const struct k8s_quantity *actual = k8s_resource_list_get(real, name), *shown = k8s_resource_list_get(stored, name);
+
+    if (!actual || !shown)
+        return 0;
+    const int64_t real_milli = k8s_quantity_milli(actual), shown_milli = k8s_quantity_milli(shown);
+
+    if (shown_milli <= real_milli || (shown_milli - 1) / factor >= real_milli)
+        return 0;
+    return shown_milli - real_milli;
+}
+
+struct k8s_resource_list node_with_stored_offer(const struct k8s_resource_list *real,
+                                                const struct k8s_resource_list *stored, int64_t factor,
+                                                struct arena *arena)
+{
+    return node_with_offer(real, stored_offer_milli(real, stored, "cpu", factor),
+                           stored_offer_milli(real, stored, "memory", factor) / 1000, arena);
+}
+
 struct k8s_resource_list node_with_devices(const struct k8s_resource_list *list, const struct device_resource *devices,
                                            size_t devices_len, bool allocatable, struct arena *arena)
 {

@@ -4,22 +4,29 @@
 
 #include "base/clock.h"
 #include "decide/ledger.h"
+#include "decide/resources.h"
 #include "sleep_private.h"
 #include "worker/qos_cgroups.h"
 
 enum { BURSTABLE_MIN_DIVISOR = 10 };
+enum { FIRST_OFFER_DELAY_S = 3 }; /* By then, a new agent has examined its pods and their RuntimeClasses. */
 
-/* The whole request is read only once the pod has a sandbox. Until then, only its own annotation counts. */
+/* The whole request is read only once the pod has a sandbox. Until then, its own annotation counts, or else the
+ * condition that an earlier agent has given it. */
 bool worker_is_overcommitted(const struct pod_worker *w)
 {
     const struct k8s_pod *pod = worker_pod(w);
 
     if (w->pods->settings->overcommit_factor <= 1 || !pod || pod_is_critical(pod))
         return false;
+    if (w->pods->providers->pinning && pod_qos(pod) == QOS_GUARANTEED)
+        return false; /* It keeps its exclusive CPUs and memory while it sleeps. */
     if (w->sleep && (w->sleep_request_is_read || w->sleep->request.after_ms > 0))
         return w->sleep->request.after_ms > 0;
     if (w->sleep_request_is_read || pod->spec.host_network)
         return false;
+    if (!json_map_get(&pod->metadata.annotations, SLEEP_ANNOTATION))
+        return pod_record_condition(w->record, SLEEP_CONDITION) != NULL;
     return sleep_after_ms(&pod->metadata, NULL, NULL) > 0;
 }
 
@@ -66,6 +73,15 @@ static void overcommit_limit_burstable(struct pods *p, int64_t real_milli, int64
         qos_cgroups_update(p);
 }
 
+static bool pods_are_examined(struct pods *p, int64_t now_boot_ns)
+{
+    if (!p->sources_ready)
+        return false;
+    if (!p->first_offer_boot_ns)
+        p->first_offer_boot_ns = now_boot_ns + FIRST_OFFER_DELAY_S * NS_PER_S;
+    return now_boot_ns >= p->first_offer_boot_ns;
+}
+
 bool pods_update_offer(struct pods *p, const struct pods_memory *memory, struct overcommit_amounts *ret)
 {
     const struct k8s_resource_list *allocatable = p->settings->node.allocatable;
@@ -96,10 +112,13 @@ bool pods_update_offer(struct pods *p, const struct pods_memory *memory, struct 
         overcommit_add(&sums, &pod, &node);
     }
     overcommit_limit_burstable(p, node.allocatable.cpu_milli, requested_milli);
-    if (!overcommit_update(&p->offer, &sums, &node))
+    if (!pods_are_examined(p, node.now_boot_ns))
         return false;
+    const bool has_changed = overcommit_update(&p->offer, &sums, &node);
+    const bool is_first = !TAKE(p->has_offered, true);
+
     *ret = p->offer.amounts;
-    return true;
+    return has_changed || is_first;
 }
 
 void pods_on_memory_check(struct pods *p, pods_memory_check_fn fn, void *user)

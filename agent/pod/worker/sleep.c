@@ -437,6 +437,10 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
     };
 
     sleep_note_state(&s->history, is_frozen, now->boot_ns);
+    if (s->history.asleep_boot_ns && !s->measured_boot_ns) { /* It has fallen asleep under an earlier agent. */
+        sleep_measure_memory(w);
+        s->memory_asleep = s->memory;
+    }
     if (in.must_be_awake)
         sleep_note_activity(&s->history, SLEEP_BY_OPERATION, clock_boot_ns());
     sleep_count_wakeups(s);
@@ -471,6 +475,7 @@ struct pod_sleep_view worker_sleep_view(const struct pod_worker *w)
     return (struct pod_sleep_view){
         .may_sleep = s->request.after_ms > 0 || is_asleep,
         .is_asleep = is_asleep,
+        .is_overcommitted = worker_is_overcommitted(w),
         .frozen_boot_ns = s->history.frozen_boot_ns,
         .slept_ns = sleep_total_ns(&s->history, clock_boot_ns()),
         .saved_bytes = is_asleep ? saved_bytes : 0,

@@ -85,7 +85,8 @@ struct pods_balance {
 /* Lets waiting pods start and stop as far as they fit, and trims idle ones if memory is low. Pods wait only while
  * pods_on_memory_check() has a callback. */
 struct pods_balance pods_balance_memory(struct pods *p, const struct pods_memory *memory);
-/* Returns true, and the new amounts, if the node's offer beyond its allocatable resources has changed. */
+/* Returns true, and the new amounts, if the node's offer beyond its allocatable resources has changed, or is known for
+ * the first time. */
 bool pods_update_offer(struct pods *p, const struct pods_memory *memory, struct overcommit_amounts *ret);
 
 /* ---- Callbacks. Each may be NULL. ---- */
@@ -119,6 +120,7 @@ void pods_on_changed(struct pods *p, pods_reconciled_fn fn, void *user);
 
 struct pod_sleep_view {
     bool may_sleep, is_asleep;
+    bool is_overcommitted;  /* No real resources back its requests. */
     int64_t frozen_boot_ns; /* since when it is frozen; 0 if it runs */
     int64_t saved_bytes;    /* by the current sleep */
     int64_t slept_ns;       /* These two count from the agent's start. */

@@ -61,7 +61,8 @@ DEFINE_CLEANUP(struct node *, node_free)
 
 /* For a change of what the status contains (health, images, handlers): it is computed again at once. */
 void node_status_soon(struct node *n);
-/* The status shows that much more allocatable CPU and memory. node_allocatable() does not. */
+/* The status shows that much more allocatable CPU and memory. node_allocatable() does not. Until the first call, the
+ * offer of an earlier agent in the same boot stays. */
 void node_set_offer(struct node *n, int64_t cpu_milli, int64_t memory_bytes);
 void node_set_shutdown(struct node *n, bool shuts_down); /* It is not ready during a shutdown. */
 /* Returns whether the API server has the current status, as far as it stores it. */

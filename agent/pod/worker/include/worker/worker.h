@@ -158,8 +158,10 @@ struct pods {
     struct list dirty;             /* the pods that need a pass */
     struct map quarantined;        /* by UID; see manager/quarantine.c */
     struct map asleep_by_address;  /* sleep.c */
-    struct overcommit_offer offer; /* overcommit.c */
-    int64_t turn_boot_ns;          /* wake_budget.c: the last turn, or 0 */
+    struct overcommit_offer offer; /* This and the next two belong to overcommit.c. */
+    int64_t first_offer_boot_ns;
+    bool has_offered;
+    int64_t turn_boot_ns; /* wake_budget.c: the last turn, or 0 */
     uint64_t last_reservation;
     struct loop_defer round;
     struct list detached_tasks; /* those whose worker has been freed */

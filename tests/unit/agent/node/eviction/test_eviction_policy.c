@@ -30,6 +30,11 @@ FACT(pods_are_ranked_by_request_priority_and_usage)
         { RESOURCE_MEMORY, "low", { { "high", "'priority':5," PLAIN, 900 }, { "low", "'priority':-4," PLAIN, 1 } } },
         { RESOURCE_MEMORY, "most", { { "large", MEMORY("800"), 900 }, { "most", PLAIN, 200 }, { "few", PLAIN, 101 } } },
         { RESOURCE_MEMORY, "closest", { { "far", MEMORY("900"), 500 }, { "closest", MEMORY("100"), 90 } } },
+        /* A pod called "sleeper" is overcommitted. */
+        { RESOURCE_MEMORY,
+          "sleeper",
+          { { "closest", MEMORY("100"), 99 }, { "sleeper", "'priority':1," MEMORY("900"), 500 } } },
+        { RESOURCE_MEMORY, "above", { { "sleeper", MEMORY("900"), 900 }, { "above", MEMORY("10"), 11 } } },
         /* The overhead adds to a request, but is not a request by itself. */
         { RESOURCE_MEMORY,
           "bare",
@@ -78,7 +83,7 @@ FACT(pods_are_ranked_by_request_priority_and_usage)
             usage[len] = (struct pod_usage){
                 .complete = used != UNKNOWN, .working_set_bytes = used, .pids = used, .hosts = { NULL, used, used }
             };
-            candidates[len] = (struct candidate){ POD(objects[len]), &usage[len] };
+            candidates[len] = (struct candidate){ POD(objects[len]), &usage[len], str_eq(name, "sleeper") };
         }
         const struct candidate *victim = policy_choose_victim(&shortage, candidates, len);
         if (!str_eq(victim ? victim->pod->metadata.name : NULL, cases[i].victim))
@@ -154,7 +159,7 @@ FACT(messages_and_annotations_are_the_kubelets)
         struct json_map annotations;
 
         scene_use("{'metadata':{'name':'p'},'spec':{%s}}", cases[i].spec);
-        const struct candidate victim = { scene.pod, cases[i].usage };
+        const struct candidate victim = { .pod = scene.pod, .usage = cases[i].usage };
         assert_string_equal(
             policy_message(&shortage, &victim, scene.arena, &annotations),
             arena_printf(scene.arena,

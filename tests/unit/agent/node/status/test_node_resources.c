@@ -138,3 +138,21 @@ FACT(pods_are_limited_by_node_and_by_cpu)
             fail_msg("%s is not in %s", wanted, all);
     }
 }
+
+FACT(a_stored_offer_stays_if_it_is_within_the_factor)
+{
+    const struct k8s_resource real[] = { { "cpu", k8s_quantity_from_value(2, K8S_DECIMAL_SI) },
+                                         { "memory", k8s_quantity_from_value(1 << 30, K8S_BINARY_SI) } };
+    const struct k8s_resource stored[] = { { "cpu", k8s_quantity_from_milli(6500, K8S_DECIMAL_SI) },
+                                           { "memory", k8s_quantity_from_value(3ll << 30, K8S_BINARY_SI) } };
+    static const char *const expected[] = { [2] = "cpu=2 memory=1Gi ", "cpu=2 memory=3Gi ", "cpu=6500m memory=3Gi " };
+    AUTO(arena_unref) struct arena *arena = arena_new(100000);
+
+    for (int64_t factor = 2; factor <= 4; factor++) {
+        const struct k8s_resource_list list = node_with_stored_offer(
+            &(struct k8s_resource_list){ real, 2 }, &(struct k8s_resource_list){ stored, 2 }, factor, arena);
+        AUTO(free) char *shown = text(&list);
+
+        assert_string_equal(shown, expected[factor]);
+    }
+}
