@@ -183,6 +183,5 @@ def manifest(name: str, chart: Chart, node: str, data: pathlib.Path, sleep_after
     directory = {"path": str(data / name), "type": "DirectoryOrCreate"}
     return {"metadata": {"name": name, "annotations": annotations},
             "spec": {"nodeSelector": {"kubernetes.io/hostname": node}, "tolerations": [{"operator": "Exists"}],
-                     "terminationGracePeriodSeconds": 120, "automountServiceAccountToken": False,
-                     "containers": containers,
+                     "automountServiceAccountToken": False, "containers": containers,
                      "volumes": [{"name": "data", "hostPath": directory}]}}
