@@ -44,6 +44,7 @@ struct fake_sandbox {
     struct rt_monitoring monitoring;
     bool is_observed;
     bool has_connection;
+    bool awaits_user;
 };
 
 struct fake_container {

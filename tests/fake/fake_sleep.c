@@ -28,6 +28,8 @@ void rt_fake_traffic(struct rt_fake *f, const char *sandbox_id, const char *sour
     if (!is_monitoring) {
         s->activity.flows[0] = (struct ip_endpoint){ ip_address_parse(source), port };
         s->activity.flows_len = 1;
+        if (TAKE(s->awaits_user, false))
+            fake_event_push(f, RT_EVENT_SANDBOX_VISITED, s->view.id, NULL);
     }
     fake_sandbox_wake(f, sandbox_id, "traffic");
 }
@@ -79,8 +81,10 @@ static int fake_apply_sleep(struct fake_op *op, const void **ret_result, struct 
         return err->code;
     if (!s->is_observed || (s->activity.flows_len > 0 && mode == RT_SLEEP_TRIM))
         return err_set(err, -EBUSY, "the pod is not idle");
-    if (mode < RT_SLEEP_FREEZE)
+    if (mode < RT_SLEEP_FREEZE) {
+        s->awaits_user = true;
         return 0;
+    }
     if (s->activity.had_packets)
         return err_set(err, -EBUSY, "traffic has arrived");
     if (s->has_connection && mode == RT_SLEEP_FREEZE)

@@ -385,6 +385,17 @@ FACT(a_pod_with_an_open_connection_sleeps_and_is_probed_but_is_frozen_only_on_re
     assert_true(sleeps_after(ASLEEP_BY_MS));
 }
 
+FACT(a_request_ends_the_sleep_of_a_running_pod_at_once)
+{
+    create_pod("20s", "", "");
+    world_annotate(&world, pod.uid, SLEEP_FREEZE_ANNOTATION, "never");
+    for (int i = 0; i < 3; i++) {
+        assert_true(sleeps_after(ASLEEP_BY_MS + 1700));
+        send_traffic();
+        assert_false(sleeps_after(50));
+    }
+}
+
 FACT(a_pod_that_is_meant_to_finish_is_never_frozen)
 {
     create_pod("20s", "'restartPolicy':'OnFailure',", "");

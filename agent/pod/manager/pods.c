@@ -288,6 +288,8 @@ static void pods_on_event(void *user, const struct rt_event *event)
     struct pod_worker *w = worker_get(p, event->pod_uid);
     if (w && event->kind == RT_EVENT_SANDBOX_WOKE)
         worker_note_thaw(w, event->message);
+    if (w && event->kind == RT_EVENT_SANDBOX_VISITED)
+        worker_note_visit(w);
 
     const bool is_unknown_sandbox = !w && event->kind == RT_EVENT_SANDBOX_CHANGED;
     if (!p->is_stopped && (event->kind == RT_EVENT_HEALTH_CHANGED || is_unknown_sandbox)) {

@@ -204,6 +204,12 @@ void worker_note_thaw(struct pod_worker *w, const char *cause)
         sleep_note_activity(h, SLEEP_BY_OPERATION, clock_boot_ns());
 }
 
+void worker_note_visit(struct pod_worker *w)
+{
+    if (w->sleep)
+        w->sleep->history.is_visited = true;
+}
+
 static void sleep_count_wakeups(struct worker_sleep *s)
 {
     static const char *const causes[] = {

@@ -467,7 +467,8 @@ enum rt_event_kind {
     RT_EVENT_SANDBOX_CHANGED,
     RT_EVENT_IMAGES_CHANGED,
     RT_EVENT_HEALTH_CHANGED,
-    RT_EVENT_SANDBOX_WOKE, /* The message is "traffic", "operation" or "fault". */
+    RT_EVENT_SANDBOX_WOKE,    /* The message is "traffic", "operation" or "fault". */
+    RT_EVENT_SANDBOX_VISITED, /* A hint, at most once after each trim, that activity() has a request to report. */
     /* These concern a container that is being created, and their messages are for its user. */
     RT_EVENT_COMPILING,
     RT_EVENT_SETTING_IGNORED,

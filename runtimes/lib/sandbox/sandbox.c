@@ -120,7 +120,7 @@ static void sandbox_unwatch(void *object)
 {
     sandbox_unwatch_pause(object);
     standby_disable(object);
-    sleeper_disconnect(&((struct sandbox *)object)->sleeper);
+    sleeper_done(&((struct sandbox *)object)->sleeper);
 }
 
 /* Packets for one of its addresses go elsewhere. */

@@ -97,6 +97,8 @@ struct sleeper {
     int connection;               /* It is open from that request until the wake-up. */
     struct loop_fd watch;
     struct loop_timer wake_timer;
+    int user_connection; /* It is open from a trim until a user's request. */
+    struct loop_fd user_watch;
 };
 
 struct sandbox {
@@ -207,7 +209,7 @@ void sandbox_notify_plugins(struct rt_operation *o, enum nri_event_type type, rt
 /* ---- sleep.c ---- */
 void sleeper_init(struct sandbox *b);
 void sleeper_adopt(struct sandbox *b);
-void sleeper_disconnect(struct sleeper *sleeper);   /* A sleeping pod sleeps on. */
+void sleeper_done(struct sleeper *sleeper);         /* A sleeping pod sleeps on. */
 struct rt_op *sandbox_once_awake(struct rt_op *op); /* Makes a new operation wake the pod first. Returns op. */
 int sandbox_stop_waker(struct rt_operation *o);     /* Blocking. */
 struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_monitoring *monitoring,

@@ -21,7 +21,7 @@ static int sandbox_call_waker(const struct sandbox *b, enum waker_verb verb, str
 
 /* ---- waking ---- */
 
-void sleeper_disconnect(struct sleeper *sleeper)
+static void sleeper_disconnect(struct sleeper *sleeper)
 {
     loop_timer_stop(&sleeper->wake_timer);
     loop_fd_stop(&sleeper->watch);
@@ -141,6 +141,37 @@ void rt_sandboxes_wake(struct rt_sandboxes *h, const char *id)
         rt_op_cancel(&b->sleeper.request->task.op);
 }
 
+/* ---- the first user after a trim. If a call fails, the next sample finds that user. ---- */
+
+static void sleeper_stop_awaiting_user(struct sleeper *sleeper)
+{
+    loop_fd_stop(&sleeper->user_watch);
+    cleanup_close(&sleeper->user_connection);
+}
+
+static void sleeper_on_user(struct loop_fd *f, int events)
+{
+    struct sandbox *b = container_of(f, struct sandbox, sleeper.user_watch);
+    const struct rt_event event = { .kind = RT_EVENT_SANDBOX_VISITED,
+                                    .pod_uid = b->record.uid,
+                                    .sandbox_id = b->record.id };
+
+    (void)events;
+    sleeper_stop_awaiting_user(&b->sleeper);
+    if (b->s->event_fn)
+        b->s->event_fn(b->s->event_user, &event);
+}
+
+static void sleeper_await_user(struct sandbox *b)
+{
+    struct sleeper *sleeper = &b->sleeper;
+
+    sleeper_stop_awaiting_user(sleeper);
+    sleeper->user_connection = waker_send(b->object.dir, WAKER_AWAIT_USER, 0, NULL);
+    if (sleeper->user_connection >= 0)
+        (void)loop_fd_start(&sleeper->user_watch, sleeper->user_connection, LOOP_READ);
+}
+
 /* ---- falling asleep ---- */
 
 static void sleeper_on_response(struct loop_fd *f, int events)
@@ -150,6 +181,8 @@ static void sleeper_on_response(struct loop_fd *f, int events)
     const int r = waker_receive(sleeper->connection, 0, request ? &request->err : NULL);
 
     (void)events;
+    if (request && r == 0 && sleeper->is_trimming)
+        sleeper_await_user(container_of(sleeper, struct sandbox, sleeper));
     if (request && r == 0 && !sleeper->is_trimming)
         sleeper->is_asleep = true;
     else
@@ -342,7 +375,15 @@ void sleeper_init(struct sandbox *b)
 {
     loop_fd_init(&b->sleeper.watch, b->object.all->loop, "waker", sleeper_on_response);
     loop_timer_init(&b->sleeper.wake_timer, b->object.all->loop, "wake", sleeper_on_wake_timer);
+    loop_fd_init(&b->sleeper.user_watch, b->object.all->loop, "waker's user", sleeper_on_user);
     b->sleeper.connection = -1;
+    b->sleeper.user_connection = -1;
+}
+
+void sleeper_done(struct sleeper *sleeper)
+{
+    sleeper_disconnect(sleeper);
+    sleeper_stop_awaiting_user(sleeper);
 }
 
 void sleeper_adopt(struct sandbox *b)

@@ -39,6 +39,7 @@ struct waker {
     int reclaimer;            /* a pidfd, or -1 */
     int watcher;              /* the connection that waits for the thaw, or -1 */
     int trim_client;          /* the connection that waits for the end of the trim, or -1 */
+    int user_watcher;         /* the connection that waits for a user's request, or -1 */
     bool had_busy_connection; /* The costly check then also runs before a freeze, which would stall the connection. */
     bool has_current_pages;   /* No user has come since the pod's pages were recorded. */
     bool should_prefetch;     /* No prefetch has followed the last reclaim. */
@@ -108,6 +109,7 @@ static void waker_on_packets(struct waker *w)
         waker_wake(w, WAKER_BY_TRAFFIC);
     if (!traffic_collect(&w->traffic))
         return;
+    cleanup_close(&w->user_watcher);
     w->has_current_pages = false;
     if (w->state == WAKER_TRIMMING)
         waker_wake(w, WAKER_BY_TRAFFIC);
@@ -274,6 +276,10 @@ static void waker_serve(struct waker *w)
         if (w->state != WAKER_FROZEN)
             waker_wake(w, WAKER_BY_TRAFFIC);
         break;
+    case WAKER_AWAIT_USER:
+        cleanup_close(&w->user_watcher);
+        w->user_watcher = TAKE_FD(connection);
+        break;
     case WAKER_WAKE:
     case WAKER_QUIT:
         w->quits = request.verb == WAKER_QUIT;
@@ -352,6 +358,7 @@ int waker_main(char **argv)
                        .reclaimer = -1,
                        .watcher = -1,
                        .trim_client = -1,
+                       .user_watcher = -1,
                        .asked_boot_ms = clock_boot_ms() };
     const pid_t child = w.signals < 0 ? -1 : fork();
 

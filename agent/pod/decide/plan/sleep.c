@@ -171,6 +171,7 @@ enum sleep_cause sleep_note_sample(struct sleep_history *h, int64_t after_ms, co
         h->refreeze_boot_ns = 0;
     }
     h->sampled_boot_ns = now_boot_ns;
+    h->is_visited = false;
     h->resident_bytes = sample->resident_bytes;
     if (h->asleep_boot_ns && !h->settled_bytes && now_boot_ns >= h->trimmed_boot_ns + SETTLE_MS * NS_PER_MS)
         h->settled_bytes = MAX(sample->resident_bytes, 1);
@@ -324,7 +325,7 @@ static void sleep_plan_running(const struct sleep_history *h, const struct sleep
     }
     if (in->must_be_awake || !in->after_ms)
         return;
-    if (!h->active_boot_ns) {
+    if (!h->active_boot_ns || h->is_visited) {
         step->act = SLEEP_SAMPLE;
         return;
     }

@@ -61,6 +61,7 @@ struct sleep_history {        /* All zero at first. A time is 0 if the event has
     enum sleep_cause cause;
     bool is_calm; /* The last sample had little CPU usage. */
     bool is_probing;
+    bool is_visited;  /* The runtime has seen a request since the last sample. */
     bool runs_timers; /* The last thaw was for that. */
     bool is_shown;    /* The pod's condition shows the sleep. */
 };

@@ -10,6 +10,7 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
 void worker_pause_probes(const struct pod_worker *w); /* as that step demands; it follows probes_set() */
 void worker_note_probing(struct pod_worker *w, bool is_probing);
 void worker_note_thaw(struct pod_worker *w, const char *cause); /* of RT_EVENT_SANDBOX_WOKE */
+void worker_note_visit(struct pod_worker *w);
 void worker_free_sleep(struct pod_worker *w);
 struct pod_sleep_view worker_sleep_view(const struct pod_worker *w);
 

@@ -28,6 +28,7 @@ enum waker_verb {
     WAKER_TRIM = 8,   /* The response comes at the end of the trim. Closing the connection ends it early. */
     WAKER_TRIM_AGAIN = 9,
     WAKER_TRIM_URGENT = 10,
+    WAKER_AWAIT_USER = 11, /* There is no response. The waker closes the connection when a request arrives. */
 };
 enum waker_cause { WAKER_BY_TRAFFIC, WAKER_BY_OPERATION, WAKER_BY_FAULT };
 
