@@ -35,8 +35,8 @@ PROMETHEUS = "127.0.0.1:19090"
 MIB = 1 << 20
 SHUTDOWN_GRACE_S = 30
 MACHINE_SWAP = {
-    "file": "fallocate -l 4G /srv/swap; chmod 600 /srv/swap; mkswap -q /srv/swap; swapon /srv/swap",
-    "zram": "busybox modprobe zram || :; echo 4G >/sys/block/zram0/disksize; mkswap -q /dev/zram0; swapon /dev/zram0",
+    "file": "fallocate -l {}M /srv/swap; chmod 600 /srv/swap; mkswap -q /srv/swap; swapon /srv/swap",
+    "zram": "busybox modprobe zram || :; echo {}M >/sys/block/zram0/disksize; mkswap -q /dev/zram0; swapon /dev/zram0",
 }
 
 
@@ -105,7 +105,7 @@ class Mix:
     def start_on_machine(self, node: SleepNode, *flags: str) -> None:
         node.tool("start", *flags, NODE_MEMORY=str(self.options.mix_memory), **self.environment)
         if node.kind == "oarsman":
-            node.shell(MACHINE_SWAP[self.options.swap])
+            node.shell(MACHINE_SWAP[self.options.swap].format(self.options.swap_mib))
 
     @contextlib.contextmanager
     def node(self, kind: str, *flags: str) -> Iterator[SleepNode]:
