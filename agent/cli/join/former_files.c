@@ -276,9 +276,9 @@ static void former_apply_registries(struct join *j)
     AUTO(config_done) struct config defaults;
     AUTO(buf_done) struct buf flag = BUF_TEXT;
 
+    config_init(&defaults);
     if (!j->former.registries.first)
         return;
-    config_init(&defaults);
     buf_printf(&flag, "--registry-hosts-dirs=%s", dir);
     for (char **usual = defaults.registry_hosts_dirs; !has_setting(j->line.settings, flag.data) && *usual; usual++)
         buf_printf(&flag, ",%s", *usual);
