@@ -48,6 +48,17 @@ int confine_readonly_path(const char *path, char ret[CONFINE_PATH_BYTES], struct
     return TAKE_FD(tree);
 }
 
+int confine_code_path(const char *path, char ret[CONFINE_PATH_BYTES], struct err *err)
+{
+    struct mount_attr attr = { .attr_clr = MOUNT_ATTR_NOEXEC };
+    const int tree = confine_readonly_path(path, ret, err);
+
+    /* In a user namespace the flag can be locked. The engine then reports that it cannot map the code. */
+    if (tree >= 0)
+        (void)mount_setattr(tree, "", AT_EMPTY_PATH, &attr, sizeof(attr));
+    return tree;
+}
+
 int confine_null_streams(int *ret_mount_fd, struct err *err)
 {
     AUTO(close) int null_fd = -1;

@@ -223,7 +223,7 @@ static int guest_protect_artifacts(struct guest *g, struct err *err)
     for (size_t i = 0; paths && i < g->engine.len; i++) {
         char path[CONFINE_PATH_BYTES];
 
-        if (confine_readonly_path(g->engine.artifacts[i], path, err) < 0)
+        if (confine_code_path(g->engine.artifacts[i], path, err) < 0)
             return err_wrap(err, "load");
         paths[i] = arena_strdup(arena, path);
     }

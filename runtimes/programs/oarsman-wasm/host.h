@@ -112,6 +112,8 @@ int confine_descriptors(const int *keep, size_t keep_len, struct err *err);
  * by that path cannot be changed through /proc/PID/fd or /proc/PID/map_files. The path needs the node's /proc. */
 enum { CONFINE_PATH_BYTES = 32 };
 int confine_readonly_path(const char *path, char ret[CONFINE_PATH_BYTES], struct err *err);
+/* Works like confine_readonly_path(), and allows execution on that one file's mount, even if /var is noexec. */
+int confine_code_path(const char *path, char ret[CONFINE_PATH_BYTES], struct err *err);
 /* Reopens the standard streams that are the node's /dev/null on a read-only mount, so that its owner and mode cannot be
  * changed. The caller must not be in the container's cgroup yet, whose device rules may deny /dev/null.
  * *ret_mount_fd is the descriptor of that mount, or -1 if no stream is /dev/null. */
