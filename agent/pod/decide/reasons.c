@@ -173,6 +173,7 @@ static const struct reason_info reasons[REASON_NR] = {
     WARNING(REASON_VOLUME_ACCESS, "VolumeAccess", "%s"),
     NORMAL(REASON_COMPILING, "Compiling", "%s"),
     WARNING(REASON_IGNORED, "SettingIgnored", "%s"),
+    WARNING(REASON_UNSUPPORTED_IMPORT, "UnsupportedImport", "%s"),
     WARNING(REASON_UNKNOWN_FIELDS, "UnknownField",
             "This version of oarsman does not know these fields, and ignores them: %s"),
     WARNING(REASON_FEATURE, "PodFeatureUnsupported", "Pod requires node features that are not available: %s"),

@@ -305,6 +305,8 @@ static void pods_on_event(void *user, const struct rt_event *event)
         worker_event(w, REASON_COMPILING, event->message);
     else if (event->kind == RT_EVENT_SETTING_IGNORED)
         worker_event(w, REASON_IGNORED, event->message);
+    else if (event->kind == RT_EVENT_UNSUPPORTED_IMPORT)
+        worker_event(w, REASON_UNSUPPORTED_IMPORT, event->message);
     else
         worker_dirty(w);
 }

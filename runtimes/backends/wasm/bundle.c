@@ -43,6 +43,8 @@
 #define PROGRESS_FACTOR   4
 #define TITLE             "org.opencontainers.image.title"
 
+#define STUBBED_TEXT_BYTES 500 /* An event names no further component beyond this length. */
+
 struct wasm_wanted { /* a compiled module that a bundle waits for */
     struct wasm_request *request;
     struct wasm_part *part;       /* of an application; NULL: it is the only one */
@@ -67,6 +69,7 @@ struct wasm_request { /* one bundle in the making */
     struct application_job *loading;
     struct application app; /* of an image that is one */
     struct spin_listen listen;
+    struct buf stubbed; /* has a sentence for each module with imports that trap */
     struct wasm_wanted *wanted;
     size_t wanted_len, missing;
     struct loop_timer progress; /* reports a long compilation */
@@ -84,6 +87,7 @@ static struct wasm_request *wasm_request_free(struct wasm_request *q)
     strv_free(q->args);
     user_ids_done(&q->user);
     free(q->wanted);
+    buf_done(&q->stubbed);
     (void)arena_unref(q->app.arena);
     if (q->detail)
         (void)rt_image_detail_unref(q->detail);
@@ -217,6 +221,7 @@ static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
 
     b->data = NULL;
     q->backend = backend;
+    q->stubbed = (struct buf)BUF_TEXT;
     q->bundle = b;
     q->detail = rt_images_get(backend->images, str_or(b->config->image_id, ""));
     if (!q->detail)
@@ -272,6 +277,11 @@ static void apply_guest_settings(struct wasm_request *q)
 
         rt_bundle_report(q->bundle, RT_EVENT_SETTING_IGNORED, message);
     }
+    if (r == 0 && q->stubbed.len > 0) {
+        AUTO(free) char *message = xasprintf("Container %s:%s", in.config->name, buf_str(&q->stubbed));
+
+        rt_bundle_report(q->bundle, RT_EVENT_UNSUPPORTED_IMPORT, message);
+    }
     q->ready(q->bundle, r < 0 ? &err : NULL);
 }
 
@@ -303,6 +313,20 @@ static void report_compilation(struct loop_timer *timer)
     loop_timer_start(timer, q->progress_ms);
 }
 
+static void note_stubbed_imports(const struct wasm_wanted *w, const struct wasm_module *module)
+{
+    AUTO(free) char *names = wasm_imports_stubbed(&module->imports);
+    struct buf *text = &w->request->stubbed;
+
+    if (!names || text->len > STUBBED_TEXT_BYTES)
+        return;
+    if (w->part)
+        buf_printf(text, " The component %.100s", w->part->id);
+    else
+        buf_puts(text, " The component");
+    buf_printf(text, " imports %s, which this node does not implement. A call traps.", names);
+}
+
 static int take_module(const struct wasm_wanted *w, const struct wasm_module *module, struct err *err)
 {
     struct wasm_request *q = w->request;
@@ -312,6 +336,7 @@ static int take_module(const struct wasm_wanted *w, const struct wasm_module *mo
         return err_set(err, -E2BIG, "the container's configuration is too large");
     for (size_t i = 0; i < module->imports.len; i++)
         q->spec.databases |= spin_is_database_import(module->imports.items[i]);
+    note_stubbed_imports(w, module);
     if (w->part)
         w->part->artifact = path;
     else

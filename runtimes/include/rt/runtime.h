@@ -472,6 +472,7 @@ enum rt_event_kind {
     /* These concern a container that is being created, and their messages are for its user. */
     RT_EVENT_COMPILING,
     RT_EVENT_SETTING_IGNORED,
+    RT_EVENT_UNSUPPORTED_IMPORT,
 };
 struct rt_event {
     enum rt_event_kind kind;

@@ -289,6 +289,15 @@ int wasm_imports_missing(const struct wasm_scan *scan, struct arena *arena, stru
     return 0;
 }
 
+char *wasm_imports_stubbed(const struct rt_strings *imports)
+{
+    struct listing list = { .len = 0 };
+    for (size_t i = 0; i < imports->len; i++)
+        if (offered_as_stub(imports->items[i]))
+            listing_add(&list, imports->items[i], NULL);
+    return list.shown > 0 ? xstrdup(listing_text(&list)) : NULL;
+}
+
 int wasm_imports_refuse(const struct wasm_names *missing, struct err *err)
 {
     struct listing list = { .len = 0 };

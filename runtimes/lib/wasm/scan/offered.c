@@ -135,6 +135,65 @@ static const char *const known[] = {
     "wasi:keyvalue/", "wasi:logging/", "wasi:otel/",      "wasmcloud:",
 };
 
+/* The host implements these among the known interfaces. */
+static const char *const implemented[] = {
+    "fermyon:spin/config",
+    "fermyon:spin/http",
+    "fermyon:spin/key-value",
+    "fermyon:spin/key-value@2.0.0",
+    "fermyon:spin/llm",
+    "fermyon:spin/llm@2.0.0",
+    "fermyon:spin/mqtt@2.0.0",
+    "fermyon:spin/mysql",
+    "fermyon:spin/mysql@2.0.0",
+    "fermyon:spin/postgres",
+    "fermyon:spin/postgres@2.0.0",
+    "fermyon:spin/redis",
+    "fermyon:spin/redis@2.0.0",
+    "fermyon:spin/sqlite",
+    "fermyon:spin/sqlite@2.0.0",
+    "fermyon:spin/variables@2.0.0",
+    "spin:key-value/key-value@3.0.0",
+    "spin:mqtt/mqtt@3.0.0",
+    "spin:mysql/mysql@3.0.0",
+    "spin:postgres/postgres@3.0.0",
+    "spin:postgres/postgres@4.0.0",
+    "spin:postgres/postgres@4.1.0",
+    "spin:postgres/postgres@4.2.0",
+    "spin:redis/redis@3.0.0",
+    "spin:sqlite/sqlite@3.0.0",
+    "spin:sqlite/sqlite@3.1.0",
+    "spin:variables/variables@3.0.0",
+    "wasi:blobstore/blobstore@0.2.0-draft",
+    "wasi:blobstore/container@0.2.0-draft",
+    "wasi:blobstore/types@0.2.0-draft",
+    "wasi:config/runtime@0.2.0-draft",
+    "wasi:config/store@0.2.0-draft",
+    "wasi:config/store@0.2.0-draft-2024-09-27",
+    "wasi:config/store@0.2.0-rc.1",
+    "wasi:keyvalue/atomics@0.2.0-draft",
+    "wasi:keyvalue/atomics@0.2.0-draft2",
+    "wasi:keyvalue/batch@0.2.0-draft",
+    "wasi:keyvalue/batch@0.2.0-draft2",
+    "wasi:keyvalue/store@0.2.0-draft",
+    "wasi:keyvalue/store@0.2.0-draft2",
+    "wasi:logging/logging",
+    "wasi:logging/logging@0.1.0-draft",
+    "wasi:otel/logs@0.2.0-rc.2",
+    "wasi:otel/metrics@0.2.0-rc.2",
+    "wasi:otel/tracing@0.2.0-rc.2",
+};
+
+/* The host has the interfaces of WASI in these drafts too (engine/host/src/snapshots). */
+static const struct {
+    const char *suffix;
+    unsigned version;
+} snapshots[] = {
+    { "@0.2.0-rc-2023-10-18", WASI_2 },
+    { "@0.2.0-rc-2023-11-10", WASI_2 },
+    { "@0.3.0-rc-2026-03-15", WASI_3 },
+};
+
 static bool is_interface(const char *name, const char *interface)
 {
     size_t len = strlen(interface);
@@ -187,16 +246,43 @@ bool offered_otherwise(const char *name)
     return false;
 }
 
-static bool offered_instance(const char *name)
+static bool is_part_of_wasi(const char *name, unsigned version)
 {
-    unsigned version = wasi_version_of(name);
     for (size_t i = 0; version < WASI_NR && i < ARRAY_LEN(interfaces); i++)
         if (interfaces[i].offered[version] && is_interface(name, interfaces[i].name))
             return true;
+    return false;
+}
+
+static bool is_known(const char *name)
+{
     for (size_t i = 0; i < ARRAY_LEN(known); i++)
         if (str_has_prefix(name, known[i]))
             return true;
     return is_draft(name);
+}
+
+static bool offered_instance(const char *name)
+{
+    return is_part_of_wasi(name, wasi_version_of(name)) || is_known(name);
+}
+
+/* These interfaces have no functions, so they need no implementation. */
+static bool has_only_types(const char *name)
+{
+    if (str_has_prefix(name, "fermyon:spin/") || str_has_prefix(name, "spin:"))
+        return str_has_suffix(name, "-types") || strstr(name, "-types@") != NULL;
+    return is_interface(name, "wasi:otel/types") || is_interface(name, "wasmcloud:messaging/types");
+}
+
+bool offered_as_stub(const char *name)
+{
+    if (!is_known(name) || has_only_types(name))
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(snapshots); i++)
+        if (str_has_suffix(name, snapshots[i].suffix) && is_part_of_wasi(name, snapshots[i].version))
+            return false;
+    return !strings_have(implemented, ARRAY_LEN(implemented), name);
 }
 
 static bool is_preview1(const char *name)

@@ -11,6 +11,8 @@
 #define WASI_VERSIONS "0.2.0 to 0.2.12 or 0.3"
 
 bool offered_import(bool component, const struct wasm_name *import);
+/* Returns true if a component may import the interface, but each call of it traps. */
+bool offered_as_stub(const char *name);
 /* Returns 0 if the host cannot call this export for that kind. Otherwise, the higher rank is preferred. */
 size_t offered_entry_rank(enum wasm_kind kind, const char *export);
 /* Is it such an export, but of a draft of WASI? */

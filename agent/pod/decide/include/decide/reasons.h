@@ -142,12 +142,13 @@ enum pod_reason {
     REASON_GROUPS_POLICY,
     REASON_APP_ARMOR,
     REASON_SE_LINUX,
-    REASON_VOLUME_ACCESS,  /* the runtime's warning */
-    REASON_COMPILING,      /* the runtime's message */
-    REASON_IGNORED,        /* the runtime's message */
-    REASON_UNKNOWN_FIELDS, /* their names */
-    REASON_FEATURE,        /* missing features */
-    REASON_SYSCTL,         /* sysctl */
+    REASON_VOLUME_ACCESS,      /* the runtime's warning */
+    REASON_COMPILING,          /* the runtime's message */
+    REASON_IGNORED,            /* the runtime's message */
+    REASON_UNSUPPORTED_IMPORT, /* the runtime's message */
+    REASON_UNKNOWN_FIELDS,     /* their names */
+    REASON_FEATURE,            /* missing features */
+    REASON_SYSCTL,             /* sysctl */
     REASON_NR,
 };
 

@@ -102,6 +102,9 @@ int wasm_imports_missing(const struct wasm_scan *scan, struct arena *arena, stru
 /* The line about them: "module needs imports that this node does not offer: a, b and 3 more". Returns -EOPNOTSUPP.
  * missing is not empty. */
 int wasm_imports_refuse(const struct wasm_names *missing, struct err *err);
+/* Lists the imports of a component that are accepted, but trap when they are called: "a, b and 3 more". Returns NULL if
+ * there are none. The caller frees the text. */
+char *wasm_imports_stubbed(const struct rt_strings *imports);
 
 /*
  * wasm_entry() - the export to call.
