@@ -24,7 +24,6 @@ static const struct {
 } ignored_variables[] = {
     { "SPIN_MAX_INSTANCE_COUNT", false, "use the annotation " WASM_POD_MAX_REQUESTS },
     { "SPIN_WASMTIME_", false, "the engine's allocator cannot be tuned" },
-    { "SPIN_OUTBOUND_H2C_PRIOR_KNOWLEDGE", false, "outbound requests use HTTP/1.1" },
     { "SPIN_DISABLE_LOG_TO_TRACING", false, "a component's output is never added to traces" },
     { "SPIN_OTEL_", false, "spans have no levels" },
     { "WASMTIME_BACKTRACE_DETAILS", false, "backtraces have no source lines" },

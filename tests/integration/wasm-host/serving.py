@@ -3,6 +3,8 @@
 
 import http.client
 import os
+import resource
+import shutil
 import socket
 import subprocess
 import threading
@@ -89,6 +91,29 @@ class Answers(Serving):
     def test_both_families(self):
         self.serving()
         self.assertIsNotNone(try_connect("::1", PORT))
+
+    def test_a_small_address_space_costs_only_slots(self):
+        for gibibytes in 512, 340, 64:  # A 39-bit kernel gives 512, and the program's code divides them.
+            bundle = self.bundle("http")
+            c = self.container(bundle)
+            limit = (gibibytes << 30,) * 2
+            self.assertEqual(c.create(preexec_fn=lambda limit=limit: resource.setrlimit(resource.RLIMIT_AS, limit)), 0)
+            c.start()
+            clients = [begin("/sleep?100") for _ in range(150)]
+            self.assertEqual({client.recv(12) for client in clients}, {b"HTTP/1.1 200"})
+            for client in clients:
+                client.close()
+            self.assertEqual(host.read(c.err).count("concurrent requests instead of 128"), 1)
+            c.remove()
+
+    def test_compiled_code_on_a_noexec_mount(self):
+        directory, bundle = self.folder("noexec"), self.bundle("http")
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "noexec", "tmpfs", directory], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", directory], check=True)
+        bundle.annotations[host.A + "artifact"] = shutil.copy(bundle.annotations[host.A + "artifact"], directory)
+        self.container(bundle).good().start()
+        connect().close()
+        self.assertEqual(get("/"), (200, b"hello\n"))
 
     def test_many_requests_of_one_connection(self):
         self.serving()
@@ -211,6 +236,14 @@ class Fairness(Serving):
             wait_for(lambda: cpu_seconds(c.pid) > before + 0.05, "its computing")
             client.close()
             wait_for(lambda: host.read(c.err).count("exceeded its CPU time limit") == count, "its end")
+
+    def test_a_client_that_closes_its_sending_side_gets_its_response(self):
+        self.serving()
+        for path, end in ("/", b"hello\n"), ("/sleep?700", b"\r\n\r\n"), ("/drip?8", b"0\r\n\r\n"):
+            with begin(path) as client:
+                client.shutdown(socket.SHUT_WR)
+                response = client.makefile("rb").read()
+            self.assertTrue(response.startswith(b"HTTP/1.1 200 OK\r\n") and end in response, (path, response))
 
     def test_clients_that_leave_free_their_places(self):
         self.serving()

@@ -81,7 +81,7 @@ class Access(TestCase):
         content = "max_instance_memory = 4_000_000\noutbound_http = { max_connections = 1, connection_pooling = true }"
         content += "\nlog_dir = '/logs'\noutbound_networking.max_total_connections = 9"
         pod = self.serve(application(peer.url), secrets={CONFIG: content})
-        for key in "connection_pooling", "log_dir", "max_total_connections":
+        for key in "log_dir", "max_total_connections":
             pod.wait_log(f"{key}: this setting is ignored")
         with ThreadPoolExecutor(4) as pool:
             self.assertEqual(set(pool.map(pod.text, [f"/?get={peer.url}"] * 4)), {"alone"})
@@ -116,7 +116,7 @@ class Access(TestCase):
             self.assertEqual(self.serve(application(url), secrets={BUNDLE: bundle}).text(f"/?get={url}/"), "peer")
         for secrets, cause in ({}, "UnknownIssuer"), ({BUNDLE: "text"}, f"{BUNDLE}: the file contains no PEM"):
             pod = self.serve(application(url), secrets=secrets)
-            self.assertEqual(pod.text(f"/?get={url}/"), "ErrorCode::TlsProtocolError")
+            self.assertEqual(pod.text(f"/?get={url}/"), "ErrorCode::TlsCertificateError")
             pod.wait_log(cause)
 
     def test_a_self_signed_certificate_needs_the_bundle_and_the_right_name(self):
@@ -125,10 +125,11 @@ class Access(TestCase):
                         "-keyout", "key", "-out", "crt", "-addext", "subjectAltName=DNS:peer"],
                        cwd=directory, check=True, capture_output=True)
         peer.socket.context.load_cert_chain(directory / "crt", directory / "key")
-        for bundle, result in (directory / "crt", "peer"), (certificates() / "ca.crt", "ErrorCode::TlsProtocolError"):
+        rejected = "ErrorCode::TlsCertificateError"
+        for bundle, result in (directory / "crt", "peer"), (certificates() / "ca.crt", rejected):
             pod = self.serve(application("https://*:*"), secrets={BUNDLE: bundle.read_text()})
             self.assertEqual(pod.text(f"/?get={peer.url}/"), result)
-            self.assertEqual(pod.text(f"/?get=https://{PEER}:{peer.port}/"), "ErrorCode::TlsProtocolError")
+            self.assertEqual(pod.text(f"/?get=https://{PEER}:{peer.port}/"), rejected)
 
     def test_a_component_has_no_directory_of_the_container(self):
         pod = self.serve(application(), workingDir="/work", mounts={"/etc/keys": scratch(), "/.spin": scratch()})

@@ -5,11 +5,11 @@ import contextlib
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import file_image, guest, scratch
+from harness import file_image, guest, scratch, spin_image
 from harness.servers import PASSWORD, Redis
 from harness.services import CONFIG, OK, ServiceTest, application, ca_bundle
 
-GUESTS = ["spin/services", "spin/services-async"]
+GUESTS = ["spin/services", "spin/services-async", "spin/unfinished-blobs"]
 OPERATOR = "[[config_provider]]\ntype = 'env'\nprefix = 'SPIN_VARIABLE_'\n\n[key_value_store]\n"
 STORE = "[key_value_store.default]\n"
 IN_FILE = f"{STORE}type = 'spin'\npath = 'data/new/kv.db'\n"
@@ -258,6 +258,22 @@ class Interfaces(ServiceTest):
             self.check("config1", name, ("", result))
         self.check("config", "", ("", 'Ok([("colour", "blue")])'))
         self.check("otel", "", ("", '("0000000000000000", Ok(()))'))
+
+    def test_a_blob_that_was_complete_when_it_got_its_name_needs_no_finish(self):
+        self.serve(application())
+        self.check("blobstore", "a", ("create", "a"), ("put-unfinished | x | hello", OK), ("get | x", "hello"))
+
+    def test_a_component_that_does_not_import_finish_stores_its_blobs(self):
+        self.serve(spin_image("""spin_manifest_version = 2
+            application.name = "blobs"
+            trigger.http = [{ route = "/...", component = "blobs" }]
+            component.blobs.source = "unfinished-blobs.wasm"
+            """))
+        for order in "stream-first", "value-first", "neither":
+            self.assertEqual(self.active.text(f"/{order}"), "")
+            self.active.wait_for(lambda order=order: self.active.text(f"/read/{order}") == "hello", order)
+        self.assertEqual(self.active.request("/trap").status, 500)
+        self.assertEqual(self.active.text("/read/trap"), "")
 
     def test_the_blob_store_keeps_only_finished_objects(self):
         volume, large = scratch(), "".join(map(str, range(50000)))

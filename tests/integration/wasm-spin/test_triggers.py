@@ -182,6 +182,16 @@ class Messages(BrokerTest):
             self.assertNotIn(PASSWORD, pod.output())
             broker.start()
 
+    def test_an_application_without_its_broker_is_not_ready(self):
+        probe = {"User-Agent": "kube-probe/1.37"}
+        self.redis.stop()
+        pod = self.serve(spin_image(manifest(HTTP + REDIS)))
+        self.assertEqual(pod.request("/.well-known/spin/health", headers=probe).status, 503)
+        self.assertRegex(pod.wait_failure(), "redis://peer:6379: .*refused")
+        self.redis.start()
+        pod = self.subscribe(HTTP + REDIS)
+        self.assertEqual(pod.request("/.well-known/spin/health", headers=probe).status, 200)
+
     def test_shutdown_unsubscribes_and_handles_the_received_messages(self):
         for trigger, has_left in ((REDIS, lambda: not self.redis.cli("PUBSUB", "CHANNELS")),
                                   (MQTT, lambda: "UNSUBACK" in self.mqtt.log.read_text())):

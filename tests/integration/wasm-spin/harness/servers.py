@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The distribution's databases and brokers. Each listens on PEER, requires PASSWORD and offers TLS."""
+"""The distribution's servers. Each listens on PEER and offers TLS. The databases and brokers require PASSWORD."""
 
 import shutil
 import signal
@@ -130,4 +130,46 @@ class Mysql(Server):
                                        f"GRANT ALL ON app.* TO app IDENTIFIED BY '{PASSWORD}';\n")
         self.command = [*server, f"--bind-address={PEER}", f"--socket={self.directory}/socket", "--skip-name-resolve",
                         f"--init-file={users}", f"--ssl-cert={self.certificate}", f"--ssl-key={self.key}"]
+        self.start()
+
+
+class Nginx(Server):
+    """The ports are 8080 for HTTP/1.1, 8081 for HTTP/2, 8443 for both with TLS, and 8444 for HTTP/1.1 with TLS.
+
+    9443 and 9444 are like the last two, but end each connection after 20 requests.
+    """
+
+    ready = "using the"
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.file("ca.crt", (certificates() / "ca.crt").read_text())
+        self.file("large", "x" * 100_000)
+        describe = 'return 200 "$server_protocol $connection";'
+        temporary = "".join(f"{name}_temp_path tmp;" for name in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        config = self.file("config", f"""daemon off; master_process off; pid pid; error_log stderr notice; events {{}}
+            http {{ access_log off; {temporary}
+              ssl_certificate peer.crt; ssl_certificate_key peer.key;
+              server {{
+                listen {PEER}:9443 ssl http2; listen {PEER}:9444 ssl; keepalive_requests 20;
+                location / {{ {describe} }} }}
+              server {{
+                listen {PEER}:8080; listen {PEER}:8081 http2; listen {PEER}:8443 ssl http2; listen {PEER}:8444 ssl;
+                ssl_client_certificate ca.crt; ssl_verify_client optional;
+                location / {{ {describe} }}
+                location /impatient {{ keepalive_timeout 50ms; {describe} }}
+                location /large {{ root .; }}
+                location /client {{ return 200 $ssl_client_verify; }} }} }}""")
+        program = self.unpacked("nginx") / "usr/sbin/nginx"
+        self.command = [str(program), "-p", str(self.directory), "-e", "stderr", "-c", str(config)]
+        self.start()
+
+
+class GrpcEcho(Server):
+    ready = "listening"
+
+    def __init__(self) -> None:
+        super().__init__()
+        script = self.file("echo.py", (TESTS / "wasm/services/grpc_echo.py").read_text())
+        self.command = ["/usr/bin/python3", str(script), PEER]  # This is the Python of the package python3-grpcio.
         self.start()

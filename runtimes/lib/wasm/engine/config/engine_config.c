@@ -19,6 +19,6 @@ void engine_config_apply(wasm_config_t *config, enum wasm_kind kind)
 
 const char *engine_config_key(void)
 {
-    /* The second part changes with the function above. */
-    return "wasmtime " ENGINE_VERSION " components, http:epochs";
+    /* The second part changes with the function above, and with the collector that the crates' features select. */
+    return "wasmtime " ENGINE_VERSION " components, http:epochs, gc:copying";
 }

@@ -28,6 +28,10 @@ fn main() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let metadata = String::from_utf8(output.stdout).unwrap();
     let modules = SOURCES.map(|[module, name, directories, interfaces]| {
+        // ../unfinished-blobs shares this script, and exports nothing of Spin.
+        if module != "cloud" && env!("CARGO_PKG_NAME") != "services" {
+            return String::new();
+        }
         let mut roots = metadata.split('"').filter_map(|text| text.strip_suffix("/Cargo.toml"));
         let root = roots.find(|root| root.ends_with(name)).unwrap();
         let paths: Vec<_> = directories.split(' ').map(|directory| format!("{root}/{directory}")).collect();

@@ -90,6 +90,13 @@ pub fn blob(name: &str, words: &[&str]) -> Outcome {
             drop(stream);
             show(if verb == "put" { OutgoingValue::finish(value) } else { Ok(()) })
         }
+        ["put-unfinished", object, data] => {
+            let value = OutgoingValue::new_outgoing_value();
+            let stream = value.outgoing_value_write_body().map_err(show)?;
+            stream.blocking_write_and_flush(data.as_bytes()).map_err(show)?;
+            drop(stream);
+            show(container()?.write_data(object, &value))
+        }
         ["range", object, first, last] => {
             let value = container()?.get_data(object, first.parse().unwrap(), last.parse().unwrap())?;
             show((value.size(), text(IncomingValue::incoming_value_consume_sync(value)?)))

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //! A WASI 0.2 handler that runs the steps in its query, such as "?respond=204&finish&get=URL". Steps append to an output,
 //! which becomes the response unless a step has sent one. A URL cannot contain "&", so a nested query uses ";".
+mod client;
+
 use wasip2::http::types::*;
 use wasip2::sockets::network::{IpAddressFamily, IpSocketAddress, Ipv4SocketAddress};
 use wasip2::sockets::{instance_network::instance_network, ip_name_lookup, tcp_create_socket};
@@ -32,8 +34,8 @@ fn respond(out: ResponseOutparam, argument: &str) -> Option<(OutputStream, Outgo
     Some((body.write().unwrap(), body))
 }
 
-fn request_for(url: &str) -> OutgoingRequest {
-    let (request, url) = (OutgoingRequest::new(Fields::new()), url.replace(';', "&"));
+fn request_for(url: &str, headers: Fields) -> OutgoingRequest {
+    let (request, url) = (OutgoingRequest::new(headers), url.replace(';', "&"));
     let mut target = url.as_str();
     if let Some((scheme, rest)) = url.split_once("://").filter(|_| !url.starts_with('/')) {
         let authority;
@@ -46,7 +48,7 @@ fn request_for(url: &str) -> OutgoingRequest {
 }
 
 fn send(url: &str) -> Result<IncomingResponse, ErrorCode> {
-    let pending = wasip2::http::outgoing_handler::handle(request_for(url), None)?;
+    let pending = wasip2::http::outgoing_handler::handle(request_for(url, Fields::new()), None)?;
     pending.subscribe().block();
     pending.get().unwrap().unwrap()
 }
@@ -109,11 +111,16 @@ impl wasip2::exports::http::incoming_handler::Guest for Steps {
                     wasip2::cli::stdout::get_stdout().blocking_write_and_flush(line.as_bytes()).unwrap();
                 }
                 ("get", url) => output += &describe(send(url)),
+                ("status", url) => output += &send(url).map_or(0, |response| response.status()).to_string(),
+                ("post", url) => output += &client::post(url, &[]),
+                ("post-idempotent", url) => output += &client::post(url, &[("idempotency-key", "1")]),
+                ("post-unfinished", url) => output += &client::post(url, &[("content-length", "4")]),
+                ("grpc", url) => output += &client::grpc(url).unwrap_or_else(|error| format!("{error:?}")),
                 ("recurse", _) => output += &describe(send(&target)),
                 // All three responses are open before the first one is read.
                 ("fan", url) => output += &[url; 3].map(send).map(describe).concat().len().to_string(),
                 ("upload", url) => {
-                    let request = request_for(url);
+                    let request = request_for(url, Fields::new());
                     request.set_method(&Method::Post).unwrap();
                     body = request.body().map(|body| (body.write().unwrap(), body)).ok();
                     std::mem::forget(wasip2::http::outgoing_handler::handle(request, None));

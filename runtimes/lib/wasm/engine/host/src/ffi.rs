@@ -2,7 +2,7 @@
 //! include/engine/component.h, as Rust sees it.
 use crate::databases::transport::Endpoint;
 use crate::guest::Loaded;
-use crate::{command, databases, remote, runtime_config, serve, trace, variables};
+use crate::{command, databases, log, outbound, remote, runtime_config, serve, trace, variables};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use std::collections::BTreeMap;
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
@@ -247,7 +247,8 @@ impl Config {
         let allowed = self.allows(scheme, host, port);
         if !allowed {
             let destination = format!("{scheme}://{host}:{port}");
-            eprintln!("outbound connection denied: {} is not among the allowed hosts", destination.escape_debug());
+            let destination = destination.escape_debug();
+            log::limited(format!("outbound connection denied: {destination} is not among the allowed hosts"));
         }
         allowed
     }
@@ -348,14 +349,24 @@ fn ended(status: wasmtime::Result<(c_int, String)>, end: &mut End) -> c_int {
     done(ran, &mut end.message)
 }
 
+/// Only a handler has limits.
+fn load(paths: &[String], limits: Option<&Limits>, memory_bytes: u64) -> wasmtime::Result<Loaded> {
+    let Some(limits) = limits else {
+        return Loaded::new(paths, wasmtime::Engine::new(&command::engine_config())?, Default::default());
+    };
+    let (engine, capacity) = serve::create_engine(limits, memory_bytes)?;
+    let loaded = Loaded::new(paths, engine, capacity)?;
+    capacity.report(loaded.components(), limits);
+    Ok(loaded)
+}
+
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn component_load(
     paths: *const *const c_char, paths_len: usize, limits: Option<&Limits>, memory_bytes: u64, ret: &mut *mut Loaded,
     end: &mut End,
 ) -> c_int {
-    let config = limits.map_or_else(command::engine_config, |limits| serve::engine_config(limits, memory_bytes));
     let paths: Vec<String> = items(paths, paths_len).iter().map(|p| text(*p)).collect();
-    let loaded = Loaded::new(&paths, &config).map(|l| *ret = Box::into_raw(Box::new(l)));
+    let loaded = load(&paths, limits, memory_bytes).map(|l| *ret = Box::into_raw(Box::new(l)));
     done(loaded, &mut end.message)
 }
 
@@ -371,6 +382,7 @@ pub unsafe extern "C" fn component_configure(
     application: &Application, configs: *mut Config, len: usize, end: &mut End,
 ) -> c_int {
     remote::restrict(application.pod);
+    outbound::policy::read_environment(application.env());
     let loaded = runtime_config::load(application, unsafe { std::slice::from_raw_parts_mut(configs, len) });
     done(loaded.and_then(|()| trace::configure(&application.env())), &mut end.message)
 }

@@ -39,6 +39,7 @@ pub fn link(linker: &mut Linker<Guest>, component: &Component) -> Result<bool> {
             || offers::add_to_linker(linker, name, Guest::offers)?
         {
             outbound::accept_relative_urls(linker, name)?;
+            offers::waive_finish(linker, name, instance.exports(engine).map(|(function, _)| function))?;
             let exports = instance.exports(engine);
             resources.extend(exports.filter_map(|(_, e)| if let Item::Resource(r) = e.ty { Some(r) } else { None }));
         } else {

@@ -11,6 +11,7 @@ mod ffi;
 mod guest;
 mod imports;
 mod keyvalue;
+mod log;
 mod offers;
 mod outbound;
 mod remote;

@@ -32,6 +32,8 @@ mod redis;
 mod sqlite;
 mod variables;
 
+pub use blobstore::{store_unfinished as store_unfinished_blobs, waive_finish};
+
 #[allow(missing_docs)]
 mod bindings {
     wasmtime::component::bindgen!({
@@ -146,7 +148,7 @@ pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> StoreResult<T> +
     result.await.unwrap_or_else(|e| Err(Fault::Other(e.to_string())))
 }
 
-/// Links the interface of that name. Returns false if this module does not implement it.
+/// Links the interface of that name. Returns false if this module does not implement it. wasm/scan has the same names.
 pub fn add_to_linker<T: Send + 'static>(l: &mut Linker<T>, name: &str, get: fn(&mut T) -> Offers<'_>) -> Result<bool> {
     macro_rules! link {
         ($($module:ident)::+) => {

@@ -91,7 +91,7 @@ impl From<Error> for Failure {
             Error::HttpRequestDenied => Failure::DestinationNotAllowed,
             Error::HttpRequestUriInvalid => Failure::InvalidUrl,
             other => {
-                eprintln!("outbound request failed: {other}");
+                crate::log::limited(format!("outbound request failed: {other}"));
                 Failure::Runtime
             }
         }

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use std::cell::Cell;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::{sleep, timeout};
@@ -26,6 +27,8 @@ const OVERHEAD_BYTES: usize = 192;
 const RETRY_MIN: Duration = Duration::from_millis(250);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 const CONNECT_TIME: Duration = Duration::from_secs(10);
+/// A broker that starts together with the application has this much time.
+const FIRST_SUBSCRIPTION_TIME: Duration = Duration::from_secs(5);
 const PING_INTERVAL: Duration = Duration::from_secs(30);
 const SILENCE_MAX: Duration = Duration::from_secs(45);
 const SILENCE_MAX_AT_SHUTDOWN: Duration = Duration::from_secs(2);
@@ -65,17 +68,23 @@ pub struct Inbox {
     space: Arc<Semaphore>,
     stopping: watch::Receiver<bool>,
     subscribed_at: Cell<Option<Instant>>,
+    /// The first subscription lowers this count.
+    awaited: Cell<Option<&'static AtomicUsize>>,
 }
 
 impl Inbox {
     pub fn new(
         name: String, message_bytes: usize, queues: usize, stopping: watch::Receiver<bool>,
+        awaited: &'static AtomicUsize,
     ) -> (Inbox, mpsc::UnboundedReceiver<Message>) {
         let (queue, messages) = mpsc::unbounded_channel();
         let queue_bytes = QUEUE_BYTES.min(message_bytes).div_ceil(queues);
         let space = Arc::new(Semaphore::new(queue_bytes));
         let (has_been_full, subscribed_at) = Default::default();
-        (Inbox { name, message_bytes, queue_bytes, has_been_full, queue, space, stopping, subscribed_at }, messages)
+        let awaited = Cell::new(Some(awaited));
+        let inbox =
+            Inbox { name, message_bytes, queue_bytes, has_been_full, queue, space, stopping, subscribed_at, awaited };
+        (inbox, messages)
     }
 
     async fn push(&self, topic: String, payload: Bytes) -> Result<()> {
@@ -88,6 +97,9 @@ impl Inbox {
     }
 
     fn report_subscribed(&self, topic: &str) {
+        if let Some(awaited) = self.awaited.take() {
+            awaited.fetch_sub(1, Relaxed);
+        }
         eprintln!("{}: subscribed to {topic:?}", self.name);
         self.subscribed_at.set(Some(Instant::now()));
     }
@@ -128,10 +140,11 @@ impl Subscriber {
         }
     }
 
-    /// Fills the inbox until the application stops. A refusal before the first subscription is an error, so that wrong
-    /// credentials fail a rollout. Every other failure is retried.
+    /// Fills the inbox until the application stops. It is an error if the first subscription is refused or does not
+    /// succeed in time, so that wrong credentials or a wrong address fail a rollout. Later failures are retried.
     pub async fn run(&self, inbox: Inbox) -> Result<()> {
         let (mut delay, mut has_subscribed) = (RETRY_MIN, false);
+        let start = Instant::now();
         loop {
             let result = match self {
                 Subscriber::Redis(redis) => redis.session(&inbox).await,
@@ -140,7 +153,7 @@ impl Subscriber {
             let Some(e) = result.err().filter(|_| !*inbox.stopping.borrow()) else { return Ok(()) };
             let uptime = inbox.subscribed_at.take().map(|since| since.elapsed());
             has_subscribed |= uptime.is_some();
-            if !has_subscribed && e.is::<Refused>() {
+            if !has_subscribed && (e.is::<Refused>() || start.elapsed() >= FIRST_SUBSCRIPTION_TIME) {
                 return Err(e.context(inbox.name));
             }
             if uptime > Some(RETRY_MAX) {

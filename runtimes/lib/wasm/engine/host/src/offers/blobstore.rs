@@ -2,11 +2,12 @@
 //! wasi:blobstore.
 use super::{Offers, ResultSize, blocking};
 use crate::blobstore::{Container, Download, Upload, created_at};
+use crate::guest::Guest;
 use crate::keyvalue::{Fault, StoreResult};
 use bytes::Bytes;
 use std::io::{Read, Seek};
 use std::sync::{Arc, Mutex};
-use wasmtime::component::Resource;
+use wasmtime::component::{Linker, Resource, ResourceTable};
 use wasmtime_wasi::async_trait;
 use wasmtime_wasi::p2::{
     DynInputStream, DynOutputStream, InputStream, OutputStream, Pollable, StreamError, StreamResult,
@@ -42,18 +43,89 @@ const DESTINATIONS: usize = 64;
 pub type Names = std::vec::IntoIter<String>;
 
 /// A guest may name the destinations before or after it writes the data. The objects appear when it calls finish.
-pub struct Outgoing {
-    upload: Arc<Mutex<Upload>>,
-    has_stream: bool,
+///
+/// The specification discards a value that is dropped before that, but wasmCloud stores it, and its examples rely on
+/// that. Such a value is therefore stored if the guest cannot have meant to abort it.
+struct Value {
+    upload: Upload,
     destinations: Vec<(Container, String)>,
+    needs_finish: bool,
 }
 
-impl Drop for Outgoing {
+/// The value's resource and its stream share this.
+type SharedValue = Arc<Mutex<Value>>;
+
+pub struct Outgoing {
+    value: SharedValue,
+    has_stream: bool,
+}
+
+impl Value {
+    /// Ends the upload, and returns the function that stores it.
+    fn finish(&mut self) -> impl FnOnce() -> StoreResult<()> + use<> {
+        let (data, destinations) = (self.upload.finish(), std::mem::take(&mut self.destinations));
+        move || {
+            let mut data = data.map_err(Fault::Other)?;
+            for (container, name) in destinations {
+                data.rewind()?;
+                container.objects.set_from(&name, &mut data)?;
+            }
+            Ok(())
+        }
+    }
+
+    fn is_stored_without_finish(&self) -> bool {
+        !self.needs_finish && !self.destinations.is_empty()
+    }
+}
+
+impl Drop for Value {
     fn drop(&mut self) {
         for (_, name) in &self.destinations {
             eprintln!("the blob {name:?} was not stored, because the guest did not call outgoing-value.finish");
         }
     }
+}
+
+fn report_loss(result: StoreResult<()>) {
+    if let Err(fault) = result {
+        eprintln!("cannot store a blob that the guest did not finish: {}", String::from(fault));
+    }
+}
+
+/// The guest has dropped a value or its stream. The caller still has that reference.
+async fn release(value: &SharedValue) {
+    if Arc::strong_count(value) == 1 && value.lock().unwrap().is_stored_without_finish() {
+        let store = value.lock().unwrap().finish();
+        report_loss(blocking(store).await);
+    }
+}
+
+/// Handles the values that a guest still has when it returns.
+pub fn store_unfinished(table: &mut ResourceTable) {
+    for outgoing in table.iter_mut().filter_map(|entry| entry.downcast_mut::<Outgoing>()) {
+        let mut value = outgoing.value.lock().unwrap();
+        if value.is_stored_without_finish() {
+            report_loss(value.finish()());
+        }
+    }
+}
+
+/// If the import is the blob store's types without the function finish, no value of the component needs that call.
+pub fn waive_finish(
+    linker: &mut Linker<Guest>, import: &str, mut functions: impl Iterator<Item = impl AsRef<str>>,
+) -> wasmtime::Result<()> {
+    if import != "wasi:blobstore/types@0.2.0-draft"
+        || functions.any(|name| name.as_ref() == "[static]outgoing-value.finish")
+    {
+        return Ok(());
+    }
+    linker.allow_shadowing(true);
+    linker.instance(import)?.func_wrap_async("[static]outgoing-value.new-outgoing-value", |mut store, ()| {
+        Box::new(async move { Ok((store.data_mut().offers().begin_value(false).await?,)) })
+    })?;
+    linker.allow_shadowing(false);
+    Ok(())
 }
 
 struct FileStream<F>(F);
@@ -63,9 +135,15 @@ impl<F: Send + 'static> Pollable for FileStream<F> {
     async fn ready(&mut self) {}
 }
 
-impl OutputStream for FileStream<Arc<Mutex<Upload>>> {
+#[async_trait]
+impl OutputStream for FileStream<SharedValue> {
     fn write(&mut self, bytes: Bytes) -> StreamResult<()> {
-        self.0.lock().unwrap().write(&bytes).map_err(|e| StreamError::LastOperationFailed(wasmtime::Error::msg(e)))
+        let result = self.0.lock().unwrap().upload.write(&bytes);
+        result.map_err(|e| StreamError::LastOperationFailed(wasmtime::Error::msg(e)))
+    }
+    /// The engine calls this when the guest drops the stream.
+    async fn cancel(&mut self) {
+        release(&self.0).await;
     }
     fn flush(&mut self) -> StreamResult<()> {
         Ok(())
@@ -89,26 +167,24 @@ impl InputStream for FileStream<Download> {
 impl wit::types::Host for Offers<'_> {}
 impl wit::types::HostOutgoingValue for Offers<'_> {
     async fn new_outgoing_value(&mut self) -> wasmtime::Result<Resource<Outgoing>> {
-        let upload = blocking(|| Ok(Upload::begin())).await.map_err(|e| wasmtime::Error::msg(String::from(e)))?;
-        Ok(self.table.push(Outgoing { upload: Arc::new(upload.into()), has_stream: false, destinations: vec![] })?)
+        self.begin_value(true).await
     }
     async fn outgoing_value_write_body(&mut self, v: Resource<Outgoing>) -> Result<Resource<DynOutputStream>, ()> {
         let value = self.table.get_mut(&v).ok().filter(|value| !value.has_stream).ok_or(())?;
         value.has_stream = true;
-        let stream: DynOutputStream = Box::new(FileStream(value.upload.clone()));
+        let stream: DynOutputStream = Box::new(FileStream(value.value.clone()));
         self.push(stream).map_err(drop)
     }
     async fn finish(&mut self, v: Resource<Outgoing>) -> Result<(), String> {
-        let mut value = self.table.delete(v).map_err(Fault::from)?;
-        let destinations = std::mem::take(&mut value.destinations);
-        let mut data = value.upload.lock().unwrap().finish()?;
-        let store = move |(container, name): (Container, String)| {
-            data.rewind()?;
-            container.objects.set_from(&name, &mut data)
-        };
-        Ok(blocking(move || destinations.into_iter().try_for_each(store)).await?)
+        let outgoing = self.table.delete(v).map_err(Fault::from)?;
+        let store = outgoing.value.lock().unwrap().finish();
+        Ok(blocking(store).await?)
     }
-    destructor!(Outgoing);
+    async fn drop(&mut self, v: Resource<Outgoing>) -> wasmtime::Result<()> {
+        let outgoing = self.table.delete(v)?;
+        release(&outgoing.value).await;
+        Ok(())
+    }
 }
 
 impl wit::types::HostIncomingValue for Offers<'_> {
@@ -131,6 +207,12 @@ impl wit::types::HostIncomingValue for Offers<'_> {
 }
 
 impl Offers<'_> {
+    async fn begin_value(&mut self, needs_finish: bool) -> wasmtime::Result<Resource<Outgoing>> {
+        let upload = blocking(|| Ok(Upload::begin())).await.map_err(|e| wasmtime::Error::msg(String::from(e)))?;
+        let value = Value { upload, destinations: Vec::new(), needs_finish };
+        Ok(self.table.push(Outgoing { value: Arc::new(value.into()), has_stream: false })?)
+    }
+
     async fn in_container<T: Send + 'static>(
         &mut self, c: Resource<Container>, work: impl FnOnce(Container) -> StoreResult<T> + Send + 'static,
     ) -> Result<T, String> {
@@ -157,11 +239,15 @@ impl wit::container::HostContainer for Offers<'_> {
     async fn write_data(&mut self, c: Resource<Container>, name: String, v: Resource<Outgoing>) -> Result<(), String> {
         let container = self.cloned(&c)?;
         container.objects.path(&name)?;
-        let destinations = &mut self.table.get_mut(&v).map_err(Fault::from)?.destinations;
-        if destinations.len() == DESTINATIONS {
+        let outgoing = self.table.get(&v).map_err(Fault::from)?;
+        let mut value = outgoing.value.lock().unwrap();
+        if value.destinations.len() == DESTINATIONS {
             return Err(format!("a value can be written to at most {DESTINATIONS} objects"));
         }
-        destinations.push((container, name));
+        value.destinations.push((container, name));
+        // A guest that names the object after it has closed the stream has written all of its data.
+        let is_complete = outgoing.has_stream && Arc::strong_count(&outgoing.value) == 1;
+        value.needs_finish &= !is_complete;
         Ok(())
     }
     async fn list_objects(&mut self, c: Resource<Container>) -> Result<Resource<Names>, String> {

@@ -1,79 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-//! Sends one HTTP/1.1 request over a new connection. The engine's own client cannot trust additional authorities.
-use super::{Transfer, policy};
+//! Sends a request over a pooled or a new connection, and retries it where that is safe.
+//!
+//! The engine's own client has no pool, and hyper-util's repeats no request that a closing connection has swallowed.
+use super::connection::{Connection, Destination, Protocol};
+use super::endpoint::Endpoint;
+use super::failure::{self, Progress};
+use super::replay::Replay;
+use super::response::Exchange;
+use super::{Permits, Transfer, policy, pool};
 use crate::ffi::Config;
-use crate::serve::has_valid_port;
-use http::{Request, Response, Uri};
+use http::{Request, Response, header, request, response};
 use http_body_util::{BodyExt, StreamBody};
-use rustls::pki_types::ServerName;
-use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
-use wasmtime_wasi_http::io::TokioIo;
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody};
 
 /// This applies to each phase for which the guest sets no timeout, as in Spin.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(600);
-
-pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
-
-/// Connects to the first permitted address of a host that accepts.
-async fn connect_tcp(host: &str, port: u16, permits: fn(IpAddr) -> bool) -> Result<TcpStream, Error> {
-    let addresses = tokio::net::lookup_host((host, port)).await;
-    let addresses = addresses.map_err(|e| Error::DnsError { rcode: Some(e.to_string()), info_code: None })?;
-    let addresses: Vec<_> = addresses.filter(|address| permits(address.ip())).collect();
-    if addresses.is_empty() {
-        return Err(Error::DestinationIpProhibited);
-    }
-    let stream = TcpStream::connect(addresses.as_slice()).await.map_err(Error::Connect)?;
-    let _ = stream.set_nodelay(true);
-    Ok(stream)
-}
-
-/// The permission check and the connection both use this, so they cannot disagree about a URI.
-pub struct Endpoint {
-    pub scheme: &'static str,
-    pub host: String,
-    pub port: u16,
-}
-
-impl Endpoint {
-    pub fn of(uri: &Uri) -> Result<Endpoint, Error> {
-        let (scheme, default_port) = match uri.scheme_str() {
-            Some("http") => ("http", 80),
-            Some("https") => ("https", 443),
-            _ => return Err(Error::HttpRequestUriInvalid),
-        };
-        uri.authority().filter(|authority| has_valid_port(authority)).ok_or(Error::HttpRequestUriInvalid)?;
-        let host = uri.host().unwrap_or_default().trim_matches(['[', ']']).to_ascii_lowercase();
-        Ok(Endpoint { scheme, host, port: uri.port_u16().unwrap_or(default_port) })
-    }
-
-    pub fn of_url(url: &url::Url) -> Endpoint {
-        Endpoint {
-            scheme: if url.scheme() == "http" { "http" } else { "https" },
-            host: url.host_str().unwrap_or_default().trim_matches(['[', ']']).into(),
-            port: url.port_or_known_default().unwrap_or_default(),
-        }
-    }
-
-    pub async fn connect(
-        &self, permits: fn(IpAddr) -> bool, tls: impl FnOnce() -> Arc<rustls::ClientConfig>,
-    ) -> Result<Box<dyn Stream>, Error> {
-        let stream = connect_tcp(&self.host, self.port, permits).await?;
-        if self.scheme == "http" {
-            return Ok(Box::new(stream));
-        }
-        let connector = tokio_rustls::TlsConnector::from(tls());
-        let handshake = connector.connect(ServerName::try_from(self.host.clone())?, stream).await;
-        let report = |e: &std::io::Error| eprintln!("TLS handshake with {}:{} failed: {e}", self.host, self.port);
-        Ok(Box::new(handshake.inspect_err(report).map_err(Error::Tls)?))
-    }
-}
+const ATTEMPTS_MAX: usize = 4;
 
 fn with_read_timeout(body: WasiBody, limit: Duration) -> WasiBody {
     let frames = futures::stream::unfold(body, move |mut body| async move {
@@ -95,21 +39,101 @@ pub async fn receive(
     Ok(response.map(|body| with_read_timeout(body, options.between_bytes_timeout.unwrap_or(DEFAULT_TIMEOUT))))
 }
 
-/// Returns the response, and the future that transfers the rest of both bodies.
+/// gRPC-Web, which works with HTTP/1.1, has the type application/grpc-web.
+fn is_grpc(head: &request::Parts) -> bool {
+    let content_type = head.headers.get(header::CONTENT_TYPE).map(|value| value.as_bytes());
+    let rest = content_type.and_then(|value| value.strip_prefix(b"application/grpc"));
+    rest.is_some_and(|rest| matches!(rest.first(), None | Some(b'+' | b';')))
+}
+
+fn choose_protocol(endpoint: &Endpoint, head: &request::Parts) -> Protocol {
+    if endpoint.has_tls() {
+        Protocol::Negotiated
+    } else if is_grpc(head) || policy::is_known_for_http2(endpoint) {
+        Protocol::Http2
+    } else {
+        Protocol::Http1
+    }
+}
+
+/// Returns true if it does no harm when the server gets the request twice.
+fn is_repeatable(head: &request::Parts) -> bool {
+    head.method.is_safe() || head.headers.contains_key("idempotency-key")
+}
+
+async fn open(destination: &Destination, options: RequestOptions) -> Result<Connection, Error> {
+    if let Some(spare) = policy::spare_connections() {
+        pool::limit_idle(spare);
+    }
+    // The box keeps the future of a request on a pooled connection small.
+    let opening = Box::pin(Connection::open(destination));
+    let connection = timeout(options.connect_timeout.unwrap_or(DEFAULT_TIMEOUT), opening).await;
+    let connection = connection.map_err(|_| Error::ConnectionTimeout)??;
+    if let Some(shared) = connection.share().filter(|_| policy::allows_pooling()) {
+        pool::put(destination.clone(), shared);
+    }
+    Ok(connection)
+}
+
+async fn send_with_retries(
+    mut destination: Destination, head: request::Parts, body: WasiBody, options: RequestOptions,
+) -> Result<(response::Parts, Exchange), Error> {
+    let (replay, is_repeatable) = (Replay::new(&head, body), is_repeatable(&head));
+    let (mut attempts, mut may_reuse) = (0, true);
+    loop {
+        let pooled = may_reuse.then(|| pool::take(&destination, is_repeatable)).flatten();
+        let is_reused = pooled.is_some();
+        let mut connection = match pooled {
+            Some(connection) => connection,
+            None => open(&destination, options).await?,
+        };
+
+        let (body, request_sent) = replay.body();
+        let response = connection.send(Request::from_parts(head.clone(), body));
+        let response = timeout(options.first_byte_timeout.unwrap_or(DEFAULT_TIMEOUT), response).await;
+        let mut error = match response.map_err(|_| Error::ConnectionReadTimeout)? {
+            Ok(response) => {
+                let (head, body) = response.into_parts();
+                return Ok((head, Exchange { destination, connection, request_sent, body }));
+            }
+            Err(error) => error,
+        };
+
+        let is_unsent = error.take_message().is_some();
+        let error = error.into_error();
+        let progress = failure::progress(&error);
+        let may_retry = match progress {
+            _ if is_unsent => is_reused,
+            Progress::NotProcessed | Progress::NeedsHttp1 => true,
+            Progress::Unknown => is_reused && is_repeatable,
+            Progress::Rejected => false,
+        };
+        if progress != Progress::Rejected {
+            pool::remove(&connection);
+        }
+        attempts += 1;
+        if !may_retry || !replay.is_possible() || attempts == ATTEMPTS_MAX {
+            return Err(error.into());
+        }
+        if progress == Progress::NeedsHttp1 {
+            destination.protocol = Protocol::Http1;
+        }
+        // The server has probably closed its other idle connections too.
+        may_reuse = connection.is_http2();
+    }
+}
+
+/// Returns the response, and a future that must be kept until the guest is done with both bodies.
 pub async fn send(
-    config: &Config, endpoint: &Endpoint, mut request: Request<WasiBody>, options: RequestOptions,
+    component: &'static Config, endpoint: Endpoint, request: Request<WasiBody>, options: RequestOptions,
+    permits: Permits,
 ) -> Result<(Response<WasiBody>, Transfer), Error> {
-    let connect = endpoint.connect(policy::permits, || policy::tls_config(config, &endpoint.host));
-    let stream = timeout(options.connect_timeout.unwrap_or(DEFAULT_TIMEOUT), connect).await;
-    let stream = TokioIo::new(stream.map_err(|_| Error::ConnectionTimeout)??);
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
-    // Dropping the task's handle closes the connection.
-    let connection = wasmtime_wasi::runtime::spawn(connection);
-    // The conversion to text supplies the slash of an empty path.
-    let target = request.uri().path_and_query().map_or("/".into(), ToString::to_string);
-    *request.uri_mut() = target.parse().map_err(|_| Error::HttpRequestUriInvalid)?;
-    let response = sender.send_request(request);
-    let response = async { Ok(response.await?.map(|body| body.map_err(Error::from).boxed_unsync())) };
-    let response = receive(response, options).await?;
-    Ok((response, Box::new(async { Ok(connection.await?) })))
+    let (head, body) = request.into_parts();
+    let destination =
+        Destination { component, protocol: choose_protocol(&endpoint, &head), endpoint: endpoint.clone() };
+    let result = send_with_retries(destination, head, body, options).await;
+    let (head, exchange) = result.map_err(|error| failure::report(&endpoint, error))?;
+    let (body, transfer) = exchange.relay(permits);
+    let body = with_read_timeout(body, options.between_bytes_timeout.unwrap_or(DEFAULT_TIMEOUT));
+    Ok((Response::from_parts(head, body), transfer))
 }

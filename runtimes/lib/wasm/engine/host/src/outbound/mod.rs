@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //! Outbound HTTP: checks a guest's request, and sends it to the network or to a component of the same application.
-pub mod client;
+mod client;
+mod connection;
+pub mod endpoint;
+mod failure;
 pub mod policy;
+mod pool;
+mod replay;
+mod response;
 
 use crate::ffi::Config;
 use crate::guest::Guest;
+use crate::log;
 use crate::serve::{Caller, is_chaining_host};
 use crate::snapshots::catch;
 use crate::trace::Span;
-use client::Endpoint;
+use endpoint::Endpoint;
 use futures::TryFutureExt;
 use http::uri::{Authority, PathAndQuery};
 use http::{Request, Response};
 use std::sync::Arc;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use wasmtime::component::{Accessor, Linker, Resource};
 use wasmtime::{Result, StoreContextMut};
 use wasmtime_wasi_http::p2::bindings::http::outgoing_handler;
@@ -24,7 +31,9 @@ use wasmtime_wasi_http::{Error, RequestOptions, WasiBody, WasiHttp, WasiHttpHook
 pub const SELF_HOST: &str = "self.alt";
 
 pub type Transfer = Box<dyn Future<Output = Result<(), Error>> + Send>;
-type Exchange = Result<(Response<WasiBody>, Transfer), Error>;
+type Outcome = Result<(Response<WasiBody>, Transfer), Error>;
+/// A request holds these until it has ended. They are of its component, and of the whole application.
+type Permits = (Option<OwnedSemaphorePermit>, Option<SemaphorePermit<'static>>);
 
 #[derive(Clone)]
 pub struct Outbound {
@@ -36,22 +45,24 @@ pub struct Outbound {
 
 impl Outbound {
     pub fn new(config: &'static Config) -> Outbound {
+        // The component of an application has an environment of its own, but the container's was read before.
+        policy::read_environment(config.env());
         let max = if config.outbound_max > 0 { config.outbound_max as usize } else { Semaphore::MAX_PERMITS };
         Outbound { config, permits: Arc::new(Semaphore::new(max)), caller: None }
     }
 
-    async fn send_inside(self, request: Request<WasiBody>, options: RequestOptions, chained: bool) -> Exchange {
+    async fn send_inside(self, request: Request<WasiBody>, options: RequestOptions, chained: bool) -> Outcome {
         let response = self.caller.ok_or(Error::HttpRequestUriInvalid)?.call(request, chained);
         Ok((client::receive(response, options).await?, Box::new(async { Ok(()) })))
     }
 
     /// The span starts at once, because the engine polls the future in a task that lacks the handler's trace context.
-    pub fn send(self, mut request: Request<WasiBody>, options: RequestOptions) -> impl Future<Output = Exchange> {
+    pub fn send(self, mut request: Request<WasiBody>, options: RequestOptions) -> impl Future<Output = Outcome> {
         let span = Span::outbound(&mut request);
         self.route(request, options).inspect_ok(|(response, _)| span.end_with(response.status()))
     }
 
-    async fn route(self, request: Request<WasiBody>, options: RequestOptions) -> Exchange {
+    async fn route(self, request: Request<WasiBody>, options: RequestOptions) -> Outcome {
         let endpoint = Endpoint::of(request.uri())?;
         // For a relative URL, Spin's SDKs send an authority such as ":443".
         if endpoint.host.is_empty() || endpoint.host == SELF_HOST {
@@ -59,7 +70,7 @@ impl Outbound {
                 return Err(Error::HttpRequestUriInvalid);
             }
             if !self.config.may_call_self {
-                eprintln!("outbound request denied: http://self is not among the allowed hosts");
+                log::limited("outbound request denied: http://self is not among the allowed hosts".into());
                 return Err(Error::HttpRequestDenied);
             }
             return self.send_inside(request, options, false).await;
@@ -70,20 +81,15 @@ impl Outbound {
         if self.config.is_application() && is_chaining_host(&endpoint.host) {
             return self.send_inside(request, options, true).await;
         }
-        let permit = (self.permits.acquire_owned().await, policy::request_permit().await);
-        let (response, transfer) = client::send(self.config, &endpoint, request, options).await?;
-        let transfer = async move {
-            let _held = permit;
-            Box::into_pin(transfer).await
-        };
-        Ok((response, Box::new(transfer)))
+        let permits = (self.permits.acquire_owned().await.ok(), policy::request_permit().await);
+        client::send(self.config, endpoint, request, options, permits).await
     }
 }
 
 impl WasiHttpHooks for Outbound {
     fn send_request(
         &mut self, request: Request<WasiBody>, options: Option<RequestOptions>, _: Transfer,
-    ) -> Box<dyn Future<Output = Exchange> + Send> {
+    ) -> Box<dyn Future<Output = Outcome> + Send> {
         Box::new(self.clone().send(request, options.unwrap_or_default()))
     }
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //! What the runtime configuration says about guests' connections: blocked networks, TLS settings and concurrency.
+use super::endpoint::Endpoint;
 use crate::ffi::Config;
 use crate::runtime_config::read_file;
-use crate::tls;
+use crate::{log, tls};
 use ipnet::IpNet;
 use rustls::ClientConfig;
 use rustls::pki_types::{CertificateDer, pem::PemObject};
@@ -12,6 +13,8 @@ use std::sync::{Arc, OnceLock};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use wasmtime::{Result, format_err};
 
+/// Spin reads one HOST:PORT from this variable. Here it can list several, with commas between them.
+const HTTP2_VARIABLE: &str = "SPIN_OUTBOUND_H2C_PRIOR_KNOWLEDGE";
 /// The keyword "private" stands for the networks that are not globally routable.
 const PRIVATE: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 \
     192.0.2.0/24 192.168.0.0/16 198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 240.0.0.0/4 \
@@ -31,15 +34,18 @@ pub struct Settings {
     pub blocked: Vec<IpNet>,
     pub tls: Vec<ClientTls>,
     pub max_requests: Option<usize>,
+    pub disables_pooling: bool,
 }
 
 struct Policy {
     blocked: Vec<IpNet>,
     tls: Vec<(Arc<ClientConfig>, ClientTls)>,
     requests: Option<Semaphore>,
+    disables_pooling: bool,
 }
 
 static POLICY: OnceLock<Policy> = OnceLock::new();
+static HTTP2_SERVERS: OnceLock<Vec<Endpoint>> = OnceLock::new();
 
 pub fn parse_networks(entry: &str) -> Option<Vec<IpNet>> {
     (if entry == "private" { PRIVATE } else { entry }).split(' ').map(|network| network.parse().ok()).collect()
@@ -75,6 +81,7 @@ pub fn configure(settings: Settings) -> Result<()> {
         blocked: settings.blocked,
         tls,
         requests: settings.max_requests.map(Semaphore::new),
+        disables_pooling: settings.disables_pooling,
     });
     Ok(())
 }
@@ -85,7 +92,7 @@ pub fn permits(address: IpAddr) -> bool {
     let contains = |network: &IpNet| network.contains(&address) || embedded.is_some_and(|v4| network.contains(&v4));
     let is_blocked = POLICY.get().is_some_and(|policy| policy.blocked.iter().any(contains));
     if is_blocked {
-        eprintln!("outbound connection denied: {address} is in block_networks");
+        log::limited(format!("outbound connection denied: {address} is in block_networks"));
     }
     !is_blocked
 }
@@ -101,4 +108,34 @@ pub fn tls_config(config: &Config, host: &str) -> Arc<ClientConfig> {
 
 pub async fn request_permit() -> Option<SemaphorePermit<'static>> {
     POLICY.get()?.requests.as_ref()?.acquire().await.ok()
+}
+
+/// Returns how many idle connections `max_connections` allows beside those of the running requests.
+pub fn spare_connections() -> Option<usize> {
+    Some(POLICY.get()?.requests.as_ref()?.available_permits())
+}
+
+pub fn allows_pooling() -> bool {
+    !POLICY.get().is_some_and(|policy| policy.disables_pooling)
+}
+
+fn parse_http2_server(entry: &str) -> Option<Endpoint> {
+    let url = format!("http://{}", entry.trim_start_matches("http://"));
+    let endpoint = url.parse().ok().and_then(|uri| Endpoint::of(&uri).ok());
+    if endpoint.is_none() {
+        eprintln!("{HTTP2_VARIABLE}: {entry:?} is ignored, because it is not of the form HOST:PORT");
+    }
+    endpoint
+}
+
+/// Reads the container's environment. Only the first call has an effect.
+pub fn read_environment(env: impl IntoIterator<Item = (String, String)>) {
+    HTTP2_SERVERS.get_or_init(|| {
+        let value = env.into_iter().filter(|(name, _)| name == HTTP2_VARIABLE).last().unwrap_or_default().1;
+        value.split(',').map(str::trim).filter(|entry| !entry.is_empty()).filter_map(parse_http2_server).collect()
+    });
+}
+
+pub fn is_known_for_http2(endpoint: &Endpoint) -> bool {
+    HTTP2_SERVERS.get().is_some_and(|servers| servers.contains(endpoint))
 }

@@ -9,7 +9,7 @@ pub mod service;
 pub mod vault;
 
 use crate::ffi::PodHosts;
-use crate::outbound::client::{Endpoint, Stream};
+use crate::outbound::endpoint::{Endpoint, Stream};
 use crate::trace;
 use service::Address;
 use std::sync::{Arc, OnceLock};
@@ -44,5 +44,9 @@ async fn connect(url: &url::Url, tls: impl FnOnce() -> Arc<rustls::ClientConfig>
     let to = Endpoint::of_url(url);
     let is_allowed = POD_HOSTS.get().is_some_and(|hosts| hosts.allow(to.scheme, &to.host, to.port));
     ensure!(is_allowed, "it is not among the pod's allowed hosts");
-    Ok(TokioIo::new(to.connect(|_| true, tls).await?))
+    let stream = to.connect_tcp(|_| true).await?;
+    if !to.has_tls() {
+        return Ok(TokioIo::new(Box::new(stream)));
+    }
+    Ok(TokioIo::new(Box::new(to.start_tls(stream, tls()).await?)))
 }

@@ -153,19 +153,18 @@ fn blocked_networks(node: &Node, warnings: &mut Vec<Error>) -> Result<Vec<ipnet:
     Ok(blocked)
 }
 
-fn max_requests(node: &Node, warnings: &mut Vec<Error>) -> Result<Option<usize>> {
+fn outbound_http(node: &Node, settings: &mut policy::Settings) -> Result<()> {
     let [pooling, max, old_max] = node.fields(["connection_pooling", "max_connections", "max_concurrent_requests"])?;
-    if let Some(pooling) = pooling
-        && pooling.boolean()?
-    {
-        warnings.push(pooling.error("this setting is ignored; each request has its own connection"));
+    if let Some(pooling) = pooling {
+        settings.disables_pooling = !pooling.boolean()?;
     }
-    match (max, old_max) {
-        (Some(_), Some(old_max)) => Err(old_max.error("must not be set together with max_connections")),
+    settings.max_requests = match (max, old_max) {
+        (Some(_), Some(old_max)) => return Err(old_max.error("must not be set together with max_connections")),
         // Spin allows one request more than this setting says.
-        (None, Some(old_max)) => Ok(Some(old_max.number(0, u32::MAX.into())? as usize + 1)),
-        (max, None) => max.map(|max| max.count()).transpose(),
-    }
+        (None, Some(old_max)) => Some(old_max.number(0, u32::MAX.into())? as usize + 1),
+        (max, None) => max.map(|max| max.count()).transpose()?,
+    };
+    Ok(())
 }
 
 fn max_connections(node: &Node) -> Result<Option<usize>> {
@@ -198,7 +197,7 @@ fn settings(root: Node) -> Result<Settings> {
             "max_instance_memory" => settings.max_instance_memory = Some(node.number(1, i64::MAX as u64)?),
             "client_tls" => settings.outbound.tls = node.items()?.iter().map(client_tls).collect::<Result<_>>()?,
             "outbound_networking" => settings.outbound.blocked = blocked_networks(&node, &mut settings.warnings)?,
-            "outbound_http" => settings.outbound.max_requests = max_requests(&node, &mut settings.warnings)?,
+            "outbound_http" => outbound_http(&node, &mut settings.outbound)?,
             "outbound_redis" => settings.max_connections[Kind::Redis as usize] = max_connections(&node)?,
             "outbound_mqtt" => outbound_mqtt(&node, &mut settings)?,
             "outbound_pg" => settings.max_connections[Kind::Postgres as usize] = max_connections(&node)?,

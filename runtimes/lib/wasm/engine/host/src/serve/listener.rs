@@ -2,6 +2,7 @@
 //! Accepts connections, speaks HTTP/1 or cleartext HTTP/2 on them, and shuts them down.
 use super::activity::{Connected, LINGER, Step};
 use super::cpu::TICK;
+use super::half_close::ClientSocket;
 use super::{Server, millis, triggers};
 use crate::ffi::Socket;
 use futures::FutureExt;
@@ -14,6 +15,7 @@ use hyper_util::rt::{TokioExecutor, TokioTimer};
 use std::net::SocketAddr;
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 use tokio::io::AsyncReadExt;
@@ -91,7 +93,8 @@ impl Listener {
         let _ = timeout(millis(self.server.limits.header_ms), stopped).await;
     }
 
-    async fn speak_http(&'static self, mut stream: TcpStream, client: SocketAddr, opening: Opening, keep_alive: bool) {
+    async fn speak_http(&'static self, stream: TcpStream, client: SocketAddr, opening: Opening, keep_alive: bool) {
+        let socket = Arc::new(ClientSocket::new(stream));
         let (server, header_timeout) = (self.server, millis(self.server.limits.header_ms));
         let (requested, is_http10, has_body) = (Notify::new(), AtomicBool::new(false), AtomicBool::new(false));
         let service = hyper::service::service_fn(|request: Request<Incoming>| {
@@ -99,8 +102,11 @@ impl Listener {
             is_http10.store(request.version() == Version::HTTP_10, Relaxed);
             has_body.store(!request.body().is_end_stream(), Relaxed);
             let request = request.map(|body| body.map_err(wasmtime_wasi_http::Error::from).boxed_unsync());
+            let socket = socket.clone();
             async move {
+                socket.set_owes_response(true);
                 let mut response = server.handle_client(request, client).await;
+                socket.set_owes_response(false);
                 if opening != Opening::Http2 && server.activity.is_terminating() {
                     response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
                 }
@@ -119,7 +125,7 @@ impl Listener {
                 let _ = closing.changed().await;
             }
         };
-        let io = TokioIo::new(&mut stream);
+        let io = TokioIo::new(&*socket);
         let connection = if opening == Opening::Http2 {
             let mut builder = http2::Builder::new(TokioExecutor::new());
             builder.timer(TokioTimer::new()).keep_alive_interval(header_timeout);
@@ -127,10 +133,18 @@ impl Listener {
         } else {
             let mut builder = http1::Builder::new();
             builder.timer(TokioTimer::new()).header_read_timeout(header_timeout).keep_alive(keep_alive);
+            builder.half_close(true);
             drive(builder.serve_connection(io, service), close, http1::Connection::graceful_shutdown)
         };
+        let result = tokio::select! {
+            biased;
+            result = connection => result,
+            () = socket.abandoned(), if opening != Opening::Http2 => Ok(()),
+        };
+        // The tasks of HTTP/2 requests may still refer to the socket.
+        let Some(stream) = Arc::into_inner(socket).map(ClientSocket::into_stream) else { return };
         // HTTP/1.0 ends a body by closing the connection, so only a reset shows that the body is incomplete.
-        if connection.await.is_err_and(|e| e.is_user()) && is_http10.load(Relaxed) {
+        if result.is_err_and(|e| e.is_user()) && is_http10.load(Relaxed) {
             let _ = stream.set_zero_linger();
         } else if has_body.load(Relaxed) {
             let _ = timeout(header_timeout, discard_input(stream)).await;

@@ -2,7 +2,9 @@
 //! The HTTP server for handler components and Spin applications. This file routes the requests.
 mod activity;
 pub mod body;
+mod capacity;
 mod cpu;
+mod half_close;
 mod handler;
 mod listener;
 mod message;
@@ -13,7 +15,7 @@ mod triggers;
 mod upload;
 mod wagi;
 
-pub use pool::engine_config;
+pub use capacity::{Capacity, create_engine};
 pub use triggers::enable as enable_triggers;
 
 use crate::ffi::{Config, IDLE, Limits, RouteFn, Socket, Triggers};
@@ -28,6 +30,7 @@ use slots::{Position, Slots};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::FromRawFd;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 use tokio::sync::watch;
 use wasmtime::Result;
@@ -84,6 +87,8 @@ struct Server {
     clock: cpu::Clock,
     pool: pool::Pool,
     slots: Slots,
+    /// This many connections of triggers have not subscribed yet.
+    awaited_brokers: AtomicUsize,
     stopping: watch::Sender<bool>,
     exit_status: OnceLock<(i32, String)>,
 }
@@ -142,6 +147,9 @@ impl Server {
         }
         let agent = request.headers().get(header::USER_AGENT);
         let probed = agent.filter(|agent| agent.as_bytes().starts_with(b"kube-probe/")).map(|_| request.uri().clone());
+        if probed.is_some() && self.awaited_brokers.load(Relaxed) > 0 {
+            return plain(StatusCode::SERVICE_UNAVAILABLE, b"a trigger has not subscribed to its broker yet\n");
+        }
         let position = self.slots.new_chain(probed.is_some());
         if let Some(uri) = &probed {
             // This result stands if the prober gives up, which drops this future.
@@ -163,7 +171,7 @@ pub fn serve(
 ) -> Result<(i32, String)> {
     let listener = (socket.listen_fd >= 0).then(|| unsafe { std::net::TcpListener::from_raw_fd(socket.listen_fd) });
     let port = listener.as_ref().map_or(Ok(0), |listener| listener.local_addr().map(|address| address.port()))?;
-    let shares = pool::shares(loaded, &limits);
+    let shares = loaded.capacity.shares(loaded.components(), &limits);
     let server: &Server = Box::leak(Box::new(Server {
         handlers: loaded
             .pre
@@ -179,6 +187,7 @@ pub fn serve(
         clock: cpu::Clock::default(),
         pool: pool::Pool::new(shares),
         slots: Slots::new(shares),
+        awaited_brokers: AtomicUsize::new(0),
         stopping: watch::Sender::new(false),
         exit_status: OnceLock::new(),
     }));

@@ -1,57 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-//! The engine's pool of instances, and the WASI 0.3 instances that wait in it for another request.
+//! Counts the instances in the engine's pool, and keeps those of WASI 0.3 for another request.
 use super::slots::Shares;
-use crate::ffi::Limits;
-use crate::guest::{Guest, Loaded};
+use crate::guest::Guest;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, SemaphorePermit};
-use wasmtime::{PoolingAllocationConfig, Store};
+use wasmtime::Store;
 
 const USES_MAX: u32 = 128;
 const IDLE_MAX: Duration = Duration::from_secs(1);
-/// The compiler assumes that each memory has this much address space.
-const RESERVED_BYTES: usize = 4 << 30;
-/// A component that needs more than these handles fewer requests at a time.
-const MEMORIES_EACH: u32 = 2;
-const TABLES_EACH: u32 = 4;
-const TABLE_ELEMENTS: usize = 100_000;
-const KEEP_RESIDENT_BYTES: usize = 64 << 10;
-
-fn requested_shares(limits: &Limits) -> Shares {
-    Shares::new(limits.requests as usize, limits.chaining)
-}
-
-/// The settings must match those of engine/config for HTTP handlers, or the engine rejects the compiled code.
-pub fn engine_config(limits: &Limits, memory_bytes: u64) -> wasmtime::Config {
-    let mut pool = PoolingAllocationConfig::default();
-    let instances = requested_shares(limits).total() as u32;
-    pool.total_component_instances(instances)
-        .total_core_instances(u32::MAX)
-        .total_memories(instances * MEMORIES_EACH)
-        .total_tables(instances * TABLES_EACH)
-        .table_elements(TABLE_ELEMENTS)
-        // A WASI 0.3 instance needs a second stack while one of its tasks blocks.
-        .total_stacks(instances + limits.requests)
-        .total_gc_heaps(instances)
-        .linear_memory_keep_resident(KEEP_RESIDENT_BYTES);
-    if memory_bytes > 0 {
-        pool.max_memory_size(RESERVED_BYTES.min(memory_bytes as usize));
-    }
-    let mut config = wasmtime::Config::new();
-    config.wasm_component_model(true).epoch_interruption(true).allocation_strategy(pool);
-    config
-}
-
-/// Returns the slots that fit into the pool if every request runs the largest component.
-pub fn shares(loaded: &Loaded, limits: &Limits) -> Shares {
-    let requested = requested_shares(limits);
-    let total = requested.total() as u32;
-    let needs = loaded.pre.iter().filter_map(|pre| pre.component().resources_required());
-    let fitting =
-        needs.map(|n| (total * MEMORIES_EACH / n.num_memories.max(1)).min(total * TABLES_EACH / n.num_tables.max(1)));
-    requested.scaled_to(fitting.min().unwrap_or(total) as usize)
-}
 
 pub struct Instance {
     pub store: Store<Guest>,

@@ -42,7 +42,11 @@ impl Shares {
         self.clients + self.probes + self.nested + 2 * self.reserve
     }
 
-    /// Shrinks all shares in proportion, for components that need more of the engine's pool than most.
+    pub fn clients(self) -> usize {
+        self.clients
+    }
+
+    /// Shrinks all shares in proportion, for a small pool or for components that need more of it than most.
     pub fn scaled_to(self, total: usize) -> Shares {
         let scale = |share: usize| (share * total / self.total()).max(1).min(share);
         let [clients, probes, nested, reserve] = [self.clients, self.probes, self.nested, self.reserve].map(scale);

@@ -19,6 +19,7 @@ use futures::future::{LocalBoxFuture, join_all};
 use std::net::Ipv4Addr;
 use std::pin::pin;
 use std::sync::OnceLock;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::sync::watch;
 use wasmtime::component::ComponentExportIndex;
@@ -113,8 +114,13 @@ struct Source {
 impl Source {
     async fn run(self, server: &'static Server, sources: usize) {
         let (name, leaving) = (self.subscriber.endpoint(), watch::Sender::new(false));
-        let (inbox, mut messages) =
-            Inbox::new(name.to_string(), buffer_limit(server.config), sources, leaving.subscribe());
+        let (inbox, mut messages) = Inbox::new(
+            name.to_string(),
+            buffer_limit(server.config),
+            sources,
+            leaving.subscribe(),
+            &server.awaited_brokers,
+        );
         // The last requests may still publish to the application's own topics.
         let leave = async {
             let _ = server.stopping.subscribe().wait_for(|stopping| *stopping).await;
@@ -123,7 +129,7 @@ impl Source {
         };
         let receive = async {
             if let Err(e) = self.subscriber.run(inbox).await {
-                eprintln!("shutting down: {name} has refused a trigger");
+                eprintln!("shutting down: a trigger cannot subscribe to {name}");
                 server.stop((FAILED, format!("{e:#}")));
             }
         };
@@ -183,6 +189,7 @@ fn prepare_enabled(server: &'static Server, triggers: &Triggers) -> Result<Runni
         subscribe(&mut sources, server, triggers, subscription).map_err(|e| e.context(name))?;
     }
     let count = sources.len();
+    server.awaited_brokers.store(count, Relaxed);
     let mut tasks: Vec<Running> = sources.into_iter().map(|source| source.run(server, count).boxed_local()).collect();
     if let Ok(component) = usize::try_from(triggers.command) {
         let entry = exports::find(handler(server, component)?.pre.component(), "wasi:cli/run", "run");

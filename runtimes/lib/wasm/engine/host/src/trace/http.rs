@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //! The spans of HTTP requests. They end with the head of the response.
 use super::{Context, Kind, Span, current, inject, is_on};
-use crate::outbound::client::Endpoint;
+use crate::outbound::endpoint::Endpoint;
 use http::{HeaderMap, Request, StatusCode};
 use std::net::SocketAddr;
 use wasmtime_wasi_http::WasiBody;
