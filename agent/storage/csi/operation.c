@@ -279,7 +279,7 @@ static void add_stale_proofs(const struct csi_operation *op, struct record_work 
 {
     const struct csi_mount *t = op->target;
 
-    if (op->action.op != CSI_PUBLISH || t->record.source || !agent_applies_fs_group(op))
+    if (!t || op->action.op != CSI_PUBLISH || t->record.source || !agent_applies_fs_group(op))
         return;
     const size_t len = strv_len(t->group_proofs);
     const char **paths = arena_alloc(op->arena, (len + 1) * sizeof(*paths));
