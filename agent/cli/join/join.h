@@ -191,7 +191,7 @@ int join_enroll_by_request(struct join *j, const char *kubeconfig, struct err *e
 
 /* ---- k3s.c ---- */
 
-/* Removes what k3s's agent has told the server about itself from the Node. node has the node's identity. */
+/* Removes from the Node what k3s's agent has published about itself. node has the node's identity. */
 void join_clear_marks_of_k3s(struct join *j, const struct join_target *node);
 void join_describe_k3s_upgrades(struct join *j, struct buf *out);
 

@@ -181,7 +181,7 @@ static bool is_marked_rule(const char *rule, const char *bridge)
     return strstr(rule, comment) != NULL;
 }
 
-/* Versions of iptables print matches differently, so rules are told apart by their interfaces and the match's name. */
+/* Versions of iptables print matches differently, so a rule is identified by its interfaces and the match's name. */
 static char *key_of_rule(const char *rule)
 {
     const char *matches = str_has_prefix(rule, "-m ") ? NULL : strstr(rule, " -m ");
