@@ -13,4 +13,4 @@ oarsman_component(dns_resolve
 
 oarsman_program(oarsman-dns
   SOURCES responder/main.c responder/server.c
-  LINK dns_resolve base_io rt_seccomp_self)
+  LINK dns_resolve base_io rt_confine)

@@ -18,10 +18,3 @@ oarsman_component(rt_seccomp
   SOURCES program.c profile.c ${built}
   LINK rt_seccomp_table
   LINK_PRIVATE PkgConfig::SECCOMP)
-
-# Helper programs confine themselves with this. It is a separate target, so that they do not link the profiles.
-oarsman_component(rt_seccomp_self
-  SOURCES self.c
-  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK base
-  LINK_PRIVATE PkgConfig::SECCOMP)

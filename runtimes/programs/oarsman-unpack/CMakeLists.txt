@@ -3,7 +3,7 @@
 oarsman_component(rt_unpack_confine
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   SOURCES confine.c
-  LINK rt_layer_tree rt_seccomp_self)
+  LINK rt_layer_tree rt_confine)
 
 oarsman_program(oarsman-erofs
   SOURCES erofs_main.c

@@ -6,23 +6,20 @@
  * start no process, and create only IP sockets.
  */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <net/if.h>
 #include <signal.h>
-#include <sys/resource.h>
 
-#include "base/capabilities.h"
 #include "base/file.h"
 #include "base/presence.h"
-#include "base/sanitizer.h"
 #include "base/str.h"
+#include "confine/confine.h"
 #include "message.h"
 #include "protocol.h"
-#include "seccomp/self.h"
 #include "server.h"
 
-enum { NOBODY = 65534, DNS_PORT = 53 };
+enum { DNS_PORT = 53 };
 
 static bool parse_server(const char *text, uint16_t port, union dns_address *ret)
 {
@@ -55,55 +52,22 @@ static int read_upstreams(const char *path, char *const *own_addresses, struct d
     return 0;
 }
 
-static int become_nobody(struct err *err)
+static int confine_responder(struct err *err)
 {
-    const struct {
-        int resource;
-        rlim_t max;
-    } limits[] = {
-        { RLIMIT_CORE, 0 },
+    const struct confine_limit limits[] = {
         { RLIMIT_NOFILE, 2 * LIMIT_DNS_SESSIONS + 8 },
-        { RLIMIT_AS, SANITIZED ? RLIM_INFINITY : 4 * LIMIT_DNS_ZONE_BYTES },
+        { RLIMIT_AS, 4 * LIMIT_DNS_ZONE_BYTES },
     };
-    const pid_t agent = getppid();
+    const struct confine_profile profile = {
+        .keeps_all_fds = true, /* the listeners */
+        .limits = limits,
+        .limits_len = ARRAY_LEN(limits),
+        .calls = "poll ppoll ppoll_time64 accept4 connect recvmsg sendmsg",
+        .has_ip_sockets = true,
+    };
 
     (void)close(DNS_ZONE_FD);
-    for (size_t i = 0; i < ARRAY_LEN(limits); i++) /* If this fails, a lower hard limit applies already. */
-        (void)setrlimit(limits[i].resource, &(struct rlimit){ limits[i].max, limits[i].max });
-    int r = capabilities_limit_bounding_set(0);
-    if (r >= 0)
-        r = setgroups(0, NULL);
-    if (r >= 0)
-        r = setgid(NOBODY);
-    if (r >= 0)
-        r = setuid(NOBODY);
-    if (r >= 0)
-        r = capabilities_set(0, 0);
-    if (r >= 0)
-        r = prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-    if (r >= 0)
-        r = prctl(PR_SET_DUMPABLE, 0);
-    if (r >= 0)
-        r = prctl(PR_SET_PDEATHSIG, SIGKILL); /* The change of user has cleared the signal. */
-    if (r < 0)
-        return err_errno(err, errno, "drop privileges");
-    return getppid() == agent ? 0 : err_set(err, -ESRCH, "the agent has exited");
-}
-
-static int filter_responder_calls(struct err *err)
-{
-    AUTO(strv_free)
-    char **names = strv_split("read write writev close poll ppoll ppoll_time64 accept4 connect recvmsg sendmsg "
-                              "getrandom clock_gettime clock_gettime64 brk mmap mmap2 munmap mremap mprotect madvise "
-                              "getpid gettid rt_sigprocmask restart_syscall exit exit_group",
-                              ' ');
-    const struct syscall_rule rules[] = {
-        { "socket", SYSCALL_FIRST_IS, AF_INET },
-        { "socket", SYSCALL_FIRST_IS, AF_INET6 },
-        { "tgkill", SYSCALL_FIRST_IS, (uint64_t)getpid() }, /* for abort() */
-    };
-
-    return syscalls_allow_only((const char *const *)names, strv_len(names), rules, ARRAY_LEN(rules), err);
+    return confine_self(&profile, err);
 }
 
 static int run(char *const *argv, struct err *err)
@@ -125,9 +89,7 @@ static int run(char *const *argv, struct err *err)
         return err->code;
     if (read_upstreams(resolv_conf, own_addresses, &upstreams, err) < 0)
         return err->code;
-    if (become_nobody(err) < 0)
-        return err->code;
-    if (filter_responder_calls(err) < 0)
+    if (confine_responder(err) < 0)
         return err->code;
     AUTO(free) char *text = buf_take(&input);
     dns_zone_init(&zone, domain, text);

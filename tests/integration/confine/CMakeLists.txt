@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: Apache-2.0
+if(NOT OARSMAN_SANITIZE) # A build with sanitizers has no seccomp filter.
+  oarsman_unit_test(test_confine LINK rt_confine)
+  set_tests_properties(test_confine PROPERTIES LABELS integration SKIP_RETURN_CODE 77)
+endif()
