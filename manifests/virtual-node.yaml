@@ -32,7 +32,7 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsman:virtual-node:oarsman-0" }
 subjects: [{ kind: ServiceAccount, name: oarsman-0, namespace: oarsman }]
 ---
-# A node may not delete its own Node, so the manifest owns it. Add labels and taints here.
+# A node may not delete its own Node, so the manifest owns it. Add labels and taints here, and in the ConfigMap below.
 apiVersion: v1
 kind: Node
 metadata:
@@ -40,8 +40,29 @@ metadata:
   labels:
     node.oarsman.dev/virtual: "true"
     node.kubernetes.io/exclude-from-external-load-balancers: "true"
+  annotations:
+    cluster-autoscaler.kubernetes.io/scale-down-disabled: "true"
 spec:
   taints: [{ key: oarsman.dev/node, effect: NoSchedule }]
+---
+# If the Node is deleted, as by a cloud controller, the agent creates it again from this copy.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: oarsman-0
+  namespace: oarsman
+data:
+  node.json: |
+    {
+      "metadata": {
+        "labels": {
+          "node.oarsman.dev/virtual": "true",
+          "node.kubernetes.io/exclude-from-external-load-balancers": "true"
+        },
+        "annotations": { "cluster-autoscaler.kubernetes.io/scale-down-disabled": "true" }
+      },
+      "spec": { "taints": [{ "key": "oarsman.dev/node", "effect": "NoSchedule" }] }
+    }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -56,6 +77,9 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: oarsman-virtual-node, app.kubernetes.io/instance: oarsman-0 }
+      annotations: # An eviction would end all pods of the node.
+        cluster-autoscaler.kubernetes.io/safe-to-evict: "false"
+        karpenter.sh/do-not-disrupt: "true"
     spec:
       serviceAccountName: oarsman-0
       enableServiceLinks: false
@@ -73,6 +97,11 @@ spec:
           command: [oarsman, virtual-node]
           args:
             - --hostname-override=oarsman-0
+            - "--healthz-bind-address=::"
+          env: # Since Kubernetes 1.35, a pod gets these labels from its node.
+            - { name: HOST_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
+            - { name: HOST_REGION, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/region']" } } }
+          readinessProbe: { httpGet: { path: /healthz, port: 10248 }, periodSeconds: 5, timeoutSeconds: 5 }
           securityContext: { privileged: true }
           terminationMessagePolicy: FallbackToLogsOnError
           resources: # The limits are the node's capacity.
@@ -81,13 +110,15 @@ spec:
           volumeMounts:
             - { name: state, mountPath: /var/lib }
             - { name: logs, mountPath: /var/log }
+            - { name: config, mountPath: /etc/virtual-node, readOnly: true }
             - { name: host-proc, mountPath: /host/proc, readOnly: true }
       volumes:
         - { name: state, emptyDir: {} }
         - { name: logs, emptyDir: {} }
+        - { name: config, configMap: { name: oarsman-0 } }
         - { name: host-proc, hostPath: { path: /proc, type: Directory } }
 ---
-# The first class of cluster/runtimeclass.yaml. Remove it here if other nodes need it after this one is deleted.
+# The classes of cluster/runtimeclass.yaml. Remove them here if other nodes need them after this one is deleted.
 apiVersion: node.k8s.io/v1
 kind: RuntimeClass
 metadata:
@@ -99,3 +130,14 @@ scheduling:
   tolerations:
     - { key: oarsman.dev/node, operator: Exists }
     - { key: kubernetes.io/arch, operator: Equal, value: wasm32-wasi } # nodes that are there for Krustlet's manifests
+---
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata:
+  name: oarsman-spin
+handler: spin
+scheduling:
+  nodeSelector:
+    node.oarsman.dev/runtime-spin: "true"
+  tolerations:
+    - { key: oarsman.dev/node, operator: Exists }

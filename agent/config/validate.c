@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/rlimits.h"
 #include "base/str.h"
+#include "config/labels.h"
 #include "image/access.h"
 #include "k8s/quantity.h"
 
@@ -225,7 +226,7 @@ static bool is_label_value(const char *value)
 }
 
 /* NodeRestriction lets a node set only these of the kubernetes.io and k8s.io labels. */
-static bool is_restricted_label(const char *key)
+bool config_label_is_restricted(const char *key)
 {
     static const char *const allowed[] = {
         "kubernetes.io/hostname",
@@ -272,7 +273,7 @@ static void check_labels(const struct check *k)
         const struct config_pair *l = &c->node_labels.items[i];
         if (!is_label_key(l->key) || !is_label_value(l->value))
             REFUSE(k, node_labels, "\"%s=%s\" is not a label", l->key, l->value);
-        else if (is_restricted_label(l->key) && !is_openshift_role(&c->node_labels, l->key))
+        else if (config_label_is_restricted(l->key) && !is_openshift_role(&c->node_labels, l->key))
             REFUSE(k, node_labels, "a node may not set the label \"%s\" on itself", l->key);
     }
     for (size_t i = 0; i < c->register_with_taints.len; i++) {

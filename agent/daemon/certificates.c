@@ -366,6 +366,7 @@ static struct pki *renew(struct daemon *d, enum pki_use use, const char *path,
                             .path = path,
                             .renew_at_once = use == PKI_CLIENT && d->cluster.certificates.renew_identity_at_once,
                             .sends_no_request = use == PKI_SERVING && d->node.awaits_cloud_addresses,
+                            .tries_approval = use == PKI_SERVING && d->config->virtual_node,
                             .send_to_k3s = daemon_send_to_k3s,
                             .usable = usable,
                             .user = d });

@@ -25,8 +25,33 @@ placement:
   tolerations: []
   topologySpreadConstraints: [] # The pods have the label app.kubernetes.io/name=oarsman-virtual-node.
 
-# Further flags of the agent.
+# The priority class and the annotations of the outer pods. Two annotations are set unless you override them here:
+# cluster-autoscaler.kubernetes.io/safe-to-evict: "false" and karpenter.sh/do-not-disrupt: "true".
+priorityClassName: ""
+podAnnotations: {}
+
+# With a claim, a node's images and local volumes outlive its outer pod. Helm never deletes the claims.
+persistence:
+  enabled: false # Creates a claim for each node, with the node's name.
+  size: 20Gi
+  storageClass: "" # The default is the cluster's.
+  existingClaim: "" # Uses this claim instead. It needs nodes: 1.
+
+# The certificate for logs and exec. Clusters that verify it, such as k3s, need one of the last two.
+#   self-signed
+#   requested      Each new outer pod requests one from the cluster, and you or a controller approve that.
+#   self-approved  The node approves its request. With that permission, it could get a server certificate for any name.
+servingCertificate: self-signed
+
+# Programs that supply registry credentials. They run in the outer container, so they must be linked statically.
+credentialProviders:
+  providers: [] # The list "providers" of a CredentialProviderConfig.
+  volume: {} # The volume with the programs, such as { hostPath: { path: /etc/eks/image-credential-provider } }.
+
+# Further flags of the agent, and further volumes of the outer container. The node's pods can use those as hostPath.
 extraArgs: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # Whether to install the RuntimeClasses oarsman-wasm and oarsman-spin. Set it to false if the cluster has them.
 runtimeClasses: true

@@ -16,6 +16,7 @@
 #include "base/mount_table.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "root.h"
 
 #define CGROUP_FS       "/sys/fs/cgroup"
 #define AGENT_CGROUP    CGROUP_FS "/oarsman-agent"
@@ -137,9 +138,11 @@ int outer_container_prepare(const char *host_process, struct err *err)
 {
     if (unshare(CLONE_NEWCGROUP | CLONE_NEWNS) < 0)
         return err_errno(err, errno, "the container must be privileged: create namespaces");
-    /* No mount or unmount reaches the host after the first call. The second allows propagation to and from pods. */
+    /* No mount or unmount reaches the host after the first change. The second allows propagation with pods. */
     if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
         return err_errno(err, errno, "change the mount propagation of /");
+    if (outer_root_switch(err) < 0)
+        return err->code;
     if (mount(NULL, "/", NULL, MS_REC | MS_SHARED, NULL) < 0)
         return err_errno(err, errno, "change the mount propagation of /");
     if (nest_cgroup_mounts(host_process, err) < 0)

@@ -7,7 +7,8 @@ struct mount_entry;
 
 /* Checks that this is PID 1 of a container that shares no namespace with host_process. It changes nothing. */
 int outer_container_check(const char *host_process, struct err *err);
-/* Makes the container's cgroup the root of all visible hierarchies. Call it only after that check. */
+/* Makes the container's cgroup the root of all visible hierarchies, and moves the root directory onto the volume.
+ * Call it only after that check. */
 int outer_container_prepare(const char *host_process, struct err *err);
 /* Clears memory.oom.group again, which the host sets with each update of the container's resources. */
 void outer_container_maintain(void);

@@ -30,7 +30,6 @@ static char *virtual_node_defaults(const struct outer_pod *pod)
     return xasprintf("apiVersion: kubelet.config.k8s.io/v1beta1\n"
                      "kind: KubeletConfiguration\n"
                      "authentication: {x509: {clientCAFile: " SERVICE_ACCOUNT "/ca.crt}}\n"
-                     "registerNode: false\n"
                      "maxPods: 32\n"
                      "resolvConf: " VIRTUAL_NODE_RESOLV_CONF "\n"
                      "kubeReserved: {memory: 64Mi}\n"
@@ -56,9 +55,47 @@ static void default_to_outer_dns(struct config *c, const struct outer_pod *pod)
     }
 }
 
+/* The kubelet's labels of this kind are also applied to an existing Node. One Ready Node without a zone would turn off
+ * topology-aware routing in the whole cluster. */
+static void default_node_label(struct config_map *labels, const char *key, const char *value)
+{
+    if (str_empty(value))
+        return;
+    for (size_t i = 0; i < labels->len; i++)
+        if (str_eq(labels->items[i].key, key))
+            return;
+    labels->items = xrealloc(labels->items, (labels->len + 1) * sizeof(*labels->items));
+    labels->items[labels->len++] = (struct config_pair){ .key = xstrdup(key), .value = xstrdup(value) };
+}
+
+/* The manifest creates the Node, so these settings have an effect only after that Node has been deleted. */
+static int check_registration_settings(const struct config *c, const struct config_warn *warn, struct err *err)
+{
+    static const char remedy[] = "set this in the Node object, which the manifest creates";
+    const struct {
+        bool is_set;
+        const char *flag;
+    } settings[] = {
+        { c->node_labels.len > 0, "node-labels" },
+        { c->register_with_taints.len > 0, "register-with-taints" },
+        { !c->register_taint, "register-taint" },
+        { !str_empty(c->provider_id), "provider-id" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
+        if (!settings[i].is_set)
+            continue;
+        if (!c->register_node)
+            return err_set(err, -EINVAL, "--%s: %s", settings[i].flag, remedy);
+        AUTO(free) char *message = xasprintf("--%s may not apply to an existing Node: %s", settings[i].flag, remedy);
+        if (warn->fn)
+            warn->fn(warn->user, message);
+    }
+    return 0;
+}
+
 static int check_virtual_settings(const struct config *c, struct err *err)
 {
-    static const char on_node[] = "set this in the Node object, which the manifest creates";
     static const char shared[] = "a virtual node shares its CPUs and memory with the host";
     const char *name = str_or(c->hostname_override, "");
     const struct {
@@ -67,10 +104,6 @@ static int check_virtual_settings(const struct config *c, struct err *err)
     } checks[] = {
         { !path_is_name(name) || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-.")], "hostname-override",
           "expected the name of the Node, which consists of lower-case letters, digits, '-' and '.'" },
-        { !c->register_node && c->node_labels.len, "node-labels", on_node },
-        { !c->register_node && c->register_with_taints.len, "register-with-taints", on_node },
-        { !c->register_node && !c->register_taint, "register-taint", on_node },
-        { !c->register_node && !str_empty(c->provider_id), "provider-id", on_node },
         { !str_empty(c->bootstrap_kubeconfig) && str_empty(c->kubeconfig), "bootstrap-kubeconfig",
           "needs --kubeconfig" },
         { !str_empty(c->cloud_provider), "cloud-provider", "a virtual node is not a machine of a cloud" },
@@ -104,6 +137,10 @@ int virtual_node_configure(struct config *c, const struct outer_pod *pod, char *
     if (config_parse_documents(c, "defaults", defaults, strlen(defaults), warn, err) < 0)
         return err->code;
     default_to_outer_dns(c, pod);
+    if (pod->host_client_ca) {
+        free(c->client_ca_file);
+        c->client_ca_file = xstrdup(pod->host_client_ca);
+    }
     if (c->wasm_compile_bytes > pod->memory_bytes / 2)
         c->wasm_compile_bytes = pod->memory_bytes / 2;
     free(TAKE_PTR(c->network_mode));
@@ -111,6 +148,10 @@ int virtual_node_configure(struct config *c, const struct outer_pod *pod, char *
         return err->code;
     if (check_virtual_settings(c, err) < 0)
         return err->code;
+    if (check_registration_settings(c, warn, err) < 0)
+        return err->code;
+    default_node_label(&c->node_labels, "topology.kubernetes.io/zone", pod->zone);
+    default_node_label(&c->node_labels, "topology.kubernetes.io/region", pod->region);
     if (!c->shutdown_grace_ms && !c->shutdown_graces.len)
         c->shutdown_grace_ms = SHUTDOWN_GRACE_MS;
     if (str_empty(c->bridge_cidr)) {

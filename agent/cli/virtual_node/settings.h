@@ -10,6 +10,8 @@
 struct outer_pod {
     const char *resolv_conf;                  /* the file's text */
     const char *api_host, *api_port;          /* from the environment; NULL: not set */
+    const char *zone, *region;                /* of the host, from the environment; NULL or "": not known */
+    const char *host_client_ca;               /* the path of the host's separate CA for clients; NULL: it has none */
     int64_t memory_bytes;                     /* the container's limit; 0: none */
     int64_t disk_bytes, disk_available_bytes; /* of the host's file system that holds the pod's volumes */
 };

@@ -30,10 +30,32 @@ static int write_generated_file(const char *path, const char *text, struct err *
     return file_write_atomic(AT_FDCWD, path, text, strlen(text), 0644, 0, err);
 }
 
-static int configure_from_pod(struct config *config, char *const *flags, struct err *err)
+/* In k3s and RKE2, the API server's client certificate is not signed by the CA that pods get. *ret stays NULL on other
+ * hosts. The file is used in place, so that the agent follows a rotation. */
+static int find_host_client_ca(const char *host_process, char **ret, struct err *err)
+{
+    static const char *const distributions[] = { "k3s", "rke2" };
+
+    for (size_t i = 0; i < ARRAY_LEN(distributions); i++) {
+        char *path = xasprintf("%s/root/var/lib/rancher/%s/agent/client-ca.crt", host_process, distributions[i]);
+        const int presence = path_presence(path, err);
+
+        if (presence == PATH_PRESENT) {
+            *ret = path;
+            return 0;
+        }
+        free(path);
+        if (presence < 0)
+            return presence;
+    }
+    return 0;
+}
+
+static int configure_from_pod(struct config *config, const char *host_process, char *const *flags, struct err *err)
 {
     const struct config_warn warn = { .fn = daemon_log_config_warning, .user = config };
     AUTO(buf_done) struct buf outer_resolv_conf = BUF_INIT(LIMIT_RESOLV_CONF_BYTES);
+    AUTO(free) char *host_client_ca = NULL;
     struct container_limits limits;
     struct statvfs disk;
 
@@ -43,9 +65,14 @@ static int configure_from_pod(struct config *config, char *const *flags, struct 
         return err->code;
     if (file_read_optional(AT_FDCWD, "/etc/resolv.conf", &outer_resolv_conf, err) < 0)
         return err->code;
+    if (find_host_client_ca(host_process, &host_client_ca, err) < 0)
+        return err->code;
     const struct outer_pod pod = { .resolv_conf = buf_str(&outer_resolv_conf),
                                    .api_host = getenv("KUBERNETES_SERVICE_HOST"),
                                    .api_port = getenv("KUBERNETES_SERVICE_PORT"),
+                                   .zone = getenv("HOST_ZONE"),
+                                   .region = getenv("HOST_REGION"),
+                                   .host_client_ca = host_client_ca,
                                    .memory_bytes = limits.memory_bytes,
                                    .disk_bytes = (int64_t)(disk.f_blocks * disk.f_frsize),
                                    .disk_available_bytes = (int64_t)(disk.f_bavail * disk.f_frsize) };
@@ -135,7 +162,7 @@ int virtual_node_run(pid_t host_pid, char *const *flags, struct err *err)
     init_block_signals();
     if (outer_container_prepare(host_process, err) < 0)
         return err->code;
-    if (configure_from_pod(&config, flags, err) < 0)
+    if (configure_from_pod(&config, host_process, flags, err) < 0)
         return err->code;
     if (choose_pod_network(&config, host_process, &bridge_reason, err) < 0)
         return err->code;

@@ -31,6 +31,10 @@
 #include "pki/k3s.h"
 #include "request.h"
 
+#define APPROVAL_PATCH                            \
+    "{\"metadata\":{\"resourceVersion\":\"%s\"}," \
+    "\"status\":{\"conditions\":[{\"type\":\"Approved\",\"status\":\"True\",\"reason\":\"SelfApproved\"}]}}"
+
 static const char mod[] = "pki";
 
 enum {
@@ -48,12 +52,13 @@ struct pki {
     int64_t came_s;             /* when it was received; 0: before this start */
     bool renew_at_once;         /* It is cleared when a certificate is received. */
     bool sends_no_request;      /* as in struct pki_opts */
+    bool tries_approval;        /* likewise */
     int64_t not_before_boot_ms; /* No request is sent before this time. */
     struct loop_timer timer;
     struct backoff backoff;
     char *key, *request, *name; /* PEM and name of the pending request; NULL: there is none */
     struct k8s_watch watch;     /* of that request */
-    struct k8s_call create;
+    struct k8s_call create, approve;
     int (*send_to_k3s)(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
                        struct err *err);
     struct http_call k3s_call;
@@ -71,6 +76,7 @@ static const struct {
 static void pki_forget_request(struct pki *p)
 {
     k8s_call_cancel(&p->create);
+    k8s_call_cancel(&p->approve);
     http_call_cancel(&p->k3s_call);
     k8s_watch_stop(&p->watch);
     if (p->key)
@@ -180,6 +186,41 @@ static void pki_create(struct pki *p)
         pki_try_later(p, true, err.msg);
 }
 
+static void pki_on_approved(struct k8s_call *c, const struct k8s_result *result)
+{
+    struct pki *p = container_of(c, struct pki, approve);
+
+    if (result->outcome == K8S_OK)
+        log_info(mod, "approved its own request", "name=%s", p->name);
+    else if (result->outcome != K8S_FORBIDDEN) /* Without the permission, the approval is somebody else's job. */
+        pki_try_later(p, false, result->err.msg);
+}
+
+/* Another node could have created a request of this name, so only the very text that we have sent is approved. After a
+ * restart the text differs, and another key gives another name. The resource version pins the checked object. */
+static void pki_approve(struct pki *p, const struct k8s_certificate_signing_request *stored)
+{
+    const struct json_bytes *pem = &stored->spec.request;
+    struct err err = ERR_INIT;
+
+    if (k8s_call_running(&p->approve))
+        return;
+    if (pem->len != strlen(p->request) || memcmp(pem->data, p->request, pem->len) != 0) {
+        pki_try_later(p, true, "the pending request is not from this agent");
+        return;
+    }
+    AUTO(free) char *patch = xasprintf(APPROVAL_PATCH, stored->metadata.resource_version);
+    const struct k8s_request request = { .verb = K8S_PATCH,
+                                         .kind = K8S_KIND_CERTIFICATE_SIGNING_REQUEST,
+                                         .name = p->name,
+                                         .subresource = "approval",
+                                         .patch_type = K8S_MERGE_PATCH,
+                                         .body = patch,
+                                         .body_len = strlen(patch) };
+    if (k8s_call_start(&p->approve, p->client, &request, &err) < 0)
+        pki_try_later(p, false, err.msg);
+}
+
 static void pki_on_listed(struct k8s_watch *w, bool first)
 {
     struct pki *p = container_of(w, struct pki, watch);
@@ -212,6 +253,10 @@ static void pki_on_request(struct k8s_watch *w, struct k8s_object *before, struc
             pki_try_later(p, true, str_or(c->message, str_or(c->reason, c->type)));
             return;
         }
+    }
+    if (p->tries_approval && r->status.conditions.len == 0) {
+        pki_approve(p, r);
+        return;
     }
     if (r->status.certificate.len == 0)
         return;
@@ -329,11 +374,13 @@ struct pki *pki_new(const struct pki_opts *opts)
     p->renew_at_once = opts->renew_at_once || opts->ignore_stored;
     p->reported = opts->ignore_stored;
     p->sends_no_request = opts->sends_no_request;
+    p->tries_approval = opts->tries_approval;
     p->send_to_k3s = opts->send_to_k3s;
     p->usable = opts->usable;
     p->user = opts->user;
     p->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 300000, .jitter_percent = 20 };
     k8s_call_init(&p->create, pki_on_created);
+    k8s_call_init(&p->approve, pki_on_approved);
     http_call_init(&p->k3s_call, NULL, NULL, pki_on_k3s_response);
     k8s_watch_init(&p->watch, pki_on_request, pki_on_listed, pki_on_trouble);
     loop_timer_init(&p->timer, k8s_client_loop(p->client), "pki", pki_on_check);

@@ -26,6 +26,8 @@
 #define FAST_MS       100    /* between passes until the node is Ready for the first time */
 #define FAST_FOR_MS   120000 /* at most so long */
 #define READ_AGAIN_MS 1000   /* after a read that failed */
+/* An uninstallation deletes a virtual node's permissions and its Node. The agent must not win a race between them. */
+#define VIRTUAL_CREATE_DELAY_MS 3000
 
 static void node_reconcile(struct node *n);
 
@@ -144,7 +146,11 @@ static void node_reconcile(struct node *n)
     /* The response with the version starts the next pass. */
     bool has_version = (n->watch_is_broken && n->version.attempted) || node_version_refresh(n);
     if (!now) {
-        if (has_version)
+        const int64_t wait_ms = n->create_due_ms - clock_boot_ms();
+
+        if (wait_ms > 0)
+            loop_timer_start(&n->timer, wait_ms);
+        else if (has_version)
             node_create(n);
         return;
     }
@@ -194,6 +200,8 @@ void node_object_is_gone(struct node *n)
                                       : "the Node object was deleted",
              "node=%s", n->facts->name);
     n->object = k8s_object_unref(n->object);
+    if (n->config->virtual_node)
+        n->create_due_ms = clock_boot_ms() + VIRTUAL_CREATE_DELAY_MS;
     loop_defer_start(&n->reconcile_soon);
 }
 

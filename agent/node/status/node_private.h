@@ -99,6 +99,13 @@ bool node_annotations_are_urgent(const struct node_annotations *published, const
 int64_t node_percent_step(int64_t published, int64_t percent);
 uint64_t node_number_step(uint64_t number); /* likewise: 1, 2, 3, 4, 6, 8, 12, 16 … */
 
+/* ---- template.c: the Node that a virtual node creates in place of its manifest's ---- */
+
+/* Adds the labels, annotations and taints of text, a Node in JSON, to node. text is NULL if there is no template. The
+ * results are in the arena. It does no I/O, except that it logs each label that a node may not set. */
+int node_template_apply(struct k8s_node *node, const char *text, struct arena *arena, struct err *err);
+int node_template_load(struct k8s_node *node, struct arena *arena, struct err *err); /* the same, with the pod's file */
+
 /* ---- status.c. Pure. Reasons, messages and events are the kubelet's: people, dashboards and controllers match on
  * them. ---- */
 
@@ -199,6 +206,7 @@ struct node {
     struct k8s_watch watch;
     struct k8s_object *object;   /* newest known; NULL: there is none, or not known */
     char *deleted_uid;           /* of the last object whose deletion the watch has shown */
+    int64_t create_due_ms;       /* The object is not created before this time. */
     struct k8s_object *notified; /* what changed() was called for last */
     struct loop_timer timer;
     int64_t timer_due_ms;

@@ -141,9 +141,15 @@ bool node_status_is_stored(const struct node *n)
     return !difference || difference == n->writers[NODE_PATCHES_STATUS].persistent;
 }
 
+/* A virtual node that shuts down may be being uninstalled, and nobody would delete its new Node. */
+static bool node_may_register(const struct node *n)
+{
+    return n->config->register_node && !(n->config->virtual_node && n->shuts_down);
+}
+
 bool node_status_is_unwritable(const struct node *n)
 {
-    return n->is_denied || (!n->object && !n->config->register_node && k8s_watch_listed(&n->watch));
+    return n->is_denied || (!n->object && !node_may_register(n) && k8s_watch_listed(&n->watch));
 }
 
 void node_build_status(struct node *n, bool beat)
@@ -266,10 +272,11 @@ void node_create(struct node *n)
     size_t taints_len = node_taints(c, arena, &taints);
     static const struct json_map none;
     struct k8s_node node = { .kind = "Node", .api_version = "v1" };
+    struct err err = ERR_INIT;
     if (!c->register_node && c->virtual_node && log_is_news(clock_boot_ms(), "no node %s", n->facts->name))
         log_warn("node", "the Node does not exist: apply the manifest again to keep this node", "node=%s",
                  n->facts->name);
-    if (!c->register_node || !taints || !node_take_turn(n, NODE_CREATES, 0, 0))
+    if (!node_may_register(n) || !taints || !node_take_turn(n, NODE_CREATES, 0, 0))
         return;
     node.metadata.name = n->facts->name;
     node_labels(n->facts, c, rt->handlers, rt->handlers_len, NULL, true, arena, &node.metadata.labels);
@@ -277,6 +284,11 @@ void node_create(struct node *n)
     node.spec.provider_id = str_empty(c->provider_id) ? NULL : c->provider_id;
     node.spec.taints.items = taints;
     node.spec.taints.len = taints_len;
+    if (c->virtual_node && node_template_load(&node, arena, &err) < 0) {
+        n->doing = NODE_CREATES;
+        node_fail(n, &err);
+        return;
+    }
     node_build_status(n, true);
     node.status = n->status;
     effect("register node");

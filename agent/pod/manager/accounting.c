@@ -2,6 +2,7 @@
 /* accounting.c - keeps track of the resources that each pod holds or reserves, and builds the ledger for admission. */
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/virtual_node.h"
 #include "manager.h"
 #include "worker/observe.h"
 #include "worker/qos_cgroups.h"
@@ -12,10 +13,15 @@ static bool is_admitted_and_unfinished(const struct pod_worker *w)
     return w->object && w->record->verdict == VERDICT_ADMITTED && !phase_is_terminal(w->record->phase);
 }
 
+bool worker_is_skipped(const struct pod_worker *w)
+{
+    return w->pods->settings->policy.is_virtual_node && virtual_node_skips(worker_pod(w));
+}
+
 /* This follows the scheduler: a force-deleted pod frees its resources at once, even if it is still terminating. */
 static bool is_in_ledger(const struct pod_worker *w)
 {
-    if (!w->object)
+    if (!w->object || worker_is_skipped(w))
         return false;
     if (w->in_source)
         return true;

@@ -170,8 +170,8 @@ static void reject_pod(struct pod_worker *w, const struct admission_result *resu
 
 static void admit_new_pod(struct pod_worker *w, const struct now *now, struct arena *arena)
 {
-    /* A pod with containers was admitted before its record was lost. An evicted pod only needs its status. */
-    const bool is_exempt = w->has_containers || w->record->stop == STOP_EVICTED;
+    /* A pod with containers was admitted before its record was lost. An evicted or skipped pod needs only a status. */
+    const bool is_exempt = w->has_containers || w->record->stop == STOP_EVICTED || worker_is_skipped(w);
     const bool needs_checks = !is_exempt && admission_is_needed(worker_pod(w));
     struct admission_result result = admission_admitted();
 

@@ -30,6 +30,8 @@ bool worker_has_devices(struct pod_worker *w, struct arena *arena);
 
 /* Updates what the pod counts for in the admission of others and in the QoS cgroups, at the end of its pass. */
 void worker_account_resources(struct pod_worker *w);
+/* Returns true for a DaemonSet's pod that a virtual node does not run. It holds nothing, and is never rejected. */
+bool worker_is_skipped(const struct pod_worker *w);
 /* Returns what the other pods hold, as it counts for the admission or the resize of this one. */
 struct pod_ledger worker_ledger(struct pod_worker *w, const struct now *now, struct arena *arena);
 /* Returns the node's allocatable resources without those of device plugins, which the device manager checks: it waits

@@ -1,5 +1,22 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */}}
 {{- /* Each node has its own StatefulSet, because it needs its own service account. */}}
+{{- /* With "helm upgrade --reuse-values", values that an earlier chart did not have are absent. */}}
+{{- $persistence := .Values.persistence | default dict }}
+{{- $credentials := .Values.credentialProviders | default dict }}
+{{- $certificate := .Values.servingCertificate | default "self-signed" }}
+{{- $labels := .Values.labels | default dict }}
+{{- if and $persistence.existingClaim (gt (int .Values.nodes) 1) }}
+{{- fail "persistence.existingClaim: nodes cannot share a claim: set persistence.enabled instead" }}
+{{- end }}
+{{- if ne (empty $credentials.providers) (empty $credentials.volume) }}
+{{- fail "credentialProviders: providers and volume must both be set" }}
+{{- end }}
+{{- $hasProbe := true }}
+{{- range .Values.extraArgs }}
+{{- if hasPrefix "--healthz-" . }}
+{{- $hasProbe = false }}
+{{- end }}
+{{- end }}
 {{- range $index := until (int .Values.nodes) }}
 {{- $name := printf "%s-%d" $.Release.Name $index }}
 {{- if gt (len $name) 52 }}
@@ -27,20 +44,59 @@ metadata:
   name: oarsman:virtual-node:{{ $name }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsman:virtual-node:{{ $name }}" }
 subjects: [{ kind: ServiceAccount, name: "{{ $name }}", namespace: "{{ $.Release.Namespace }}" }]
+{{- if eq $certificate "self-approved" }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: oarsman:virtual-node:{{ $name }}:approver
+rules:
+  - { apiGroups: [certificates.k8s.io], resources: [certificatesigningrequests/approval], verbs: [patch] }
+  - { apiGroups: [certificates.k8s.io], resources: [signers], verbs: [approve], resourceNames: [kubernetes.io/kubelet-serving] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: oarsman:virtual-node:{{ $name }}:approver
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsman:virtual-node:{{ $name }}:approver" }
+subjects: [{ apiGroup: rbac.authorization.k8s.io, kind: User, name: "system:node:{{ $name }}" }]
+{{- end }}
+{{- $node := include "oarsman.node" $ | fromYaml }}
 ---
 # A node may not delete its own Node, so the release owns it.
 apiVersion: v1
 kind: Node
 metadata:
   name: "{{ $name }}"
-  labels:
-    node.oarsman.dev/virtual: "true"
-    node.kubernetes.io/exclude-from-external-load-balancers: "true"
-    {{- with $.Values.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+  {{- toYaml $node.metadata | nindent 2 }}
+spec: {{ toJson $node.spec }}
+---
+# If the Node is deleted, as by a cloud controller, the agent creates it again from this copy.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: "{{ $name }}"
+  namespace: "{{ $.Release.Namespace }}"
+data:
+  node.json: {{ include "oarsman.ownership" $ | fromYaml | merge $node | toJson | quote }}
+  {{- with $credentials.providers }}
+  credential-providers.json: {{ dict "apiVersion" "kubelet.config.k8s.io/v1" "kind" "CredentialProviderConfig" "providers" . | toJson | quote }}
+  {{- end }}
+{{- if and $persistence.enabled (not $persistence.existingClaim) }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: "{{ $name }}"
+  namespace: "{{ $.Release.Namespace }}"
+  annotations: { helm.sh/resource-policy: keep }
 spec:
-  taints: {{ toJson $.Values.taints }}
+  accessModes: [ReadWriteOnce]
+  resources: { requests: { storage: {{ $persistence.size | default "20Gi" | toJson }} } }
+  {{- with $persistence.storageClass }}
+  storageClassName: {{ toJson . }}
+  {{- end }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -55,8 +111,18 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: oarsman-virtual-node, app.kubernetes.io/instance: "{{ $name }}" }
+      annotations:
+        {{- /* An eviction would end all pods of the node. */}}
+        {{- $annotations := dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "false" "karpenter.sh/do-not-disrupt" "true" }}
+        {{- with $credentials.providers }}
+        {{- $_ := set $annotations "checksum/credential-providers" (toJson . | sha256sum) }}
+        {{- end }}
+        {{- mergeOverwrite $annotations ($.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: "{{ $name }}"
+      {{- with $.Values.priorityClassName }}
+      priorityClassName: {{ toJson . }}
+      {{- end }}
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60 # The node's pods get 30 s, and then their addresses are released.
       {{- with $.Values.imagePullSecrets }}
@@ -87,9 +153,29 @@ spec:
           command: [oarsman, virtual-node]
           args:
             - --hostname-override={{ $name }}
+            {{- if $hasProbe }}
+            - "--healthz-bind-address=::"
+            {{- end }}
+            {{- if ne $certificate "self-signed" }}
+            - --rotate-server-certificates
+            {{- end }}
+            {{- if $credentials.providers }}
+            - --image-credential-provider-config=/etc/virtual-node/credential-providers.json
+            - --image-credential-provider-bin-dir=/usr/libexec/credential-providers
+            {{- end }}
             {{- range $.Values.extraArgs }}
             - {{ toJson . }}
             {{- end }}
+          env: # Since Kubernetes 1.35, a pod gets these labels from its node.
+            {{- range $part := list "zone" "region" }}
+            {{- $key := printf "topology.kubernetes.io/%s" $part }}
+            {{- if not (hasKey $labels $key) }}
+            - { name: HOST_{{ upper $part }}, valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ $key }}']" } } }
+            {{- end }}
+            {{- end }}
+          {{- if $hasProbe }}
+          readinessProbe: { httpGet: { path: /healthz, port: 10248 }, periodSeconds: 5, timeoutSeconds: 5 }
+          {{- end }}
           securityContext: { privileged: true }
           terminationMessagePolicy: FallbackToLogsOnError
           resources: # The limits are the node's capacity.
@@ -98,9 +184,27 @@ spec:
           volumeMounts:
             - { name: state, mountPath: /var/lib }
             - { name: logs, mountPath: /var/log }
+            - { name: config, mountPath: /etc/virtual-node, readOnly: true }
             - { name: host-proc, mountPath: /host/proc, readOnly: true }
+            {{- if $credentials.providers }}
+            - { name: credential-providers, mountPath: /usr/libexec/credential-providers, readOnly: true }
+            {{- end }}
+            {{- range $.Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
+        {{- if or $persistence.enabled $persistence.existingClaim }}
+        - { name: state, persistentVolumeClaim: { claimName: {{ $persistence.existingClaim | default $name | toJson }} } }
+        {{- else }}
         - { name: state, emptyDir: {} }
+        {{- end }}
         - { name: logs, emptyDir: {} }
+        - { name: config, configMap: { name: "{{ $name }}" } }
         - { name: host-proc, hostPath: { path: /proc, type: Directory } }
+        {{- with $credentials.volume }}
+        - {{ merge (dict "name" "credential-providers") . | toJson }}
+        {{- end }}
+        {{- range $.Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
 {{- end }}

@@ -13,18 +13,18 @@ import (
 	"github.com/rancher/remotedialer"
 )
 
-// nodeAt returns the name of the Node that has this address, or else the address.
+// nodeAt returns the name of the Node that has this address, or else the address. As in k3s, a Hostname does not count.
 func (s *supervisor) nodeAt(host string) string {
 	var nodes struct {
 		Items []struct {
 			Metadata struct{ Name string }
-			Status   struct{ Addresses []struct{ Address string } }
+			Status   struct{ Addresses []struct{ Type, Address string } }
 		}
 	}
 	s.call(http.MethodGet, "/api/v1/nodes", nil, &nodes)
 	for _, node := range nodes.Items {
 		for _, address := range node.Status.Addresses {
-			if address.Address == host {
+			if address.Address == host && address.Type != "Hostname" {
 				return node.Metadata.Name
 			}
 		}
@@ -33,9 +33,15 @@ func (s *supervisor) nodeAt(host string) string {
 }
 
 // connect asks a node for a loopback port. Unlike k3s it asks for any port, so that a test can see the agent refuse.
+// Like k3s, it dials an IP address that is no Node's directly.
 func (s *supervisor) connect(tunnel *remotedialer.Server, w http.ResponseWriter, r *http.Request) {
 	host, port, _ := net.SplitHostPort(r.Host)
-	node, err := tunnel.Dialer(s.nodeAt(host))(r.Context(), "tcp", "127.0.0.1:"+port)
+	name := s.nodeAt(host)
+	dial, target := tunnel.Dialer(name), "127.0.0.1:"+port
+	if net.ParseIP(name) != nil {
+		dial, target = new(net.Dialer).DialContext, r.Host
+	}
+	node, err := dial(r.Context(), "tcp", target)
 	if err != nil {
 		sendError(w, http.StatusBadGateway, err.Error())
 		return

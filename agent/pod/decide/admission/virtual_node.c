@@ -6,17 +6,23 @@
 #include "decide/network_pods.h"
 #include "k8s/node_taint.h"
 
-const char *virtual_node_skip_message(const struct k8s_pod *pod, struct arena *arena)
+bool virtual_node_skips(const struct k8s_pod *pod)
 {
-    const char *daemon_set = network_pod_daemon_set(pod);
-
-    if (!daemon_set)
-        return NULL;
+    if (!network_pod_daemon_set(pod))
+        return false;
     for (size_t i = 0; i < pod->spec.tolerations.len; i++)
         if (str_eq(pod->spec.tolerations.items[i].key, NODE_TAINT))
-            return NULL;
-    return arena_printf(
-        arena, "%s is not run here: a virtual node runs only DaemonSets that tolerate the key " NODE_TAINT, daemon_set);
+            return false;
+    return true;
+}
+
+const char *virtual_node_skip_message(const struct k8s_pod *pod, struct arena *arena)
+{
+    if (!virtual_node_skips(pod))
+        return NULL;
+    return arena_printf(arena,
+                        "%s is not run here: a virtual node runs only DaemonSets that tolerate the key " NODE_TAINT,
+                        network_pod_daemon_set(pod));
 }
 
 const char *virtual_node_host_port_message(const struct k8s_pod *pod, struct arena *arena)

@@ -44,6 +44,7 @@ struct pki_opts {
     bool renew_at_once;         /* The certificate that is in the file now is replaced without delay. */
     bool ignore_stored;         /* That certificate is also not reported as usable. */
     bool sends_no_request;      /* The addresses are not known yet, so only the stored certificate is reported. */
+    bool tries_approval;        /* It approves its own requests if the cluster permits that. */
     /* With subject.k3s_program, it must start the call with k3s_request_certificate(). */
     int (*send_to_k3s)(void *user, struct http_call *call, const struct pki_subject *subject, const char *key,
                        struct err *err);

@@ -100,7 +100,8 @@ FACT(the_defaults_come_from_the_pod)
     assert_non_null(strstr(kubeconfig, "'https://[fd00::1]:443'"));
     assert_non_null(strstr(kubeconfig, "as: 'system:node:v0'"));
     assert_null(c.network_mode);
-    assert_false(c.register_node);
+    assert_true(c.register_node);
+    assert_int_equal(c.node_labels.len, 0);
     assert_int_equal(c.wasm_compile_bytes, 256 << 20);
     assert_int_equal(config_shutdown_seconds(&c), 30);
 }
@@ -139,6 +140,40 @@ FACT(flags_replace_the_defaults)
     assert_string_equal(c.bridge_cidr, "10.9.0.0/24");
 }
 
+static void count_warning(void *user, const char *text)
+{
+    assert_true(str_has_prefix(text, "--node-labels may not apply to an existing Node"));
+    (*(int *)user)++;
+}
+
+FACT(the_host_supplies_the_topology_and_the_client_ca_unless_a_flag_does)
+{
+    AUTO(strv_free)
+    char **argv = strv_split("oarsman --hostname-override=v0 --client-ca-file=/own "
+                             "--node-labels=topology.kubernetes.io/zone=own",
+                             ' ');
+    AUTO(config_done) struct config of_host, of_flags;
+    struct outer_pod pod = usual_pod;
+    struct err err = ERR_INIT;
+    int warnings = 0;
+
+    config_init(&of_flags);
+    pod.zone = "a";
+    pod.region = "";
+    pod.host_client_ca = "/host";
+    assert_int_equal(configure(&of_host, &pod, "", &err), 0);
+    assert_string_equal(of_host.client_ca_file, "/host");
+    assert_int_equal(of_host.node_labels.len, 1);
+    assert_string_equal(of_host.node_labels.items[0].value, "a");
+
+    const struct config_warn warn = { .fn = count_warning, .user = &warnings };
+    assert_int_equal(virtual_node_configure(&of_flags, &pod, argv, &warn, &err), 0);
+    assert_string_equal(of_flags.client_ca_file, "/own");
+    assert_int_equal(of_flags.node_labels.len, 1);
+    assert_string_equal(of_flags.node_labels.items[0].value, "own");
+    assert_int_equal(warnings, 1);
+}
+
 FACT(a_setting_that_cannot_work_is_refused_by_name)
 {
     static const struct outer_pod unlimited = { .memory_bytes = 0 }, without_api = { .memory_bytes = 1 << 30 };
@@ -151,8 +186,8 @@ FACT(a_setting_that_cannot_work_is_refused_by_name)
         { &usual_pod, " --hostname-override=", "--hostname-override: " },
         { &usual_pod, " --hostname-override=..", "--hostname-override: " },
         { &usual_pod, " --hostname-override=a'b", "--hostname-override: " },
-        { &usual_pod, " --node-labels=a=b", "--node-labels: set this in the Node" },
-        { &usual_pod, " --register-with-taints=a:NoSchedule", "--register-with-taints: set this in the Node" },
+        { &usual_pod, " --register-node=false --node-labels=a=b", "--node-labels: set this in the Node" },
+        { &usual_pod, " --register-node=false --register-with-taints=a:NoSchedule", "--register-with-taints: set" },
         { &usual_pod, " --cloud-provider=external", "--cloud-provider: " },
         { &usual_pod, " --network-services=builtin", "--network-services: " },
         { &usual_pod, " --cpu-manager-policy=static --reserved-cpus=0", "--cpu-manager-policy: a virtual node" },

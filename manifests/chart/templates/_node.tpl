@@ -1,0 +1,23 @@
+{{- /* SPDX-License-Identifier: Apache-2.0 */}}
+
+{{- /* The Node without its name. A zone or region to which the placement is pinned is also the Node's. */}}
+{{- define "oarsman.node" }}
+{{- $fixed := dict "node.oarsman.dev/virtual" "true" "node.kubernetes.io/exclude-from-external-load-balancers" "true" }}
+{{- $topology := pick (.Values.placement.nodeSelector | default dict) "topology.kubernetes.io/zone" "topology.kubernetes.io/region" }}
+metadata:
+  labels: {{ mergeOverwrite $fixed $topology (.Values.labels | default dict) | toJson }}
+  annotations:
+    cluster-autoscaler.kubernetes.io/scale-down-disabled: "true"
+spec:
+  taints: {{ toJson .Values.taints }}
+{{- end }}
+
+{{- /* Helm adds this to the objects that it creates, and uninstalls only those that have it. */}}
+{{- define "oarsman.ownership" }}
+metadata:
+  labels:
+    app.kubernetes.io/managed-by: "{{ .Release.Service }}"
+  annotations:
+    meta.helm.sh/release-name: "{{ .Release.Name }}"
+    meta.helm.sh/release-namespace: "{{ .Release.Namespace }}"
+{{- end }}
