@@ -22,6 +22,7 @@ enum {
     PORT_TICK_MS = 80,
     PORT_FAST_TICK_MS = 20,
     PORT_FAST_FOR_MS = 5000,
+    PORT_LATE_LOOKUPS_PER_TICK = 25, /* With more ports than this, late probes skip ticks. */
 };
 
 bool early_check_is_late(int64_t waited_ms)
@@ -95,13 +96,19 @@ void early_checks_end(struct early_checks *e)
     early_checks_uncount(e);
 }
 
+/* The lookups of the port will start the next early check. */
+static bool early_checks_await_port(const struct early_checks *e, int64_t now_ms)
+{
+    return e->type == EARLY_CHECK_NETWORK && e->port_is_closed && early_check_is_late(now_ms - e->since_ms);
+}
+
 int64_t early_checks_plan_next(struct early_checks *e, struct early_check_counts *counts, int64_t timeout_ms,
                                int64_t due_ms, int64_t now_ms)
 {
     const int64_t regular_wait_ms = due_ms - now_ms;
 
     e->is_current = false;
-    if (!e->are_on || now_ms < e->since_ms) {
+    if (!e->are_on || now_ms < e->since_ms || early_checks_await_port(e, now_ms)) {
         early_checks_uncount(e);
         return regular_wait_ms;
     }
@@ -139,7 +146,14 @@ static int64_t until_next_tick_ms(int64_t now_ms, int64_t tick_ms)
     return tick_ms - now_ms % tick_ms;
 }
 
-int64_t early_checks_port_wait_ms(const struct early_checks *e, int64_t now_ms)
+static int64_t late_port_tick_ms(size_t watched_ports)
+{
+    const size_t ticks = (watched_ports + PORT_LATE_LOOKUPS_PER_TICK - 1) / PORT_LATE_LOOKUPS_PER_TICK;
+
+    return max_i64((int64_t)ticks, 1) * PORT_TICK_MS;
+}
+
+int64_t early_checks_port_wait_ms(const struct early_checks *e, size_t watched_ports, int64_t now_ms)
 {
     const int64_t waited_ms = now_ms - e->since_ms;
 
@@ -150,7 +164,7 @@ int64_t early_checks_port_wait_ms(const struct early_checks *e, int64_t now_ms)
 
     if (e->type == EARLY_CHECK_NETWORK) {
         if (early_check_is_late(waited_ms))
-            return until_next_tick_ms(now_ms, PORT_TICK_MS);
+            return until_next_tick_ms(now_ms, late_port_tick_ms(watched_ports));
         return LATE_AFTER_MS - waited_ms; /* Until then, the checks themselves are frequent enough. */
     }
 
@@ -159,9 +173,9 @@ int64_t early_checks_port_wait_ms(const struct early_checks *e, int64_t now_ms)
     return until_next_tick_ms(now_ms, waited_ms < PORT_FAST_FOR_MS ? PORT_FAST_TICK_MS : PORT_TICK_MS);
 }
 
-bool early_checks_port_wait_is_gap(int64_t wait_ms)
+bool early_checks_port_wait_is_gap(int64_t wait_ms, size_t watched_ports)
 {
-    return wait_ms > PORT_TICK_MS;
+    return wait_ms > late_port_tick_ms(watched_ports);
 }
 
 bool early_checks_record_open_port(struct early_checks *e, int64_t now_ms)

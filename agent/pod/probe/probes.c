@@ -286,6 +286,8 @@ static void probe_record_duration(struct probe *p)
 static void probe_schedule(struct probe *p)
 {
     const int64_t timeout_ms = probe_timeout_ms(p->target.probe);
+
+    p->early.port_is_closed = p->port_watch.was_closed && !port_watch_is_over(&p->port_watch);
     const int64_t wait_ms =
         early_checks_plan_next(&p->early, &p->pod->all->early_counts, timeout_ms, p->due_ms, clock_boot_ms());
 
@@ -373,11 +375,12 @@ static void probe_on_due(struct loop_timer *t)
 
 static void probe_schedule_port_lookup(struct probe *p)
 {
-    const int64_t wait_ms = early_checks_port_wait_ms(&p->early, clock_boot_ms());
+    const size_t watched_ports = p->pod->all->port_watches.open_handles;
+    const int64_t wait_ms = early_checks_port_wait_ms(&p->early, watched_ports, clock_boot_ms());
 
     if (wait_ms < 0)
         port_watch_end(&p->port_watch);
-    if (early_checks_port_wait_is_gap(wait_ms))
+    if (early_checks_port_wait_is_gap(wait_ms, watched_ports))
         p->port_watch.was_closed = false;
     if (!port_watch_is_over(&p->port_watch))
         loop_timer_start(&p->port_timer, wait_ms);

@@ -55,6 +55,7 @@ struct early_checks {
     int64_t duration_ms;  /* expected of the next early check */
     size_t *counter;      /* the element of struct early_check_counts that includes this probe, or NULL */
     bool is_current;      /* The check that the timer waits for, or that is under way, is an early one. */
+    bool port_is_closed;  /* The last lookup said so, and another one follows. */
     bool port_has_opened; /* The next early check needs no pause. */
 };
 
@@ -68,9 +69,10 @@ int64_t early_checks_plan_next(struct early_checks *e, struct early_check_counts
  * the latest. */
 int64_t early_checks_timeout_ms(const struct early_checks *e, int64_t timeout_ms, int64_t due_ms, int64_t now_ms);
 
-/* Returns the time until the next lookup of the container's port, or -1 if none is needed any more. */
-int64_t early_checks_port_wait_ms(const struct early_checks *e, int64_t now_ms);
+/* Returns the time until the next lookup of the container's port, or -1 if none is needed any more.
+ * watched_ports counts the node's ports that are being looked up. */
+int64_t early_checks_port_wait_ms(const struct early_checks *e, size_t watched_ports, int64_t now_ms);
 /* Returns true if a lookup after this wait comes too late to tell when the port has opened. */
-bool early_checks_port_wait_is_gap(int64_t wait_ms);
+bool early_checks_port_wait_is_gap(int64_t wait_ms, size_t watched_ports);
 /* Call it when a port that was closed has opened. Returns true if the next check must be planned again. */
 bool early_checks_record_open_port(struct early_checks *e, int64_t now_ms);

@@ -7,6 +7,7 @@
 #include "base/str.h"
 #include "fact.h"
 #include "k8s/object.h"
+#include "probe/early_check.h"
 #include "probe/probes.h"
 #include "sim.h"
 
@@ -644,6 +645,28 @@ FACT(a_port_that_opens_after_minutes_is_checked_at_once_and_then_often)
     assert_in_range(run_until_verdict("readiness passed"), 204111, 204200);
     assert_in_range(port.reported_ms, 203333, 203413);
     assert_int_equal(port.handles, 0);
+}
+
+FACT(a_port_that_stays_closed_gets_only_regular_checks_after_a_minute)
+{
+    watch_port(INT64_MAX);
+    start_early(PROBE_READINESS, "'periodSeconds':10", INT64_MAX);
+    sim_run_for(w.loop, 65000);
+    w.checks = 0;
+    sim_run_for(w.loop, 30000);
+    assert_int_equal(w.checks, 3);
+}
+
+FACT(late_lookups_become_rarer_with_the_number_of_watched_ports)
+{
+    const struct early_checks late = { .are_on = true, .type = EARLY_CHECK_NETWORK };
+    const int64_t now_ms = 96000;
+
+    assert_int_equal(early_checks_port_wait_ms(&late, 0, now_ms), 80);
+    assert_int_equal(early_checks_port_wait_ms(&late, 25, now_ms), 80);
+    assert_int_equal(early_checks_port_wait_ms(&late, 50, now_ms), 160);
+    assert_int_equal(early_checks_port_wait_ms(&late, 250, now_ms), 800);
+    assert_false(early_checks_port_wait_is_gap(800, 250));
 }
 
 FACT(a_port_that_has_long_been_open_makes_no_checks_frequent_again)
