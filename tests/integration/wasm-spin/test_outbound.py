@@ -64,6 +64,7 @@ class WithNginx(ServiceTest):
                               ("https://peer:8443", "HTTP/2.0"), ("https://peer:8444", "HTTP/1.1")):
             for step in "get", "post", "post-unfinished":
                 self.assertEqual(pod.text(f"/web?{step}={url}").split()[0], protocol, (url, step))
+            self.assertEqual(pod.text(f"/web?get={url}?no-path").split()[0], protocol, url)
         pod.wait_log('SPIN_OUTBOUND_H2C_PRIOR_KNOWLEDGE: "nonsense:x" is ignored')
         self.assertNotIn("SettingIgnored", pod.events())
 
@@ -81,6 +82,10 @@ class WithNginx(ServiceTest):
             for _ in range(5):
                 self.assertRegex(pod.text("/web?get=http://peer:8080/impatient"), "^HTTP/1.1 ")
                 time.sleep(pause_ms / 1000)
+
+    def test_a_request_does_not_wait_for_a_stream_of_a_full_connection(self):
+        pod = self.serve(application(), secrets=ca_bundle())
+        self.assertEqual(pod.text("/web?timeout=20000&fan=https://peer:9445/huge"), "6000000")
 
     def test_a_sleeping_handler_has_no_connection(self):
         pod = self.serve(application(), annotations={"wasm.oarsman.dev/sleep-after": "2s"})
@@ -156,6 +161,34 @@ class Failures(ServiceTest):
             url, seen = self.swallowing_server()
             self.assertEqual(pod.text(f"/web?get={url}&{step}={url}"), "ok" + result)
             self.assertEqual(seen, [b"GET", *requests])
+
+    def test_a_connection_that_has_not_responded_takes_no_further_request(self):
+        with socket.create_server((PEER, 0)) as silent:
+            address = f"peer:{silent.getsockname()[1]}"
+            pod = self.serve(application(), env={"SPIN_OUTBOUND_H2C_PRIOR_KNOWLEDGE": address})
+            steps = "".join(f"&{step}=http://{address}" for step in ("get", "cancel", "get"))
+            self.assertEqual(pod.text(f"/web?timeout=1000{steps}"), "ErrorCode::ConnectionReadTimeout" * 2)
+            silent.settimeout(10)
+            for _ in range(3):
+                silent.accept()[0].close()
+
+    def test_a_body_that_stalls_is_broken_and_logged(self):
+        pod = self.serve(application())
+        with socket.create_server((PEER, 0)) as listener, ThreadPoolExecutor() as pool:
+            url = f"http://peer:{listener.getsockname()[1]}"
+            result = pool.submit(pod.text, f"/web?timeout=3000&get={url}")
+            with listener.accept()[0] as connection:
+                connection.recv(4096)
+                connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf")
+                self.assertEqual(result.result(), "half (broken)")
+        pod.wait_log(f"outbound request to {url} failed: connection read timeout")
+
+    def test_the_wait_for_other_requests_has_a_timeout(self):
+        peer = self.peer(lambda _: (200, bytes(20 << 20)))
+        pod = self.serve(application(), secrets={CONFIG: "outbound_http.max_connections = 2"})
+        self.assertEqual(pod.text(f"/web?timeout=3000&fan={peer.url}"),
+                         str((40 << 20) + len("ErrorCode::ConnectionLimitReached")))
+        self.assertIn("max_connections", pod.wait_log(f"outbound request to {peer.url} failed: "))
 
     def test_each_failure_has_its_cause(self):
         picky = self.peer(tls=True)

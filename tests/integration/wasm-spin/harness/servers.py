@@ -136,7 +136,7 @@ class Mysql(Server):
 class Nginx(Server):
     """The ports are 8080 for HTTP/1.1, 8081 for HTTP/2, 8443 for both with TLS, and 8444 for HTTP/1.1 with TLS.
 
-    9443 and 9444 are like the last two, but end each connection after 20 requests.
+    9443 and 9444 are like the last two, but end each connection after 20 requests. 9445 allows two HTTP/2 streams.
     """
 
     ready = "using the"
@@ -144,7 +144,8 @@ class Nginx(Server):
     def __init__(self) -> None:
         super().__init__()
         self.file("ca.crt", (certificates() / "ca.crt").read_text())
-        self.file("large", "x" * 100_000)
+        self.file("large", "x" * 240_000)
+        self.file("huge", "x" * 2_000_000)
         describe = 'return 200 "$server_protocol $connection";'
         temporary = "".join(f"{name}_temp_path tmp;" for name in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         config = self.file("config", f"""daemon off; master_process off; pid pid; error_log stderr notice; events {{}}
@@ -153,6 +154,7 @@ class Nginx(Server):
               server {{
                 listen {PEER}:9443 ssl http2; listen {PEER}:9444 ssl; keepalive_requests 20;
                 location / {{ {describe} }} }}
+              server {{ listen {PEER}:9445 ssl http2; http2_max_concurrent_streams 2; root .; }}
               server {{
                 listen {PEER}:8080; listen {PEER}:8081 http2; listen {PEER}:8443 ssl http2; listen {PEER}:8444 ssl;
                 ssl_client_certificate ca.crt; ssl_verify_client optional;

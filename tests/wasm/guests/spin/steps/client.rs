@@ -1,8 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
-//! The steps that send requests with bodies: "post" and "grpc".
+//! The steps that send requests with bodies, or with deadlines.
 use super::{describe, finish, request_for, write};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use wasip2::clocks::monotonic_clock::subscribe_duration;
 use wasip2::http::outgoing_handler::handle;
 use wasip2::http::types::*;
+
+/// Zero means no timeout.
+static TIMEOUT_NS: AtomicU64 = AtomicU64::new(0);
+
+pub fn set_timeouts(ms: u64) {
+    TIMEOUT_NS.store(ms * 1_000_000, Relaxed);
+}
+
+pub fn options() -> Option<RequestOptions> {
+    let timeout = Some(TIMEOUT_NS.load(Relaxed)).filter(|ns| *ns > 0)?;
+    let options = RequestOptions::new();
+    options.set_connect_timeout(Some(timeout)).unwrap();
+    options.set_first_byte_timeout(Some(timeout)).unwrap();
+    options.set_between_bytes_timeout(Some(timeout)).unwrap();
+    Some(options)
+}
+
+/// Gives a request up when the timeout has passed, as SDKs do that have their own timers.
+pub fn cancel(url: &str) {
+    let pending = handle(request_for(url, Fields::new()), None).unwrap();
+    subscribe_duration(TIMEOUT_NS.load(Relaxed)).block();
+    drop(pending);
+}
 
 fn receive(pending: FutureIncomingResponse) -> Result<IncomingResponse, ErrorCode> {
     pending.subscribe().block();

@@ -48,7 +48,7 @@ fn request_for(url: &str, headers: Fields) -> OutgoingRequest {
 }
 
 fn send(url: &str) -> Result<IncomingResponse, ErrorCode> {
-    let pending = wasip2::http::outgoing_handler::handle(request_for(url, Fields::new()), None)?;
+    let pending = wasip2::http::outgoing_handler::handle(request_for(url, Fields::new()), client::options())?;
     pending.subscribe().block();
     pending.get().unwrap().unwrap()
 }
@@ -110,6 +110,8 @@ impl wasip2::exports::http::incoming_handler::Guest for Steps {
                     let line = read(request.consume().unwrap()) + "\n";
                     wasip2::cli::stdout::get_stdout().blocking_write_and_flush(line.as_bytes()).unwrap();
                 }
+                ("timeout", ms) => client::set_timeouts(ms.parse().unwrap()),
+                ("cancel", url) => client::cancel(url),
                 ("get", url) => output += &describe(send(url)),
                 ("status", url) => output += &send(url).map_or(0, |response| response.status()).to_string(),
                 ("post", url) => output += &client::post(url, &[]),

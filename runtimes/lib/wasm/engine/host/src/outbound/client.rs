@@ -2,10 +2,10 @@
 //! Sends a request over a pooled or a new connection, and retries it where that is safe.
 //!
 //! The engine's own client has no pool, and hyper-util's repeats no request that a closing connection has swallowed.
-use super::connection::{Connection, Destination, Protocol};
+use super::connection::{Connection, Destination, Protocol, SendResult};
 use super::endpoint::Endpoint;
 use super::failure::{self, Progress};
-use super::replay::Replay;
+use super::replay::{Replay, ReplayBody};
 use super::response::Exchange;
 use super::{Permits, Transfer, policy, pool};
 use crate::ffi::Config;
@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use wasmtime_wasi_http::{Error, RequestOptions, WasiBody};
 
 /// This applies to each phase for which the guest sets no timeout, as in Spin.
-const DEFAULT_TIMEOUT: Duration = Duration::from_secs(600);
+pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(600);
 const ATTEMPTS_MAX: usize = 4;
 
 fn with_read_timeout(body: WasiBody, limit: Duration) -> WasiBody {
@@ -69,19 +69,42 @@ async fn open(destination: &Destination, options: RequestOptions) -> Result<Conn
     let opening = Box::pin(Connection::open(destination));
     let connection = timeout(options.connect_timeout.unwrap_or(DEFAULT_TIMEOUT), opening).await;
     let connection = connection.map_err(|_| Error::ConnectionTimeout)??;
-    if let Some(shared) = connection.share().filter(|_| policy::allows_pooling()) {
+    if policy::allows_pooling()
+        && let Some(shared) = connection.share()
+    {
         pool::put(destination.clone(), shared);
     }
     Ok(connection)
 }
 
+/// An HTTP/2 connection stays in the pool while it carries requests. If a request times out or is cancelled before its
+/// response, the connection may be dead, and it must not take the guest's next attempt.
+struct Unanswered<'a> {
+    connection: &'a mut Connection,
+}
+
+impl Drop for Unanswered<'_> {
+    fn drop(&mut self) {
+        pool::remove(self.connection);
+    }
+}
+
+async fn send_once(connection: &mut Connection, request: Request<ReplayBody>) -> SendResult {
+    let unanswered = Unanswered { connection };
+    let result = unanswered.connection.send(request).await;
+    std::mem::forget(unanswered);
+    result
+}
+
 async fn send_with_retries(
     mut destination: Destination, head: request::Parts, body: WasiBody, options: RequestOptions,
 ) -> Result<(response::Parts, Exchange), Error> {
-    let (replay, is_repeatable) = (Replay::new(&head, body), is_repeatable(&head));
-    let (mut attempts, mut may_reuse) = (0, true);
+    let replay = Replay::new(&head, body);
+    let is_repeatable = is_repeatable(&head);
+    let mut attempts = 0;
+    let mut may_reuse = true;
     loop {
-        let pooled = may_reuse.then(|| pool::take(&destination, is_repeatable)).flatten();
+        let pooled = if may_reuse { pool::take(&destination, is_repeatable) } else { None };
         let is_reused = pooled.is_some();
         let mut connection = match pooled {
             Some(connection) => connection,
@@ -89,7 +112,7 @@ async fn send_with_retries(
         };
 
         let (body, request_sent) = replay.body();
-        let response = connection.send(Request::from_parts(head.clone(), body));
+        let response = send_once(&mut connection, Request::from_parts(head.clone(), body));
         let response = timeout(options.first_byte_timeout.unwrap_or(DEFAULT_TIMEOUT), response).await;
         let mut error = match response.map_err(|_| Error::ConnectionReadTimeout)? {
             Ok(response) => {
@@ -112,13 +135,14 @@ async fn send_with_retries(
             pool::remove(&connection);
         }
         attempts += 1;
-        if !may_retry || !replay.is_possible() || attempts == ATTEMPTS_MAX {
+        let can_rewind = replay.rewind();
+        if !may_retry || !can_rewind || attempts == ATTEMPTS_MAX {
             return Err(error.into());
         }
         if progress == Progress::NeedsHttp1 {
             destination.protocol = Protocol::Http1;
         }
-        // The server has probably closed its other idle connections too.
+        // An HTTP/1.1 server has probably closed its other idle connections too.
         may_reuse = connection.is_http2();
     }
 }
@@ -135,5 +159,10 @@ pub async fn send(
     let (head, exchange) = result.map_err(|error| failure::report(&endpoint, error))?;
     let (body, transfer) = exchange.relay(permits);
     let body = with_read_timeout(body, options.between_bytes_timeout.unwrap_or(DEFAULT_TIMEOUT));
-    Ok((Response::from_parts(head, body), transfer))
+    // The exchange has reported all other failures.
+    let body = body.map_err(move |error| match error {
+        Error::ConnectionReadTimeout => failure::report(&endpoint, error),
+        other => other,
+    });
+    Ok((Response::from_parts(head, body.boxed_unsync()), transfer))
 }

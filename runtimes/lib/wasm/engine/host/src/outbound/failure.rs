@@ -87,6 +87,7 @@ fn describe(error: &Error) -> String {
             "the pod has no free port, or no address of that family".into()
         }
         Error::Connect(cause) => cause.to_string(),
+        Error::ConnectionLimitReached => "other requests have used up max-outbound-requests or max_connections".into(),
         Error::DnsError { rcode: Some(cause), .. } => cause.clone(),
         Error::Hyper(cause) => causes(cause).map(ToString::to_string).collect::<Vec<_>>().join(": "),
         other => other.to_string(),

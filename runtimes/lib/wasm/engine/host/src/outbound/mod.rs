@@ -21,6 +21,7 @@ use http::uri::{Authority, PathAndQuery};
 use http::{Request, Response};
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
+use tokio::time::timeout;
 use wasmtime::component::{Accessor, Linker, Resource};
 use wasmtime::{Result, StoreContextMut};
 use wasmtime_wasi_http::p2::bindings::http::outgoing_handler;
@@ -45,8 +46,10 @@ pub struct Outbound {
 
 impl Outbound {
     pub fn new(config: &'static Config) -> Outbound {
-        // The component of an application has an environment of its own, but the container's was read before.
-        policy::read_environment(config.env());
+        // The components of an application have their own environments, and component_configure() reads the container's.
+        if !config.is_application() {
+            policy::read_environment(config.env());
+        }
         let max = if config.outbound_max > 0 { config.outbound_max as usize } else { Semaphore::MAX_PERMITS };
         Outbound { config, permits: Arc::new(Semaphore::new(max)), caller: None }
     }
@@ -81,7 +84,10 @@ impl Outbound {
         if self.config.is_application() && is_chaining_host(&endpoint.host) {
             return self.send_inside(request, options, true).await;
         }
-        let permits = (self.permits.acquire_owned().await.ok(), policy::request_permit().await);
+        // As in Spin, this wait counts as connecting.
+        let permits = async { (self.permits.acquire_owned().await.ok(), policy::request_permit().await) };
+        let permits = timeout(options.connect_timeout.unwrap_or(client::DEFAULT_TIMEOUT), permits).await;
+        let permits = permits.map_err(|_| failure::report(&endpoint, Error::ConnectionLimitReached))?;
         client::send(self.config, endpoint, request, options, permits).await
     }
 }

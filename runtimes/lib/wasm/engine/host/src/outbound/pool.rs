@@ -6,8 +6,6 @@ use std::thread::{self, ThreadId};
 use std::time::{Duration, Instant};
 
 const CONNECTIONS_MAX: usize = 1024;
-/// Servers should allow at least this many streams (RFC 9113, section 6.5.2).
-const STREAMS_MAX: usize = 100;
 const IDLE_MAX: Duration = Duration::from_secs(30);
 /// A Service balances connections and not requests, so only new connections reach its new endpoints.
 const AGE_MAX: Duration = Duration::from_secs(60);
@@ -30,7 +28,7 @@ impl Entry {
 
     fn can_carry(&self, is_repeatable: bool, now: Instant) -> bool {
         if self.connection.is_http2() {
-            return self.connection.other_handles() < STREAMS_MAX;
+            return self.connection.requests() < self.connection.requests_max();
         }
         is_repeatable || now - self.last_use < TRUSTED_IDLE_TIME
     }
@@ -46,14 +44,18 @@ static POOL: Mutex<Pool> = Mutex::new(Pool { entries: Vec::new(), is_sweeping: f
 
 /// Prefers the newest entry, so that the others expire when the load drops.
 pub fn take(destination: &Destination, is_repeatable: bool) -> Option<Connection> {
-    let (thread, now) = (thread::current().id(), Instant::now());
+    let thread = thread::current().id();
+    let now = Instant::now();
     let entries = &mut POOL.lock().unwrap().entries;
     let index = entries.iter().rposition(|entry| {
         let is_own = entry.thread == thread && entry.destination == *destination;
         is_own && entry.is_alive(now) && entry.can_carry(is_repeatable, now)
     })?;
-    entries[index].last_use = now;
-    entries[index].connection.share().or_else(|| Some(entries.remove(index).connection))
+    if entries[index].connection.is_http2() {
+        entries[index].last_use = now;
+        return entries[index].connection.share();
+    }
+    Some(entries.remove(index).connection)
 }
 
 pub fn put(destination: Destination, connection: Connection) {
@@ -62,7 +64,8 @@ pub fn put(destination: Destination, connection: Connection) {
         pool.entries.remove(0);
     }
     pool.entries.push(Entry { connection, destination, thread: thread::current().id(), last_use: Instant::now() });
-    if !std::mem::replace(&mut pool.is_sweeping, true) {
+    if !pool.is_sweeping {
+        pool.is_sweeping = true;
         tokio::spawn(sweep());
     }
 }
@@ -74,20 +77,17 @@ pub fn remove(connection: &Connection) {
 
 /// Closes the oldest idle connections, until at most this many are left.
 pub fn limit_idle(max: usize) {
-    let is_idle = |entry: &Entry| entry.connection.other_handles() == 0;
+    let is_idle = |entry: &Entry| entry.connection.requests() == 0;
     let entries = &mut POOL.lock().unwrap().entries;
-    let mut excess = entries.iter().filter(|entry| is_idle(entry)).count().saturating_sub(max);
-    entries.retain(|entry| {
-        let is_closed = excess > 0 && is_idle(entry);
-        excess -= usize::from(is_closed);
-        !is_closed
-    });
+    let excess = entries.iter().filter(|entry| is_idle(entry)).count().saturating_sub(max);
+    entries.extract_if(.., |entry| is_idle(entry)).take(excess).for_each(drop);
 }
 
 async fn sweep() {
     loop {
         tokio::time::sleep(SWEEP_INTERVAL).await;
-        let (mut pool, now) = (POOL.lock().unwrap(), Instant::now());
+        let mut pool = POOL.lock().unwrap();
+        let now = Instant::now();
         pool.entries.retain(|entry| entry.is_alive(now));
         pool.is_sweeping = !pool.entries.is_empty();
         if !pool.is_sweeping {

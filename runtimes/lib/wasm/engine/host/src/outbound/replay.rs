@@ -83,17 +83,24 @@ impl Replay {
         Replay { recording: Arc::new(recording.into()), length }
     }
 
-    pub fn is_possible(&self) -> bool {
-        self.recording.lock().unwrap().is_complete
-    }
-
-    /// Returns the body for a new attempt.
-    pub fn body(&self) -> (ReplayBody, Sent) {
+    /// Stops the last attempt from reading, and returns true if all that it has read can be sent again.
+    pub fn rewind(&self) -> bool {
         let mut recording = self.recording.lock().unwrap();
         recording.attempt += 1;
-        let (_sending, sent) = oneshot::channel();
-        let (attempt, remaining) = (recording.attempt, self.length);
-        (ReplayBody { recording: self.recording.clone(), attempt, next_frame: 0, remaining, _sending }, sent)
+        recording.is_complete
+    }
+
+    /// Returns the body for the current attempt.
+    pub fn body(&self) -> (ReplayBody, Sent) {
+        let (sending, sent) = oneshot::channel();
+        let body = ReplayBody {
+            recording: self.recording.clone(),
+            attempt: self.recording.lock().unwrap().attempt,
+            next_frame: 0,
+            remaining: self.length,
+            _sending: sending,
+        };
+        (body, sent)
     }
 }
 

@@ -28,7 +28,7 @@ pub struct Exchange {
     pub body: Incoming,
 }
 
-/// Returns when the body has ended, or when the guest has dropped it.
+/// Returns when the body has ended or failed, or when the guest has dropped it.
 async fn forward(body: &mut Incoming, guest: Frames, from: &Endpoint) {
     while !body.is_end_stream() {
         let frame = tokio::select! {
@@ -38,7 +38,9 @@ async fn forward(body: &mut Incoming, guest: Frames, from: &Endpoint) {
         };
         let Some(frame) = frame else { return };
         let frame = frame.map_err(|error| failure::report(from, error.into()));
-        if guest.send(frame).await.is_err() {
+        let has_failed = frame.is_err();
+        let sent = guest.send(frame).await;
+        if has_failed || sent.is_err() {
             return;
         }
     }
