@@ -10,10 +10,14 @@ use wasmtime::{Result, Store};
 use wasmtime_wasi::I32Exit;
 
 /// Equal to engine/config for this kind, else the artifact is refused.
-pub fn engine_config() -> wasmtime::Config {
+fn engine_config() -> wasmtime::Config {
     let mut c = wasmtime::Config::new();
     c.wasm_component_model(true);
     c
+}
+
+pub fn load(paths: &[String]) -> Result<Loaded> {
+    Loaded::new(paths, wasmtime::Engine::new(&engine_config())?)
 }
 
 /// Calls wasi:cli/run, which has the same signature in all versions.

@@ -349,25 +349,18 @@ fn ended(status: wasmtime::Result<(c_int, String)>, end: &mut End) -> c_int {
     done(ran, &mut end.message)
 }
 
-/// Only a handler has limits.
-fn load(paths: &[String], limits: Option<&Limits>, memory_bytes: u64) -> wasmtime::Result<Loaded> {
-    let Some(limits) = limits else {
-        return Loaded::new(paths, wasmtime::Engine::new(&command::engine_config())?, Default::default());
-    };
-    let (engine, capacity) = serve::create_engine(limits, memory_bytes)?;
-    let loaded = Loaded::new(paths, engine, capacity)?;
-    capacity.report(loaded.components(), limits);
-    Ok(loaded)
-}
-
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn component_load(
     paths: *const *const c_char, paths_len: usize, limits: Option<&Limits>, memory_bytes: u64, ret: &mut *mut Loaded,
     end: &mut End,
 ) -> c_int {
     let paths: Vec<String> = items(paths, paths_len).iter().map(|p| text(*p)).collect();
-    let loaded = load(&paths, limits, memory_bytes).map(|l| *ret = Box::into_raw(Box::new(l)));
-    done(loaded, &mut end.message)
+    // Only a handler has limits.
+    let loaded = match limits {
+        Some(limits) => serve::load(&paths, limits, memory_bytes),
+        None => command::load(&paths),
+    };
+    done(loaded.map(|l| *ret = Box::into_raw(Box::new(l))), &mut end.message)
 }
 
 #[unsafe(no_mangle)]

@@ -4,7 +4,7 @@ use crate::ffi::Config;
 use crate::imports;
 use crate::offers::{self, Offers};
 use crate::outbound::{Outbound, policy};
-use crate::serve::Capacity;
+use crate::serve::Shares;
 use std::net::SocketAddr;
 use wasmtime::component::{Component, InstancePre, Linker, ResourceTable};
 use wasmtime::{Engine, Result, Store, StoreLimits, StoreLimitsBuilder};
@@ -16,15 +16,15 @@ use wasmtime_wasi_http::{WasiHttpCtx, WasiHttpCtxView, WasiHttpView};
 /// Compiled code with all its imports found, ready for instances.
 pub struct Loaded {
     pub engine: Engine,
-    /// A command has no pool.
-    pub capacity: Capacity,
+    /// These are the slots for requests. A command has none.
+    pub shares: Shares,
     pub pre: Vec<InstancePre<Guest>>,
     pub stores: bool, /* one of them asks for some */
 }
 
 impl Loaded {
     /// The files were made by our own compiler and never change: that is the caller's word.
-    pub fn new(paths: &[String], engine: Engine, capacity: Capacity) -> Result<Loaded> {
+    pub fn new(paths: &[String], engine: Engine) -> Result<Loaded> {
         let mut stores = false;
         let load = |path: &String| {
             let component = unsafe { Component::deserialize_file(&engine, path)? };
@@ -33,11 +33,7 @@ impl Loaded {
             linker.instantiate_pre(&component)
         };
         let pre = paths.iter().map(load).collect::<Result<_>>()?;
-        Ok(Loaded { engine, capacity, pre, stores })
-    }
-
-    pub fn components(&self) -> impl Iterator<Item = &Component> {
-        self.pre.iter().map(InstancePre::component)
+        Ok(Loaded { engine, shares: Shares::default(), pre, stores })
     }
 }
 

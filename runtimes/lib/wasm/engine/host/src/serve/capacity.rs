@@ -3,35 +3,26 @@
 //! on the 39-bit kernels of many boards.
 use super::slots::Shares;
 use crate::ffi::Limits;
+use crate::guest::Loaded;
 use wasmtime::component::Component;
 use wasmtime::{Engine, PoolingAllocationConfig, Result, ensure};
 
 /// The compiler assumes that each memory has this much address space.
 const RESERVED_BYTES: usize = 4 << 30;
 const GUARD_BYTES: usize = 32 << 20;
-/// A component that needs more than these handles fewer requests at a time.
+/// A component that needs more than these handles fewer requests at a time. The heap of the garbage collector takes a
+/// memory too, but the engine does not count it among a component's needs.
 const MEMORIES_EACH: u32 = 2;
 const TABLES_EACH: u32 = 4;
 const TABLE_ELEMENTS: usize = 100_000;
 const KEEP_RESIDENT_BYTES: usize = 64 << 10;
 
-/// The engine's pool has room for this many of each.
-#[derive(Clone, Copy, Default)]
-pub struct Capacity {
-    instances: u32,
-    memories: u32,
-}
-
-fn requested_shares(limits: &Limits) -> Shares {
-    Shares::new(limits.requests as usize, limits.chaining)
-}
-
 /// The settings must match those of engine/config for HTTP handlers, or the engine rejects the compiled code.
-fn engine_config(Capacity { instances, memories }: Capacity, limits: &Limits, memory_bytes: u64) -> wasmtime::Config {
+fn engine_config(instances: u32, limits: &Limits, memory_bytes: u64) -> wasmtime::Config {
     let mut pool = PoolingAllocationConfig::default();
     pool.total_component_instances(instances)
         .total_core_instances(u32::MAX)
-        .total_memories(memories)
+        .total_memories(instances * MEMORIES_EACH)
         .total_tables(instances * TABLES_EACH)
         .table_elements(TABLE_ELEMENTS)
         // A WASI 0.3 instance needs a second stack while one of its tasks blocks.
@@ -52,46 +43,43 @@ fn can_reserve(bytes: usize) -> bool {
     address != libc::MAP_FAILED && unsafe { libc::munmap(address, bytes) } == 0
 }
 
-/// Returns how many memories fit into the largest free range of addresses, up to `max`. The room of one more is left for
-/// tables, stacks, code and threads.
-fn fitting_memories(max: u32) -> u32 {
-    let counts: Vec<usize> = (1..=max as usize).collect();
-    counts.partition_point(|count| can_reserve((count + 1) * (RESERVED_BYTES + GUARD_BYTES))) as u32
+/// Returns how many instances fit into the largest free range of addresses, up to `max`. The room of one more memory is
+/// left for tables, stacks, code and threads.
+fn fitting_instances(max: u32) -> u32 {
+    let bytes_for = |instances: u32| (instances * MEMORIES_EACH + 1) as usize * (RESERVED_BYTES + GUARD_BYTES);
+    let counts: Vec<u32> = (1..=max).collect();
+    counts.partition_point(|count| can_reserve(bytes_for(*count))) as u32
 }
 
-/// Creates an engine with the requested pool, or else with the largest one that fits.
-pub fn create_engine(limits: &Limits, memory_bytes: u64) -> Result<(Engine, Capacity)> {
-    let instances = requested_shares(limits).total() as u32;
-    let requested = Capacity { instances, memories: instances * MEMORIES_EACH };
+/// Creates an engine with the requested pool, or else with the largest one that fits. Returns the size of that pool.
+fn create_engine(requested: u32, limits: &Limits, memory_bytes: u64) -> Result<(Engine, u32)> {
     if let Ok(engine) = Engine::new(&engine_config(requested, limits, memory_bytes)) {
         return Ok((engine, requested));
     }
-    let memories = fitting_memories(requested.memories);
-    ensure!(memories > 0, "the process has too little address space; each instance of a handler needs 4 GiB of it");
-    let capacity = Capacity { instances: instances.min(memories), memories };
-    Ok((Engine::new(&engine_config(capacity, limits, memory_bytes))?, capacity))
+    let instances = fitting_instances(requested);
+    ensure!(instances > 0, "the process has too little address space; each instance of a handler needs 8 GiB of it");
+    Ok((Engine::new(&engine_config(instances, limits, memory_bytes))?, instances))
 }
 
-impl Capacity {
-    fn instances_of(self, component: &Component) -> u32 {
-        let Some(needs) = component.resources_required() else { return self.instances };
-        let by_memories = self.memories / needs.num_memories.max(1);
-        let by_tables = self.instances * TABLES_EACH / needs.num_tables.max(1);
-        self.instances.min(by_memories).min(by_tables)
-    }
+/// Returns how many instances of the component fit into a pool for that many ordinary ones.
+fn instances_of(component: &Component, pool: u32) -> u32 {
+    let Some(needs) = component.resources_required() else { return pool };
+    let by_memories = pool * MEMORIES_EACH / needs.num_memories.max(MEMORIES_EACH);
+    let by_tables = pool * TABLES_EACH / needs.num_tables.max(TABLES_EACH);
+    by_memories.min(by_tables)
+}
 
-    /// Returns the slots that fit into the pool if every request runs the largest component.
-    pub fn shares<'a>(self, components: impl Iterator<Item = &'a Component>, limits: &Limits) -> Shares {
-        let fitting = components.map(|component| self.instances_of(component)).min().unwrap_or(self.instances);
-        requested_shares(limits).scaled_to(fitting as usize)
-    }
+/// Loads handlers, with the slots that fit into the pool if every request runs the largest of them.
+pub fn load(paths: &[String], limits: &Limits, memory_bytes: u64) -> Result<Loaded> {
+    let requested = Shares::new(limits.requests as usize, limits.chaining);
+    let (engine, pool) = create_engine(requested.total() as u32, limits, memory_bytes)?;
+    let mut loaded = Loaded::new(paths, engine)?;
+    let fitting = loaded.pre.iter().map(|pre| instances_of(pre.component(), pool)).min().unwrap_or(pool);
+    loaded.shares = requested.scaled_to(fitting as usize);
 
-    /// Tells the owner if the address space has cost slots.
-    pub fn report<'a>(self, components: impl Iterator<Item = &'a Component>, limits: &Limits) {
-        let (clients, requested) = (self.shares(components, limits).clients(), requested_shares(limits));
-        if (self.memories as usize) < requested.total() * MEMORIES_EACH as usize && clients < requested.clients() {
-            let requested = requested.clients();
-            eprintln!("this machine's address space allows {clients} concurrent requests instead of {requested}");
-        }
+    let (allowed, wanted) = (loaded.shares.clients(), requested.clients());
+    if (pool as usize) < requested.total() && allowed < wanted {
+        eprintln!("this machine's address space allows {allowed} concurrent requests instead of {wanted}");
     }
+    Ok(loaded)
 }

@@ -15,7 +15,8 @@ mod triggers;
 mod upload;
 mod wagi;
 
-pub use capacity::{Capacity, create_engine};
+pub use capacity::load;
+pub use slots::Shares;
 pub use triggers::enable as enable_triggers;
 
 use crate::ffi::{Config, IDLE, Limits, RouteFn, Socket, Triggers};
@@ -171,7 +172,6 @@ pub fn serve(
 ) -> Result<(i32, String)> {
     let listener = (socket.listen_fd >= 0).then(|| unsafe { std::net::TcpListener::from_raw_fd(socket.listen_fd) });
     let port = listener.as_ref().map_or(Ok(0), |listener| listener.local_addr().map(|address| address.port()))?;
-    let shares = loaded.capacity.shares(loaded.components(), &limits);
     let server: &Server = Box::leak(Box::new(Server {
         handlers: loaded
             .pre
@@ -185,8 +185,8 @@ pub fn serve(
         own_authority: format!("127.0.0.1:{port}").parse()?,
         activity: Activity::new(),
         clock: cpu::Clock::default(),
-        pool: pool::Pool::new(shares),
-        slots: Slots::new(shares),
+        pool: pool::Pool::new(loaded.shares),
+        slots: Slots::new(loaded.shares),
         awaited_brokers: AtomicUsize::new(0),
         stopping: watch::Sender::new(false),
         exit_status: OnceLock::new(),

@@ -24,7 +24,7 @@ const PROBES: usize = 8;
 const PREEMPTION_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The number of slots of each kind.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub struct Shares {
     clients: usize,
     probes: usize,
