@@ -135,7 +135,7 @@ static const char *const known[] = {
     "wasi:keyvalue/", "wasi:logging/", "wasi:otel/",      "wasmcloud:",
 };
 
-/* The host implements these among the known interfaces. */
+/* The host implements these among the known interfaces. tests/lint/interfaces.py compares both lists. */
 static const char *const implemented[] = {
     "fermyon:spin/config",
     "fermyon:spin/http",
