@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* main.c - the table of commands, and those that are about the program itself: agent, help and version. Called as
- * "kubelet" the program is the agent, with a kubelet's command line. */
+ * "kubelet" the program is the agent, with a kubelet's command line. Called as "oarsman-prober" it is the prober. */
 #include <errno.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -23,6 +23,7 @@
 #include "k8s/version.h"
 #include "kubelet_version.h"
 #include "manual.h"
+#include "probe/prober.h"
 
 const struct command *const commands[] = {
     &command_agent,  &command_join,     &command_virtual_node, &command_play,    &command_ps,   &command_exec,
@@ -182,6 +183,8 @@ int main(int argc, char **argv)
 {
     const char *name = argc > 1 ? argv[1] : "help";
 
+    if (argc == 1 && str_eq(argv[0], PROBER_NAME))
+        return prober_main();
     program_reserve_standard_streams();
     program_add_sbin_to_path();
     (void)signal(SIGCHLD, SIG_DFL); /* If the caller ignores it, the exit codes of children are lost. */

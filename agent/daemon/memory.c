@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* memory.c - locks the agent's code in memory, and releases memory after startup and after a burst of pods. */
-#include <errno.h>
-#include <link.h>
 #include <malloc.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
+#include "base/code_pages.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -22,30 +19,6 @@ size_t __sanitizer_get_current_allocated_bytes(void); /* NOLINT */
 
 enum { TRIM_AFTER_MS = 3000, MALLOC_ARENAS_MAX = 2, MMAP_THRESHOLD_BYTES = 128 * KIB };
 
-/* Locks an object's read-only pages as they are faulted in. If *reset is true, the resident pages are dropped first.
- * They are clean, so the kernel can map them from the file again. Returns 0 or an errno. */
-static int lock_object_code(struct dl_phdr_info *object, size_t size, void *reset)
-{
-    const uintptr_t page = (uintptr_t)getpagesize();
-
-    (void)size;
-    for (const ElfW(Phdr) *h = object->dlpi_phdr; h < object->dlpi_phdr + object->dlpi_phnum; h++) {
-        uintptr_t begin = object->dlpi_addr + h->p_vaddr;
-        void *from = (void *)(begin / page * page); /* NOLINT(performance-no-int-to-ptr) */
-        size_t len = begin % page + h->p_filesz;
-
-        if (h->p_type != PT_LOAD || (h->p_flags & PF_W))
-            continue;
-        if (*(const bool *)reset) {
-            if (munlock(from, len) == 0)
-                (void)madvise(from, len, MADV_DONTNEED);
-        }
-        if (mlock2(from, len, MLOCK_ONFAULT) < 0)
-            return errno;
-    }
-    return 0;
-}
-
 /*
  * Under memory pressure the kernel reclaims code pages first, so the agent would wait for a busy disk just when it
  * has to evict pods. The pages that it has used are therefore locked. memory.low would have to be set on every
@@ -56,10 +29,10 @@ static int lock_object_code(struct dl_phdr_info *object, size_t size, void *rese
  */
 static void lock_code_in_memory(bool reset)
 {
-    int errnum = dl_iterate_phdr(lock_object_code, &reset);
+    const int r = code_pages_lock(reset);
 
-    if (errnum && !reset)
-        log_info("agent", "cannot lock the agent's code in memory", "error=%s", strerror(errnum));
+    if (r < 0 && !reset)
+        log_info("agent", "cannot lock the agent's code in memory", "error=%s", strerror(-r));
 }
 
 /* A burst of pods fragments the heap. Free pages are returned to the kernel after the burst, and again when the

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/grpc_frame.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "grpc_frame.h"
 #include "grpc_private.h"
 
 static void grpc_call_free_unless_used(struct grpc_call *c)

@@ -8,11 +8,11 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/grpc_frame.h"
 #include "base/http.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "grpc_frame.h"
 
 enum { CHUNK_BYTES = 64 * 1024 }; /* This is enough for one read that follows an incomplete message. */
 
@@ -20,7 +20,7 @@ struct grpc_exchange {
     struct grpc_client_call *call; /* It is NULL once the call is cancelled. */
     struct http_call http;
     const struct protobuf_type *response_type;
-    char *endpoint; /* "unix /run/x.sock", "tcp 10.0.0.1:80" */
+    char *endpoint; /* "unix /run/x.sock" */
     struct buf received;
     bool delivering; /* on_message is running. */
 };
@@ -193,8 +193,7 @@ void grpc_client_init(struct grpc_client_call *a, grpc_message_fn on_message, gr
 
 int grpc_client_start(struct grpc_client_call *a, struct http_pool *pool, const struct grpc_request *r, struct err *err)
 {
-    const char *authority = str_or(r->authority, "localhost");
-    AUTO(free) char *url = xasprintf("http://%s%s", authority, r->method);
+    AUTO(free) char *url = xasprintf("http://localhost%s", r->method);
     AUTO(free) char *timeout = xasprintf("%lldS", (long long)(r->timeout_ms + 999) / 1000);
     AUTO(buf_done) struct buf body = BUF_TEXT;
     const struct http_header headers[] = { { "Content-Type", "application/grpc" },
@@ -205,8 +204,8 @@ int grpc_client_start(struct grpc_client_call *a, struct http_pool *pool, const 
     grpc_frame_write(r->type, r->message, &body);
     x->call = a;
     x->response_type = r->response_type;
-    x->endpoint = r->socket ? xasprintf("unix %s", r->socket) : xasprintf("tcp %s", authority);
-    buf_init(&x->received, (r->socket ? LIMIT_GRPC_RESPONSE_BYTES : LIMIT_GRPC_TCP_BYTES) + CHUNK_BYTES);
+    x->endpoint = xasprintf("unix %s", r->socket);
+    buf_init(&x->received, LIMIT_GRPC_RESPONSE_BYTES + CHUNK_BYTES);
     http_call_init(&x->http, NULL, grpc_exchange_on_data, grpc_exchange_on_done);
     const struct http_request request = {
         .method = "POST",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "grpc_frame.h"
+#include "base/grpc_frame.h"
 
 #include <errno.h>
 #include <string.h>

@@ -16,7 +16,6 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/subject.h"
-#include "base/ttl.h"
 #include "http_private.h"
 
 #define CONNECT_TIMEOUT_MS 10000
@@ -229,11 +228,6 @@ static int on_socket_made(void *user, curl_socket_t fd, curlsocktype purpose)
     return CURL_SOCKOPT_OK;
 }
 
-void http_pool_set_ttl(struct http_pool *pool, int ttl)
-{
-    pool->ttl = ttl;
-}
-
 static curl_socket_t on_open_socket(void *user, curlsocktype purpose, struct curl_sockaddr *to)
 {
     const struct http_pool *pool = user;
@@ -247,10 +241,7 @@ static curl_socket_t on_open_socket(void *user, curlsocktype purpose, struct cur
     else if (pool->on_connect && to->family == AF_INET6)
         pool->on_connect(pool->user,
                          &(struct ip_endpoint){ ip_address_from_bytes(&v6->sin6_addr, 16), ntohs(v6->sin6_port) });
-    const int fd = socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
-
-    socket_set_ttl(fd, pool->ttl);
-    return fd;
+    return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
 }
 
 static void on_idle(struct loop_timer *timer)
@@ -426,7 +417,7 @@ static void set_transport(struct transfer *t, const struct http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_FRESH_CONNECT, (long)pool->single_use);
     (void)curl_easy_setopt(e, CURLOPT_FORBID_REUSE, (long)pool->single_use);
     (void)curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
-    if (pool->on_connect || pool->ttl) {
+    if (pool->on_connect) {
         (void)curl_easy_setopt(e, CURLOPT_OPENSOCKETFUNCTION, on_open_socket);
         (void)curl_easy_setopt(e, CURLOPT_OPENSOCKETDATA, pool);
     }

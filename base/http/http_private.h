@@ -35,7 +35,6 @@ struct http_pool {
     char *user_agent;
     char *proxy;
     unsigned connections_max;
-    int ttl;
     bool http1_only, http2_only, single_use;
     void (*on_connect)(void *user, const struct ip_endpoint *peer);
     void *user;

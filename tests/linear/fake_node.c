@@ -165,6 +165,7 @@ static void init_ports(struct loop *loop)
     struct credentials *credentials;
     struct err err = ERR_INIT;
 
+    checks_set_prober_program(checks, "/nonexistent"); /* No server listens here, so no check needs a prober. */
     must(credentials_new(&(struct credentials_opts){ .loop = loop }, &credentials, &err), &err);
     struct refs_api *refs = refs_api_new(NULL, &refs_events, credentials);
 

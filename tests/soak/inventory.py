@@ -74,6 +74,14 @@ def without_tunnel_credentials(targets):
     return list(names.elements())
 
 
+def without_probers(counters):
+    """An idle prober stays for ten minutes, so each running one is subtracted, with the agent's descriptors for it."""
+    for _ in range(counters["processes"].pop("oarsman-prober", 0)):
+        counters["descriptors"] -= collections.Counter(["/memfd:suspect", "anon_inode:[pidfd]", "pipe:[#]"])
+        counters["connections"] -= collections.Counter(["UNIX-STREAM"])
+    return counters
+
+
 def objects(node):
     """Returns a Counter of names for each kind of object."""
     pid = node.agent_pid()
@@ -97,7 +105,7 @@ def objects(node):
         "root_files": files(node.path(node.directory / "root")),
         "log_files": [*files(node.path(node.directory / "logs")), *files(node.path("/var/log/containers"))],
     }
-    return {kind: collections.Counter(map(normalized, names)) for kind, names in found.items()}
+    return without_probers({kind: collections.Counter(map(normalized, names)) for kind, names in found.items()})
 
 
 def connections(node):

@@ -7,8 +7,18 @@ oarsman_component(agent_probe
 
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-oarsman_component(agent_check
-  SOURCES check.c check_grpc.c check_http.c dial.c http1.c http2.c port_lookup.c punycode.c request.c transport.c url.c
+# What the agent and the prober share.
+oarsman_component(agent_check_common
+  SOURCES check_result.c prober_protocol.c punycode.c request.c url.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK base_io base_grpc base_http agent_environment k8s_types rt_contract
-  LINK_PRIVATE base_certificate PkgConfig::GNUTLS PkgConfig::NGHTTP2)
+  LINK base base_protobuf k8s_types)
+
+oarsman_component(agent_check
+  SOURCES check.c check_grpc.c check_http.c dial.c port_lookup.c prober_call.c prober_process.c
+  LINK agent_check_common base_io agent_environment rt_contract)
+
+# This part reads what pods send, and runs only in the confined process.
+oarsman_component(agent_prober
+  SOURCES http1.c http2.c transport.c prober/grpc.c prober/http.c prober/main.c prober/server.c prober/suspect.c
+  LINK agent_check_common base_io base_grpc
+  LINK_PRIVATE base_certificate rt_confine PkgConfig::GNUTLS PkgConfig::NGHTTP2)

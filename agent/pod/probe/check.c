@@ -7,14 +7,13 @@
 #include "base/arena.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/grpc.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "base/ttl.h"
 #include "dial.h"
 #include "environment/environment.h"
+#include "prober_call.h"
 #include "rt/runtime.h"
 
 /* ---- the life of a check ---- */
@@ -51,21 +50,6 @@ void check_end_later(struct check *c, enum check_answer answer, char *text)
     c->answer = answer;
     c->text = text;
     loop_defer_start(&c->later);
-}
-
-char *check_message(const char *output, size_t len)
-{
-    char *message = xcalloc(len + 1, 1), *end = message;
-
-    for (size_t i = 0; i < len; i++)
-        if (output[i])
-            *end++ = output[i];
-    return message;
-}
-
-enum check_answer check_failure(int code)
-{
-    return errno_is_shortage(code) ? CHECK_SHORTAGE : CHECK_BAD;
 }
 
 /* ---- where ---- */
@@ -264,21 +248,25 @@ struct checks *checks_new(struct loop *loop, struct rt_containers *containers)
 
     all->loop = loop;
     all->containers = containers;
-    all->grpc = grpc_pool_new(loop, "grpc probes");
+    all->probers = probers_new(loop);
     return all;
 }
 
 void checks_mark_probes(struct checks *c)
 {
     c->probe_ttl = RT_PROBE_TTL;
-    http_pool_set_ttl(c->grpc, RT_PROBE_TTL);
+}
+
+void checks_set_prober_program(struct checks *c, const char *path)
+{
+    probers_set_program(c->probers, path);
 }
 
 struct checks *checks_free(struct checks *c)
 {
     if (!c)
         return NULL;
-    http_pool_free(c->grpc);
+    probers_free(c->probers);
     free(c);
     return NULL;
 }

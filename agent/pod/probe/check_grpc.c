@@ -1,29 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* check_grpc.c - the health service of gRPC (grpc.health.v1.Health/Check): one message there, one back. */
-#include <errno.h>
-
+/* check_grpc.c - gRPC checks: connects until the timeout, and leaves the call to a prober. */
 #include "base/clock.h"
-#include "base/grpc.h"
 #include "base/mem.h"
+#include "base/minmax.h"
 #include "base/str.h"
 #include "check_private.h"
+#include "prober_call.h"
 
 #define RETRY_MS 1000 /* until a connection that failed is tried again */
 
-#define HEALTH_REQUEST_FIELDS(F) F(1, value, const char *, service)
-PROTOBUF_STRUCT(health_request, HEALTH_REQUEST_FIELDS);
-PROTOBUF_TYPE(health_request, HEALTH_REQUEST_FIELDS);
-
-#define HEALTH_RESPONSE_FIELDS(F) F(1, value, int32_t, status)
-PROTOBUF_STRUCT(health_response, HEALTH_RESPONSE_FIELDS);
-PROTOBUF_TYPE(health_response, HEALTH_RESPONSE_FIELDS);
-
 struct grpc_check {
     struct check check; /* first */
-    struct grpc_client_call call;
-    struct loop_timer retry;
-    char *service, *authority;
-    int64_t timeout_ms, end_ms;
+    struct dial dial;
+    struct prober_call call;
+    struct loop_timer deadline, retry; /* while there is no connection */
+    char *service, *address, *authority;
+    int port;
+    long long timeout_s;
+    int64_t end_ms;
     bool fails_fast;
 };
 
@@ -31,72 +25,78 @@ static void grpc_check_free(struct check *c)
 {
     struct grpc_check *g = container_of(c, struct grpc_check, check);
 
-    grpc_client_cancel(&g->call);
+    dial_stop(&g->dial);
+    prober_call_stop(&g->call);
+    loop_timer_stop(&g->deadline);
     loop_timer_stop(&g->retry);
     free(g->service);
+    free(g->address);
     free(g->authority);
     free(g);
 }
 
-static void grpc_check_ask(struct grpc_check *g)
+/* A server that cannot be reached may be there in a second: it is tried again until the timeout. */
+static void grpc_check_retry_or_end(struct grpc_check *g, enum check_answer answer)
 {
-    int64_t left_ms = g->end_ms - clock_boot_ms();
+    if (!g->fails_fast && clock_boot_ms() + RETRY_MS < g->end_ms) {
+        loop_timer_start(&g->retry, RETRY_MS);
+        return;
+    }
+    AUTO(free)
+    char *text = xasprintf("timeout: failed to connect service \"%s\" within %llds: context deadline exceeded",
+                           g->authority, g->timeout_s);
+    check_end(&g->check, answer, text);
+}
+
+static void grpc_check_on_result(struct prober_call *call, enum check_answer answer, const char *text)
+{
+    struct grpc_check *g = container_of(call, struct grpc_check, call);
+
+    if (answer == CHECK_BROKEN)
+        grpc_check_retry_or_end(g, CHECK_BAD);
+    else
+        check_end(&g->check, answer, text);
+}
+
+static void grpc_check_on_connected(struct dial *d, int fd, const struct err *dial_err)
+{
+    struct grpc_check *g = container_of(d, struct grpc_check, dial);
     struct err err = ERR_INIT;
-    const struct grpc_request request = {
+    struct prober_command command = {
+        .type = PROBER_GRPC,
+        .timeout_ms = max_i64(g->end_ms - clock_boot_ms(), 1),
         .authority = g->authority,
-        .method = "/grpc.health.v1.Health/Check",
-        .type = &health_request_message,
-        .response_type = &health_response_message,
-        .message = &(struct health_request){ .service = g->service },
-        .timeout_ms = left_ms > 0 ? left_ms : 1,
+        .service = g->service,
+        .timeout_s = g->timeout_s,
     };
 
-    if (grpc_client_start(&g->call, g->check.all->grpc, &request, &err) < 0)
-        check_end_later(&g->check, check_failure(err.code),
-                        xasprintf("error: failed to connect service at \"%s\": %s", g->authority, err.msg));
+    loop_timer_stop(&g->deadline);
+    if (dial_err) {
+        grpc_check_retry_or_end(g, check_failure(dial_err->code));
+        return;
+    }
+    if (prober_call_start(&g->call, &command, fd, &err) < 0)
+        check_end(&g->check, CHECK_SHORTAGE, err.msg);
+}
+
+static void grpc_check_connect(struct grpc_check *g)
+{
+    loop_timer_start(&g->deadline, g->end_ms - clock_boot_ms());
+    g->dial.ttl = g->call.target.ttl;
+    dial_start(&g->dial, g->check.all->loop, g->address, g->port, grpc_check_on_connected);
 }
 
 static void grpc_check_on_retry(struct loop_timer *t)
 {
-    grpc_check_ask(container_of(t, struct grpc_check, retry));
+    grpc_check_connect(container_of(t, struct grpc_check, retry));
 }
 
-/* ---- the answer ---- */
-
-/* NULL: the service is healthy. Caller owns. */
-static char *grpc_check_judge(const struct grpc_check *g, const struct grpc_status *status,
-                              const struct health_response *response)
+static void grpc_check_on_deadline(struct loop_timer *t)
 {
-    static const char *const names[] = { "UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN" };
-    long long timeout_s = (long long)g->timeout_ms / 1000;
+    struct grpc_check *g = container_of(t, struct grpc_check, deadline);
+    AUTO(free) char *text = xasprintf(CHECK_GRPC_TIMEOUT, g->timeout_s);
 
-    if (status->error == -ETIMEDOUT)
-        return xasprintf("timeout: health rpc did not complete within %llds", timeout_s);
-    if (status->error)
-        return xasprintf("timeout: failed to connect service \"%s\" within %llds: context deadline exceeded",
-                         g->authority, timeout_s);
-    if (status->code == GRPC_UNIMPLEMENTED)
-        return xasprintf("error: this server does not implement the grpc health protocol (grpc.health.v1.Health): %s",
-                         status->message);
-    if (!response) {
-        AUTO(free) char *text = grpc_status_text(status);
-        return xasprintf("error: health rpc probe failed: %s", text);
-    }
-    const char *serving = names[(size_t)response->status < ARRAY_LEN(names) ? response->status : 0];
-    return str_eq(serving, "SERVING") ? NULL : xasprintf("service unhealthy (responded with \"%s\")", serving);
-}
-
-/* A server that cannot be reached may be there in a second: it is tried again until the timeout. */
-static void grpc_check_on_done(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
-{
-    struct grpc_check *g = container_of(call, struct grpc_check, call);
-
-    if (!g->fails_fast && status->error && status->error != -ETIMEDOUT && clock_boot_ms() + RETRY_MS < g->end_ms) {
-        loop_timer_start(&g->retry, RETRY_MS);
-        return;
-    }
-    AUTO(free) char *text = grpc_check_judge(g, status, response);
-    check_end(&g->check, text ? check_failure(status->error) : CHECK_GOOD, str_or(text, "service healthy"));
+    check_end(&g->check, CHECK_BAD, text);
 }
 
 struct check *check_grpc_start(struct checks *all, const struct check_question *q)
@@ -104,13 +104,18 @@ struct check *check_grpc_start(struct checks *all, const struct check_question *
     struct grpc_check *g = NEW(struct grpc_check);
 
     check_init(&g->check, all, grpc_check_free);
-    grpc_client_init(&g->call, NULL, grpc_check_on_done);
+    loop_timer_init(&g->deadline, all->loop, "grpc probe", grpc_check_on_deadline);
     loop_timer_init(&g->retry, all->loop, "grpc probe", grpc_check_on_retry);
     g->service = xstrdup(q->grpc->service);
+    g->address = xstrdup(str_or(q->address, ""));
     g->authority = check_authority(q, NULL, q->grpc->port);
-    g->timeout_ms = q->timeout_ms;
+    g->port = q->grpc->port;
+    g->timeout_s = q->timeout_ms / 1000;
     g->fails_fast = q->fails_fast;
+
+    const struct prober_target target = { .owner = q->owner, .host = g->address, .ttl = all->probe_ttl };
+    prober_call_init(&g->call, all->probers, &target, grpc_check_on_result);
     g->end_ms = clock_boot_ms() + q->timeout_ms;
-    grpc_check_ask(g);
+    grpc_check_connect(g);
     return &g->check;
 }

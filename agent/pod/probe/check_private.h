@@ -3,14 +3,14 @@
 #pragma once
 
 #include "base/buf.h"
-#include "base/http.h"
 #include "base/loop.h"
+#include "check_result.h"
 #include "probe/check.h"
 
 struct checks {
     struct loop *loop;
     struct rt_containers *containers;
-    struct http_pool *grpc;
+    struct probers *probers;
     int probe_ttl;
 };
 
@@ -32,10 +32,6 @@ void check_init(struct check *c, struct checks *all, void (*free)(struct check *
 void check_end(struct check *c, enum check_answer answer, const char *text); /* reports the result, frees */
 /* The same in the next round, from within start(). text: taken. */
 void check_end_later(struct check *c, enum check_answer answer, char *text);
-/* Returns output as a message, without the NUL bytes that would truncate it. The caller frees it. Pure. */
-char *check_message(const char *output, size_t len);
-/* Returns the result for a connection error. A shortage on the node says nothing about the container. Pure. */
-enum check_answer check_failure(int code);
 
 /* "10.0.0.1:80", "[::1]:80"; host NULL or "": the pod's address. Caller owns. Pure */
 char *check_authority(const struct check_question *q, const char *host, int port);

@@ -2,8 +2,8 @@
 /*
  * hooks.c - postStart and preStop: a check whose result ends the hook, or a sleep.
  *
- * A check that fails because of a shortage on the node is retried until it runs or is cancelled. Kubernetes allows
- * that, because it delivers a hook at least once.
+ * A check that fails because of a shortage on the node, or because the prober has failed, is retried until it runs or
+ * is cancelled. Kubernetes allows that, because it delivers a hook at least once.
  */
 #include <errno.h>
 
@@ -14,6 +14,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "decide/containers.h"
 #include "probe/probes.h"
 
@@ -108,6 +109,7 @@ static void hook_start_check(struct hook *h)
         .container = h->spec,
         .id = h->id,
         .address = h->address,
+        .owner = subject_of(k8s_object_metadata(h->pod)->uid),
         .hook = true,
         .listen_wait_ms = h->handler == h->spec->lifecycle->post_start ? POST_START_LISTEN_MS : 0,
     };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* http2.c - one request in an HTTP/2 session, for HTTPS servers that select it. No I/O. */
+/* http2.c - one request in an HTTP/2 session, for gRPC and for HTTPS servers that select it. No I/O. */
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
 #include <strings.h>
@@ -13,6 +13,8 @@ struct http2 {
     struct probe_response *response;
     struct buf *out;
     int32_t stream;
+    const struct buf *request_body; /* NULL: none */
+    size_t sent_bytes;
     size_t head_bytes;
     int64_t body_bytes;
     struct err err; /* the first failure */
@@ -33,7 +35,13 @@ static int http2_on_header(nghttp2_session *session, const nghttp2_frame *frame,
 
     (void)session;
     (void)flags;
-    if (!http2_is_reading(h, frame->hd.stream_id) || r->has_head)
+    if (!http2_is_reading(h, frame->hd.stream_id))
+        return 0;
+    if (str_eq(name, "grpc-status") && str_to_i64(value, 0, INT32_MAX, &number) == 0)
+        r->grpc_status = (int)number;
+    if (str_eq(name, "grpc-message") && !r->grpc_message)
+        r->grpc_message = xstrdup(value);
+    if (r->has_head)
         return 0;
     h->head_bytes += name_len + value_len;
     if (h->head_bytes > PROBE_HEAD_BYTES)
@@ -129,21 +137,40 @@ static nghttp2_nv http2_field(const char *name, const char *value)
     return (nghttp2_nv){ (uint8_t *)(uintptr_t)name, (uint8_t *)(uintptr_t)value, strlen(name), strlen(value), 0 };
 }
 
+static ssize_t http2_read_body(nghttp2_session *session, int32_t stream, uint8_t *out, size_t max_len, uint32_t *flags,
+                               nghttp2_data_source *source, void *user)
+{
+    struct http2 *h = user;
+    const size_t left = h->request_body->len - h->sent_bytes;
+    const size_t len = left < max_len ? left : max_len;
+
+    (void)session;
+    (void)stream;
+    (void)source;
+    memcpy(out, h->request_body->data + h->sent_bytes, len);
+    h->sent_bytes += len;
+    if (len == left)
+        *flags |= NGHTTP2_DATA_FLAG_EOF;
+    return (ssize_t)len;
+}
+
 static int32_t http2_submit(nghttp2_session *session, const struct probe_request *request)
 {
+    const nghttp2_data_provider body = { .read_callback = http2_read_body };
     static const char *const hop_by_hop[] = { "Connection", "Proxy-Connection", "Upgrade", "Keep-Alive" };
     size_t fields_len, len = 0;
     const struct http_header *fields = probe_request_fields(request, &fields_len);
     AUTO(free) nghttp2_nv *list = xcalloc(fields_len + 3, sizeof(*list));
 
     list[len++] = http2_field(":authority", fields[0].value);
-    list[len++] = http2_field(":method", "GET");
+    list[len++] = http2_field(":method", request->grpc_message ? "POST" : "GET");
     list[len++] = http2_field(":path", probe_request_target(request));
     list[len++] = http2_field(":scheme", request->url.scheme);
     for (size_t i = 1; i < fields_len; i++)
         if (!strings_have(hop_by_hop, ARRAY_LEN(hop_by_hop), fields[i].name))
             list[len++] = http2_field(fields[i].name, fields[i].value);
-    return nghttp2_submit_request(session, NULL, list, len, NULL, NULL); /* It puts the names in lower case. */
+    /* This puts the names in lower case. */
+    return nghttp2_submit_request(session, NULL, list, len, request->grpc_message ? &body : NULL, NULL);
 }
 
 struct http2 *http2_new(const struct probe_request *request, struct probe_response *response, struct buf *out)
@@ -155,6 +182,7 @@ struct http2 *http2_new(const struct probe_request *request, struct probe_respon
 
     h->response = response;
     h->out = out;
+    h->request_body = request->grpc_message;
     if (nghttp2_session_callbacks_new(&callbacks) != 0)
         out_of_memory();
     if (nghttp2_option_new(&option) != 0)

@@ -19,6 +19,7 @@
 #include "base/metric_labels.h"
 #include "base/minmax.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "port_watch.h"
 #include "probe/early_check.h"
 
@@ -350,6 +351,7 @@ static void probe_ask(struct probe *p)
         .container = t->spec,
         .id = t->id,
         .address = t->address,
+        .owner = subject_of(k8s_object_metadata(p->pod->object)->uid),
         .failure_is_ignored = probe_ignores_failure(p),
         .fails_fast = probe_check_is_early(p),
         .timeout_ms = early_checks_timeout_ms(&p->early, probe_timeout_ms(t->probe), p->due_ms, now_ms),

@@ -66,6 +66,11 @@ int probe_request_validate(const struct probe_request *r, struct err *err)
     return (int)port;
 }
 
+const char *probe_request_error(const struct probe_request *r, const char *reason)
+{
+    return arena_printf(r->arena, "Get \"%s\": %s", url_text(r->arena, &r->url), reason);
+}
+
 static bool request_upgrades(const struct probe_request *r)
 {
     return !str_empty(request_header(r, "Upgrade")) &&

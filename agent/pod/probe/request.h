@@ -16,6 +16,7 @@ struct probe_request {
     struct http_header *headers; /* from the pod's spec, with canonical names */
     size_t headers_len;
     bool without_content_headers, without_authorization;
+    const struct buf *grpc_message; /* If set, the request is a POST with this body, in HTTP/2 without TLS. */
 };
 
 /* Returns 0, or -EINVAL if the action's host does not fit into a URL. */
@@ -23,6 +24,8 @@ int probe_request_init(struct probe_request *r, struct arena *arena, const struc
                        const char *authority, bool hook, struct err *err);
 /* Returns the port, or -EINVAL if the request cannot be sent. */
 int probe_request_validate(const struct probe_request *r, struct err *err);
+/* Returns the error as Go's client reports it: `Get "URL": reason`. The text is in the arena. */
+const char *probe_request_error(const struct probe_request *r, const char *reason);
 bool probe_request_offers_http2(const struct probe_request *r);
 const char *probe_request_target(const struct probe_request *r);
 /* Returns the header fields of HTTP/1.1 in their order. Host is the first. */

@@ -15,13 +15,17 @@ struct probe_response {
     int64_t length; /* of the body, as declared; -1: unknown */
     char *location; /* NULL: none */
     struct buf body;
+    int grpc_status;    /* from the headers or trailers of HTTP/2; -1: none */
+    char *grpc_message; /* likewise, percent-encoded; NULL: none */
 };
 
-#define PROBE_RESPONSE_INIT ((struct probe_response){ .length = -1, .body = BUF_INIT(PROBE_BODY_BYTES) })
+#define PROBE_RESPONSE_INIT \
+    ((struct probe_response){ .length = -1, .body = BUF_INIT(PROBE_BODY_BYTES), .grpc_status = -1 })
 
 static inline void probe_response_done(struct probe_response *r)
 {
     free(r->location);
+    free(r->grpc_message);
     buf_done(&r->body);
     *r = PROBE_RESPONSE_INIT;
 }

@@ -3,14 +3,14 @@
 
 #include <errno.h>
 #include <gnutls/gnutls.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/tls_peer_key.h"
-#include "dial.h"
+#include "prober/suspect.h"
 
 #define READ_BYTES    (20 * KIB) /* more than any TLS record, so that GnuTLS keeps nothing that poll cannot see */
 #define BACKLOG_BYTES (64 * KIB) /* Reading pauses while an HTTP/2 server leaves more of our frames unread. */
@@ -26,7 +26,6 @@ struct transport {
     struct probe_response response;
     transport_fn fn;
     void *user;
-    struct dial dial;
     struct loop_fd source;
     int fd;
     struct buf out;
@@ -50,6 +49,14 @@ static ssize_t tls_pull(gnutls_transport_ptr_t user, void *data, size_t size)
     for (ssize_t i = 0; i < len && t->greeting_len < sizeof(t->greeting) - 1; i++)
         t->greeting[t->greeting_len++] = ((const char *)data)[i];
     return len;
+}
+
+/* The default of GnuTLS is sendmsg(), which the prober's filter does not allow. */
+static ssize_t tls_push(gnutls_transport_ptr_t user, const giovec_t *parts, int count)
+{
+    const struct transport *t = user;
+
+    return writev(t->fd, parts, count);
 }
 
 static int tls_before_message(gnutls_session_t session, unsigned type, unsigned when, unsigned incoming,
@@ -84,7 +91,7 @@ static int tls_start(struct transport *t, struct err *err)
     const char *host = t->request->url.host;
     unsigned char address[16];
     gnutls_session_t session;
-    int r = gnutls_init(&session, GNUTLS_CLIENT | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_KEY_SHARE_TOP);
+    int r = gnutls_init(&session, GNUTLS_CLIENT | GNUTLS_NONBLOCK | GNUTLS_KEY_SHARE_TOP);
 
     if (r >= 0) {
         t->tls = session;
@@ -105,10 +112,9 @@ static int tls_start(struct transport *t, struct err *err)
         return tls_error(t, r, err);
     gnutls_handshake_set_hook_function(t->tls, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_PRE, tls_before_message);
     gnutls_handshake_set_timeout(t->tls, 0);
-    gnutls_transport_set_ptr2(t->tls, t, (gnutls_transport_ptr_t)(intptr_t)t->fd);
+    gnutls_transport_set_ptr(t->tls, t);
+    gnutls_transport_set_vec_push_function(t->tls, tls_push);
     gnutls_transport_set_pull_function(t->tls, tls_pull);
-    /* The handshake's last message and the request are separate writes. */
-    (void)setsockopt(t->fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
     return 0;
 }
 
@@ -145,7 +151,7 @@ static int transport_flush(struct transport *t, struct err *err)
 {
     while (t->out.len) {
         const ssize_t n = t->tls ? gnutls_record_send(t->tls, t->out.data, t->out.len)
-                                 : send(t->fd, t->out.data, t->out.len, MSG_NOSIGNAL);
+                                 : write(t->fd, t->out.data, t->out.len);
         if (n >= 0) {
             buf_consume(&t->out, (size_t)n);
             continue;
@@ -180,7 +186,9 @@ static int transport_establish(struct transport *t, struct err *err)
     }
     if (r < 0)
         return r;
-    if (t->tls && gnutls_alpn_get_selected_protocol(t->tls, &protocol) >= 0 && protocol.size == strlen("h2")) {
+    if (t->tls)
+        (void)gnutls_alpn_get_selected_protocol(t->tls, &protocol); /* It fails if there is none. */
+    if (t->request->grpc_message || protocol.size == strlen("h2")) {
         t->http2 = http2_new(t->request, &t->response, &t->out);
     } else {
         t->http1 = http1_new(&t->response);
@@ -195,6 +203,7 @@ static void transport_on_ready(struct loop_fd *f, int events)
     struct err err = ERR_INIT;
     char data[READ_BYTES];
 
+    suspect_mark();
     if (!t->http1 && !t->http2) {
         (void)transport_establish(t, &err);
     } else {
@@ -210,44 +219,32 @@ static void transport_on_ready(struct loop_fd *f, int events)
         t->fn(t->user, &t->response, err.code ? &err : NULL);
 }
 
-static void transport_on_connected(struct dial *d, int fd, const struct err *dial_err)
-{
-    struct transport *t = container_of(d, struct transport, dial);
-    struct err err = ERR_INIT;
-
-    t->fd = fd;
-    if (dial_err) {
-        t->fn(t->user, &t->response, dial_err);
-        return;
-    }
-    int r = 0;
-    if (str_eq(t->request->url.scheme, "https"))
-        r = tls_start(t, &err);
-    if (r >= 0)
-        r = transport_establish(t, &err);
-    if (r < 0)
-        t->fn(t->user, &t->response, &err);
-}
-
-struct transport *transport_start(struct loop *loop, const struct probe_request *request, int port, int ttl,
-                                  transport_fn fn, void *user)
+int transport_start(struct loop *loop, const struct probe_request *request, int fd, transport_fn fn, void *user,
+                    struct transport **ret, struct err *err)
 {
     struct transport *t = NEW(struct transport);
+    int r = 0;
 
     *t = (struct transport){
-        .request = request, .response = PROBE_RESPONSE_INIT, .fn = fn, .user = user, .fd = -1, .out = BUF_TEXT
+        .request = request, .response = PROBE_RESPONSE_INIT, .fn = fn, .user = user, .fd = fd, .out = BUF_TEXT
     };
     loop_fd_init(&t->source, loop, "probe", transport_on_ready);
-    t->dial.ttl = ttl;
-    dial_start(&t->dial, loop, request->url.host, port, transport_on_connected);
-    return t;
+    if (str_eq(request->url.scheme, "https"))
+        r = tls_start(t, err);
+    if (r >= 0)
+        r = transport_establish(t, err);
+    if (r < 0) {
+        transport_free(t);
+        return r;
+    }
+    *ret = t;
+    return 0;
 }
 
 struct transport *transport_free(struct transport *t)
 {
     if (!t)
         return NULL;
-    dial_stop(&t->dial);
     loop_fd_stop(&t->source);
     if (t->tls && (t->http1 || t->http2))
         (void)gnutls_bye(t->tls, GNUTLS_SHUT_WR); /* It is not retried if it would block. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* transport.h - sends one request on a connection of its own, with or without TLS, and reads the response. */
+/* transport.h - sends one request on a connection, with or without TLS, and reads the response. For the prober. */
 #pragma once
 
 #include "base/loop.h"
@@ -12,7 +12,7 @@ struct transport;
  * and may do so earlier. It is never called from within transport_start(). */
 typedef void (*transport_fn)(void *user, const struct probe_response *response, const struct err *err);
 
-/* request is borrowed until transport_free(). There is no time limit. */
-struct transport *transport_start(struct loop *loop, const struct probe_request *request, int port, int ttl,
-                                  transport_fn fn, void *user);
+/* Takes the connected socket fd. request is borrowed until transport_free(). There is no time limit. */
+int transport_start(struct loop *loop, const struct probe_request *request, int fd, transport_fn fn, void *user,
+                    struct transport **ret, struct err *err);
 struct transport *transport_free(struct transport *t);

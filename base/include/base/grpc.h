@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * grpc.h - gRPC status codes, and a client for unix sockets and TCP.
+ * grpc.h - gRPC status codes, and a client for unix sockets.
  *
  * A call is one request in flight. Its owner embeds it and uses container_of(). The rules are those of an http_call:
  * on_done runs asynchronously, exactly once for each started call, and never after grpc_client_cancel(). Any
@@ -48,9 +48,8 @@ char *grpc_status_text(const struct grpc_status *s);
 
 /* All members are borrowed only during grpc_client_start(). */
 struct grpc_request {
-    const char *socket;    /* If this path is NULL, the call uses TCP to the authority. */
-    const char *authority; /* An example is "10.0.0.1:50051". NULL means "localhost". */
-    const char *method;    /* "/csi.v1.Node/NodeGetInfo" */
+    const char *socket; /* its path */
+    const char *method; /* "/csi.v1.Node/NodeGetInfo" */
     const struct protobuf_type *type, *response_type;
     const void *message;
     int64_t timeout_ms; /* It covers the whole call and is sent to the server. Streams use 0 for no timeout. */
@@ -68,8 +67,7 @@ struct grpc_client_call {
     void *impl; /* It is private, and NULL unless the call is in flight. */
 };
 void grpc_client_init(struct grpc_client_call *a, grpc_message_fn on_message, grpc_done_fn on_done);
-/* pool comes from grpc_pool_new(). Returns -EINVAL for an invalid authority, and no callback runs then. That error
- * does not occur with a unix socket. */
+/* pool comes from grpc_pool_new(). After an error, no callback runs. */
 int grpc_client_start(struct grpc_client_call *a, struct http_pool *pool, const struct grpc_request *request,
                       struct err *err);
 /* The call need not be in flight. Its owner may be freed afterwards. */
@@ -87,7 +85,7 @@ static inline void grpc_client_start_unix(struct grpc_client_call *a, struct htt
                                           const struct grpc_rpc *rpc, const void *message, grpc_done_fn on_done)
 {
     const struct protobuf_type *type = rpc->request ? rpc->request : &protobuf_nothing_message;
-    const struct grpc_request request = { socket, NULL, rpc->method, type, rpc->response, message, rpc->timeout_ms };
+    const struct grpc_request request = { socket, rpc->method, type, rpc->response, message, rpc->timeout_ms };
 
     grpc_client_init(a, rpc->on_message, on_done);
     (void)grpc_client_start(a, pool, &request, NULL);

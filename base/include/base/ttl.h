@@ -5,8 +5,6 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-struct http_pool;
-
 /* It takes a socket of either family. The option of the other family fails. */
 static inline void socket_set_ttl(int fd, int ttl)
 {
@@ -15,5 +13,3 @@ static inline void socket_set_ttl(int fd, int ttl)
     (void)setsockopt(fd, IPPROTO_IP, IP_TTL, &ttl, sizeof(ttl));
     (void)setsockopt(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, &ttl, sizeof(ttl));
 }
-
-void http_pool_set_ttl(struct http_pool *pool, int ttl); /* for its later connections */

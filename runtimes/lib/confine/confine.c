@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <sched.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/capabilities.h"
 #include "base/cleanup.h"
@@ -18,13 +19,13 @@
 
 enum { NOBODY = 65534 };
 
-#if SANITIZED
-const char *__asan_default_options(void); /* Leak detection needs /proc, which a confined process cannot see. */
-const char *__asan_default_options(void)
+/* This runs before the sanitizer's own exit handler, whose leak check needs /proc. */
+static void exit_without_leak_check(int code, void *unused)
 {
-    return "detect_leaks=0";
+    (void)unused;
+    (void)fflush(NULL);
+    _exit(code);
 }
-#endif
 
 /* Returns the lowest descriptor from first on that the profile keeps, or UINT_MAX. */
 static unsigned next_retained_fd(const struct confine_profile *profile, unsigned first)
@@ -118,6 +119,8 @@ static int drop_root(const struct confine_profile *profile, struct err *err)
 
 int confine_self(const struct confine_profile *profile, struct err *err)
 {
+    if (SANITIZED)
+        (void)on_exit(exit_without_leak_check, NULL);
     if (!profile->keeps_all_fds) {
         if (confine_close_fds(profile, err) < 0)
             return err->code;

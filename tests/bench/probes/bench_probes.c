@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What probes cost the agent: PODS pods with three probes each, every second, for SECONDS, against a server on loopback
- * in a process of its own. CPU time counts, not the clock, so that a busy machine may measure, too.
+ * What probes cost the agent and its prober: PODS pods with three probes each, every second, for SECONDS, against a
+ * server on loopback in a process of its own. CPU time counts, not the clock, so that a busy machine may measure, too.
  *
  *   bench_probes [PODS [SECONDS]]
  */
@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "k8s/object.h"
+#include "probe/prober.h"
 #include "probe/probes.h"
 
 #undef fork /* the server is not to count, and there is no loop yet */
@@ -115,6 +116,18 @@ static double used_s(const struct timeval *t)
     return (double)t->tv_sec + (double)t->tv_usec / 1e6;
 }
 
+/* The prober counts once it has been reaped. */
+static struct rusage usage_with_children(void)
+{
+    struct rusage own, children;
+
+    (void)getrusage(RUSAGE_SELF, &own);
+    (void)getrusage(RUSAGE_CHILDREN, &children);
+    timeradd(&own.ru_utime, &children.ru_utime, &own.ru_utime);
+    timeradd(&own.ru_stime, &children.ru_stime, &own.ru_stime);
+    return own;
+}
+
 static void on_end(struct loop_timer *t)
 {
     loop_stop(container_of(t, struct bench, end)->loop);
@@ -131,32 +144,34 @@ static void measure(const char *how, size_t pods, size_t seconds, int port)
     struct checks *checks = checks_new(b.loop, NULL);
     struct probes *probes = probes_new(b.loop, checks, &b.cluster);
     probes_listen(probes, on_verdict, &b);
-    (void)getrusage(RUSAGE_SELF, &before);
+    before = usage_with_children();
     for (size_t i = 0; i < pods; i++)
         probe_pod(probes, i, how, port);
     loop_timer_init(&b.end, b.loop, "end", on_end);
     loop_timer_start(&b.end, (int64_t)seconds * 1000);
     loop_run(b.loop);
-    (void)getrusage(RUSAGE_SELF, &after);
+    probes_free(probes);
+    checks_free(checks);
+    while (loop_once(b.loop, 1000))
+        ;
+    loop_free(b.loop);
+    after = usage_with_children();
     double user = used_s(&after.ru_utime) - used_s(&before.ru_utime),
            kernel = used_s(&after.ru_stime) - used_s(&before.ru_stime), probed = (double)(pods * CONTAINERS * seconds);
     (void)printf(
         "%-10s %6.2f %% of a core   %5.1f us a probe: %5.1f own, %5.1f the kernel's   %zu of %zu passed, %zu failed, %zu bad answers\n",
         how, (user + kernel) / (double)seconds * 100, (user + kernel) / probed * 1e6, user / probed * 1e6,
         kernel / probed * 1e6, b.passed, pods * CONTAINERS, b.failed, b.events);
-    probes_free(probes);
-    checks_free(checks);
-    while (loop_once(b.loop, 0))
-        ;
-    loop_free(b.loop);
 }
 
 int main(int argc, char **argv)
 {
     uint64_t pods = 100, seconds = 10;
     struct sockaddr_in at;
-    int listener = listen_here(&at);
 
+    if (str_eq(argv[0], PROBER_NAME))
+        return prober_main();
+    int listener = listen_here(&at);
     if ((argc > 1 && str_to_u64(argv[1], 10000, &pods) < 0) || (argc > 2 && str_to_u64(argv[2], 3600, &seconds) < 0) ||
         !pods || !seconds) {
         (void)fprintf(stderr, "usage: %s [PODS [SECONDS]]\n", argv[0]);

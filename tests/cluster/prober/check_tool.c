@@ -8,6 +8,7 @@
 #include "base/loop.h"
 #include "base/str.h"
 #include "probe/check.h"
+#include "probe/prober.h"
 
 static void on_done(void *user, enum check_answer result, const char *message)
 {
@@ -28,6 +29,8 @@ int main(int argc, char **argv)
     struct k8s_http_get_action action;
     struct check_question question = { .http_get = &action, .container = &container, .address = "127.0.0.1" };
 
+    if (str_eq(argv[0], PROBER_NAME))
+        return prober_main();
     if (argc != 4 || str_to_i64(argv[2], 0, INT32_MAX, &question.timeout_ms) < 0 ||
         json_decode(&k8s_http_get_action_type, argv[3], strlen(argv[3]), NULL, arena, &action, NULL) < 0) {
         (void)fputs("usage: check_tool probe|hook TIMEOUT_MS JSON\n", stderr);

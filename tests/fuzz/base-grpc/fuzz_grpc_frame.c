@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "base/arena.h"
+#include "base/grpc_frame.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "fuzz.h"
-#include "grpc_frame.h"
 #include "shop_message.h"
 
 enum { HEAD_BYTES = 5 };

@@ -3,6 +3,7 @@
 """server.py: servers on loopback that answer probes, well and badly. Prints their ports (HTTP, HTTPS, gRPC, one where
 nobody listens) and ends when its standard input does."""
 
+import collections
 import http.server
 import os
 import socket
@@ -16,6 +17,7 @@ import time
 
 
 asked = {}
+sent_raw = collections.defaultdict(threading.Event)
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -42,6 +44,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif path.startswith("to"):  # /to/URL, /to308/URL
             asked[rest] = asked.get(rest, 0) + 1
             self.answer(int(path[2:] or 302), b"moved", Location=rest.replace("PORT", str(self.server.server_port)))
+        elif path == "raw":  # instead of a response
+            self.wfile.write(rest.encode())
+            sent_raw[rest].set()
+        elif path == "after-raw":  # responds shortly after /raw/… has
+            event = sent_raw[rest]
+            asked[rest] = asked.get(rest, 0) + 1
+            event.wait()
+            time.sleep(0.3)
+            self.answer(200, b"late")
+        elif path == "hold":  # until the client leaves
+            asked[rest] = asked.get(rest, 0) + 1
+            self.rfile.read(1)
         elif path == "slow":
             time.sleep(5)
         elif path == "endless":
@@ -70,6 +84,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Server(http.server.ThreadingHTTPServer):
     daemon_threads = True
+    request_queue_size = 256
 
     def handle_error(self, *_):
         pass
@@ -95,6 +110,8 @@ def grpc_respond(request):
     if service == b"silent":
         return b""
     head = b"\x88" + header(b"content-type", b"application/grpc")  # :status 200
+    if service == b"expired":
+        return frame(1, 5, 1, head + header(b"grpc-status", b"4"))
     if service == b"none":
         return frame(1, 5, 1, head + header(b"grpc-status", b"12") + header(b"grpc-message", b"unknown service"))
     if service not in SERVICES:

@@ -23,6 +23,7 @@ static void setup(void)
     assert_int_equal(loop_new(&loop, NULL), 0);
     assert_int_equal(rt_fake_new(loop, &fake, NULL), 0);
     checks = checks_new(loop, rt_fake_runtime(fake)->containers);
+    checks_set_prober_program(checks, PROBER);
 }
 
 static void teardown(void)
@@ -246,6 +247,10 @@ FACT(a_grpc_service_says_how_it_is)
           "error: health rpc probe failed: rpc error: code = NotFound desc = unknown service" },
         { "{\"grpc\":{\"port\":$2,\"service\":\"none\"}}", CHECK_BAD,
           "error: this server does not implement the grpc health protocol (grpc.health.v1.Health): unknown service" },
+        { "{\"grpc\":{\"port\":$2,\"service\":\"expired\"}}", CHECK_BAD,
+          "timeout: health rpc did not complete within 2s" },
+        { "{\"grpc\":{\"port\":$0}}", CHECK_BAD,
+          "timeout: failed to connect service \"127.0.0.1:$0\" within 2s: context deadline exceeded" },
         { "{\"grpc\":{\"port\":$2,\"service\":\"silent\"}}", CHECK_BAD,
           "timeout: health rpc did not complete within 2s" },
         { "{\"grpc\":{\"port\":$3}}", CHECK_BAD,

@@ -37,6 +37,7 @@ class Inventory:
         agent = self.node.agent_pid()
         pids = [pid for pid, fields in self.node.processes().items()
                 if pid != agent and (fields[0] != "Z" or int(fields[1]) == agent)]  # The agent must reap its children.
+        pids = [pid for pid in pids if read(f"/proc/{pid}/cmdline") != "oarsman-prober\0"]  # It stays for ten minutes.
         return {
             "mounts": {" ".join(mount) for mount in self.node.mounts() if mount[0] not in self.ignored_mounts},
             "files": set(self._files()),

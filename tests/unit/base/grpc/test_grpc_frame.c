@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/grpc_frame.h"
 #include "fact.h"
-#include "grpc_frame.h"
 
 FACT(a_timeout_has_a_unit)
 {

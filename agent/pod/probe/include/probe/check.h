@@ -21,7 +21,7 @@ enum check_answer {
     CHECK_BAD,      /* text is the reason */
     CHECK_BROKEN,   /* the answer broke off: text is the reason. It does not count */
     CHECK_UNKNOWN,  /* the check could not run: text is the reason. It does not count */
-    CHECK_SHORTAGE, /* The same, but the node lacks descriptors, memory or space, so a retry may succeed. */
+    CHECK_SHORTAGE, /* The same, but a retry may succeed: the node lacks a resource, or the prober has failed. */
 };
 
 struct check_question { /* exactly one of the first four; a hook that sleeps needs no check */
@@ -32,6 +32,7 @@ struct check_question { /* exactly one of the first four; a hook that sleeps nee
     const struct k8s_container *container; /* its ports have names */
     const char *id;                        /* of the container, the runtime's */
     const char *address;                   /* of its pod; NULL: none */
+    uint64_t owner;                        /* the subject of its pod; see base/subject.h */
     bool hook;                             /* any HTTP answer is good */
     bool failure_is_ignored;               /* See early_check.h. This does not change the check. */
     bool fails_fast;                       /* A gRPC check does not retry a connection that has failed. */
@@ -49,6 +50,8 @@ struct checks *checks_new(struct loop *loop, struct rt_containers *containers);
 struct checks *checks_free(struct checks *c); /* none may be under way. NULL */
 DEFINE_CLEANUP(struct checks *, checks_free)
 void checks_mark_probes(struct checks *c); /* Their packets then do not keep a pod awake. */
+/* For tests: the probers run this program instead of the caller's own (see prober.h). path is borrowed. */
+void checks_set_prober_program(struct checks *c, const char *path);
 
 /* question is borrowed during the call. */
 struct check *check_start(struct checks *c, const struct check_question *question, check_done_fn done, void *user);

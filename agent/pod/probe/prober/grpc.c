@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * grpc.c - calls grpc.health.v1.Health/Check, and turns the response into a result as the kubelet does.
+ *
+ * CHECK_BROKEN means that the connection has failed. The agent decides whether to retry.
+ */
+#include "base/grpc.h"
+
+#include <errno.h>
+
+#include "base/grpc_frame.h"
+#include "base/mem.h"
+#include "base/str.h"
+#include "base/transient.h"
+#include "check_result.h"
+#include "prober/job.h"
+#include "transport.h"
+
+#define HEALTH_REQUEST_FIELDS(F) F(1, value, const char *, service)
+PROTOBUF_DEFINE(health_request, HEALTH_REQUEST_FIELDS);
+
+#define HEALTH_RESPONSE_FIELDS(F) F(1, value, int32_t, status)
+PROTOBUF_DEFINE(health_response, HEALTH_RESPONSE_FIELDS);
+
+enum { HEALTH_SERVING = 1 };
+
+struct grpc_job {
+    struct job job;
+    struct arena *arena;
+    struct probe_request request;
+    struct buf message;
+    struct transport *transport;
+    long long timeout_s;
+};
+
+static void grpc_job_free(struct job *job)
+{
+    struct grpc_job *g = container_of(job, struct grpc_job, job);
+
+    transport_free(g->transport);
+    buf_done(&g->message);
+    arena_unref(g->arena);
+    free(g);
+}
+
+static void grpc_job_on_timeout(struct job *job)
+{
+    struct grpc_job *g = container_of(job, struct grpc_job, job);
+
+    job_finish(job, CHECK_BAD, arena_printf(g->arena, CHECK_GRPC_TIMEOUT, g->timeout_s));
+}
+
+static void grpc_job_fail(struct grpc_job *g, enum grpc_code code, const char *message)
+{
+    AUTO(free) char *status = grpc_status_text(&(struct grpc_status){ .code = code, .message = message });
+    const char *text = arena_printf(g->arena, "error: health rpc probe failed: %s", status);
+
+    if (code == GRPC_DEADLINE_EXCEEDED)
+        text = arena_printf(g->arena, CHECK_GRPC_TIMEOUT, g->timeout_s);
+    if (code == GRPC_UNIMPLEMENTED)
+        text = arena_printf(
+            g->arena, "error: this server does not implement the grpc health protocol (grpc.health.v1.Health): %s",
+            message);
+    job_finish(&g->job, CHECK_BAD, text);
+}
+
+static void grpc_job_evaluate_message(struct grpc_job *g, const struct buf *body)
+{
+    static const char *const names[] = { "UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN" };
+    struct health_response response = { .status = 0 };
+    struct err err = ERR_INIT;
+    const char *message = NULL;
+    size_t len = 0;
+
+    int r = grpc_frame_read(body, &message, &len, &err);
+    if (r == 0)
+        r = protobuf_decode(&health_response_message, message, len, g->arena, &response, &err);
+    if (r < 0) {
+        grpc_job_fail(g, GRPC_INTERNAL, err.msg);
+        return;
+    }
+    if (response.status == HEALTH_SERVING) {
+        job_finish(&g->job, CHECK_GOOD, "service healthy");
+        return;
+    }
+    const char *name = names[(size_t)response.status < ARRAY_LEN(names) ? response.status : 0];
+    job_finish(&g->job, CHECK_BAD, arena_printf(g->arena, "service unhealthy (responded with \"%s\")", name));
+}
+
+static void grpc_job_evaluate(struct grpc_job *g, const struct probe_response *r)
+{
+    AUTO(buf_done) struct buf message = BUF_TEXT;
+
+    if (r->grpc_status == GRPC_OK) {
+        grpc_job_evaluate_message(g, &r->body);
+    } else if (r->grpc_status < 0) {
+        buf_printf(&message, "unexpected HTTP status code received from server: %d", r->status);
+        grpc_job_fail(g, GRPC_UNKNOWN, buf_str(&message));
+    } else {
+        grpc_message_read(str_or(r->grpc_message, ""), &message);
+        grpc_job_fail(g, (enum grpc_code)r->grpc_status, buf_str(&message));
+    }
+}
+
+static void grpc_job_break(struct grpc_job *g, const struct err *err)
+{
+    job_finish(&g->job, errno_is_shortage(err->code) ? CHECK_SHORTAGE : CHECK_BROKEN, err->msg);
+}
+
+static void grpc_job_on_response(void *user, const struct probe_response *r, const struct err *err)
+{
+    struct grpc_job *g = user;
+
+    if (r->body.len >= PROBE_BODY_BYTES)
+        grpc_job_fail(g, GRPC_RESOURCE_EXHAUSTED, "the response is larger than 10 KiB");
+    else if (r->complete)
+        grpc_job_evaluate(g, r);
+    else if (err)
+        grpc_job_break(g, err);
+}
+
+/* There is only the first connection, which the agent has established. */
+static void grpc_job_on_connection(struct job *job, int fd, const struct err *unused)
+{
+    struct grpc_job *g = container_of(job, struct grpc_job, job);
+    struct err err = ERR_INIT;
+
+    (void)unused;
+    if (transport_start(job->loop, &g->request, fd, grpc_job_on_response, g, &g->transport, &err) < 0)
+        grpc_job_break(g, &err);
+}
+
+int grpc_job_new(const struct prober_command *command, struct job **ret, struct err *err)
+{
+    static const struct job_ops ops = { grpc_job_on_connection, grpc_job_on_timeout, grpc_job_free };
+    AUTO(free) char *timeout = xasprintf("%lldS", (long long)(command->timeout_ms + 999) / 1000);
+    const struct k8s_http_header headers[] = {
+        { .name = "Content-Type", .value = "application/grpc" },
+        { .name = "TE", .value = "trailers" },
+        { .name = "grpc-timeout", .value = timeout },
+        { .name = "Accept", .value = "" }, /* This removes the default. */
+    };
+    const struct k8s_http_get_action action = {
+        .path = "/grpc.health.v1.Health/Check",
+        .http_headers = { headers, ARRAY_LEN(headers) },
+    };
+    struct grpc_job *g = NEW(struct grpc_job);
+
+    g->job.ops = &ops;
+    g->arena = arena_new(SIZE_MAX); /* Only a body of 10 KiB is decoded into it. */
+    g->timeout_s = command->timeout_s;
+    if (probe_request_init(&g->request, g->arena, &action, command->authority, false, err) < 0) {
+        grpc_job_free(&g->job);
+        return err->code;
+    }
+    buf_init(&g->message, SIZE_MAX);
+    grpc_frame_write(&health_request_message, &(struct health_request){ .service = command->service }, &g->message);
+    g->request.grpc_message = &g->message;
+    *ret = &g->job;
+    return 0;
+}

@@ -1,0 +1,3 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#define PROTOBUF_TABLES
+#include "prober_protocol.h"
