@@ -155,7 +155,7 @@ static int waiting_order(const void *a, const void *b)
 static int run_offline(const struct options *o, const struct hook_pod *pod, struct arena *arena, struct err *err)
 {
     AUTO(hook_config_done) struct hook_config config = { .diverse_by = NULL };
-    AUTO(world_done) struct world world;
+    AUTO(world_done) struct world world = { 0 };
     struct waiting all = { .len = 0 };
     int r = hook_config_load(o->config, &config, err);
     world_init(&world, &config);

@@ -196,8 +196,8 @@ static int cri_dispatch(struct config *config, char **names, const struct cri_ar
 
 static int run_cri(int argc, char **argv)
 {
-    AUTO(command_line_done) struct command_line line;
-    AUTO(config_done) struct config config;
+    AUTO(command_line_done) struct command_line line = { 0 };
+    AUTO(config_done) struct config config = { 0 };
     struct cri_arguments a = { .socket = NULL };
     struct err err = ERR_INIT;
 

@@ -189,7 +189,7 @@ static char *node_port_warning(const struct k8s_node *node)
 /* Without an agent, the default port is checked. */
 static int diagnose_port(const char *run_dir)
 {
-    AUTO(config_done) struct config config;
+    AUTO(config_done) struct config config = { 0 };
     AUTO(k8s_object_unref) struct k8s_object *o = NULL;
 
     config_init(&config);
@@ -204,7 +204,7 @@ static int diagnose_port(const char *run_dir)
 
 static int diagnose_node(const char *run_dir)
 {
-    AUTO(config_done) struct config config;
+    AUTO(config_done) struct config config = { 0 };
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
     AUTO(buf_done) struct buf trouble = BUF_INIT(LIMIT_CONFIG_BYTES);
     size_t found = 0;
@@ -243,7 +243,7 @@ static int diagnose_node(const char *run_dir)
 
 static int run_diagnose(int argc, char **argv)
 {
-    AUTO(pod_arguments_done) struct pod_arguments a;
+    AUTO(pod_arguments_done) struct pod_arguments a = { 0 };
 
     if (!pod_arguments_parse(&a, &command_diagnose, argc, argv))
         return a.line.code;

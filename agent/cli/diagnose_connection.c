@@ -42,7 +42,7 @@ static int request_connection_report(const char *socket, const struct pod_argume
 
 int diagnose_connection(const struct pod_arguments *a)
 {
-    AUTO(config_done) struct config config;
+    AUTO(config_done) struct config config = { 0 };
     AUTO(buf_done) struct buf response = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
     const int64_t deadline_ms = clock_boot_ms() + LIST_WAIT_MS;
     struct err err = ERR_INIT;

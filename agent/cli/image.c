@@ -269,8 +269,8 @@ static int warn_of_other_store(void *user, const struct instance_info *instance)
 
 static int run_image(int argc, char **argv)
 {
-    AUTO(command_line_done) struct command_line line;
-    AUTO(config_done) struct config config;
+    AUTO(command_line_done) struct command_line line = { 0 };
+    AUTO(config_done) struct config config = { 0 };
     struct image_arguments a = { .name = NULL };
     struct err err = ERR_INIT;
 

@@ -48,7 +48,7 @@ int command_fail(const char *name, const char *fmt, ...)
 /* config: the defaults. */
 static int run_agent_on(struct config *config, int argc, char **argv)
 {
-    AUTO(command_line_done) struct command_line line;
+    AUTO(command_line_done) struct command_line line = { 0 };
     const struct config_warn warn = { .fn = daemon_log_config_warning, .user = config };
     struct err err = ERR_INIT;
 
@@ -71,7 +71,7 @@ static int run_agent_on(struct config *config, int argc, char **argv)
 
 static int run_agent(int argc, char **argv)
 {
-    AUTO(config_done) struct config config;
+    AUTO(config_done) struct config config = { 0 };
 
     config_init(&config);
     return run_agent_on(&config, argc, argv);
@@ -80,7 +80,7 @@ static int run_agent(int argc, char **argv)
 /* A cluster that expects a kubelet sends pods that tolerate nothing. */
 static int run_as_kubelet(int argc, char **argv)
 {
-    AUTO(config_done) struct config config;
+    AUTO(config_done) struct config config = { 0 };
 
     config_init(&config);
     config.register_taint = false;

@@ -243,7 +243,7 @@ static bool ps_each(void *user, const char *socket, const struct k8s_pod *pod)
 
 static int run_ps(int argc, char **argv)
 {
-    AUTO(pod_arguments_done) struct pod_arguments a;
+    AUTO(pod_arguments_done) struct pod_arguments a = { 0 };
     struct err err = ERR_INIT;
     struct ps_listing listing = { .has_heading = false };
 
@@ -317,7 +317,7 @@ static int print_container_log(const struct pod_arguments *a, const char *since,
 
 static int run_logs(int argc, char **argv)
 {
-    AUTO(pod_arguments_done) struct pod_arguments a;
+    AUTO(pod_arguments_done) struct pod_arguments a = { 0 };
     char since[K8S_TIME_TEXT_BYTES] = "";
     struct err err = ERR_INIT;
     uint64_t number;

@@ -45,7 +45,7 @@ static int status_print_agent(void *user, const struct instance_info *agent)
 
 static int run_status(int argc, char **argv)
 {
-    AUTO(pod_arguments_done) struct pod_arguments arguments;
+    AUTO(pod_arguments_done) struct pod_arguments arguments = { 0 };
     struct err err = ERR_INIT;
 
     if (!pod_arguments_parse(&arguments, &command_status, argc, argv))

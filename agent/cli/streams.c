@@ -84,7 +84,7 @@ static int exec_container(const char *verb, const struct pod_arguments *a)
 static int run_exec(int argc, char **argv)
 {
     bool is_exec = str_eq(argv[0], "exec");
-    AUTO(pod_arguments_done) struct pod_arguments a;
+    AUTO(pod_arguments_done) struct pod_arguments a = { 0 };
 
     if (!pod_arguments_parse(&a, is_exec ? &command_exec : &command_attach, argc, argv))
         return a.line.code;
@@ -244,7 +244,7 @@ static int forward_ports(const struct pod_arguments *a, struct err *err)
 
 static int run_port_forward(int argc, char **argv)
 {
-    AUTO(pod_arguments_done) struct pod_arguments a;
+    AUTO(pod_arguments_done) struct pod_arguments a = { 0 };
     struct err err = ERR_INIT;
 
     if (!pod_arguments_parse(&a, &command_port_forward, argc, argv))

@@ -14,7 +14,7 @@ static int run_virtual_node(int argc, char **argv)
 {
     const char *name = command_virtual_node.name;
     struct virtual_node_options options = { .host_pid = "1" };
-    AUTO(command_line_done) struct command_line line;
+    AUTO(command_line_done) struct command_line line = { 0 };
     struct err err = ERR_INIT;
     int64_t host_pid;
 

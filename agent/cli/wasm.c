@@ -30,7 +30,7 @@ struct wasm_arguments {
 
 static int run_wasm(int argc, char **argv)
 {
-    AUTO(command_line_done) struct command_line line;
+    AUTO(command_line_done) struct command_line line = { 0 };
     AUTO(arena_unref) struct arena *arena = arena_new(2 * LIMIT_WASM_DESCRIPTION_BYTES);
     AUTO(buf_done) struct buf text = BUF_TEXT;
     struct json_writer w = JSON_WRITER(&text);

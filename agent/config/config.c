@@ -337,7 +337,7 @@ int64_t config_soft_grace_ms(const struct config *c, const char *signal)
 static void merge_eviction_defaults(struct config *c)
 {
     const struct setting *s = setting_by_path(DOC_KUBELET, "evictionHard");
-    AUTO(config_done) struct config defaults;
+    AUTO(config_done) struct config defaults = { 0 };
 
     config_init(&defaults);
     for (size_t i = 0; i < defaults.eviction_hard.len; i++) {

@@ -312,7 +312,7 @@ static void keep_first_warning(void *user, const char *text)
 static int try_line(const char *accepted, const char *line, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     const struct config_warn warn = { .fn = keep_first_warning, .user = err };
 
     config_init(&c);

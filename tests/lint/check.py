@@ -10,6 +10,7 @@
 - The image store and the registry client include neither each other nor the pull.
 - No two product files define a function of the same name: a backtrace, perf and grep must tell them apart.
 - The product does not call path_exists(), which takes an error for a missing file.
+- An AUTO variable has an initializer, because an early return runs its destructor.
 """
 import pathlib
 import re
@@ -70,6 +71,17 @@ def check_presence(path, lines):
             breach(path, number, "path_exists() takes an error for a missing file: use path_presence()")
 
 
+def check_auto_variables(path, lines):
+    text = re.sub(r'/\*.*?\*/|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\])\'', lambda m: "\n" * m[0].count("\n"),
+                  "\n".join(lines), flags=re.S)
+    for declaration in re.finditer(r"(?<!#define )\bAUTO\(\w+\)(?: struct \w+ \{[^}]*\})?([^;]*);", text):
+        declarators, count = declaration[1], 1
+        while count:  # The commas inside brackets separate no variables.
+            declarators, count = re.subn(r"\([^()]*\)|\{[^{}]*\}", "", declarators)
+        if any("=" not in declarator for declarator in declarators.split(",")):
+            breach(path, text.count("\n", 0, declaration.start()) + 1, "an AUTO variable needs an initializer")
+
+
 def check_includes(path, lines):
     for number, line in enumerate(lines, 1):
         if re.match(r'\s*#\s*include\s+"\.\./', line):
@@ -91,6 +103,7 @@ def main():
         if path.suffix in {".c", ".h"}:
             check_columns(path, lines)
             check_includes(path, lines)
+            check_auto_variables(path, lines)
             if path.parts[0] in PRODUCT and path.suffix == ".c":
                 note_functions(path, lines, defined)
                 check_metric_labels(path, lines)

@@ -273,7 +273,7 @@ static int former_apply_interface(struct join *j, struct err *err)
 static void former_apply_registries(struct join *j)
 {
     AUTO(free) char *dir = join_registries_dir(j->config);
-    AUTO(config_done) struct config defaults;
+    AUTO(config_done) struct config defaults = { 0 };
     AUTO(buf_done) struct buf flag = BUF_TEXT;
 
     config_init(&defaults);

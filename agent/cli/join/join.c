@@ -379,7 +379,7 @@ static void join_check_resolver(const struct join *j, const struct config *c, st
 static int join_start(struct join *j, const struct k8s_node *node, struct err *err)
 {
     AUTO(buf_done) struct buf advice = BUF_TEXT;
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
 
     if (join_load_config(j, &c, err) < 0)
         return err->code;
@@ -427,7 +427,7 @@ static int join_take_over(struct join *j, const struct config *c, const char *ku
 static int join_finish(struct join *j, const char *pending, const struct network_choice *choice, struct err *err)
 {
     AUTO(buf_done) struct buf kubeconfig = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     struct network_choice probed;
     struct k8s_node node;
 
@@ -514,7 +514,7 @@ static void print_flag_warning(void *user, const char *text)
 
 static int join_run(struct join *j)
 {
-    AUTO(config_done) struct config config;
+    AUTO(config_done) struct config config = { 0 };
     AUTO(complaints_done) struct complaints found = { .texts = NULL };
     struct err err = ERR_INIT;
 

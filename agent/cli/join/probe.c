@@ -37,7 +37,7 @@ static const char *one_of_two(const char *value, const char *a, const char *b)
 /* Without their defaults, the settings stay empty unless something sets them. Errors are reported elsewhere. */
 int join_network_settings(char *const *argv, struct network_settings *ret, struct err *err)
 {
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     struct err cause = ERR_INIT;
 
     config_init(&c);

@@ -154,7 +154,7 @@ static int run_with_host_records(struct config *config, const char *host_process
 int virtual_node_run(pid_t host_pid, char *const *flags, struct err *err)
 {
     AUTO(free) char *host_process = xasprintf(HOST_PROC "/%d", (int)host_pid), *bridge_reason = NULL;
-    AUTO(config_done) struct config config;
+    AUTO(config_done) struct config config = { 0 };
 
     config_init(&config);
     if (outer_container_check(host_process, err) < 0)

@@ -130,7 +130,7 @@ static void exec_check_on_done(void *user, const struct err *err, const void *re
  * not. */
 static int check_command(const struct check_question *q, struct arena *arena, const char **words, struct err *err)
 {
-    AUTO(env_done) struct env env;
+    AUTO(env_done) struct env env = { 0 };
     int r = 0;
 
     env_init(&env, arena);

@@ -640,7 +640,7 @@ int translate_container(const struct translate_container_in *in, struct arena *a
 {
     const struct k8s_container *c = in->ref.spec;
     const char *working_dir = str_empty(c->working_dir) ? NULL : c->working_dir;
-    AUTO(env_done) struct env env;
+    AUTO(env_done) struct env env = { 0 };
     struct err ours = ERR_INIT;
     env_init(&env, arena);
     *ret = (struct translate_container_out){ .config = {

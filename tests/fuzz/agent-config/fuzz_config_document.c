@@ -11,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     struct err err = ERR_INIT;
 
     config_init(&c);

@@ -54,7 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     AUTO(arena_unref) struct arena *arena = arena_new(16 * MIB);
     AUTO(pod_record_free) struct pod_record *r = pod_record_new("u", "ns", "p");
-    AUTO(pod_plan_done) struct pod_plan plan;
+    AUTO(pod_plan_done) struct pod_plan plan = { 0 };
     struct pod_policy policy = { .runtime_name = "r", .restart_backoff_max_ms = 1000, .pull_backoff_max_ms = 1000 };
     struct pod_observed seen = {
         .listed = true, .sources_ready = true, .in_source = true, .dependencies.refs = REFS_ALL, .has_api = true

@@ -34,8 +34,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     AUTO(buf_done) struct buf answer = BUF_INIT(MIB);
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
-    AUTO(hook_config_done) struct hook_config config;
-    AUTO(world_done) struct world world;
+    AUTO(hook_config_done) struct hook_config config = { 0 };
+    AUTO(world_done) struct world world = { 0 };
     struct prioritize_stats stats = { 0 };
     struct err err = ERR_INIT;
     if (hook_config_load(NULL, &config, &err) < 0)

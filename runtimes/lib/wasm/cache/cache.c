@@ -243,8 +243,7 @@ static int load_or_compile(const struct cache_settings *s, const char *identity,
         rc = entry_find(s, identity, req->role, ret, err);
     if (rc <= 0)
         return rc;
-    AUTO(compilation_done) struct compilation c;
-    compilation_init(&c, s, "once");
+    AUTO(compilation_done) struct compilation c = compilation_create(s, "once");
     c.key = key;
     c.identity = identity;
     c.role = req->role;

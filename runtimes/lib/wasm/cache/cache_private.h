@@ -185,7 +185,7 @@ struct compilation {
     struct entry_temp code;
 };
 /* group: its name below the configured one; NULL: none. */
-void compilation_init(struct compilation *c, const struct cache_settings *s, const char *group);
+struct compilation compilation_create(const struct cache_settings *s, const char *group);
 void compilation_done(struct compilation *c); /* also removes unfinished files. A few system calls */
 DEFINE_CLEANUP_DONE(struct compilation, compilation_done)
 

@@ -22,9 +22,9 @@
 #define DEADLINE_STEP_BYTES (8 * MIB)
 enum { DESCRIPTION_FD = 3, PIDS_MAX = 64, RETRY_FACTOR = 10, LINE_MAX_BYTES = 900 };
 
-void compilation_init(struct compilation *c, const struct cache_settings *s, const char *group)
+struct compilation compilation_create(const struct cache_settings *s, const char *group)
 {
-    *c = (struct compilation){
+    return (struct compilation){
         .settings = s,
         .group = s->cgroups && group ? xasprintf("%s/%s", s->cgroup, group) : NULL,
         .module_fd = -1,

@@ -142,7 +142,7 @@ static void start_compilations(struct wasm_cache *c) /* as many as there are slo
         struct task *t = container_of(next, struct task, queued);
         char slot[16];
         (void)snprintf(slot, sizeof(slot), "%d", next->slot);
-        compilation_init(&t->compilation, &c->settings, slot);
+        t->compilation = compilation_create(&c->settings, slot);
         t->compilation.key = t->key;
         t->compilation.identity = t->identity;
         t->compilation.role = t->role;
@@ -257,7 +257,7 @@ static struct task *new_task(struct wasm_cache *c, const char *key)
     queue_item_init(&t->queued);
     t->found = (struct entry)ENTRY_NONE;
     t->copy = (struct entry_temp){ .fd = -1 };
-    compilation_init(&t->compilation, &c->settings, NULL); /* it has no slot yet */
+    t->compilation = compilation_create(&c->settings, NULL); /* it has no slot yet */
     (void)map_put(&c->tasks, key, t);
     return t;
 }

@@ -34,7 +34,7 @@ static char *parsed(const struct command *c, const char *text)
 {
     AUTO(strv_free) char **words = strv_split(text, ' ');
     AUTO(free) char **argv = xcalloc(strv_len(words) + 1, sizeof(*argv)); /* parsing moves them */
-    AUTO(command_line_done) struct command_line line;
+    AUTO(command_line_done) struct command_line line = { 0 };
     AUTO(buf_done) struct buf out = BUF_INIT(4096);
     struct values v = { .name = "-" };
     for (size_t i = 0; words[i]; i++)

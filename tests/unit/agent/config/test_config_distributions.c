@@ -83,7 +83,7 @@ FACT(each_distribution_starts_and_its_ignored_settings_are_named)
         AUTO(free) char *command = xasprintf("kubelet --config %s %s", fact_file("config", text), d->flags);
         AUTO(strv_free) char **argv = strv_split(command, ' ');
         AUTO(buf_done) struct buf warned = BUF_TEXT;
-        AUTO(config_done) struct config c;
+        AUTO(config_done) struct config c = { 0 };
         struct err err = ERR_INIT;
 
         config_init(&c);

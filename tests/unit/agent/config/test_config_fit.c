@@ -22,7 +22,7 @@ FACT(memory_settings_are_read_and_shown_with_the_kubelets_types)
 {
     AUTO(buf_done) struct buf warnings = BUF_TEXT;
     AUTO(buf_done) struct buf json = BUF_TEXT;
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
 
     assert_int_equal(parse_file(&c,
                                 "memorySwap: {swapBehavior: LimitedSwap}\nmemoryThrottlingFactor: 0.9\n"
@@ -61,7 +61,7 @@ FACT(invalid_values_of_settings_that_were_once_ignored_are_warnings)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(buf_done) struct buf warnings = BUF_TEXT;
-        AUTO(config_done) struct config c;
+        AUTO(config_done) struct config c = { 0 };
         struct err err = ERR_INIT;
 
         if (parse_file(&c, cases[i].fields, cases[i].flag, &warnings, &err) < 0 ||
@@ -78,7 +78,7 @@ FACT(each_gate_of_a_long_list_is_named)
     enum { GATES = 100 };
     AUTO(buf_done) struct buf warnings = BUF_TEXT;
     AUTO(buf_done) struct buf fields = BUF_TEXT;
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
 
     buf_puts(&fields, "featureGates:\n");
     for (int i = 0; i < GATES; i++)
@@ -97,7 +97,7 @@ FACT(the_former_default_factor_gets_a_warning_unless_the_gate_confirms_it)
 
     for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
         AUTO(buf_done) struct buf warnings = BUF_TEXT;
-        AUTO(config_done) struct config c;
+        AUTO(config_done) struct config c = { 0 };
 
         assert_int_equal(parse_file(&c, "memoryThrottlingFactor: 0.9\n", flags[i], &warnings, NULL), 0);
         config_check_machine(&c, &machine, &(struct config_warn){ collect_warning, &warnings });
@@ -108,7 +108,7 @@ FACT(the_former_default_factor_gets_a_warning_unless_the_gate_confirms_it)
 FACT(the_gates_of_the_flag_add_to_those_of_the_file)
 {
     AUTO(buf_done) struct buf warnings = BUF_TEXT;
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
 
     assert_int_equal(parse_file(&c, "featureGates: {MemoryQoS: false}\nmemoryThrottlingFactor: 0.9\n",
                                 "--feature-gates=NodeSwap=false,Other=true,RotateKubeletServerCertificate=true",
@@ -143,7 +143,7 @@ FACT(settings_without_an_effect_on_this_machine_are_named)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(buf_done) struct buf warnings = BUF_TEXT;
         const struct config_warn warn = { collect_warning, &warnings };
-        AUTO(config_done) struct config c;
+        AUTO(config_done) struct config c = { 0 };
 
         assert_int_equal(parse_file(&c, cases[i].fields, NULL, &warnings, NULL), 0);
         config_check_machine(&c, &modern, &warn);
@@ -163,7 +163,7 @@ FACT(fields_of_a_cluster_that_depend_on_each_other_are_taken_over)
                                        "enforceNodeAllocatable: [system-reserved]\n";
     AUTO(buf_done) struct buf warnings = BUF_TEXT;
     AUTO(buf_done) struct buf out = BUF_TEXT;
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
 
     buf_puts(&out, KUBELET);
     assert_int_equal(config_translate("F", text, strlen(text), (const char *const[]){ NULL },

@@ -95,7 +95,7 @@ const char *fixture_plan(const struct k8s_pod *pod, const struct pod_record *r, 
 {
     static char text[1024];
     struct now now = fixture_now(now_ms);
-    AUTO(pod_plan_done) struct pod_plan plan;
+    AUTO(pod_plan_done) struct pod_plan plan = { 0 };
     pod_plan(pod, r, seen, &fixture_policy, &now, &plan);
     size_t len = 0;
     text[0] = '\0';
@@ -239,7 +239,7 @@ const char *scene_plan(int64_t now_ms)
 void scene_begin(int64_t now_ms)
 {
     struct now now = fixture_now(now_ms);
-    AUTO(pod_plan_done) struct pod_plan plan;
+    AUTO(pod_plan_done) struct pod_plan plan = { 0 };
     pod_plan(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, &plan);
     for (size_t i = 0; i < plan.len; i++)
         record_action_start(scene.record, scene.pod, &plan.actions[i], &fixture_policy, &now, NULL);

@@ -86,7 +86,7 @@ static int configure(struct config *config, const struct outer_pod *pod, const c
 
 FACT(the_defaults_come_from_the_pod)
 {
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     AUTO(free) char *kubeconfig = virtual_node_kubeconfig(&usual_pod, "v0");
     AUTO(free) char *resolv_conf = virtual_node_resolv_conf(&usual_pod);
     struct err err = ERR_INIT;
@@ -114,7 +114,7 @@ FACT(the_disk_threshold_is_above_the_hosts_but_below_the_free_space)
     } cases[] = { { 900, "201Mi" }, { 300, "201Mi" }, { 30, "21Mi" }, { 0, "1Mi" } };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(config_done) struct config c;
+        AUTO(config_done) struct config c = { 0 };
         struct outer_pod pod = usual_pod;
         struct err err = ERR_INIT;
 
@@ -127,7 +127,7 @@ FACT(the_disk_threshold_is_above_the_hosts_but_below_the_free_space)
 
 FACT(flags_replace_the_defaults)
 {
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     struct err err = ERR_INIT;
 
     if (configure(&c, &usual_pod,
@@ -152,7 +152,7 @@ FACT(the_host_supplies_the_topology_and_the_client_ca_unless_a_flag_does)
     char **argv = strv_split("oarsman --hostname-override=v0 --client-ca-file=/own "
                              "--node-labels=topology.kubernetes.io/zone=own",
                              ' ');
-    AUTO(config_done) struct config of_host, of_flags;
+    AUTO(config_done) struct config of_host = { 0 }, of_flags = { 0 };
     struct outer_pod pod = usual_pod;
     struct err err = ERR_INIT;
     int warnings = 0;
@@ -194,7 +194,7 @@ FACT(a_setting_that_cannot_work_is_refused_by_name)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(config_done) struct config c;
+        AUTO(config_done) struct config c = { 0 };
         struct err err = ERR_INIT;
 
         if (configure(&c, cases[i].pod, cases[i].flags, &err) != -EINVAL || !str_has_prefix(err.msg, cases[i].error))

@@ -17,7 +17,7 @@ static void configure(struct config *c, const char *run_dir, const char *more)
 
 FACT(two_guests_with_the_same_control_group_share_nothing)
 {
-    AUTO(config_done) struct config a, b;
+    AUTO(config_done) struct config a = { 0 }, b = { 0 };
     configure(&a, "/run/oarsman-play", "--cgroup-root=/mine");
     configure(&b, "/run/oarsman-play2", "--cgroup-root=/mine");
     assert_string_not_equal(a.cgroup_root, b.cgroup_root);
@@ -29,7 +29,7 @@ FACT(two_guests_with_the_same_control_group_share_nothing)
 
 FACT(the_next_guest_finds_the_remains_of_a_killed_one)
 {
-    AUTO(config_done) struct config a, b;
+    AUTO(config_done) struct config a = { 0 }, b = { 0 };
     configure(&a, "/run/oarsman-play", NULL);
     configure(&b, "/run//oarsman-play/", NULL);
     assert_string_equal(a.cgroup_root, b.cgroup_root);
@@ -40,7 +40,7 @@ FACT(the_next_guest_finds_the_remains_of_a_killed_one)
 
 FACT(a_guest_takes_no_bridge_of_the_agent_and_its_name_fits)
 {
-    AUTO(config_done) struct config agent, guest;
+    AUTO(config_done) struct config agent = { 0 }, guest = { 0 };
     config_init(&agent);
     configure(&guest, "/run/oarsman", NULL);
     assert_string_not_equal(agent.bridge_name, guest.bridge_name);
@@ -49,7 +49,7 @@ FACT(a_guest_takes_no_bridge_of_the_agent_and_its_name_fits)
 
 FACT(configured_values_stay)
 {
-    AUTO(config_done) struct config bridge, range;
+    AUTO(config_done) struct config bridge = { 0 }, range = { 0 };
     configure(&bridge, "/run/oarsman-play", "--bridge-name=br7");
     configure(&range, "/run/oarsman-play", "--bridge-cidr=10.9.0.0/16");
     assert_string_equal(bridge.bridge_name, "br7");

@@ -29,7 +29,7 @@ static int remember(void *user, const struct instance_info *place)
 
 FACT(a_place_is_found_with_its_settings_also_when_its_process_is_gone)
 {
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     struct instance_info seen = { .pid = 0 };
     int fd = -1;
     assert_int_equal(path_mkdirs(HERE, 0700, NULL), 0);
@@ -47,7 +47,7 @@ FACT(a_place_is_found_with_its_settings_also_when_its_process_is_gone)
 
 FACT(two_processes_never_run_in_one_folder)
 {
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     struct err err = ERR_INIT;
     int first = -1, second = -1;
     AUTO(free) char *usual = instance_choose_guest_run_dir(fact_folder());

@@ -76,7 +76,7 @@ char *scenario_run(const struct machine_shape *shape, const char *flags, const s
     AUTO(free) struct topology *topology = invent_topology(shape);
     AUTO(strv_free) char **steps = strv_split(pods, ' ');
     AUTO(free) struct pod_assignment *assigned = xcalloc(strv_len(steps), sizeof(*assigned));
-    AUTO(config_done) struct config config;
+    AUTO(config_done) struct config config = { 0 };
     struct pinning_policy policy;
     struct buf out = BUF_TEXT;
 

@@ -254,7 +254,7 @@ static void configure_tls(const char *field)
 {
     AUTO(free)
     char *text = xasprintf("apiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n%s\n", field);
-    AUTO(config_done) struct config c;
+    AUTO(config_done) struct config c = { 0 };
     struct err err = ERR_INIT;
     config_init(&c);
     if (config_parse_documents(&c, "", text, strlen(text), NULL, &err) < 0 || config_validate(&c, &err) < 0)
