@@ -27,13 +27,13 @@ static void exit_without_leak_check(int code, void *unused)
     _exit(code);
 }
 
-/* Returns the lowest descriptor from first on that the profile keeps, or UINT_MAX. */
-static unsigned next_retained_fd(const struct confine_profile *profile, unsigned first)
+/* Returns the lowest descriptor from first on that is in fds, or UINT_MAX. */
+static unsigned next_retained_fd(const int *fds, size_t fds_len, unsigned first)
 {
     unsigned next = UINT_MAX;
 
-    for (size_t i = 0; i < profile->fds_len; i++) {
-        const int fd = profile->fds[i];
+    for (size_t i = 0; i < fds_len; i++) {
+        const int fd = fds[i];
 
         if (fd >= (int)first && (unsigned)fd < next)
             next = (unsigned)fd;
@@ -41,10 +41,10 @@ static unsigned next_retained_fd(const struct confine_profile *profile, unsigned
     return next;
 }
 
-static int confine_close_fds(const struct confine_profile *profile, struct err *err)
+int confine_close_other_fds(const int *fds, size_t fds_len, struct err *err)
 {
     for (unsigned first = STDERR_FILENO + 1;;) {
-        const unsigned next = next_retained_fd(profile, first);
+        const unsigned next = next_retained_fd(fds, fds_len, first);
 
         if (next > first) {
             if (syscall(SYS_close_range, first, next - 1, 0) < 0)
@@ -122,7 +122,7 @@ int confine_self(const struct confine_profile *profile, struct err *err)
     if (SANITIZED)
         (void)on_exit(exit_without_leak_check, NULL);
     if (!profile->keeps_all_fds) {
-        if (confine_close_fds(profile, err) < 0)
+        if (confine_close_other_fds(profile->fds, profile->fds_len, err) < 0)
             return err->code;
     }
     if (profile->oom_score_adj)

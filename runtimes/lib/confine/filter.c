@@ -24,15 +24,15 @@
 #include "base/str.h"
 
 #define CALLS_ALWAYS                                                                                          \
-    "read write writev close mmap mmap2 munmap mremap mprotect madvise brk getrandom futex futex_time64 "     \
+    "read write writev close brk getrandom futex futex_time64 "                                               \
     "clock_gettime clock_gettime64 gettimeofday time getpid gettid rt_sigaction rt_sigprocmask rt_sigreturn " \
     "sigreturn sched_yield restart_syscall exit exit_group"
-#define CALLS_THREADS "set_robust_list rseq"
+#define CALLS_MAPPINGS "mmap mmap2 munmap mremap mprotect madvise"
+#define CALLS_THREADS  "set_robust_list rseq"
 
 enum {
     INSTRUCTIONS_MAX = 512,
     CALL_NAME_BYTES = 64,
-    WORD_INSTRUCTIONS = 3, /* that compare one half of an argument */
 };
 
 struct program {
@@ -80,27 +80,59 @@ static void allow_calls(struct program *p, const char *names)
     }
 }
 
-static void allow_by_rule(struct program *p, const struct confine_rule *rule)
+/* Compares one half of an argument. allow_by_rule() sets the target of the jump. */
+static void emit_word_condition(struct program *p, size_t offset, uint32_t mask, uint32_t value)
 {
-    const int number = seccomp_syscall_resolve_name(rule->call);
-    const size_t argument = offsetof(struct seccomp_data, args) + rule->argument * sizeof(uint64_t);
+    if (mask == 0 && value == 0)
+        return;
+    emit_load(p, offset);
+    if (mask != UINT32_MAX)
+        emit(p, BPF_ALU | BPF_AND | BPF_K, mask, 0, 0);
+    emit_skip_unless(p, value, 0);
+}
+
+static void emit_condition(struct program *p, const struct confine_rule *condition)
+{
+    const size_t argument = offsetof(struct seccomp_data, args) + condition->argument * sizeof(uint64_t);
     const size_t low_word = BYTE_ORDER == LITTLE_ENDIAN ? 0 : sizeof(uint32_t);
     const size_t high_word = sizeof(uint32_t) - low_word;
 
+    emit_word_condition(p, argument + low_word, (uint32_t)condition->mask, (uint32_t)condition->value);
+    emit_word_condition(p, argument + high_word, (uint32_t)(condition->mask >> 32), (uint32_t)(condition->value >> 32));
+}
+
+/* len counts the rule and its further conditions. */
+static void allow_by_rule(struct program *p, const struct confine_rule *rule, size_t len)
+{
+    const int number = seccomp_syscall_resolve_name(rule->call);
+    const size_t start = p->len;
+
     if (number < 0)
         return;
-    emit_skip_unless(p, (uint32_t)number, 2 * WORD_INSTRUCTIONS + 2);
-
-    emit_load(p, argument + low_word);
-    emit(p, BPF_ALU | BPF_AND | BPF_K, (uint32_t)rule->mask, 0, 0);
-    emit_skip_unless(p, (uint32_t)rule->value, WORD_INSTRUCTIONS + 1);
-
-    emit_load(p, argument + high_word);
-    emit(p, BPF_ALU | BPF_AND | BPF_K, (uint32_t)(rule->mask >> 32), 0, 0);
-    emit_skip_unless(p, (uint32_t)(rule->value >> 32), 1);
-
+    emit_skip_unless(p, (uint32_t)number, 0);
+    for (size_t i = 0; i < len; i++)
+        emit_condition(p, &rule[i]);
     emit_return(p, SECCOMP_RET_ALLOW);
     emit_load(p, offsetof(struct seccomp_data, nr));
+
+    /* A comparison that fails continues at that load. */
+    const size_t load = p->len - 1;
+    for (size_t i = start; i < load && i < INSTRUCTIONS_MAX; i++) {
+        if (BPF_CLASS(p->code[i].code) == BPF_JMP)
+            p->code[i].jf = (uint8_t)(load - i - 1);
+    }
+}
+
+static void allow_by_rules(struct program *p, const struct confine_rule *rules, size_t rules_len)
+{
+    for (size_t start = 0; start < rules_len;) {
+        size_t end = start + 1;
+
+        while (end < rules_len && rules[end].call == CONFINE_AND)
+            end++;
+        allow_by_rule(p, &rules[start], end - start);
+        start = end;
+    }
 }
 
 static void write_program(struct program *p, const struct confine_profile *profile)
@@ -117,18 +149,19 @@ static void write_program(struct program *p, const struct confine_profile *profi
     emit_return(p, SECCOMP_RET_KILL_PROCESS);
     emit_load(p, offsetof(struct seccomp_data, nr));
 
-    for (size_t i = 0; i < profile->rules_len; i++)
-        allow_by_rule(p, &profile->rules[i]);
+    allow_by_rules(p, profile->rules, profile->rules_len);
     allow_calls(p, CALLS_ALWAYS);
+    if (!profile->has_fixed_mappings)
+        allow_calls(p, CALLS_MAPPINGS);
     allow_calls(p, str_or(profile->calls, ""));
-    allow_by_rule(p, &signal_to_self);
+    allow_by_rule(p, &signal_to_self, 1);
     if (profile->has_threads) {
         allow_calls(p, CALLS_THREADS);
-        allow_by_rule(p, &thread);
+        allow_by_rule(p, &thread, 1);
     }
     if (profile->has_ip_sockets) {
-        allow_by_rule(p, &ipv4);
-        allow_by_rule(p, &ipv6);
+        allow_by_rule(p, &ipv4, 1);
+        allow_by_rule(p, &ipv6, 1);
     }
     emit_return(p, SECCOMP_RET_ERRNO | ENOSYS);
 }

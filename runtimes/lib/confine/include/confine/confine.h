@@ -34,7 +34,9 @@ struct confine_limit {
     rlim_t max;
 };
 
-/* Allows a system call if (its argument & mask) == value. One of several rules for a call is enough. */
+/* Allows a system call if (its argument & mask) == value. One of several rules for a call is enough. An entry whose
+ * call is CONFINE_AND adds a further condition to the rule before it. */
+#define CONFINE_AND NULL
 struct confine_rule {
     const char *call;
     unsigned argument; /* 0 to 5 */
@@ -74,8 +76,14 @@ struct confine_profile {
     size_t rules_len;
     bool has_threads;    /* It may create threads. */
     bool has_ip_sockets; /* It may create IPv4 and IPv6 sockets. What it may do with them is in calls. */
+    /* It cannot create, change or remove a mapping, except with brk(). So its read-only memory stays as it is, and a
+     * rule may trust what an address points to. */
+    bool has_fixed_mappings;
 };
 
 /* Confines the calling process for good. It must have only one thread. A parent death signal stays in force. After a
  * failure the process is partly confined, and must exit. */
 int confine_self(const struct confine_profile *profile, struct err *err);
+
+/* Only closes the descriptors above 2 that are not in fds. */
+int confine_close_other_fds(const int *fds, size_t fds_len, struct err *err);
