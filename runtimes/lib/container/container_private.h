@@ -96,6 +96,7 @@ struct container {
     int64_t finished_wall_ns;
     bool oom_killed;
     bool supervisor_lost;
+    bool log_error_reported;
     bool exit_unknown;    /* The container has exited, but its exit code is lost. */
     bool start_requested; /* Start was called, so a refused container is EXITED. */
     int watch_fd;         /* pidfd of the supervisor, or of the container if the supervisor has died; -1: none */

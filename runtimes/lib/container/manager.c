@@ -21,6 +21,7 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "container_private.h"
+#include "reports.h"
 #include "rt/annotations.h"
 #include "rt/log_error.h"
 
@@ -338,13 +339,17 @@ void rt_bundle_report(struct rt_bundle *b, enum rt_event_kind kind, const char *
 void exits_report_log_error(struct container *c)
 {
     AUTO(free) char *path = xasprintf("%s/%s" RT_LOG_ERROR_SUFFIX, c->s->exits_dir, c->record.id);
-    AUTO(buf_done) struct buf text = BUF_INIT(ERR_MSG_MAX);
-    int r = c->s->objects.observed ? PATH_ABSENT : file_read_optional(AT_FDCWD, path, &text, NULL);
+    char text[ERR_MSG_MAX];
 
+    if (c->s->objects.observed || c->log_error_reported)
+        return;
+    int r = report_read_message(path, text);
     if (r == PATH_PRESENT)
         r = path_unlink(path, NULL);
-    if (r == 0)
-        exits_report(c, RT_EVENT_LOG_ERROR, buf_str(&text));
+    if (r == 0) {
+        c->log_error_reported = true;
+        exits_report(c, RT_EVENT_LOG_ERROR, text);
+    }
     c->retries.report_log_error = errno_is_transient(r);
     if (c->retries.report_log_error)
         container_retry_later(c);
@@ -403,17 +408,17 @@ static void exits_ended_without_code(struct container *c, bool quiet)
 static int collect_reason(struct container *c)
 {
     AUTO(free) char *refused = xasprintf("%s/refused", c->object.dir), *oom = xasprintf("%s/oom", c->object.dir);
-    AUTO(buf_done) struct buf text = BUF_INIT(ERR_MSG_MAX);
+    char text[ERR_MSG_MAX];
     /* An OOM kill of any process counts, regardless of how the init process exited. */
     const int oom_file = path_presence(oom, NULL);
     /* The error of a program that could not be executed appears only at the start. */
-    const int refusal = c->record.refused ? PATH_ABSENT : file_read_optional(AT_FDCWD, refused, &text, NULL);
+    const int refusal = c->record.refused ? PATH_ABSENT : report_read_message(refused, text);
 
     if (oom_file < 0 || refusal < 0)
         return oom_file < 0 ? oom_file : refusal;
     c->oom_killed = oom_file == PATH_PRESENT;
     if (refusal == PATH_PRESENT)
-        c->record.refused = arena_strdup(c->object.arena, buf_str(&text));
+        c->record.refused = arena_strdup(c->object.arena, text);
     return 0;
 }
 
@@ -421,20 +426,17 @@ static int collect_reason(struct container *c)
 static int collect_exit_file(struct container *c, const char *dir, const char *name)
 {
     AUTO(free) char *path = xasprintf("%s/%s", dir, name);
-    AUTO(buf_done) struct buf text = BUF_INIT(32);
-    struct stat st;
-    int64_t code;
-    int r = stat(path, &st) < 0 ? -errno : file_read(AT_FDCWD, path, &text, NULL);
+    int64_t finished_wall_ns;
+    int code;
+    int r = report_read_exit_code(path, &code, &finished_wall_ns);
 
-    if (r < 0)
-        return r == -ENOENT || r == -E2BIG ? PATH_ABSENT : r;
-    if (str_to_i64(buf_str(&text), 0, 255, &code) < 0)
-        return PATH_ABSENT;
+    if (r != PATH_PRESENT)
+        return r;
     r = collect_reason(c);
     if (r < 0)
         return r;
-    c->exit_code = (int)code;
-    c->finished_wall_ns = ns_from_seconds(st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+    c->exit_code = code;
+    c->finished_wall_ns = finished_wall_ns;
     return PATH_PRESENT;
 }
 

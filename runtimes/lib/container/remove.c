@@ -4,18 +4,22 @@
  *
  * The first step kills a supervisor that a crashed agent had just spawned. It is found by its command line, which names
  * the bundle. Then the runtime's delete removes the runtime's state, while a worker removes what the bundler created.
- * The last step removes the record, the exit file and the rest of the bundle.
+ * The last step kills a supervisor that is still there, and removes the record, the exit file and the bundle.
  */
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
+#include "base/str.h"
 #include "container_private.h"
 #include "rt/log_error.h"
 
@@ -55,6 +59,9 @@ static int remove_files(const struct rt_container_manager *s, const char *id, co
     r = remove_file(s->exits_dir, id, "", err);
     if (r == 0)
         r = remove_file(s->exits_dir, id, RT_LOG_ERROR_SUFFIX, err);
+    (void)snprintf(path, sizeof(path), "%s/.%s.tmp", s->exits_dir, id); /* of a supervisor that was killed */
+    if (r == 0)
+        r = path_unlink(path, err);
     if (r < 0)
         return r;
     (void)snprintf(path, sizeof(path), "%s/%s", s->state_dir, id);
@@ -78,11 +85,27 @@ int container_clean(struct rt_objects *all, const char *id, struct err *err)
 
 /* ---- last step: the files ---- */
 
+/* A supervisor exits right after its report of the exit, unless the container has taken it over. */
+static int kill_supervisor(const struct container *c, struct err *err)
+{
+    const struct container_record *record = &c->record;
+    AUTO(close) int fd = -1;
+
+    if (!c->exited || record->conmon_pid <= 0 || !str_eq(record->boot_id, clock_boot_id()))
+        return 0;
+    int r = proc_open((pid_t)record->conmon_pid, record->conmon_start_ticks, &fd);
+    if (r == 0)
+        r = syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) < 0 ? -errno : 0;
+    return r < 0 && r != -ESRCH ? err_errno(err, -r, "kill the supervisor") : 0;
+}
+
 static void remove_files_run(struct rt_operation *o)
 {
     const struct container *c = o->object;
 
-    int r = gvisor_remove_state(c, &o->err);
+    int r = kill_supervisor(c, &o->err);
+    if (r >= 0)
+        r = gvisor_remove_state(c, &o->err);
     if (r >= 0)
         r = remove_files(c->s, c->record.id, c->object.dir, &o->err);
     if (r < 0)

@@ -78,8 +78,7 @@ static void receive_exec_pipe(struct run_exec_pipes *pipes)
     AUTO(close) int agent_fd = fds[RT_EXEC_PIPE_AGENT];
     if (agent_fd < 0 || pipes->len == LIMIT_PROC_DISCARDS_EACH)
         return;
-    int is_nonblocking = 1;
-    if (ioctl(fd, FIONBIO, &is_nonblocking) < 0) /* Unlike F_SETFL, this cannot lose a flag that the agent sets. */
+    if (ioctl(fd, FIONBIO, &run_is_nonblocking) < 0) /* Unlike F_SETFL, this cannot lose a flag that the agent sets. */
         return;
     pipes->items[pipes->len++] = (struct run_exec_pipe){ .fd = TAKE_FD(fd), .agent_fd = TAKE_FD(agent_fd) };
 }

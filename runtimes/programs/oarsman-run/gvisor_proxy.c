@@ -4,7 +4,7 @@
  *
  * The container's processes exist only inside the sandbox. The proxy takes the place of its init process as the
  * supervisor's child: it starts the container, forwards signals, samples the statistics, and exits with the container's
- * code. The supervisor then deletes the container, which is how a SIGKILL reaches it.
+ * code. The finisher then deletes the container, which is how a SIGKILL reaches it.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -73,8 +73,13 @@ static bool runsc_succeeds(const struct run_supervisor *s, const char *const *ar
     return proc_run(&spec, deadline_ms, out, NULL, &exit, NULL) == 0 && exit.code == 0;
 }
 
+int run_gvisor_kernel_fd(void)
+{
+    return kernel_fd;
+}
+
 /* A container must not outlive the report of its exit, so a sandbox that does not respond is killed. */
-void run_gvisor_delete(const struct run_supervisor *s, struct run_log *log)
+void run_gvisor_delete(const struct run_supervisor *s, struct buf *warnings)
 {
     static const char message[] = "oarsman-run: runsc cannot delete the container, so its sandbox is killed\n";
     const char *const args[] = { "delete", "--force", s->options.id, NULL };
@@ -86,7 +91,7 @@ void run_gvisor_delete(const struct run_supervisor *s, struct run_log *log)
         if (kernel_has_exited(pause_ms))
             return;
     }
-    run_log_write(log, RUN_LOG_STDERR, message, strlen(message));
+    buf_puts(warnings, message);
     (void)syscall(SYS_pidfd_send_signal, kernel_fd, SIGKILL, NULL, 0);
 }
 

@@ -7,7 +7,7 @@
  *   hooks.json   A copy of the hooks, written before the first one runs. Its lock is held during poststart and
  *                poststop, so they keep their order even if the container exits at once.
  *   result       A FIFO that the init process holds until execve. It carries the error of a failed start.
- *   poststop.N   That hook has run. The supervisor runs poststop at the container's exit, and delete runs the rest.
+ *   poststop.N   That hook has run. The finisher runs poststop at the container's exit, and delete runs the rest.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -72,10 +72,9 @@ static void hooks_kill_survivors(const char *cgroup)
         (void)rt_cgroup_kill(all, cgroup, KILL_WAIT_MS, NULL); /* The agent repeats this. */
 }
 
-void run_poststop(const struct init_options *o, struct run_log *log)
+void run_poststop(const struct init_options *o, struct buf *warnings)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(2 * HOOKS_FILE_BYTES);
-    AUTO(buf_done) struct buf warnings = BUF_TEXT;
     AUTO(close) int lock = -1;
     struct run_hooks h = { .id = NULL };
     struct err err = ERR_INIT;
@@ -84,7 +83,7 @@ void run_poststop(const struct init_options *o, struct run_log *log)
 
     call.bounded = o->force; /* Each of the agent's attempts to delete must get past one hook. */
     if (r < 0)
-        buf_printf(&warnings, "oarsman-run: warning: poststop hooks: %s\n", err.msg);
+        buf_printf(warnings, "oarsman-run: warning: poststop hooks: %s\n", err.msg);
     if (r == PATH_PRESENT && h.cgroup && h.hooks.poststop.len > 0)
         hooks_kill_survivors(h.cgroup);
     for (size_t i = 0; r == PATH_PRESENT && i < h.hooks.poststop.len; i++) {
@@ -93,10 +92,18 @@ void run_poststop(const struct init_options *o, struct run_log *log)
         err_clear(&err);
         if (path_presence(done, NULL) != PATH_PRESENT) {
             if (run_hook(&call, i, &err) < 0)
-                buf_printf(&warnings, "oarsman-run: warning: %s\n", err.msg);
+                buf_printf(warnings, "oarsman-run: warning: %s\n", err.msg);
         }
         (void)mknod(done, S_IFREG | 0600, 0); /* Without the file, the hook may run twice. */
     }
+}
+
+/* The warnings go to log, or to standard error if it is NULL. */
+static void poststop_and_warn(const struct init_options *o, struct run_log *log)
+{
+    AUTO(buf_done) struct buf warnings = BUF_TEXT;
+
+    run_poststop(o, &warnings);
     if (log)
         run_log_write(log, RUN_LOG_STDERR, buf_str(&warnings), warnings.len);
     else
@@ -105,7 +112,7 @@ void run_poststop(const struct init_options *o, struct run_log *log)
 
 void run_before_delete(const struct init_options *o)
 {
-    run_poststop(o, NULL);
+    poststop_and_warn(o, NULL);
 }
 
 /* ---- create ---- */
@@ -144,7 +151,7 @@ static void hooks_on_destroy(struct init_process *init)
 {
     const struct run_init_args *plan = init->user;
 
-    run_poststop(init->options, plan->log);
+    poststop_and_warn(init->options, plan->log);
 }
 
 const struct init_callbacks run_hook_callbacks = { hooks_record, hooks_on_pause, hooks_on_destroy };
@@ -189,6 +196,6 @@ int run_start_command(const struct init_options *o, const struct init_state *sta
     /* The agent may restart the container as soon as this returns. */
     cleanup_close(&lock);
     if (init_state_wait(state, KILL_WAIT_MS))
-        run_poststop(o, NULL);
+        poststop_and_warn(o, NULL);
     return err->code;
 }

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
@@ -21,7 +20,7 @@ static char pending[RUN_LOG_STREAMS][LIMIT_CONTAINER_LOG_RECORD_BYTES];
 
 int run_log_open(struct run_log *log, struct err *err)
 {
-    int fd = open(log->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0640);
+    int fd = open(log->path, RUN_LOG_FLAGS, RUN_LOG_MODE);
 
     if (fd < 0)
         return err_errno(err, errno, "%s", log->path);
@@ -35,7 +34,6 @@ int run_log_open(struct run_log *log, struct err *err)
 static void write_lines(struct run_log *log, struct iovec *parts, int len)
 {
     size_t want = 0;
-    struct stat st;
     ssize_t n;
 
     for (int i = 0; i < len; i++)
@@ -47,8 +45,11 @@ static void write_lines(struct run_log *log, struct iovec *parts, int len)
         return;
     log->lost += want;
     log->error = n < 0 ? errno : ENOSPC;
-    if (n > 0 && fstat(log->fd, &st) == 0)
-        (void)!ftruncate(log->fd, st.st_size - n);
+    if (n <= 0)
+        return;
+    const off_t size = lseek(log->fd, 0, SEEK_END);
+    if (size >= n)
+        (void)!ftruncate(log->fd, size - n);
 }
 
 /* "2026-01-02T03:04:05.000000006Z stdout F " */

@@ -2,6 +2,7 @@
 /* run.h - the parts of oarsman-run. */
 #pragma once
 
+#include <fcntl.h>
 #include <linux/filter.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -149,11 +150,12 @@ int run_hook(const struct run_hook_call *call, size_t index, struct err *err);
 int run_hook_stage(const struct run_hook_call *call, struct err *err); /* It stops at the first failure. */
 
 /* ---- lifecycle.c ---- */
+struct buf;
 struct run_log;
 extern const struct init_callbacks run_hook_callbacks; /* for a process of run_init_process() */
 int run_start_command(const struct init_options *o, const struct init_state *state, struct err *err);
-/* Runs the poststop hooks that have not run yet. Failures are warnings in log, or on standard error if it is NULL. */
-void run_poststop(const struct init_options *o, struct run_log *log);
+/* Runs the poststop hooks that have not run yet. Each failure adds a line to warnings. */
+void run_poststop(const struct init_options *o, struct buf *warnings);
 void run_before_delete(const struct init_options *o);
 
 /* ---- init.c: the container's init process ---- */
@@ -171,13 +173,33 @@ int run_create_command(const struct init_options *o, struct err *err);
 /* ---- exec.c ---- */
 int run_exec_command(const struct init_options *o, struct err *err);
 
-/* ---- exit_file.c ---- */
-int run_exit_file_reserve(int *ret_fd, struct err *err);
-/* Publishes the exit code at path. It blocks until that has succeeded or cannot succeed. fd is the reserved file. */
-void run_exit_file_write(int fd, const char *path, int exit_code, bool oom_killed);
-void run_exit_file_move(const char *from, const char *to, int exit_code); /* It keeps the time of the exit. */
+/* ---- exit_file.c: the files in which the supervisor reports to the agent ---- */
+enum { RUN_REPORT_FLAGS = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, RUN_REPORT_MODE = 0600 };
+struct run_report {
+    const char *path;
+    const char *temporary; /* in the same directory */
+};
+/* All files that a confined supervisor can touch. A copy of one of these strings does not pass its filter. */
+struct run_paths {
+    const char *log;
+    struct run_report exit, log_error;      /* in the exit directory */
+    struct run_report refused, bundle_exit; /* These and the rest are in the bundle. */
+    const char *exit_reserved, *oom_reserved, *oom;
+};
+struct run_result {
+    int exit_code;
+    bool oom_killed;
+};
+int run_report_write(const struct run_report *report, const char *text, size_t len); /* atomically */
+int run_exit_file_reserve(const struct run_paths *paths, int *ret_fd, struct err *err);
+/* Publishes the result as report. It blocks until that has succeeded or cannot succeed. fd is the reserved file. */
+void run_exit_file_write(const struct run_paths *paths, int fd, const struct run_report *report,
+                         const struct run_result *result);
+/* Moves bundle_exit to the exit directory. That keeps the time of the exit. */
+void run_exit_file_move(const struct run_paths *paths, const struct run_result *result);
 
 /* ---- log.c: the container's log, in the format of the CRI ---- */
+enum { RUN_LOG_FLAGS = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, RUN_LOG_MODE = 0640 };
 enum run_log_stream { RUN_LOG_STDOUT, RUN_LOG_STDERR, RUN_LOG_STREAMS };
 struct run_log {
     const char *path;
@@ -230,6 +252,23 @@ struct run_supervisor {
 };
 int run_supervisor(struct run_supervisor *s); /* returns the exit code */
 
+/* ---- supervisor_confine.c ---- */
+
+/* The filter allows only these addresses for SO_SNDBUF and FIONBIO. */
+extern const int run_client_buffer_bytes, run_is_nonblocking;
+int run_paths_create(const struct run_supervisor *s, struct run_paths *ret, struct err *err); /* never freed */
+/* Closes all descriptors but fds. pidfd is the one process that can still be signalled. Then malloc() can fail. */
+int run_confine_supervisor(const struct run_paths *paths, int pidfd, const int *fds, size_t fds_len, struct err *err);
+
+/* ---- finisher.c ---- */
+struct run_finisher {
+    pid_t pid;
+    int fd; /* a socket; -1: the container has no finisher */
+};
+int run_finisher_spawn(const struct run_supervisor *s, int pidfd, struct run_finisher *ret, struct err *err);
+/* Call this once, after the container's exit. It waits for the finisher, and returns false if that has died. */
+bool run_finisher_run(const struct run_finisher *finisher, struct run_log *log);
+
 /* ---- delegate.c: replaces init_spawn() if s->runtime creates the container ---- */
 
 /* streams are as in struct run_init_args. It sets the process, its terminal and the files of its memory cgroup in
@@ -241,4 +280,5 @@ int run_call_runtime(const struct run_supervisor *s, const int streams[3], struc
 /* Creates the process that represents a gVisor container, and sets its pid in *init. */
 int run_gvisor_spawn(const struct run_supervisor *s, const int streams[3], struct init_process *init, struct err *err);
 /* Call this when that process has exited. Afterwards the container has no processes. */
-void run_gvisor_delete(const struct run_supervisor *s, struct run_log *log);
+void run_gvisor_delete(const struct run_supervisor *s, struct buf *warnings);
+int run_gvisor_kernel_fd(void); /* the descriptor that run_gvisor_delete() needs; -1: the container is not in gVisor */

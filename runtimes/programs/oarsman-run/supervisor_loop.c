@@ -6,6 +6,9 @@
  * Output is read only while every attached client can take it, so a slow client loses nothing and slows the container
  * down. A client that stalls the container for LIMIT_ATTACH_STALL_S is disconnected with an error. No call blocks on a
  * client: input, log rotation and the container's exit are handled during a stall.
+ *
+ * Once the container exists, the process is confined (supervisor_confine.c). The loop and the exit therefore allocate
+ * no memory, and a system call that is new to them must be added to the filter.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -20,6 +23,7 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -34,7 +38,6 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "rt/attach.h"
-#include "rt/log_error.h"
 #include "run.h"
 
 enum { CLIENTS_MAX = LIMIT_ATTACH_CLIENTS, CHUNK_BYTES = RT_PACKET_BYTES, HANGUP_MS = 100 };
@@ -55,6 +58,8 @@ struct client {
 struct supervisor {
     const struct run_supervisor *s;
     struct init_process *init;
+    struct run_paths paths;
+    struct run_finisher finisher;
     struct run_log log;
     int ends[STREAMS]; /* our ends of the container's pipes, or the terminal for stdin and stdout; -1: closed */
     bool tty;
@@ -123,10 +128,9 @@ static void write_log_error_file(struct supervisor *v)
 {
     if (!v->log.error || v->log_error_reported)
         return;
-    AUTO(free) char *path = xasprintf("%s/%s" RT_LOG_ERROR_SUFFIX, v->s->exit_dir, v->s->options.id);
     const char *text = strerror(v->log.error);
 
-    v->log_error_reported = file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, 0, NULL) == 0;
+    v->log_error_reported = run_report_write(&v->paths.log_error, text, strlen(text)) == 0;
 }
 
 static void send_to_clients(struct supervisor *v, const char *packet, size_t len)
@@ -252,26 +256,43 @@ static void handle_client(struct supervisor *v, size_t i, short events)
 /* ---- control messages ---- */
 
 /* "1 ROWS COLUMNS" resizes the terminal, and "2 0 0" reopens the log. */
+static void handle_ctl_line(struct supervisor *v, char *line)
+{
+    enum { TYPE, ROWS, COLUMNS, FIELDS };
+    enum { RESIZE = 1, REOPEN_LOG = 2 };
+    int64_t fields[FIELDS];
+
+    for (size_t i = 0; i < FIELDS; i++) {
+        const char *field = strsep(&line, " ");
+
+        if (!field || str_to_i64(field, 0, UINT16_MAX, &fields[i]) < 0)
+            return;
+    }
+    if (line)
+        return;
+
+    const struct winsize size = { .ws_row = (unsigned short)fields[ROWS], .ws_col = (unsigned short)fields[COLUMNS] };
+    if (fields[TYPE] == REOPEN_LOG)
+        (void)run_log_open(&v->log, NULL); /* After an error the old file stays in use. */
+    else if (fields[TYPE] == RESIZE && v->tty)
+        (void)ioctl(v->ends[STREAM_OUT], TIOCSWINSZ, &size);
+}
+
 static void handle_ctl(struct supervisor *v)
 {
     char text[256];
     ssize_t n = read(v->control_fd, text, sizeof(text) - 1);
 
     text[n > 0 ? n : 0] = '\0';
-    AUTO(strv_free) char **lines = strv_split(text, '\n');
-    for (char **line = lines; *line; line++) {
-        AUTO(strv_free) char **fields = strv_split(*line, ' ');
-        int64_t type, rows, columns;
+    for (char *rest = text; rest;)
+        handle_ctl_line(v, strsep(&rest, "\n"));
+}
 
-        if (strv_len(fields) != 3 || str_to_i64(fields[0], 1, 2, &type) < 0 ||
-            str_to_i64(fields[1], 0, UINT16_MAX, &rows) < 0 || str_to_i64(fields[2], 0, UINT16_MAX, &columns) < 0)
-            continue;
-        const struct winsize size = { .ws_row = (unsigned short)rows, .ws_col = (unsigned short)columns };
-        if (type == 2)
-            (void)run_log_open(&v->log, NULL); /* After an error the old file stays in use. */
-        else if (v->tty)
-            (void)ioctl(v->ends[STREAM_OUT], TIOCSWINSZ, &size);
-    }
+/* Without the file, the container is reported as an ordinary failure, and its log has the reason. */
+static void report_refusal(struct supervisor *v, const char *text, size_t len)
+{
+    if (run_report_write(&v->paths.refused, text, len) < 0)
+        run_log_write(&v->log, RUN_LOG_STDERR, text, len);
 }
 
 /* The init process has executed its program, or has reported why it could not. */
@@ -280,11 +301,8 @@ static void handle_start_result(struct supervisor *v)
     char text[ERR_MSG_MAX];
     ssize_t n = read(v->init->sync_fd, text, sizeof(text));
 
-    /* Without the file, the container is reported as an ordinary failure, and its log has the reason. */
-    if (n > 0) {
-        if (file_write_atomic(AT_FDCWD, "refused", text, (size_t)n, 0600, 0, NULL) < 0)
-            run_log_write(&v->log, RUN_LOG_STDERR, text, (size_t)n);
-    }
+    if (n > 0)
+        report_refusal(v, text, (size_t)n);
     (void)close(v->init->sync_fd);
     v->init->sync_fd = -1;
 }
@@ -364,11 +382,11 @@ static void supervisor_until_exit(struct supervisor *v)
  * this process. The rest is bounded, because processes in a shared PID namespace may go on writing. */
 static void drain_output(struct supervisor *v)
 {
-    const int buffer_bytes = 4 * LIMIT_PROC_DRAIN_BYTES;
+    const int *bytes = &run_client_buffer_bytes;
 
     for (const struct client *c = v->clients; c < v->clients + v->clients_len; c++)
-        if (setsockopt(c->fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer_bytes, sizeof(buffer_bytes)) < 0)
-            (void)setsockopt(c->fd, SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof(buffer_bytes));
+        if (setsockopt(c->fd, SOL_SOCKET, SO_SNDBUFFORCE, bytes, sizeof(*bytes)) < 0)
+            (void)setsockopt(c->fd, SOL_SOCKET, SO_SNDBUF, bytes, sizeof(*bytes));
     for (int stream = STREAM_OUT; stream <= STREAM_ERR; stream++) {
         for (size_t total = 0; total < LIMIT_PROC_DRAIN_BYTES;) {
             const size_t n = read_stream(v, stream);
@@ -382,21 +400,18 @@ static void drain_output(struct supervisor *v)
     write_log_error_file(v);
 }
 
-/* After a transient error, the paths of the cgroups are kept for another attempt. Otherwise they are freed. */
+/* Returns 0 also if the cgroups have no counter. */
 static int open_oom_counter(struct supervisor *v)
 {
     static const char *const files[] = { "memory.oom_control", "memory.events" };
 
-    if (v->init->cgroup.files) {
-        for (char **join = v->init->cgroup.files; *join; join++)
-            for (size_t i = 0; i < ARRAY_LEN(files) && v->oom_fd < 0; i++) {
-                AUTO(free) char *path = xasprintf("%.*s/%s", (int)(strrchr(*join, '/') - *join), *join, files[i]);
-                v->oom_fd = open(path, O_RDONLY | O_CLOEXEC);
-                if (v->oom_fd < 0 && errno_is_transient(-errno))
-                    return -errno;
-            }
-    }
-    strv_free(TAKE_PTR(v->init->cgroup.files));
+    for (char **join = v->init->cgroup.files; join && *join; join++)
+        for (size_t i = 0; i < ARRAY_LEN(files) && v->oom_fd < 0; i++) {
+            AUTO(free) char *path = xasprintf("%.*s/%s", (int)(strrchr(*join, '/') - *join), *join, files[i]);
+            v->oom_fd = open(path, O_RDONLY | O_CLOEXEC);
+            if (v->oom_fd < 0 && errno_is_transient(-errno))
+                return -errno;
+        }
     return 0;
 }
 
@@ -404,10 +419,9 @@ static int open_oom_counter(struct supervisor *v)
 static int read_oom_counter(struct supervisor *v)
 {
     char text[1024];
-    const int r = open_oom_counter(v);
 
     if (v->oom_fd < 0)
-        return r;
+        return 0;
     const ssize_t n = pread(v->oom_fd, text, sizeof(text) - 1, 0);
     if (n < 0)
         return -errno;
@@ -420,54 +434,65 @@ static int read_oom_counter(struct supervisor *v)
     return str_to_i64(at + strlen("oom_kill "), 0, INT32_MAX, &count) == 0 ? (int)count : 0;
 }
 
-/* The retries are bounded, because the exit code waits for them. */
-static bool was_oom_killed(struct supervisor *v)
+/* The retries are bounded, because the container's output or its exit code waits for them. */
+static int retry_oom_counter(struct supervisor *v, int (*step)(struct supervisor *v))
 {
     enum { TRIES = 50, RETRY_MS = 200 };
-    int r = read_oom_counter(v);
+    int r = step(v);
 
     for (int i = 1; i < TRIES && errno_is_transient(r); i++) {
         (void)poll(NULL, 0, RETRY_MS);
-        r = read_oom_counter(v);
+        r = step(v);
     }
-    return r > 0 && r > v->earlier_oom_kills;
+    return r;
 }
 
-static volatile sig_atomic_t signal_target; /* our child until it is reaped, so that the pid is not reused; then 0 */
+static struct run_result reap_container(struct supervisor *v)
+{
+    siginfo_t end = { .si_pid = 0 };
+
+    while (waitid(P_PIDFD, (id_t)v->init->pidfd, &end, WEXITED) < 0 && errno == EINTR)
+        ;
+    const int oom_kills = retry_oom_counter(v, read_oom_counter);
+    return (struct run_result){ .exit_code = end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status,
+                                .oom_killed = oom_kills > 0 && oom_kills > v->earlier_oom_kills };
+}
 
 static void report_exit(struct supervisor *v)
 {
-    AUTO(free) char *path = xasprintf("%s/%s", v->s->exit_dir, v->s->options.id);
-    siginfo_t end = { .si_pid = 0 };
+    const struct run_result result = reap_container(v);
 
-    signal_target = 0;
-    while (waitid(P_PIDFD, (id_t)v->init->pidfd, &end, WEXITED) < 0 && errno == EINTR)
-        ;
-    const int exit_code = end.si_code == CLD_EXITED ? end.si_status : 128 + end.si_status;
-    /* The hooks of a restarted container must come after poststop. The agent reads "exit" if this process dies. */
-    run_exit_file_write(v->exit_fd, v->init->callbacks ? "exit" : path, exit_code, was_oom_killed(v));
-    if (v->init->callbacks) {
-        run_poststop(&v->s->options, &v->log);
-        run_exit_file_move("exit", path, exit_code);
+    if (!v->init->callbacks) {
+        run_exit_file_write(&v->paths, v->exit_fd, &v->paths.exit, &result);
+        return;
     }
+    /* The hooks of a restarted container must come after poststop. The agent reads the bundle's file if this process
+     * dies. If only the finisher has died, the container's removal runs the remaining hooks. */
+    run_exit_file_write(&v->paths, v->exit_fd, &v->paths.bundle_exit, &result);
+    (void)run_finisher_run(&v->finisher, &v->log);
+    run_exit_file_move(&v->paths, &result);
 }
 
 /* ---- startup ---- */
 
-static void forward_signal(int signum)
+static volatile sig_atomic_t container_pidfd = -1;
+
+static void signal_container(int signum)
 {
-    if (signal_target > 0)
-        (void)kill(signal_target, signum);
+    const int saved_errno = errno;
+
+    (void)syscall(SYS_pidfd_send_signal, container_pidfd, signum, NULL, 0);
+    errno = saved_errno;
 }
 
 /* A signal that would terminate the supervisor goes to the container, whose exit then ends the supervisor. */
-static void forward_signals(pid_t pid)
+static void forward_signals(int pidfd)
 {
     static const int forwarded[] = { SIGTERM, SIGINT, SIGQUIT, SIGHUP };
 
-    signal_target = pid;
+    container_pidfd = pidfd;
     for (size_t i = 0; i < ARRAY_LEN(forwarded); i++)
-        (void)signal(forwarded[i], forward_signal);
+        (void)signal(forwarded[i], signal_container);
     (void)signal(SIGPIPE, SIG_IGN);
 }
 
@@ -522,11 +547,14 @@ static int create_container_process(struct supervisor *v, struct err *err)
     }
     if (open_pipes(v, &plan, err) < 0)
         return err->code;
+    if (run_paths_create(v->s, &v->paths, err) < 0)
+        return err->code;
+    v->log.path = v->paths.log;
     if (run_log_open(&v->log, err) < 0)
         return err->code;
     if (open_sockets(v, err) < 0)
         return err->code;
-    if (run_exit_file_reserve(&v->exit_fd, err) < 0)
+    if (run_exit_file_reserve(&v->paths, &v->exit_fd, err) < 0)
         return err->code;
     if ((v->s->runtime ? run_call_runtime(v->s, plan.streams, init, err) : init_spawn(init, err)) < 0)
         return err->code;
@@ -537,7 +565,18 @@ static int create_container_process(struct supervisor *v, struct err *err)
         (void)fcntl(init->terminal_fd, F_SETFL, O_NONBLOCK);
         v->ends[STREAM_IN] = v->ends[STREAM_OUT] = init->terminal_fd;
     }
-    return 0;
+
+    /* The OOM killer must not cost the exit codes of containers. */
+    (void)file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", "-999", NULL);
+    if (!init->callbacks && !v->s->gvisor_pid)
+        return 0;
+    if (run_finisher_spawn(v->s, init->pidfd, &v->finisher, err) == 0)
+        return 0;
+    if (init->callbacks)
+        init_destroy(init);
+    else
+        (void)kill(init->pid, SIGKILL);
+    return err->code;
 }
 
 /* err is NULL on success. "retry" marks an error that is caused by the machine and not by the container. */
@@ -562,43 +601,74 @@ static void report_to_caller(const struct run_supervisor *s, int64_t pid, const 
     (void)close(s->sync_fd);
 }
 
-/* Every container has a supervisor, so the heap and stack that the creation used are returned to the kernel. This
- * function's frame must be the lowest one in use, so it is never inlined. */
-static void release_startup_memory(struct init_process *init) __attribute__((noinline));
-static void release_startup_memory(struct init_process *init)
+/* Every container has a supervisor, so the heap and the stack that its creation has used are returned to the kernel. */
+static void release_startup_heap(struct init_process *init)
+{
+    strv_free(TAKE_PTR(init->cgroup.files));
+    free(TAKE_PTR(init->cgroup.fds));
+    (void)malloc_trim(0);
+}
+
+/* This function's frame must be the lowest one in use, so it is never inlined. */
+static void release_startup_stack(void) __attribute__((noinline));
+static void release_startup_stack(void)
 {
     const uintptr_t page = (uintptr_t)getpagesize();
     const uintptr_t unused = ((uintptr_t)__builtin_frame_address(0) - CALL_BYTES) / page * page;
 
-    free(TAKE_PTR(init->cgroup.fds));
-    (void)malloc_trim(0);
     /* NOLINTNEXTLINE(performance-no-int-to-ptr): the stack below this call */
     (void)madvise((void *)(unused - STACK_BYTES), STACK_BYTES, MADV_DONTNEED);
+}
+
+/* The descriptors of the container's cgroups and namespaces are among those that this closes. */
+static int confine_supervisor(const struct supervisor *v, struct err *err)
+{
+    const int fds[] = {
+        v->ends[STREAM_IN], v->ends[STREAM_OUT], v->ends[STREAM_ERR], v->log.fd,
+        v->exit_fd,         v->oom_fd,           v->control_fd,       v->attach_fd,
+        v->init->pidfd,     v->init->sync_fd,    v->finisher.fd,      v->exec_pipes.socket_fd,
+    };
+
+    return run_confine_supervisor(&v->paths, v->init->pidfd, fds, ARRAY_LEN(fds), err);
+}
+
+/* The container ends with a start error, and its output is never read. */
+static void abandon_container(struct supervisor *v, const struct err *err)
+{
+    report_refusal(v, err->msg, strlen(err->msg));
+    signal_container(SIGKILL);
+    v->ends[STREAM_OUT] = -1;
+    v->ends[STREAM_ERR] = -1;
 }
 
 int run_supervisor(struct run_supervisor *s)
 {
     static char input[CHUNK_BYTES]; /* It takes no memory until a client sends input. */
     struct init_process init = { .pid = 0 };
-    struct supervisor v = { .s = s, .init = &init, .log = { .path = s->log_path, .fd = -1 }, .input = input };
+    struct supervisor v = {
+        .s = s, .init = &init, .finisher = { .fd = -1 }, .log = { .fd = -1 }, .oom_fd = -1, .input = input
+    };
     struct err err = ERR_INIT;
 
     if (create_container_process(&v, &err) < 0) {
         report_to_caller(s, -1, &err);
         return 1;
     }
-    forward_signals(init.pid);
-    /* The OOM killer must not cost the exit codes of containers. */
-    (void)file_write_value(AT_FDCWD, "/proc/self/oom_score_adj", "-999", NULL);
+    forward_signals(init.pidfd);
+    /* The caller starts the container meanwhile, so the steps up to the loop do not delay that. */
     report_to_caller(s, init.pid, NULL);
-    v.oom_fd = -1;
-    (void)open_oom_counter(&v);
+    (void)retry_oom_counter(&v, open_oom_counter);
     if (s->gvisor_pid)
         v.earlier_oom_kills = read_oom_counter(&v);
-    release_startup_memory(&init);
+    release_startup_heap(&init);
+    if (confine_supervisor(&v, &err) < 0)
+        abandon_container(&v, &err);
+    release_startup_stack();
+
     supervisor_until_exit(&v);
-    if (s->gvisor_pid)
-        run_gvisor_delete(s, &v.log);
+    /* A gVisor container must not outlive the report of its exit. Without a report, the agent kills it. */
+    if (s->gvisor_pid && !run_finisher_run(&v.finisher, &v.log))
+        return 1;
     drain_output(&v);
     report_exit(&v);
     return 0;

@@ -7,3 +7,7 @@ oarsman_fuzzer(fuzz_container_output SOURCES ${PROJECT_SOURCE_DIR}/runtimes/prog
   LINK agent_logs rt_init rt_bundle rt_cgroup base_io base_json base
   INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/programs/oarsman-run ${PROJECT_SOURCE_DIR}/agent/pod/logs
   TARGETS runtimes/programs/oarsman-run/log.c)
+oarsman_fuzzer(fuzz_supervisor_reports SOURCES ${PROJECT_SOURCE_DIR}/runtimes/lib/container/reports.c
+  LINK base_io base_json base
+  INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/container
+  TARGETS runtimes/lib/container/reports.c)

@@ -34,3 +34,13 @@ oarsman_unit_test(test_oci_hooks LINK oci_steps)
 add_test(NAME test_oci_hooks_runc COMMAND test_oci_hooks WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests)
 set_tests_properties(test_oci_hooks test_oci_hooks_runc PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 set_tests_properties(test_oci_hooks_runc PROPERTIES ENVIRONMENT OARSMAN_TEST_RUNTIME=runc)
+
+add_executable(oarsman-run-taken-over taken_over.c)
+target_link_libraries(oarsman-run-taken-over PRIVATE run_objects oarsman_flags)
+target_link_options(oarsman-run-taken-over PRIVATE -Wl,--wrap=run_log_write,--wrap=run_confine_supervisor)
+set_target_properties(oarsman-run-taken-over PROPERTIES
+  OUTPUT_NAME oarsman-run RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+oarsman_unit_test(test_supervisor LINK oci_world)
+target_compile_definitions(test_supervisor PRIVATE TAKEN_OVER_PATH="$<TARGET_FILE:oarsman-run-taken-over>")
+add_dependencies(test_supervisor oarsman-run-taken-over)
+set_tests_properties(test_supervisor PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)

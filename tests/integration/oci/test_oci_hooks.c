@@ -176,17 +176,28 @@ FACT(a_failed_poststop_is_only_a_warning)
     assert_trace("next\n");
 }
 
-FACT(the_exit_code_survives_a_supervisor_that_dies_in_poststop)
+static void exit_with_fatal_poststop(const char *script)
 {
     require_oarsman_run();
     add_hook("poststop", "echo first >>$TRACE", 0);
-    add_hook("poststop", "echo second >>$TRACE; [ $(wc -l <$TRACE) != 2 ] || kill -9 $PPID", 0);
+    add_hook("poststop", script, 0);
     const struct rt_container_config c = hooked(w.pod_id, "exit 7");
     const struct answer a = world_run(&w, &c);
 
     assert_int_equal(a.exit_code, 7);
     assert_int_equal(world_remove(&w, a.id).code, 0);
     assert_trace("first\nsecond\nsecond\n");
+}
+
+FACT(the_exit_code_survives_a_supervisor_that_dies_in_poststop)
+{
+    exit_with_fatal_poststop(
+        "echo second >>$TRACE; [ $(wc -l <$TRACE) != 2 ] || { kill -9 $(cat conmon.pid); exec sleep 40; }");
+}
+
+FACT(the_exit_code_survives_a_finisher_that_dies_in_poststop)
+{
+    exit_with_fatal_poststop("echo second >>$TRACE; [ $(wc -l <$TRACE) != 2 ] || kill -9 $PPID");
 }
 
 /* The first hook's child would hold the lock, and the container's would be listed. */

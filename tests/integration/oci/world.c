@@ -230,7 +230,7 @@ void world_open(struct world *w)
         .run_dir = w->run_dir,
         .state_dir = w->state_dir,
         .runtime = launched ? NULL : runtime,
-        .oarsman_run = OARSMAN_RUN_PATH,
+        .oarsman_run = str_or(getenv("OARSMAN_RUN"), OARSMAN_RUN_PATH),
         .oarsman_run_is_default = launched,
         .conmon_cgroup = "/conmon",
         .source = { w, find_image },
