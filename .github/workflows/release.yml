@@ -24,6 +24,7 @@ jobs:
           test "v$(cmake/version)" = "$GITHUB_REF_NAME"
       - run: rustup target add aarch64-unknown-linux-gnu
       - run: ./dev release
+      - run: release/library-advisories build-release/dist/*.cdx.json
       - run: release/sources build-release/dist
       - uses: actions/upload-artifact@v4
         with:
