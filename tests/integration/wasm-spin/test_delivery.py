@@ -90,8 +90,11 @@ class WorkAfterTheResponse(Delivery):
         self.application()
         client = self.begin(f"{self.wait}&respond=202&write=50000&finish&{self.work()}")
         self.await_peer("/gate")
+        descriptors = f"/proc/{self.pod.pids()[-1]}/fd"
+        before = set(os.listdir(descriptors))
         client.close()
-        self.pod.text("/")
+        # Until the server has seen a reset, the client may only have closed its sending side.
+        self.pod.wait_for(lambda: before - set(os.listdir(descriptors)), "the server to close the connection")
         self.gate.set()
         self.await_peer("/done")
 
