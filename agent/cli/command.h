@@ -33,7 +33,7 @@ struct command {
 
 extern const struct command command_agent, command_join, command_play, command_ps, command_exec, command_attach,
     command_logs, command_port_forward, command_image, command_wasm, command_cri, command_reset, command_diagnose,
-    command_status, command_virtual_node, command_version, command_help;
+    command_status, command_virtual_node, command_placeholder, command_version, command_help;
 
 extern const struct command *const commands[];        /* main.c has the table; ends in NULL */
 const struct command *command_find(const char *name); /* NULL: unknown, and reported */

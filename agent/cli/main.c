@@ -26,9 +26,25 @@
 #include "probe/prober.h"
 
 const struct command *const commands[] = {
-    &command_agent,  &command_join,     &command_virtual_node, &command_play,    &command_ps,   &command_exec,
-    &command_attach, &command_logs,     &command_port_forward, &command_image,   &command_wasm, &command_cri,
-    &command_status, &command_diagnose, &command_reset,        &command_version, &command_help, NULL,
+    &command_agent,
+    &command_join,
+    &command_virtual_node,
+    &command_play,
+    &command_ps,
+    &command_exec,
+    &command_attach,
+    &command_logs,
+    &command_port_forward,
+    &command_image,
+    &command_wasm,
+    &command_cri,
+    &command_status,
+    &command_diagnose,
+    &command_reset,
+    &command_placeholder,
+    &command_version,
+    &command_help,
+    NULL,
 };
 
 int command_fail(const char *name, const char *fmt, ...)

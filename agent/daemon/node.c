@@ -158,6 +158,12 @@ static bool daemon_has_csi_node(void *user)
     return csi_node_is_known(d->storage.csi);
 }
 
+static int64_t daemon_pods_max(void *user)
+{
+    struct daemon *d = user;
+    return rt_network_pods_max(runtime_stack_network(d->machine.runtime));
+}
+
 static void count_starts(void *user, uint64_t *ret_good, uint64_t *ret_failed)
 {
     struct daemon *d = user;
@@ -234,6 +240,7 @@ void daemon_open_node(struct daemon *d)
         .volumes_in_use = daemon_volumes_in_use,
         .in_use_settled = on_in_use_settled,
         .has_csi_node = daemon_has_csi_node,
+        .pods_max = daemon_pods_max,
         .seen = on_node_observed,
         .images_listed = daemon_on_images_listed,
         .network_policy = policy_agent_condition(d->network.policy),

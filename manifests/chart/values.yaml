@@ -25,6 +25,11 @@ placement:
   tolerations: []
   topologySpreadConstraints: [] # The pods have the label app.kubernetes.io/name=oarsman-virtual-node.
 
+# Idle pods of the host that lend their addresses to a node's pods. Calico, Cilium and the clouds' plugins need them.
+placeholders:
+  enabled: null # By default, a new release has them unless the cluster uses kindnet or flannel, and an upgrade changes nothing.
+  count: 16 # For each node, which can run as many pods. Each takes an address and a pod slot of the host.
+
 # The priority class and the annotations of the outer pods. Two annotations are set unless you override them here:
 # cluster-autoscaler.kubernetes.io/safe-to-evict: "false" and karpenter.sh/do-not-disrupt: "true".
 priorityClassName: ""

@@ -11,7 +11,7 @@ add_test(NAME kind_node COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/node ${CMAKE_BINARY_
 set_tests_properties(kind_node PROPERTIES LABELS kind RESOURCE_LOCK kind TIMEOUT 1800 SKIP_RETURN_CODE 77)
 add_test(NAME kind_quick_start COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/quick-start ${CMAKE_BINARY_DIR}-release/dist)
 set_tests_properties(kind_quick_start PROPERTIES LABELS kind RESOURCE_LOCK kind TIMEOUT 900 SKIP_RETURN_CODE 77)
-foreach(script virtual-node getting-started helm)
+foreach(script virtual-node getting-started helm placeholders)
   string(REPLACE - _ name kind_${script})
   add_test(NAME ${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script})
   set_tests_properties(${name} PROPERTIES LABELS kind RESOURCE_LOCK kind TIMEOUT 1200 SKIP_RETURN_CODE 77

@@ -17,11 +17,12 @@
 #include "init.h"
 #include "machine/addresses.h"
 #include "machine/container.h"
-#include "network/host_cni.h"
+#include "pod_network.h"
 #include "settings.h"
 
 #define HOST_PROC    "/host/proc"
 #define HOST_RECORDS "/var/lib/cni/oarsman-virtual-node" /* with a directory for each node */
+#define HOST_SOCKETS "/run/oarsman-virtual-node"         /* likewise; the chart mounts it into the placeholder pods */
 
 static int write_generated_file(const char *path, const char *text, struct err *err)
 {
@@ -89,31 +90,14 @@ static int configure_from_pod(struct config *config, const char *host_process, c
     return write_generated_file(VIRTUAL_NODE_KUBECONFIG, kubeconfig, err);
 }
 
-/* Sets config->network_mode unless the user has. *ret_bridge_reason stays NULL with the host's CNI plugins. */
-static int choose_pod_network(struct config *config, const char *host_process, char **ret_bridge_reason,
-                              struct err *err)
+static int choose_pod_network(struct config *config, const char *host_process, enum placeholder_use placeholders,
+                              struct pod_network_choice *ret, struct err *err)
 {
     AUTO(strv_free) char **addresses = NULL;
 
-    if (str_eq(config->network_mode, "bridge"))
-        *ret_bridge_reason = xstrdup("network.mode is bridge");
-    if (config->network_mode)
-        return 0;
     if (machine_addresses(config->node_ips, NULL, &addresses, err) < 0)
         return err->code;
-    const struct rt_host_cni host = { .host_process = host_process,
-                                      .conf_dir = config->cni_conf_dir,
-                                      .bin_dirs = (const char *const *)config->cni_bin_dirs,
-                                      .own_address = addresses[0] };
-    const int r = rt_host_cni_check(&host, err);
-
-    config->network_mode = xstrdup(r == 0 ? "cni" : "bridge");
-    if (r != -ENOTSUP)
-        return r;
-    log_warn("init", "pods get a private bridge, which Services cannot reach", "reason=" LOG_Q, LOG_QUOTE(err->msg));
-    *ret_bridge_reason = xstrdup(err->msg);
-    err_clear(err);
-    return 0;
+    return pod_network_choose(config, host_process, addresses[0], placeholders, ret, err);
 }
 
 /* A force-deleted predecessor may still run. The agent would take its attachments for stale ones, and release them. */
@@ -127,15 +111,18 @@ static int lock_host_records(const char *dir, int *ret_fd, struct err *err)
     return r < 0 ? err_errno(err, -r, "lock %s", dir) : 0;
 }
 
-static int run_with_host_records(struct config *config, const char *host_process, const char *bridge_reason,
-                                 struct err *err)
+static int run_with_host_records(struct config *config, const char *host_process,
+                                 const struct pod_network_choice *choice, struct err *err)
 {
     AUTO(free) char *all_nodes = xasprintf("%s/root" HOST_RECORDS, host_process);
     AUTO(free) char *dir = xasprintf("%s/%s", all_nodes, config->hostname_override);
     AUTO(free) char *attachments = xasprintf("%s/attachments", dir);
+    AUTO(free) char *sockets = xasprintf("%s/root" HOST_SOCKETS "/%s", host_process, config->hostname_override);
     const struct config_virtual_node node = { .host_process = host_process,
                                               .attachments_dir = attachments,
-                                              .bridge_reason = bridge_reason };
+                                              .placeholder_dir = sockets,
+                                              .network = choice->network,
+                                              .network_reason = choice->reason };
     AUTO(close) int lock_fd = -1;
 
     if (lock_host_records(dir, &lock_fd, err) < 0)
@@ -151,9 +138,10 @@ static int run_with_host_records(struct config *config, const char *host_process
     return r;
 }
 
-int virtual_node_run(pid_t host_pid, char *const *flags, struct err *err)
+int virtual_node_run(pid_t host_pid, enum placeholder_use placeholders, char *const *flags, struct err *err)
 {
-    AUTO(free) char *host_process = xasprintf(HOST_PROC "/%d", (int)host_pid), *bridge_reason = NULL;
+    AUTO(free) char *host_process = xasprintf(HOST_PROC "/%d", (int)host_pid);
+    struct pod_network_choice choice;
     AUTO(config_done) struct config config = { 0 };
 
     config_init(&config);
@@ -164,7 +152,9 @@ int virtual_node_run(pid_t host_pid, char *const *flags, struct err *err)
         return err->code;
     if (configure_from_pod(&config, host_process, flags, err) < 0)
         return err->code;
-    if (choose_pod_network(&config, host_process, &bridge_reason, err) < 0)
+    if (choose_pod_network(&config, host_process, placeholders, &choice, err) < 0)
         return err->code;
-    return run_with_host_records(&config, host_process, bridge_reason, err);
+    const int r = run_with_host_records(&config, host_process, &choice, err);
+    free(choice.reason);
+    return r;
 }

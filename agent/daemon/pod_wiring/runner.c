@@ -69,6 +69,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
 {
     static const char *const features[] = { RUNNER_FEATURES, NULL };
     const struct config *c = o->config;
+    const bool has_private_bridge = c->virtual_node && c->virtual_node->network == VIRTUAL_NETWORK_BRIDGE;
     struct pod_settings *s = &r->settings;
 
     AUTO(free) char *app_armor = files_of_node("/sys/module/apparmor/parameters/enabled", KIB, err);
@@ -85,7 +86,8 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .seccomp_dir = r->seccomp_dir,
         .seccomp_default = c->seccomp_default,
         .makes_network = str_eq(c->network_services, "builtin"),
-        .uses_host_cni = c->virtual_node && !c->virtual_node->bridge_reason,
+        .lacks_host_ports = c->virtual_node && !has_private_bridge,
+        .private_bridge_reason = has_private_bridge ? c->virtual_node->network_reason : NULL,
         .pids_limit = c->pod_pids_limit > 0 ? c->pod_pids_limit : 0,
         .users = find_users(r, c, err),
         .log_max_bytes = c->log_max_bytes,

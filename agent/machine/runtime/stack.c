@@ -56,14 +56,20 @@ static enum rt_forward_rules forward_rules_of(const struct config *config)
     return str_eq(config->bridge_forward_rules, "docker") ? RT_FORWARD_RULES_DOCKER : RT_FORWARD_RULES_AUTO;
 }
 
+static enum rt_network_mode network_mode_of(const struct config *config)
+{
+    if (config->virtual_node && config->virtual_node->network == VIRTUAL_NETWORK_PLACEHOLDERS)
+        return RT_NETWORK_PLACEHOLDERS;
+    return str_eq(config->network_mode, "bridge") ? RT_NETWORK_BRIDGE : RT_NETWORK_CNI;
+}
+
 static int open_network(struct runtime_stack *s, struct loop *loop, const struct config *config, struct err *err)
 {
-    bool bridge = str_eq(config->network_mode, "bridge");
     AUTO(free) char *attachments = instance_attachments_dir(config);
     AUTO(free) char *cursor = config->guest ? NULL : xasprintf("%s/last-pod-addresses", config->run_dir);
     const char *host_process = config->virtual_node ? config->virtual_node->host_process : NULL;
     const struct rt_network_config c = {
-        .mode = bridge ? RT_NETWORK_BRIDGE : RT_NETWORK_CNI,
+        .mode = network_mode_of(config),
         .bridge = config->bridge_name,
         .mtu = (unsigned)config->bridge_mtu,
         .non_masquerade_cidrs = strings_of(config->bridge_non_masquerade_cidrs),
@@ -76,6 +82,7 @@ static int open_network(struct runtime_stack *s, struct loop *loop, const struct
         .record_dir = attachments,
         .netns_dir = "/var/run/netns",
         .host_process = host_process,
+        .placeholder_dir = config->virtual_node ? config->virtual_node->placeholder_dir : NULL,
     };
 
     return rt_network_new(loop, &c, &s->network, err);

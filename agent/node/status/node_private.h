@@ -33,6 +33,10 @@ void node_resources(const struct machine_facts *facts, const struct config *conf
                     struct arena *arena, struct k8s_resource_list *ret_capacity,
                     struct k8s_resource_list *ret_allocatable);
 
+/* Returns the list with at most that many pods. A negative number is no limit. */
+struct k8s_resource_list node_with_pods_max(const struct k8s_resource_list *list, int64_t pods_max,
+                                            struct arena *arena);
+
 /* Returns a copy of the list with that much more CPU and memory. */
 struct k8s_resource_list node_with_offer(const struct k8s_resource_list *list, int64_t cpu_milli, int64_t memory_bytes,
                                          struct arena *arena);

@@ -115,6 +115,8 @@ static struct k8s_resource_list status_compute(const struct node *n, const struc
         ret->allocatable = node_with_stored_offer(&real, &before->allocatable, factor, arena);
     else
         ret->allocatable = node_with_offer(&real, n->offered_cpu_milli, n->offered_memory_bytes, arena);
+    if (n->opts.pods_max)
+        ret->allocatable = node_with_pods_max(&ret->allocatable, n->opts.pods_max(n->opts.user), arena);
     return real;
 }
 

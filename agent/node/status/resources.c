@@ -166,6 +166,21 @@ struct k8s_resource_list node_with_offer(const struct k8s_resource_list *list, i
     return (struct k8s_resource_list){ .items = items, .len = list->len };
 }
 
+struct k8s_resource_list node_with_pods_max(const struct k8s_resource_list *list, int64_t pods_max, struct arena *arena)
+{
+    const struct k8s_quantity *pods = k8s_resource_list_get(list, "pods");
+
+    if (!pods || pods_max < 0 || k8s_quantity_value(pods) <= pods_max)
+        return *list;
+    struct k8s_resource *items = arena_copy(arena, list->items, list->len * sizeof(*items));
+    if (!items)
+        return *list;
+    for (size_t i = 0; i < list->len; i++)
+        if (str_eq(items[i].name, "pods"))
+            items[i].quantity = k8s_quantity_from_value(pods_max, K8S_DECIMAL_SI);
+    return (struct k8s_resource_list){ .items = items, .len = list->len };
+}
+
 static int64_t stored_offer_milli(const struct k8s_resource_list *real, const struct k8s_resource_list *stored,
                                   const char *name, int64_t factor)
 {

@@ -106,13 +106,23 @@ static struct k8s_node_condition condition_with_times(const struct node_status_i
 
 static struct k8s_node_condition virtual_network_condition(const struct config_virtual_node *node, struct arena *arena)
 {
-    if (!node->bridge_reason)
+    if (node->network == VIRTUAL_NETWORK_PLACEHOLDERS)
+        return (struct k8s_node_condition){
+            .type = POD_NETWORK_ISOLATED,
+            .status = "False",
+            .reason = "Placeholders",
+            .message = arena_printf(arena,
+                                    "Pods get the addresses of placeholder pods, because %s. Host ports and Services "
+                                    "with a Local traffic policy do not work. NetworkPolicies do not cover the pods.",
+                                    node->network_reason),
+        };
+    if (node->network == VIRTUAL_NETWORK_HOST_CNI)
         return (struct k8s_node_condition){
             .type = POD_NETWORK_ISOLATED,
             .status = "False",
             .reason = "HostCNI",
             .message = "Pods get their addresses from the host's CNI plugins. Host ports and Services with a Local "
-                       "traffic policy do not work. NetworkPolicies may not cover the pods.",
+                       "traffic policy do not work. NetworkPolicies do not cover the pods.",
         };
     return (struct k8s_node_condition){
         .type = POD_NETWORK_ISOLATED,
@@ -120,8 +130,9 @@ static struct k8s_node_condition virtual_network_condition(const struct config_v
         .reason = "PrivateBridge",
         .message = arena_printf(arena,
                                 "Pods are on a private bridge, because %s. Services and other nodes cannot reach them, "
-                                "unless they use hostNetwork. NetworkPolicies may not cover the pods.",
-                                node->bridge_reason),
+                                "unless they use hostNetwork. NetworkPolicies do not cover the pods. To connect them, "
+                                "install the node with the Helm chart and placeholders.enabled=true.",
+                                node->network_reason),
     };
 }
 

@@ -86,6 +86,8 @@ static void sandbox_on_resolver(void *user, const struct err *err, const char *r
         return;
     }
     warn_of_dns(a, &settings);
+    if (settings.private_bridge_reason && !action_pod(a)->spec.host_network)
+        worker_event(a->task.worker, REASON_PRIVATE_BRIDGE, settings.private_bridge_reason);
     effect("sandbox create");
     a->op =
         sandboxes->ops->create(sandboxes, &config, &(struct rt_call){ .done = action_on_runtime_result, .user = a });

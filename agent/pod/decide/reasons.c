@@ -176,6 +176,12 @@ static const struct reason_info reasons[REASON_NR] = {
     WARNING(REASON_UNSUPPORTED_IMPORT, "UnsupportedImport", "%s"),
     WARNING(REASON_UNKNOWN_FIELDS, "UnknownField",
             "This version of oarsman does not know these fields, and ignores them: %s"),
+    WARNING(REASON_PRIVATE_BRIDGE, "PodNetworkIsolated",
+            "Services and other nodes cannot reach this pod. Its virtual node uses a private bridge, because %s. To "
+            "connect it, install the node with the Helm chart and placeholders.enabled=true."),
+    NORMAL(REASON_POLICY_UNENFORCED, "VirtualNode",
+           "NetworkPolicies that select this pod are not enforced on a virtual node. The policies of other pods may "
+           "treat it as a pod of the virtual node's own namespace, or may not recognize it."),
     WARNING(REASON_FEATURE, "PodFeatureUnsupported", "Pod requires node features that are not available: %s"),
     WARNING(REASON_SYSCTL, "SysctlForbidden", "forbidden sysctl: %s"),
 };

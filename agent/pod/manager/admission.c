@@ -234,7 +234,7 @@ static void check_support(struct pod_worker *w, struct arena *arena)
         const char *message =
             unsupported_message(pod, k8s_object_unknown(w->object), pod_volumes_unsupported(pod), arena);
 
-        if (!message && s->uses_host_cni)
+        if (!message && s->lacks_host_ports)
             message = virtual_node_host_port_message(pod, arena);
         record_unsupported(w->record, message);
         return;

@@ -17,6 +17,7 @@
 {{- $hasProbe = false }}
 {{- end }}
 {{- end }}
+{{- $placeholders := include "oarsman.placeholders" . }}
 {{- range $index := until (int .Values.nodes) }}
 {{- $name := printf "%s-%d" $.Release.Name $index }}
 {{- if gt (len $name) 52 }}
@@ -146,6 +147,11 @@ spec:
                   {{- range $.Values.placement.matchExpressions }}
                   - {{ toJson . }}
                   {{- end }}
+        {{- if $placeholders }}
+        podAffinity: # It returns to its placeholders. If none exists, a pod that matches its own rule may go anywhere.
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app.kubernetes.io/instance: "{{ $name }}" } } }
+        {{- end }}
       containers:
         - name: node
           image: "{{ $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}"
@@ -153,6 +159,13 @@ spec:
           command: [oarsman, virtual-node]
           args:
             - --hostname-override={{ $name }}
+            {{- if $placeholders }}
+            - --placeholders={{ $placeholders }}
+            {{- $count := include "oarsman.placeholderCount" $ | int }}
+            {{- if gt $count 32 }}
+            - --max-pods={{ $count }}
+            {{- end }}
+            {{- end }}
             {{- if $hasProbe }}
             - "--healthz-bind-address=::"
             {{- end }}

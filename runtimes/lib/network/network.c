@@ -23,12 +23,17 @@
 #define DEFAULT_CONF_DIR "/etc/cni/net.d"
 enum { MTU_MIN = 576, MTU_MAX = 65535, DEFAULT_PLUGIN_MS = 120000 };
 
+static const struct network_mode *const network_modes[] = {
+    [RT_NETWORK_BRIDGE] = &network_bridge,
+    [RT_NETWORK_CNI] = &network_cni,
+    [RT_NETWORK_PLACEHOLDERS] = &network_placeholders,
+};
+
 const struct network_mode *network_mode_named(const char *name)
 {
-    static const struct network_mode *const modes[] = { &network_bridge, &network_cni };
-    for (size_t i = 0; i < ARRAY_LEN(modes); i++)
-        if (str_eq(modes[i]->name, name))
-            return modes[i];
+    for (size_t i = 0; i < ARRAY_LEN(network_modes); i++)
+        if (str_eq(network_modes[i]->name, name))
+            return network_modes[i];
     return NULL;
 }
 
@@ -111,12 +116,15 @@ int rt_network_new(struct loop *loop, const struct rt_network_config *config, st
     AUTO(rt_network_free) struct rt_network *n = NEW(struct rt_network);
     n->loop = loop;
     loop_defer_init(&n->free_later, loop, "network", network_free_now);
-    n->mode = config->mode == RT_NETWORK_CNI ? &network_cni : &network_bridge;
+    n->mode = network_modes[config->mode];
     int r = set_bridge(n, config, err);
     if (r == 0)
         r = set_cni(n, config, err);
     if (r < 0)
         return r;
+    if (n->mode == &network_placeholders)
+        placeholder_pool_start(&n->placeholders, loop, config->placeholder_dir, &n->records,
+                               network_on_placeholders_changed);
     *ret = TAKE_PTR(n);
     return 0;
 }
@@ -131,6 +139,7 @@ static void network_free_now(struct loop_defer *d)
     bridge_unlink_abandon(n);
     cni_status_stop(n);
     cni_watch_stop(&n->cni.watch);
+    placeholder_pool_done(&n->placeholders);
     if (n->bridge.nft.loop)
         nft_runner_done(&n->bridge.nft);
     for (size_t i = 0; (r = network_record_next(&n->records, &i));)
@@ -247,9 +256,12 @@ void rt_network_forget(struct rt_network *n, const char *sandbox_id)
 {
     const struct network_record *r = network_record_get(&n->records, sandbox_id);
     const bool is_stray = r && n->bridge.has_range && bridge_is_stray(n, r);
+    AUTO(free) char *placeholder = r ? xstrdup(r->placeholder) : NULL;
     bridge_mark_addresses(n, r, false);
     (void)map_remove(&n->leaving, sandbox_id);
     network_record_drop(&n->records, sandbox_id);
+    if (placeholder && n->mode == &network_placeholders)
+        placeholder_pool_release(&n->placeholders, placeholder);
     if (is_stray && !bridge_has_strays(n))
         bridge_follow_range(n);
 }

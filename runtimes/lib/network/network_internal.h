@@ -21,6 +21,7 @@
 #include "network/network.h"
 #include "network_record.h"
 #include "operation/task.h"
+#include "placeholder/pool.h"
 
 struct net_op;
 typedef void (*net_step_fn)(struct net_op *op, const struct err *err); /* err NULL: done */
@@ -35,7 +36,7 @@ struct network_mode {
     /* Undoes that record, from any state. The record stays. */
     void (*detach)(struct net_op *op, net_step_fn then);
 };
-extern const struct network_mode network_bridge, network_cni;
+extern const struct network_mode network_bridge, network_cni, network_placeholders;
 
 struct rt_network {
     struct loop *loop;
@@ -45,6 +46,8 @@ struct rt_network {
     unsigned operations; /* under way */
     rt_network_changed_fn changed;
     void *changed_user;
+    rt_network_loss_fn lost;
+    void *lost_user;
     char message[ERR_MSG_MAX]; /* of health */
     bool closing;              /* freed when the last operation of our own has ended */
     struct loop_defer free_later;
@@ -94,6 +97,7 @@ struct rt_network {
         struct cni_status status;
         struct cni_collector *collector; /* NULL: stale attachments are not collected */
     } cni;
+    struct placeholder_pool placeholders;
 };
 
 struct net_op {
@@ -138,3 +142,6 @@ struct net_op *net_op_new(struct rt_network *n, const char *sandbox_id, const st
 void net_op_end(struct net_op *op, const struct err *err);
 const struct network_mode *network_mode_named(const char *name); /* NULL: unknown */
 void network_changed(struct rt_network *n);
+
+/* ---- placeholder/mode.c ---- */
+void network_on_placeholders_changed(struct placeholder_pool *pool);

@@ -31,6 +31,7 @@ JSON_STRUCT(network_port, NETWORK_PORT_FIELDS); /* protocol: enum rt_protocol; h
     F(value, const char *, namespace_, "namespace", 0)                        \
     F(value, const char *, netns_path, "netns", 0)                            \
     F(value, const char *, link, "link", 0)                                   \
+    F(value, const char *, placeholder, "placeholder", 0)                     \
     F(values, const char *, addresses, "addresses", 0)                        \
     F(objects, network_port, ports, "ports", 0)                               \
     F(value, uint64_t, ingress_bits, "ingressBits", 0)                        \

@@ -128,6 +128,8 @@ static bool sandbox_is_astray(const struct sandbox *b)
 {
     const struct sandbox_record *r = &b->record;
 
+    if (b->s->network && rt_network_is_lost(b->s->network, r->id))
+        return true;
     for (size_t i = 0; b->s->has_cidr && i < r->ips.len; i++)
         if (!rt_network_has_address(b->s->network, r->ips.items[i]))
             return true;
@@ -179,6 +181,15 @@ static void sandbox_report_change(const struct sandbox *b)
 
     if (!b->record.stopped && b->s->event_fn)
         b->s->event_fn(b->s->event_user, &event);
+}
+
+static void sandbox_on_network_lost(void *user, const char *id)
+{
+    const struct sandboxes *s = user;
+    const struct sandbox *b = map_get(&s->objects.by_id, id);
+
+    if (b)
+        sandbox_report_change(b);
 }
 
 static void sandbox_pause_ended(struct sandbox *b, bool quiet)
@@ -443,8 +454,10 @@ int rt_sandboxes_new(struct loop *loop, const struct rt_sandboxes_config *config
         rt_sandboxes_free(&s->handle);
         return r;
     }
-    if (s->network)
+    if (s->network) {
         rt_network_adopted(s->network);
+        rt_network_on_loss(s->network, sandbox_on_network_lost, s);
+    }
     *ret = &s->handle;
     return 0;
 }
@@ -465,6 +478,8 @@ struct rt_sandboxes *rt_sandboxes_free(struct rt_sandboxes *h)
 
     if (!s)
         return NULL;
+    if (s->network)
+        rt_network_on_loss(s->network, NULL, NULL);
     standby_disable_all(s);
     rt_objects_done(&s->objects);
     map_destroy(&s->parent_limits, free);

@@ -43,11 +43,15 @@ struct config_graces {
     size_t len;
 };
 
+enum virtual_network { VIRTUAL_NETWORK_HOST_CNI, VIRTUAL_NETWORK_PLACEHOLDERS, VIRTUAL_NETWORK_BRIDGE };
+
 /* What "oarsman virtual-node" has found out about the host of its pod. */
 struct config_virtual_node {
     const char *host_process;    /* the /proc directory of a process in the host's namespaces */
     const char *attachments_dir; /* on the host, so that the CNI attachment records outlive the pod */
-    const char *bridge_reason;   /* why the host's CNI plugins are not used; NULL: they are */
+    const char *placeholder_dir; /* on the host, with the sockets of the placeholder pods */
+    enum virtual_network network;
+    const char *network_reason; /* why the host's CNI plugins are not used; NULL: they are */
 };
 
 /* Strings are NULL or "" when not set, as the table's default says. Lists (char **) end in NULL; NULL: empty. */

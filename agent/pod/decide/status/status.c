@@ -118,6 +118,7 @@ struct conditions_in {
     const struct pod_observed *observed;
     const struct now *now;
     enum pod_phase phase; /* the one that is reported */
+    bool is_on_virtual_node;
     struct arena *arena;
 };
 
@@ -267,6 +268,18 @@ static struct verdict_of_condition readiness_gates(const struct conditions_in *i
     return message.len > 0 ? no(REASON_GATES_NOT_READY, arena_strdup(in->arena, buf_str(&message))) : yes();
 }
 
+/* The address of such a pod belongs to the host, which may give it to another pod at any time. */
+static bool has_lost_borrowed_address(const struct conditions_in *in)
+{
+    if (!in->is_on_virtual_node || in->pod->spec.host_network || !in->observed->listed)
+        return false;
+    if (in->r->stop != STOP_NONE && in->r->stop != STOP_SANDBOX_LOST)
+        return false;
+    if (phase_is_terminal(in->phase))
+        return false;
+    return in->observed->sandboxes_len == 0 || !in->observed->sandboxes[0].ready;
+}
+
 static struct verdict_of_condition conditions_ready(const struct conditions_in *in)
 {
     /* A pod that is not Ready would use up its DaemonSet's maxUnavailable, and stop rollouts on all other nodes. */
@@ -277,6 +290,8 @@ static struct verdict_of_condition conditions_ready(const struct conditions_in *
     struct verdict_of_condition containers = containers_ready(in);
     if (!containers.ok)
         return containers;
+    if (has_lost_borrowed_address(in))
+        return no(REASON_SANDBOX_NOT_READY, NULL);
     return readiness_gates(in);
 }
 
@@ -291,6 +306,7 @@ static const struct {
 /* These are there only as long as they hold. */
 static const char disruption_target[] = "DisruptionTarget", resize_pending[] = "PodResizePending",
                   resize_in_progress[] = "PodResizeInProgress", restarting_all[] = "AllContainersRestarting";
+static const char policy_enforced[] = "oarsman.dev/NetworkPolicyEnforced";
 
 bool condition_is_ours(const char *type)
 {
@@ -298,7 +314,7 @@ bool condition_is_ours(const char *type)
         if (str_eq(always[i].type, type))
             return true;
     return str_eq(type, disruption_target) || str_eq(type, resize_pending) || str_eq(type, resize_in_progress) ||
-           str_eq(type, restarting_all) || str_eq(type, SLEEP_CONDITION);
+           str_eq(type, restarting_all) || str_eq(type, SLEEP_CONDITION) || str_eq(type, policy_enforced);
 }
 
 /*
@@ -405,7 +421,7 @@ static size_t add_sleep_condition(const struct conditions_in *in, struct k8s_pod
 static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_status *status)
 {
     const size_t foreign = in->pod->status.conditions.len;
-    struct k8s_pod_condition *list = arena_alloc(in->arena, (foreign + ARRAY_LEN(always) + 5) * sizeof(*list));
+    struct k8s_pod_condition *list = arena_alloc(in->arena, (foreign + ARRAY_LEN(always) + 6) * sizeof(*list));
     if (!list)
         return false;
     /* Others disrupt a pod; one that outgrows its own storage is "Evicted" for what it did itself. */
@@ -427,6 +443,9 @@ static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_st
         list[len++] = conditions_condition(in, restarting_all, all_restarting(in));
     len += add_resize(in, &list[len]);
     len += add_sleep_condition(in, &list[len]);
+    /* A node may not read NetworkPolicies, so it cannot know which pods they concern. */
+    if (in->is_on_virtual_node && in->r->verdict != VERDICT_REJECTED && !in->r->live.replaced)
+        list[len++] = conditions_condition(in, policy_enforced, no(REASON_POLICY_UNENFORCED, NULL));
     status->conditions.items = list;
     status->conditions.len = len;
     return true;
@@ -494,13 +513,17 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     return derived;
 }
 
-static bool add_addresses(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_policy *policy,
-                          struct arena *arena, struct k8s_pod_status *s)
+static bool add_addresses(const struct conditions_in *in, const struct pod_policy *policy, struct k8s_pod_status *s)
 {
+    const struct k8s_pod *pod = in->pod;
+    const struct pod_record *r = in->r;
+    struct arena *arena = in->arena;
     struct k8s_host_ip *hosts = arena_alloc(arena, (policy->host_ips_len + 1) * sizeof(*hosts));
     const char *const *ips = pod->spec.host_network ? policy->host_ips : (const char *const *)r->pod_ips;
     size_t len = pod->spec.host_network ? policy->host_ips_len : strv_len(r->pod_ips);
     if (policy->is_virtual_node && r->live.replaced) /* With an address, it would be a ready endpoint of Services. */
+        len = 0;
+    if (has_lost_borrowed_address(in))
         len = 0;
     struct k8s_pod_ip *pods = arena_alloc(arena, (len + 1) * sizeof(*pods));
     if (!hosts || !pods)
@@ -542,13 +565,17 @@ struct k8s_pod_status *pod_status(const struct k8s_pod *pod, const struct pod_re
                                               .was_initialized = was_true(r, initialized_type),
                                               .arena = arena };
     containers.has_initialized = containers_have_initialized(&containers);
-    struct conditions_in conditions = {
-        .pod = pod, .r = r, .observed = observed, .now = now, .phase = e.phase, .arena = arena
-    };
+    struct conditions_in conditions = { .pod = pod,
+                                        .r = r,
+                                        .observed = observed,
+                                        .now = now,
+                                        .phase = e.phase,
+                                        .is_on_virtual_node = policy->is_virtual_node,
+                                        .arena = arena };
     const struct rt_resources *group = observed->sandboxes_len ? observed->sandboxes[0].resources : NULL;
     const bool refused = r->verdict == VERDICT_REJECTED; /* it never was of this node */
-    if ((!refused && (!add_addresses(pod, r, policy, arena, s) ||
-                      !pod_resources(pod, group, r->applied_memory_request, arena, s))) ||
+    if ((!refused &&
+         (!add_addresses(&conditions, policy, s) || !pod_resources(pod, group, r->applied_memory_request, arena, s))) ||
         !container_statuses(&containers, s) || !conditions_compute(&conditions, s))
         return NULL;
     return s;

@@ -30,7 +30,8 @@ struct pod_settings {
     const char *seccomp_dir;           /* of localhost profiles: "/var/lib/kubelet/seccomp" */
     bool seccomp_default;              /* RuntimeDefault where a pod says nothing */
     bool makes_network;                /* neither kube-proxy nor a CNI plugin has anything to do here */
-    bool uses_host_cni;                /* see decide/virtual_node.h */
+    bool lacks_host_ports;             /* see decide/virtual_node.h */
+    const char *private_bridge_reason; /* why Services cannot reach the pods of this virtual node; NULL: they can */
     struct rt_resources all_pods;      /* limits of all pods together; what is 0 stays as it is */
     int64_t pids_limit;                /* of a pod; 0: none */
     struct user_pool users;            /* for pods with a user namespace of their own */

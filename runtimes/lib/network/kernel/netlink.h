@@ -61,7 +61,7 @@ int netlink_set_mac(struct netlink *nl, int index, const uint8_t mac[NETLINK_MAC
 
 struct netlink_veth {
     const char *name; /* here */
-    int bridge_index; /* whose port it becomes */
+    int bridge_index; /* whose port it becomes; 0: none */
     uint32_t group;
     const char *peer_name;
     const uint8_t *peer_mac; /* 6 bytes */

@@ -98,6 +98,44 @@ static int redirect_arrivals(struct netlink *nl, int index, int to_index)
     return netlink_talk(nl, h, NULL, NULL);
 }
 
+static int add_redirect(struct netlink *nl, int index, int to_index)
+{
+    int r = add_ingress_qdisc(nl, index);
+
+    if (r == 0)
+        r = redirect_arrivals(nl, index, to_index);
+    return r == -ENOENT ? -EOPNOTSUPP : r; /* The kind of the qdisc, the filter or the action is unknown. */
+}
+
+int netlink_redirect(struct netlink *nl, int index, int to_index, struct err *err)
+{
+    const int r = add_redirect(nl, index, to_index);
+
+    if (r == -EOPNOTSUPP)
+        return err_set(err, r, "redirect packets: the kernel needs the modules sch_ingress, cls_u32 and act_mirred");
+    return r < 0 ? err_errno(err, -r, "redirect the packets of network interface %d", index) : 0;
+}
+
+/* The kernel responds with ENOENT if there is none, and with EINVAL if it has another kind. */
+static int delete_qdisc(struct netlink *nl, int index, uint32_t parent, const char *kind)
+{
+    const struct tcmsg m = { .tcm_ifindex = index, .tcm_parent = parent };
+    struct nlmsghdr *h = netlink_begin(nl, RTM_DELQDISC, 0, &m, sizeof(m));
+
+    mnl_attr_put_strz(h, TCA_KIND, kind);
+    const int r = netlink_talk(nl, h, NULL, NULL);
+    return r == -ENOENT || r == -EINVAL ? 0 : r;
+}
+
+int netlink_reset_traffic_control(struct netlink *nl, int index, struct err *err)
+{
+    int r = delete_qdisc(nl, index, TC_H_INGRESS, "ingress");
+
+    if (r == 0)
+        r = delete_qdisc(nl, index, TC_H_ROOT, "tbf");
+    return r < 0 ? err_errno(err, -r, "reset the traffic control of network interface %d", index) : 0;
+}
+
 int netlink_limit_arrival_rate(struct netlink *nl, int index, const char *queue, uint64_t bits, struct err *err)
 {
     int queue_index = 0;
@@ -114,10 +152,6 @@ int netlink_limit_arrival_rate(struct netlink *nl, int index, const char *queue,
         r = netlink_set_up(nl, queue_index, err);
     if (r < 0)
         return r;
-    r = add_ingress_qdisc(nl, index);
-    if (r == 0)
-        r = redirect_arrivals(nl, index, queue_index);
-    if (r == -ENOENT) /* The kind of the qdisc, the filter or the action is unknown. */
-        r = -EOPNOTSUPP;
+    r = add_redirect(nl, index, queue_index);
     return r < 0 ? err_errno(err, -r, "redirect the packets of network interface %d to %s", index, queue) : 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* netlink_tc.h - limits the bandwidth of interfaces with the kernel's traffic control. All functions block. */
+/* netlink_tc.h - limits and redirects traffic with the kernel's traffic control. All functions block. */
 #pragma once
 
 #include "kernel/netlink.h"
@@ -7,6 +7,11 @@
 /* Limits the packets that leave by this link, in bits a second: the rest waits for a moment, or is dropped. */
 int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err *err);
 
-/* Does the same for the packets that arrive at this link. Only leaving packets can be queued, so they pass a new ifb
+/* Sends all frames that arrive at this link out through another one. */
+int netlink_redirect(struct netlink *nl, int index, int to_index, struct err *err);
+/* Undoes the two functions above. Queueing disciplines of other kinds stay. */
+int netlink_reset_traffic_control(struct netlink *nl, int index, struct err *err);
+
+/* Limits the packets that arrive at this link. Only leaving packets can be queued, so they pass a new ifb
  * interface with the name queue. The caller deletes it, also after a failure. -EOPNOTSUPP: a module is missing. */
 int netlink_limit_arrival_rate(struct netlink *nl, int index, const char *queue, uint64_t bits, struct err *err);

@@ -42,6 +42,9 @@ struct node_opts { /* all borrowed until node_free() */
     size_t (*volumes_in_use)(void *user, const char **ret, size_t max);
     void (*in_use_settled)(void *user); /* The last object of seen() shows all updates of that list. It may be NULL. */
     bool (*has_csi_node)(void *user);   /* NULL: it needs none */
+    /* Returns how many pods the network has addresses for, or -1. It limits the scheduler, but not admission, which
+     * also sees the pods that wait for a new address. It may be NULL. */
+    int64_t (*pods_max)(void *user);
     /* The condition NetworkPolicyUnavailable, or NULL for none. While its status is NULL, the stored one stays. */
     const struct k8s_node_condition *network_policy;
     /* Each newer version of the object. Borrowed. NULL: not wanted. */

@@ -2,9 +2,9 @@
 /*
  * network.h - gives a pod's network namespace its interface, address, routes and host ports.
  *
- * Two modes behind one table: the bridge is built in and needs no set-up; cni runs the plugins that
- * the node's administrator has configured. The namespace itself is made by the sandbox, which hands
- * over its path.
+ * Three modes behind one table: the bridge is built in and needs no set-up; cni runs the plugins that
+ * the node's administrator has configured; placeholders borrows the addresses of pods of a virtual node's
+ * host. The namespace itself is made by the sandbox, which hands over its path.
  *
  * Calls follow the rules of rt/runtime.h: on the loop, never blocking, done() exactly once and later.
  *
@@ -34,7 +34,7 @@ struct rt_network;
 #define RT_NETWORK_LINK_PREFIX    "oar"       /* of the built-in bridge's links to pods, by their names on the node */
 #define RT_NETWORK_POLICIES_TABLE "-policies" /* follows the name of the bridge's table */
 
-enum rt_network_mode { RT_NETWORK_BRIDGE, RT_NETWORK_CNI };
+enum rt_network_mode { RT_NETWORK_BRIDGE, RT_NETWORK_CNI, RT_NETWORK_PLACEHOLDERS };
 
 /* The chains of iptables that get rules for the bridge. Rules of ours in the other chains are removed. */
 enum rt_forward_rules {
@@ -68,6 +68,8 @@ struct rt_network_config {
     const char *netns_dir;          /* where CNI_NETNS points to (/var/run/netns); NULL: to the pod's netns_path */
     /* If set, this process is in a container, and uses the CNI configuration and plugins of its host (host_cni.h). */
     const char *host_process;
+    /* placeholders */
+    const char *placeholder_dir; /* where their sockets appear (placeholder.h) */
 };
 
 /* Does not fail for problems that can be solved later (a missing configuration or program): see health. It blocks
@@ -134,6 +136,13 @@ struct rt_network_health rt_network_health(struct rt_network *n);
 const char *rt_network_skipped_config(const struct rt_network *n);
 typedef void (*rt_network_changed_fn)(void *user); /* health may have changed */
 void rt_network_on_change(struct rt_network *n, rt_network_changed_fn fn, void *user);
+
+/* Returns how many pods can have an address at the moment, or -1 if that is not known. changed() reports a change. */
+int64_t rt_network_pods_max(const struct rt_network *n);
+/* placeholders: whether the sandbox's address is gone, or about to go. The sandbox must then be replaced. */
+bool rt_network_is_lost(const struct rt_network *n, const char *sandbox_id);
+typedef void (*rt_network_loss_fn)(void *user, const char *sandbox_id); /* It may be repeated. */
+void rt_network_on_loss(struct rt_network *n, rt_network_loss_fn fn, void *user);
 
 struct rt_network_pod {
     const char *sandbox_id; /* a file name; the identity of the attachment */

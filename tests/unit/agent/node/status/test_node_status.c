@@ -68,7 +68,7 @@ FACT(a_new_status_describes_the_node)
 FACT(a_virtual_node_has_no_internal_ip_and_describes_its_network)
 {
     static const struct k8s_node_status none;
-    struct config_virtual_node node = { .bridge_reason = NULL };
+    struct config_virtual_node node = { .network = VIRTUAL_NETWORK_HOST_CNI };
     const struct config in_pod = { .max_pods = 110, .virtual_node = &node };
     struct machine_facts limited = facts;
     struct node_status_in in = input(100);
@@ -84,7 +84,11 @@ FACT(a_virtual_node_has_no_internal_ip_and_describes_its_network)
     assert_string_equal(first.addresses.items[0].address, ip);
     assert_string_equal(condition(&first, "PodNetworkIsolated")->status, "False");
     assert_non_null(strstr(condition(&first, "PodNetworkIsolated")->message, "NetworkPolicies"));
-    node.bridge_reason = "of Calico";
+    node = (struct config_virtual_node){ .network = VIRTUAL_NETWORK_PLACEHOLDERS, .network_reason = "of Calico" };
+    node_status_build(&in, &first, arena, &second);
+    assert_string_equal(condition(&second, "PodNetworkIsolated")->status, "False");
+    assert_string_equal(condition(&second, "PodNetworkIsolated")->reason, "Placeholders");
+    node.network = VIRTUAL_NETWORK_BRIDGE;
     node_status_build(&in, &first, arena, &second);
     assert_int_equal(second.conditions.len, 5);
     assert_string_equal(condition(&second, "PodNetworkIsolated")->status, "True");
