@@ -5,6 +5,7 @@ include_guard()
 add_subdirectory(release)
 set(CMAKE_SKIP_INSTALL_ALL_DEPENDENCY ON)
 set(programs oarsman oarsman-run oarsman-unpack oarsman-erofs oarsman-pause oarsman-dns oarsman-hooks)
+list(APPEND programs oarsman-pull oarsman-manifest)
 foreach(optional oarsman-wasm oarsman-wasm-db oarsman-wasm-compile nft) # These need Rust or a static release.
   if(TARGET ${optional})
     list(APPEND programs ${optional})

@@ -5,6 +5,8 @@
  * For every new connection, libcurl would parse all files of the system's CA directory, on the event loop. On Debian
  * that directory holds each certificate three times: under two names and in a bundle.
  */
+#include "base/http_system_cas.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <gnutls/x509.h>
@@ -18,7 +20,9 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/pem.h"
+#include "base/sealed_file.h"
 #include "base/str.h"
+#include "base/transient.h"
 #include "http_private.h"
 
 #define BUNDLE_BYTES (4 * MIB)
@@ -76,7 +80,7 @@ int system_cas_collect(const char *file, const char *directory, struct buf *ret)
     struct ca_collection c = { .seen = MAP_INIT, .bundle = ret };
     int r = ca_collection_add_file(&c, AT_FDCWD, file);
 
-    if (r == 0)
+    if (r == 0 && directory)
         r = path_each(directory, ca_collection_add_entry, &c, NULL);
     map_done(&c.seen);
     return r;
@@ -107,4 +111,34 @@ struct http_tls *system_cas_get(struct system_cas *cas, CURL *easy)
     if (system_cas_collect(file, directory, &bundle) == 0 && bundle.len > 0)
         cas->tls = http_tls_of_valid_cas(&bundle);
     return cas->tls;
+}
+
+void http_system_cas_done(struct http_system_cas *cas)
+{
+    cleanup_close(&cas->fd);
+}
+
+int http_system_cas_open(struct http_system_cas *cas, struct err *err)
+{
+    AUTO(buf_done) struct buf bundle = BUF_INIT(BUNDLE_BYTES);
+    const curl_version_info_data *defaults = curl_version_info(CURLVERSION_NOW);
+    const char *file = str_or(ca_bundle_find(), str_or(defaults->cainfo, ""));
+    const char *directory = str_or(defaults->capath, NULL);
+    const int64_t file_ns = changed_ns(file);
+    const int64_t directory_ns = directory ? changed_ns(directory) : -1;
+
+    if (cas->fd >= 0 && cas->file_changed_ns == file_ns && cas->directory_changed_ns == directory_ns)
+        return cas->fd;
+
+    /* An unreadable entry ends the collection, but the certificates before it are still of use. */
+    const int r = system_cas_collect(file, directory, &bundle);
+    if (errno_is_transient(r))
+        return err_errno(err, -r, "read the system's CA certificates");
+    const int fd = file_seal_in_memory("ca", buf_str(&bundle), bundle.len, err);
+    if (fd < 0)
+        return fd;
+
+    http_system_cas_done(cas);
+    *cas = (struct http_system_cas){ .fd = fd, .file_changed_ns = file_ns, .directory_changed_ns = directory_ns };
+    return fd;
 }

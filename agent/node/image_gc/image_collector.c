@@ -129,6 +129,14 @@ static void end_round(struct image_collector *c, const struct err *failed)
 
 /* ---- a round ---- */
 
+static void discard_partial_downloads(const struct image_collector *c)
+{
+    struct rt_images *images = c->opts.runtime->images;
+
+    if (images->ops->discard_partial)
+        images->ops->discard_partial(images);
+}
+
 static const struct image_use *choose_next(struct image_collector *c)
 {
     struct image_round *r = &c->round;
@@ -149,6 +157,8 @@ static const struct image_use *choose_next(struct image_collector *c)
             r->percent = image_disk_percent(usage.imagefs_bytes, usage.imagefs_available_bytes);
             r->wanted = image_bytes_to_free(c->opts.config, usage.imagefs_bytes, usage.imagefs_available_bytes);
         }
+        if (r->wanted > 0)
+            discard_partial_downloads(c);
     }
     return r->freed < r->wanted ? image_next_for_space(&c->uses, c->opts.config, now_ms) : NULL;
 }
@@ -221,6 +231,8 @@ static void collector_on_timer(struct loop_timer *t)
 
     c->busy = true;
     c->round.all = c->emptied;
+    if (c->round.all)
+        discard_partial_downloads(c);
     if (c->opts.runtime->health(c->opts.runtime).lists_are_stale) { /* Any image may be in use. */
         end_round(c, NULL);
         return;

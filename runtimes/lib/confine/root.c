@@ -84,14 +84,35 @@ static int expose_path(const char *path, struct err *err)
     return bind_with_flags(path, target, MS_RDONLY | MS_NOSUID | MS_NODEV, err);
 }
 
-static int enter_empty_root(const char *const *paths, struct err *err)
+/* The working directory is /proc/self/fd, which the staging mount has hidden. */
+static int expose_proc_self_fd(struct err *err)
+{
+    char target[] = STAGING_PATH "/proc/self/fd";
+
+    const mode_t old_mask = umask(0);
+    const int r = create_mount_point(target, true, err);
+    (void)umask(old_mask);
+    if (r < 0)
+        return r;
+    return bind_with_flags(".", target, MS_RDONLY | MOUNT_INERT, err);
+}
+
+static int enter_empty_root(const struct confine_profile *profile, struct err *err)
 {
     if (enter_mount_namespace(err) < 0)
         return err->code;
+    if (profile->has_proc_self_fd) {
+        if (chdir("/proc/self/fd") < 0)
+            return err_errno(err, errno, "chdir /proc/self/fd");
+    }
     if (mount("none", STAGING_PATH, "tmpfs", MOUNT_INERT, "size=4k,mode=0555") < 0)
         return err_errno(err, errno, "mount an empty tmpfs");
-    for (const char *const *path = paths; path && *path; path++) {
+    for (const char *const *path = profile->paths; path && *path; path++) {
         if (expose_path(*path, err) < 0)
+            return err->code;
+    }
+    if (profile->has_proc_self_fd) {
+        if (expose_proc_self_fd(err) < 0)
             return err->code;
     }
     if (mount(NULL, STAGING_PATH, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MOUNT_INERT, NULL) < 0)
@@ -118,7 +139,7 @@ int confine_enter_root(const struct confine_profile *profile, struct err *err)
 {
     switch (profile->root) {
     case CONFINE_ROOT_EMPTY:
-        return geteuid() == 0 ? enter_empty_root(profile->paths, err) : 0;
+        return geteuid() == 0 ? enter_empty_root(profile, err) : 0;
     case CONFINE_ROOT_CWD:
         return pivot_to_cwd(err);
     case CONFINE_ROOT_CWD_CHROOT:

@@ -4,7 +4,7 @@ pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 # Names of content, shared with the unpacker, which must not see the rest.
 oarsman_component(rt_digest
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/digest
-  SOURCES digest/digest.c
+  SOURCES digest/digest.c digest/digest_name.c
   LINK base
   LINK_PRIVATE PkgConfig::GNUTLS)
 
@@ -15,15 +15,27 @@ oarsman_component(rt_image_names
   LINK base rt_contract
   LINK_PRIVATE rt_digest)
 
+# What the store exchanges with oarsman-pull and oarsman-manifest.
+oarsman_component(rt_image_wire
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/wire
+  SOURCES wire/puller_protocol.c wire/wire.c
+  LINK base)
+
+oarsman_component(rt_image_fields
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/manifest
+  SOURCES manifest/fields.c manifest/manifest_decode.c
+  LINK rt_image_names rt_image_wire rt_digest base_json)
+
 oarsman_component(rt_image
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   SOURCES images.c load.c preload.c shared_pull.c
     pull/local.c pull/pull.c pull/pull_layer.c pull/pull_layers.c pull/pull_plan.c pull/verify.c
-    registry/download.c registry/download_budget.c registry/fetch.c registry/fetch_doc.c registry/fetch_file.c
-    registry/fetch_ingest.c registry/hosts_dir.c registry/hosts_file.c registry/keyring.c registry/registry.c
-    registry/registry_auth.c registry/registry_hosts.c registry/registry_route.c registry/toml.c
-    store/layer.c store/layer_dir.c store/manifest.c store/record.c store/store.c store/store_disk.c
-    store/store_format.c
+    registry/download_budget.c registry/fetch.c registry/fetch_doc.c registry/fetch_file.c registry/fetch_ingest.c
+    registry/hosts_dir.c registry/hosts_file.c registry/keyring.c registry/puller.c registry/puller_hosts.c
+    registry/toml.c
+    manifest/fields_reader.c manifest/manifest.c partial/partial.c
+    store/layer.c store/layer_dir.c store/record.c store/store.c store/store_disk.c store/store_format.c
   LINK base rt_contract rt_image_names
-  LINK_PRIVATE rt_operation rt_bundle rt_digest rt_layer_budget rt_selinux base_io base_json base_http base_state_file)
+  LINK_PRIVATE rt_image_fields rt_operation rt_bundle rt_digest rt_layer_budget rt_selinux base_io base_json base_http
+    base_state_file)
 add_subdirectory(unpack)

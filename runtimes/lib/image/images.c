@@ -17,6 +17,7 @@
 #include "base/work.h"
 #include "bundle/rootfs.h"
 #include "image/ref.h"
+#include "partial/partial.h"
 #include "preload.h"
 
 static struct images *images_of(struct rt_images *s)
@@ -394,6 +395,13 @@ static void images_grant(struct rt_images *base, const char *id, const struct rt
         store_add(&m->store, snapshot_amendment(s, list, NULL), NULL, NULL);
 }
 
+static void images_discard_partial(struct rt_images *base)
+{
+    const struct images *m = images_of(base);
+    if (!m->read_only)
+        (void)partials_discard(m->loop, m->store.root, NULL, NULL);
+}
+
 static const struct rt_images_ops ops = {
     .name = "oarsman",
     .pull = images_pull,
@@ -402,6 +410,7 @@ static const struct rt_images_ops ops = {
     .remove = images_remove,
     .mount = images_mount,
     .grant = images_grant,
+    .discard_partial = images_discard_partial,
 };
 
 /* ---- what others build containers from ---- */
@@ -463,7 +472,7 @@ static void on_store_change(void *user)
 
 static void images_free(struct images *m)
 {
-    m->pool = http_pool_free(m->pool);
+    http_system_cas_done(&m->system_cas);
     m->budget = download_budget_free(m->budget);
     (void)arena_unref(m->arena);
     (void)strv_free(m->plain_http);
@@ -472,6 +481,8 @@ static void images_free(struct images *m)
     free(m->containerd_content_dir);
     free(m->verifier_dir);
     free(m->unpack_path);
+    free(m->puller_path);
+    free(m->user_agent);
     free(m->certs_dir);
     free(m);
 }
@@ -496,6 +507,9 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->base.ops = &ops;
     m->loop = loop;
     m->unpack_path = xstrdup(opts->unpack_path);
+    m->puller_path = helper_path(opts->unpack_path, "oarsman-pull");
+    m->user_agent = xstrdup(str_or(opts->user_agent, "oarsman/" OARSMAN_VERSION));
+    m->system_cas = (struct http_system_cas){ .fd = -1 };
     m->certs_dir = xstrdup(opts->certs_dir);
     m->plain_http = opts->plain_http ? strv_new() : NULL;
     for (size_t i = 0; opts->plain_http && i < opts->plain_http->len; i++)
@@ -522,15 +536,10 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->arena = arena_new(64 * KIB);
     m->platforms = platform_order_of(platforms, platforms_len, false, m->arena);
     m->wasm_first = platform_order_of(platforms, platforms_len, true, m->arena);
-    const struct http_pool_opts pool = {
-        .name = "images",
-        .user_agent = str_or(opts->user_agent, "oarsman/" OARSMAN_VERSION),
-        .http1_only = true,
-    };
-    m->pool = http_pool_new(loop, &pool);
     m->read_only = opts->read_only;
     m->local_modules = opts->local_modules;
-    int rc = store_open(&m->store, loop, opts->root, opts->read_only, on_store_change, m, err);
+    AUTO(free) char *reader_path = helper_path(opts->unpack_path, "oarsman-manifest");
+    int rc = store_open(&m->store, loop, opts->root, reader_path, opts->read_only, on_store_change, m, err);
     if (rc == 0 && (rc = store_format_set(&m->store, opts->layer_format, err)) < 0)
         store_close(&m->store);
     if (rc < 0) {

@@ -3,7 +3,7 @@
  * shared_pull.c and load.c. */
 #pragma once
 
-#include "base/http.h"
+#include "base/http_system_cas.h"
 #include "base/list.h"
 #include "base/rate_limit.h"
 #include "image/image.h"
@@ -16,9 +16,9 @@ struct images {
     struct rt_images base; /* first: what callers hold */
     struct loop *loop;
     struct store store;
-    struct http_pool *pool;
+    struct http_system_cas system_cas;
     bool read_only, local_modules;
-    char *unpack_path;
+    char *unpack_path, *puller_path, *user_agent;
     char *certs_dir; /* NULL: none */
     char **plain_http;
     char **hosts_dirs;

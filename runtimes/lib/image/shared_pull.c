@@ -206,11 +206,14 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
     AUTO(free) char *key = shared_pull_key_of(text, req);
     struct shared_pull *s = shared_pull_find(m, key);
     if (!s) {
-        struct registry_opts registry = {
+        const struct puller_opts puller = {
             .loop = m->loop,
-            .pool = m->pool,
+            .program = m->puller_path,
+            .user_agent = m->user_agent,
+            .system_cas = &m->system_cas,
             .ref = &ref,
             .auths = &req->auths,
+            .plain_http = strv_has(m->plain_http, ref.domain),
             .hosts_dirs = m->hosts_dirs,
             .certs_dir = m->certs_dir,
             .content_dir = m->containerd_content_dir,
@@ -218,14 +221,12 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
             .progress_timeout_ms = (int64_t)m->limits.progress_timeout_ms,
             .warn = m->warn,
         };
-        if (strv_has(m->plain_http, ref.domain))
-            registry.plain_http = true;
         AUTO(strv_free) char **tags = strv_new();
         if (!ref.digest[0])
             strv_push(&tags, text);
         const char *document = ref.digest[0] ? ref.digest : ref.tag;
         const struct pull_opts opts = {
-            .registry = registry_new(&registry),
+            .puller = puller_new(&puller),
             .document = document,
             .tags = tags,
             .name = name,

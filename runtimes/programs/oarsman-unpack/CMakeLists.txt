@@ -12,4 +12,5 @@ oarsman_program(oarsman-erofs
 oarsman_program(oarsman-unpack
   SOURCES main.c
   LINK rt_unpack rt_unpack_confine)
-add_dependencies(oarsman-unpack oarsman-erofs)
+# The image store looks for its other helpers beside this one.
+add_dependencies(oarsman-unpack oarsman-erofs oarsman-manifest oarsman-pull)

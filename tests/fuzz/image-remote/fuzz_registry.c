@@ -9,7 +9,7 @@
  *
  * Credentials and configured headers go only to the registry, its mirror and the token servers that those two name, and
  * only over TLS or to this machine. No header value has a line break. A tag is never resolved without TLS. A blob that
- * is accepted has the right content. Both fetches end.
+ * is accepted has the right size. Both fetches end.
  */
 #include <curl/curl.h>
 #include <errno.h>
@@ -19,14 +19,13 @@
 
 #include "base/str.h"
 #include "digest.h"
+#include "fetch.h"
+#include "fiber.h"
 #include "fuzz.h"
 #include "input.h"
-#include "registry/fetch.h"
 
 #define BLOB   "the content of a layer"
 #define SECRET "confidential"
-#define SERVER "server = \"https://registry.test\"\n[header]\nX-Key = \"" SECRET "\"\n"
-#define MIRROR "[host.\"https://mirror.test\"]\ncapabilities = [\"pull\"]\n"
 
 enum {
     OPTION_MIRROR = 1 << 0,
@@ -46,20 +45,19 @@ struct transfer {
     struct buf body;
 };
 
-struct exchange {
+struct exchange_state {
     unsigned options;
     struct input responses;
     struct list pending; /* struct transfer */
     char **realms;       /* those that the configured hosts have named */
     unsigned requests_after_input;
-    struct doc manifest;
-    struct fetch blob;
-    unsigned running;
-    bool blob_accepted;
+    struct registry *registry;
+    struct fiber *manifest, *blob; /* Each is NULL unless it is running. */
+    bool wants_tag;                /* The fiber of the manifest has not asked for a digest yet. */
 };
 
 static struct loop *loop;
-static struct exchange *exchange;
+static struct exchange_state *exchange;
 
 /* ---- requests ---- */
 
@@ -95,13 +93,20 @@ static bool is_named_realm(const char *url)
     return false;
 }
 
+static bool is_request_for_content(const struct http_request *request)
+{
+    return request->headers_len > 0 && str_eq(request->headers[0].name, "Accept");
+}
+
 static void check_request(const struct transfer *t, const struct http_request *request, const char *host)
 {
     const bool has_tls = strncasecmp(t->url, "https://", strlen("https://")) == 0;
     const bool is_loopback = str_eq(host, "localhost") || str_eq(host, "[::1]") || str_has_prefix(host, "127.");
 
     assert(!strpbrk(str_or(request->authorization, ""), "\r\n"));
-    if (t->call == &exchange->manifest.get.call && !exchange->manifest.wanted)
+    if (fiber_current() == exchange->manifest && strstr(t->url, "/manifests/sha"))
+        exchange->wants_tag = false;
+    if (fiber_current() == exchange->manifest && exchange->wants_tag && is_request_for_content(request))
         assert(has_tls);
     if (request_has_secret(request)) {
         assert(has_tls || is_loopback);
@@ -238,7 +243,7 @@ static int transfer_receive(struct transfer *t, struct input response)
     if (!t->call->on_data)
         buf_add(&t->body, response.data, response.len);
     else if (response.len > 0)
-        (void)t->call->on_data(t->call, response.data, response.len);
+        (void)t->call->on_data(t->call, response.data, response.len); /* The window has space for it. */
     return strchr(status_line, '!') ? -ECONNRESET : 0;
 }
 
@@ -270,34 +275,73 @@ void __wrap_loop_timer_start(struct loop_timer *t, int64_t delay_ms)
     __real_loop_timer_start(t, 0);
 }
 
-int __wrap_hosts_load(const struct hosts_query *query, struct arena *arena, struct hosts *ret, struct err *err);
-int __wrap_hosts_load(const struct hosts_query *query, struct arena *arena, struct hosts *ret, struct err *err)
+static void ignore_warning(const char *message)
 {
-    const char *text = exchange->options & OPTION_MIRROR ? SERVER MIRROR : SERVER;
-    const int r = hosts_parse("/hosts", text, strlen(text), query->domain, arena, ret, err);
-
-    assert(r == 0);
-    return r;
+    (void)message;
 }
 
-static void on_manifest(struct doc *d, const struct err *err)
+static int load_no_cas(void)
 {
-    assert(err ? err->code < 0 && err->msg[0] : digest_check(d->digest, NULL) == 0);
-    exchange->running--;
+    return 0;
 }
 
-static void on_blob(struct fetch *f, const struct err *err)
+/* Returns the number of bytes that the call has handed over, or its error. */
+static ssize_t run_call(const struct puller_command *call)
 {
-    (void)f;
-    assert(!err || (err->code < 0 && err->msg[0]));
-    exchange->blob_accepted = !err;
-    exchange->running--;
+    struct puller_report result = { .type = PULLER_RESULT };
+    struct err err = ERR_INIT;
+    char content[2 * BODY_MAX_BYTES];
+    int pipe_fds[2];
+
+    if (pipe2(pipe_fds, O_NONBLOCK | O_CLOEXEC) < 0)
+        abort();
+    AUTO(close) int read_fd = pipe_fds[0];
+    AUTO(close) int write_fd = pipe_fds[1];
+
+    const int r = call->type == PULLER_GET_BLOB ? fetch_blob(exchange->registry, call, write_fd, &result, &err)
+                                                : fetch_document(exchange->registry, call, write_fd, &result, &err);
+    assert(r == 0 || (r < 0 && r == err.code && err.msg[0]));
+    assert(!result.digest[0] || digest_check(result.digest, NULL) == 0);
+    if (r < 0)
+        return r;
+    const ssize_t n = read(read_fd, content, sizeof(content));
+    return n < 0 ? 0 : n;
+}
+
+static void run_manifest(void *user)
+{
+    const struct puller_command call = {
+        .type = exchange->options & OPTION_DIGEST_ONLY ? PULLER_GET_DIGEST : PULLER_GET_DOCUMENT,
+        .path = "manifests/latest",
+        .max_bytes = BODY_MAX_BYTES,
+    };
+
+    (void)user;
+    exchange->wants_tag = true;
+    (void)run_call(&call);
+}
+
+static void run_blob(void *user)
+{
+    struct puller_command call = { .type = PULLER_GET_BLOB, .size_bytes = strlen(BLOB) };
+    char digest[DIGEST_TEXT_MAX];
+
+    (void)user;
+    digest_of(NULL, BLOB, strlen(BLOB), digest);
+    (void)snprintf(call.path, sizeof(call.path), "blobs/%s", digest);
+    const ssize_t n = run_call(&call);
+    assert(n < 0 || n == call.size_bytes);
 }
 
 static void run_until_done(void)
 {
-    while (exchange->running > 0) {
-        (void)loop_once(loop, list_empty(&exchange->pending) ? 1 : 0);
+    while (exchange->manifest || exchange->blob) {
+        (void)loop_once(loop, 0);
+        if (exchange->manifest && fiber_is_done(exchange->manifest))
+            exchange->manifest = fiber_free(exchange->manifest);
+        if (exchange->blob && fiber_is_done(exchange->blob))
+            exchange->blob = fiber_free(exchange->blob);
+
         struct transfer *t = list_first(&exchange->pending, struct transfer, node);
         if (!t)
             continue;
@@ -308,68 +352,49 @@ static void run_until_done(void)
     }
 }
 
-static void start_manifest(struct registry *registry)
+static struct puller_config config_for(unsigned options)
 {
-    const struct doc_opts opts = { .loop = loop,
-                                   .registry = registry,
-                                   .source = "manifests/latest",
-                                   .accept = "*/*",
-                                   .digest_only = exchange->options & OPTION_DIGEST_ONLY,
-                                   .max_bytes = BODY_MAX_BYTES };
-    const int r = doc_start(&exchange->manifest, &opts, on_manifest, NULL);
+    static const struct puller_credential credentials[] = { { .username = "user", .password = SECRET },
+                                                            { .identity_token = SECRET } };
+    static const struct puller_header header = { "X-Key", SECRET };
+    static const int64_t numbers[] = { 1, 2, 0 };
+    static const struct puller_host hosts[] = {
+        { .name = "mirror.test",
+          .host = "mirror.test",
+          .path = "/v2",
+          .repository = "app",
+          .is_mirror = true,
+          .can_pull = true,
+          .credentials = numbers,
+          .credentials_len = 3 },
+        { .name = "registry.test",
+          .host = "registry.test",
+          .path = "/v2",
+          .repository = "app",
+          .can_pull = true,
+          .can_resolve = true,
+          .headers = &header,
+          .headers_len = 1,
+          .credentials = numbers,
+          .credentials_len = 2 },
+    };
+    const size_t first_host = options & OPTION_MIRROR ? 0 : 1;
 
-    assert(r == 0);
-    exchange->running++;
-}
-
-static void fetch_blob(struct registry *registry)
-{
-    char digest[sizeof(exchange->manifest.digest)];
-    char content[2 * sizeof(BLOB)] = "";
-    struct err err = ERR_INIT;
-    int pipe_fds[2];
-
-    if (pipe2(pipe_fds, O_NONBLOCK | O_CLOEXEC) < 0)
-        abort();
-    digest_of(NULL, BLOB, strlen(BLOB), digest);
-    AUTO(free) char *source = xasprintf("blobs/%s", digest);
-    const struct fetch_opts opts = { .loop = loop,
-                                     .registry = registry,
-                                     .source = source,
-                                     .sink_fd = pipe_fds[1],
-                                     .digest = digest,
-                                     .size_bytes = strlen(BLOB) };
-    const int r = fetch_start(&exchange->blob, &opts, NULL, on_blob, &err);
-    assert(r == 0);
-    exchange->running++;
-    run_until_done();
-
-    (void)!read(pipe_fds[0], content, sizeof(content) - 1);
-    assert(!exchange->blob_accepted || str_eq(content, BLOB));
-    fetch_cancel(&exchange->blob);
-    (void)close(pipe_fds[0]);
-}
-
-static struct registry *create_registry(void)
-{
-    static const struct rt_auth credentials[] = { { .username = "user", .password = SECRET },
-                                                  { .identity_token = SECRET } };
-    const struct rt_auths auths = { .items = credentials, .len = ARRAY_LEN(credentials) };
-    struct rt_image_ref ref;
-    const int r = rt_image_ref_parse("registry.test/app:latest", &ref, NULL);
-
-    assert(r == 0);
-    return registry_new(&(struct registry_opts){
-        .loop = loop,
-        .ref = &ref,
-        .auths = &auths,
-        .progress_timeout_ms = exchange->options & OPTION_SHORT_TIMEOUT ? 1 : 0,
-    });
+    return (struct puller_config){
+        .image = "registry.test/app:latest",
+        .domain = "registry.test",
+        .progress_timeout_ms = options & OPTION_SHORT_TIMEOUT ? 1 : LIMIT_IMAGE_PROGRESS_TIMEOUT_MS,
+        .credentials = credentials,
+        .credentials_len = ARRAY_LEN(credentials),
+        .hosts = &hosts[first_host],
+        .hosts_len = ARRAY_LEN(hosts) - first_host,
+    };
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    struct exchange state = { .responses = { (const char *)data, len }, .realms = strv_new() };
+    static const struct store_services store = { .warn = ignore_warning, .load_system_cas = load_no_cas };
+    struct exchange_state state = { .responses = { (const char *)data, len }, .realms = strv_new() };
     struct transfer *t;
 
     if (!loop && loop_new(&loop, NULL) < 0)
@@ -377,21 +402,21 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     exchange = &state;
     state.options = input_take_byte(&state.responses);
     list_init(&state.pending);
-    struct registry *registry = create_registry();
+    const struct puller_config config = config_for(state.options);
+    state.registry = registry_new(loop, NULL, &config, &store);
 
-    start_manifest(registry);
+    state.manifest = fiber_start(loop, run_manifest, NULL);
     if (!(state.options & OPTION_CONCURRENT))
         run_until_done();
-    fetch_blob(registry);
-    doc_done(&state.manifest);
-    if (registry_may_retry(registry)) {
-        registry_prepare_retry(registry);
-        start_manifest(registry);
+    state.blob = fiber_start(loop, run_blob, NULL);
+    run_until_done();
+    if (registry_may_retry(state.registry)) {
+        registry_prepare_retry(state.registry);
+        state.manifest = fiber_start(loop, run_manifest, NULL);
         run_until_done();
-        doc_done(&state.manifest);
     }
 
-    registry_free(registry);
+    registry_free(state.registry);
     list_each(t, &state.pending, struct transfer, node) {
         assert(!t->call);
         transfer_free(t);

@@ -14,9 +14,10 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "challenge.h"
 #include "image/keyring.h"
-#include "registry/registry.h"
-#include "store/manifest.h"
+#include "manifest/manifest.h"
+#include "status.h"
 #include "store/record.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -97,7 +98,7 @@ static void answer(const char *text, size_t len)
     challenge_parse(header, &c);
     must(c.kind != CHALLENGE_BEARER || c.realm[0]);
     buf_add(&body, text, len);
-    registry_message(&body, said, sizeof(said));
+    status_server_message(&body, said, sizeof(said));
     buf_done(&body);
 }
 

@@ -21,7 +21,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "store/manifest.h"
+#include "manifest/manifest.h"
 #include "store/record.h"
 #include "wasm/artifact.h"
 

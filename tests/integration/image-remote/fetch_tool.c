@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 
+#include "base/http_system_cas.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/worker.h"
@@ -18,8 +19,9 @@
 #include "registry/download_budget.h"
 #include "registry/fetch.h"
 
-static struct registry_opts options;
-static struct registry *registry;
+static struct http_system_cas system_cas = { .fd = -1 };
+static struct puller_opts options = { .program = PULLER_PATH, .system_cas = &system_cas };
+static struct puller *puller;
 static size_t pending;
 static int status;
 
@@ -48,7 +50,7 @@ static void finish_one(const struct err *err)
 
 static void on_manifest(struct doc *d, const struct err *err)
 {
-    const struct rt_auth *accepted = registry_accepted_auth(registry);
+    const struct rt_auth *accepted = puller_accepted_auth(puller);
     if (!err)
         (void)printf("manifest %s\naccepted %s\n", d->digest, accepted ? accepted->username : "anonymous");
     finish_one(err);
@@ -58,9 +60,9 @@ static void fetch_manifest(const struct rt_image_ref *ref)
 {
     AUTO(free) char *source = xasprintf("manifests/%s", str_or(ref->digest, ref->tag));
     const struct doc_opts opts = {
-        .registry = registry,
+        .loop = options.loop,
+        .puller = puller,
         .source = source,
-        .accept = "application/vnd.oci.image.manifest.v1+json",
         .digest = str_or(ref->digest, NULL),
         .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
     };
@@ -89,7 +91,7 @@ static void fetch_blobs(char **args, size_t count, size_t first_source)
         AUTO(free) char *source = xasprintf("blobs/%s", args[0]);
         const struct fetch_opts opts = {
             .loop = options.loop,
-            .registry = registry,
+            .puller = puller,
             .source = source,
             .sink_fd = (int)number(args[2]),
             .first_source = first_source,
@@ -129,21 +131,20 @@ int main(int argc, char **argv)
     if (!arg[0] || rt_image_ref_parse(arg[0], &ref, NULL) < 0 || loop_new(&options.loop, NULL) < 0)
         return 2;
     const struct rt_auths auths = rt_keyring_find(keyring, arg[0]);
-    options.pool = http_pool_new(options.loop, &(struct http_pool_opts){ .name = "images", .http1_only = true });
     options.budget = download_budget_new(memory_bytes);
     options.ref = &ref;
     options.auths = &auths;
     options.hosts_dirs = hosts_dirs;
     options.warn = print_warning;
-    registry = registry_new(&options);
+    puller = puller_new(&options);
     if (arg[1])
         fetch_blobs(arg + 1, (size_t)(argv + argc - arg - 1) / 3, first_source);
     else
         fetch_manifest(&ref);
-    (void)registry_free(registry);
+    (void)puller_free(puller);
     worker_drain(options.loop);
     (void)download_budget_free(options.budget);
-    (void)http_pool_free(options.pool);
+    http_system_cas_done(&system_cas);
     (void)loop_free(options.loop);
     return status;
 }

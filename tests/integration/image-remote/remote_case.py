@@ -16,6 +16,11 @@ from mkimage import Blobs, Image, Layer
 MIB = 1 << 20
 
 
+def children(pid):
+    """Returns the processes that the main thread of a process has started."""
+    return [int(child) for child in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+
+
 class Reader:
     """The read end of a blob's pipe, which counts the bytes."""
 
@@ -110,9 +115,10 @@ class Case(test_images.Case):
         return process, list(self.readers.values())
 
     def fetch_is_busy(self):
-        """Returns whether a thread of the last fetch is running or waiting for a processor."""
+        """Returns whether a thread of the last fetch or its puller is running or waiting for a processor."""
         with contextlib.suppress(OSError):
-            threads = pathlib.Path(f"/proc/{self.fetching.pid}/task").glob("*/stat") if self.fetching else ()
+            pids = [self.fetching.pid, *children(self.fetching.pid)] if self.fetching else []
+            threads = [stat for pid in pids for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat")]
             return any(") R " in stat.read_text() for stat in threads)
         return False
 

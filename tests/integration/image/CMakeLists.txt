@@ -10,7 +10,7 @@ get_target_property(image_sources rt_image SOURCES)
 list(TRANSFORM image_sources PREPEND ${image_dir}/)
 oarsman_program(image_tool_crash
   SOURCES image_tool.c ${image_sources} ${CMAKE_CURRENT_SOURCE_DIR}/../../../base/src/effect.c
-  LINK rt_image_names rt_operation rt_bundle rt_digest rt_layer_budget rt_selinux base_io base_json base_http
+  LINK rt_image_fields rt_operation rt_bundle rt_digest rt_layer_budget rt_selinux base_io base_json base_http
     base_state_file)
 target_include_directories(image_tool_crash PRIVATE ${image_dir} ${image_dir}/include)
 target_compile_definitions(image_tool_crash PRIVATE OARSMAN_CRASH_POINTS)

@@ -1322,6 +1322,20 @@ class Killed(Case):
             self.assert_clean(layers=3)
         self.crash_everywhere(lambda: None, ("pull", registry.image), check)
 
+    def test_pulling_a_layer_that_is_kept_for_resuming(self):
+        layers = [Layer("none").file("large", os.urandom(1 << 20))]
+        registry = self.faulty(Image(layers))
+
+        def check(answer):
+            if self.good("ls").images():
+                self.assertEqual([self.left("partial"), len(self.left("fields"))], [[], 2])
+            else:
+                self.assertEqual(self.left("fields"), [])
+            self.good("pull", registry.image)
+            self.assert_tree(registry.image, layers)
+            self.assertEqual(self.left("partial"), [])
+        self.crash_everywhere(lambda: None, ("pull", registry.image), check)
+
     def test_pulling_beside_one_who_stays(self):
         registry = self.faulty(images.built("layers"))
         running = []

@@ -69,6 +69,8 @@ class Inventory:
             for directory, directories, files in os.walk(top):
                 if directory.endswith("/images/ingest"):
                     continue  # Each process has a directory with a random name. The next start removes stale ones.
+                if directory.endswith("/images/fields"):
+                    continue  # This cache is optional: after a failed write, the next start fills it.
                 if directory == str(top) and "snapshots" in directories:
                     directories.remove("snapshots")  # Timers write these files, and their names are fixed.
                 if re.search("/images/layers/[^/]+$", directory) and "fs" in directories:

@@ -7,12 +7,10 @@
  */
 #include "digest.h"
 
-#include <errno.h>
 #include <gnutls/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/err.h"
 #include "base/mem.h"
 #include "base/str.h"
 
@@ -36,26 +34,6 @@ static const struct algorithm *algorithm_of(const char *text)
         if (str_has_prefix(text, algorithms[i].prefix))
             return &algorithms[i];
     return NULL;
-}
-
-int digest_check(const char *text, struct err *err)
-{
-    if (!text || !strchr(text, ':'))
-        return err_set(err, -EINVAL, "'%.80s' is not a digest", text ? text : "");
-    const struct algorithm *a = algorithm_of(text);
-    if (!a)
-        return err_set(err, -EOPNOTSUPP, "digest algorithm of '%.80s' is not supported", text);
-    const char *hex = text + strlen(a->prefix);
-    if (strlen(hex) != a->hex_len || strspn(hex, "0123456789abcdef") != a->hex_len)
-        return err_set(err, -EINVAL, "'%.150s' is not a digest: %zu lower-case hexadecimal digits are expected", text,
-                       a->hex_len);
-    return 0;
-}
-
-const char *digest_hex(const char *digest)
-{
-    const char *colon = strchr(digest, ':');
-    return colon ? colon + 1 : digest;
 }
 
 /* This needs a lack of memory or an unusable GnuTLS, such as one whose FIPS self-test has failed. */

@@ -200,3 +200,15 @@ const char *rt_image_ref_local(const char *text)
             return NULL;
     return path;
 }
+
+bool rt_image_host_is_loopback(const char *host)
+{
+    static const char *const names[] = { "localhost", "[::1]" };
+    const size_t len = host[0] == '[' ? strcspn(host, "]") + 1 : strcspn(host, ":");
+
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        if (strlen(names[i]) == len && strncmp(host, names[i], len) == 0)
+            return true;
+    }
+    return str_has_prefix(host, "127.") && strspn(host, "0123456789.") == len;
+}

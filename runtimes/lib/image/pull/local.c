@@ -20,7 +20,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "store/manifest.h"
+#include "manifest/manifest.h"
 #include "unpack/budget.h"
 
 #define CHUNK_BYTES (64 * KIB)

@@ -22,6 +22,7 @@
 #include "base/work.h"
 #include "image/access.h"
 #include "local.h"
+#include "partial/partial.h"
 #include "verify.h"
 
 void pull_advance(struct pull *p)
@@ -83,6 +84,7 @@ static void pull_free_attempt(struct pull *p)
     /* What has come for a pull that failed is worth something to the next attempt, unless the disk is full. */
     bool keep = p->err.code && p->err.code != -ENOSPC && p->err.code != -EDQUOT;
     stop_reading(p);
+    works_forget(&p->discarding);
     pull_layers_free(p); /* It can run the loop, whose callbacks may call pull_advance(). */
     loop_defer_stop(&p->defer);
     for (char **path = p->held; *path; path++)
@@ -96,16 +98,22 @@ static void pull_free_attempt(struct pull *p)
     free(p->blobs);
     (void)snapshot_unref(p->same);
     (void)snapshot_unref(p->result);
-    for (size_t i = 0; i < p->indexes_len; i++)
+    for (size_t i = 0; i < p->indexes_len; i++) {
         buf_done(&p->indexes[i].data);
+        buf_done(&p->indexes[i].fields);
+    }
     buf_done(&p->manifest_data);
+    buf_done(&p->manifest_fields);
     buf_done(&p->config_data);
+    buf_done(&p->config_fields);
+    (void)arena_unref(p->manifest_arena);
+    (void)arena_unref(p->config_arena);
 }
 
 static void pull_free(struct pull *p)
 {
     pull_free_attempt(p);
-    (void)registry_free(p->opts.registry);
+    (void)puller_free(p->opts.puller);
     (void)arena_unref(p->arena);
     (void)strv_free(p->tags);
     free(p);
@@ -167,9 +175,9 @@ static struct snapshot *make_result(struct pull *p)
  * then counts for the credential that it would have used. */
 static char **earned_grants(const struct pull *p)
 {
-    if (!p->opts.for_pod || !p->opts.registry)
+    if (!p->opts.for_pod || !p->opts.puller)
         return strv_new();
-    const struct rt_auth *accepted = registry_accepted_auth(p->opts.registry);
+    const struct rt_auth *accepted = puller_accepted_auth(p->opts.puller);
     return rt_access_grants_of_pull(p->opts.name, accepted ? accepted : p->opts.first_auth);
 }
 
@@ -210,7 +218,8 @@ static int hold_written(struct pull *p, char *path /* taken */, struct err *err)
     return 0;
 }
 
-static int write_document(struct pull *p, const char *digest, const struct buf *data, struct err *err)
+static int write_document(struct pull *p, const char *digest, const struct buf *data, enum fields_kind kind,
+                          const struct buf *fields, struct err *err)
 {
     AUTO(free) char *path = blob_file_path(p->opts.store->root, digest);
     AUTO(buf_done) struct buf there = BUF_INIT(LIMIT_IMAGE_CONFIG_BYTES);
@@ -218,7 +227,11 @@ static int write_document(struct pull *p, const char *digest, const struct buf *
     int rc = 0;
     if (file_read(AT_FDCWD, path, &there, NULL) < 0 || !digest_matches(digest, buf_str(&there), there.len))
         rc = file_write_atomic(AT_FDCWD, path, buf_str(data), data->len, 0600, 0, err);
-    return rc < 0 ? rc : hold_written(p, TAKE_PTR(path), err);
+    if (rc < 0)
+        return rc;
+    if (fields->len > 0)
+        fields_save(p->opts.store->root, kind, digest, fields);
+    return hold_written(p, TAKE_PTR(path), err);
 }
 
 /* In the turn, so that no blob goes before it is held. */
@@ -227,12 +240,13 @@ static int write_blobs(struct pull *p, struct err *err)
     AUTO(close) int turn_fd = -1;
     int rc = store_take_turn(p->opts.store->root_fd, &turn_fd, err);
     for (size_t i = 0; rc == 0 && i < p->indexes_len; i++)
-        rc = write_document(p, p->indexes[i].digest, &p->indexes[i].data, err);
+        rc = write_document(p, p->indexes[i].digest, &p->indexes[i].data, FIELDS_OF_MANIFEST, &p->indexes[i].fields,
+                            err);
     if (rc < 0 || p->same)
         return rc;
-    rc = write_document(p, p->config_digest, &p->config_data, err);
+    rc = write_document(p, p->config_digest, &p->config_data, FIELDS_OF_CONFIG, &p->config_fields, err);
     if (rc == 0 && p->manifest_digest[0])
-        rc = write_document(p, p->manifest_digest, &p->manifest_data, err);
+        rc = write_document(p, p->manifest_digest, &p->manifest_data, FIELDS_OF_MANIFEST, &p->manifest_fields, err);
     for (size_t i = 0; rc == 0 && i < p->layers_len; i++) {
         const struct pull_layer *l = &p->layers[i];
         if (l->chain || !l->blob_path)
@@ -262,6 +276,21 @@ static void commit(struct pull *p)
 
 /* ---- the one place that decides what is next ---- */
 
+static bool pull_has_full_disk(const struct pull *p)
+{
+    return p->err.code == -ENOSPC || p->err.code == -EDQUOT;
+}
+
+/* The downloads stay until here, because a process that starts removes the finished layers of unfinished images. */
+static void pull_remove_partials(const struct pull *p)
+{
+    for (size_t i = 0; i < p->layers_len; i++) {
+        AUTO(free) char *path = pull_partial_path(p, &p->layers[i].record);
+        if (path)
+            partial_remove(p->opts.store->loop, path);
+    }
+}
+
 static void pull_end(struct pull *p)
 {
     pull_done_fn on_done = p->on_done;
@@ -276,6 +305,7 @@ static void pull_end(struct pull *p)
     } else { /* with all its names, those of earlier pulls too */
         struct snapshot *stored = image_set_find(&s->images, p->result->record.id);
         image = snapshot_ref(stored ? stored : p->result);
+        pull_remove_partials(p);
     }
     pull_free(p);
     if (err.code == -ENOSPC || err.code == -EDQUOT)
@@ -289,11 +319,17 @@ static void pull_reconcile(struct loop_defer *d);
 /* As with the kubelet, the next credential gets a new attempt, whatever has failed. Finished layers are reused. */
 static bool pull_retry(struct pull *p)
 {
-    const bool local = p->cancelled || p->err.code == -ENOSPC || p->err.code == -EDQUOT;
-    if (local || !p->opts.registry || !registry_may_retry(p->opts.registry))
+    const bool has_new_space = p->partials == PARTIALS_DISCARDED;
+    if (p->cancelled || !p->opts.puller)
+        return false;
+    if (!has_new_space && (pull_has_full_disk(p) || !puller_may_retry(p->opts.puller)))
         return false;
     pull_free_attempt(p);
-    registry_prepare_retry(p->opts.registry);
+    if (!has_new_space) {
+        puller_prepare_retry(p->opts.puller);
+        if (!p->first_err.code)
+            p->first_err = p->err;
+    }
     *p = (struct pull){
         .opts = p->opts,
         .tags = p->tags,
@@ -303,15 +339,38 @@ static bool pull_retry(struct pull *p)
         .first_auth = p->first_auth,
         .arena = p->arena,
         .held = strv_new(),
-        .first_err = p->first_err.code ? p->first_err : p->err,
+        .first_err = p->first_err,
+        .partials = has_new_space ? PARTIALS_UNUSED : p->partials,
         .cancelled = p->cancelled,
     };
+    list_init(&p->discarding);
     loop_defer_init(&p->defer, p->opts.store->loop, "image pull", pull_reconcile);
     if (p->cancelled) /* pull_free_attempt() can run the loop. */
         pull_cancel(p);
     else
         pull_start(p);
     return true;
+}
+
+static void on_partials_discarded(void *user, const struct err *none_found)
+{
+    struct pull *p = user;
+    p->partials = none_found ? PARTIALS_UNUSED : PARTIALS_DISCARDED;
+    pull_advance(p);
+}
+
+/* All layers have stopped. */
+static void pull_handle_failure(struct pull *p)
+{
+    const struct store *s = p->opts.store;
+    if (pull_has_full_disk(p) && p->opts.puller && p->partials == PARTIALS_USED) {
+        p->partials = PARTIALS_DISCARDING;
+        list_push_back(&p->discarding, &partials_discard(s->loop, s->root, on_partials_discarded, p)->node);
+    }
+    if (p->partials == PARTIALS_DISCARDING)
+        return;
+    if (!pull_retry(p))
+        pull_end(p);
 }
 
 static void pull_reconcile(struct loop_defer *d)
@@ -321,8 +380,8 @@ static void pull_reconcile(struct loop_defer *d)
         return; /* comes again, or is of no use any more */
     if (p->err.code) {
         stop_reading(p);
-        if (pull_layers_stop(p) && !pull_retry(p))
-            pull_end(p);
+        if (pull_layers_stop(p))
+            pull_handle_failure(p);
     } else if (p->ended) {
         pull_end(p);
     } else if (p->layers && pull_layers_advance(p)) {
@@ -350,16 +409,22 @@ static int check_content(const struct pull *p, struct err *err)
     return rc;
 }
 
-/* An image or an artifact? Where the type leaves it open, what lists layers is an image's configuration. */
-static void use_config(struct pull *p, struct buf *data, const char *digest)
+static enum manifest_kind pull_config_kind(const struct pull *p)
 {
-    enum manifest_kind says = p->opts.parts ? MANIFEST_IMAGE : manifest_config_kind(p->manifest.config);
-    struct err err = ERR_INIT;
-    int rc = 0;
-    (void)snprintf(p->config_digest, sizeof(p->config_digest), "%s", digest);
-    p->config_data = TAKE(*data, (struct buf)BUF_INIT(0));
-    if (says != MANIFEST_ARTIFACT)
-        rc = manifest_decode_spec(buf_str(&p->config_data), p->config_data.len, p->arena, &p->spec, &err);
+    return p->opts.parts ? MANIFEST_IMAGE : manifest_config_kind(p->manifest.config);
+}
+
+/* An image or an artifact? Where the type leaves it open, what lists layers is an image's configuration. */
+static void use_config(struct pull *p, struct doc *d)
+{
+    const enum manifest_kind says = pull_config_kind(p);
+    struct err err = d->invalid;
+    int rc = err.code;
+    (void)snprintf(p->config_digest, sizeof(p->config_digest), "%s", d->digest);
+    p->config_data = TAKE(d->data, (struct buf)BUF_INIT(0));
+    p->config_fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
+    p->config_arena = TAKE_PTR(d->arena);
+    p->spec = d->fields.spec;
     p->is_image = rc == 0 && (says == MANIFEST_IMAGE || p->spec.rootfs.diff_ids.len > 0);
     if (rc == 0 || says != MANIFEST_IMAGE) {
         err_clear(&err);
@@ -383,7 +448,7 @@ static void on_config(struct doc *d, const struct err *failed)
     else if (failed)
         pull_fail_in(p, failed, "failed to copy: image configuration");
     else
-        use_config(p, &d->data, d->digest);
+        use_config(p, d);
 }
 
 static void start_doc(struct pull *p, const struct doc_opts *opts, doc_done_fn fn)
@@ -393,18 +458,27 @@ static void start_doc(struct pull *p, const struct doc_opts *opts, doc_done_fn f
         pull_fail(p, &err);
 }
 
-static void pull_want(struct pull *p, const char *source, const char *digest, size_t max_bytes, doc_done_fn fn)
+/* Returns the options that all documents of this pull share. */
+static struct doc_opts pull_doc_opts(const struct pull *p, const char *source, const char *digest)
 {
-    const struct doc_opts opts = {
+    return (struct doc_opts){
         .loop = p->opts.store->loop,
-        .registry = p->opts.registry,
+        .puller = p->opts.puller,
         .dir_fd = p->opts.dir_fd,
         .source = source,
-        .accept = manifest_accept,
         .digest = digest,
-        .max_bytes = max_bytes,
+        .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
+        .reader = { .root = p->opts.store->root, .program = p->opts.store->reader_path },
+        .kind = FIELDS_OF_MANIFEST,
     };
-    start_doc(p, &opts, fn);
+}
+
+static void want_config(struct pull *p, const char *source, const char *digest)
+{
+    struct doc_opts opts = pull_doc_opts(p, source, digest);
+    opts.max_bytes = p->opts.limits->config_bytes;
+    opts.kind = pull_config_kind(p) == MANIFEST_ARTIFACT ? FIELDS_NONE : FIELDS_OF_CONFIG;
+    start_doc(p, &opts, on_config);
 }
 
 static bool pull_hold(struct pull *p, const char *path)
@@ -430,13 +504,16 @@ static bool hold_image(struct pull *p, const struct image_record *r)
     return all;
 }
 
-static void use_manifest(struct pull *p, const struct image_document *manifest, struct buf *data, const char *digest)
+static void use_manifest(struct pull *p, struct doc *d)
 {
+    const struct image_document *manifest = &p->manifest;
     const struct image_set *set = &p->opts.store->images;
-    const char *config = manifest->config->digest;
-    p->manifest = *manifest;
-    (void)snprintf(p->manifest_digest, sizeof(p->manifest_digest), "%s", digest);
-    p->manifest_data = TAKE(*data, (struct buf)BUF_INIT(0));
+    const char *config = d->fields.manifest.config->digest;
+    p->manifest = d->fields.manifest;
+    (void)snprintf(p->manifest_digest, sizeof(p->manifest_digest), "%s", d->digest);
+    p->manifest_data = TAKE(d->data, (struct buf)BUF_INIT(0));
+    p->manifest_fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
+    p->manifest_arena = TAKE_PTR(d->arena);
     for (size_t i = 0; i < set->len; i++) {
         const struct image_record *r = &set->items[i]->record;
         if (str_eq(r->manifest_digest, p->manifest_digest) && hold_image(p, r)) {
@@ -449,12 +526,13 @@ static void use_manifest(struct pull *p, const struct image_document *manifest, 
     if (manifest_check_limits(manifest, p->opts.limits, &err) < 0) {
         pull_fail(p, &err);
     } else if (p->opts.file) {
-        struct buf empty = BUF_TEXT;
-        buf_puts(&empty, MANIFEST_EMPTY_CONFIG);
-        use_config(p, &empty, config);
+        struct doc empty = { .data = BUF_TEXT };
+        buf_puts(&empty.data, MANIFEST_EMPTY_CONFIG);
+        (void)snprintf(empty.digest, sizeof(empty.digest), "%s", config);
+        use_config(p, &empty);
     } else {
         AUTO(free) char *source = pull_blob_source(p, config);
-        pull_want(p, source, config, p->opts.limits->config_bytes, on_config);
+        want_config(p, source, config);
     }
 }
 
@@ -464,12 +542,25 @@ static int pull_read_file(void *request, struct err *err)
     return local_read(r->path, r->copy, r->min_free_bytes, &r->manifest, err);
 }
 
+/* This process has written the manifest, so it needs no confined reader. */
+static void use_own_manifest(struct pull *p, struct buf *data)
+{
+    struct doc d = { .encoded_fields = BUF_TEXT };
+    struct err err = ERR_INIT;
+    if (manifest_decode(data->data, data->len, p->arena, &d.fields.manifest, &err) < 0) {
+        pull_fail(p, &err);
+        return;
+    }
+    digest_of(NULL, data->data, data->len, d.digest);
+    d.data = TAKE(*data, (struct buf)BUF_INIT(0));
+    fields_encode(FIELDS_OF_MANIFEST, &d.fields, &d.encoded_fields);
+    use_manifest(p, &d);
+}
+
 static void on_file_read(void *user, const struct err *failed)
 {
     struct file_reading *r = user;
     struct pull *p = r->pull;
-    struct image_document manifest;
-    struct err err = ERR_INIT;
     if (p)
         p->reading = NULL;
     if (!p || failed)
@@ -477,13 +568,8 @@ static void on_file_read(void *user, const struct err *failed)
     if (p && failed) {
         pull_fail(p, failed);
     } else if (p) {
-        char digest[DIGEST_TEXT_MAX];
         p->copy = xstrdup(r->copy);
-        digest_of(NULL, r->manifest.data, r->manifest.len, digest);
-        if (manifest_decode(r->manifest.data, r->manifest.len, p->arena, &manifest, &err) < 0)
-            pull_fail(p, &err);
-        else
-            use_manifest(p, &manifest, &r->manifest, digest);
+        use_own_manifest(p, &r->manifest);
     }
     buf_done(&r->manifest);
 }
@@ -519,32 +605,36 @@ static void start_verification(struct pull *p, const struct image_document *doc)
 
 static int use_document(struct pull *p, struct doc *d, struct err *err)
 {
-    struct image_document doc;
+    const struct image_document *doc = &d->fields.manifest;
     const struct image_descriptor *chosen;
-    int rc = manifest_decode(d->data.data ? d->data.data : "", d->data.len, p->arena, &doc, err);
-    if (rc < 0)
-        return rc;
+    if (d->invalid.code) {
+        err_copy(err, &d->invalid);
+        return err->code;
+    }
     if (!p->top_digest[0]) {
         (void)snprintf(p->top_digest, sizeof(p->top_digest), "%s", d->digest);
         if (p->opts.verifier_dir) {
-            start_verification(p, &doc);
+            start_verification(p, doc);
             return 0;
         }
     }
-    if (manifest_is_index(&doc)) {
+    if (manifest_is_index(doc)) {
         if (++p->depth > LIMIT_IMAGE_INDEX_DEPTH)
             return err_set(err, -ELOOP, "image indexes are nested too deeply");
-        if (p->opts.registry) {
+        if (p->opts.puller) {
             struct pull_index *index = &p->indexes[p->indexes_len++];
             (void)snprintf(index->digest, sizeof(index->digest), "%s", d->digest);
             index->data = TAKE(d->data, (struct buf)BUF_INIT(0));
+            index->fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
         }
-        rc = manifest_choose(&doc, p->opts.platforms.items, p->opts.platforms.len, &chosen, err);
-        if (rc == 0)
-            want_document(p, chosen->digest);
-        return rc;
+        const int rc = manifest_choose(doc, p->opts.platforms.items, p->opts.platforms.len, &chosen, err);
+        if (rc < 0)
+            return rc;
+        AUTO(free) char *digest = xstrdup(chosen->digest); /* The next document replaces this one. */
+        want_document(p, digest);
+        return 0;
     }
-    use_manifest(p, &doc, &d->data, d->digest);
+    use_manifest(p, d);
     return 0;
 }
 
@@ -565,8 +655,9 @@ static void on_document(struct doc *d, const struct err *failed)
 static void get_document(struct pull *p, const char *document)
 {
     const char *digest = strchr(document, ':') ? document : NULL;
-    AUTO(free) char *source = p->opts.registry ? xasprintf("manifests/%s", document) : pull_blob_source(p, document);
-    pull_want(p, source, digest, LIMIT_IMAGE_MANIFEST_BYTES, on_document);
+    AUTO(free) char *source = p->opts.puller ? xasprintf("manifests/%s", document) : pull_blob_source(p, document);
+    const struct doc_opts opts = pull_doc_opts(p, source, digest);
+    start_doc(p, &opts, on_document);
 }
 
 static bool pull_has_digest(const struct pull *p, const char *digest)
@@ -591,13 +682,9 @@ static void want_document(struct pull *p, const char *document)
         return;
     }
     AUTO(free) char *path = xasprintf("blobs/%.6s/%s", document, digest_hex(document));
-    const struct doc_opts opts = {
-        .loop = p->opts.store->loop,
-        .dir_fd = p->opts.store->root_fd,
-        .source = path,
-        .digest = document,
-        .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
-    };
+    struct doc_opts opts = pull_doc_opts(p, path, document);
+    opts.puller = NULL;
+    opts.dir_fd = p->opts.store->root_fd;
     start_doc(p, &opts, on_stored);
 }
 
@@ -622,6 +709,7 @@ struct pull *pull_new(const struct pull_opts *opts, pull_progress_fn on_progress
     p->user = user;
     p->tags = strv_copy((const char *const *)opts->tags);
     p->held = strv_new();
+    list_init(&p->discarding);
     p->arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
     p->opts.document = arena_strdup(p->arena, opts->document);
     p->opts.name = arena_strdup(p->arena, opts->name);
@@ -664,24 +752,18 @@ void pull_start(struct pull *p)
     }
     store_format_probe(s); /* The trial runs while the manifest is fetched. */
     if (p->opts.parts) {
-        pull_want(p, p->parts.config, NULL, p->opts.limits->config_bytes, on_config);
+        want_config(p, p->parts.config, NULL);
         return;
     }
     /* Registries count requests for manifests, but not for their digests: a digest is enough for what is here already.
      * The answer also proves that the asker may have it. */
     const char *digest = strchr(p->opts.document, ':') ? p->opts.document : NULL;
-    if (!p->opts.registry || !(digest ? pull_has_digest(p, digest) : !!image_set_find_name(&s->images, p->tags[0]))) {
+    if (!p->opts.puller || !(digest ? pull_has_digest(p, digest) : !!image_set_find_name(&s->images, p->tags[0]))) {
         want_document(p, p->opts.document);
         return;
     }
     AUTO(free) char *source = xasprintf("manifests/%s", p->opts.document);
-    const struct doc_opts opts = {
-        .registry = p->opts.registry,
-        .source = source,
-        .accept = manifest_accept,
-        .digest = digest,
-        .digest_only = true,
-        .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
-    };
+    struct doc_opts opts = pull_doc_opts(p, source, digest);
+    opts.digest_only = true;
     start_doc(p, &opts, on_digest);
 }

@@ -13,10 +13,10 @@
 #pragma once
 
 #include "base/limits.h"
+#include "manifest/manifest.h"
 #include "pull_layer.h"
 #include "registry/fetch.h"
 #include "store/layer.h"
-#include "store/manifest.h"
 #include "store/store.h"
 
 /* What `docker save` says instead of a manifest: paths in the archive. */
@@ -32,7 +32,7 @@ struct pull_opts {
     const char *unpack_path;              /* lives as long as the pull */
     const struct rt_image_limits *limits; /* lives as long as the pull */
     struct platform_order platforms;      /* lives as long as the pull */
-    struct registry *registry;            /* taken; or, when NULL: */
+    struct puller *puller;                /* taken; or, when NULL: */
     int dir_fd;                           /* borrowed until the end */
     const char *document;                 /* tag or digest; copied */
     const struct pull_parts *parts;       /* instead of document; copied */
@@ -62,7 +62,7 @@ void pull_advance(struct pull *p); /* something has changed in the store */
 
 struct pull_index { /* one that led to the manifest, as the registry gave it */
     char digest[DIGEST_TEXT_MAX];
-    struct buf data;
+    struct buf data, fields;
 };
 
 struct pull {
@@ -87,6 +87,8 @@ struct pull {
     char top_digest[DIGEST_TEXT_MAX];      /* of what the tag or digest names: index or manifest */
     char manifest_digest[DIGEST_TEXT_MAX]; /* "": there is none */
     struct buf manifest_data, config_data;
+    struct buf manifest_fields, config_fields;   /* for fields_save(); empty if there are none */
+    struct arena *manifest_arena, *config_arena; /* of manifest and spec; each may be NULL */
     struct image_document manifest;
     struct image_spec spec;
     bool is_image; /* not an artifact */
@@ -108,7 +110,10 @@ struct pull {
     struct snapshot *same; /* an image with this manifest is here: it gets the names. NULL: there is none */
     struct snapshot *result;
     struct err err;       /* set: it ends */
-    struct err first_err; /* of the first attempt, if this is a later one; see registry_prepare_retry() */
+    struct err first_err; /* of the first attempt, if this is a later one; see puller_prepare_retry() */
+    /* After a full disk, all partial downloads go. If there were any, the pull gets another attempt without them. */
+    enum { PARTIALS_USED, PARTIALS_DISCARDING, PARTIALS_DISCARDED, PARTIALS_UNUSED } partials;
+    struct list discarding; /* struct work */
     bool ended, cancelled, aborted;
 };
 
@@ -116,6 +121,8 @@ void pull_hold_given(struct pull *p, const char *path, int fd); /* until its end
 void pull_fail(struct pull *p, const struct err *err);          /* the first one counts */
 void pull_fail_in(struct pull *p, const struct err *failed, const char *step);
 char *pull_blob_source(const struct pull *p, const char *digest); /* where the blob is. Caller frees */
+/* Returns where a download of the layer is kept, or NULL if it is not. The caller frees it. */
+char *pull_partial_path(const struct pull *p, const struct image_layer_record *layer);
 int pull_layers_init(struct pull *p, struct err *err);
 bool pull_layers_advance(struct pull *p); /* starts what can be; are all done? */
 bool pull_layers_stop(struct pull *p);    /* after a failure; has everything ended? */

@@ -84,17 +84,10 @@ static void stop_fetching(struct pull_layer *l)
     l->pull->opts.slots->reading--;
 }
 
-static void set_received(struct pull_layer *l, uint64_t bytes)
-{
-    if (l->pull->opts.registry)
-        l->pull->opts.registry->unfinished_bytes += bytes - l->bytes;
-    l->bytes = bytes;
-}
-
 static void release_layer(struct pull_layer *l, enum pull_layer_state state)
 {
     struct store *s = store_of(l);
-    set_received(l, 0);
+    l->bytes = 0;
     l->state = state;
     l->pull->opts.slots->running--;
     if (l->chain)
@@ -142,7 +135,7 @@ static void settle(struct pull_layer *l)
 static void on_fetch_progress(struct fetch *f, uint64_t bytes)
 {
     struct pull_layer *l = container_of(f, struct pull_layer, fetch);
-    set_received(l, bytes);
+    l->bytes = bytes;
     pull_report(l->pull, false);
 }
 
@@ -243,13 +236,15 @@ static int start_fetch(struct pull_layer *l, int sink_fd, struct err *err)
         if (!l->blob_path)
             return err->code;
     }
+    AUTO(free) char *partial_path = pull_partial_path(p, &l->record);
     const struct fetch_opts opts = {
         .loop = p->opts.store->loop,
-        .registry = p->opts.registry,
+        .puller = p->opts.puller,
         .dir_fd = p->opts.dir_fd,
         .source = l->source,
         .path = l->blob_path,
         .sink_fd = sink_fd,
+        .partial_path = partial_path,
         .first_source = l->first_source,
         .digest = l->record.digest,
         .size_bytes = l->record.size > 0 ? l->record.size : -1,
@@ -269,7 +264,7 @@ static char *find_twin(struct pull_layer *l)
 {
     struct store *s = store_of(l);
     AUTO(free)
-    char *chain = l->chain && l->pull->opts.registry && !l->must_fetch ? store_hold_twin(s, &l->record) : NULL;
+    char *chain = l->chain && l->pull->opts.puller && !l->must_fetch ? store_hold_twin(s, &l->record) : NULL;
     if (!chain)
         return NULL;
     AUTO(free) char *fs = layer_fs_path(s->root, chain);

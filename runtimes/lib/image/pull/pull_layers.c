@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "partial/partial.h"
 #include "pull.h"
 
 #define PROGRESS_EVERY_MS 100
@@ -33,7 +34,14 @@ void pull_report(struct pull *p, bool now)
 
 char *pull_blob_source(const struct pull *p, const char *digest)
 {
-    return p->opts.registry ? xasprintf("blobs/%s", digest) : xasprintf("blobs/%.6s/%s", digest, digest_hex(digest));
+    return p->opts.puller ? xasprintf("blobs/%s", digest) : xasprintf("blobs/%.6s/%s", digest, digest_hex(digest));
+}
+
+char *pull_partial_path(const struct pull *p, const struct image_layer_record *layer)
+{
+    if (!p->opts.puller || p->partials != PARTIALS_USED || layer->size < PARTIAL_MIN_BYTES)
+        return NULL;
+    return partial_path(p->opts.store->root, p->opts.name, layer->digest);
 }
 
 static void fill_layer(struct pull *p, size_t i, const char **chain_below)
@@ -91,7 +99,7 @@ static void use_stored(struct pull_layer *l, const char *path)
     l->record.is_erofs = l->chain && layer_is_erofs(path);
     l->state = LAYER_DONE;
     /* An archive does not say how large a layer is that is not read, because it is here; its file does. */
-    if (l->record.size <= 0 && !p->opts.registry &&
+    if (l->record.size <= 0 && !p->opts.puller &&
         path_open_beneath(p->opts.dir_fd, l->source, O_PATH, 0, &fd, NULL) == 0 && fstat(fd, &st) == 0)
         l->record.size = st.st_size;
     pull_report(p, true);

@@ -7,8 +7,6 @@
 struct download_budget {
     size_t chunks_max, chunks_granted;
     size_t accounts, readers_ahead;
-    char **spare; /* The chunk that was used last is on top, because it is most likely in the CPU's cache. */
-    size_t spare_len, spare_cap;
     bool abandoned;
 };
 
@@ -21,14 +19,8 @@ struct download_budget *download_budget_new(uint64_t bytes)
 
 static void download_budget_release_if_unused(struct download_budget *b)
 {
-    if (b->accounts > 0)
-        return;
-    while (b->spare_len > 0)
-        free(b->spare[--b->spare_len]);
-    if (b->abandoned) {
-        free(b->spare);
+    if (b->accounts == 0 && b->abandoned)
         free(b);
-    }
 }
 
 struct download_budget *download_budget_free(struct download_budget *b)
@@ -82,19 +74,4 @@ void download_account_shrink(struct download_account *a, size_t chunks)
         return;
     a->budget->chunks_granted -= a->chunks - chunks;
     a->chunks = chunks;
-}
-
-char *download_chunk_get(struct download_account *a)
-{
-    struct download_budget *b = a->budget;
-    return b->spare_len > 0 ? b->spare[--b->spare_len] : xmalloc(DOWNLOAD_CHUNK_BYTES);
-}
-
-void download_chunk_put(struct download_account *a, char *chunk)
-{
-    struct download_budget *b = a->budget;
-    if (!chunk)
-        return;
-    b->spare = xgrow(b->spare, &b->spare_cap, b->spare_len + 1, sizeof(*b->spare));
-    b->spare[b->spare_len++] = chunk;
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * download_budget.h - the memory that all downloads of a node share, in chunks that are reused.
+ * download_budget.h - the memory that the downloads of all pullers share, counted in chunks. Pure but for memory.
  *
  * Every download gets a few chunks, even if that overdraws the budget. That is enough for one connection, so no
  * download ever waits for another. Only read-ahead has to fit into the budget, and the downloads that want it get equal
- * shares. The chunks return to the system when the last download ends.
+ * shares.
  */
 #pragma once
 
@@ -12,11 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/limits.h"
-
-#define DOWNLOAD_CHUNK_BYTES ((size_t)(256 * KIB))
-#define DOWNLOAD_MIN_CHUNKS  4
-#define DOWNLOAD_MAX_CHUNKS  128
+#include "wire/puller_protocol.h"
 
 struct download_budget;
 struct download_budget *download_budget_new(uint64_t bytes);
@@ -37,6 +33,3 @@ void download_account_close(struct download_account *a);
 bool download_account_grow(struct download_account *a, size_t chunks);
 /* Lowers a->chunks to this number, but not below DOWNLOAD_MIN_CHUNKS. */
 void download_account_shrink(struct download_account *a, size_t chunks);
-
-char *download_chunk_get(struct download_account *a);
-void download_chunk_put(struct download_account *a, char *chunk); /* NULL is fine. */

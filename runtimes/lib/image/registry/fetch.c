@@ -1,190 +1,234 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fetch.c - tries the sources of a blob in order. */
+/* fetch.c - feeds the sources of a blob to an ingest, one after the other. */
 #include "fetch.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "digest.h"
-#include "download.h"
 #include "fetch_file.h"
 #include "fetch_ingest.h"
+#include "partial/partial.h"
 
-#define OUTAGE_MIN_BYTES (1 * MIB) /* Less is cheap to download again, so an early error is more useful. */
-#define OUTAGE_PAUSE_MS  1000
-
-static void fetch_try_source(struct fetch *f);
+static void fetch_start_partial(struct fetch *f);
+static void fetch_start_puller(struct fetch *f);
 
 static void fetch_stop_source(struct fetch *f)
 {
-    registry_wait_cancel(&f->hosts_ready);
-    loop_timer_stop(&f->next_round);
     f->file = file_source_free(f->file);
-    f->download = download_free(f->download);
+    puller_call_cancel(&f->call);
 }
 
-static void fetch_end(struct fetch *f, const struct err *err)
+static void fetch_set_source(struct fetch *f, enum fetch_source source)
 {
-    fetch_stop_source(f);
-    f->ingest = ingest_free(f->ingest);
-    f->on_done(f, err);
+    f->source = source;
+    if (ingest_bytes(f->ingest) == 0)
+        f->first_sender = source;
 }
 
-static void fetch_record_failure(const struct fetch *f, size_t source, const struct err *err)
+static void fetch_report_progress(void *user)
 {
-    const char *name = source == 0 ? f->registry->content_dir : registry_host_name(f->registry, source - 1);
-    registry_record_failure(f->registry, f->path, name, err);
+    struct fetch *f = user;
+
+    if (f->on_progress)
+        f->on_progress(f, ingest_bytes(f->ingest));
 }
 
-/* Wrong content is blamed on this source. If a later one has sent the wrong part, it then gets a try of its own. */
-static size_t fetch_suspect(const struct fetch *f)
+/* ---- the end ---- */
+
+static struct puller_command fetch_blame_command(const struct fetch *f, uint32_t host, const struct err *err)
 {
-    return ingest_bytes(f->ingest) == 0 ? f->source : f->first_sender;
+    struct puller_command command = { .type = PULLER_BLAME, .host = host, .code = err->code };
+
+    (void)snprintf(command.path, sizeof(command.path), "%s", f->path);
+    (void)snprintf(command.text, sizeof(command.text), "%s", err->msg);
+    return command;
 }
 
-/* ---- callbacks ---- */
+static void fetch_on_blamed(struct puller_call *call)
+{
+    struct fetch *f = container_of(call, struct fetch, call);
+    struct err err = f->wrong_content;
+    char nothing;
 
+    if (puller_call_read(call, &nothing, 1) != 0)
+        return;
+    puller_call_cancel(call);
+
+    if (call->result.err.code) /* The code stays, because the owner must know that its bytes are wrong. */
+        (void)err_set(&err, -EBADMSG, "%s", call->result.err.msg);
+    else
+        f->next_source = call->result.host + 1;
+    f->on_done(f, &err);
+}
+
+/* If a later source has sent the wrong part, it gets a try of its own when the first one is out. */
 static void fetch_on_verified(void *user, const struct err *failed)
 {
     struct fetch *f = user;
-    struct err all = ERR_INIT;
-    size_t host = fetch_suspect(f); /* As a host's index, this number means the source behind the suspect. */
-    if (failed && failed->code == -EBADMSG && f->registry) {
-        fetch_record_failure(f, host, failed);
-        if (registry_next_host(f->registry, f->path, &host, &all) == 0)
-            f->next_source = host + 1;
-        else
-            all.code = -EBADMSG; /* The owner must know that the bytes which it has received are wrong. */
+    const bool is_wrong = failed && failed->code == -EBADMSG && f->opts.puller && !f->has_tried_all_hosts;
+
+    fetch_stop_source(f);
+    f->ingest = ingest_free(f->ingest);
+    if (is_wrong && f->first_sender == FETCH_PARTIAL)
+        f->next_source = 1;
+    if (!is_wrong || f->next_source) {
+        f->on_done(f, failed);
+        return;
     }
-    fetch_end(f, all.code ? &all : failed);
+
+    const uint32_t host = f->first_sender == FETCH_PULLER ? (uint32_t)f->call.result.host : PULLER_HOST_IS_A_FILE;
+    const struct puller_command command = fetch_blame_command(f, host, failed);
+    f->wrong_content = *failed;
+    puller_call_start(&f->call, f->opts.puller, &command, fetch_on_blamed);
 }
 
 static void fetch_on_space(void *user)
 {
     struct fetch *f = user;
-    if (f->download)
-        download_on_space(f->download);
-    else if (f->file)
+
+    if (f->file)
         file_source_on_space(f->file);
+    else
+        puller_call_resume(&f->call);
 }
 
-static void fetch_on_source_progress(void *user)
-{
-    struct fetch *f = user;
-    if (f->on_progress)
-        f->on_progress(f, ingest_bytes(f->ingest));
-}
+/* ---- files ---- */
 
-static void fetch_on_source_done(void *user, const struct err *err)
+static void fetch_after_content_store(struct fetch *f, const struct err *err)
 {
-    struct fetch *f = user;
-    fetch_stop_source(f);
-    if (!err) {
-        ingest_finish(f->ingest);
-    } else if (!f->registry || (err->code == -EBADMSG && ingest_bytes(f->ingest) > 0 && f->source == f->first_sender)) {
-        fetch_on_verified(f, err);
-    } else {
-        if (f->source > 0 || err->code != -ENOENT)
-            fetch_record_failure(f, f->source, err);
-        f->saw_outage |= f->source > 0 && registry_is_outage(f->registry, f->source - 1, err);
-        f->source++;
-        fetch_try_source(f);
+    if (!err || (err->code == -EBADMSG && ingest_bytes(f->ingest) > 0)) {
+        ingest_finish(f->ingest, err);
+        return;
     }
+
+    if (err->code != -ENOENT) {
+        const struct puller_command command = fetch_blame_command(f, PULLER_HOST_IS_A_FILE, err);
+
+        puller_blame(f->opts.puller, &command);
+    }
+    fetch_start_partial(f);
 }
 
-/* ---- sources ---- */
+static void fetch_on_file_done(void *user, const struct err *err)
+{
+    struct fetch *f = user;
 
-static int fetch_start_file(struct fetch *f, int dir_fd, const char *path, struct err *err)
+    fetch_stop_source(f);
+    if (f->source == FETCH_CONTENT_STORE)
+        fetch_after_content_store(f, err);
+    else if (f->source == FETCH_PARTIAL)
+        fetch_start_puller(f);
+    else
+        ingest_finish(f->ingest, err);
+}
+
+static int fetch_start_file(struct fetch *f, enum fetch_source source, const char *path, struct err *err)
 {
     const struct file_source_opts opts = {
-        .loop = f->loop,
-        .dir_fd = dir_fd,
+        .loop = f->opts.loop,
+        .dir_fd = source == FETCH_DIRECTORY ? f->opts.dir_fd : AT_FDCWD,
         .path = path,
-        .size_bytes = f->size_bytes,
+        .size_bytes = source == FETCH_PARTIAL ? -1 : f->opts.size_bytes,
         .ingest = f->ingest,
-        .on_progress = fetch_on_source_progress,
-        .on_done = fetch_on_source_done,
+        .on_progress = fetch_report_progress,
+        .on_done = fetch_on_file_done,
         .user = f,
     };
+
+    fetch_set_source(f, source);
     return file_source_start(&opts, &f->file, err);
 }
 
-static bool fetch_start_content_store(struct fetch *f)
+static void fetch_start_content_store(struct fetch *f, bool may_use_it)
 {
-    if (!f->registry->content_dir || !f->to_pipe || !f->digest || digest_check(f->digest, NULL) < 0)
-        return false;
-    AUTO(free) char *path = xasprintf("%s/blobs/%.6s/%s", f->registry->content_dir, f->digest, digest_hex(f->digest));
-    return fetch_start_file(f, AT_FDCWD, path, NULL) == 0;
-}
+    const char *directory = puller_content_dir(f->opts.puller);
 
-/* All hosts have failed. Returns true if another round follows. */
-static bool fetch_wait_out_outage(struct fetch *f, struct err *err)
-{
-    const struct registry *r = f->registry;
-    if (!TAKE(f->saw_outage, false) || r->unfinished_bytes < OUTAGE_MIN_BYTES)
-        return false;
-    if (!f->outage_since_ms || f->outage_bytes != ingest_bytes(f->ingest)) {
-        AUTO(free)
-        char *message = xasprintf("the download of %s is interrupted and will resume: %s", r->text, err->msg);
-        f->outage_since_ms = clock_boot_ms();
-        f->outage_bytes = ingest_bytes(f->ingest);
-        if (r->warn)
-            r->warn(message);
+    if (may_use_it && directory && digest_check(f->digest, NULL) == 0) {
+        AUTO(free) char *path = xasprintf("%s/blobs/%.6s/%s", directory, f->digest, digest_hex(f->digest));
+
+        if (fetch_start_file(f, FETCH_CONTENT_STORE, path, NULL) == 0)
+            return;
     }
-    if (clock_boot_ms() - f->outage_since_ms >= r->progress_timeout_ms) {
-        (void)err_wrap(err, "no progress within images.progressTimeout");
-        return false;
-    }
-    loop_timer_start(&f->next_round, OUTAGE_PAUSE_MS);
-    return true;
+    fetch_start_partial(f);
 }
 
-static void fetch_on_next_round(struct loop_timer *t)
+/* After wrong content, the file starts again, even if it could not be removed. */
+static void fetch_start_partial(struct fetch *f)
 {
-    struct fetch *f = container_of(t, struct fetch, next_round);
-    f->source = f->first_source > 0 ? f->first_source : 1;
-    fetch_try_source(f);
-}
-
-static void fetch_try_source(struct fetch *f)
-{
-    struct err err = ERR_INIT;
-    if (f->source == 0 && fetch_start_content_store(f))
-        return;
-    struct download_opts opts = {
-        .registry = f->registry,
-        .host = f->source > 0 ? f->source - 1 : 0,
-        .path = f->path,
-        .size_bytes = f->size_bytes,
-        .ingest = f->ingest,
-        .on_progress = fetch_on_source_progress,
-        .on_done = fetch_on_source_done,
-        .user = f,
+    const struct partial_opts opts = {
+        .path = f->partial_path,
+        .size_bytes = (uint64_t)f->opts.size_bytes,
+        .min_free_bytes = f->opts.min_free_bytes,
+        .starts_empty = f->opts.first_source > 0,
     };
-    if (registry_next_host(f->registry, f->path, &opts.host, &err) < 0) {
-        if (!fetch_wait_out_outage(f, &err))
-            fetch_end(f, &err);
-        return;
+    struct partial *partial = f->partial_path && ingest_bytes(f->ingest) == 0 ? partial_open(&opts) : NULL;
+
+    if (partial)
+        ingest_keep_in(f->ingest, partial);
+    if (partial && partial_bytes(partial) > 0) {
+        if (fetch_start_file(f, FETCH_PARTIAL, f->partial_path, NULL) == 0)
+            return;
     }
-    f->source = opts.host + 1;
-    f->first_sender = fetch_suspect(f);
-    f->download = download_start(&opts);
+    fetch_start_puller(f);
 }
 
-static void fetch_on_hosts_ready(struct loop_defer *d)
+/* ---- the puller ---- */
+
+static void fetch_on_content(struct puller_call *call)
 {
-    fetch_try_source(container_of(d, struct fetch, hosts_ready.defer));
+    struct fetch *f = container_of(call, struct fetch, call);
+    const struct iovec space = ingest_space(f->ingest);
+    struct err err = ERR_INIT;
+
+    if (space.iov_len == 0) {
+        puller_call_pause(call);
+        return;
+    }
+
+    const ssize_t n = puller_call_read(call, space.iov_base, space.iov_len);
+    if (n < 0)
+        return;
+    if (n == 0) {
+        err = call->result.err;
+        f->has_tried_all_hosts = err.code && !call->result.has_wrong_content;
+    } else if (ingest_commit(f->ingest, (size_t)n, &err) == 0) {
+        fetch_report_progress(f);
+        return;
+    }
+    fetch_stop_source(f);
+    ingest_finish(f->ingest, err.code ? &err : NULL);
 }
+
+static void fetch_start_puller(struct fetch *f)
+{
+    struct puller_command command = {
+        .type = PULLER_GET_BLOB,
+        .host = f->opts.first_source > 0 ? (uint32_t)(f->opts.first_source - 1) : 0,
+        .offset = ingest_bytes(f->ingest),
+        .size_bytes = f->opts.size_bytes,
+        .max_bytes = f->opts.max_bytes,
+    };
+
+    if (command.size_bytes > 0 && command.offset == (uint64_t)command.size_bytes) {
+        ingest_finish(f->ingest, NULL);
+        return;
+    }
+    (void)snprintf(command.path, sizeof(command.path), "%s", f->path);
+    fetch_set_source(f, FETCH_PULLER);
+    puller_call_start(&f->call, f->opts.puller, &command, fetch_on_content);
+}
+
+/* ---- the interface ---- */
 
 int fetch_start(struct fetch *f, const struct fetch_opts *opts, fetch_progress_fn on_progress, fetch_done_fn on_done,
                 struct err *err)
 {
     const struct ingest_opts ingest = {
         .loop = opts->loop,
-        .budget = opts->registry ? opts->registry->budget : NULL,
         .path = opts->path,
         .sink_fd = opts->sink_fd,
         .digest = opts->digest,
@@ -195,25 +239,18 @@ int fetch_start(struct fetch *f, const struct fetch_opts *opts, fetch_progress_f
         .on_finish = fetch_on_verified,
         .user = f,
     };
-    *f = (struct fetch){
-        .on_progress = on_progress,
-        .on_done = on_done,
-        .loop = opts->loop,
-        .registry = opts->registry,
-        .path = xstrdup(opts->source),
-        .digest = xstrdup(opts->digest),
-        .size_bytes = opts->size_bytes,
-        .to_pipe = !opts->path,
-        .source = opts->first_source,
-        .first_sender = opts->first_source,
-        .first_source = opts->first_source,
-    };
-    loop_timer_init(&f->next_round, f->loop, "image outage", fetch_on_next_round);
+
+    *f = (struct fetch){ .on_progress = on_progress, .on_done = on_done, .opts = *opts };
+    f->opts.path = NULL;
+    f->path = xstrdup(TAKE_PTR(f->opts.source));
+    f->digest = xstrdup(TAKE_PTR(f->opts.digest));
+    f->partial_path = xstrdup(TAKE_PTR(f->opts.partial_path));
+
     int rc = ingest_new(&ingest, &f->ingest, err);
-    if (rc == 0 && f->registry)
-        registry_wait(f->registry, &f->hosts_ready, fetch_on_hosts_ready);
+    if (rc == 0 && opts->puller)
+        fetch_start_content_store(f, !opts->path && opts->first_source == 0);
     else if (rc == 0)
-        rc = fetch_start_file(f, opts->dir_fd, f->path, err);
+        rc = fetch_start_file(f, FETCH_DIRECTORY, f->path, err);
     if (rc < 0)
         fetch_cancel(f);
     return rc;
@@ -225,5 +262,6 @@ void fetch_cancel(struct fetch *f)
     (void)ingest_free(f->ingest);
     free(f->path);
     free(f->digest);
+    free(f->partial_path);
     *f = (struct fetch){ .on_done = NULL };
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fetch_doc.c - reads a small document into memory, from the first host that has it or from a directory. */
+/*
+ * fetch_doc.c - reads a small document into memory, from a puller or from a directory. A worker then checks its digest,
+ * and only afterwards hands it to the reader of its fields.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,177 +15,185 @@
 #include "digest.h"
 #include "fetch.h"
 
-static int doc_verify(struct doc *d, struct err *err)
-{
-    digest_of(d->wanted, buf_str(&d->data), d->data.len, d->digest);
-    if (d->wanted && !str_eq(d->wanted, d->digest))
-        return err_set(err, -EBADMSG, "unexpected digest %s, expected %s", d->digest, d->wanted);
-    return 0;
-}
+#define READ_BYTES (16 * KIB)
 
-/* ---- from a registry ---- */
-
-static void doc_on_get_done(struct registry_get *g, const struct err *failed);
-
-/* If a mirror may not resolve tags, a later host only supplies the digest, and the mirror serves the manifest. */
-static void doc_try_host(struct doc *d)
-{
-    struct err err = ERR_INIT;
-    if (registry_next_host(d->registry, d->source, &d->host, &err) < 0) {
-        d->on_done(d, &err);
-        return;
-    }
-    const struct registry_request request = { .host = d->host, .path = d->source, .accept = d->accept };
-    registry_get_cancel(&d->get);
-    registry_get_init(&d->get, d->registry, NULL, doc_on_get_done, d->data.max_bytes);
-    d->get.head = d->digest_suffices || (!d->wanted && registry_has_pull_only_host(d->registry, d->host));
-    registry_get_start(&d->get, &request);
-}
-
-static void doc_on_hosts_ready(struct loop_defer *defer)
-{
-    doc_try_host(container_of(defer, struct doc, hosts_ready.defer));
-}
-
-static void doc_use_digest(struct doc *d, const char *digest)
-{
-    registry_get_accept(&d->get);
-    if (d->digest_suffices) {
-        d->digest_only = true;
-        (void)snprintf(d->digest, sizeof(d->digest), "%s", digest);
-        d->on_done(d, NULL);
-        return;
-    }
-    free(d->source);
-    d->source = xasprintf("manifests/%s", digest);
-    d->wanted = xstrdup(digest);
-    d->host = 0;
-    doc_try_host(d);
-}
-
-static int doc_take_response(struct doc *d, struct err *err)
-{
-    const size_t max_bytes = d->data.max_bytes;
-    buf_done(&d->data);
-    d->data = TAKE(*http_call_body(&d->get.call), (struct buf)BUF_INIT(0));
-    d->data.max_bytes = max_bytes;
-    /* No digest protects the response for a tag. A misconfigured mirror often returns its web page for every path.
-     * Without another host to try, the manifest's parser gives the more exact error. */
-    const char *text = buf_str(&d->data);
-    if (!d->wanted && d->get.registry->hosts_len > 1 && text[strspn(text, " \t\r\n")] != '{')
-        return err_set(err, -EINVAL, "the response is not a manifest; its content type is %.100s",
-                       str_or(http_call_header(&d->get.call, "Content-Type"), "missing"));
-    return doc_verify(d, err);
-}
-
-static void doc_on_get_done(struct registry_get *g, const struct err *failed)
-{
-    struct doc *d = container_of(g, struct doc, get);
-    struct err err = ERR_INIT;
-    if (!failed && registry_get_digest(g)) {
-        doc_use_digest(d, registry_get_digest(g));
-        return;
-    }
-    if (!failed) {
-        if (doc_take_response(d, &err) < 0)
-            failed = &err;
-    }
-    if (failed) {
-        registry_record_failure(d->registry, d->source, registry_host_name(d->registry, d->host), failed);
-        d->host++;
-        doc_try_host(d);
-    } else {
-        if (str_has_prefix(d->source, "manifests/"))
-            registry_get_accept(g);
-        d->on_done(d, NULL);
-    }
-}
-
-/* ---- from a directory ---- */
-
-struct doc_read {
+struct doc_job {
     struct work work;
-    struct doc *doc; /* NULL: cancelled */
-    int dir_fd;
-    const char *source;
-    struct buf data;
+    struct doc *doc; /* It is NULL after a cancellation. */
+    bool is_started;
+    struct doc_opts opts; /* The job owns its dir_fd, which is -1 if a puller supplies the data. */
+
+    struct buf data, encoded_fields;
+    char digest[DIGEST_TEXT_MAX];
+    struct arena *arena;
+    struct image_fields fields;
+    struct err invalid;
 };
 
-static int run_read(void *request, struct err *err)
+/* ---- on the worker ---- */
+
+static int doc_job_append(struct doc_job *job, const void *data, size_t len, struct err *err)
 {
-    struct doc_read *r = request;
-    AUTO(close) int fd = -1;
-    int rc = path_open_beneath(r->dir_fd, r->source, O_RDONLY | O_NONBLOCK, 0, &fd, err);
-    while (rc == 0) {
-        char *space = buf_reserve(&r->data, 16384);
-        ssize_t n = space ? read(fd, space, 16384) : -1;
-        if (!space)
-            rc = err_set(err, -E2BIG, "%s is larger than %zu bytes", r->source, r->data.max_bytes);
-        else if (n < 0)
-            rc = err_errno(err, errno, "read %s", r->source);
-        else if (n == 0)
-            break;
-        else
-            buf_commit(&r->data, (size_t)n);
-    }
-    return rc;
+    if (buf_receive(&job->data, data, len) < 0)
+        return err_set(err, -E2BIG, "%s is larger than %zu bytes", job->opts.source, job->opts.max_bytes);
+    return 0;
 }
 
-static void read_done(void *user, const struct err *err)
+static int doc_job_read_file(struct doc_job *job, struct err *err)
 {
-    struct doc_read *r = user;
-    struct doc *d = r->doc;
-    struct err wrong = ERR_INIT;
-    (void)close(r->dir_fd);
+    AUTO(close) int fd = -1;
+    int r = path_open_beneath(job->opts.dir_fd, job->opts.source, O_RDONLY | O_NONBLOCK, 0, &fd, err);
+
+    while (r == 0) {
+        char data[READ_BYTES];
+        const ssize_t n = read(fd, data, sizeof(data));
+
+        if (n < 0)
+            return err_errno(err, errno, "read %s", job->opts.source);
+        if (n == 0)
+            break;
+        r = doc_job_append(job, data, (size_t)n, err);
+    }
+    return r;
+}
+
+static int doc_job_run(void *request, struct err *err)
+{
+    struct doc_job *job = request;
+    const struct doc_opts *opts = &job->opts;
+
+    if (opts->dir_fd >= 0) {
+        if (doc_job_read_file(job, err) < 0)
+            return err->code;
+    }
+
+    digest_of(opts->digest, buf_str(&job->data), job->data.len, job->digest);
+    if (opts->digest && !str_eq(opts->digest, job->digest))
+        return err_set(err, -EBADMSG, "unexpected digest %s, expected %s", job->digest, opts->digest);
+    if (opts->kind == FIELDS_NONE)
+        return 0;
+
+    const int r = fields_read(&opts->reader, opts->kind, job->digest, &job->data, job->arena, &job->fields,
+                              &job->encoded_fields, &job->invalid);
+    if (r < 0) /* A missing program must not look like a missing image. */
+        return err_set(err, r == -ENOENT ? -EIO : r, "%s", job->invalid.msg);
+    return 0;
+}
+
+/* ---- on the loop ---- */
+
+static void doc_job_release(struct doc_job *job)
+{
+    cleanup_close(&job->opts.dir_fd);
+    buf_done(&job->data);
+    buf_done(&job->encoded_fields);
+    job->arena = arena_unref(job->arena);
+}
+
+static void doc_job_on_done(void *user, const struct err *err)
+{
+    struct doc_job *job = user;
+    struct doc *d = job->doc;
+
     if (d) {
-        d->read = NULL;
-        buf_done(&d->data);
-        d->data = TAKE(r->data, (struct buf)BUF_INIT(0));
-        if (!err) {
-            if (doc_verify(d, &wrong) < 0)
-                err = &wrong;
-        }
+        d->job = NULL;
+        d->data = TAKE(job->data, (struct buf)BUF_INIT(0));
+        d->encoded_fields = TAKE(job->encoded_fields, (struct buf)BUF_INIT(0));
+        d->arena = TAKE_PTR(job->arena);
+        d->fields = job->fields;
+        d->invalid = job->invalid;
+        memcpy(d->digest, job->digest, sizeof(d->digest));
         d->on_done(d, err);
     }
-    buf_done(&r->data);
+    doc_job_release(job);
 }
 
-static int start_read(struct doc *d, const struct doc_opts *opts, struct err *err)
+static void doc_job_start(struct doc_job *job)
 {
-    int fd = fcntl(opts->dir_fd, F_DUPFD_CLOEXEC, 3);
-    if (fd < 0)
-        return err_errno(err, errno, "dup");
-    struct doc_read *r = d->read = work_new(sizeof(*r));
-    r->doc = d;
-    r->dir_fd = fd;
-    r->source = arena_strdup(r->work.arena, opts->source);
-    buf_init(&r->data, opts->max_bytes + 16384);
-    work_start(&r->work, opts->loop, WORKER_DISK, run_read, read_done, r);
-    return 0;
+    job->is_started = true;
+    work_start(&job->work, job->opts.loop, WORKER_DISK, doc_job_run, doc_job_on_done, job);
+}
+
+static struct doc_job *doc_job_new(struct doc *d, const struct doc_opts *opts, int dir_fd)
+{
+    struct doc_job *job = work_new(sizeof(*job));
+    struct arena *strings = job->work.arena;
+
+    job->doc = d;
+    job->opts = *opts;
+    job->opts.dir_fd = dir_fd;
+    job->opts.source = arena_strdup(strings, opts->source);
+    job->opts.digest = arena_strdup(strings, opts->digest);
+    job->opts.reader.root = arena_strdup(strings, opts->reader.root);
+    job->opts.reader.program = arena_strdup(strings, opts->reader.program);
+    job->arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
+    buf_init(&job->data, opts->max_bytes);
+    return job;
+}
+
+static void doc_on_content(struct puller_call *call)
+{
+    struct doc *d = container_of(call, struct doc, call);
+    struct err err = ERR_INIT;
+    char data[READ_BYTES];
+
+    const ssize_t n = puller_call_read(call, data, sizeof(data));
+    if (n < 0)
+        return;
+    if (n == 0)
+        err = call->result.err;
+    else if (doc_job_append(d->job, data, (size_t)n, &err) == 0)
+        return;
+    puller_call_cancel(call);
+
+    if (err.code) {
+        d->on_done(d, &err);
+    } else if (call->result.digest[0]) {
+        d->digest_only = true;
+        (void)snprintf(d->digest, sizeof(d->digest), "%s", call->result.digest);
+        d->on_done(d, NULL);
+    } else {
+        doc_job_start(d->job);
+    }
 }
 
 int doc_start(struct doc *d, const struct doc_opts *opts, doc_done_fn on_done, struct err *err)
 {
+    struct puller_command command = {
+        .type = opts->digest_only ? PULLER_GET_DIGEST : PULLER_GET_DOCUMENT,
+        .max_bytes = opts->max_bytes,
+    };
+
     doc_done(d);
-    *d = (struct doc){ .on_done = on_done, .data = BUF_INIT(opts->max_bytes), .wanted = xstrdup(opts->digest) };
-    if (!opts->registry)
-        return start_read(d, opts, err);
-    d->registry = opts->registry;
-    d->source = xstrdup(opts->source);
-    d->accept = opts->accept;
-    d->digest_suffices = opts->digest_only;
-    registry_wait(d->registry, &d->hosts_ready, doc_on_hosts_ready);
+    *d = (struct doc){ .on_done = on_done, .wanted = xstrdup(opts->digest) };
+    if (opts->puller) {
+        d->job = doc_job_new(d, opts, -1);
+        (void)snprintf(command.path, sizeof(command.path), "%s", opts->source);
+        puller_call_start(&d->call, opts->puller, &command, doc_on_content);
+        return 0;
+    }
+
+    const int dir_fd = fcntl(opts->dir_fd, F_DUPFD_CLOEXEC, 3);
+    if (dir_fd < 0)
+        return err_errno(err, errno, "dup");
+    d->job = doc_job_new(d, opts, dir_fd);
+    doc_job_start(d->job);
     return 0;
 }
 
 void doc_done(struct doc *d)
 {
-    registry_get_cancel(&d->get);
-    registry_wait_cancel(&d->hosts_ready);
-    free(TAKE_PTR(d->source));
-    if (d->read)
-        d->read->doc = NULL;
-    d->read = NULL;
+    struct doc_job *job = TAKE_PTR(d->job);
+
+    puller_call_cancel(&d->call);
+    if (job && job->is_started) {
+        job->doc = NULL;
+    } else if (job) {
+        doc_job_release(job);
+        (void)arena_unref(job->work.arena); /* The job is in that arena. */
+    }
     buf_done(&d->data);
+    buf_done(&d->encoded_fields);
+    d->arena = arena_unref(d->arena);
     free(TAKE_PTR(d->wanted));
 }

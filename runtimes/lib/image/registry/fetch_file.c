@@ -19,7 +19,6 @@ enum file_source_state {
 struct file_source {
     struct file_source_opts opts; /* The source owns its dir_fd. */
     char *path;
-    uint64_t offset;
     enum file_source_state state;
 
     /* While it is reading, the job owns these fields. */
@@ -27,7 +26,7 @@ struct file_source {
     int fd;
     struct err err;
     size_t len;
-    char data[DOWNLOAD_CHUNK_BYTES];
+    char data[INGEST_CHUNK_BYTES];
 };
 
 static int file_source_open(struct file_source *s)
@@ -72,12 +71,11 @@ static void file_source_read(struct file_source *s)
 static void file_source_deliver(struct file_source *s)
 {
     struct err err = s->err;
-    const int rc = err.code ? err.code : ingest_put(s->opts.ingest, s->offset, s->data, s->len, &err);
+    const int rc = err.code ? err.code : ingest_put(s->opts.ingest, s->data, s->len, &err);
     s->state = rc == INGEST_FULL ? FILE_SOURCE_WAITING : FILE_SOURCE_IDLE;
     if (rc < 0 || s->len == 0) {
         s->opts.on_done(s->opts.user, rc < 0 ? &err : NULL);
     } else if (rc == INGEST_TAKEN) {
-        s->offset += s->len;
         s->opts.on_progress(s->opts.user);
         file_source_read(s);
     }

@@ -3,46 +3,49 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/uio.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/worker.h"
 #include "digest.h"
+#include "partial/partial.h"
 #include "unpack/budget.h"
+#include "wire/pipe_lend.h"
 
-#define CHUNK       DOWNLOAD_CHUNK_BYTES
-#define PIPE_CHUNKS 4
-#define JOB_CHUNKS  8 /* A job takes at most this many chunks, so that the window keeps moving. */
-
-struct ingest_chunk {
-    char *data;
-    size_t len;
-};
+#define CHUNK      INGEST_CHUNK_BYTES
+#define PIPE_BYTES (4 * CHUNK) /* The pipe refers to the ring, so these bytes stay in both. */
+#define JOB_BYTES  (4 * CHUNK) /* A job takes no more, so that the ring keeps moving. */
 
 /* These offsets are always in order: begin <= hashed, sent <= bytes. */
 struct ingest {
     struct ingest_opts opts; /* It has no strings. */
     char *path, *digest;
     int fd;
-    struct download_account account;
-    struct ingest_chunk chunks[DOWNLOAD_MAX_CHUNKS]; /* This is a ring. */
-    uint64_t begin, reserved_end;                    /* The window begins at the start of a chunk. */
-    uint64_t bytes, hashed, sent;
+    char *ring;
+    uint64_t begin, hashed, sent, bytes;
     struct loop_defer advance;
     struct loop_fd pipe;
     bool pipe_is_full, reader_is_gone, finishing, ended, verified, freed;
-    struct err err;
+    struct err err, source_err;
 
-    /* While it is working, the job owns these fields and reads the chunks from hashed to job_end. */
+    /* The first bytes of a new download decide whether the others are kept. */
+    bool is_probing, stops_keeping;
+    bool ring_was_full; /* after the last bytes */
+    int64_t first_bytes_ms, last_bytes_ms, network_ms;
+
+    /* While it is working, the job owns these fields and reads the ring from hashed to job_end. */
     bool working;
     struct worker_job job;
     uint64_t job_end;
+    bool job_keeps;
     struct digest_state *hash;
     struct disk_budget disk;
+    struct partial *partial;
     struct err job_err;
 };
 
@@ -51,27 +54,12 @@ static uint64_t ingest_min(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-static struct ingest_chunk *ingest_chunk_at(struct ingest *in, uint64_t offset)
+/* Returns the bytes from the offset to end, or to the end of the ring. */
+static struct iovec ingest_span(const struct ingest *in, uint64_t offset, uint64_t end)
 {
-    return &in->chunks[offset / CHUNK % DOWNLOAD_MAX_CHUNKS];
-}
+    const size_t skip = (size_t)(offset % INGEST_RING_BYTES);
 
-/* Returns the bytes from the offset to the end of its chunk, or to end. */
-static struct iovec ingest_span(struct ingest *in, uint64_t offset, uint64_t end)
-{
-    const size_t skip = (size_t)(offset % CHUNK);
-    return (struct iovec){ ingest_chunk_at(in, offset)->data + skip, (size_t)ingest_min(CHUNK - skip, end - offset) };
-}
-
-static void ingest_drop_chunk(struct ingest *in, struct ingest_chunk *c)
-{
-    download_chunk_put(&in->account, c->data);
-    *c = (struct ingest_chunk){ .data = NULL };
-}
-
-static size_t ingest_chunks_up_to(const struct ingest *in, uint64_t end)
-{
-    return end > in->begin ? (size_t)((end - in->begin + CHUNK - 1) / CHUNK) : 0;
+    return (struct iovec){ in->ring + skip, (size_t)ingest_min(INGEST_RING_BYTES - skip, end - offset) };
 }
 
 /* ---- the consumers ---- */
@@ -79,9 +67,8 @@ static size_t ingest_chunks_up_to(const struct ingest *in, uint64_t end)
 static void ingest_destroy(struct ingest *in)
 {
     cleanup_close(&in->fd);
-    for (size_t i = 0; i < ARRAY_LEN(in->chunks); i++)
-        ingest_drop_chunk(in, &in->chunks[i]);
-    download_account_close(&in->account);
+    (void)partial_close(in->partial, in->opts.loop, true);
+    (void)munmap(in->ring, INGEST_RING_BYTES);
     (void)digest_free(in->hash);
     free(in->path);
     free(in->digest);
@@ -91,8 +78,10 @@ static void ingest_destroy(struct ingest *in)
 static void ingest_run_job(struct worker_job *job)
 {
     struct ingest *in = container_of(job, struct ingest, job);
+
     for (uint64_t offset = in->hashed; offset < in->job_end;) {
         const struct iovec span = ingest_span(in, offset, in->job_end);
+
         if (in->path) {
             if (disk_budget_take(&in->disk, span.iov_len, &in->job_err) < 0)
                 return;
@@ -100,15 +89,18 @@ static void ingest_run_job(struct worker_job *job)
                 return;
         }
         digest_add(in->hash, span.iov_base, span.iov_len);
+        if (in->job_keeps)
+            partial_write(in->partial, offset, span.iov_base, span.iov_len);
         offset += span.iov_len;
     }
 }
 
-static void ingest_advance(struct ingest *in);
+static void ingest_step(struct ingest *in, bool writable);
 
 static void ingest_job_done(struct worker_job *job)
 {
     struct ingest *in = container_of(job, struct ingest, job);
+
     in->working = false;
     in->hashed = in->job_end;
     if (in->job_err.code == -ENOSPC || in->job_err.code == -EDQUOT)
@@ -116,19 +108,19 @@ static void ingest_job_done(struct worker_job *job)
                       in->job_err.msg);
     else if (in->job_err.code)
         err_copy(&in->err, &in->job_err);
+
     if (in->freed)
         ingest_destroy(in);
     else
-        ingest_advance(in);
+        ingest_step(in, false);
 }
 
 static void ingest_write_pipe(struct ingest *in, uint64_t end)
 {
-    struct iovec spans[PIPE_CHUNKS + 1];
-    int count = 0;
-    for (uint64_t offset = in->sent; offset < end && count < (int)ARRAY_LEN(spans); offset += spans[count++].iov_len)
-        spans[count] = ingest_span(in, offset, end);
-    const ssize_t n = writev(in->fd, spans, count);
+    const struct iovec first = ingest_span(in, in->sent, end);
+    const struct iovec spans[] = { first, ingest_span(in, in->sent + first.iov_len, end) };
+    const ssize_t n = pipe_lend(in->fd, spans, ARRAY_LEN(spans));
+
     if (n >= 0)
         in->sent += (uint64_t)n;
     else if (errno == EPIPE)
@@ -137,16 +129,24 @@ static void ingest_write_pipe(struct ingest *in, uint64_t end)
         (void)err_errno(&in->err, errno, "write to the unpacker");
 }
 
+static bool ingest_has_reader(const struct ingest *in)
+{
+    return !in->path && !in->reader_is_gone;
+}
+
 static void ingest_send(struct ingest *in, uint64_t end, bool writable)
 {
     const bool can_write = writable || !in->pipe_is_full;
-    if (!in->path && !in->reader_is_gone && in->sent < end && can_write)
+
+    if (ingest_has_reader(in) && in->sent < end && can_write)
         ingest_write_pipe(in, end);
-    if (in->path || in->reader_is_gone)
+    if (!ingest_has_reader(in))
         in->sent = end;
+
     const bool full = in->sent < end;
     if (full != in->pipe_is_full) {
         const int rc = loop_fd_start(&in->pipe, in->fd, full ? LOOP_WRITE : 0);
+
         if (rc < 0)
             (void)err_errno(&in->err, -rc, "wait for the unpacker");
     }
@@ -155,28 +155,31 @@ static void ingest_send(struct ingest *in, uint64_t end, bool writable)
 
 static void ingest_end(struct ingest *in)
 {
-    struct err err = in->err;
+    struct err err = in->err.code ? in->err : in->source_err;
     char actual[DIGEST_TEXT_MAX];
+
     digest_text(in->hash, actual);
     if (!err.code && in->opts.size_bytes >= 0 && in->bytes != (uint64_t)in->opts.size_bytes)
         (void)err_set(&err, -EBADMSG, "%s: %llu bytes received instead of %lld", str_or(in->digest, "content"),
                       (unsigned long long)in->bytes, (long long)in->opts.size_bytes);
     if (!err.code && in->digest && !str_eq(actual, in->digest))
         (void)err_set(&err, -EBADMSG, "unexpected digest %s, expected %s", actual, in->digest);
+
     in->ended = true;
     in->verified = !err.code;
     loop_fd_stop(&in->pipe);
     cleanup_close(&in->fd);
+    in->partial = partial_close(in->partial, in->opts.loop, err.code != -EBADMSG);
     in->opts.on_finish(in->opts.user, err.code ? &err : NULL);
 }
 
-/* Returns whether the window has moved. */
+/* Returns whether the ring has more space. */
 static bool ingest_release(struct ingest *in)
 {
     const uint64_t before = in->begin;
-    for (; in->begin + CHUNK <= ingest_min(in->hashed, in->sent); in->begin += CHUNK)
-        ingest_drop_chunk(in, ingest_chunk_at(in, in->begin));
-    download_account_shrink(&in->account, ingest_chunks_up_to(in, in->reserved_end));
+    const uint64_t in_pipe = ingest_has_reader(in) ? ingest_min(in->sent, PIPE_BYTES) : 0;
+
+    in->begin = ingest_min(in->hashed, in->sent - in_pipe);
     return in->begin > before;
 }
 
@@ -184,30 +187,29 @@ static bool ingest_release(struct ingest *in)
 static void ingest_step(struct ingest *in, bool writable)
 {
     const uint64_t end = in->finishing ? in->bytes : in->bytes / CHUNK * CHUNK;
+    const bool has_failed = in->err.code || in->source_err.code;
+
     if (in->ended)
         return;
     if (!in->err.code && !in->working && in->hashed < end) {
         in->working = true;
-        in->job_end = ingest_min(end, in->hashed + JOB_CHUNKS * CHUNK);
+        in->job_end = ingest_min(end, in->hashed + JOB_BYTES);
+        in->job_keeps = in->partial && (!in->stops_keeping || in->hashed < PARTIAL_PROBE_BYTES);
         worker_submit(in->opts.loop, WORKER_DISK, &in->job, ingest_run_job, ingest_job_done);
     }
-    ingest_send(in, in->err.code ? in->sent : end, writable);
-    const bool moved = ingest_release(in);
-    const bool has_sent_all = in->finishing && in->sent == in->bytes;
-    if (!in->working && (in->err.code || has_sent_all))
-        ingest_end(in);
-    else if (moved && !in->finishing)
-        in->opts.on_space(in->opts.user);
-}
+    ingest_send(in, has_failed ? in->sent : end, writable);
 
-static void ingest_advance(struct ingest *in)
-{
-    ingest_step(in, false);
+    const bool has_more_space = ingest_release(in);
+    const bool has_sent_all = in->finishing && in->sent == in->bytes;
+    if (!in->working && (has_failed || in->err.code || has_sent_all))
+        ingest_end(in);
+    else if (has_more_space && !in->finishing)
+        in->opts.on_space(in->opts.user);
 }
 
 static void ingest_on_defer(struct loop_defer *d)
 {
-    ingest_advance(container_of(d, struct ingest, advance));
+    ingest_step(container_of(d, struct ingest, advance), false);
 }
 
 static void ingest_on_writable(struct loop_fd *f, int events)
@@ -216,27 +218,32 @@ static void ingest_on_writable(struct loop_fd *f, int events)
     ingest_step(container_of(f, struct ingest, pipe), true);
 }
 
-/* ---- the writers ---- */
+/* ---- the source ---- */
 
 int ingest_new(const struct ingest_opts *opts, struct ingest **ret, struct err *err)
 {
     int fd = opts->sink_fd;
+
     if (opts->path) {
         effect("ingest.create");
         fd = open(opts->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         if (fd < 0)
             return err_errno(err, errno, "create %s", opts->path);
     } else {
-        (void)fcntl(fd, F_SETPIPE_SZ, (int)(PIPE_CHUNKS * CHUNK)); /* A smaller pipe is only slower. */
+        /* This fails only if it would enlarge the pipe, and a smaller pipe is only slower. */
+        (void)fcntl(fd, F_SETPIPE_SZ, (int)PIPE_BYTES);
     }
+
     struct ingest *in = NEW(struct ingest);
+    in->ring = mmap(NULL, INGEST_RING_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (in->ring == MAP_FAILED)
+        abort(); /* as in mem.h */
     in->opts = *opts;
     in->path = xstrdup(TAKE_PTR(in->opts.path));
     in->digest = xstrdup(TAKE_PTR(in->opts.digest));
     in->fd = fd;
     in->disk = (struct disk_budget){ .fd = fd, .min_free_bytes = opts->min_free_bytes };
     in->hash = digest_new(in->digest);
-    download_account_open(&in->account, opts->budget);
     loop_defer_init(&in->advance, opts->loop, "image blob", ingest_on_defer);
     loop_fd_init(&in->pipe, opts->loop, "image pipe", ingest_on_writable);
     *ret = in;
@@ -247,6 +254,7 @@ struct ingest *ingest_free(struct ingest *in)
 {
     if (!in)
         return NULL;
+
     loop_defer_stop(&in->advance);
     loop_fd_stop(&in->pipe);
     if (!in->path) /* The job does not use the pipe, so its reader need not wait for the job. */
@@ -259,47 +267,60 @@ struct ingest *ingest_free(struct ingest *in)
     return NULL;
 }
 
-int ingest_put(struct ingest *in, uint64_t offset, const void *data, size_t len, struct err *err)
+void ingest_keep_in(struct ingest *in, struct partial *partial)
+{
+    in->partial = partial;
+    in->is_probing = partial_bytes(partial) == 0;
+}
+
+static void ingest_probe_network(struct ingest *in, bool is_first)
+{
+    const int64_t now_ms = clock_boot_ms();
+
+    if (is_first)
+        in->first_bytes_ms = now_ms;
+    else if (!in->ring_was_full)
+        in->network_ms += now_ms - in->last_bytes_ms;
+    in->last_bytes_ms = now_ms;
+    in->ring_was_full = in->bytes == in->begin + INGEST_RING_BYTES;
+    if (in->bytes < PARTIAL_PROBE_BYTES)
+        return;
+
+    const int64_t elapsed_ms = now_ms - in->first_bytes_ms;
+    in->is_probing = false;
+    in->stops_keeping = !partial_is_worth_keeping((uint64_t)in->opts.size_bytes, elapsed_ms, in->network_ms);
+}
+
+struct iovec ingest_space(const struct ingest *in)
+{
+    return ingest_span(in, in->bytes, in->begin + INGEST_RING_BYTES);
+}
+
+int ingest_commit(struct ingest *in, size_t len, struct err *err)
 {
     const uint64_t max = in->opts.size_bytes >= 0 ? (uint64_t)in->opts.size_bytes : in->opts.max_bytes;
-    const uint64_t end = offset + len, before = in->bytes;
-    if (end > max)
+    const uint64_t before = in->bytes;
+
+    if (in->bytes + len > max)
         return err_set(err, -EBADMSG, "%s: more than %llu bytes received%s", str_or(in->digest, "content"),
                        (unsigned long long)max, in->opts.size_bytes < 0 ? " (images.maxLayerSize)" : "");
-    if (ingest_chunks_up_to(in, end) > in->account.chunks)
-        return INGEST_FULL;
-    for (const char *from = data; offset < end;) {
-        struct ingest_chunk *c = ingest_chunk_at(in, offset);
-        if (!c->data)
-            c->data = download_chunk_get(&in->account);
-        const struct iovec span = ingest_span(in, offset, end);
-        memcpy(span.iov_base, from, span.iov_len);
-        c->len += span.iov_len;
-        from += span.iov_len;
-        offset += span.iov_len;
-    }
-    const uint64_t window_end = in->begin + in->account.chunks * CHUNK;
-    while (in->bytes < window_end && ingest_chunk_at(in, in->bytes)->len > in->bytes % CHUNK)
-        in->bytes += ingest_chunk_at(in, in->bytes)->len - in->bytes % CHUNK;
+    in->bytes += len;
+    if (in->is_probing)
+        ingest_probe_network(in, before == 0);
     if (in->bytes / CHUNK > before / CHUNK)
         loop_defer_start(&in->advance);
-    return INGEST_TAKEN;
+    return 0;
 }
 
-bool ingest_reserve(struct ingest *in, uint64_t end)
+int ingest_put(struct ingest *in, const void *data, size_t len, struct err *err)
 {
-    if (!download_account_grow(&in->account, ingest_chunks_up_to(in, end)))
-        return false;
-    in->reserved_end = end > in->reserved_end ? end : in->reserved_end;
-    return true;
-}
+    if (in->bytes + len > in->begin + INGEST_RING_BYTES)
+        return INGEST_FULL;
 
-void ingest_rewind(struct ingest *in)
-{
-    for (size_t i = ingest_chunks_up_to(in, in->bytes); i < in->account.chunks; i++)
-        ingest_drop_chunk(in, ingest_chunk_at(in, in->begin + i * CHUNK));
-    in->reserved_end = ingest_min(in->reserved_end, in->bytes);
-    download_account_shrink(&in->account, ingest_chunks_up_to(in, in->reserved_end));
+    const struct iovec first = ingest_span(in, in->bytes, in->bytes + len);
+    memcpy(first.iov_base, data, first.iov_len);
+    memcpy(in->ring, (const char *)data + first.iov_len, len - first.iov_len);
+    return ingest_commit(in, len, err);
 }
 
 uint64_t ingest_bytes(const struct ingest *in)
@@ -307,13 +328,10 @@ uint64_t ingest_bytes(const struct ingest *in)
     return in->bytes;
 }
 
-bool ingest_has_backlog(const struct ingest *in)
+void ingest_finish(struct ingest *in, const struct err *source_err)
 {
-    return in->bytes - in->begin > DOWNLOAD_MIN_CHUNKS / 2 * CHUNK;
-}
-
-void ingest_finish(struct ingest *in)
-{
+    if (source_err)
+        in->source_err = *source_err;
     in->finishing = true;
     loop_defer_start(&in->advance);
 }

@@ -178,6 +178,13 @@ static void layer_advance(struct loop_defer *d)
 
 /* ---- the helpers ---- */
 
+char *helper_path(const char *unpack_path, const char *name)
+{
+    const char *slash = strrchr(unpack_path, '/');
+    const int dir_len = slash ? (int)(slash + 1 - unpack_path) : 0;
+    return xasprintf("%.*s%s", dir_len, unpack_path, name);
+}
+
 /* Each byte in the path of an opaque directory can take three in the result. */
 static size_t result_max_bytes(const struct layer_opts *opts)
 {
@@ -264,9 +271,7 @@ static int start_unpacker(struct layer_work *w, int in_fd, struct err *err)
 /* The files are opened again, so that no flag or offset that the unpacker has set applies to this step. */
 static int start_metadata(struct layer_work *w, struct err *err)
 {
-    const char *slash = strrchr(w->opts.unpack_path, '/');
-    int dir_len = slash ? (int)(slash + 1 - w->opts.unpack_path) : 0;
-    AUTO(free) char *program = xasprintf("%.*soarsman-erofs", dir_len, w->opts.unpack_path);
+    AUTO(free) char *program = helper_path(w->opts.unpack_path, "oarsman-erofs");
     AUTO(strv_free) char **argv = helper_arguments("oarsman-erofs", &w->opts.limits);
     AUTO(close) int image_fd = -1, entries_fd = -1, below_fd = TAKE_FD(w->helper_below_fd);
     effect("layer.metadata");

@@ -57,6 +57,9 @@ struct layer { /* It is embedded in its owner. */
     struct layer_work *work;
 };
 
+/* Returns the path of a helper program that is in the directory of oarsman-unpack. The caller frees it. */
+char *helper_path(const char *unpack_path, const char *name);
+
 /* After a success, on_done is called exactly once, and never from within a function of this header. */
 int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on_done, struct err *err);
 /* Supplies the roots of the lower layers, nearest first. The descriptors are borrowed, and must be read-only detached

@@ -10,7 +10,7 @@
 #include "base/json.h"
 #include "image/image.h"
 #include "image/ref.h"
-#include "manifest.h"
+#include "manifest/manifest.h"
 
 #define IMAGE_INDEX_VERSION 1
 

@@ -22,6 +22,7 @@
 #include "base/work.h"
 #include "bundle/layers.h"
 #include "layer.h"
+#include "partial/partial.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
 
@@ -301,8 +302,8 @@ static void store_take_index(struct store *s, struct image_set *images, int inde
 static int store_run_read(void *request, struct err *err)
 {
     struct index_reading *l = request;
-    return store_read_images(l->store->root, l->store->root_fd, l->store->read_only, &l->images, &l->index_fd,
-                             &l->hides, err);
+    return store_read_images(l->store->root, l->store->root_fd, l->store->reader_path, l->store->read_only, &l->images,
+                             &l->index_fd, &l->hides, err);
 }
 
 static void store_read_done(void *user, const struct err *err)
@@ -541,7 +542,8 @@ static void store_run_collect(struct worker_job *job)
 {
     struct store *s = container_of(job, struct store, collect_job);
     AUTO(mount_table_done) struct mount_table mounts = { .len = 0 };
-    s->collected = store_collect_run(s->root, s->root_fd, s->collect_scratch, false);
+    s->collected = store_collect_run(s->root, s->root_fd, s->reader_path, s->collect_scratch, false);
+    (void)partials_collect(s->root, PARTIAL_MAX_AGE_MS);
     layers_prune(MOUNT_IDLE_MS, layer_in_use, &mounts);
 }
 
@@ -679,7 +681,7 @@ static int store_open_root(struct store *s, struct err *err)
 
 int store_prepare(struct store *s, struct err *err)
 {
-    static const char *const dirs[] = { "/blobs/sha256", "/blobs/sha512", "/layers", "/ingest" };
+    static const char *const dirs[] = { "/blobs/sha256", "/blobs/sha512", "/layers", "/ingest", "/fields", "/partial" };
     if (s->scratch)
         return 0;
     int rc = path_mkdirs(s->root, 0700, err);
@@ -702,22 +704,24 @@ static int store_start(struct store *s, struct err *err)
     err_clear(err);
     if (!s->read_only)
         store_repair_index(s->root, s->root_fd);
-    rc = store_read_images(s->root, s->root_fd, s->read_only, &s->images, &s->index_fd, &s->hides_images, err);
+    rc = store_read_images(s->root, s->root_fd, s->reader_path, s->read_only, &s->images, &s->index_fd,
+                           &s->hides_images, err);
     if (rc < 0 || s->read_only)
         return rc;
-    const struct collect_result result = store_collect_run(s->root, s->root_fd, s->scratch, true);
+    const struct collect_result result = store_collect_run(s->root, s->root_fd, s->reader_path, s->scratch, true);
     s->swept = result.swept;
     if (result.needs_another)
         store_collect(s);
     return 0;
 }
 
-int store_open(struct store *s, struct loop *loop, const char *root, bool read_only, void (*on_change)(void *user),
-               void *user, struct err *err)
+int store_open(struct store *s, struct loop *loop, const char *root, const char *reader_path, bool read_only,
+               void (*on_change)(void *user), void *user, struct err *err)
 {
     *s = (struct store){
         .loop = loop,
         .root = xstrdup(root),
+        .reader_path = xstrdup(reader_path),
         .read_only = read_only,
         .root_fd = -1,
         .scratch_fd = -1,
@@ -773,4 +777,5 @@ void store_close(struct store *s)
             (void)close(fds[i]);
     free(TAKE_PTR(s->scratch));
     free(TAKE_PTR(s->root));
+    free(TAKE_PTR(s->reader_path));
 }

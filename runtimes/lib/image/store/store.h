@@ -39,7 +39,8 @@ struct collect_result {
 struct store {
     struct loop *loop;
     char *root;
-    int root_fd; /* -1: the disk has not allowed creating the directory yet */
+    char *reader_path; /* of oarsman-manifest */
+    int root_fd;       /* -1: the disk has not allowed creating the directory yet */
     bool read_only;
     char *scratch;               /* ingest/NAME: what this process is making or taking away; NULL: there is none yet */
     const char *collect_scratch; /* the value of scratch for the collection that is running */
@@ -70,8 +71,8 @@ struct store {
 };
 
 /* Opens, reads, collects. Blocking: at the start of a process. */
-int store_open(struct store *s, struct loop *loop, const char *root, bool read_only, void (*on_change)(void *user),
-               void *user, struct err *err);
+int store_open(struct store *s, struct loop *loop, const char *root, const char *reader_path, bool read_only,
+               void (*on_change)(void *user), void *user, struct err *err);
 void store_close(struct store *s); /* waits for what is being written, and for the disk */
 
 /* Creates the store's directories and the scratch directory. They are missing if the disk was full or read-only at the
@@ -138,12 +139,13 @@ struct image_record store_record_for_index(const struct image_record *r);
 bool store_record_lost(const struct image_record *r);
 /* What is in the index and whole on the disk. The caller owns ret_set and ret_fd. *hides is set, and never
  * cleared, if an image is left out because a part of it is missing or unusable. Blocking. */
-int store_read_images(const char *root, int root_fd, bool read_only, struct image_set *ret_set, int *ret_fd,
-                      bool *hides, struct err *err);
+int store_read_images(const char *root, int root_fd, const char *reader_path, bool read_only, struct image_set *ret_set,
+                      int *ret_fd, bool *hides, struct err *err);
 
 /* Removes whatever is neither in the index, held nor mounted. scratch: the caller's own directory in ingest/, or
  * NULL. A quick run only makes all that unusable, and the next run deletes it. Blocking. */
-struct collect_result store_collect_run(const char *root, int root_fd, const char *scratch, bool quick);
+struct collect_result store_collect_run(const char *root, int root_fd, const char *reader_path, const char *scratch,
+                                        bool quick);
 
 /*
  * Is a layer under a mounted root file system? The kernel knows, also about containers of other processes, and

@@ -22,6 +22,8 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "bundle/layers.h"
+#include "manifest/fields_reader.h"
+#include "partial/partial.h"
 #include "store.h"
 
 #define INDEX_BACKUP   "index.json.backup"
@@ -245,14 +247,15 @@ static int check_layer(const char *root, const struct image_layer_record *l, uns
 
 /* *ret stays NULL if a part of the image is missing or damaged, or if the disk may have lost it. The image is then
  * pulled again. */
-static int read_image(const char *root, const struct image_record *r, unsigned flags, struct snapshot **ret,
-                      struct err *err)
+static int read_image(const struct fields_reader *reader, const struct image_record *r, unsigned flags,
+                      struct snapshot **ret, struct err *err)
 {
+    const char *root = reader->root;
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
     AUTO(buf_done) struct buf config = BUF_INIT(LIMIT_IMAGE_CONFIG_BYTES);
     AUTO(buf_done) struct buf document = BUF_INIT(LIMIT_IMAGE_MANIFEST_BYTES);
-    struct image_document manifest = { .config = NULL };
-    struct image_spec spec = { .os = NULL };
+    struct image_fields manifest = { .manifest.config = NULL };
+    struct image_fields spec = { .spec.os = NULL };
     int rc = store_record_lost(r) ? STATE_FILE_ABSENT : 0;
     for (size_t i = 0; rc == 0 && i < r->layers.len; i++)
         rc = check_layer(root, &r->layers.items[i], flags, err);
@@ -265,27 +268,23 @@ static int read_image(const char *root, const struct image_record *r, unsigned f
     err_clear(err); /* An image with a bad disk block is pulled again, but a shortage says nothing about any image. */
     if (rc != 0)
         return 0;
-    if (!r->artifact_type) {
-        rc = manifest_decode_spec(buf_str(&config), config.len, arena, &spec, NULL);
-        /* Earlier releases read keys exactly, so they may have stored an image with an invalid value under "user". */
-        if (rc < 0)
-            rc = json_decode(&image_spec_type, buf_str(&config), config.len, NULL, arena, &spec, NULL);
-        if (rc < 0)
-            return 0;
-    }
-    if (r->manifest_digest) {
-        if (manifest_decode(buf_str(&document), document.len, arena, &manifest, NULL) < 0 ||
-            manifest_is_index(&manifest))
-            return 0;
-    }
-    const struct image_spec *image_spec = r->artifact_type ? NULL : &spec;
-    *ret = snapshot_new(root, r, r->manifest_digest ? &manifest : NULL, image_spec);
+    if (!r->artifact_type)
+        rc = fields_read_stored(reader, FIELDS_OF_STORED_CONFIG, r->config_digest, &config, arena, &spec, err);
+    if (rc == 0 && r->manifest_digest)
+        rc = fields_read_stored(reader, FIELDS_OF_MANIFEST, r->manifest_digest, &document, arena, &manifest, err);
+    if (rc < 0)
+        return rc;
+    err_clear(err);
+    if (rc == FIELDS_INVALID || manifest_is_index(&manifest.manifest))
+        return 0;
+    *ret = snapshot_new(root, r, r->manifest_digest ? &manifest.manifest : NULL, r->artifact_type ? NULL : &spec.spec);
     return 0;
 }
 
-int store_read_images(const char *root, int root_fd, bool read_only, struct image_set *ret_set, int *ret_fd,
-                      bool *hides, struct err *err)
+int store_read_images(const char *root, int root_fd, const char *reader_path, bool read_only, struct image_set *ret_set,
+                      int *ret_fd, bool *hides, struct err *err)
 {
+    const struct fields_reader reader = { .root = root, .program = reader_path, .read_only = read_only };
     const unsigned flags = STATE_FILE_CACHE | (read_only ? STATE_FILE_READ_ONLY : 0);
     for (int tries = 1;; tries++) {
         AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
@@ -298,7 +297,7 @@ int store_read_images(const char *root, int root_fd, bool read_only, struct imag
             return rc;
         set.items = xcalloc(index.images.len + 1, sizeof(struct snapshot *));
         for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
-            rc = read_image(root, &index.images.items[i], flags, &set.items[set.len], err);
+            rc = read_image(&reader, &index.images.items[i], flags, &set.items[set.len], err);
             if (set.items[set.len])
                 set.len++;
             else if (!store_record_lost(&index.images.items[i]))
@@ -383,13 +382,14 @@ bool mounted_top_in(const struct mount_table *mounts, const char *layer)
 /* ---- collection ---- */
 
 struct collection {
-    const char *root, *scratch;
+    const char *root, *scratch, *reader_path;
     bool quick;                /* Nothing is deleted but single files. */
     bool found;                /* There is something to collect. */
     bool incomplete;           /* A step has failed with a transient error. */
     bool left;                 /* Some garbage may remain. */
     unsigned serial;           /* It numbers the scratch/gone-N entries. */
     struct map referenced;     /* The index refers to these paths. */
+    struct map visited;        /* These blobs have been tried as image indexes. */
     struct mount_table mounts; /* It is read when it is first needed. */
     char *dir;                 /* This directory is being scanned. */
     bool layers;               /* The entries of dir are layer directories. */
@@ -413,20 +413,43 @@ static void mark_index_referenced(struct collection *c, const char *digest, unsi
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     AUTO(buf_done) struct buf data = BUF_INIT(LIMIT_IMAGE_MANIFEST_BYTES);
     AUTO(free) char *path = blob_file_path(c->root, digest);
-    struct image_document index;
-    if (map_get(&c->referenced, path))
+    const struct fields_reader reader = { .root = c->root, .program = c->reader_path };
+    struct image_fields fields;
+    struct err err = ERR_INIT;
+    if (depth > LIMIT_IMAGE_INDEX_DEPTH || map_get(&c->referenced, path) || map_get(&c->visited, path))
         return;
-    const int rc = depth > LIMIT_IMAGE_INDEX_DEPTH ? -ELOOP
-                                                   : track_transient_error(c, file_read(AT_FDCWD, path, &data, NULL));
+    (void)map_put(&c->visited, path, c);
+    int rc = track_transient_error(c, file_read(AT_FDCWD, path, &data, NULL));
     if (errno_is_transient(rc))
         mark_referenced(c, TAKE_PTR(path));
-    if (rc < 0)
+    if (rc < 0 || !digest_matches(digest, buf_str(&data), data.len))
         return;
-    if (manifest_decode(buf_str(&data), data.len, arena, &index, NULL) < 0 || !manifest_is_index(&index))
+    rc = track_transient_error(c, fields_read_stored(&reader, FIELDS_OF_MANIFEST, digest, &data, arena, &fields, &err));
+    if (rc < 0) /* It may be an index. */
+        mark_referenced(c, TAKE_PTR(path));
+    if (rc != 0 || !manifest_is_index(&fields.manifest))
         return;
     mark_referenced(c, TAKE_PTR(path));
-    for (size_t i = 0; i < index.manifests.len; i++)
-        mark_index_referenced(c, index.manifests.items[i].digest, depth + 1);
+    for (size_t i = 0; i < fields.manifest.manifests.len; i++)
+        mark_index_referenced(c, fields.manifest.manifests.items[i].digest, depth + 1);
+}
+
+/* A pull that was killed after it had stored its image leaves these files. */
+static void remove_partials_of_image(const char *root, const struct image_record *image)
+{
+    for (size_t i = 0; i < image->digests.len; i++) {
+        const char *name = image->digests.items[i];
+        AUTO(free) char *repository = xstrndup(name, strcspn(name, "@"));
+
+        for (size_t k = 0; k < image->layers.len; k++) {
+            const struct image_layer_record *layer = &image->layers.items[k];
+
+            if (!layer->digest || layer->size < PARTIAL_MIN_BYTES)
+                continue;
+            AUTO(free) char *path = partial_path(root, repository, layer->digest);
+            (void)partial_remove_if_unused(path);
+        }
+    }
 }
 
 static int read_referenced_paths(struct collection *c)
@@ -436,10 +459,13 @@ static int read_referenced_paths(struct collection *c)
     int rc = load_index(c->root, STATE_FILE_READ_ONLY, arena, &index, NULL);
     if (rc == STATE_FILE_ABSENT)
         rc = 0;
+    const bool has_partials = partials_exist(c->root);
     for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
         const struct image_record *r = &index.images.items[i];
         if (store_record_lost(r))
             continue;
+        if (has_partials)
+            remove_partials_of_image(c->root, r);
         mark_referenced(c, blob_file_path(c->root, r->config_digest));
         if (r->manifest_digest)
             mark_referenced(c, blob_file_path(c->root, r->manifest_digest));
@@ -528,11 +554,12 @@ static int discard_gone(int dirfd, const char *name, void *user)
 }
 
 /* The decision rests only on the current disk state, because other processes use the store too. */
-struct collect_result store_collect_run(const char *root, int root_fd, const char *scratch, bool quick)
+struct collect_result store_collect_run(const char *root, int root_fd, const char *reader_path, const char *scratch,
+                                        bool quick)
 {
     static const char *const dirs[] = { "layers", "blobs/sha256", "blobs/sha512",
                                         "ingest" /* Running processes lock their entries. */ };
-    struct collection c = { .root = root, .scratch = scratch, .quick = quick };
+    struct collection c = { .root = root, .scratch = scratch, .reader_path = reader_path, .quick = quick };
     const bool discards = scratch && !quick;
     int lock_fd = -1;
     if (discards) /* These are left by a quick run. */
@@ -547,10 +574,12 @@ struct collect_result store_collect_run(const char *root, int root_fd, const cha
             c.left = true;
         free(c.dir);
     }
+    fields_collect(root);
     (void)close(lock_fd);
     if (discards)
         (void)track_transient_error(&c, path_each(scratch, discard_gone, &c, NULL));
     map_done(&c.referenced);
+    map_done(&c.visited);
     mount_table_done(&c.mounts);
     const bool needs_another = c.incomplete || (quick && c.found);
     return (struct collect_result){ .needs_another = needs_another, .swept = rc == 0 && !c.left };

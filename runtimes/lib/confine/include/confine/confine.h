@@ -59,6 +59,9 @@ struct confine_profile {
     /* For CONFINE_ROOT_EMPTY: absolute paths of files and directories that stay visible, read-only. The list ends with
      * NULL, and may be NULL. Symbolic links are followed, and a path that does not exist is skipped. */
     const char *const *paths;
+    /* For CONFINE_ROOT_EMPTY: /proc/self/fd stays too, for a library that takes files only by name. The process must
+     * then have no descriptor of a directory. */
+    bool has_proc_self_fd;
     int new_namespaces; /* CLONE_NEWNET, CLONE_NEWIPC and CLONE_NEWUTS. The process stays in the others. */
 
     bool keeps_all_fds; /* Otherwise only 0 to 2 and those in fds stay open. */

@@ -12,8 +12,10 @@
  *   blobs/sha256/HEX    manifests, configurations, and layers that are not tar archives
  *   layers/HEX/fs       one unpacked layer, a directory or an EROFS file (bundle/layers.h); named for it and all below
  *                       it, so images that share a base share its layers; or the files of an artifact that is mounted
+ *   fields/HEX.KIND     a cache of what oarsman-manifest has read from a blob (manifest/fields_reader.h)
+ *   partial/HEX         the bytes of a layer that an unfinished pull has downloaded (partial/partial.h)
  *   ingest/NAME         what one process is making or taking away
- * Nothing is visible under its name before it is complete and verified.
+ * Apart from partial/, nothing is visible under its name before it is complete and verified.
  */
 #pragma once
 
@@ -58,7 +60,7 @@ struct rt_image_limits {
 
 struct rt_images_opts {
     const char *root;                    /* "/var/lib/oarsman/images": made if missing, ours alone */
-    const char *unpack_path;             /* the program oarsman-unpack */
+    const char *unpack_path;             /* the program oarsman-unpack; the other helpers are beside it */
     const struct rt_strings *plain_http; /* hosts (with port) spoken to in plain HTTP; loopback ones need no mention */
     const char *certs_dir;               /* DIR/HOST[:PORT]/ca.crt, where it exists, is trusted instead of the
                               system's; NULL: nowhere */

@@ -12,6 +12,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct err;
@@ -47,3 +48,6 @@ void rt_image_ref_name(const struct rt_image_ref *ref, char ret[RT_IMAGE_REF_TEX
  * control characters in it. Pure.
  */
 const char *rt_image_ref_local(const char *text);
+
+/* Returns whether HOST[:PORT] means this machine. Pure. */
+bool rt_image_host_is_loopback(const char *host);

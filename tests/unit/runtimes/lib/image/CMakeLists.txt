@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(stem files ref keyring challenge layout manifest mounted platform shared_pull image_record registry ingest store)
-  oarsman_unit_test(test_${stem} LINK rt_image rt_operation rt_digest base_io base_http base_json
+foreach(stem files ref keyring layout manifest mounted platform shared_pull image_record ingest store fields)
+  oarsman_unit_test(test_${stem} LINK rt_image rt_image_wire rt_operation rt_digest base_io base_http base_json
     INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
 endforeach()
 target_link_options(test_keyring PRIVATE -Wl,--wrap=qsort)

@@ -6,15 +6,15 @@
 #include "base/worker.h"
 #include "digest.h"
 #include "fact.h"
+#include "partial/partial.h"
 #include "registry/fetch.h"
 #include "registry/fetch_ingest.h"
 
-#define CHUNK      DOWNLOAD_CHUNK_BYTES
+#define CHUNK      INGEST_CHUNK_BYTES
 #define BLOB_BYTES (40 * CHUNK + 17)
 
 struct world {
     struct loop *loop;
-    struct download_budget *budget;
     char path[128];
     char *blob, digest[DIGEST_TEXT_MAX];
     int reader_fd;
@@ -43,7 +43,6 @@ static void set_up(void)
     w = NEW(struct world);
     (void)snprintf(w->path, sizeof(w->path), "%s", fact_path("blob"));
     assert_int_equal(loop_new(&w->loop, NULL), 0);
-    w->budget = download_budget_new(64 * MIB);
     w->reader_fd = -1;
     buf_init(&w->received, 2 * BLOB_BYTES);
     w->blob = xmalloc(BLOB_BYTES);
@@ -54,7 +53,6 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-    (void)download_budget_free(w->budget);
     worker_drain(w->loop);
     w->loop = loop_free(w->loop);
     cleanup_close(&w->reader_fd);
@@ -68,7 +66,6 @@ static struct ingest_opts file_opts(const char *digest, int64_t size, uint64_t m
 {
     return (struct ingest_opts){
         .loop = w->loop,
-        .budget = w->budget,
         .path = w->path,
         .digest = digest,
         .size_bytes = size,
@@ -118,7 +115,7 @@ static void put(struct ingest *in, size_t offset, size_t end)
 {
     while (offset < end) {
         const size_t len = end - offset < 16381 ? end - offset : 16381;
-        const int rc = ingest_put(in, offset, w->blob + offset, len, NULL);
+        const int rc = ingest_put(in, w->blob + offset, len, NULL);
         assert_true(rc >= 0);
         if (rc == INGEST_TAKEN)
             offset += len;
@@ -129,7 +126,7 @@ static void put(struct ingest *in, size_t offset, size_t end)
 
 static void finish(struct ingest *in)
 {
-    ingest_finish(in);
+    ingest_finish(in, NULL);
     assert_false(w->finished);
     while (!w->finished)
         step();
@@ -154,35 +151,12 @@ FACT(content_is_written_and_verified)
     assert_received_blob();
 }
 
-FACT(a_pipe_gets_pieces_in_order_and_is_closed)
+FACT(a_slow_reader_of_the_pipe_gets_the_bytes_that_were_hashed)
 {
     struct ingest *in = start_pipe();
-    assert_true(ingest_reserve(in, BLOB_BYTES));
-    put(in, 32 * CHUNK, BLOB_BYTES);
-    put(in, 16 * CHUNK, 20 * CHUNK + 5);
-    assert_int_equal(ingest_bytes(in), 0);
-    put(in, 0, 16 * CHUNK);
-    assert_int_equal(ingest_bytes(in), 20 * CHUNK + 5);
-    put(in, 20 * CHUNK + 5, 32 * CHUNK);
-    assert_int_equal(ingest_bytes(in), BLOB_BYTES);
+    put(in, 0, BLOB_BYTES);
     finish(in);
     assert_int_equal(read_some(), 0);
-    (void)ingest_free(in);
-    assert_received_blob();
-}
-
-FACT(rewinding_drops_the_bytes_behind_the_first_gap)
-{
-    struct ingest *in = start_pipe();
-    assert_true(ingest_reserve(in, BLOB_BYTES));
-    put(in, 0, 6 * CHUNK + 9);
-    put(in, 7 * CHUNK, 12 * CHUNK + 1);
-    ingest_rewind(in);
-    assert_true(ingest_reserve(in, BLOB_BYTES));
-    put(in, 6 * CHUNK + 9, 7 * CHUNK);
-    assert_int_equal(ingest_bytes(in), 7 * CHUNK);
-    put(in, 7 * CHUNK, BLOB_BYTES);
-    finish(in);
     (void)ingest_free(in);
     assert_received_blob();
 }
@@ -219,7 +193,7 @@ FACT(wrong_content_is_refused_and_leaves_nothing)
         char digest[DIGEST_TEXT_MAX];
         digest_of(NULL, "abc", 3, digest);
         struct ingest *in = start_file(digest, cases[i].size, cases[i].max);
-        if (ingest_put(in, 0, cases[i].data, strlen(cases[i].data), &w->err) == INGEST_TAKEN)
+        if (ingest_put(in, cases[i].data, strlen(cases[i].data), &w->err) == INGEST_TAKEN)
             finish(in);
         if (w->err.code != -EBADMSG || !strstr(w->err.msg, cases[i].why))
             fail_msg("'%s': %s", cases[i].data, w->err.msg);
@@ -247,13 +221,12 @@ FACT(freeing_in_the_middle_of_a_write_leaves_the_path_free_at_once)
 FACT(more_than_fits_is_asked_to_wait)
 {
     struct ingest *in = start_file(NULL, -1, GIB);
-    put(in, 0, DOWNLOAD_MIN_CHUNKS * CHUNK - 1);
-    assert_int_equal(ingest_put(in, ingest_bytes(in), "ab", 2, NULL), INGEST_FULL);
-    assert_true(ingest_has_backlog(in));
+    put(in, 0, INGEST_RING_BYTES - 1);
+    assert_int_equal(ingest_put(in, "ab", 2, NULL), INGEST_FULL);
     while (!w->space)
         step();
-    assert_int_equal(ingest_put(in, ingest_bytes(in), "ab", 2, NULL), INGEST_TAKEN);
-    assert_int_equal(ingest_bytes(in), DOWNLOAD_MIN_CHUNKS * CHUNK + 1);
+    assert_int_equal(ingest_put(in, "ab", 2, NULL), INGEST_TAKEN);
+    assert_int_equal(ingest_bytes(in), INGEST_RING_BYTES + 1);
     (void)ingest_free(in);
 }
 
@@ -272,4 +245,13 @@ FACT(a_fetch_whose_file_cannot_be_created_does_not_free_the_source)
     struct fetch f;
     assert_int_equal(fetch_start(&f, &opts, NULL, NULL, NULL), -ENOENT);
     fetch_cancel(&f);
+}
+
+FACT(a_download_is_kept_if_the_network_is_slow_or_the_layer_takes_long)
+{
+    assert_false(partial_is_worth_keeping(500 * MIB, 30, 30));
+    assert_false(partial_is_worth_keeping(50 * MIB, 200, 10));
+    assert_true(partial_is_worth_keeping(50 * MIB, 200, 190));
+    assert_true(partial_is_worth_keeping(5 * GIB, 30, 30));
+    assert_false(partial_is_worth_keeping(5 * MIB, 0, 0));
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "store/manifest.h"
+#include "manifest/manifest.h"
 
 #include "fact.h"
 

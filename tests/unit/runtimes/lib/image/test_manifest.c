@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
-#include "store/manifest.h"
+#include "manifest/manifest.h"
 
 #define HEX8(c) c c c c c c c c
 #define D(c)    "\"sha256:" HEX8(c) "\""

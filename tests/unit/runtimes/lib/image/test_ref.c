@@ -176,3 +176,25 @@ FACT(files_of_the_node_are_told_from_images)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_null(rt_image_ref_local(cases[i].text));
 }
+
+FACT(loopback_is_known_by_its_looks)
+{
+    static const char *const yes[] = { "localhost", "localhost:5000", "127.0.0.1", "127.0.0.1:5000",
+                                       "127.9.9.9", "[::1]",          "[::1]:80" };
+    static const char *const no[] = { "",
+                                      "localhost.example.com",
+                                      "127.0.0.1.example.com",
+                                      "127.example.com:80",
+                                      "10.0.0.1",
+                                      "[::2]",
+                                      "[::1",
+                                      "registry",
+                                      "127",
+                                      "1270.0.0.1" };
+    for (size_t i = 0; i < ARRAY_LEN(yes); i++)
+        if (!rt_image_host_is_loopback(yes[i]))
+            fail_msg("%s", yes[i]);
+    for (size_t i = 0; i < ARRAY_LEN(no); i++)
+        if (rt_image_host_is_loopback(no[i]))
+            fail_msg("%s", no[i]);
+}

@@ -49,10 +49,10 @@ FACT(a_collection_that_lacks_descriptors_requests_another_run)
 
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ 0, limit.rlim_max }), 0);
-    const bool again = store_collect_run(root, root_fd, NULL, false).needs_another;
+    const bool again = store_collect_run(root, root_fd, "/bin/false", NULL, false).needs_another;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
     assert_true(again);
     assert_true(path_exists(blob));
-    assert_false(store_collect_run(root, root_fd, NULL, false).needs_another);
+    assert_false(store_collect_run(root, root_fd, "/bin/false", NULL, false).needs_another);
     assert_false(path_exists(blob));
 }

@@ -1,0 +1,423 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""test_puller.py IMAGE-TOOL OARSMAN-UNPACK TAKEN-OVER-PULLER TAKEN-OVER-READER [NAME...]
+
+Tests the confined processes of a pull, and downloads that resume, in a network
+namespace that has only the loopback device.
+"""
+
+import contextlib
+import json
+import os
+import pathlib
+import random
+import select
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+
+sys.dont_write_bytecode = True
+HERE = os.path.dirname(os.path.realpath(__file__))
+sys.path[:0] = [os.path.join(HERE, "../image"), os.path.join(HERE, "../../support")]
+import mkimage
+import test_images
+from mkimage import Image, Layer
+from remote_case import MIB, Case, children
+from testkit.system import skip, unittest_main
+
+TAKEN_OVER = {}
+
+
+class PullerCase(Case):
+    def replace_helper(self, name, program):
+        """Runs the later commands with another program under this name, or without one."""
+        directory = os.path.join(self.dir, "programs")
+        shutil.rmtree(directory, ignore_errors=True)
+        os.mkdir(directory)
+        for helper in ("oarsman-unpack", "oarsman-erofs", "oarsman-pull", "oarsman-manifest"):
+            target = program if helper == name else os.path.join(os.path.dirname(test_images.UNPACK), helper)
+            if target:
+                os.symlink(target, os.path.join(directory, helper))
+        self.command = lambda *arguments, store=None: [
+            test_images.TOOL,
+            os.path.join(directory, "oarsman-unpack"),
+            store or self.store,
+            *arguments,
+        ]
+
+    def restore_helpers(self):
+        del self.command
+
+    def files(self, directory):
+        return sorted(pathlib.Path(self.store, directory).glob("*"))
+
+    def add_image(self, registry, *sizes):
+        """Gives the tag 1 to an image with layers of about these sizes, and returns their digests."""
+        self.layers = [Layer("none").file(f"f{i}", random.Random(i).randbytes(size)) for i, size in enumerate(sizes)]
+        registry.tags["1"] = Image(self.layers).build(self.blobs)["digest"]
+        return [layer["digest"] for layer in json.loads(self.blobs.content[registry.tags["1"]])["layers"]]
+
+
+class TakenOver(PullerCase):
+    def setUp(self):
+        super().setUp()
+        self.origin = self.host()
+        os.chmod(self.dir, 0o777)  # Only the confinement protects the secret, and not its mode.
+        self.secret = self.write(os.path.join(self.dir, "key.pem"), "secret")
+        os.chmod(self.secret, 0o666)
+
+    def attack(self, tag, user="user"):
+        self.replace_helper("oarsman-pull", TAKEN_OVER["puller"])
+        self.origin.tags[tag] = self.digest
+        failed = self.bad("pull", f"{self.origin.address}/x:{tag}", "-u", f"{user}:p", env={"TEST_SECRET": "1"})
+        self.assertEqual(self.good("ls").images(), [])
+        self.assert_clean()
+        return failed
+
+    def attack_reader(self, annotation):
+        self.replace_helper("oarsman-manifest", TAKEN_OVER["reader"])
+        manifest = {**json.loads(self.blobs.content[self.digest]), "annotations": {annotation: self.secret}}
+        self.origin.tags["1"] = self.blobs.add(mkimage.to_json(manifest), manifest["mediaType"])["digest"]
+        return self.bad("pull", self.origin.image, env={"TEST_SECRET": "1"})
+
+    def test_the_puller_cannot_escape(self):
+        self.assertIn("escaped[]", self.attack("escape", self.secret))
+
+    def test_the_reader_cannot_escape(self):
+        failed = self.attack_reader("escape")
+        # The filter alone hides the files from this program, and a build with sanitizers has none.
+        if b"__asan_init" in pathlib.Path(TAKEN_OVER["reader"]).read_bytes():
+            failed = failed.replace(" read create", "")
+        self.assertIn("escaped[]", failed)
+
+    def test_another_layer_is_refused(self):
+        other = Layer("none").file("a", "b" * 5000)
+        digest = json.loads(self.blobs.content[Image([other]).build(self.blobs)["digest"]])["layers"][0]["digest"]
+        self.assertIn(f"unexpected digest {digest}", self.attack("wrong-layer", digest.removeprefix("sha256:")))
+
+    def test_a_module_has_no_diff_id_and_is_refused_too(self):
+        modules = [test_images.MODULE + letter for letter in (b"a", b"b")]
+        layer = Layer("none").bytes(modules[0]).typed("application/wasm")
+        self.digest = mkimage.Artifact([layer], "application/vnd.wasm.config.v0+json").build(self.blobs)["digest"]
+        digest = self.blobs.add(modules[1], "application/wasm")["digest"]
+        self.assertIn(f"unexpected digest {digest}", self.attack("wrong-layer", digest.removeprefix("sha256:")))
+        self.assertEqual(self.files("blobs/sha256"), [])
+
+    def test_other_lies_of_the_puller(self):
+        for tag, reason in (
+            ("no-layer", "0 bytes received instead of"),
+            ("long-layer", "more than"),
+            ("wrong-config", "image configuration: unexpected digest"),
+            ("garbage", "oarsman-pull has sent an invalid report"),
+            ("retry-forever", "code=-5 "),
+        ):
+            with self.subTest(tag=tag):
+                self.assertIn(reason, self.attack(tag))
+
+    def test_lies_of_the_reader(self):
+        self.assertIn("is not a digest", self.attack_reader("path"))
+        self.assertIn("oarsman-manifest has crashed", self.attack_reader("crash"))
+
+
+class Process(PullerCase):
+    def start_stalled_pull(self):
+        """Returns the pull, and the process ID of its puller."""
+        origin = self.host()
+        origin.faults["1"] = origin.hang_after(1)
+        pull = self.beside("pull", origin.image)
+        self.wait_until(lambda: origin.asked_for("manifests"))
+        (puller,) = children(pull.pid)
+        return pull, puller
+
+    def test_the_puller_has_no_privileges_and_sees_only_the_resolvers_files(self):
+        _, puller = self.start_stalled_pull()
+        status = pathlib.Path(f"/proc/{puller}/status").read_text()
+        for line in ("Uid:\t65534\t65534\t65534", "CapPrm:\t" + "0" * 16, "CapBnd:\t" + "0" * 16, "NoNewPrivs:\t1"):
+            self.assertIn(line, status)
+        self.assertEqual(sorted(os.listdir(f"/proc/{puller}/root")), ["etc", "proc"])
+        self.assertLessEqual(
+            set(os.listdir(f"/proc/{puller}/root/etc")), {"gai.conf", "host.conf", "hosts", "resolv.conf"}
+        )
+
+    def test_a_puller_that_dies_fails_its_pull(self):
+        pull, puller = self.start_stalled_pull()
+        os.kill(puller, signal.SIGKILL)
+        self.assertIn("oarsman-pull was killed by signal 9", pull.stdout.read())
+
+    def test_the_puller_ends_with_the_store(self):
+        pull, puller = self.start_stalled_pull()
+        with open(os.pidfd_open(puller), "rb", buffering=0) as pidfd:
+            pull.kill()
+            self.assertTrue(select.select([pidfd], [], [], 30)[0])
+
+    def test_a_missing_program_is_not_a_missing_image(self):
+        for name in ("oarsman-pull", "oarsman-manifest"):
+            self.replace_helper(name, None)
+            self.assertRegex(self.bad("pull", self.host().image), f"code=-5 .*{name}")
+
+    def replace_file(self, path, content):
+        """The mount is in the test's own namespace."""
+        subprocess.run(["mount", "--bind", self.write(os.path.basename(path), content), path], check=True)
+        self.addCleanup(subprocess.run, ["umount", path], check=True)
+
+    def test_names_are_resolved_with_the_hosts_file_and_with_dns(self):
+        def respond():
+            with contextlib.suppress(OSError):
+                while True:
+                    query, client = server.recvfrom(512)
+                    question = query[12 : query.index(b"\0", 12) + 5]
+                    is_ipv4 = question[-4:-2] == b"\0\1"
+                    record = b"\xc0\x0c\0\1\0\1\0\0\0\0\0\4\x7f\0\0\1" if is_ipv4 else b""
+                    header = query[:2] + b"\x81\x80\0\1\0" + bytes([is_ipv4, 0, 0, 0, 0])
+                    server.sendto(header + question + record, client)
+
+        server = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        server.bind(("127.0.0.1", 53))
+        threading.Thread(target=respond, daemon=True).start()
+        self.replace_file("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+        self.replace_file("/etc/hosts", "127.0.0.2 listed.test\n")
+        for name, origin in (("listed.test", self.host("127.0.0.2")), ("resolved.test", self.host())):
+            host = f"{name}:{origin.address.rpartition(':')[2]}"
+            self.good("-w", host, "pull", f"{host}/x:1", env={"NO_PROXY": "*"})
+
+
+class Fields(PullerCase):
+    def setUp(self):
+        super().setUp()
+        self.origin = self.host()
+        self.origin.tags["1"] = Image([Layer().file("a")], {"Cmd": ["sh"]}).build(self.blobs)["digest"]
+        self.pull(self.origin.image)
+        self.cache = {path: path.read_bytes() for path in self.files("fields")}
+        self.assertEqual(len(self.cache), 2)
+
+    def assert_intact(self, *options):
+        self.assertEqual(self.good(*options, "show", self.origin.image).values("cmd"), ["sh"])
+
+    def test_a_stored_image_needs_no_reader(self):
+        self.replace_helper("oarsman-manifest", None)
+        self.assert_intact()
+
+    def test_a_store_of_an_earlier_release_gets_its_cache(self):
+        shutil.rmtree(os.path.join(self.store, "fields"))
+        self.assert_intact("-r")
+        self.assertEqual(self.files("fields"), [])
+        self.assert_intact()
+        self.assertEqual({path: path.read_bytes() for path in self.files("fields")}, self.cache)
+
+    def test_a_damaged_cache_is_written_again(self):
+        for path, content in self.cache.items():
+            path.write_bytes(content.replace(b"sh\0", b"ls\0") if b"sh\0" in content else b"")
+        self.assert_intact()
+        self.assertEqual({path: path.read_bytes() for path in self.files("fields")}, self.cache)
+
+    def test_a_reader_that_cannot_run_costs_no_image(self):
+        shutil.rmtree(os.path.join(self.store, "fields"))
+        self.replace_helper("oarsman-manifest", None)
+        self.assertIn("oarsman-manifest", self.tool("ls").text)
+        self.restore_helpers()
+        self.assert_intact()
+
+    def test_the_cache_goes_with_the_image(self):
+        self.good("rm", self.origin.image)
+        self.assertEqual(self.files("fields"), [])
+
+
+class Resume(PullerCase):
+    def setUp(self):
+        super().setUp()
+        self.origin = self.host()
+        (self.layer,) = self.add_image(self.origin, 3 * MIB)
+
+    def ranges(self, digest=None):
+        return [request.get("Range") for request in self.origin.asked_for(digest or self.layer)]
+
+    def fail_after(self, size, digest=None):
+        """Lets a pull fail after this many bytes of the layer."""
+        cut = self.origin.cut_after(size)
+        self.origin.faults[digest or self.layer] = lambda request, content: (
+            request.send(404, b"") if request.first_byte() else cut(request, content)
+        )
+        self.failed_pull(self.origin.image)
+        self.origin.faults.clear()
+        self.origin.requests.clear()
+
+    def finish(self, *options):
+        self.pull(self.origin.image, *options)
+        self.assert_tree(self.origin.image, self.layers)
+        self.assertEqual(self.files("partial"), [])
+
+    def test_after_a_failed_pull(self):
+        self.fail_after(2 * MIB + 7)
+        self.finish()
+        self.assertEqual(self.ranges(), [f"bytes={2 * MIB + 7}-"])
+
+    def test_after_a_kill_with_the_layers_that_were_finished(self):
+        lower, upper = self.add_image(self.origin, 2 * MIB, 3 * MIB)
+        self.origin.faults[upper] = self.origin.hang_after(2 * MIB)
+        pull = self.beside("pull", self.origin.image)
+        self.wait_until(lambda: sum(path.stat().st_size >= 2 * MIB for path in self.files("partial")) == 2)
+        self.wait_until(lambda: self.files("layers"))
+        pull.kill()
+        pull.wait()
+        self.origin.faults.clear()
+        self.origin.requests.clear()
+        self.finish()
+        self.assertEqual((self.ranges(lower), self.ranges(upper)), ([], [f"bytes={2 * MIB}-"]))
+
+    def test_a_large_layer_from_a_slow_host(self):
+        def slowly(request, content):
+            if request.first_byte():
+                request.send(404, b"")
+                return
+            request.send(200, content[:MIB], claimed=len(content))
+            self.wait_until(lambda: sum(path.stat().st_size for path in self.files("partial")) == MIB)
+            time.sleep(0.3)
+            request.wfile.write(content[MIB : 9 * MIB])
+            request.close_connection = True
+
+        (self.layer,) = self.add_image(self.origin, 10 * MIB)
+        self.origin.faults[self.layer] = slowly
+        self.failed_pull(self.origin.image)
+        self.origin.faults.clear()
+        self.finish()
+        self.assertEqual(self.ranges()[-1], f"bytes={9 * MIB}-")
+
+    def test_a_large_layer_from_a_fast_host_after_the_second_failure(self):
+        (self.layer,) = self.add_image(self.origin, 11 * MIB)
+        self.fail_after(6 * MIB)
+        (path,) = self.files("partial")
+        kept = path.stat().st_size
+        self.assertGreaterEqual(kept, 4 * MIB)
+
+        cut = self.origin.cut_after(10 * MIB - kept)
+        self.origin.faults[self.layer] = lambda request, content: (
+            cut(request, content) if request.first_byte() == kept else request.send(404, b"")
+        )
+        self.failed_pull(self.origin.image)
+        self.origin.faults.clear()
+        self.finish()
+        self.assertEqual(self.ranges()[-1], f"bytes={10 * MIB}-")
+
+    def test_from_a_host_without_ranges(self):
+        self.fail_after(MIB)
+        self.origin.faults[self.layer] = lambda request, content: request.send(200, content)
+        self.finish()
+
+    def test_damaged_bytes_are_downloaded_again(self):
+        for damage in (lambda data: bytes(len(data)), lambda data: data[:-1] + b"!", lambda data: data * 4):
+            self.fail_after(MIB)
+            (path,) = self.files("partial")
+            path.write_bytes(damage(path.read_bytes()))
+            self.finish()
+            self.assertIsNone(self.ranges()[-1])
+            self.good("rm", self.origin.image)
+
+    def test_wrong_content_is_not_kept(self):
+        self.origin.faults[self.layer] = lambda request, content: request.serve(content[:-1] + b"!")
+        self.assertIn("unexpected digest", self.failed_pull(self.origin.image))
+        self.assertEqual(self.files("partial"), [])
+
+    def test_another_repository_does_not_get_the_bytes(self):
+        self.fail_after(MIB)
+        self.pull(f"{self.origin.address}/other:1")
+        self.assertEqual(self.ranges(), [None])
+
+    def test_old_files_are_collected(self):
+        self.fail_after(MIB)
+        (path,) = self.files("partial")
+        self.origin.tags["2"] = self.digest
+        for age_s, left in ((23 * 3600, [path]), (25 * 3600, [])):
+            os.utime(path, (0, time.time() - age_s))
+            self.good("pull", f"{self.origin.address}/x:2", "then", "rm", f"{self.origin.address}/x:2")
+            self.assertEqual(self.files("partial"), left)
+
+    def use_small_disk(self, size):
+        os.mkdir(self.store)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "none", self.store], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", self.store], check=True)
+
+    def test_nothing_is_kept_on_a_disk_with_little_space(self):
+        self.use_small_disk(5 * MIB)
+        self.fail_after(MIB)
+        self.assertEqual(self.files("partial"), [])
+        self.finish()
+
+    def test_kept_bytes_make_way_for_another_image(self):
+        self.use_small_disk(14 * MIB)
+        self.fail_after(3 * MIB)
+        self.assertEqual(len(self.files("partial")), 1)
+        self.add_image(self.origin, 11 * MIB)
+        self.finish()
+
+
+class Link:
+    """A TCP relay that breaks all its connections whenever it has passed on so many bytes."""
+
+    def __init__(self, target, period, down_s):
+        self.target, self.period, self.down_s = target, period, down_s
+        self.total = self.breaks = self.down_until = 0
+        self.lock = threading.Lock()
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self.relay, args=(self.listener.accept()[0],), daemon=True).start()
+
+    def relay(self, client):
+        with contextlib.suppress(OSError), client, socket.create_connection(self.target) as server:
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 64 * 1024)  # A bad link has little in flight.
+            breaks = self.breaks
+            while breaks == self.breaks and time.monotonic() >= self.down_until:
+                for source in select.select([client, server], [], [], 0.05)[0]:
+                    data = source.recv(64 * 1024)
+                    if not data:
+                        return
+                    (server if source is client else client).sendall(data)
+                    self.count(len(data))
+
+    def count(self, size):
+        with self.lock:
+            self.total += size
+            if self.total // self.period > self.breaks:
+                self.breaks += 1
+                self.down_until = time.monotonic() + self.down_s
+        time.sleep(0.0005)  # The link is the bottleneck, so the puller uses several connections.
+
+
+class BadLink(PullerCase):
+    def test_a_layer_of_200_mb_over_a_link_that_breaks_every_20_mb(self):
+        origin = self.host()
+        (layer,) = self.add_image(origin, 200_000_000)
+        for down_s in (0, 0.5):
+            with self.subTest(down_s=down_s):
+                link = Link(origin.server.server_address, 20_000_000, down_s)
+                self.addCleanup(link.listener.close)
+                self.good("pull", f"{link.address}/x:1", timeout=240)
+                ratio = link.total / len(self.blobs.content[layer])
+                print(f"{link.breaks} breaks, {len(origin.asked_for(layer))} requests: {ratio:.3f}", file=sys.stderr)
+                self.assertGreaterEqual(link.breaks, 9)
+                self.assertLessEqual(ratio, 1.1)
+                self.good("rm", f"{link.address}/x:1")
+                origin.requests.clear()
+
+
+def main():
+    if len(sys.argv) < 5:
+        sys.exit(__doc__)
+    paths = [os.path.realpath(path) for path in sys.argv[1:5]]
+    test_images.TOOL, test_images.UNPACK, TAKEN_OVER["puller"], TAKEN_OVER["reader"] = paths
+    if os.geteuid() != 0:
+        skip("needs root")
+    test_images.isolate()
+    unittest_main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2, warnings="ignore")
+
+
+if __name__ == "__main__":
+    main()
