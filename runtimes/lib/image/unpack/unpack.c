@@ -2,6 +2,7 @@
 #include "unpack.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <zlib.h>
 
@@ -17,9 +18,10 @@
 #include "stream.h"
 #include "tar.h"
 
-#define XATTR_RECORD     "SCHILY.xattr."
-#define LIST_FLUSH_BYTES (256 * KIB)
-#define LARGE_FILE_BYTES (2 * MIB)
+#define XATTR_RECORD      "SCHILY.xattr."
+#define LIST_FLUSH_BYTES  (256 * KIB)
+#define LARGE_FILE_BYTES  (2 * MIB)
+#define LARGE_WRITE_BYTES (32 * KIB)
 
 struct unpacker {
     const struct unpack_request *request;
@@ -183,16 +185,25 @@ struct directory_unpacker {
     struct directory directory;
 };
 
-static int copy_content(struct unpacker *u, const struct entry *e, int fd, struct disk_budget *disk, struct err *err)
+/* ext4 needs less processor time for a write into allocated blocks. A failure is left for the write to report. */
+static void preallocate_write(const struct directory *d, int fd, uint64_t offset, size_t len)
+{
+    if (d->preallocates && len >= LARGE_WRITE_BYTES)
+        (void)fallocate(fd, 0, (off_t)offset, (off_t)len);
+}
+
+static int copy_content(struct unpacker *u, const struct entry *e, int fd, struct directory *d, struct err *err)
 {
     const char *data;
     size_t len;
     uint64_t offset, end = 0;
     int rc = 0;
     while (rc == 0 && (rc = read_content(u, &data, &len, &offset, err)) > 0) {
-        rc = disk_budget_take(disk, len, err);
-        if (rc == 0)
-            rc = file_pwrite_all(fd, data, len, offset, err);
+        rc = disk_budget_take(&d->disk, len, err);
+        if (rc < 0)
+            return rc;
+        preallocate_write(d, fd, offset, len);
+        rc = file_pwrite_all(fd, data, len, offset, err);
         end = offset + len;
     }
     if (rc == 0 && end < e->size_bytes && ftruncate(fd, (off_t)e->size_bytes) < 0)
@@ -200,7 +211,7 @@ static int copy_content(struct unpacker *u, const struct entry *e, int fd, struc
     return rc;
 }
 
-/* Aligned writes into allocated blocks cost the kernel less. For a small file, the extra calls would cost more. */
+/* Aligned writes cost the kernel less. For a small file, the extra copy would cost more. */
 static int copy_large_content(struct unpacker *u, const struct entry *e, int fd, struct directory *d, struct err *err)
 {
     AUTO(file_writer_done) struct file_writer writer = { .fd = fd, .disk = &d->disk, .preallocate = d->preallocates };
@@ -229,7 +240,7 @@ static int store_in_directory(struct unpacker *u, struct entry *e, struct err *e
     if (e->size_bytes >= LARGE_FILE_BYTES)
         rc = copy_large_content(u, e, fd, d, err);
     else
-        rc = copy_content(u, e, fd, &d->disk, err);
+        rc = copy_content(u, e, fd, d, err);
     return rc < 0 ? rc : directory_finish_file(d, e, fd, err);
 }
 
