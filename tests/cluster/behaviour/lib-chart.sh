@@ -24,7 +24,7 @@ host_start() { # host_start [REGISTRY-OPTION...] : also starts $registry, which 
 	inside "$tests/support/registry" start "$S/pod-registry" --address "${registry%:*}" --port "${registry#*:}" "$@" >/dev/null
 	host start >/dev/null
 	host_flags=("--host-pid=$(process_pid "$S/kubelet-n2" containerd)" "--cni-conf-dir=$S/kubelet-n2/cni" --cni-bin-dir=/usr/lib/cni
-		"--insecure-registry=$registry")
+		--network-mode=cni "--insecure-registry=$registry")
 	k create namespace oarsman >/dev/null
 }
 
