@@ -38,6 +38,11 @@ endif()
 include(CheckCCompilerFlag)
 check_c_compiler_flag("-Werror -fstack-clash-protection" HAVE_STACK_CLASH_PROTECTION) # clang has it on arm64 since 18
 target_compile_options(oarsman_flags INTERFACE $<$<BOOL:${HAVE_STACK_CLASH_PROTECTION}>:-fstack-clash-protection>)
+if(NOT OARSMAN_SANITIZE) # UBSan makes the same checks of array indexes, with a report instead of a trap.
+  check_c_compiler_flag("-Werror -ftrivial-auto-var-init=zero" HAVE_AUTO_VAR_INIT) # gcc has it since 12, clang since 16
+  target_compile_options(oarsman_flags INTERFACE $<$<BOOL:${HAVE_AUTO_VAR_INIT}>:-ftrivial-auto-var-init=zero>
+    -fsanitize=$<IF:$<C_COMPILER_ID:GNU>,bounds,array-bounds> -fsanitize-undefined-trap-on-error)
+endif()
 
 if(OARSMAN_SANITIZE STREQUAL "address")
   target_compile_options(oarsman_flags INTERFACE -fsanitize=address,undefined -fno-omit-frame-pointer -fno-sanitize-recover=undefined)

@@ -76,7 +76,7 @@ static int dump_addresses(int family, struct local_addresses *ret)
         { .ifa_family = (unsigned char)family }
     };
     AUTO(close) int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
-    char datagram[DATAGRAM_BYTES];
+    UNINITIALIZED char datagram[DATAGRAM_BYTES];
     int r = 0;
 
     if (fd < 0)

@@ -23,6 +23,7 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/websocket.h"
 #include "remotedialer.h"
 
@@ -198,7 +199,7 @@ static void tunneled_flush(struct tunneled *c)
 /* Returns why the connection has ended, or NULL. */
 static const char *tunneled_read(struct tunneled *c)
 {
-    uint8_t message[MESSAGE_BYTES];
+    UNINITIALIZED uint8_t message[MESSAGE_BYTES];
     const size_t header_len = remotedialer_put_header(message, c->id, REMOTEDIALER_DATA);
     const size_t capacity = sizeof(message) - header_len;
     const ssize_t n = recv(c->fd, message + header_len, c->credit < capacity ? (size_t)c->credit : capacity, 0);

@@ -357,7 +357,7 @@ static int rotated_logs_list(const char *path, struct rotated_logs *ret, struct 
 
 static int copy_compressed(int in, const char *path, mode_t mode, struct err *err)
 {
-    char piece[64 * 1024];
+    UNINITIALIZED char piece[64 * 1024];
     ssize_t n;
     AUTO(close) int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
     gzFile out = fd < 0 ? NULL : gzdopen(fd, "wb");

@@ -78,7 +78,7 @@ static void scan_record(struct log_scan *s, const char *head, size_t len, off_t 
 
 static void scan_file(struct log_scan *s, int fd, off_t size)
 {
-    char piece[LOG_PIECE_BYTES + LOG_HEAD_BYTES];
+    UNINITIALIZED char piece[LOG_PIECE_BYTES + LOG_HEAD_BYTES];
     bool whole = false; /* the record behind the last newline is still being written */
     ssize_t n;
 

@@ -23,6 +23,13 @@ char *xasprintf(const char *fmt, ...) __attribute__((malloc, returns_nonnull, fo
  * It reads across variables, which a sanitizer would take for a fault. */
 void mem_return_zeroed(void) __attribute__((no_sanitize_address));
 
+/* The compiler zeroes local variables. This exempts a large buffer, which would cost time and resident stack pages. */
+#if __has_attribute(uninitialized)
+#define UNINITIALIZED __attribute__((uninitialized))
+#else
+#define UNINITIALIZED
+#endif
+
 #define NEW(type)                       ((type *)xcalloc(1, sizeof(type)))
 #define ARRAY_LEN(a)                    (sizeof(a) / sizeof((a)[0]))
 #define container_of(ptr, type, member) ((type *)(void *)((char *)(ptr)-offsetof(type, member)))

@@ -227,7 +227,7 @@ static void cri_session_resize(struct cri_session *s, const char *message, size_
 static void cri_session_read_input(struct cri_session *s, enum cri_channel channel)
 {
     struct session_socket *socket = &s->local[channel];
-    char data[CHUNK_BYTES];
+    UNINITIALIZED char data[CHUNK_BYTES];
 
     while (socket->fd >= 0 && cri_session_takes_input(s)) {
         const ssize_t n = recv(socket->fd, data, sizeof(data), 0);

@@ -19,6 +19,7 @@
 
 #include "base/cleanup.h"
 #include "base/clock.h"
+#include "base/mem.h"
 #include "base/proc.h"
 #include "run.h"
 
@@ -85,7 +86,7 @@ static void receive_exec_pipe(struct run_exec_pipes *pipes)
 
 static void discard_exec_output(int fd)
 {
-    char data[DISCARD_READ_BYTES];
+    UNINITIALIZED char data[DISCARD_READ_BYTES];
 
     for (int i = 0; i < DISCARD_READS; i++)
         if (read(fd, data, sizeof(data)) < (ssize_t)sizeof(data))

@@ -108,7 +108,7 @@ static size_t without_cr(const char *line, size_t len)
 /* Writes the lines at the start of data that fit into one record each, and returns their length. */
 static size_t write_short_lines(struct run_log *log, enum run_log_stream stream, const char *data, size_t len)
 {
-    struct iovec parts[3 * LINES_AT_ONCE];
+    UNINITIALIZED struct iovec parts[3 * LINES_AT_ONCE];
     char head[HEAD_BYTES];
     const size_t head_len = write_line_head(head, stream_names[stream], 'F');
     const char *at = data;

@@ -153,7 +153,7 @@ static void send_to_clients(struct supervisor *v, const char *packet, size_t len
 static size_t read_stream(struct supervisor *v, int stream)
 {
     const enum run_log_stream log_stream = stream == STREAM_OUT ? RUN_LOG_STDOUT : RUN_LOG_STDERR;
-    char packet[1 + CHUNK_BYTES];
+    UNINITIALIZED char packet[1 + CHUNK_BYTES];
     ssize_t n = v->ends[stream] < 0 ? 0 : read(v->ends[stream], packet + 1, CHUNK_BYTES);
 
     if (n > 0) {

@@ -129,7 +129,7 @@ static void nft_watch_read_message(struct nft_watch *w, const struct nlmsghdr *h
 /* Empties the socket. Returns false if messages were lost. */
 static bool nft_watch_read_all(struct nft_watch *w)
 {
-    char messages[RECEIVE_BYTES] __attribute__((aligned(NLMSG_ALIGNTO)));
+    UNINITIALIZED char messages[RECEIVE_BYTES] __attribute__((aligned(NLMSG_ALIGNTO)));
     bool is_complete = true;
 
     for (;;) {
