@@ -53,6 +53,13 @@ bool config_enforces(const struct config *c, const char *what)
     return false;
 }
 
+/* The machine has no template for its Node. */
+int node_template_load(struct k8s_node *node, struct arena *arena, struct err *err)
+{
+    (void)node, (void)arena, (void)err;
+    return 0;
+}
+
 /* ---- the agent ---- */
 
 static struct rt_fake *fake;
