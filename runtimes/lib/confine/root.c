@@ -14,7 +14,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 
-#define STAGING_PATH "/proc" /* The empty root is prepared over a directory that every machine has. */
+#define STAGING_PATH "/proc" /* A root with paths is prepared over a directory that every machine has. */
 #define MOUNT_INERT  (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
 static int enter_mount_namespace(struct err *err)
@@ -50,6 +50,30 @@ static int pivot_to(const char *path, struct err *err)
 }
 
 /* ---- the empty root ---- */
+
+/* The tmpfs is mounted nowhere, so ".." leads nowhere either. Unlike pivot_root(), this copies no mount table, and
+ * works on a machine that runs from its initramfs or in a chroot. */
+static int enter_empty_root(struct err *err)
+{
+    const unsigned attributes = MOUNT_ATTR_RDONLY | MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC;
+    AUTO(close) int context_fd = fsopen("tmpfs", FSOPEN_CLOEXEC);
+
+    if (context_fd < 0)
+        return err_errno(err, errno, "fsopen tmpfs");
+    if (fsconfig(context_fd, FSCONFIG_CMD_CREATE, NULL, NULL, 0) < 0)
+        return err_errno(err, errno, "create an empty tmpfs");
+
+    AUTO(close) int mount_fd = fsmount(context_fd, FSMOUNT_CLOEXEC, attributes);
+    if (mount_fd < 0)
+        return err_errno(err, errno, "mount an empty tmpfs");
+    if (fchdir(mount_fd) < 0)
+        return err_errno(err, errno, "enter an empty tmpfs");
+    if (chroot(".") < 0)
+        return err_errno(err, errno, "chroot to an empty tmpfs");
+    return 0;
+}
+
+/* ---- a root with a few paths ---- */
 
 static int create_mount_point(char *target, bool is_directory, struct err *err)
 {
@@ -97,7 +121,7 @@ static int expose_proc_self_fd(struct err *err)
     return bind_with_flags(".", target, MS_RDONLY | MOUNT_INERT, err);
 }
 
-static int enter_empty_root(const struct confine_profile *profile, struct err *err)
+static int enter_root_with_paths(const struct confine_profile *profile, struct err *err)
 {
     if (enter_mount_namespace(err) < 0)
         return err->code;
@@ -139,7 +163,11 @@ int confine_enter_root(const struct confine_profile *profile, struct err *err)
 {
     switch (profile->root) {
     case CONFINE_ROOT_EMPTY:
-        return geteuid() == 0 ? enter_empty_root(profile, err) : 0;
+        if (geteuid() != 0)
+            return 0;
+        if (profile->paths || profile->has_proc_self_fd)
+            return enter_root_with_paths(profile, err);
+        return enter_empty_root(err);
     case CONFINE_ROOT_CWD:
         return pivot_to_cwd(err);
     case CONFINE_ROOT_CWD_CHROOT:

@@ -30,7 +30,7 @@ static void expect(bool holds, const char *text)
     _exit(1);
 }
 
-static void run_confined(const struct confine_profile *profile, void (*body)(void))
+static void run_confined_below(const char *root, const struct confine_profile *profile, void (*body)(void))
 {
     int status = -1;
 
@@ -40,6 +40,7 @@ static void run_confined(const struct confine_profile *profile, void (*body)(voi
         struct err err = ERR_INIT;
 
         EXPECT(chdir(fact_folder()) == 0);
+        EXPECT(chroot(root) == 0);
         EXPECT(prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0);
         const int r = confine_self(profile, &err);
         expect(r == 0, err.msg);
@@ -48,6 +49,11 @@ static void run_confined(const struct confine_profile *profile, void (*body)(voi
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_int_equal(status, 0);
+}
+
+static void run_confined(const struct confine_profile *profile, void (*body)(void))
+{
+    run_confined_below("/", profile, body);
 }
 
 static void set_up(void)
@@ -115,6 +121,22 @@ FACT(the_empty_root_has_only_the_named_paths_read_only)
     const char *const paths[] = { fact_path("etc/visible"), fact_path("missing"), NULL };
 
     run_confined(&(struct confine_profile){ .paths = paths, .calls = "openat" }, check_paths);
+}
+
+static void check_no_paths(void)
+{
+    EXPECT_ERROR(open("/../etc", O_RDONLY), ENOENT);
+    EXPECT_ERROR(open("../etc", O_RDONLY), ENOENT);
+    EXPECT_ERROR(open("/new", O_WRONLY | O_CREAT, 0600), EROFS);
+}
+
+/* pivot_root() fails in a chroot, as it does on a machine that runs from its initramfs. */
+FACT(a_root_without_paths_works_where_pivot_root_does_not)
+{
+    const struct confine_profile profile = { .calls = "openat" };
+
+    run_confined(&profile, check_no_paths);
+    run_confined_below(fact_folder(), &profile, check_no_paths);
 }
 
 static void check_cwd_is_root(void)

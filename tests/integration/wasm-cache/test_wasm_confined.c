@@ -2,6 +2,7 @@
 /* The compiler, looked at from outside while it waits for the first byte of a module. */
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <time.h>
 
@@ -92,12 +93,16 @@ static size_t entries_of(const char *folder)
 
 FACT(the_compiler_sees_no_files)
 {
+    const unsigned long inert = ST_RDONLY | ST_NOSUID | ST_NODEV | ST_NOEXEC;
+    AUTO(free) char *root = xasprintf("/proc/%d/root", (int)pid);
     AUTO(free) char *mounts = read_of("mountinfo");
+    struct statvfs fs;
+
     assert_int_equal(entries_of("root"), 0);
     assert_int_equal(entries_of("cwd"), 0);
-    char *end = strchr(mounts, '\n');
-    assert_true(end && end[1] == '\0'); /* one mount */
-    assert_non_null(strstr(mounts, " / / ro,nosuid,nodev,noexec"));
+    assert_true(str_empty(mounts)); /* None of the node's mounts is below its root. */
+    assert_int_equal(statvfs(root, &fs), 0);
+    assert_int_equal(fs.f_flag & inert, inert);
 }
 
 FACT(the_compiler_has_only_the_given_descriptors)

@@ -23,7 +23,7 @@
 struct err;
 
 enum confine_root {
-    CONFINE_ROOT_EMPTY,      /* a read-only tmpfs that has only the profile's paths, in a new mount namespace */
+    CONFINE_ROOT_EMPTY,      /* a read-only tmpfs that has only the profile's paths */
     CONFINE_ROOT_CWD,        /* the working directory, in a new mount namespace that contains nothing else */
     CONFINE_ROOT_CWD_CHROOT, /* The same by chroot(). It is enough without mounts below, and copies no mount table. */
     CONFINE_ROOT_KEEP,
