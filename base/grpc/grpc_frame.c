@@ -6,9 +6,13 @@
 
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/mem.h"
+#include "base/minmax.h"
 #include "base/str.h"
 
 enum { HEAD_BYTES = 5 }; /* The prefix has a compression flag and a big-endian length. */
+
+enum { TIMEOUT_NUMBER_MAX = 99999999 }; /* Servers refuse a longer number. */
 
 void grpc_frame_write(const struct protobuf_type *type, const void *message, struct buf *out)
 {
@@ -64,7 +68,7 @@ int grpc_timeout_parse(const char *text, int64_t *ret_ms)
         return -EINVAL;
     memcpy(number, text, len - 1);
     number[len - 1] = '\0';
-    if (str_to_u64(number, 99999999, &value) < 0)
+    if (str_to_u64(number, TIMEOUT_NUMBER_MAX, &value) < 0)
         return -EINVAL;
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++)
         if (units[i].unit == text[len - 1]) {
@@ -72,6 +76,11 @@ int grpc_timeout_parse(const char *text, int64_t *ret_ms)
             return 0;
         }
     return -EINVAL;
+}
+
+char *grpc_timeout_format(int64_t ms)
+{
+    return xasprintf("%lldS", (long long)min_i64((ms + 999) / 1000, TIMEOUT_NUMBER_MAX));
 }
 
 void grpc_message_write(const char *text, struct buf *out)

@@ -133,7 +133,7 @@ static void grpc_job_on_connection(struct job *job, int fd, const struct err *un
 int grpc_job_new(const struct prober_command *command, struct job **ret, struct err *err)
 {
     static const struct job_ops ops = { grpc_job_on_connection, grpc_job_on_timeout, grpc_job_free };
-    AUTO(free) char *timeout = xasprintf("%lldS", (long long)(command->timeout_ms + 999) / 1000);
+    AUTO(free) char *timeout = grpc_timeout_format(command->timeout_ms);
     const struct k8s_http_header headers[] = {
         { .name = "Content-Type", .value = "application/grpc" },
         { .name = "TE", .value = "trailers" },

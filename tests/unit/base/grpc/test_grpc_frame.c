@@ -19,6 +19,15 @@ FACT(a_timeout_has_a_unit)
     }
 }
 
+FACT(a_timeout_is_written_with_at_most_eight_digits)
+{
+    AUTO(free) char *usual = grpc_timeout_format(1001);
+    AUTO(free) char *longest = grpc_timeout_format(INT32_MAX * INT64_C(1000));
+
+    assert_string_equal(usual, "2S");
+    assert_string_equal(longest, "99999999S");
+}
+
 FACT(grpc_message_is_percent_encoded)
 {
     AUTO(buf_done) struct buf out = BUF_TEXT;
