@@ -10,17 +10,15 @@
 #include "base/minmax.h"
 #include "base/str.h"
 
-enum { HEAD_BYTES = 5 }; /* The prefix has a compression flag and a big-endian length. */
-
 enum { TIMEOUT_NUMBER_MAX = 99999999 }; /* Servers refuse a longer number. */
 
 void grpc_frame_write(const struct protobuf_type *type, const void *message, struct buf *out)
 {
     size_t begin = out->len;
 
-    buf_add(out, "\0\0\0\0", HEAD_BYTES);
+    buf_add(out, "\0\0\0\0", GRPC_FRAME_PREFIX_BYTES);
     protobuf_encode(type, message, out);
-    size_t len = out->len - begin - HEAD_BYTES;
+    size_t len = out->len - begin - GRPC_FRAME_PREFIX_BYTES;
     for (int i = 0; i < 4; i++)
         out->data[begin + 4 - i] = (char)(len >> 8 * i);
 }
@@ -29,7 +27,7 @@ int grpc_frame_first(const char *data, size_t len, const char **ret_message, siz
 {
     const unsigned char *head = (const unsigned char *)data;
 
-    if (len < HEAD_BYTES)
+    if (len < GRPC_FRAME_PREFIX_BYTES)
         return 0;
     if (head[0])
         return err_set(err, -ENOTSUP, "the message is compressed");
@@ -37,19 +35,20 @@ int grpc_frame_first(const char *data, size_t len, const char **ret_message, siz
     if (*ret_len > LIMIT_GRPC_RESPONSE_BYTES)
         return err_set(err, -E2BIG, "grpc: received message larger than max (%zu vs. %llu)", *ret_len,
                        LIMIT_GRPC_RESPONSE_BYTES);
-    *ret_message = data + HEAD_BYTES;
-    return *ret_len <= len - HEAD_BYTES;
+    *ret_message = data + GRPC_FRAME_PREFIX_BYTES;
+    return *ret_len <= len - GRPC_FRAME_PREFIX_BYTES;
 }
 
 int grpc_frame_read(const struct buf *body, const char **ret_message, size_t *ret_len, struct err *err)
 {
-    int r = body->len < HEAD_BYTES ? err_set(err, -EINVAL, "there is no message")
-                                   : grpc_frame_first(body->data, body->len, ret_message, ret_len, err);
+    int r = body->len < GRPC_FRAME_PREFIX_BYTES ? err_set(err, -EINVAL, "there is no message")
+                                                : grpc_frame_first(body->data, body->len, ret_message, ret_len, err);
 
     if (r < 0)
         return r;
-    if (*ret_len != body->len - HEAD_BYTES)
-        return err_set(err, -EINVAL, "expected one message of %zu bytes, got %zu", *ret_len, body->len - HEAD_BYTES);
+    if (*ret_len != body->len - GRPC_FRAME_PREFIX_BYTES)
+        return err_set(err, -EINVAL, "expected one message of %zu bytes, got %zu", *ret_len,
+                       body->len - GRPC_FRAME_PREFIX_BYTES);
     return 0;
 }
 

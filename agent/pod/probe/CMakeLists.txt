@@ -7,6 +7,7 @@ oarsman_component(agent_probe
 
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
+pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 # What the agent and the prober share.
 oarsman_component(agent_check_common
   SOURCES check_result.c prober_protocol.c punycode.c request.c url.c
@@ -21,4 +22,4 @@ oarsman_component(agent_check
 oarsman_component(agent_prober
   SOURCES http1.c http2.c transport.c prober/grpc.c prober/http.c prober/main.c prober/server.c prober/suspect.c
   LINK agent_check_common base_io base_grpc
-  LINK_PRIVATE base_certificate rt_confine PkgConfig::GNUTLS PkgConfig::NGHTTP2)
+  LINK_PRIVATE base_certificate rt_confine PkgConfig::GNUTLS PkgConfig::NGHTTP2 PkgConfig::ZLIB)

@@ -14,6 +14,9 @@
 
 struct err;
 
+/* The prefix of a message has a compression flag and a big-endian length. */
+enum { GRPC_FRAME_PREFIX_BYTES = 5, GRPC_FRAME_COMPRESSED = 1 };
+
 /* Appends a length-prefixed message. */
 void grpc_frame_write(const struct protobuf_type *type, const void *message, struct buf *out);
 /* Finds the first message in data and returns it without its prefix. Returns 1, or 0 if the message is incomplete,

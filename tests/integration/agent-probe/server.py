@@ -4,6 +4,7 @@
 nobody listens) and ends when its standard input does."""
 
 import collections
+import gzip
 import http.server
 import os
 import socket
@@ -102,6 +103,17 @@ def header(name, value):  # never indexed, not compressed
 
 
 SERVICES = {b"": 1, b"good": 1, b"bad": 2}
+COMPRESSED = {
+    b"gzip-good": gzip.compress(b"\x08\x01"),
+    b"gzip-bad": gzip.compress(b"\x08\x02"),
+    b"gzip-cut": gzip.compress(b"\x08\x01")[:-1],
+    b"gzip-huge": gzip.compress(b"\x08\x01" * 100000),
+}
+
+
+def grpc_message_frames(head, flag, message):
+    return frame(1, 4, 1, head) + frame(0, 0, 1, struct.pack(">BI", flag, len(message)) + message) + \
+        frame(1, 5, 1, header(b"grpc-status", b"0"))
 
 
 def grpc_respond(request):
@@ -114,11 +126,11 @@ def grpc_respond(request):
         return frame(1, 5, 1, head + header(b"grpc-status", b"4"))
     if service == b"none":
         return frame(1, 5, 1, head + header(b"grpc-status", b"12") + header(b"grpc-message", b"unknown service"))
+    if service in COMPRESSED:
+        return grpc_message_frames(head + header(b"grpc-encoding", b"gzip"), 1, COMPRESSED[service])
     if service not in SERVICES:
         return frame(1, 5, 1, head + header(b"grpc-status", b"5") + header(b"grpc-message", b"unknown service"))
-    message = b"\x08" + bytes((SERVICES[service],))
-    return frame(1, 4, 1, head) + frame(0, 0, 1, b"\0" + struct.pack(">I", len(message)) + message) + \
-        frame(1, 5, 1, header(b"grpc-status", b"0"))
+    return grpc_message_frames(head, 0, b"\x08" + bytes((SERVICES[service],)))
 
 
 def grpc_serve(connection):

@@ -260,6 +260,19 @@ FACT(a_grpc_service_says_how_it_is)
     expect(cases, ARRAY_LEN(cases), false);
 }
 
+FACT(a_grpc_response_may_be_compressed)
+{
+    static const char invalid[] = "error: health rpc probe failed: rpc error: code = Internal desc = the compressed …";
+    static const struct expected cases[] = {
+        { "{\"grpc\":{\"port\":$2,\"service\":\"gzip-good\"}}", CHECK_GOOD, "service healthy" },
+        { "{\"grpc\":{\"port\":$2,\"service\":\"gzip-bad\"}}", CHECK_BAD, "service unhealthy …" },
+        { "{\"grpc\":{\"port\":$2,\"service\":\"gzip-cut\"}}", CHECK_BAD, invalid },
+        { "{\"grpc\":{\"port\":$2,\"service\":\"gzip-huge\"}}", CHECK_BAD, invalid },
+    };
+
+    expect(cases, ARRAY_LEN(cases), false);
+}
+
 FACT(an_early_grpc_check_does_not_retry_a_refused_connection)
 {
     const struct k8s_grpc_action grpc = { .port = port[NOBODY] };

@@ -7,6 +7,7 @@
 #include "base/grpc.h"
 
 #include <errno.h>
+#include <zlib.h>
 
 #include "base/grpc_frame.h"
 #include "base/mem.h"
@@ -22,7 +23,7 @@ PROTOBUF_DEFINE(health_request, HEALTH_REQUEST_FIELDS);
 #define HEALTH_RESPONSE_FIELDS(F) F(1, value, int32_t, status)
 PROTOBUF_DEFINE(health_response, HEALTH_RESPONSE_FIELDS);
 
-enum { HEALTH_SERVING = 1 };
+enum { HEALTH_SERVING = 1, GZIP_WINDOW_BITS = MAX_WBITS + 16 };
 
 struct grpc_job {
     struct job job;
@@ -64,18 +65,47 @@ static void grpc_job_fail(struct grpc_job *g, enum grpc_code code, const char *m
     job_finish(&g->job, CHECK_BAD, text);
 }
 
+/* Some servers compress every response, although the request has not offered that. The kubelet accepts gzip. */
+static int health_response_decode_gzip(const struct buf *body, struct arena *arena, struct health_response *ret,
+                                       struct err *err)
+{
+    char message[PROBE_BODY_BYTES];
+    z_stream z = {
+        .next_in = (Bytef *)body->data + GRPC_FRAME_PREFIX_BYTES,
+        .avail_in = (uInt)(body->len - GRPC_FRAME_PREFIX_BYTES),
+        .next_out = (Bytef *)message,
+        .avail_out = sizeof(message),
+    };
+
+    if (inflateInit2(&z, GZIP_WINDOW_BITS) != Z_OK)
+        out_of_memory();
+    const int r = inflate(&z, Z_FINISH);
+    (void)inflateEnd(&z);
+    if (r != Z_STREAM_END)
+        return err_set(err, -EINVAL, "the compressed message is not valid gzip, or is larger than 10 KiB");
+    return protobuf_decode(&health_response_message, message, sizeof(message) - z.avail_out, arena, ret, err);
+}
+
+static int health_response_decode(const struct buf *body, struct arena *arena, struct health_response *ret,
+                                  struct err *err)
+{
+    const char *message = NULL;
+    size_t len = 0;
+
+    if (body->len >= GRPC_FRAME_PREFIX_BYTES && body->data[0] == GRPC_FRAME_COMPRESSED)
+        return health_response_decode_gzip(body, arena, ret, err);
+    if (grpc_frame_read(body, &message, &len, err) < 0)
+        return err->code;
+    return protobuf_decode(&health_response_message, message, len, arena, ret, err);
+}
+
 static void grpc_job_evaluate_message(struct grpc_job *g, const struct buf *body)
 {
     static const char *const names[] = { "UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN" };
     struct health_response response = { .status = 0 };
     struct err err = ERR_INIT;
-    const char *message = NULL;
-    size_t len = 0;
 
-    int r = grpc_frame_read(body, &message, &len, &err);
-    if (r == 0)
-        r = protobuf_decode(&health_response_message, message, len, g->arena, &response, &err);
-    if (r < 0) {
+    if (health_response_decode(body, g->arena, &response, &err) < 0) {
         grpc_job_fail(g, GRPC_INTERNAL, err.msg);
         return;
     }
