@@ -35,17 +35,22 @@ static void grpc_check_free(struct check *c)
     free(g);
 }
 
-/* A server that cannot be reached may be there in a second: it is tried again until the timeout. */
-static void grpc_check_retry_or_end(struct grpc_check *g, enum check_answer answer)
+static void grpc_check_end_unconnected(struct grpc_check *g, enum check_answer answer)
 {
-    if (!g->fails_fast && clock_boot_ms() + RETRY_MS < g->end_ms) {
-        loop_timer_start(&g->retry, RETRY_MS);
-        return;
-    }
     AUTO(free)
     char *text = xasprintf("timeout: failed to connect service \"%s\" within %llds: context deadline exceeded",
                            g->authority, g->timeout_s);
+
     check_end(&g->check, answer, text);
+}
+
+/* A server that cannot be reached may be there in a second: it is tried again until the timeout. */
+static void grpc_check_retry_or_end(struct grpc_check *g, enum check_answer answer)
+{
+    if (!g->fails_fast && clock_boot_ms() + RETRY_MS < g->end_ms)
+        loop_timer_start(&g->retry, RETRY_MS);
+    else
+        grpc_check_end_unconnected(g, answer);
 }
 
 static void grpc_check_on_result(struct prober_call *call, enum check_answer answer, const char *text)
@@ -93,10 +98,7 @@ static void grpc_check_on_retry(struct loop_timer *t)
 
 static void grpc_check_on_deadline(struct loop_timer *t)
 {
-    struct grpc_check *g = container_of(t, struct grpc_check, deadline);
-    AUTO(free) char *text = xasprintf(CHECK_GRPC_TIMEOUT, g->timeout_s);
-
-    check_end(&g->check, CHECK_BAD, text);
+    grpc_check_end_unconnected(container_of(t, struct grpc_check, deadline), CHECK_BAD);
 }
 
 struct check *check_grpc_start(struct checks *all, const struct check_question *q)

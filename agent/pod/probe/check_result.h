@@ -7,7 +7,6 @@
 #include "probe/check.h"
 
 #define CHECK_HTTP_TIMEOUT "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
-#define CHECK_GRPC_TIMEOUT "timeout: health rpc did not complete within %llds"
 
 /* Returns output as a message, without the NUL bytes that would truncate it. The caller frees it. */
 char *check_message(const char *output, size_t len);

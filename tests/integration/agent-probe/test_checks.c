@@ -2,6 +2,7 @@
 /* test_checks.c - what the kubelet's questions get for an answer, from real servers, in the kubelet's words. */
 
 #include <netinet/in.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include "base/clock.h"
@@ -271,6 +272,25 @@ FACT(a_grpc_response_may_be_compressed)
     };
 
     expect(cases, ARRAY_LEN(cases), false);
+}
+
+/* The kernel does not respond to a connection while the listener's queue is full. */
+FACT(a_grpc_check_that_gets_no_connection_says_so)
+{
+    AUTO(close) int server = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    AUTO(close) int queued = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+
+    assert_int_equal(bind(server, (struct sockaddr *)&at, sizeof(at)), 0);
+    assert_int_equal(getsockname(server, (struct sockaddr *)&at, &(socklen_t){ sizeof(at) }), 0);
+    assert_int_equal(listen(server, 0), 0);
+    assert_int_equal(connect(queued, (struct sockaddr *)&at, sizeof(at)), 0);
+    assert_int_equal(poll(&(struct pollfd){ .fd = server, .events = POLLIN }, 1, -1), 1);
+
+    AUTO(free) char *handler = xasprintf("{\"grpc\":{\"port\":%d}}", ntohs(at.sin_port));
+    const struct told t = ask(handler, false, 200);
+    assert_int_equal(t.answer, CHECK_BAD);
+    assert_true(str_has_prefix(t.text, "timeout: failed to connect service "));
 }
 
 FACT(an_early_grpc_check_does_not_retry_a_refused_connection)

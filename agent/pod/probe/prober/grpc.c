@@ -23,6 +23,8 @@ PROTOBUF_DEFINE(health_request, HEALTH_REQUEST_FIELDS);
 #define HEALTH_RESPONSE_FIELDS(F) F(1, value, int32_t, status)
 PROTOBUF_DEFINE(health_response, HEALTH_RESPONSE_FIELDS);
 
+#define TIMEOUT_MESSAGE "timeout: health rpc did not complete within %llds"
+
 enum { HEALTH_SERVING = 1, GZIP_WINDOW_BITS = MAX_WBITS + 16 };
 
 struct grpc_job {
@@ -48,7 +50,7 @@ static void grpc_job_on_timeout(struct job *job)
 {
     struct grpc_job *g = container_of(job, struct grpc_job, job);
 
-    job_finish(job, CHECK_BAD, arena_printf(g->arena, CHECK_GRPC_TIMEOUT, g->timeout_s));
+    job_finish(job, CHECK_BAD, arena_printf(g->arena, TIMEOUT_MESSAGE, g->timeout_s));
 }
 
 static void grpc_job_fail(struct grpc_job *g, enum grpc_code code, const char *message)
@@ -57,7 +59,7 @@ static void grpc_job_fail(struct grpc_job *g, enum grpc_code code, const char *m
     const char *text = arena_printf(g->arena, "error: health rpc probe failed: %s", status);
 
     if (code == GRPC_DEADLINE_EXCEEDED)
-        text = arena_printf(g->arena, CHECK_GRPC_TIMEOUT, g->timeout_s);
+        text = arena_printf(g->arena, TIMEOUT_MESSAGE, g->timeout_s);
     if (code == GRPC_UNIMPLEMENTED)
         text = arena_printf(
             g->arena, "error: this server does not implement the grpc health protocol (grpc.health.v1.Health): %s",
