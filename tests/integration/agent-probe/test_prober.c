@@ -193,6 +193,21 @@ FACT(a_prober_that_cannot_start_gives_no_verdict)
     assert_true(str_has_prefix(result.text, "the prober cannot start: "));
 }
 
+/* The later checks come during the pause before the next restart. */
+FACT(every_check_says_why_a_prober_exits_at_its_start)
+{
+    const char *program = fact_file("prober", "#!/bin/sh\nprintf 'install the seccomp filter' >&2\nexit 1\n");
+
+    assert_int_equal(chmod(program, 0755), 0);
+    checks_set_prober_program(checks, program);
+    for (int i = 0; i < 5; i++) {
+        const struct result result = get(GOOD_POD, "/status/200");
+
+        assert_int_equal(result.answer, CHECK_SHORTAGE);
+        assert_string_equal(result.text, "the prober exited with code 1: install the seccomp filter");
+    }
+}
+
 FACT(checks_that_name_a_host_have_another_prober)
 {
     assert_int_not_equal(prober_pid("localhost", GOOD_POD), prober_pid(NULL, GOOD_POD));
