@@ -30,7 +30,7 @@ placeholders:
   enabled: null # By default, a new release has them unless the cluster uses kindnet or flannel, and an upgrade changes nothing.
   count: 16 # For each node, which can run as many pods. Each takes an address and a pod slot of the host.
 
-# The priority class and the annotations of the outer pods. Two annotations are set unless you override them here:
+# The priority class and the annotations of the outer pods. They and the placeholders have two annotations that you can override:
 # cluster-autoscaler.kubernetes.io/safe-to-evict: "false" and karpenter.sh/do-not-disrupt: "true".
 priorityClassName: ""
 podAnnotations: {}

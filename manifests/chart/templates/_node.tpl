@@ -21,3 +21,11 @@ metadata:
     meta.helm.sh/release-name: "{{ .Release.Name }}"
     meta.helm.sh/release-namespace: "{{ .Release.Namespace }}"
 {{- end }}
+
+{{- /* Evicting the outer pod would end all pods of the node, and evicting a placeholder would restart one. */}}
+{{- define "oarsman.autoscalerAnnotations" }}
+{{- $overrides := .Values.podAnnotations | default dict }}
+{{- range $key, $value := dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "false" "karpenter.sh/do-not-disrupt" "true" }}
+{{ $key }}: {{ dig $key $value $overrides | toJson }}
+{{- end }}
+{{- end }}

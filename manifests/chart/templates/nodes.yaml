@@ -113,8 +113,7 @@ spec:
     metadata:
       labels: { app.kubernetes.io/name: oarsman-virtual-node, app.kubernetes.io/instance: "{{ $name }}" }
       annotations:
-        {{- /* An eviction would end all pods of the node. */}}
-        {{- $annotations := dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "false" "karpenter.sh/do-not-disrupt" "true" }}
+        {{- $annotations := include "oarsman.autoscalerAnnotations" $ | fromYaml }}
         {{- with $credentials.providers }}
         {{- $_ := set $annotations "checksum/credential-providers" (toJson . | sha256sum) }}
         {{- end }}

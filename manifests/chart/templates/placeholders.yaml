@@ -17,6 +17,8 @@ spec:
   template:
     metadata:
       labels: { app.kubernetes.io/name: oarsman-placeholder, app.kubernetes.io/instance: "{{ $name }}" }
+      annotations:
+        {{- include "oarsman.autoscalerAnnotations" $ | trim | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
