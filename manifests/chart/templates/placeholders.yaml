@@ -16,8 +16,14 @@ spec:
     matchLabels: { app.kubernetes.io/name: oarsman-placeholder, app.kubernetes.io/instance: "{{ $name }}" }
   template:
     metadata:
-      labels: { app.kubernetes.io/name: oarsman-placeholder, app.kubernetes.io/instance: "{{ $name }}" }
+      labels:
+        app.kubernetes.io/name: oarsman-placeholder
+        app.kubernetes.io/instance: "{{ $name }}"
+        # The proxy of a service mesh would be cut off, because all traffic goes to the pod with the address.
+        istio.io/dataplane-mode: none
+        sidecar.istio.io/inject: "false"
       annotations:
+        linkerd.io/inject: disabled
         {{- include "oarsman.autoscalerAnnotations" $ | trim | nindent 8 }}
     spec:
       automountServiceAccountToken: false
