@@ -1,19 +1,29 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */}}
 
-{{- /* Gives "true" if the cluster is known to use only kindnet or flannel, whose plugins a virtual node runs itself. */}}
+{{- /* Gives "true" if the cluster is known to use only kind's or flannel's plugins, which a virtual node runs itself. */}}
 {{- define "oarsman.hostPluginsWork" }}
-{{- $works := not (empty (lookup "apps/v1" "DaemonSet" "kube-system" "kindnet")) }}
+{{- $hasKnownPlugin := false }}
+{{- $hasOtherPlugin := false }}
 {{- range (lookup "v1" "Node" "" "").items }}
 {{- if hasKey (.metadata.annotations | default dict) "flannel.alpha.coreos.com/backend-type" }}
-{{- $works = true }}
+{{- $hasKnownPlugin = true }}
 {{- end }}
 {{- end }}
-{{- range $api := list "crd.projectcalico.org/v1" "cilium.io/v2" "k8s.cni.cncf.io/v1" }}
-{{- if $.Capabilities.APIVersions.Has $api }}
-{{- $works = false }}
+{{- range (lookup "apps/v1" "DaemonSet" "" "").items }}
+{{- $pod := .spec.template.spec }}
+{{- /* Outside kind, kindnet has an init container that installs a plugin of its own. */}}
+{{- if and (eq .metadata.name "kindnet") (not $pod.initContainers) }}
+{{- $hasKnownPlugin = true }}
+{{- else if not (contains "flannel" .metadata.name) }}
+{{- /* Every installer of a plugin mounts a CNI directory of the host. */}}
+{{- range $pod.volumes }}
+{{- if contains "cni" (dig "hostPath" "path" "" .) }}
+{{- $hasOtherPlugin = true }}
 {{- end }}
 {{- end }}
-{{- ternary "true" "" $works }}
+{{- end }}
+{{- end }}
+{{- if and $hasKnownPlugin (not $hasOtherPlugin) }}true{{ end }}
 {{- end }}
 
 {{- /* Gives the value of the agent's flag --placeholders, or nothing if the release has no placeholder pods. */}}
