@@ -150,6 +150,13 @@ spec:
         podAffinity: # It returns to its placeholders. If none exists, a pod that matches its own rule may go anywhere.
           requiredDuringSchedulingIgnoredDuringExecution:
             - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app.kubernetes.io/instance: "{{ $name }}" } } }
+        # The scheduler does not retry for five minutes when the last placeholder is gone, unless it matched an anti-affinity
+        # (kubernetes/kubernetes#141354). That check ignores the labels of namespaces. Otherwise this term matches nothing.
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: { matchLabels: { app.kubernetes.io/instance: "{{ $name }}" } }
+              namespaceSelector: { matchExpressions: [{ key: kubernetes.io/metadata.name, operator: DoesNotExist }] }
         {{- end }}
       containers:
         - name: node
