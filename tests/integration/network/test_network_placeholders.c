@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "base/loop.h"
@@ -302,6 +303,15 @@ FACT(the_remains_of_a_killed_outer_pod_are_replaced)
     node_forget(network, "old");
     must_attach("new", "10.50.0.1");
     must_be_connected("new", "10.50.0.1");
+}
+
+FACT(only_the_owner_may_connect_whatever_the_umask)
+{
+    const mode_t old_umask = umask(0);
+
+    add_placeholder(1, LIKE_CALICO);
+    (void)umask(old_umask);
+    RUN("test $(stat -c %a " SOCKETS "/*) = 600");
 }
 
 FACT(a_placeholder_without_an_address_is_reported)

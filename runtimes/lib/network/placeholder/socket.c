@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 
 #include "base/cleanup.h"
@@ -35,6 +36,8 @@ int placeholder_socket_listen(int dir_fd, const char *name)
 
     if (fd < 0)
         return fd;
+    if (fchmod(fd, 0600) < 0) /* The file gets this mode. Whoever connects receives the network namespace. */
+        return -errno;
     if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
         return -errno;
     if (listen(fd, BACKLOG) < 0)
