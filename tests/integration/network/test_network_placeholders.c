@@ -7,6 +7,7 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 
 #include "base/loop.h"
@@ -312,6 +313,21 @@ FACT(only_the_owner_may_connect_whatever_the_umask)
     add_placeholder(1, LIKE_CALICO);
     (void)umask(old_umask);
     RUN("test $(stat -c %a " SOCKETS "/*) = 600");
+}
+
+FACT(another_client_does_not_take_the_address_from_a_pod)
+{
+    struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = "/tmp/other-client" };
+    AUTO(close) int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+    char byte;
+
+    add_placeholder(1, LIKE_CALICO);
+    must_attach("pod", "10.50.0.1");
+    RUN("ln -sf " SOCKETS "/* /tmp/other-client");
+    assert_int_equal(connect(fd, (const struct sockaddr *)&address, sizeof(address)), 0);
+    add_placeholder(2, LIKE_CALICO); /* The agent handles its events meanwhile. */
+    assert_false(rt_network_is_lost(network, "pod"));
+    assert_int_equal(recv(fd, &byte, sizeof(byte), MSG_DONTWAIT), -1);
 }
 
 FACT(a_placeholder_without_an_address_is_reported)

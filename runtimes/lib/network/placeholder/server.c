@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -41,28 +42,45 @@ static int publish_socket(int dir_fd, const char *name)
     return TAKE_FD(fd);
 }
 
-/* Only one agent runs at a time, so a new connection replaces the old one. */
+/* *ret_fd stays as it is if the client has already left. */
+static int accept_agent(int listen_fd, int netns_fd, int *ret_fd, struct err *err)
+{
+    AUTO(close) int fd = accept4(listen_fd, NULL, NULL, SOCK_CLOEXEC);
+
+    if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED))
+        return 0;
+    if (fd < 0)
+        return err_errno(err, errno, "accept the agent's connection");
+    const int r = placeholder_socket_send(fd, netns_fd);
+    if (r == -EPIPE || r == -ECONNRESET)
+        return 0;
+    if (r < 0)
+        return err_errno(err, -r, "send the network namespace");
+    *ret_fd = TAKE_FD(fd);
+    return 0;
+}
+
+/* Closing the agent's connection would stop its pod, so other clients wait until the agent has closed it. */
 static int serve_until_signal(int signal_fd, int listen_fd, int netns_fd, int *agent_fd, struct err *err)
 {
     for (;;) {
-        struct pollfd fds[] = { { .fd = signal_fd, .events = POLLIN }, { .fd = listen_fd, .events = POLLIN } };
+        const bool has_agent = *agent_fd >= 0;
+        struct pollfd fds[] = { { .fd = signal_fd, .events = POLLIN },
+                                { .fd = has_agent ? *agent_fd : listen_fd, .events = POLLIN } };
 
         if (poll(fds, ARRAY_LEN(fds), -1) < 0 && errno != EINTR)
             return err_errno(err, errno, "wait for the agent");
         if (fds[0].revents)
             return 0;
-        AUTO(close) int fd = accept4(listen_fd, NULL, NULL, SOCK_CLOEXEC);
-        if (fd < 0 && (errno == EAGAIN || errno == ECONNABORTED))
+        if (!fds[1].revents)
             continue;
-        if (fd < 0)
-            return err_errno(err, errno, "accept the agent's connection");
-        const int r = placeholder_socket_send(fd, netns_fd);
-        if (r == -EPIPE || r == -ECONNRESET)
+        if (has_agent) {
+            cleanup_close(agent_fd);
             continue;
+        }
+        const int r = accept_agent(listen_fd, netns_fd, agent_fd, err);
         if (r < 0)
-            return err_errno(err, -r, "send the network namespace");
-        cleanup_close(agent_fd);
-        *agent_fd = TAKE_FD(fd);
+            return r;
     }
 }
 
