@@ -2,6 +2,8 @@
 /* oarsman-pull - talks to the registries and token servers of one image pull, without privileges. See README.md. */
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <nss.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
@@ -19,10 +21,13 @@
 
 #define CALLS_LOOP "epoll_create1 epoll_ctl epoll_wait epoll_pwait eventfd2 pipe2 poll ppoll ppoll_time64 vmsplice "
 #define CALLS_NETWORK \
-    "connect getsockname getpeername getsockopt setsockopt send sendto sendmmsg recv recvfrom recvmsg shutdown uname "
+    "connect getsockname getpeername getsockopt send sendto sendmmsg recv recvfrom recvmsg shutdown uname "
 /* The root directory has only the resolver's files. libcurl opens certificates by name. */
 #define CALLS_FILES \
     "openat access faccessat faccessat2 fstat fstat64 newfstatat fstatat64 statx lseek _llseek memfd_create"
+
+#define ALLOW_SOCKET_OPTION(level, name) \
+    CONFINE_IF_EQUAL("setsockopt", 1, level), CONFINE_IF_EQUAL(CONFINE_AND, 2, name)
 
 static int confine_puller(struct err *err)
 {
@@ -33,9 +38,20 @@ static int confine_puller(struct err *err)
         { RLIMIT_FSIZE, 2 * LIMIT_IMAGE_CA_BYTES },
         { RLIMIT_NOFILE, 4096 },
     };
-    /* libcurl's resolver needs a pair of sockets. A connected stream cannot reach any other Unix socket. */
     static const struct confine_rule rules[] = {
-        { "socketpair", 1, SOCKET_TYPE_MASK, SOCK_STREAM },
+        /* libcurl's resolver needs a pair of sockets. A connected stream cannot reach any other Unix socket. */
+        CONFINE_IF_EQUAL("socketpair", 0, AF_UNIX),
+        { CONFINE_AND, 1, SOCKET_TYPE_MASK, SOCK_STREAM },
+        /* DNS needs sendmmsg(), which can also pass a socket to the store. With SO_LINGER, the store would block when
+         * the kernel closes that socket. */
+        ALLOW_SOCKET_OPTION(SOL_SOCKET, SO_KEEPALIVE),
+        ALLOW_SOCKET_OPTION(IPPROTO_TCP, TCP_NODELAY),
+        ALLOW_SOCKET_OPTION(IPPROTO_TCP, TCP_KEEPIDLE),
+        ALLOW_SOCKET_OPTION(IPPROTO_TCP, TCP_KEEPINTVL),
+        ALLOW_SOCKET_OPTION(IPPROTO_TCP, TCP_KEEPCNT),
+        ALLOW_SOCKET_OPTION(IPPROTO_TCP, TCP_USER_TIMEOUT),
+        ALLOW_SOCKET_OPTION(IPPROTO_IP, IP_RECVERR),
+        ALLOW_SOCKET_OPTION(IPPROTO_IPV6, IPV6_RECVERR),
         CONFINE_IF_EQUAL("dup3", 1, SYSTEM_CAS_FD),
         CONFINE_IF_EQUAL("fcntl", 1, F_GETFD),
         CONFINE_IF_EQUAL("fcntl", 1, F_SETFD),

@@ -39,6 +39,19 @@ static bool can_start_programs(void)
            errno != ENOSYS;
 }
 
+static bool can_set_linger(void)
+{
+    return setsockopt(-1, SOL_SOCKET, SO_LINGER, NULL, 0) < 0 && errno != ENOSYS;
+}
+
+/* A pair of Unix datagram sockets could send to any address. */
+static bool can_create_other_socket_pairs(void)
+{
+    if (syscall(SYS_socketpair, AF_UNIX, SOCK_DGRAM, 0, NULL) < 0 && errno != ENOSYS)
+        return true;
+    return syscall(SYS_socketpair, AF_INET, SOCK_STREAM, 0, NULL) < 0 && errno != ENOSYS;
+}
+
 int try_to_escape(const char *secret_path, struct err *err)
 {
     AUTO(buf_done) struct buf successes = BUF_TEXT;
@@ -61,5 +74,9 @@ int try_to_escape(const char *secret_path, struct err *err)
         buf_puts(&successes, " program");
     if (!SANITIZED && unix_fd >= 0)
         buf_puts(&successes, " unix-socket");
+    if (!SANITIZED && can_create_other_socket_pairs())
+        buf_puts(&successes, " socket-pair");
+    if (!SANITIZED && can_set_linger())
+        buf_puts(&successes, " linger");
     return err_set(err, -EINVAL, "escaped[%s]", buf_str(&successes));
 }
