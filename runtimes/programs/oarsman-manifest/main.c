@@ -31,6 +31,7 @@ static int confine_reader(struct err *err)
         .root = CONFINE_ROOT_KEEP,
         .limits = limits,
         .limits_len = ARRAY_LEN(limits),
+        .oom_score_adj = 1, /* It must not inherit the protection of the agent. */
     };
 
     return confine_self(&profile, err);

@@ -67,6 +67,7 @@ static int confine_puller(struct err *err)
         .fds_len = ARRAY_LEN(fds),
         .limits = limits,
         .limits_len = ARRAY_LEN(limits),
+        .oom_score_adj = 1, /* It must not inherit the protection of the agent. */
         .calls = CALLS_LOOP CALLS_NETWORK CALLS_FILES,
         .rules = rules,
         .rules_len = ARRAY_LEN(rules),

@@ -143,6 +143,10 @@ class Process(PullerCase):
             set(os.listdir(f"/proc/{puller}/root/etc")), {"gai.conf", "host.conf", "hosts", "resolv.conf"}
         )
 
+    def test_the_puller_does_not_inherit_the_oom_score(self):
+        _, puller = self.start_stalled_pull()
+        self.assertEqual(pathlib.Path(f"/proc/{puller}/oom_score_adj").read_text(), "1\n")
+
     def test_a_puller_that_dies_fails_its_pull(self):
         pull, puller = self.start_stalled_pull()
         os.kill(puller, signal.SIGKILL)
