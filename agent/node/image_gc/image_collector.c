@@ -129,14 +129,6 @@ static void end_round(struct image_collector *c, const struct err *failed)
 
 /* ---- a round ---- */
 
-static void discard_partial_downloads(const struct image_collector *c)
-{
-    struct rt_images *images = c->opts.runtime->images;
-
-    if (images->ops->discard_partial)
-        images->ops->discard_partial(images);
-}
-
 static const struct image_use *choose_next(struct image_collector *c)
 {
     struct image_round *r = &c->round;
@@ -157,8 +149,6 @@ static const struct image_use *choose_next(struct image_collector *c)
             r->percent = image_disk_percent(usage.imagefs_bytes, usage.imagefs_available_bytes);
             r->wanted = image_bytes_to_free(c->opts.config, usage.imagefs_bytes, usage.imagefs_available_bytes);
         }
-        if (r->wanted > 0)
-            discard_partial_downloads(c);
     }
     return r->freed < r->wanted ? image_next_for_space(&c->uses, c->opts.config, now_ms) : NULL;
 }
@@ -222,17 +212,12 @@ static void on_image_list(void *user, const struct err *err, const void *result)
     }
 }
 
-static void collector_on_timer(struct loop_timer *t)
+static void list_images(struct image_collector *c)
 {
-    struct image_collector *c = container_of(t, struct image_collector, timer);
     struct rt_containers *containers = c->opts.runtime->containers;
     struct rt_images *images = c->opts.runtime->images;
     struct rt_container_list list = containers->ops->list(containers, NULL);
 
-    c->busy = true;
-    c->round.all = c->emptied;
-    if (c->round.all)
-        discard_partial_downloads(c);
     if (c->opts.runtime->health(c->opts.runtime).lists_are_stale) { /* Any image may be in use. */
         end_round(c, NULL);
         return;
@@ -243,6 +228,44 @@ static void collector_on_timer(struct loop_timer *t)
             strv_push(&c->round.used, list.items[i]->image_id);
     c->opts.list_used(c->opts.user, !c->round.all, &c->round.used);
     (void)images->ops->list(images, &(struct rt_call){ .done = on_image_list, .user = c });
+}
+
+static void on_partial_discarded(void *user, const struct err *err, const void *result)
+{
+    struct image_collector *c = user;
+
+    (void)err; /* Images then make the space. */
+    (void)result;
+    if (c->dead)
+        collector_destroy(c);
+    else
+        list_images(c);
+}
+
+static bool round_needs_space(const struct image_collector *c)
+{
+    struct machine_usage usage;
+
+    if (c->round.all)
+        return true;
+    machine_usage_measure(c->opts.config, c->opts.runtime->images_dir, &usage);
+    if (usage.imagefs_bytes <= 0)
+        return false;
+    return image_bytes_to_free(c->opts.config, usage.imagefs_bytes, usage.imagefs_available_bytes) > 0;
+}
+
+/* Partial downloads go first, so that no image is removed and no pod is evicted for the space that they take. */
+static void collector_on_timer(struct loop_timer *t)
+{
+    struct image_collector *c = container_of(t, struct image_collector, timer);
+    struct rt_images *images = c->opts.runtime->images;
+
+    c->busy = true;
+    c->round.all = c->emptied;
+    if (images->ops->discard_partial && round_needs_space(c))
+        (void)images->ops->discard_partial(images, &(struct rt_call){ .done = on_partial_discarded, .user = c });
+    else
+        list_images(c);
 }
 
 /* ---- new and free ---- */

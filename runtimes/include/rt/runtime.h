@@ -145,8 +145,8 @@ struct rt_images_ops {
                            const struct rt_call *call);
     /* Adds grants to an image, if it is still present. It is NULL in a backend whose images have no grants. */
     void (*grant)(struct rt_images *s, const char *id, const struct rt_strings *grants);
-    /* Starts to remove what failed pulls have kept for a later attempt. It may be NULL. */
-    void (*discard_partial)(struct rt_images *s);
+    /* Removes what failed pulls have kept for a later attempt. It has no result, and may be NULL. */
+    struct rt_op *(*discard_partial)(struct rt_images *s, const struct rt_call *call);
 };
 
 /* ---- Sandbox: what the containers of a pod share ---------------------------------------------------------- */

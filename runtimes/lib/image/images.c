@@ -395,11 +395,23 @@ static void images_grant(struct rt_images *base, const char *id, const struct rt
         store_add(&m->store, snapshot_amendment(s, list, NULL), NULL, NULL);
 }
 
-static void images_discard_partial(struct rt_images *base)
+static void discard_on_done(void *user, const struct err *none_found)
 {
-    const struct images *m = images_of(base);
-    if (!m->read_only)
-        (void)partials_discard(m->loop, m->store.root, NULL, NULL);
+    struct image_op *o = user;
+    (void)none_found;
+    rt_task_end(&o->task, NULL, NULL);
+}
+
+static void discard_now(struct rt_task *t)
+{
+    struct image_op *o = container_of(t, struct image_op, task);
+    if (!image_op_refused(o))
+        (void)partials_discard(o->images->loop, o->images->store.root, discard_on_done, o);
+}
+
+static struct rt_op *images_discard_partial(struct rt_images *base, const struct rt_call *call)
+{
+    return start_briefly(image_op_new(images_of(base), call, NULL), discard_now);
 }
 
 static const struct rt_images_ops ops = {

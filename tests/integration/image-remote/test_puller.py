@@ -339,6 +339,16 @@ class Resume(PullerCase):
             self.good("pull", f"{self.origin.address}/x:2", "then", "rm", f"{self.origin.address}/x:2")
             self.assertEqual(self.files("partial"), left)
 
+    def test_image_garbage_collection_removes_the_files_that_no_pull_uses(self):
+        self.fail_after(MIB)
+        (unused,) = self.files("partial")
+        self.origin.faults[self.layer] = self.origin.hang_after(2 * MIB)
+        self.beside("pull", f"{self.origin.address}/other:1")
+        self.wait_until(lambda: self.origin.asked_for(self.layer))
+        (used,) = set(self.files("partial")) - {unused}
+        self.good("discard-partial")
+        self.assertEqual(self.files("partial"), [used])
+
     def use_small_disk(self, size):
         os.mkdir(self.store)
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "none", self.store], check=True)

@@ -13,7 +13,7 @@
  * -o 1 only for its files, of which nothing need be run
  *   mount IMAGE DIRECTORY [FIRST-UID]
  *   load PATH [NAME] | ls | show IMAGE | status IMAGE | rm IMAGE | wait
- *   tag IMAGE NAME | untag IMAGE
+ *   tag IMAGE NAME | untag IMAGE | discard-partial
  *   await IMAGE: until another process has brought it; await-none IMAGE: or taken it away
  *
  * "then" separates commands that run one after the other in the same process.
@@ -260,6 +260,9 @@ static int run(char **argv)
     } else if (str_eq(command, "rm") && argument) {
         call.done = on_removed;
         (void)images->ops->remove(images, argument, &call);
+    } else if (str_eq(command, "discard-partial")) {
+        call.done = on_removed;
+        (void)images->ops->discard_partial(images, &call);
     } else if (str_eq(command, "load") && argument) {
         call.done = on_loaded;
         struct rt_load_request req = { .path = argument, .name = argv[2], .progress = on_progress };

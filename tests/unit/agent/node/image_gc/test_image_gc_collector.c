@@ -13,6 +13,9 @@ struct world {
     char **events; /* "Reason" */
     size_t wanted;
     char *of_finished_pod; /* an image ID, or NULL */
+    struct rt_images_ops ops;
+    struct rt_call discard; /* The test ends this call. */
+    size_t rounds;          /* that have reached the list of images */
 };
 static struct world *w;
 
@@ -53,6 +56,7 @@ EACH_FACT(setup, teardown);
 static void list_used(void *user, bool with_finished, char ***ids)
 {
     (void)user;
+    w->rounds++;
     if (with_finished && w->of_finished_pod)
         strv_push(ids, w->of_finished_pod);
 }
@@ -111,6 +115,65 @@ static void on_status(void *user, const struct err *err, const void *result)
     assert_null(err);
     w->of_finished_pod = xstrdup(((const struct rt_image *)result)->id);
     stop(user);
+}
+
+static struct rt_op *hold_discard(struct rt_images *images, const struct rt_call *call)
+{
+    (void)images;
+    w->discard = *call;
+    loop_stop(w->loop);
+    return NULL;
+}
+
+static void offer_discard(void)
+{
+    struct rt_images *images = rt_fake_runtime(w->fake)->images;
+
+    w->ops = *images->ops;
+    w->ops.discard_partial = hold_discard;
+    images->ops = &w->ops;
+}
+
+static void end_discard(void)
+{
+    assert_non_null(w->discard.done);
+    assert_int_equal(w->rounds, 0);
+    w->discard.done(w->discard.user, NULL, NULL);
+}
+
+FACT(partial_downloads_go_before_images_above_the_threshold)
+{
+    offer_discard();
+    w->wanted = 1;
+    struct image_collector *c = start();
+    loop_run(w->loop);
+    end_discard();
+    loop_run(w->loop);
+    assert_int_equal(rt_fake_counts(w->fake).images, 0);
+    image_collector_free(c);
+}
+
+FACT(disk_pressure_waits_until_the_partial_downloads_are_gone)
+{
+    offer_discard();
+    w->config.image_gc_high_percent = 100;
+    struct image_collector *c = start();
+    image_collector_empty(c, stop, w);
+    loop_run(w->loop);
+    end_discard();
+    loop_run(w->loop);
+    assert_int_equal(rt_fake_counts(w->fake).images, 0);
+    image_collector_free(c);
+}
+
+FACT(a_collector_may_be_freed_while_partial_downloads_are_removed)
+{
+    offer_discard();
+    struct image_collector *c = start();
+    loop_run(w->loop);
+    image_collector_free(c);
+    end_discard();
+    assert_int_equal(w->rounds, 0);
 }
 
 FACT(the_image_of_a_finished_pod_goes_only_under_disk_pressure)
