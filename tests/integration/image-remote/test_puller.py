@@ -367,6 +367,27 @@ class Resume(PullerCase):
         self.add_image(self.origin, 11 * MIB)
         self.finish()
 
+    def test_a_pull_whose_own_file_has_met_the_full_disk_is_tried_again(self):
+        def fill_disk_halfway(request, content):
+            del self.origin.faults[self.layer]
+            self.origin.faults["1"] = free_disk
+            request.send(200, content[:MIB], claimed=len(content))
+            self.wait_until(lambda: sum(path.stat().st_size for path in self.files("partial")) == MIB)
+            with contextlib.suppress(OSError):
+                filler.write_bytes(bytes(128 * MIB))
+            request.wfile.write(content[MIB:])
+
+        def free_disk(request, content):
+            filler.unlink()
+            request.serve(content)
+
+        filler = pathlib.Path(self.store, "filler")
+        self.use_small_disk(128 * MIB)
+        (self.layer,) = self.add_image(self.origin, 20 * MIB)
+        self.origin.faults[self.layer] = fill_disk_halfway
+        self.finish()
+        self.assertFalse(filler.exists())
+
 
 class Link:
     """A TCP relay that breaks all its connections whenever it has passed on so many bytes."""

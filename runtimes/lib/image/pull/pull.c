@@ -352,10 +352,12 @@ static bool pull_retry(struct pull *p)
     return true;
 }
 
+/* The pull's own file may be gone already, because a file that meets the full disk removes itself. */
 static void on_partials_discarded(void *user, const struct err *none_found)
 {
     struct pull *p = user;
-    p->partials = none_found ? PARTIALS_UNUSED : PARTIALS_DISCARDED;
+    const bool has_freed_space = !none_found || p->has_kept_bytes;
+    p->partials = has_freed_space ? PARTIALS_DISCARDED : PARTIALS_UNUSED;
     pull_advance(p);
 }
 

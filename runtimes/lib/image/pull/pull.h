@@ -114,6 +114,7 @@ struct pull {
     /* After a full disk, all partial downloads go. If there were any, the pull gets another attempt without them. */
     enum { PARTIALS_USED, PARTIALS_DISCARDING, PARTIALS_DISCARDED, PARTIALS_UNUSED } partials;
     struct list discarding; /* struct work */
+    bool has_kept_bytes;    /* This attempt has had a partial download of its own. */
     bool ended, cancelled, aborted;
 };
 

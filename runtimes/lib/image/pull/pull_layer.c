@@ -136,6 +136,8 @@ static void on_fetch_progress(struct fetch *f, uint64_t bytes)
 {
     struct pull_layer *l = container_of(f, struct pull_layer, fetch);
     l->bytes = bytes;
+    if (f->has_partial)
+        l->pull->has_kept_bytes = true;
     pull_report(l->pull, false);
 }
 

@@ -167,6 +167,7 @@ static void fetch_start_partial(struct fetch *f)
     };
     struct partial *partial = f->partial_path && ingest_bytes(f->ingest) == 0 ? partial_open(&opts) : NULL;
 
+    f->has_partial = partial != NULL;
     if (partial)
         ingest_keep_in(f->ingest, partial);
     if (partial && partial_bytes(partial) > 0) {

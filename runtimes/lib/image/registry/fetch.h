@@ -46,6 +46,7 @@ struct fetch {
      * fetch_cancel(), discards what it has received, and starts again with this value as first_source. It is one more
      * than the index of the first host to try. */
     size_t next_source;
+    bool has_partial; /* It has opened partial_path. */
     /* private */
     struct fetch_opts opts; /* It has no strings. */
     char *path, *digest, *partial_path;
