@@ -189,6 +189,32 @@ class Process(PullerCase):
             self.good("-w", host, "pull", f"{host}/x:1", env={"NO_PROXY": "*"})
 
 
+class Watchdog(PullerCase):
+    """This test waits for the minute that a puller may be silent."""
+
+    def start_stalled_pull(self, size):
+        origin = self.host()
+        (layer,) = self.add_image(origin, size)
+        origin.faults[layer] = origin.hang_after(MIB)
+        pull = self.beside("pull", origin.image)
+        self.wait_until(lambda: origin.asked_for(layer))
+        return origin, pull
+
+    def test_a_hung_puller_is_killed_and_one_that_waits_for_its_registry_is_not(self):
+        origin, waiting = self.start_stalled_pull(2 * MIB)
+        _, hung = self.start_stalled_pull(3 * MIB)
+        (puller,) = [pid for pid in children(hung.pid) if os.readlink(f"/proc/{pid}/exe").endswith("oarsman-pull")]
+        with open(os.pidfd_open(puller), "rb", buffering=0) as pidfd:
+            os.kill(puller, signal.SIGSTOP)
+            self.assertIn("oarsman-pull has not responded for 60 s", hung.communicate(timeout=200)[0])
+            self.assertTrue(select.select([pidfd], [], [], 30)[0])
+
+        origin.faults.clear()
+        origin.released.set()
+        output = waiting.communicate(timeout=60)[0]
+        self.assertEqual(waiting.returncode, 0, output)
+
+
 class Fields(PullerCase):
     def setUp(self):
         super().setUp()
