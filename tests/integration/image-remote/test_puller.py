@@ -256,7 +256,7 @@ class Fields(PullerCase):
         self.assertEqual(self.files("fields"), [])
 
 
-class Resume(PullerCase):
+class ResumeCase(PullerCase):
     def setUp(self):
         super().setUp()
         self.origin = self.host()
@@ -280,6 +280,8 @@ class Resume(PullerCase):
         self.assert_tree(self.origin.image, self.layers)
         self.assertEqual(self.files("partial"), [])
 
+
+class Resume(ResumeCase):
     def test_after_a_failed_pull(self):
         self.fail_after(2 * MIB + 7)
         self.finish()
@@ -413,6 +415,95 @@ class Resume(PullerCase):
         self.origin.faults[self.layer] = fill_disk_halfway
         self.finish()
         self.assertFalse(filler.exists())
+
+
+class ResumeFaults(ResumeCase):
+    def test_from_a_host_that_mishandles_the_range(self):
+        def with_ranges(respond):
+            return lambda request, content: (
+                respond(request, content) if "Range" in request.headers else request.serve(content)
+            )
+
+        def from_the_start(request, content):
+            request.send(206, content, {"Content-Range": f"bytes 0-{len(content) - 1}/{len(content)}"})
+
+        def with_other_bytes(request, content):
+            status, body, headers = request.requested_part(content)
+            request.send(status, content[: len(body)], headers)
+
+        refusals = [self.origin.answer(status, b"") for status in (400, 403, 416, 501)]
+        for number, respond in enumerate([*refusals, from_the_start, with_other_bytes]):
+            with self.subTest(number=number):
+                self.fail_after(MIB)
+                self.origin.faults[self.layer] = with_ranges(respond)
+                self.finish()
+                self.assertEqual(self.ranges(), [f"bytes={MIB}-", None])
+                self.good("rm", self.origin.image)
+
+    def test_a_content_encoding_that_only_describes_the_layer_is_ignored(self):
+        def labelled(request, content):
+            status, body, headers = request.requested_part(content)
+            request.send(status, body, {**headers, "Content-Encoding": "gzip"})
+
+        self.fail_after(MIB)
+        self.origin.faults[self.layer] = labelled
+        self.finish()
+        self.assertEqual(self.ranges(), [f"bytes={MIB}-"])
+
+    def test_the_token_and_the_signed_url_expire_during_the_download(self):
+        def issue_token(request, content):
+            request.send(200, mkimage.to_json({"token": f"t{len(breaks)}"}))
+
+        def redirect(request, content):
+            if request.headers.get("Authorization") == f"Bearer t{len(breaks)}":
+                request.send(307, b"", {"Location": f"http://{storage.address}/b/{self.layer}?s={len(breaks)}"})
+            else:
+                request.send(401, b"", {"WWW-Authenticate": f'Bearer realm="http://{self.origin.address}/t/token"'})
+
+        def serve_signed(request, content):
+            if not request.path.endswith(f"?s={len(breaks)}") or "Authorization" in request.headers:
+                request.send(403, b"")
+                return
+            breaks.append(request.first_byte())
+            storage.cut_after(MIB)(request, content)
+
+        breaks = []
+        storage = self.host()
+        storage.faults[self.layer] = serve_signed
+        self.origin.faults = {self.layer: redirect, "token": issue_token}
+        self.finish()
+        self.assertEqual(breaks, [0, MIB, 2 * MIB, 3 * MIB])
+
+    def test_after_a_stall(self):
+        hang = self.origin.hang_after(MIB)
+        self.origin.faults[self.layer] = lambda request, content: (
+            request.serve(content) if request.first_byte() else hang(request, content)
+        )
+        self.finish("--timeout", "10000")
+        self.assertEqual(self.ranges()[-1], f"bytes={MIB}-")
+
+    def test_another_process_is_downloading_the_same_layer(self):
+        self.origin.faults[self.layer] = self.origin.hang_after(MIB)
+        first = self.beside("pull", self.origin.image)
+        self.wait_until(lambda: sum(path.stat().st_size for path in self.files("partial")) == MIB)
+        self.origin.faults.clear()
+        self.pull(self.origin.image)
+        self.origin.released.set()
+        output = first.communicate(timeout=60)[0]
+        self.assertEqual(first.returncode, 0, output)
+        self.assert_tree(self.origin.image, self.layers)
+        self.assertEqual(self.files("partial"), [])
+
+    def test_something_else_in_place_of_the_file(self):
+        for replace in (pathlib.Path.touch, pathlib.Path.mkdir, os.mkfifo):
+            self.fail_after(MIB)
+            (path,) = self.files("partial")
+            path.unlink()
+            replace(path)
+            self.pull(self.origin.image)
+            self.assert_tree(self.origin.image, self.layers)
+            self.good("rm", self.origin.image, "then", "discard-partial")
+            self.assertEqual(self.files("partial"), [])
 
 
 class Link:
