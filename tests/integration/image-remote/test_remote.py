@@ -9,7 +9,9 @@ faulty registries, in a network namespace that has only the loopback device.
 import base64
 import json
 import os
+import pathlib
 import re
+import select
 import shutil
 import socket
 import ssl
@@ -24,6 +26,7 @@ HERE = os.path.dirname(os.path.realpath(__file__))
 sys.path[:0] = [os.path.join(HERE, "../image"), os.path.join(HERE, "../../support")]
 import mkimage
 import test_images
+from faulty_registry import Handler
 from mkimage import Image, Layer
 from remote_case import MIB, Case
 from testkit.system import skip, unittest_main, wait_for
@@ -404,7 +407,7 @@ class Tokens(Case):
 
 
 class Tls(Case):
-    def certificate(self, name, address="127.0.0.1", key_usage=None, new_key=EC_KEY):
+    def certificate(self, name, address="127.0.0.1", key_usage=None, new_key=EC_KEY, dns_name=None):
         """Creates a self-signed NAME.cert and NAME.key."""
         cert, key = (os.path.join(self.dir, f"{name}.{suffix}") for suffix in ("cert", "key"))
         subprocess.run(
@@ -421,7 +424,7 @@ class Tls(Case):
                 "-days",
                 "2",
                 "-addext",
-                f"subjectAltName=IP:{address}",
+                f"subjectAltName=DNS:{dns_name}" if dns_name else f"subjectAltName=IP:{address}",
                 "-keyout",
                 key,
                 "-out",
@@ -483,6 +486,44 @@ class Tls(Case):
             self.write(f"{origin.address}/ca.crt", source.read())
         self.manifest(origin.image)
         self.assertIn("unknown authority", self.manifest(origin.image, "--certs-dir", self.hosts_dir, status=1).text)
+
+    def test_a_change_of_the_systems_cas_applies_to_the_next_pull(self):
+        def rotate(request, content):
+            shutil.copy(new[0], bundle)
+            request.serve(content)
+
+        old, new = self.certificate("old"), self.certificate("new")
+        before, after = self.tls_host(old), self.tls_host(new)
+        bundle = shutil.copy(old[0], os.path.join(self.dir, "bundle.pem"))
+        before.faults["1"] = rotate
+        self.assertIn("unknown authority", self.bad("pull", after.image, env={"SSL_CERT_FILE": bundle}))
+        self.good("pull", before.image, "then", "pull", after.image, env={"SSL_CERT_FILE": bundle})
+
+    def test_a_proxy_with_a_login_and_with_or_without_tls(self):
+        def tunnel(request):
+            request.note()
+            request.send_response(200)
+            request.end_headers()
+            request.close_connection = True
+            with socket.create_connection(origin.server.server_address) as server:
+                other = {server: request.connection, request.connection: server}
+                while True:
+                    for source in select.select(list(other), [], [])[0]:
+                        data = source.recv(MIB)
+                        if not data:
+                            return
+                        other[source].sendall(data)
+
+        pairs = self.certificate("origin", dns_name="registry.test"), self.certificate("proxy")
+        bundle = self.write("bundle.pem", "".join(pathlib.Path(cert).read_text() for cert, _ in pairs))
+        origin = self.tls_host(pairs[0])
+        for scheme, proxy in (("http", self.host()), ("https", self.tls_host(pairs[1]))):
+            with self.subTest(scheme=scheme):
+                proxy.server.RequestHandlerClass = type("Proxy", (Handler,), {"do_CONNECT": tunnel})
+                env = {"HTTPS_PROXY": f"{scheme}://u:p@{proxy.address}", "NO_PROXY": "x.test", "SSL_CERT_FILE": bundle}
+                self.good("pull", "registry.test/x:1", "then", "rm", "registry.test/x:1", env=env)
+                self.assertEqual(set(targets(proxy)), {"CONNECT registry.test:443"})
+                self.assertEqual(proxy.asked_for("")[0]["Proxy-Authorization"], basic("u:p"))
 
     def test_the_objection_of_the_configured_ca_is_reported(self):
         pair = self.certificate("server", address="127.0.0.2")
