@@ -146,7 +146,6 @@
 #define LIMIT_GRPC_REQUEST_S      30          /* from the head of a request to its end: DeadlineExceeded */
 #define LIMIT_GRPC_STALL_S        120         /* a client that takes nothing of its answers is cut off */
 #define LIMIT_GRPC_RESPONSE_BYTES (16 * MIB)  /* one message of a server that is asked: ResourceExhausted beyond */
-#define LIMIT_GRPC_TCP_BYTES      (4 * MIB)   /* likewise over TCP, where the server is a pod */
 
 /* plugins of the node (agent/machine/plugins, agent/storage/csi) */
 #define LIMIT_PLUGINS              256 /* sockets in plugins_registry: further ones are left out, with a warning */
