@@ -82,6 +82,17 @@ FACT(a_new_image_does_not_wait_for_the_prefetch_of_the_old_one)
     assert_non_null(world_container(&world, uid, "c")->state.running);
 }
 
+FACT(a_new_image_does_not_wait_for_the_pull_of_the_old_one)
+{
+    rt_fake_script(world.fake, "huge:1", &(struct rt_fake_script){ .pull_ms = 3600000 });
+    rt_fake_script(world.fake, "small:1", &(struct rt_fake_script){ .pull_ms = 1000 });
+    const char *uid = story_pod("p", "huge:1", "Always");
+    sim_run_for(world.loop, 1000);
+    world_set_image(&world, uid, "c", "small:1");
+    sim_run_for(world.loop, 5000); /* less than the back-off after a failed pull */
+    assert_non_null(world_container(&world, uid, "c")->state.running);
+}
+
 FACT(a_deletion_does_not_wait_for_a_prefetch)
 {
     const char *uid = create_pod_with_slow_prefetch();

@@ -11,6 +11,7 @@
 #include "base/subject.h"
 #include "decide/prefetch.h"
 #include "decide/update.h"
+#include "image.h"
 #include "worker/events.h"
 
 static const struct action_kind *const kinds[ACT_NR] = {
@@ -89,18 +90,31 @@ void actions_cancel(struct pod_worker *w)
     }
 }
 
-void actions_cancel_outdated_prefetches(struct pod_worker *w)
+static bool action_fetches_outdated_image(const struct pod_worker *w, const struct action *a)
+{
+    struct container_ref c;
+
+    if (!action_is_prefetch(a) && a->planned.act != ACT_IMAGE_PULL)
+        return false;
+    const struct image_want want = action_wanted_image(a);
+
+    if (want.volume)
+        return false; /* The image of a volume cannot change. */
+    if (action_is_prefetch(a))
+        return !prefetch_is_needed(worker_pod(w), w->record, want.image);
+    if (!containers_find(worker_pod(w), a->planned.container, &c))
+        return false;
+    return !str_eq(c.spec->image, want.image);
+}
+
+void actions_cancel_outdated_pulls(struct pod_worker *w)
 {
     struct pod_task *task;
 
     list_each(task, &w->tasks, struct pod_task, node) {
         struct action *a = action_of_task(task);
 
-        if (!a || act_lane(a->planned.act) != LANE_PREFETCH)
-            continue;
-        if (a->planned.image.volume)
-            continue; /* The image of a volume cannot change. */
-        if (!prefetch_is_needed(worker_pod(w), w->record, a->planned.image.image))
+        if (a && action_fetches_outdated_image(w, a))
             action_cancel_operation(a);
     }
 }

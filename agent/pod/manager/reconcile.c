@@ -184,7 +184,7 @@ static void pass_plan(struct pod_worker *w, struct pod_pass *pass)
     if (!may_start_containers || r->restarting_all)
         actions_cancel(w);
     else if (pass->stage == STAGE_ACTIVE)
-        actions_cancel_outdated_prefetches(w);
+        actions_cancel_outdated_pulls(w);
 
     /* Some actions are planned only once the record is on disk, so the plan must know whether it is. */
     worker_checkpoint_save(w, &pass->now);

@@ -9,7 +9,7 @@
 void action_start(struct pod_worker *w, const struct pod_action *planned);
 /* The pod will start no more containers. Cancels the pulls, mounts and hooks that only serve a start. */
 void actions_cancel(struct pod_worker *w);
-/* Cancels the prefetches of images that no container waits for any more. */
-void actions_cancel_outdated_prefetches(struct pod_worker *w);
+/* Cancels the pulls and prefetches of images that no container waits for any more. */
+void actions_cancel_outdated_pulls(struct pod_worker *w);
 /* Creates the log links that are missing because an agent was killed right after a container's start. */
 void container_log_links_repair(struct pod_worker *w, const struct pod_observed *observed);
