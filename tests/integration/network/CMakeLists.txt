@@ -5,6 +5,7 @@ foreach(part bridge bridge_ipv6 chains cni encryption mtu placeholders routes se
   set_tests_properties(test_network_${part} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 endforeach()
 target_include_directories(test_network_bridge_ipv6 PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/lib/network)
+target_include_directories(test_network_placeholders PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/lib/network)
 
 # The component once more, with its effects reaching the test.
 get_target_property(network_sources rt_network SOURCES)

@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Pods in the place of real placeholder processes. The test's own namespace is the host, and its commands configure
  * each placeholder as a CNI plugin would. */
+#include <arpa/inet.h>
 #include <fcntl.h>
+#include <linux/bpf.h>
+#include <linux/if_ether.h>
+#include <net/if.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 
 #include "base/loop.h"
 #include "base/worker.h"
 #include "fact.h"
+#include "kernel/netlink_tc.h"
 #include "network/placeholder.h"
 #include "node.h"
 
@@ -98,6 +104,7 @@ static void remove_all(void)
     for (int i = 0; i < (int)ARRAY_LEN(processes); i++)
         if (processes[i])
             kill_placeholder(i);
+    RUN("tc qdisc delete dev up0 ingress 2>/dev/null; :");
     RUN("rm -r " SOCKETS "; for a in 1 2 3; do ip link delete host$a 2>/dev/null; done; :");
 }
 EACH_FACT(start_agent, remove_all);
@@ -192,6 +199,43 @@ FACT(a_pod_gets_the_addresses_and_routes_of_its_placeholder)
         remove_all();
         start_agent();
     }
+}
+
+/* Like Calico's eBPF data plane, this puts the IPv4 packets from outside into a pod with the host's MAC address. */
+static void redirect_outside_to_peer(const char *link)
+{
+    const struct bpf_insn program[] = {
+        { BPF_LDX | BPF_MEM | BPF_W, BPF_REG_2, BPF_REG_1, offsetof(struct __sk_buff, protocol), 0 },
+        { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, 0 },
+        { BPF_JMP | BPF_JNE | BPF_K, BPF_REG_2, 0, 3, htons(ETH_P_IP) },
+        { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_1, 0, 0, (int32_t)if_nametoindex(link) },
+        { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_2, 0, 0, 0 },
+        { BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_redirect_peer },
+        { BPF_JMP | BPF_EXIT, 0, 0, 0, 0 },
+    };
+    AUTO(netlink_close) struct netlink *nl = NULL;
+    union bpf_attr load;
+
+    memset(&load, 0, sizeof(load));
+    load.prog_type = BPF_PROG_TYPE_SCHED_CLS;
+    load.insn_cnt = ARRAY_LEN(program);
+    load.insns = (uint64_t)(uintptr_t)program;
+    load.license = (uint64_t)(uintptr_t) "Apache-2.0";
+    AUTO(close) int program_fd = (int)syscall(SYS_bpf, BPF_PROG_LOAD, &load, sizeof(load));
+
+    assert_true(program_fd >= 0);
+    RUN("tc qdisc add dev up0 ingress");
+    assert_int_equal(netlink_open(&nl, NULL), 0);
+    assert_int_equal(netlink_add_arrival_program(nl, (int)if_nametoindex("up0"), program_fd, NULL), 0);
+}
+
+FACT(a_pod_receives_what_an_ebpf_data_plane_delivers_to_its_placeholder)
+{
+    add_placeholder(1, LIKE_CALICO);
+    redirect_outside_to_peer("host1");
+    must_be_connected("placeholder1", "10.50.0.1");
+    must_attach("pod", "10.50.0.1");
+    must_be_connected("pod", "10.50.0.1");
 }
 
 FACT(ipv6_works_at_once)

@@ -9,7 +9,10 @@ int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err 
 
 /* Sends all frames that arrive at this link out through another one. */
 int netlink_redirect(struct netlink *nl, int index, int to_index, struct err *err);
-/* Undoes the two functions above. Queueing disciplines of other kinds stay. */
+/* Runs a program of the type BPF_PROG_TYPE_SCHED_CLS on the frames that arrive at this link, before their redirect.
+ * It must follow netlink_redirect(). -ENOENT: the kernel lacks cls_bpf. */
+int netlink_add_arrival_program(struct netlink *nl, int index, int program_fd, struct err *err);
+/* Undoes the functions above. Queueing disciplines of other kinds stay. */
 int netlink_reset_traffic_control(struct netlink *nl, int index, struct err *err);
 
 /* Limits the packets that arrive at this link. Only leaving packets can be queued, so they pass a new ifb

@@ -7,6 +7,7 @@
 #include "base/effect.h"
 #include "kernel/netlink_copy.h"
 #include "kernel/netlink_tc.h"
+#include "placeholder/destination.h"
 
 #define POD_INTERFACE "eth0" /* also that of the placeholder, as with every CRI runtime */
 #define TO_POD        "to-pod"
@@ -81,6 +82,8 @@ static int connect_uplink(struct netlink *nl, const struct placeholder_link *lin
         r = netlink_redirect(nl, to_pod, uplink->index, err);
     if (r == 0)
         r = netlink_redirect(nl, uplink->index, to_pod, err);
+    if (r == 0)
+        r = placeholder_correct_destinations(nl, uplink, err);
     if (r == 0)
         r = netlink_set_up(nl, to_pod, err);
     return r;
