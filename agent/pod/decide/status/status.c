@@ -273,7 +273,8 @@ static bool has_lost_borrowed_address(const struct conditions_in *in)
 {
     if (!in->is_on_virtual_node || in->pod->spec.host_network || !in->observed->listed)
         return false;
-    if (in->r->stop != STOP_NONE && in->r->stop != STOP_SANDBOX_LOST)
+    const bool is_terminating = in->r->stop != STOP_NONE && in->r->stop != STOP_SANDBOX_LOST;
+    if (is_terminating && !pod_is_alive(in->r, in->observed)) /* Its final status keeps the address. */
         return false;
     if (phase_is_terminal(in->phase))
         return false;

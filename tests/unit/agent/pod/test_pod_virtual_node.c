@@ -92,3 +92,22 @@ FACT(a_pod_of_a_virtual_node_gives_up_its_address_with_its_sandbox)
     sandbox.ready = false;
     assert_null(pod_status(scene.pod, scene.record, &observed, &policy, &now, scene.arena)->pod_ip);
 }
+
+static const char *reported_address(const char *words)
+{
+    const struct pod_policy policy = { .is_virtual_node = true };
+    const struct now now = fixture_now(0);
+
+    scene_see(words, 0);
+    return pod_status(scene.pod, scene.record, &scene.seen, &policy, &now, scene.arena)->pod_ip;
+}
+
+FACT(a_pod_that_loses_its_address_during_its_grace_period_gives_it_up)
+{
+    scene_use("{'metadata':{'deletionTimestamp':'2030-01-01T00:00:00Z','deletionGracePeriodSeconds':3600},"
+              "'spec':{'containers':[{'name':'a','image':'i'}]}}");
+    assert_non_null(reported_address("s0 a=run"));
+    assert_int_not_equal(scene.record->stop, STOP_NONE);
+    assert_null(reported_address("s0! a=run"));
+    assert_non_null(reported_address("s0! a=exit:0"));
+}
