@@ -13,6 +13,7 @@
 #include "config/config.h"
 #include "credentials/credentials.h"
 #include "csi/csi.h"
+#include "decide/virtual_node.h"
 #include "events/events.h"
 #include "eviction/eviction.h"
 #include "instance/layout.h"
@@ -145,6 +146,7 @@ struct daemon_node {
     char **cloud_ips, **cloud_names; /* From the Node. NULL until a cloud controller has given it an IP address. */
     char *stored_addresses;          /* The text of the file of cloud_addresses.c, or NULL. */
     struct arena *labels, *spec, *allocatable; /* Copies of the Node's parts, which the pods' settings borrow. */
+    struct skipped_slots skipped_slots;        /* Of a virtual node with placeholder pods. */
 };
 
 /* The components of agent/server. See server.c. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* node.c - sets up agent/node, and passes changes of the Node object on to the pods and the network. */
+#include "base/clock.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -158,10 +159,26 @@ static bool daemon_has_csi_node(void *user)
     return csi_node_is_known(d->storage.csi);
 }
 
+static int64_t count_skipped_pods(const struct pods *pods)
+{
+    struct pod_view view;
+    int64_t count = 0;
+
+    for (size_t i = 0; pods_next_active(pods, &i, &view);)
+        count += view.pod && virtual_node_skips(view.pod);
+    return count;
+}
+
 static int64_t daemon_pods_max(void *user)
 {
     struct daemon *d = user;
-    return rt_network_pods_max(runtime_stack_network(d->machine.runtime));
+    const int64_t placeholders = rt_network_pods_max(runtime_stack_network(d->machine.runtime));
+
+    if (placeholders < 0)
+        return -1;
+    const int64_t skipped_pods = count_skipped_pods(d->pod.runner->pods);
+    d->node.skipped_slots = virtual_node_skipped_slots(d->node.skipped_slots, skipped_pods, clock_boot_ms());
+    return placeholders + d->node.skipped_slots.count;
 }
 
 static void count_starts(void *user, uint64_t *ret_good, uint64_t *ret_failed)

@@ -169,7 +169,8 @@ spec:
             - --placeholders={{ $placeholders }}
             {{- $count := include "oarsman.placeholderCount" $ | int }}
             {{- if gt $count 32 }}
-            - --max-pods={{ $count }}
+            {{- /* The limit includes the pods of the DaemonSets that the node skips. */}}
+            - --max-pods={{ add $count 16 }}
             {{- end }}
             {{- end }}
             {{- if $hasProbe }}

@@ -27,6 +27,30 @@ FACT(a_daemon_set_runs_only_if_it_names_the_taint)
     }
 }
 
+FACT(the_slot_of_a_skipped_pod_outlasts_a_rollout_but_not_its_daemon_set)
+{
+    static const struct {
+        int64_t second, pods, slots;
+    } steps[] = {
+        { 1, 0, 0 },   { 2, 3, 3 },                  /* Pods arrive. */
+        { 500, 2, 3 }, { 510, 3, 3 },                /* One is replaced. */
+        { 600, 2, 3 }, { 659, 2, 3 }, { 660, 2, 2 }, /* One is gone for good. */
+        { 661, 1, 2 },                               /* The next one gets its own minute. */
+    };
+    struct skipped_slots slots = { .count = 0 };
+
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        slots = virtual_node_skipped_slots(slots, steps[i].pods, steps[i].second * 1000);
+        assert_int_equal(slots.count, steps[i].slots);
+    }
+}
+
+FACT(a_refused_host_port_names_the_setting_that_restores_it)
+{
+    scene_use("{'spec':{'containers':[{'name':'a','ports':[{'hostPort':80}]}]}}");
+    assert_non_null(strstr(virtual_node_host_port_message(scene.pod, scene.arena), "--network-mode=bridge"));
+}
+
 FACT(a_host_port_needs_the_host_network)
 {
     static const struct {
