@@ -127,9 +127,9 @@ int confine_self(const struct confine_profile *profile, struct err *err)
     }
     if (profile->oom_score_adj)
         set_oom_score(profile->oom_score_adj);
-    confine_set_limits(profile);
     if (confine_enter_root(profile, err) < 0)
         return err->code;
+    confine_set_limits(profile);
     if (geteuid() == 0) {
         if (drop_root(profile, err) < 0)
             return err->code;

@@ -2,6 +2,7 @@
 #include "root.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -13,6 +14,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/transient.h"
 
 #define STAGING_PATH "/proc" /* A root with paths is prepared over a directory that every machine has. */
 #define MOUNT_INERT  (MS_NOSUID | MS_NODEV | MS_NOEXEC)
@@ -75,7 +77,7 @@ static int enter_empty_root(struct err *err)
 
 /* ---- a root with a few paths ---- */
 
-static int create_mount_point(char *target, bool is_directory, struct err *err)
+static int create_parents_in_root(char *target, struct err *err)
 {
     for (char *slash = strchr(target + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
@@ -84,41 +86,66 @@ static int create_mount_point(char *target, bool is_directory, struct err *err)
         if (r < 0 && errno != EEXIST)
             return err_errno(err, errno, "create the parents of %s", target);
     }
-
-    const int r = is_directory ? mkdir(target, 0555) : mknod(target, S_IFREG | 0444, 0);
-    if (r < 0 && errno != EEXIST)
-        return err_errno(err, errno, "create %s", target);
     return 0;
 }
 
-/* The mount allows execution, because the path may hold a library. Only the filter can allow execve(). */
-static int expose_path(const char *path, struct err *err)
+static int copy_between_files(int from_fd, int to_fd)
+{
+    char chunk[4 * KIB];
+
+    for (;;) {
+        const ssize_t len = read(from_fd, chunk, sizeof(chunk));
+
+        if (len <= 0)
+            return len < 0 ? -errno : 0;
+
+        const ssize_t written = write(to_fd, chunk, (size_t)len);
+        if (written != len)
+            return written < 0 ? -errno : -ENOSPC;
+    }
+}
+
+/* A mount would keep the file's owner and mode, which may admit only root. */
+static int copy_into_root(const char *path, struct err *err)
 {
     AUTO(free) char *target = xasprintf(STAGING_PATH "%s", path);
+    AUTO(close) int from_fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     struct stat st;
 
-    if (stat(path, &st) < 0)
-        return errno == ENOENT ? 0 : err_errno(err, errno, "stat %s", path);
+    if (from_fd < 0)
+        return errno_is_transient(-errno) ? err_errno(err, errno, "open %s", path) : 0;
+    if (fstat(from_fd, &st) < 0)
+        return err_errno(err, errno, "stat %s", path);
+    if (!S_ISREG(st.st_mode))
+        return 0;
+    if (create_parents_in_root(target, err) < 0)
+        return err->code;
 
-    const mode_t old_mask = umask(0);
-    const int r = create_mount_point(target, S_ISDIR(st.st_mode), err);
-    (void)umask(old_mask);
-    if (r < 0)
-        return r;
-    return bind_with_flags(path, target, MS_RDONLY | MS_NOSUID | MS_NODEV, err);
+    AUTO(close) int to_fd = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0444);
+    if (to_fd < 0)
+        return err_errno(err, errno, "create a copy of %s", path);
+
+    const int r = copy_between_files(from_fd, to_fd);
+    return r < 0 ? err_errno(err, -r, "copy %s", path) : 0;
 }
 
 /* The working directory is /proc/self/fd, which the staging mount has hidden. */
 static int expose_proc_self_fd(struct err *err)
 {
-    char target[] = STAGING_PATH "/proc/self/fd";
+    char target[] = STAGING_PATH "/proc/self/fd/";
 
-    const mode_t old_mask = umask(0);
-    const int r = create_mount_point(target, true, err);
-    (void)umask(old_mask);
-    if (r < 0)
-        return r;
+    if (create_parents_in_root(target, err) < 0)
+        return err->code;
     return bind_with_flags(".", target, MS_RDONLY | MOUNT_INERT, err);
+}
+
+static int fill_root(const struct confine_profile *profile, struct err *err)
+{
+    for (const char *const *path = profile->paths; path && *path; path++) {
+        if (copy_into_root(*path, err) < 0)
+            return err->code;
+    }
+    return profile->has_proc_self_fd ? expose_proc_self_fd(err) : 0;
 }
 
 static int enter_root_with_paths(const struct confine_profile *profile, struct err *err)
@@ -129,16 +156,15 @@ static int enter_root_with_paths(const struct confine_profile *profile, struct e
         if (chdir("/proc/self/fd") < 0)
             return err_errno(err, errno, "chdir /proc/self/fd");
     }
-    if (mount("none", STAGING_PATH, "tmpfs", MOUNT_INERT, "size=4k,mode=0555") < 0)
+    if (mount("none", STAGING_PATH, "tmpfs", MOUNT_INERT, "mode=0555") < 0)
         return err_errno(err, errno, "mount an empty tmpfs");
-    for (const char *const *path = profile->paths; path && *path; path++) {
-        if (expose_path(*path, err) < 0)
-            return err->code;
-    }
-    if (profile->has_proc_self_fd) {
-        if (expose_proc_self_fd(err) < 0)
-            return err->code;
-    }
+
+    const mode_t old_mask = umask(0);
+    const int r = fill_root(profile, err);
+    (void)umask(old_mask);
+    if (r < 0)
+        return r;
+
     if (mount(NULL, STAGING_PATH, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | MOUNT_INERT, NULL) < 0)
         return err_errno(err, errno, "make the empty root read-only");
     return pivot_to(STAGING_PATH, err);

@@ -59,6 +59,7 @@ static int confine_puller(struct err *err)
         CONFINE_IF_EQUAL("fcntl", 1, F_SETFL),
         CONFINE_IF_EQUAL("ioctl", 1, FIONBIO),
         CONFINE_IF_EQUAL("ioctl", 1, FIONREAD),
+        CONFINE_IF_EQUAL("ioctl", 1, SIOCGIFINDEX), /* for a name server such as fe80::1%eth0 */
     };
     const struct confine_profile profile = {
         .paths = paths,

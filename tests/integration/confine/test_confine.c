@@ -62,7 +62,11 @@ static void set_up(void)
         SKIP_PROGRAM("needs root");
     (void)fact_file("etc/visible", "text");
     (void)fact_file("etc/hidden", "text");
-    assert_int_equal(chmod(fact_path("etc/visible"), 0666), 0);
+    assert_int_equal(chmod(fact_path("etc/visible"), 0600), 0);
+    assert_int_equal(chmod(fact_path("etc"), 0700), 0);
+    assert_int_equal(symlink("etc/visible", fact_path("link")), 0);
+    assert_int_equal(symlink("loop", fact_path("loop")), 0);
+    (void)umask(077);
 }
 ALL_FACTS(set_up, NULL);
 
@@ -110,7 +114,8 @@ static void check_paths(void)
     char text[8];
 
     EXPECT(read(open(fact_path("etc/visible"), O_RDONLY), text, sizeof(text)) == 4);
-    EXPECT_ERROR(open(fact_path("etc/visible"), O_WRONLY), EROFS);
+    EXPECT(read(open(fact_path("link"), O_RDONLY), text, sizeof(text)) == 4);
+    EXPECT(open(fact_path("etc/visible"), O_WRONLY) < 0);
     EXPECT_ERROR(open(fact_path("etc/hidden"), O_RDONLY), ENOENT);
     EXPECT_ERROR(open("/new", O_WRONLY | O_CREAT, 0600), EROFS);
     EXPECT_ERROR(open("/../proc", O_RDONLY), ENOENT);
@@ -118,7 +123,9 @@ static void check_paths(void)
 
 FACT(the_empty_root_has_only_the_named_paths_read_only)
 {
-    const char *const paths[] = { fact_path("etc/visible"), fact_path("missing"), NULL };
+    const char *const paths[] = {
+        fact_path("etc/visible"), fact_path("link"), fact_path("missing"), fact_path("loop"), fact_path("etc"), NULL,
+    };
 
     run_confined(&(struct confine_profile){ .paths = paths, .calls = "openat" }, check_paths);
 }

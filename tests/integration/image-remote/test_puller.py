@@ -164,11 +164,15 @@ class Process(PullerCase):
             self.assertRegex(self.bad("pull", self.host().image), f"code=-5 .*{name}")
 
     def replace_file(self, path, content):
-        """The mount is in the test's own namespace."""
-        subprocess.run(["mount", "--bind", self.write(os.path.basename(path), content), path], check=True)
+        """The mount is in the test's own namespace. Only root can read the file, as with the umask 077."""
+        replacement = self.write(os.path.basename(path), content)
+        os.chmod(replacement, 0o600)
+        subprocess.run(["mount", "--bind", replacement, path], check=True)
         self.addCleanup(subprocess.run, ["umount", path], check=True)
 
-    def test_names_are_resolved_with_the_hosts_file_and_with_dns(self):
+    def start_name_server(self, family, address):
+        """Every name has the address 127.0.0.1."""
+
         def respond():
             with contextlib.suppress(OSError):
                 while True:
@@ -179,14 +183,28 @@ class Process(PullerCase):
                     header = query[:2] + b"\x81\x80\0\1\0" + bytes([is_ipv4, 0, 0, 0, 0])
                     server.sendto(header + question + record, client)
 
-        server = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
-        server.bind(("127.0.0.1", 53))
+        server = self.enterContext(socket.socket(family, socket.SOCK_DGRAM))
+        server.bind(address)
         threading.Thread(target=respond, daemon=True).start()
-        self.replace_file("/etc/resolv.conf", "nameserver 127.0.0.1\n")
-        self.replace_file("/etc/hosts", "127.0.0.2 listed.test\n")
-        for name, origin in (("listed.test", self.host("127.0.0.2")), ("resolved.test", self.host())):
-            host = f"{name}:{origin.address.rpartition(':')[2]}"
-            self.good("-w", host, "pull", f"{host}/x:1", env={"NO_PROXY": "*"})
+
+    def pull_by_name(self, name, origin):
+        host = f"{name}:{origin.address.rpartition(':')[2]}"
+        self.good("-w", host, "pull", f"{host}/x:1", env={"NO_PROXY": "*"})
+
+    def test_names_are_resolved_with_the_hosts_file_and_with_dns(self):
+        self.start_name_server(socket.AF_INET, ("127.0.0.53", 53))  # Without resolv.conf, 127.0.0.1 would be asked.
+        self.replace_file("/etc/resolv.conf", "nameserver 127.0.0.53\n")
+        self.replace_file("/etc/hosts", "0.0.0.0 blocked.test\n" * 120_000 + "127.0.0.2 listed.test\n")
+        self.pull_by_name("listed.test", self.host("127.0.0.2"))
+        self.pull_by_name("resolved.test", self.host())
+
+    def test_a_name_server_may_have_a_link_local_address(self):
+        if not os.path.exists("/proc/net/if_inet6"):
+            self.skipTest("this machine has no IPv6 loopback address")
+        subprocess.run(["ip", "address", "replace", "fe80::53/64", "dev", "lo", "nodad"], check=True)
+        self.start_name_server(socket.AF_INET6, ("fe80::53", 53, 0, socket.if_nametoindex("lo")))
+        self.replace_file("/etc/resolv.conf", "nameserver fe80::53%lo\n")
+        self.pull_by_name("resolved.test", self.host())
 
 
 class Watchdog(PullerCase):

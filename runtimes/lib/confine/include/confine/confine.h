@@ -56,8 +56,8 @@ struct confine_profile {
     uint64_t capabilities; /* effective, permitted and bounding */
 
     enum confine_root root;
-    /* For CONFINE_ROOT_EMPTY: absolute paths of files and directories that stay visible, read-only. The list ends with
-     * NULL, and may be NULL. Symbolic links are followed, and a path that does not exist is skipped. */
+    /* For CONFINE_ROOT_EMPTY: absolute paths of files, of which the root gets read-only copies. The list ends with
+     * NULL, and may be NULL. Symbolic links are followed, and a path that is not a readable regular file is skipped. */
     const char *const *paths;
     /* For CONFINE_ROOT_EMPTY: /proc/self/fd stays too, for a library that takes files only by name. The process must
      * then have no descriptor of a directory. */
