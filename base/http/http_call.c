@@ -131,6 +131,8 @@ static void set_proxy(const struct transfer *t, const char *url)
 {
     AUTO(free) char *proxy = t->pool->proxy ? xstrdup(t->pool->proxy) : http_proxy_for(url);
 
+    if (strncasecmp(proxy, "https://", strlen("https://")) == 0)
+        t->pool->has_tls_proxy = true;
     (void)curl_easy_setopt(t->easy, CURLOPT_PROXY, proxy);
     (void)curl_easy_setopt(t->easy, CURLOPT_NOPROXY, "");
 }

@@ -20,6 +20,7 @@
 #define STREAMS_MAX        90                        /* of a connection; servers allow 100 and more */
 #define FLUSH_BYTES        (CURL_MAX_WRITE_SIZE / 2) /* Headers may fill the rest of a buffer. */
 #define FLUSHES            3                         /* The end of a gzip stream is progress that delivers nothing. */
+#define TLS_PROXY_FLUSHES  10                        /* Servers send up to four session tickets. */
 
 struct channel_socket {
     struct list node;
@@ -57,7 +58,19 @@ static void channel_flush(struct channel *c)
 {
     if (c->pool->http1_only || curl_version_info(CURLVERSION_NOW)->version_num >= CURL_VERSION_BITS(8, 1, 0))
         return;
-    c->flushes = FLUSHES;
+    if (c->flushes < FLUSHES)
+        c->flushes = FLUSHES;
+    loop_timer_start(&c->flush, 0);
+}
+
+/*
+ * After a message without data, such as a session ticket, GnuTLS says "try again", and libcurl waits for the socket.
+ * But the TLS session with a proxy may already have read the response from that socket. We supply an event for each
+ * such message, because libcurl does not tell whether there was one.
+ */
+static void channel_flush_tls_proxy(struct channel *c)
+{
+    c->flushes = TLS_PROXY_FLUSHES;
     loop_timer_start(&c->flush, 0);
 }
 
@@ -122,6 +135,8 @@ static void on_socket_ready(struct loop_fd *f, int events)
         loop_timer_start(&s->stagger, (clock_boot_ms() - s->changed_ms) % TAKE(s->stagger_max_ms, 0));
         return;
     }
+    if (s->channel->pool->has_tls_proxy)
+        channel_flush_tls_proxy(s->channel);
     channel_drive(s->channel, f->fd, mask);
 }
 

@@ -36,6 +36,7 @@ struct http_pool {
     char *proxy;
     unsigned connections_max;
     bool http1_only, http2_only, single_use;
+    bool has_tls_proxy; /* One of its transfers has used an https:// proxy. */
     void (*on_connect)(void *user, const struct ip_endpoint *peer);
     void *user;
     struct system_cas system_cas;

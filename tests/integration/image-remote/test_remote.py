@@ -9,6 +9,7 @@ faulty registries, in a network namespace that has only the loopback device.
 import base64
 import json
 import os
+import pathlib
 import re
 import select
 import shutil
@@ -498,8 +499,9 @@ class Tls(Case):
         self.assertIn("unknown authority", self.bad("pull", after.image, env={"SSL_CERT_FILE": bundle}))
         self.good("pull", before.image, "then", "pull", after.image, env={"SSL_CERT_FILE": bundle})
 
-    def test_a_proxy_with_a_login(self):
+    def test_a_proxy_with_a_login_and_with_or_without_tls(self):
         def tunnel(request):
+            """It collects what the registry sends, so that the session tickets and the response share a record."""
             request.note()
             request.send_response(200)
             request.end_headers()
@@ -508,18 +510,24 @@ class Tls(Case):
                 other = {server: request.connection, request.connection: server}
                 while True:
                     for source in select.select(list(other), [], [])[0]:
+                        if source is server:
+                            time.sleep(0.2)
                         data = source.recv(MIB)
                         if not data:
                             return
                         other[source].sendall(data)
 
-        pair = self.certificate("origin", dns_name="registry.test")
-        origin, proxy = self.tls_host(pair), self.host()
-        proxy.server.RequestHandlerClass = type("Proxy", (Handler,), {"do_CONNECT": tunnel})
-        env = {"HTTPS_PROXY": f"http://u:p@{proxy.address}", "NO_PROXY": "x.test", "SSL_CERT_FILE": pair[0]}
-        self.good("pull", "registry.test/x:1", env=env)
-        self.assertEqual(set(targets(proxy)), {"CONNECT registry.test:443"})
-        self.assertEqual(proxy.asked_for("")[0]["Proxy-Authorization"], basic("u:p"))
+        pairs = self.certificate("origin", dns_name="registry.test"), self.certificate("proxy")
+        bundle = self.write("bundle.pem", "".join(pathlib.Path(cert).read_text() for cert, _ in pairs))
+        origin = self.tls_host(pairs[0])
+        origin.server.socket.context.num_tickets = 4
+        for scheme, proxy in (("http", self.host()), ("https", self.tls_host(pairs[1]))):
+            with self.subTest(scheme=scheme):
+                proxy.server.RequestHandlerClass = type("Proxy", (Handler,), {"do_CONNECT": tunnel})
+                env = {"HTTPS_PROXY": f"{scheme}://u:p@{proxy.address}", "NO_PROXY": "x.test", "SSL_CERT_FILE": bundle}
+                self.good("pull", "registry.test/x:1", "then", "rm", "registry.test/x:1", env=env)
+                self.assertEqual(set(targets(proxy)), {"CONNECT registry.test:443"})
+                self.assertEqual(proxy.asked_for("")[0]["Proxy-Authorization"], basic("u:p"))
 
     def test_the_objection_of_the_configured_ca_is_reported(self):
         pair = self.certificate("server", address="127.0.0.2")
