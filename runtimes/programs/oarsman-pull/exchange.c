@@ -34,6 +34,26 @@ void response_done(struct response *r)
     *r = (struct response){ .status = 0 };
 }
 
+bool response_is_redirect(const struct response *r)
+{
+    const int status = r->status;
+
+    return r->location && (status == 301 || status == 302 || status == 303 || status == 307 || status == 308);
+}
+
+char *response_redirect_target(const struct response *r)
+{
+    AUTO(buf_done) struct buf location = BUF_TEXT;
+
+    for (const char *s = r->location; *s; s++) {
+        if (*s == ' ') /* Other clients tolerate spaces. */
+            buf_puts(&location, "%20");
+        else
+            buf_putc(&location, *s);
+    }
+    return http_url_resolve(r->url, buf_str(&location));
+}
+
 int64_t retry_after_parse(const char *value, int64_t server_s)
 {
     struct tm tm = { .tm_sec = 0 };

@@ -26,6 +26,10 @@ static inline bool response_is_success(const struct response *r)
     return r->status >= 200 && r->status < 300;
 }
 
+bool response_is_redirect(const struct response *r);
+/* Returns the absolute URL of a redirect, or NULL if it is invalid. The caller frees it. */
+char *response_redirect_target(const struct response *r);
+
 enum sink_result {
     SINK_TAKEN,
     SINK_FULL, /* The data comes again after sink_resume(). */

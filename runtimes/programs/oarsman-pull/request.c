@@ -251,27 +251,12 @@ static enum step attempt_after_bad_status(struct attempt *a, struct err *err)
 
 /* ---- redirects ---- */
 
-static bool response_is_redirect(const struct response *r)
-{
-    const int status = r->status;
-
-    return r->location && (status == 301 || status == 302 || status == 303 || status == 307 || status == 308);
-}
-
 static int attempt_follow_redirect(struct attempt *a, struct err *err)
 {
     const char *from = a->response->url;
     const int from_len = url_public_length(from);
-    AUTO(buf_done) struct buf location = BUF_TEXT;
+    AUTO(free) char *to = response_redirect_target(a->response);
 
-    for (const char *s = a->response->location; *s; s++) {
-        if (*s == ' ') /* Other clients tolerate spaces. */
-            buf_puts(&location, "%20");
-        else
-            buf_putc(&location, *s);
-    }
-
-    AUTO(free) char *to = http_url_resolve(from, buf_str(&location));
     if (a->redirects == REDIRECTS_MAX)
         return err_set(err, -ELOOP, "%.*s: stopped after %d redirects", from_len, from, REDIRECTS_MAX);
     if (!to || (!url_is_https(to) && !url_is_http(to)))

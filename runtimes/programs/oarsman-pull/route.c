@@ -78,21 +78,19 @@ static bool has_https_proxy(void)
 static bool route_needs_system_cas(const struct endpoint *e, const struct route *route,
                                    const struct http_request *request)
 {
-    const bool may_use_tls = url_is_https(request->url) || request->redirects_max > 0;
-
     if (has_https_proxy())
         return true;
-    return may_use_tls && route->system_cas && !e->host->config->skip_verify;
+    return url_is_https(request->url) && route->system_cas && !e->host->config->skip_verify;
 }
 
 /* ---- sending ---- */
 
-int route_send(const struct endpoint *e, const struct route *route, const struct http_request *request,
-               bool with_headers, const struct exchange_opts *opts, struct response *ret, struct err *err)
+int route_send(const struct endpoint *e, const struct route *route, const struct http_request *request, bool is_trusted,
+               const struct exchange_opts *opts, struct response *ret, struct err *err)
 {
     const struct host *h = e->host;
     const struct puller_host *config = h->config;
-    const bool has_client = endpoint_is_own(e) && config->clients_len > 0;
+    const bool has_client = is_trusted && config->clients_len > 0;
     AUTO(free) struct http_header *headers = xcalloc(request->headers_len + config->headers_len + 1, sizeof(*headers));
     struct http_request routed = *request;
 
@@ -111,7 +109,7 @@ int route_send(const struct endpoint *e, const struct route *route, const struct
     routed.headers = headers;
     for (size_t i = 0; i < request->headers_len; i++)
         headers[i] = request->headers[i];
-    for (size_t i = 0; with_headers && i < config->headers_len; i++) {
+    for (size_t i = 0; is_trusted && i < config->headers_len; i++) {
         const struct puller_header *header = &config->headers[i];
 
         if (!request->authorization || strcasecmp(header->name, "Authorization") != 0)

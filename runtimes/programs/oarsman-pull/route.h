@@ -36,10 +36,10 @@ char *route_api_url(const struct puller_host *config, const struct route *route)
 /* Fills h->tls, which the caller releases also after an error. */
 int route_load_tls(struct host *h, struct err *err);
 
-/* Works like exchange_run(), but adds the route's TLS settings and the host's timeouts for connecting. with_headers
- * adds the host's configured headers. */
-int route_send(const struct endpoint *e, const struct route *route, const struct http_request *request,
-               bool with_headers, const struct exchange_opts *opts, struct response *ret, struct err *err);
+/* Works like exchange_run(), but adds the route's TLS settings and the host's timeouts for connecting. A trusted
+ * endpoint also gets the host's configured headers and its client certificate. */
+int route_send(const struct endpoint *e, const struct route *route, const struct http_request *request, bool is_trusted,
+               const struct exchange_opts *opts, struct response *ret, struct err *err);
 
 /* Returns whether an error of the transport means that no connection was established. */
 bool route_is_unreachable(int code);

@@ -2,6 +2,7 @@
 #include "token.h"
 
 #include <errno.h>
+#include <strings.h>
 
 #include "base/clock.h"
 #include "base/json.h"
@@ -13,7 +14,7 @@
 #include "url.h"
 
 #define RESPONSE_BYTES (256 * KIB)
-#define REDIRECTS_MAX  3
+#define REDIRECTS_MAX  10
 
 #define TOKEN_RESPONSE_FIELDS(F)              \
     F(value, const char *, token, "token", 0) \
@@ -27,7 +28,16 @@ struct token_request {
     const struct challenge *challenge;
     const struct puller_credential *credential;
     bool is_insecure;
+    char *target;  /* the URL to which the token server has redirected the request, or NULL */
+    bool has_left; /* A redirect has led to another host than the token server. */
+    unsigned redirects;
 };
+
+static void token_request_done(struct token_request *t)
+{
+    free(t->target);
+}
+DEFINE_CLEANUP_DONE(struct token_request, token_request_done)
 
 char *token_basic_header(const struct puller_credential *credential)
 {
@@ -44,22 +54,22 @@ bool token_server_is_insecure(const struct endpoint *e, const char *realm)
     return url_is_http(realm) && !e->host->own.route.plain_http && !rt_image_host_is_loopback(authority);
 }
 
-static int token_choose_server(struct token_request *t, struct err *err)
+static int token_choose_server(struct token_request *t, const char *url, struct err *err)
 {
     struct host *h = t->client->host;
-    const char *realm = t->challenge->realm;
-    AUTO(free) char *authority = url_authority(realm);
-    const bool has_scheme = url_is_https(realm) || url_is_http(realm);
+    AUTO(free) char *authority = url_authority(url);
+    const bool has_scheme = url_is_https(url) || url_is_http(url);
 
     if (!has_scheme || str_empty(authority) || strchr(authority, '@')) {
-        (void)err_set(err, -EACCES, "failed to authorize: '%s' is not a valid URL for a token server", realm);
+        (void)err_set(err, -EACCES, "failed to authorize: '%s' is not a valid URL for a token server", url);
         return -EACCES;
     }
-    t->server = host_endpoint_for(h, realm, err);
+    t->server = host_endpoint_for(h, url, err);
     if (!t->server)
         return -E2BIG;
 
     t->route = t->server->route;
+    t->route.client = h->own.route.client;
     if (!endpoint_is_own(t->server) && h->config->ca_exclusive) /* Such a CA is trusted only for its own registry. */
         t->route.system_cas = true;
     return 0;
@@ -75,11 +85,22 @@ static void append_parameter(struct buf *query, const char *name, const char *va
     url_encode(query, value);
 }
 
+/* Some challenges have only an example, such as "repository:user/image:pull". A mirror may name the repository with a
+ * prefix, and reject a scope without it. The caller frees the result. */
+static char *token_scopes(const char *challenged, const char *repository)
+{
+    AUTO(free) char *own = xasprintf("repository:%s:", repository);
+    AUTO(free) char *prefixed = xasprintf("/%s:", repository);
+
+    if (strstr(challenged, own) || strstr(challenged, prefixed))
+        return xstrdup(challenged);
+    return xasprintf("%s%s%spull", challenged, *challenged ? " " : "", own);
+}
+
 /* The token specification wants a parameter for each scope. OAuth 2, which takes identity tokens, wants one for all. */
 static void token_write_query(const struct token_request *t, struct buf *query)
 {
-    AUTO(free) char *default_scope = xasprintf("repository:%s:pull", t->client->host->config->repository);
-    const char *scopes = str_or(t->challenge->scope, default_scope);
+    AUTO(free) char *scopes = token_scopes(t->challenge->scope, t->client->host->config->repository);
 
     if (!str_empty(t->credential->identity_token)) {
         append_parameter(query, "grant_type", "refresh_token");
@@ -104,33 +125,56 @@ static int token_send(const struct token_request *t, struct response *ret, struc
     const struct exchange_opts opts = { .sink = NULL };
     AUTO(buf_done) struct buf query = BUF_TEXT;
     struct http_request request = { .total_timeout_ms = host_timeout_ms(h), .body_max_bytes = RESPONSE_BYTES };
-    /* As in containerd, a configured Authorization header can be the node's login. */
-    const bool with_headers = endpoint_is_own(t->server) || (endpoint_is_own(t->client) && !t->is_insecure);
+    /* As in containerd, a configured Authorization header or client certificate can be the node's login. */
+    const bool is_trusted = endpoint_is_own(t->server) ||
+                            (endpoint_is_own(t->client) && !t->is_insecure && !t->has_left);
 
     token_write_query(t, &query);
     if (!str_empty(t->credential->identity_token)) {
         request.method = "POST";
-        request.url = realm;
+        request.url = str_or(t->target, realm);
         request.headers = &form;
         request.headers_len = 1;
         request.body = buf_str(&query);
         request.body_len = query.len;
-        return route_send(t->server, &t->route, &request, with_headers, &opts, ret, err);
+        return route_send(t->server, &t->route, &request, is_trusted, &opts, ret, err);
     }
 
     AUTO(free) char *url = xasprintf("%s%s%s", realm, strchr(realm, '?') ? "&" : "?", buf_str(&query));
-    AUTO(free) char *authorization = str_empty(t->credential->username) ? NULL : token_basic_header(t->credential);
-    /* The HTTP library would pass configured headers and client certificates on to the target of a redirect. */
-    const bool has_headers = with_headers && h->config->headers_len > 0;
-    const bool has_certificate = endpoint_is_own(t->server) && h->config->clients_len > 0;
+    const bool has_password = !str_empty(t->credential->username) && !t->has_left;
+    AUTO(free) char *authorization = has_password ? token_basic_header(t->credential) : NULL;
     request.method = "GET";
-    request.url = url;
+    request.url = str_or(t->target, url);
     request.authorization = authorization;
-    request.redirects_max = has_headers || has_certificate ? 0 : REDIRECTS_MAX;
-    return route_send(t->server, &t->route, &request, with_headers, &opts, ret, err);
+    return route_send(t->server, &t->route, &request, is_trusted, &opts, ret, err);
 }
 
-/* Tries one route after the other. */
+/* Returns whether the request is now aimed at the target of a redirect. Otherwise the response is final. */
+static bool token_follow_redirect(struct token_request *t, const struct response *response)
+{
+    if (!response_is_redirect(response) || t->redirects == REDIRECTS_MAX)
+        return false;
+
+    AUTO(free) char *to = response_redirect_target(response);
+    if (!to || (url_is_https(response->url) && !url_is_https(to)))
+        return false;
+
+    AUTO(free) char *from_authority = url_authority(response->url);
+    AUTO(free) char *to_authority = url_authority(to);
+    const bool leaves = strcasecmp(from_authority, to_authority) != 0;
+    if (leaves && !str_empty(t->credential->identity_token)) /* The body has that secret. */
+        return false;
+    if (token_choose_server(t, to, NULL) < 0)
+        return false;
+
+    free(t->target);
+    t->target = TAKE_PTR(to);
+    t->has_left = t->has_left || leaves;
+    t->redirects++;
+    return true;
+}
+
+/* Tries one route after the other, and follows redirects. */
 static int token_exchange(struct token_request *t, struct response *ret, struct err *err)
 {
     struct host *h = t->client->host;
@@ -147,6 +191,8 @@ static int token_exchange(struct token_request *t, struct response *ret, struct 
         } else if (route_next(t->server, &t->route, r)) {
             continue;
         }
+        if (r == 0 && token_follow_redirect(t, ret))
+            continue;
 
         if (r == -ETIMEDOUT && clock_boot_ms() >= deadline_ms)
             h->is_slow = true;
@@ -185,6 +231,7 @@ int token_fetch(struct endpoint *e, const struct challenge *challenge, const str
     static const struct puller_credential anonymous;
     AUTO(response_done) struct response response = { .status = 0 };
     const bool is_insecure = token_server_is_insecure(e, challenge->realm);
+    AUTO(token_request_done)
     struct token_request t = {
         .client = e,
         .challenge = challenge,
@@ -193,7 +240,7 @@ int token_fetch(struct endpoint *e, const struct challenge *challenge, const str
     };
     unsigned failures = 0;
 
-    if (token_choose_server(&t, err) < 0)
+    if (token_choose_server(&t, challenge->realm, err) < 0)
         return TOKEN_REFUSED;
     ret->is_anonymous = is_insecure;
 

@@ -209,6 +209,22 @@ int64_t __wrap_http_call_date_s(const struct http_call *c)
     return date ? curl_getdate(date, NULL) : -1;
 }
 
+/* A token server may redirect a request within its own host. */
+static void transfer_note_moved_realm(const struct transfer *t)
+{
+    const char *location = __wrap_http_call_header(t->call, "Location");
+
+    if (!location || !is_named_realm(t->url))
+        return;
+
+    const struct response redirect = { .url = t->url, .location = (char *)(uintptr_t)location };
+    AUTO(free) char *target = response_redirect_target(&redirect);
+    AUTO(free) char *from_host = url_part(t->url, CURLUPART_HOST);
+    AUTO(free) char *to_host = target ? url_part(target, CURLUPART_HOST) : NULL;
+    if (to_host && strcasecmp(from_host, to_host) == 0)
+        strv_push(&exchange->realms, target);
+}
+
 static void transfer_read_headers(struct transfer *t, struct input *response)
 {
     struct challenge challenge;
@@ -223,6 +239,7 @@ static void transfer_read_headers(struct transfer *t, struct input *response)
     challenge_parse(__wrap_http_call_header(t->call, "WWW-Authenticate"), &challenge);
     if (t->is_configured_host && challenge.kind == CHALLENGE_BEARER)
         strv_push(&exchange->realms, challenge.realm);
+    transfer_note_moved_realm(t);
 }
 
 /* Returns 0 or the error of the transport. */

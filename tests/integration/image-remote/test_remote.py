@@ -20,6 +20,7 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.parse
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.realpath(__file__))
@@ -371,10 +372,10 @@ class Secrets(Case):
 
 
 class Tokens(Case):
-    def guarded_host(self, serve_blob):
+    def guarded_host(self, serve_blob, parameters=""):
         """Starts a registry whose tokens are valid for one request."""
         origin, valid = self.host(), []
-        challenge = {"WWW-Authenticate": f'Bearer realm="http://{origin.address}/t/token"'}
+        challenge = {"WWW-Authenticate": f'Bearer realm="http://{origin.address}/t/token"{parameters}'}
 
         def token(request, content):
             valid.append(f"t{len(origin.asked_for('/token'))}")
@@ -404,6 +405,34 @@ class Tokens(Case):
         guarded = origin.faults[layer]
         origin.faults[layer] = lambda request, content: (faults.pop() if faults else guarded)(request, content)
         self.fetch(origin.image, layer)
+
+    def token_targets(self, origin):
+        return [urllib.parse.unquote(target) for target in targets(origin, "/token")]
+
+    def test_the_repositorys_scope_is_added_if_the_challenge_lacks_it(self):
+        for scope, added in (
+            ("repository:user/image:pull", "&scope=repository:x:pull"),
+            ("repository:x:pull", ""),
+            ("repository:cache/x:pull,push", ""),
+        ):
+            with self.subTest(scope=scope):
+                origin = self.guarded_host(None, f',scope="{scope}"')
+                self.manifest(origin.image)
+                self.assertEqual(self.token_targets(origin), [f"GET /t/token?scope={scope}{added}"])
+
+    def test_a_token_server_may_redirect_and_only_its_own_host_gets_secrets(self):
+        origin, other = self.guarded_host(None), self.host()
+        other.faults["issue"] = origin.faults["token"]
+        origin.faults["token"] = origin.answer(301, b"", {"Location": "/t/moved"})
+        origin.faults["moved"] = origin.answer(307, b"", {"Location": f"http://{other.address}/t/issue"})
+        self.write("_default/hosts.toml", f'server = "http://{origin.address}"\nheader.x-key = "k"')
+        self.manifest("r.example/x:1", *credentials({"r.example": "user"}))
+        self.assertEqual(
+            [(one.get("Authorization"), one.get("x-key")) for host in (origin, other) for one in host.asked_for("/t/")],
+            [(basic("user:secret"), "k"), (basic("user:secret"), "k"), (None, None)],
+        )
+        origin.faults["moved"] = origin.faults["token"]
+        self.assertIn("token request", self.manifest("r.example/x:1", status=1).text)
 
 
 class Tls(Case):
@@ -638,6 +667,29 @@ class Tls(Case):
         self.bad(*pull)
         self.assertEqual(origin.asked_for("/token"), [])
         self.assert_no_secrets(storage)
+
+    def test_a_token_server_on_another_host_gets_the_client_certificate_but_its_redirect_does_not(self):
+        def issue(request, content):
+            presented.append(request.connection.getpeercert())
+            request.send(200, b'{"token":"t"}')
+
+        server, client, presented = self.certificate("server"), self.certificate("client"), []
+        origin, tokens = self.tls_host(server, client[0]), self.tls_host(server, client[0])
+        target = self.tls_host(server, client[0], ssl.CERT_OPTIONAL)
+        challenge = {"WWW-Authenticate": f'Bearer realm="https://{tokens.address}/t/token"'}
+        origin.faults["1"] = lambda request, content: (
+            request.serve(content) if "Authorization" in request.headers else request.send(401, b"", challenge)
+        )
+        tokens.faults["token"] = tokens.answer(307, b"", {"Location": f"https://{target.address}/t/token"})
+        target.faults["token"] = issue
+        self.write("_default/hosts.toml", f'server = "{origin.address}"\nca = "{server[0]}"\nclient = {[list(client)]}')
+        self.manifest("r.example/x:1")
+        self.assertEqual(presented, [None])
+
+        plain = self.host()
+        tokens.faults["token"] = tokens.answer(307, b"", {"Location": f"http://{plain.address}/t/token"})
+        self.assertIn("token request", self.manifest("r.example/x:1", status=1).text)
+        self.assertEqual(plain.asked_for(""), [])
 
     def test_a_token_server_without_tls_is_used_anonymously(self):
         subprocess.run(["ip", "address", "replace", "192.0.2.1/32", "dev", "lo"], check=True)
