@@ -68,6 +68,7 @@ static void http_check_on_connected(struct dial *d, int fd, const struct err *er
 static void http_check_connect(struct http_check *h)
 {
     h->dial.ttl = h->call.target.ttl;
+    h->dial.keeps_alive = h->call.target.keeps_alive;
     dial_start(&h->dial, h->check.all->loop, h->request.url.host, h->port, http_check_on_connected);
 }
 
@@ -133,6 +134,7 @@ struct check *check_http_start(struct checks *all, const struct check_question *
         .host = h->request.url.host,
         .names_host = !str_empty(q->http_get->host),
         .ttl = q->hook ? 0 : all->probe_ttl,
+        .keeps_alive = q->hook, /* A hook has no timeout. */
     };
     prober_call_init(&h->call, all->probers, &target, http_check_on_result);
     h->listens_by_ms = clock_boot_ms() + q->listen_wait_ms;

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/socket.h>
@@ -17,6 +18,7 @@
 enum {
     FALLBACK_MS = 300, /* After this time, the other addresses of a name get their turn. */
     LOOKUPS_MAX = 512, /* threads, including those whose checks have timed out */
+    KEEPALIVE_S = 15,  /* as in Go */
 };
 
 static void dial_close(struct dial *d)
@@ -47,6 +49,15 @@ static void dial_finish(struct dial *d, const struct err *err)
 
 /* ---- connecting ---- */
 
+static void socket_keep_alive(int fd)
+{
+    const int seconds = KEEPALIVE_S;
+
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
+    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){ 1 }, sizeof(int));
+}
+
 static void dial_connect(struct dial *d)
 {
     union dial_address *a = &d->addresses[d->next++];
@@ -55,6 +66,8 @@ static void dial_connect(struct dial *d)
     a->v4.sin_port = htons((uint16_t)d->port); /* The port is at the same offset in both families. */
     d->fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     socket_set_ttl(d->fd, d->ttl);
+    if (d->fd >= 0 && d->keeps_alive)
+        socket_keep_alive(d->fd);
     int r = d->fd;
     if (r >= 0)
         r = connect(d->fd, &a->any, sizeof(*a));
@@ -218,7 +231,9 @@ static void dial_add_address(struct dial *d, const char *text)
 
 void dial_start(struct dial *d, struct loop *loop, const char *host, int port, dial_fn fn)
 {
-    *d = (struct dial){ .fn = fn, .host = xstrdup(host), .port = port, .fd = -1, .ttl = d->ttl };
+    *d = (struct dial){
+        .fn = fn, .host = xstrdup(host), .port = port, .fd = -1, .ttl = d->ttl, .keeps_alive = d->keeps_alive
+    };
     loop_fd_init(&d->source, loop, "probe", dial_on_ready);
     loop_timer_init(&d->timer, loop, "probe", dial_on_timer);
     dial_add_address(d, host);

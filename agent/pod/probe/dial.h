@@ -23,9 +23,10 @@ struct dial {   /* The owner embeds it, zeroed. */
     dial_fn fn; /* NULL: not running */
     char *host;
     int port, fd;
-    int ttl;         /* See base/ttl.h. The owner may set it before dial_start(). */
-    int error;       /* the errno of an attempt that failed at once */
-    int first_error; /* It is reported if all addresses fail. */
+    int ttl;          /* See base/ttl.h. The owner may set it before dial_start(). */
+    bool keeps_alive; /* The connection fails if the peer vanishes. The owner may set it before dial_start(). */
+    int error;        /* the errno of an attempt that failed at once */
+    int first_error;  /* It is reported if all addresses fail. */
     struct loop_fd source;
     struct loop_timer timer;
     union dial_address addresses[2 * DIAL_ADDRESSES]; /* A slow address is queued a second time. */

@@ -270,6 +270,7 @@ static bool prober_call_connect(struct prober_call *call, int port)
     call->connections_left--;
     prober_process_invite(call->prober->process); /* The check may time out before it has the connection. */
     call->dial.ttl = call->target.ttl;
+    call->dial.keeps_alive = call->target.keeps_alive;
     dial_start(&call->dial, call->all->loop, call->target.host, port, prober_call_on_connected);
     return true;
 }

@@ -28,6 +28,7 @@ struct prober_target {
     const char *host; /* The call connects to no other one. Borrowed until the call is stopped. */
     bool names_host;  /* The host is from the spec, and not the pod's address. */
     int ttl;          /* See base/ttl.h. */
+    bool keeps_alive; /* See dial.h. */
 };
 
 struct prober_call { /* The owner embeds it. */

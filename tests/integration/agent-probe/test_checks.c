@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_checks.c - what the kubelet's questions get for an answer, from real servers, in the kubelet's words. */
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/json.h"
 #include "base/loop.h"
 #include "fact.h"
@@ -329,6 +331,40 @@ FACT(a_hook_wants_an_answer_whatever_it_is)
     };
 
     expect(cases, ARRAY_LEN(cases), true);
+}
+
+static bool has_keepalive_timer_towards(unsigned server_port)
+{
+    AUTO(buf_done) struct buf table = BUF_TEXT;
+    /* The connection is established, has empty queues, and has the timer number 2. */
+    AUTO(free) char *entry = xasprintf(":%04X 01 00000000:00000000 02:", server_port);
+
+    assert_int_equal(file_read(AT_FDCWD, "/proc/net/tcp", &table, NULL), 0);
+    return strstr(buf_str(&table), entry);
+}
+
+FACT(a_hook_would_notice_that_its_server_has_vanished)
+{
+    AUTO(close) int server = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+    struct told told = { .calls = 0 };
+    bool has_timer = false;
+
+    assert_int_equal(bind(server, (struct sockaddr *)&at, sizeof(at)), 0);
+    assert_int_equal(getsockname(server, (struct sockaddr *)&at, &(socklen_t){ sizeof(at) }), 0);
+    assert_int_equal(listen(server, 1), 0);
+    const struct k8s_http_get_action get = { .port = { .is_int = true, .i = ntohs(at.sin_port) } };
+    struct check_question question = { .http_get = &get, .address = "127.0.0.1", .hook = true };
+    question.container = &(struct k8s_container){ .name = "a" };
+
+    struct check *check = check_start(checks, &question, on_answer, &told);
+    for (int round = 0; round < 100 && !has_timer; round++) {
+        (void)loop_once(loop, 100);
+        has_timer = has_keepalive_timer_towards(ntohs(at.sin_port));
+    }
+    assert_int_equal(told.calls, 0);
+    check_cancel(check);
+    assert_true(has_timer);
 }
 
 FACT(a_refused_connection_is_retried_while_the_server_may_be_starting)
