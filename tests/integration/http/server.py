@@ -17,12 +17,14 @@
   /to?URL             302 to URL
   /headers            a header twice
 
-It is a proxy, too: it answers "GET http://anywhere/text" itself.
+It is a proxy, too: it answers "GET http://anywhere/text" itself, and serves CONNECT to ports of 127.0.0.1.
 """
 import gzip
 import http.server
 import os
 import re
+import select
+import socket
 import ssl
 import subprocess
 import sys
@@ -91,6 +93,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.answer(404, b"nothing here")
 
     do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = do_HEAD = any
+
+    def do_CONNECT(self):
+        """It collects what the server sends, so that the session tickets and the response share a record."""
+        self.send_response(200)
+        self.end_headers()
+        self.close_connection = True
+        with socket.create_connection(("127.0.0.1", int(self.path.rpartition(":")[2]))) as server:
+            other = {server: self.connection, self.connection: server}
+            while True:
+                source = select.select([self.connection, server], [], [])[0][0]
+                if source is server and select.select([self.connection], [], [], 0.2)[0]:
+                    continue
+                data = source.recv(65536)
+                if not data:
+                    return
+                other[source].sendall(data)
 
 
 class Server(http.server.ThreadingHTTPServer):

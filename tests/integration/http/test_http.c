@@ -485,6 +485,36 @@ FACT(another_identity_never_uses_an_old_connection)
     probe_done(&p);
 }
 
+FACT(a_response_that_arrives_with_the_session_tickets_passes_a_proxy_with_tls)
+{
+    int proxy_port;
+    struct probe p;
+
+    (void)fact_file("proxy/ca.crt", "");
+    fact_server((const char *const[3]){ SERVER, fact_path("proxy") }, &proxy_port, 1);
+    AUTO(free) char *proxy = url_of(proxy_port, "https", "");
+    struct http_tls *tls = make_tls(true, true, NULL, false);
+    assert_int_equal(setenv("SSL_CERT_FILE", fact_path("proxy/ca.crt"), 1), 0);
+
+    for (int is_http2 = 0; is_http2 <= 1; is_http2++) {
+        AUTO(free) char *url = url_of(is_http2 ? http2 : secure, "https", "/echo");
+        const struct http_request r = {
+            .method = "POST", .url = url, .tls = tls, .body = "5", .body_len = 1, .total_timeout_ms = 30000
+        };
+
+        probe_init(&p, false);
+        http_pool_free(p.pool);
+        p.pool = http_pool_new(p.loop, &(struct http_pool_opts){ .name = "test", .proxy = proxy });
+        assert_int_equal(http_call_start(&p.call, p.pool, &r, NULL), 0);
+        loop_run(p.loop);
+        assert_string_equal(p.err.msg, "");
+        assert_int_equal(p.status, 200);
+        probe_done(&p);
+    }
+    (void)unsetenv("SSL_CERT_FILE");
+    http_tls_unref(tls);
+}
+
 FACT(bad_certificates_are_named)
 {
     struct http_tls *tls = NULL;
