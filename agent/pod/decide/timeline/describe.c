@@ -30,7 +30,7 @@ static const struct step_words pod_step_words[TIMELINE_POD_STEP_NR] = {
 };
 
 static const struct step_words container_step_words[TIMELINE_CONTAINER_STEP_NR] = {
-    [TIMELINE_BACKOFF] = { "restart back-off", "find out why it exits: oarsman logs -p" },
+    [TIMELINE_BACKOFF] = { "restart back-off", "find out why it exits, from the log of its previous run" },
     [TIMELINE_PREFETCH] = { "image pull, ahead of its turn", NULL },
     [TIMELINE_PULL] = { "image pull", "use a smaller image or a closer registry, or pull it before the rollout" },
     [TIMELINE_CREATE] = { "creation", NULL },
