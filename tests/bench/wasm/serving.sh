@@ -18,14 +18,14 @@ http_end() {
 	[[ ! -e /run/netns/${netns-none} ]] || ip netns delete "$netns"
 }
 
-# wasmtime : the engine's own program, of the version that we link, with the features that ship; built once a machine (12
-# CPU minutes)
+# wasmtime : the engine's own program, of the major version that we link, with the features that ship; built once a machine
+# (12 CPU minutes). Its crate does not exist in every patch version.
 wasmtime() {
 	local version kept
-	version=$(sed -n 's/^wasmtime = .*"=\([^"]*\)".*/\1/p' "$tests/../runtimes/lib/wasm/engine/Cargo.toml")
+	version=$(sed -n 's/^wasmtime = .*"=\([0-9]*\)\..*/\1/p' "$tests/../runtimes/lib/wasm/engine/Cargo.toml")
 	kept=${OARSMAN_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/oarsman}/wasm-bench/wasmtime-$version
 	[[ -x $kept/bin/wasmtime ]] ||
-		nice cargo install --locked --root "$kept" "wasmtime-cli@$version" --no-default-features --features \
+		nice cargo install --locked --root "$kept" "wasmtime-cli@^$version" --no-default-features --features \
 			serve,run,component-model-async,compile,cache,parallel-compilation,pooling-allocator,gc,gc-copying,threads >&2
 	printf '%s\n' "$kept/bin/wasmtime"
 }
