@@ -77,6 +77,10 @@ static const struct cause conditions[] = {
       "see docs/network/network-policies.md" },
     { "NetworkUnavailable", " is refused, because ", "it takes no new pods, because an older Node has its pod CIDR",
       "follow the advice at the end of that message" },
+    { "NetworkUnavailable", "no other node are reachable",
+      "it takes no new pods, because it is cut off from the other nodes' pods",
+      "repair one of the paths above; the node then returns to service by itself. If it is meant to work alone, as "
+      "behind NAT, set network.testPaths: false" },
     { "NetworkUnavailable", "no other node", "it takes no new pods, because it is cut off from the other nodes' pods",
       "repair one of the paths above; the node then returns to service by itself" },
     { "NetworkUnavailable", "cannot be encrypted", "it takes no new pods, because it cannot encrypt their traffic",
