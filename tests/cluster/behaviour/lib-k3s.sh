@@ -79,3 +79,67 @@ k3s_begin_with_tunnel() { # k3s_begin_with_tunnel [FLAG...] : n1 gets a tunnel w
 	pod shell <<<"nodeName: n1"$'\n'"containers: [{name: c, image: $image, command: [sleep, '3600']}]"
 	eventually 60 is pod shell '{.status.phase}' Running
 }
+
+# ---------------------------------------------------------------- a joined node beside flannel
+#
+# The node n1 is at 10.77.0.11, and accepts no TCP connections. The node "peer" at 10.77.0.12 has flannel and no kubelet, and its
+# one pod is the address $peer_pod. Call k3s_remove_machines from at_end.
+
+k3s_add_machine() { # k3s_add_machine HOST-NUMBER : prints its network namespace
+	local netns
+	process_start "$S" "machine-$1" unshare --net sleep 3600
+	netns=/proc/$(process_pid "$S" "machine-$1")/ns/net
+	eventually 10 test ! "$netns" -ef /proc/self/ns/net
+	inside ip link add "to-$1" master node0 up type veth peer name eth0 netns "$netns"
+	printf '%s\n' "link set "{lo,eth0}" up" "address add 10.77.0.$1/24 dev eth0" "route add default via 10.77.0.1" |
+		nsenter --net="$netns" ip -batch -
+	echo "$netns"
+}
+on_peer() { nsenter --net="$peer" -- "$@"; }
+
+k3s_add_machines() { # k3s_add_machines [FLAG...] : replaces the node that begin has started
+	agent stop
+	k delete node n1 >/dev/null
+	NODE_NETNS=$(k3s_add_machine 11) peer=$(k3s_add_machine 12)
+	export NODE_NETNS
+	mkdir "$S"/{joined,drop-ins,old}
+	NODE_PRIVATE=/etc/rancher agent make --kubeconfig "$S/joined/kubelet.conf" --config "$S/joined/config.yaml" --config-dir "$S/drop-ins" "$@"
+	grep -E '^(---|apiVersion|kind|cgroupRoot|podLogsDir|resolvConf|evictionHard|stateDir|runDir)' "$node_dir/config.yaml" >"$S/drop-ins/test.conf"
+	on_node nft 'table inet router { chain input { type filter hook input priority 0; iifname eth0 tcp flags & (syn | ack) == syn drop; }; }'
+	nsenter --net="$NODE_NETNS" "$tests/support/registry" start "$S/registry-n1" >/dev/null
+	ln -sT "$S/registry/storage" "$S/registry-n1/storage"
+}
+
+k3s_remove_machines() {
+	local name
+	"$tests/support/registry" remove "$S/registry-n1"
+	for name in flannel peer-pod machine-11 machine-12; do process_kill "$S" "$name"; done
+}
+
+k3s_join() {
+	must on_node "$OARSMAN" join https://10.77.0.254:6443 --token "$(k3s_token)" --node-name n1 \
+		--kubeconfig "$S/joined/kubelet.conf" --config "$S/joined/config.yaml" --root-dir "$node_root" --cni-conf-dir "$node_dir/cni"
+	agent again
+}
+
+k3s_add_flannel_peer() {
+	local flanneld
+	flanneld=$("$tests/cluster/build-controlplane" --flannel)/flanneld
+	k create -f - >/dev/null <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "peer"}, "spec": {"podCIDR": "10.42.9.0/24"},
+		"status": {"addresses": [{"type": "InternalIP", "address": "10.77.0.12"}]}}'
+	peer_pod=10.42.9.2
+	echo '{"Network": "10.42.0.0/16", "Backend": {"Type": "vxlan"}}' >"$S/flannel.json"
+	echo peer >"$S/old/index.html"
+	on_peer ip address add "$peer_pod" dev lo
+	process_start "$S" peer-pod nsenter --net="$peer" busybox httpd -f -p "$peer_pod:80" -h "$S/old"
+	process_start "$S" flannel nsenter --net="$peer" env NODE_NAME=peer "$flanneld" -iface eth0 -net-config-path "$S/flannel.json" \
+		-kubeconfig-file "$S/admin.kubeconfig" -kube-api-url https://10.77.0.254:6443 -subnet-file "$S/subnet"
+}
+
+k3s_copy_certificates() { cp -L "$node_root"/pki/*-current.pem "$S/old"; }
+k3s_copies_have_expired() {
+	local name
+	for name in kubelet-client kubelet-server kube-proxy-client k3s-controller-client; do
+		fails_with 'will expire' openssl x509 -checkend 0 -in "$S/old/$name-current.pem" || return
+	done
+}
