@@ -28,6 +28,17 @@ use_release() { # use_release COMMIT : the agent is that release's until upgrade
 	OARSMAN=$old_programs/oarsman
 }
 
+require_old_engine() {
+	[[ -x $old_programs/oarsman-wasm ]] || fail "the release has no Wasm programs: run tests/upgrade/build-release --engine $release"
+}
+
+install_programs() { # install_programs DIRECTORY : as with a package, the programs take the paths of those before them
+	mkdir -p -- "$S/bin"
+	rm -f -- "$S"/bin/*
+	cp -- "$1"/oarsman* "$S/bin/"
+	export OARSMAN=$S/bin/oarsman
+}
+
 upgrade_agent() {
 	agent term
 	OARSMAN=$new_programs/oarsman
@@ -50,6 +61,16 @@ expect() { # expect WANTED COMMAND... : waits until COMMAND succeeds and prints 
 container_status() { # container_status POD JQ-FILTER [CONTAINER]
 	k get pod "$1" -o json | jq -cr --arg name "${3-c}" ".status.containerStatuses[]? | select(.name == \$name) | $2"
 }
+
+# Prints all that an upgrade must not change about the pods that keep running.
+pod_states() {
+	k get pods --field-selector spec.nodeName=n1,spec.restartPolicy=Always -o json | jq -Se '[.items[] | {name: .metadata.name} + (.status |
+		{phase, podIP, startTime, ready: (.conditions[] | select(.type == "Ready")),
+		 containers: [.initContainerStatuses[]?, .containerStatuses[] | {containerID, restartCount, state, ready, started}]})] | select(length > 0)'
+}
+
+count_processes() { "$node_oarsman" processes "$S" n1 | awk -v name="$1" '$2 == name { n++ } END { print n + 0 }'; }
+layers() { find "$node_dir/state/images/layers" -mindepth 2 -maxdepth 2 -name fs -type "$1" -printf '%i\n' | sort; } # layers f|d
 
 # This script is followed by paths. It prints the first whose inode number is too large for JavaScript, or else "small".
 # shellcheck disable=SC2016,SC2034 # for a container's shell
