@@ -141,7 +141,7 @@ static int run_with_host_records(struct config *config, const char *host_process
 int virtual_node_run(pid_t host_pid, enum placeholder_use placeholders, char *const *flags, struct err *err)
 {
     AUTO(free) char *host_process = xasprintf(HOST_PROC "/%d", (int)host_pid);
-    struct pod_network_choice choice;
+    struct pod_network_choice choice = { 0 };
     AUTO(config_done) struct config config = { 0 };
 
     config_init(&config);

@@ -477,6 +477,7 @@ static void report_exit(struct supervisor *v)
 
 static volatile sig_atomic_t container_pidfd = -1;
 
+/* NOLINTBEGIN(bugprone-signal-handler): errno and a plain system call are async-signal-safe */
 static void signal_container(int signum)
 {
     const int saved_errno = errno;
@@ -484,6 +485,7 @@ static void signal_container(int signum)
     (void)syscall(SYS_pidfd_send_signal, container_pidfd, signum, NULL, 0);
     errno = saved_errno;
 }
+/* NOLINTEND(bugprone-signal-handler) */
 
 /* A signal that would terminate the supervisor goes to the container, whose exit then ends the supervisor. */
 static void forward_signals(int pidfd)

@@ -18,7 +18,9 @@ func (s *supervisor) nodeAt(host string) string {
 	var nodes struct {
 		Items []struct {
 			Metadata struct{ Name string }
-			Status   struct{ Addresses []struct{ Type, Address string } }
+			Status   struct {
+				Addresses []struct{ Type, Address string }
+			}
 		}
 	}
 	s.call(http.MethodGet, "/api/v1/nodes", nil, &nodes)

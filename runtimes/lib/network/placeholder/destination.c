@@ -30,6 +30,7 @@ static int load_destination_program(const uint8_t mac[NETLINK_MAC_BYTES], struct
         { BPF_ST | BPF_MEM | BPF_W, BPF_REG_10, 0, MAC_ON_STACK + (int)sizeof(words[0]), words[1] },
         { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_2, 0, 0, 0 },
         { BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_3, BPF_REG_10, 0, 0 },
+        /* NOLINTNEXTLINE(misc-redundant-expression): BPF_ADD and BPF_K are both 0 */
         { BPF_ALU64 | BPF_ADD | BPF_K, BPF_REG_3, 0, 0, MAC_ON_STACK },
         { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_4, 0, 0, NETLINK_MAC_BYTES },
         { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_5, 0, 0, 0 },
