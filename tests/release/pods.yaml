@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The Service and the host port need nft, and the profile needs libseccomp.
+# The Service and the host port need nft, and the profile needs libseccomp. The Service has no endpoint until the probe passes.
 apiVersion: v1
 kind: Service
 metadata: { name: web }
@@ -18,6 +18,7 @@ spec:
     - name: web
       image: busybox:1
       ports: [{ containerPort: 8080, hostPort: 8080 }]
+      readinessProbe: { httpGet: { port: 8080 }, periodSeconds: 1, timeoutSeconds: 30 }
       command: [sh, -c]
       args:
         - |
