@@ -16,6 +16,8 @@ const MEMORIES_EACH: u32 = 2;
 const TABLES_EACH: u32 = 4;
 const TABLE_ELEMENTS: usize = 100_000;
 const KEEP_RESIDENT_BYTES: usize = 64 << 10;
+/// Clearing a table's first page is cheaper than returning it to the kernel and faulting it in again.
+const TABLE_KEEP_RESIDENT_BYTES: usize = 4 << 10;
 
 /// The settings must match those of engine/config for HTTP handlers, or the engine rejects the compiled code.
 fn engine_config(instances: u32, limits: &Limits, memory_bytes: u64) -> wasmtime::Config {
@@ -28,6 +30,7 @@ fn engine_config(instances: u32, limits: &Limits, memory_bytes: u64) -> wasmtime
         // A WASI 0.3 instance needs a second stack while one of its tasks blocks.
         .total_stacks(instances + instances.min(limits.requests))
         .total_gc_heaps(instances)
+        .table_keep_resident(TABLE_KEEP_RESIDENT_BYTES)
         .linear_memory_keep_resident(KEEP_RESIDENT_BYTES);
     if memory_bytes > 0 {
         pool.max_memory_size(RESERVED_BYTES.min(memory_bytes as usize));
