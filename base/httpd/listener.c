@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/keepalive.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -36,9 +37,7 @@ static void set_options(int fd)
     const int on = 1, idle_s = LIMIT_HTTPD_IDLE_S, interval_s = 15;
 
     (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s));
+    (void)socket_keep_alive(fd, idle_s, interval_s);
 }
 
 static void name_peer(const union any_address *a, char ret[HTTPD_PEER_BYTES])

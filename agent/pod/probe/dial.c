@@ -4,12 +4,12 @@
 #include <ctype.h>
 #include <errno.h>
 #include <netdb.h>
-#include <netinet/tcp.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/socket.h>
 
 #include "base/ip.h"
+#include "base/keepalive.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
@@ -49,15 +49,6 @@ static void dial_finish(struct dial *d, const struct err *err)
 
 /* ---- connecting ---- */
 
-static void socket_keep_alive(int fd)
-{
-    const int seconds = KEEPALIVE_S;
-
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
-    (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){ 1 }, sizeof(int));
-}
-
 static void dial_connect(struct dial *d)
 {
     union dial_address *a = &d->addresses[d->next++];
@@ -67,7 +58,7 @@ static void dial_connect(struct dial *d)
     d->fd = socket(a->any.sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     socket_set_ttl(d->fd, d->ttl);
     if (d->fd >= 0 && d->keeps_alive)
-        socket_keep_alive(d->fd);
+        (void)socket_keep_alive(d->fd, KEEPALIVE_S, KEEPALIVE_S);
     int r = d->fd;
     if (r >= 0)
         r = connect(d->fd, &a->any, sizeof(*a));

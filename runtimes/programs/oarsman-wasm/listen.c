@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/keepalive.h"
 #include "base/limits.h"
 #include "base/str.h"
 #include "host.h"
@@ -18,11 +19,9 @@ enum { BACKLOG = 1024, TRIES = 50, PAUSE_MS = 10 };
 /* A client that vanishes or stops reading would keep its instance forever. Connections inherit these options. */
 static bool limit_stalls(int fd)
 {
-    const int on = 1, stall_ms = LIMIT_WASM_HTTP_STALL_MS, interval_s = stall_ms / 4000;
+    const int stall_ms = LIMIT_WASM_HTTP_STALL_MS, interval_s = stall_ms / 4000;
 
-    return setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on)) == 0 &&
-           setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &interval_s, sizeof(interval_s)) == 0 &&
-           setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval_s, sizeof(interval_s)) == 0 &&
+    return socket_keep_alive(fd, interval_s, interval_s) &&
            setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &stall_ms, sizeof(stall_ms)) == 0;
 }
 

@@ -41,7 +41,7 @@ struct puller {
     struct list calls;   /* struct puller_call */
     uint32_t last_id;
 
-    /* The process has been told this. Both lengths are 0 before that. */
+    /* The process has received this. Both lengths are 0 before that. */
     size_t hosts_len;
     const struct rt_auth *credentials;
     size_t credentials_len;

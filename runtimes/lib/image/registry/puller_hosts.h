@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* puller_hosts.h - decides what a puller is told about the hosts, and which credentials it gets. No I/O. */
+/* puller_hosts.h - decides what a puller learns about the hosts, and which credentials it gets. No I/O. */
 #pragma once
 
 #include "hosts.h"
