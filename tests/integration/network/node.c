@@ -137,13 +137,29 @@ int node_socket(const char *netns, int domain, int type)
     return w.fd;
 }
 
+/* A child that a worker has just forked holds a copy of the port's previous listener until it executes its program. */
+static int bind_when_free(int fd, const struct sockaddr *address, socklen_t length)
+{
+    enum { ATTEMPTS = 1000, PAUSE_MS = 10 };
+
+    for (int i = 0; i < ATTEMPTS; i++) {
+        if (bind(fd, address, length) == 0)
+            return 0;
+        if (errno != EADDRINUSE)
+            break;
+        (void)poll(NULL, 0, PAUSE_MS);
+    }
+    fprintf(stderr, "cannot bind a listener: %s\n", strerror(errno));
+    return -1;
+}
+
 static int listen_at(const char *netns, int type, const struct sockaddr *a, socklen_t len)
 {
     int fd = node_socket(netns, a->sa_family, type), one = 1;
     const struct timeval wait = { .tv_sec = 20 };
     (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
     (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait)); /* what never comes fails the test */
-    if (fd < 0 || bind(fd, a, len) < 0 || (type == SOCK_STREAM && listen(fd, 16) < 0))
+    if (fd < 0 || bind_when_free(fd, a, len) < 0 || (type == SOCK_STREAM && listen(fd, 16) < 0))
         return -1;
     return fd;
 }
