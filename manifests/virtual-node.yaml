@@ -92,7 +92,7 @@ spec:
               - matchExpressions: [{ key: node.oarsman.dev/virtual, operator: DoesNotExist }]
       containers:
         - name: node
-          image: oarsman-virtual-node:0.3.0
+          image: oarsman-virtual-node:0.4.0
           imagePullPolicy: IfNotPresent
           command: [oarsman, virtual-node]
           args:

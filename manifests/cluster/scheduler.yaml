@@ -110,7 +110,7 @@ spec:
             { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
           volumeMounts: &mounts [{ name: config, mountPath: /config }]
         - name: hooks
-          image: oarsman-hooks:0.3.0
+          image: oarsman-hooks:0.4.0
           args:
             - serve
             - --config=/config/hooks.yaml
