@@ -259,6 +259,14 @@ static void prepare_again(struct slow_pod *p)
     run_until(&is_prepared);
 }
 
+static void wait_for_first_attempt(void)
+{
+    struct stat st;
+
+    while (stat(fact_path("attempts"), &st) < 0 || st.st_size == 0)
+        (void)loop_once(loop, 50);
+}
+
 /* Afterwards the first volume still hangs, and the second has been set up by its retry. */
 static void slow_pod_begin(struct slow_pod *p)
 {
@@ -277,6 +285,7 @@ static void slow_pod_begin(struct slow_pod *p)
     prepare_again(p);
     assert_int_equal(results[0].err.code, -EINPROGRESS);
     expect_error(1, "is not a directory");
+    wait_for_first_attempt();
 
     assert_int_equal(mkdir(fact_path("late"), 0755), 0);
     prepare_again(p);
