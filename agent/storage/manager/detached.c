@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * detached.c - NFS mounts that go on after their prepare has been answered.
+ * detached.c - mounts that go on after their prepare has been answered.
  *
- * An unreachable server holds a mount up for minutes, and another volume of the pod must be retried meanwhile. The step
- * then stays without a caller until its programs have ended. Later prepares leave these volumes out, and take their
- * results from prepared_pod.late_results.
+ * An unreachable server holds a mount up for minutes, and another volume of the pod must be retried meanwhile. Nor may
+ * the mount of an ephemeral container's volume hold up the other containers. The step then stays without a caller until
+ * its programs have ended. Later prepares leave these volumes out, and take their results from
+ * prepared_pod.late_results.
  */
 #include <errno.h>
 #include <stdlib.h>

@@ -115,7 +115,7 @@ static bool is_busy(const struct pod_volumes *v, const struct step *than)
     list_each(s, &v->steps, struct step, node) {
         const bool conflicts = than->is_refresh && !s->teardown ? s->stage == STEP_WORKING : is_working(s);
 
-        if (s->is_detached && !than->teardown)
+        if (s->is_detached && !than->teardown && !programs_hold_back(&s->programs, &than->found))
             continue;
         if (s != than && conflicts && str_eq(s->uid, than->uid))
             return true;

@@ -160,6 +160,14 @@ bool programs_await_only_servers(const struct programs *p)
     return !p->disk_is_busy && p->running_len < PROGRAMS_AT_ONCE;
 }
 
+bool programs_hold_back(const struct programs *p, const struct volume_tasks *others)
+{
+    for (size_t i = 0; i < others->len; i++)
+        if (task_has_disk(&others->items[i]))
+            return p->disk_is_busy;
+    return false;
+}
+
 void programs_cancel(struct programs *p)
 {
     p->cancelled = true;

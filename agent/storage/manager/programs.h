@@ -26,6 +26,8 @@ struct programs {
 /* todo is set, and p's from now on. done may be called from within. */
 void programs_start(struct programs *p, struct loop *loop);
 bool programs_task_has_ended(const struct programs *p, size_t i);
+/* Returns true if other tasks of the same pod must wait, because disks take turns. */
+bool programs_hold_back(const struct programs *p, const struct volume_tasks *others);
 bool programs_await_only_servers(const struct programs *p); /* All tasks have begun, and none is at work on a disk. */
 void programs_cancel(struct programs *p);                   /* done comes soon, and unfinished tasks fail */
 void programs_done(struct programs *p);                     /* frees; done is not called any more */

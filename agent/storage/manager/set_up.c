@@ -5,7 +5,8 @@
  * Each volume has its own result, and its error does not stop the other volumes. Volumes without content are set up
  * once, so a later prepare accesses no external volume, unless its driver has published it again.
  *
- * A driver can take minutes. A prepare therefore waits for it only as long as no other volume needs attention.
+ * A driver can take minutes. A prepare therefore waits for it only as long as no other volume needs attention, and only
+ * for volumes that the pod needs to run.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -21,6 +22,7 @@
 #include "decide/node_selector.h"
 #include "decide/resources.h"
 #include "k8s/persistent_volume.h"
+#include "k8s/pod_index.h"
 #include "k8s/token_request.h"
 #include "pod/selinux.h"
 #include "pod/settings.h"
@@ -500,6 +502,27 @@ static bool drivers_delay_a_volume(const struct step *s)
     return false;
 }
 
+static bool is_in_progress(const struct step *s, size_t i)
+{
+    if (s->stage == STEP_DRIVERS)
+        return csi_is_setting_up(s->port->csi, s->uid, s->results[i].spec->name);
+    return s->task_numbers[i] && !programs_task_has_ended(&s->programs, s->task_numbers[i] - 1);
+}
+
+/* The other containers start only after the first prepare since the agent's start has been answered. */
+static bool waits_only_for_ephemeral_containers(const struct step *s)
+{
+    const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
+
+    for (size_t i = 0; i < s->results_len; i++) {
+        const unsigned uses = k8s_pod_volume_uses(pod, s->results[i].spec->name);
+
+        if ((uses & K8S_VOLUME_NOT_ONLY_EPHEMERAL) && is_in_progress(s, i))
+            return false;
+    }
+    return pod->spec.ephemeral_containers.len > 0;
+}
+
 /* The results come only with the end of the step, which a hung mount or a disk check can delay for minutes. */
 static void report_known_errors(struct step *s)
 {
@@ -524,13 +547,14 @@ static void on_prepare_waiting(struct loop_timer *t)
     loop_timer_start(t, WAITING_CHECK_MS);
     if (s->is_detached) {
         mounts_store_late_results(s);
+        steps_start_queued(s->port); /* One may have waited for a disk. */
         return;
     }
-    if (s->stage == STEP_MOUNTING && mounts_delay_a_retry(s)) {
+    if (s->stage == STEP_MOUNTING && (mounts_delay_a_retry(s) || waits_only_for_ephemeral_containers(s))) {
         mounts_detach(s);
         return;
     }
-    if (s->stage == STEP_DRIVERS && drivers_delay_a_volume(s))
+    if (s->stage == STEP_DRIVERS && (drivers_delay_a_volume(s) || waits_only_for_ephemeral_containers(s)))
         csi_detach_set_up(s->port->csi, s->uid);
     if (s->warn && (s->stage == STEP_ISOLATED || s->stage == STEP_MOUNTING))
         report_known_errors(s);
