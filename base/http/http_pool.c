@@ -20,7 +20,6 @@
 #define STREAMS_MAX        90                        /* of a connection; servers allow 100 and more */
 #define FLUSH_BYTES        (CURL_MAX_WRITE_SIZE / 2) /* Headers may fill the rest of a buffer. */
 #define FLUSHES            3                         /* The end of a gzip stream is progress that delivers nothing. */
-#define TLS_PROXY_FLUSHES  10                        /* Servers send up to four session tickets. */
 
 struct channel_socket {
     struct list node;

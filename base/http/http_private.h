@@ -29,6 +29,8 @@ struct system_cas {
     int64_t file_changed_ns, directory_changed_ns;
 };
 
+enum { TLS_PROXY_FLUSHES = 10 }; /* Servers send up to four session tickets. */
+
 struct http_pool {
     struct loop *loop;
     const char *name;

@@ -11,6 +11,7 @@ struct http_stream {
     struct http_call call;
     struct loop_defer report; /* The pool cannot be freed in a callback of its call. */
     struct err err;
+    bool may_have_input;
     void (*on_open)(void *user, int fd, const struct err *err);
     void *user;
 };
@@ -84,11 +85,22 @@ static ssize_t http_stream_result(CURLcode code, size_t len)
     return code == CURLE_OK && len > 0 ? (ssize_t)len : -ECONNRESET;
 }
 
+/* Behind a proxy with TLS, "try again" does not mean that all input has been read: see channel_flush_tls_proxy(). */
 ssize_t http_stream_read(struct http_stream *s, void *data, size_t len)
 {
-    const CURLcode code = curl_easy_recv(http_stream_handle(s), data, len, &len);
+    const unsigned tries = s->pool->has_tls_proxy ? TLS_PROXY_FLUSHES : 1;
+    CURLcode code = CURLE_AGAIN;
+    size_t got = 0;
 
-    return http_stream_result(code, len);
+    for (unsigned i = 0; i < tries && code == CURLE_AGAIN; i++)
+        code = curl_easy_recv(http_stream_handle(s), data, len, &got);
+    s->may_have_input = s->pool->has_tls_proxy && code == CURLE_OK;
+    return http_stream_result(code, got);
+}
+
+bool http_stream_may_have_input(const struct http_stream *s)
+{
+    return s->may_have_input;
 }
 
 ssize_t http_stream_write(struct http_stream *s, const void *data, size_t len)

@@ -147,7 +147,7 @@ static void tunnel_on_ready(struct loop_fd *f, int events)
     struct err err = ERR_INIT;
 
     int r = tunnel_process_input(t, &err);
-    if (r >= 0 && events & LOOP_READ)
+    if (r >= 0 && (events & LOOP_READ || http_stream_may_have_input(t->stream)))
         r = tunnel_receive(t, &err);
     if (r >= 0)
         r = tunnel_send(t, &err);
@@ -155,6 +155,8 @@ static void tunnel_on_ready(struct loop_fd *f, int events)
         tunnel_fail(t, err.msg);
         return;
     }
+    if (tunnel_wants_input(t) && http_stream_may_have_input(t->stream))
+        loop_defer_start(&t->wake);
     int wanted = 0;
     if (tunnel_wants_input(t))
         wanted |= LOOP_READ;

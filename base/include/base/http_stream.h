@@ -27,3 +27,5 @@ enum { HTTP_STREAM_RECORD_BYTES = 16384 }; /* A smaller read can leave data behi
 /* Both return a length, -EAGAIN or -ECONNRESET. After -EAGAIN, the next write must start with the same data. */
 ssize_t http_stream_read(struct http_stream *s, void *data, size_t len);
 ssize_t http_stream_write(struct http_stream *s, const void *data, size_t len);
+/* Returns true if the next read must not wait for the socket, because the TLS session with a proxy may hold data. */
+bool http_stream_may_have_input(const struct http_stream *s);

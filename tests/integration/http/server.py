@@ -16,10 +16,13 @@
   /mute               nothing at all
   /to?URL             302 to URL
   /headers            a header twice
+  /pings/N            a WebSocket with N pings, each in its own record, which ends when all are answered
 
 It is a proxy, too: it answers "GET http://anywhere/text" itself, and serves CONNECT to ports of 127.0.0.1.
 """
+import base64
 import gzip
+import hashlib
 import http.server
 import os
 import re
@@ -58,6 +61,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.wfile.flush()
             time.sleep(pause)
 
+    def pings(self, count):
+        key = self.headers["Sec-WebSocket-Key"] + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
+        self.send_response(101)
+        self.send_header("Sec-WebSocket-Accept", base64.b64encode(hashlib.sha1(key.encode()).digest()).decode())
+        self.end_headers()
+        self.close_connection = True
+        for _ in range(count):
+            self.wfile.write(b"\x89\x00")
+        while count:
+            frame = self.rfile.read(6)  # The client's pings and pongs are empty, and have a mask.
+            count -= frame[0] == 0x8A
+
     def any(self):
         path, _, query = self.path.partition("?")
         path = re.sub("^http://[^/]*", "", path)
@@ -87,6 +102,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             time.sleep(1000)
         elif path == "/to":
             self.answer(302, b"elsewhere", [("Location", query)])
+        elif parts[1] == "pings":
+            self.pings(int(parts[2]))
         elif path == "/headers":
             self.answer(200, b"", [("X-Many", "one"), ("X-Many", "two"), ("Retry-After", "7")])
         else:
