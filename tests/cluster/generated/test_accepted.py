@@ -3,13 +3,16 @@
 """Checks that accepted.toml excuses the differences that it describes, and no fault beside them."""
 
 import dataclasses
+import json
 import pathlib
 import sys
 import unittest
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 import accepted
+import volumes
 from accepted import ABSENT, Difference, Situation, Values
+from case import LATE, Dice
 from expected import Expected
 from testkit.system import unittest_main
 from workload import Run
@@ -166,6 +169,21 @@ class Faults(unittest.TestCase):
         self.assertEqual(explain(added, situation), "no difference")
         for fact, values in added.items():
             self.assertIsNone(explain({fact: values[::-1]}, situation))
+
+    def test_a_variable_may_be_absent_only_if_its_late_source_is_optional(self):
+        history, excused = "now: main0 running\nsupply while the pod rests (Pending)", 0
+        for seed in range(2000):
+            variable = volumes.variable(Dice(seed), "main0", [])
+            text = json.dumps({"name": "main0", "image": "r/workload:1", "env": [variable]})
+            source = next(iter(variable.get("valueFrom", {}).values()), {})
+            if source.get("key") not in volumes.DATA:
+                continue
+            may_be_absent = LATE in source["name"] and source.get("optional", False)
+            facts = {f"env main0 {variable['name']}": (volumes.DATA[source["key"]], ABSENT)}
+            self.assertEqual(explain(facts, Situation(history, text, "runs main0: start\n")),
+                             "no difference" if may_be_absent else None, text)
+            excused += may_be_absent
+        self.assertGreater(excused, 0)
 
 
 class FixedPods(unittest.TestCase):

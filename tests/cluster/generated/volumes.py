@@ -186,7 +186,13 @@ def variable(dice: Dice, container: str, volumes: list[Object]) -> Object:
                        {"configMapKeyRef": key_of_object()}, {"secretKeyRef": key_of_object()}, *files[:1])
     value = dice.pick("", "plain", "$(A)", "$$(A)", "$(B)-$(UNSET)", "$(A", "$", "two\nlines é", "$(KUBERNETES_PORT)")
     name = dice.pick("B", "B", "C", "key", "1 odd.name-!", "PATH", "HOME", "HOSTNAME", "FROM_IMAGE")
-    return {"name": name, **dice.pick({"value": value}, {"valueFrom": source})}
+    content = dice.pick({"value": value}, {"valueFrom": source})
+    (reference,) = source.values()
+    if "valueFrom" in content and LATE in reference.get("name", "") and reference.get("optional"):
+        # Either node can start the container before it sees this source. The rule optional-late-source knows the
+        # variable by the key in its name, and no other value may take its place or depend on it.
+        name = f"LATE_{reference['key']}"
+    return {"name": name, **content}
 
 
 def environment(dice: Dice, container: str, volumes: list[Object]) -> Object:
