@@ -162,6 +162,29 @@ class Faults(unittest.TestCase):
             expected.runs["main0"] = [run(events)]
             self.assertEqual([each for each in ("Running", "Succeeded") if expected("phase", each)], [phase])
 
+    def test_an_invented_exit_is_excused_in_both_states_of_a_blocked_rerun(self):
+        blocked = "waiting CreateContainerConfigError"
+        invented = "terminated Completed 0 Unable to get init container status from container runtime"
+        expected = second_run()
+        expected.pod["spec"]["initContainers"][0]["securityContext"] = {"runAsNonRoot": True}
+        expected.status |= {"status.state init0": blocked, "status.lastState init0": "terminated Completed 0"}
+        situation = Situation(LOST, "", f"status.state init0: {blocked}", expected)
+        for state in blocked, invented:
+            facts = {"status.state init0": (state, blocked),
+                     "status.lastState init0": (invented, "terminated Completed 0")}
+            self.assertEqual(explain(facts, situation), "no difference")
+            self.assertIsNone(explain(facts, dataclasses.replace(situation, history="now: main0 running")))
+            self.assertIsNone(explain(facts | {"status.lastState init0": (invented, "none")}, situation))
+
+    def test_a_blocked_sidecar_excuses_pending_only_before_the_main_containers_run_in_a_new_sandbox(self):
+        state = "status.state sidecar1: waiting CreateContainerConfigError\nruns sidecar1: start, end\n"
+        expected = second_run()
+        situation, facts = Situation(LOST, "", state, expected), {"phase": ("Running", "Pending")}
+        self.assertIsNone(explain(facts, situation))
+        expected.runs["main0"].pop()
+        self.assertEqual(explain(facts, situation), "no difference")
+        self.assertIsNone(explain(facts, dataclasses.replace(situation, history="now: main0 exited")))
+
     def test_a_group_that_is_named_like_its_user_may_be_added_but_not_lost(self):
         situation = Situation("", "", "status.user main0: " + USER % (5, [5, 1000], 1000))
         added = {"process main0 Groups": ("5 3000", "5 1000 3000"),
