@@ -141,7 +141,8 @@ void rt_drop_log_parse(const void *datagram, size_t len, rt_drop_fn fn, void *us
         const size_t message_len = NLMSG_ALIGN((size_t)h->nlmsg_len);
         struct rt_dropped_packet packet = { .is_reply = false };
 
-        if (h->nlmsg_len < sizeof(*h) || message_len > len - offset)
+        /* NLMSG_ALIGN() computes in 32 bits, so it turns the largest lengths into 0. */
+        if (message_len < sizeof(*h) || h->nlmsg_len < sizeof(*h) || message_len > len - offset)
             return;
         if (parse_log_message(h, &packet))
             fn(user, &packet);
