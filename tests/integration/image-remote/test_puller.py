@@ -512,6 +512,13 @@ class ResumeFaults(ResumeCase):
         self.assert_tree(self.origin.image, self.layers)
         self.assertEqual(self.files("partial"), [])
 
+    def test_a_failed_removal_is_retried(self):
+        self.fail_after(MIB)
+        self.assertEqual(len(self.files("partial")), 1)
+        self.beside("pull", self.origin.image, "then", "wait", env={"OARSMAN_TEST_FAILING_REMOVALS": "2"})
+        self.wait_until(lambda: not self.files("partial"))
+        self.assert_tree(self.origin.image, self.layers)
+
     def test_something_else_in_place_of_the_file(self):
         for replace in (pathlib.Path.touch, pathlib.Path.mkdir, os.mkfifo):
             self.fail_after(MIB)

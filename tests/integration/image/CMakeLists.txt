@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Images against registries, real and faulty. Root, docker-registry, Python 3; in namespaces and a directory of the test's own.
 oarsman_program(image_tool
-  SOURCES image_tool.c
-  LINK rt_image base_io)
+  SOURCES image_tool.c failing_removals.c
+  LINK rt_image base_io -Wl,--wrap=file_hold)
 
 # The component once more, with its effects reaching the test.
 set(image_dir ${PROJECT_SOURCE_DIR}/runtimes/lib/image)

@@ -158,31 +158,34 @@ struct partial *partial_close(struct partial *p, struct loop *loop, bool keep)
 
 /* ---- removal ---- */
 
-bool partial_remove_if_unused(const char *path)
+int partial_remove_if_unused(const char *path)
 {
     AUTO(close) int fd = -1;
+    int r;
 
-    if (file_hold(path, true, &fd) < 0)
-        return false;
+    r = file_hold(path, true, &fd);
+    if (r < 0)
+        return r;
     effect("image.discard");
-    return path_remove_tree(path, NULL) == 0;
+    return path_remove_tree(path, NULL);
 }
 
 static int partial_run_removal(void *request, struct err *err)
 {
     const struct partial_removal *removal = request;
+    const int r = partial_remove_if_unused(removal->path);
 
-    (void)err;
-    (void)partial_remove_if_unused(removal->path); /* After a failure, it is collected for its age. */
-    return 0;
+    if (r == 0 || r == -ENOENT || r == -EBUSY)
+        return 0;
+    return err_errno(err, -r, "remove %s", removal->path);
 }
 
-void partial_remove(struct loop *loop, const char *path)
+void partial_remove(struct loop *loop, const char *path, work_done_fn done, void *user)
 {
     struct partial_removal *removal = work_new(sizeof(*removal));
 
     removal->path = arena_strdup(removal->work.arena, path);
-    work_start(&removal->work, loop, WORKER_DISK, partial_run_removal, NULL, NULL);
+    work_start(&removal->work, loop, WORKER_DISK, partial_run_removal, done, user);
 }
 
 static int partials_stop_at_entry(int dirfd, const char *name, void *user)
@@ -193,11 +196,12 @@ static int partials_stop_at_entry(int dirfd, const char *name, void *user)
     return 1;
 }
 
-bool partials_exist(const char *root)
+bool partials_may_exist(const char *root)
 {
     AUTO(free) char *directory = xasprintf("%s/partial", root);
+    const int r = path_each(directory, partials_stop_at_entry, NULL, NULL);
 
-    return path_each(directory, partials_stop_at_entry, NULL, NULL) > 0;
+    return r != 0 && r != -ENOENT;
 }
 
 /* A time in the future counts too, because the clock may have been set back. */
@@ -213,7 +217,7 @@ static int partials_collect_entry(int dirfd, const char *name, void *user)
     const int64_t age_ms = clock_wall_ns() / NS_PER_MS - ns_from_seconds(st.st_mtim.tv_sec, 0) / NS_PER_MS;
     if (llabs(age_ms) < c->min_age_ms)
         return 0;
-    if (partial_remove_if_unused(path))
+    if (partial_remove_if_unused(path) == 0)
         c->removed++;
     return 0;
 }

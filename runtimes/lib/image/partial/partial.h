@@ -47,9 +47,10 @@ void partial_write(struct partial *p, uint64_t offset, const void *data, size_t 
 struct partial *partial_close(struct partial *p, struct loop *loop, bool keep);
 
 /* These skip the files that are in use. */
-void partial_remove(struct loop *loop, const char *path); /* on a worker */
-bool partial_remove_if_unused(const char *path);          /* Blocking. */
-bool partials_exist(const char *root);
+/* Runs on a worker. done gets no error for a file that is absent or in use. */
+void partial_remove(struct loop *loop, const char *path, work_done_fn done, void *user);
+int partial_remove_if_unused(const char *path); /* Returns -EBUSY for a file in use. Blocking. */
+bool partials_may_exist(const char *root);
 /* Removes the files of at least this age, and returns their number. Blocking. */
 size_t partials_collect(const char *root, int64_t min_age_ms);
 /* Removes all files, on a worker. done may be NULL, and gets an error if there were none. */

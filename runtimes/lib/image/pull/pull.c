@@ -281,13 +281,22 @@ static bool pull_has_full_disk(const struct pull *p)
     return p->err.code == -ENOSPC || p->err.code == -EDQUOT;
 }
 
+/* A collection removes the downloads of stored images too, and is retried. */
+static void pull_on_partial_removed(void *user, const struct err *err)
+{
+    struct store *store = user;
+
+    if (err)
+        store_collect(store);
+}
+
 /* The downloads stay until here, because a process that starts removes the finished layers of unfinished images. */
 static void pull_remove_partials(const struct pull *p)
 {
     for (size_t i = 0; i < p->layers_len; i++) {
         AUTO(free) char *path = pull_partial_path(p, &p->layers[i].record);
         if (path)
-            partial_remove(p->opts.store->loop, path);
+            partial_remove(p->opts.store->loop, path, pull_on_partial_removed, p->opts.store);
     }
 }
 

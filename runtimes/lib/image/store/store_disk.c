@@ -434,8 +434,8 @@ static void mark_index_referenced(struct collection *c, const char *digest, unsi
         mark_index_referenced(c, fields.manifest.manifests.items[i].digest, depth + 1);
 }
 
-/* A pull that was killed after it had stored its image leaves these files. */
-static void remove_partials_of_image(const char *root, const struct image_record *image)
+/* A pull that was killed after it had stored its image leaves these files, and so does a failed removal. */
+static void remove_partials_of_image(struct collection *c, const struct image_record *image)
 {
     for (size_t i = 0; i < image->digests.len; i++) {
         const char *name = image->digests.items[i];
@@ -446,8 +446,8 @@ static void remove_partials_of_image(const char *root, const struct image_record
 
             if (!layer->digest || layer->size < PARTIAL_MIN_BYTES)
                 continue;
-            AUTO(free) char *path = partial_path(root, repository, layer->digest);
-            (void)partial_remove_if_unused(path);
+            AUTO(free) char *path = partial_path(c->root, repository, layer->digest);
+            (void)track_transient_error(c, partial_remove_if_unused(path));
         }
     }
 }
@@ -459,13 +459,13 @@ static int read_referenced_paths(struct collection *c)
     int rc = load_index(c->root, STATE_FILE_READ_ONLY, arena, &index, NULL);
     if (rc == STATE_FILE_ABSENT)
         rc = 0;
-    const bool has_partials = partials_exist(c->root);
+    const bool has_partials = partials_may_exist(c->root);
     for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
         const struct image_record *r = &index.images.items[i];
         if (store_record_lost(r))
             continue;
         if (has_partials)
-            remove_partials_of_image(c->root, r);
+            remove_partials_of_image(c, r);
         mark_referenced(c, blob_file_path(c->root, r->config_digest));
         if (r->manifest_digest)
             mark_referenced(c, blob_file_path(c->root, r->manifest_digest));
