@@ -26,7 +26,8 @@ wasmtime() {
 	kept=${OARSMAN_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/oarsman}/wasm-bench/wasmtime-$version
 	[[ -x $kept/bin/wasmtime ]] ||
 		nice cargo install --locked --root "$kept" "wasmtime-cli@^$version" --no-default-features --features \
-			serve,run,component-model-async,compile,cache,parallel-compilation,pooling-allocator,gc,gc-copying,threads >&2
+			serve,run,component-model-async,compile,cache,parallel-compilation,pooling-allocator,gc,gc-copying,threads >&2 ||
+		die "cannot build wasmtime-cli $version; install another patch version of it as $kept/bin/wasmtime"
 	printf '%s\n' "$kept/bin/wasmtime"
 }
 
