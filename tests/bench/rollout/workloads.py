@@ -26,8 +26,9 @@ def web_container(registry: str = REGISTRY) -> Object:
 
 
 def web_deployment() -> Object:
+    """The benchmark adds the replicas."""
     return {"metadata": {"name": "web"}, "spec": {
-        "replicas": WEB_REPLICAS, "selector": {"matchLabels": {"app": "web"}},
+        "replicas": 0, "selector": {"matchLabels": {"app": "web"}},
         "strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}},
         "template": template("web", pod_spec(web_container()))}}
 
