@@ -6,6 +6,7 @@ Its argument is the directory with the certificates of server.py. The body of a 
   mute        no response
   stream      the number of the request's stream
   N N ...     DATA frames of these sizes, in several TLS records that arrive together
+  N N ... end the same, but the last of them ends the stream, as with Go's server
 """
 import socket
 import ssl
@@ -32,10 +33,13 @@ def serve(connection):
         command = reader.read(word >> 8)
         if word & 0xff != DATA or command in (b"", b"mute"):
             continue
-        parts = [b"%d" % stream] if command == b"stream" else [b"x" * int(size) for size in command.split()]
+        sizes = command.removesuffix(b" end").split()
+        parts = [b"%d" % stream] if command == b"stream" else [b"x" * int(size) for size in sizes]
+        last = parts.pop() if command.endswith(b" end") else b""
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
         connection.sendall(frame(HEADERS, END_HEADERS, stream, STATUS_200)
-                           + b"".join(frame(DATA, 0, stream, part) for part in parts) + frame(DATA, END_STREAM, stream))
+                           + b"".join(frame(DATA, 0, stream, part) for part in parts)
+                           + frame(DATA, END_STREAM, stream, last))
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
 
 

@@ -665,6 +665,35 @@ FACT(a_response_ends_although_idle_streams_have_read_it)
     probe_done(&p);
 }
 
+FACT(a_response_that_fits_the_receive_buffer_ends_with_its_last_data)
+{
+    static const char command[] = "9000 7000 500 end";
+    AUTO(http_tls_unref) struct http_tls *tls = NULL;
+    AUTO(free) char *url = url_of(http2, "https", "/");
+    struct http_call idle[8];
+    struct probe p;
+    probe_init(&p, false);
+    assert_int_equal(http_tls_new(&(struct http_tls_opts){ .insecure = true }, &tls, &p.err), 0);
+    for (size_t i = 0; i < ARRAY_LEN(idle); i++) {
+        http_call_init(&idle[i], NULL, NULL, on_unexpected_done);
+        http2_start(&idle[i], p.pool, tls, "mute", 0);
+    }
+    const struct http_request request = { .method = "POST",
+                                          .url = url,
+                                          .tls = tls,
+                                          .body = command,
+                                          .body_len = strlen(command),
+                                          .total_timeout_ms = 10000,
+                                          .receive_bytes = 20000 };
+    for (int round = 0; round < 10; round++) {
+        assert_int_equal(http_call_start(&p.call, p.pool, &request, NULL), 0);
+        loop_run(p.loop);
+        assert_string_equal(p.err.msg, "");
+        assert_int_equal(strlen(p.body), 16500);
+    }
+    probe_done(&p);
+}
+
 FACT(a_connection_survives_one_slow_response_but_not_two)
 {
     static const char *const streams[] = { "1", NULL, "5", NULL, "9", NULL, NULL, "1" }; /* NULL: no response */
