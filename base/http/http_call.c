@@ -182,6 +182,7 @@ static size_t http_call_on_body(char *data, size_t size, size_t n, void *user)
         return len + 1;
     t->active_ms = clock_boot_ms();
     t->channel->delivered += len;
+    ping_schedule(t);
     if (len > t->body_max - t->body_seen) {
         transfer_fail(t, -E2BIG, "the response is larger than expected");
         return len + 1;
@@ -504,6 +505,7 @@ int http_call_start(struct http_call *c, struct http_pool *pool, const struct ht
     t->idle_timeout_ms = r->idle_timeout_ms;
     t->dial_timeout_ms = r->dial_timeout_ms;
     t->stagger_max_ms = r->stagger_max_ms;
+    t->is_event_stream = r->is_event_stream;
     t->sockets[0] = t->sockets[1] = -1;
     t->body_max = r->body_max_bytes ? r->body_max_bytes : BODY_MAX_BYTES;
     buf_init(&t->body, t->body_max);
@@ -514,6 +516,7 @@ int http_call_start(struct http_call *c, struct http_pool *pool, const struct ht
     list_push_back(&pool->transfers, &t->node);
     loop_timer_init(&t->idle, pool->loop, pool->name, on_idle);
     loop_timer_init(&t->dial, pool->loop, pool->name, on_dial_timeout);
+    loop_timer_init(&t->silence, pool->loop, pool->name, ping_on_silence);
     int ret = transfer_prepare(t, r, &local);
     if (ret < 0) {
         transfer_free(t);

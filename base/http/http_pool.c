@@ -43,8 +43,14 @@ static void channel_reap(struct channel *c)
         if (m->msg != CURLMSG_DONE)
             continue;
         (void)curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &t);
-        transfer_end(t, result);
+        if (t) /* A ping has no transfer. */
+            transfer_end(t, result);
     }
+}
+
+bool pool_pauses_http2(const struct http_pool *pool)
+{
+    return !pool->http1_only && curl_version_info(CURLVERSION_NOW)->version_num < CURL_VERSION_BITS(8, 1, 0);
 }
 
 /*
@@ -55,7 +61,7 @@ static void channel_reap(struct channel *c)
  */
 static void channel_flush(struct channel *c)
 {
-    if (c->pool->http1_only || curl_version_info(CURLVERSION_NOW)->version_num >= CURL_VERSION_BITS(8, 1, 0))
+    if (!pool_pauses_http2(c->pool))
         return;
     if (c->flushes < FLUSHES)
         c->flushes = FLUSHES;
@@ -266,6 +272,7 @@ void pool_remove(struct transfer *t)
     struct channel *c = t->channel;
     if (!c)
         return;
+    ping_cancel(t);
     (void)curl_multi_remove_handle(c->multi, t->easy);
     t->channel = NULL;
     if (!t->call && c->transfers > 1)

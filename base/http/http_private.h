@@ -83,7 +83,10 @@ struct transfer {
     struct loop_timer idle;
     int64_t dial_timeout_ms;
     struct loop_timer dial;
-    int sockets[2]; /* These are the newest two connection attempts, which may run in parallel, or -1. */
+    bool is_event_stream;
+    struct loop_timer silence; /* see http_ping.c */
+    CURL *ping;                /* the last one, finished or not; NULL: none */
+    int sockets[2];            /* These are the newest two connection attempts, which may run in parallel, or -1. */
     size_t body_max, body_seen;
     struct buf body;
     struct http_tls *tls;
@@ -107,6 +110,13 @@ CURLMcode pool_add(struct http_pool *pool, struct transfer *t);
 void pool_remove(struct transfer *t);         /* from its channel, if it is in one */
 bool channel_is_connected(struct channel *c); /* One of its sockets has completed the TCP handshake. */
 void pool_doubt(struct channel *c);           /* NULL: it never got so far */
+/* True if the pool may use HTTP/2, and libcurl is one that pauses a connection when a stream's buffer is full. */
+bool pool_pauses_http2(const struct http_pool *pool);
+
+/* http_ping.c */
+void ping_schedule(struct transfer *t); /* after each part of the body */
+void ping_on_silence(struct loop_timer *timer);
+void ping_cancel(struct transfer *t); /* before the transfer leaves its channel */
 
 /* http_call.c */
 void transfer_run_queued(struct transfer *t);

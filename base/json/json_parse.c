@@ -174,13 +174,6 @@ int json_decoder_feed(struct json_decoder *d, const char *data, size_t len, stru
     return json_parse_answer(d, err);
 }
 
-bool json_decoder_needs_more(struct json_decoder *d)
-{
-    if (!d->status)
-        parse_held(d);
-    return !d->status && !d->complete;
-}
-
 int json_decoder_finish(struct json_decoder *d, void *ret_struct, struct err *err)
 {
     yajl_handle parser = (yajl_handle)d->parser;

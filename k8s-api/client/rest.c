@@ -28,9 +28,6 @@
 #define URL_BYTES   (8 * KIB)
 #define RETRIES_MAX 10
 
-/* libcurl 7.88 can miss the end of a response that overflows its buffer. The server compresses those above 128 KiB. */
-#define RECEIVE_BYTES (256 * KIB)
-
 /* The API has no empty response to a write. Errors, and servers that cannot convert, use the second type. */
 #define ACCEPT_METADATA "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json"
 
@@ -285,7 +282,6 @@ static int request_start_http(struct request *r, struct err *err)
                                .gzip = !access->identity->disable_compression,
                                .total_timeout_ms = (left_ms > 1 ? left_ms : 1) + stagger_ms,
                                .body_max_bytes = LIMIT_K8S_OBJECT_BYTES,
-                               .receive_bytes = RECEIVE_BYTES,
                            },
                            err);
 }

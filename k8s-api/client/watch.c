@@ -36,7 +36,6 @@
 #define PAGE_ITEMS           "500"
 #define SMALL_PAGE_ITEMS     "32" /* So many objects of the largest size fit into one list. */
 #define LIST_IDLE_MS         30000
-#define LIST_SILENCE_MS      500    /* see on_list_silence() */
 #define WATCH_SECONDS_MIN    300    /* the server ends a watch after that time, doubled at most */
 #define WATCH_IDLE_MS        130000 /* the server sends a bookmark every minute: two have not come */
 #define ROLES_LOADED_MS      15000  /* A starting API server refuses requests until it has loaded its RBAC rules. */
@@ -81,14 +80,14 @@ struct watch {
     struct http_call call;
     struct credentials_wait wait;
     uint64_t credentials; /* their version */
-    struct loop_timer timer, list_silence;
+    struct loop_timer timer;
     struct k8s_list_decoder *list;
     struct k8s_watch_decoder *events;
     struct buf error_body;
     struct err *stream_err; /* the error event that ended the stream; NULL: none */
     enum k8s_outcome stream_outcome;
     struct backoff refused, unreachable;
-    int64_t started_ms, list_silence_ms;
+    int64_t started_ms;
     int64_t relisted_ms; /* when a version had expired last */
 };
 
@@ -105,7 +104,6 @@ static void request_end(struct watch *w)
     if (w->owner)
         outage_leave(&w->client->outage, &w->turn);
     list_remove(&w->wait.node);
-    loop_timer_stop(&w->list_silence);
     w->list = k8s_list_decoder_free(w->list);
     w->events = k8s_watch_decoder_free(w->events);
     buf_done(&w->error_body);
@@ -313,21 +311,6 @@ static void list_complete(struct watch *w)
     report_list(w);
 }
 
-/*
- * libcurl 7.88 misses the end of an HTTP/2 response whose last frame has overflowed its buffer, until the server sends
- * more on that connection. Beside idle watches that can take a minute, so a whole list does not wait for it.
- */
-static void on_list_silence(struct loop_timer *t)
-{
-    struct watch *w = container_of(t, struct watch, list_silence);
-
-    if (k8s_list_decoder_needs_more(w->list))
-        w->list_silence_ms *= 2; /* A slow server must not make the decoder repeat its work without end. */
-    else
-        list_complete(w);
-    (void)gone(w);
-}
-
 /* ---- a watch --------------------------------------------------------------------------------------------- */
 
 static int on_watch_error(struct watch *w, struct k8s_object *o)
@@ -422,8 +405,6 @@ static enum http_data watch_on_data(struct http_call *c, const void *data, size_
     if (w->phase == WATCH_LISTING && http_call_status(c) == 200 && !w->list)
         w->list = k8s_list_decoder_new(w->type, on_list_item, w); /* not before: it is large */
     w->list_bytes += len;
-    if (w->list)
-        loop_timer_start(&w->list_silence, w->list_silence_ms);
     if (w->list)
         ret = k8s_list_decoder_feed(w->list, data, len, &err);
     else if (w->events)
@@ -558,7 +539,6 @@ static bool watch_has_turn(struct watch *w)
 static void list_url(struct watch *w, struct buf *url)
 {
     w->phase = WATCH_LISTING;
-    w->list_silence_ms = LIST_SILENCE_MS;
     if (w->list_version && !w->continue_page)
         url_add_query(url, "resourceVersion", w->list_version);
     else
@@ -614,6 +594,7 @@ static void watch_go_on(struct watch *w)
                                   .dial_timeout_ms = w->listed || w->troubled ? 0 : FIRST_DIAL_MS,
                                   .stagger_max_ms = stagger_ms,
                                   .gzip = w->phase == WATCH_LISTING && !access->identity->disable_compression,
+                                  .is_event_stream = w->phase != WATCH_LISTING,
                                   .idle_timeout_ms = w->phase == WATCH_LISTING ? LIST_IDLE_MS : WATCH_IDLE_MS,
                                   .body_max_bytes = w->phase == WATCH_LISTING ? LIMIT_K8S_LIST_BYTES : SIZE_MAX,
                               },
@@ -681,7 +662,6 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     list_push_back(&all_watches, &w->node);
     http_call_init(&w->call, on_head, watch_on_data, watch_on_done);
     loop_timer_init(&w->timer, client->loop, "watch", watch_on_timer);
-    loop_timer_init(&w->list_silence, client->loop, "watch", on_list_silence);
     loop_timer_start(&w->timer, 0); /* so no trouble is reported from within start */
     w->on_restored = opts->on_restored;
     w->restore_if_forbidden = opts->restore_if_forbidden;

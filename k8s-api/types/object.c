@@ -205,11 +205,6 @@ int k8s_list_decoder_feed(struct k8s_list_decoder *d, const char *data, size_t l
     return json_decoder_feed(d->json, data, len, err);
 }
 
-bool k8s_list_decoder_needs_more(struct k8s_list_decoder *d)
-{
-    return json_decoder_needs_more(d->json);
-}
-
 int k8s_list_decoder_finish(struct k8s_list_decoder *d, struct k8s_list *ret_list, struct err *err)
 {
     return json_decoder_finish(d->json, ret_list, err);

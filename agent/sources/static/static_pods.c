@@ -537,11 +537,7 @@ static void static_pods_on_http_timer(struct loop_timer *t)
 
 struct static_pods *static_pods_new(struct loop *loop, const struct static_pods_opts *opts)
 {
-    const struct http_pool_opts http = {
-        .name = "static pods",
-        .user_agent = "oarsman/" OARSMAN_VERSION,
-        .http1_only = true, /* With HTTP/2, libcurl 7.88 can miss the end of a response. */
-    };
+    const struct http_pool_opts http = { .name = "static pods", .user_agent = "oarsman/" OARSMAN_VERSION };
     struct static_pods *s = NEW(struct static_pods);
 
     s->opts = *opts;

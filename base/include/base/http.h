@@ -91,6 +91,7 @@ struct http_request {
     size_t receive_bytes;       /* buffer, and so the largest chunk; 0: 16 KiB. With less, libcurl's HTTP/2
                                    keeps the rest of a large piece to itself until more comes */
     bool gzip; /* The response may be compressed. It is delivered inflated, and body_max_bytes limits that size. */
+    bool is_event_stream; /* Pauses in the response are normal, as in a watch, and so cause no ping (http_ping.c). */
     /* A starting server answers all queued TLS handshakes at once. To space its clients out again, a call that
      * has waited for the first byte waits as long again, but less than this. The timeouts keep running. */
     int64_t stagger_max_ms;

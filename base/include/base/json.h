@@ -257,8 +257,6 @@ struct json_decoder;
 struct json_decoder *json_decoder_new(const struct json_type *type, const struct json_decode_opts *opts,
                                       struct arena *arena);
 int json_decoder_feed(struct json_decoder *d, const char *data, size_t len, struct err *err);
-/* False after a whole value or a failure. This parses an unfinished token again, so do not ask after each piece. */
-bool json_decoder_needs_more(struct json_decoder *d);
 int json_decoder_finish(struct json_decoder *d, void *ret_struct, struct err *err);
 struct json_decoder *json_decoder_free(struct json_decoder *d); /* NULL */
 DEFINE_CLEANUP(struct json_decoder *, json_decoder_free)

@@ -64,7 +64,6 @@ typedef int (*k8s_list_fn)(void *user, struct k8s_object *item, struct err *err)
 struct k8s_list_decoder;
 struct k8s_list_decoder *k8s_list_decoder_new(const struct json_type *item_type, k8s_list_fn fn, void *user);
 int k8s_list_decoder_feed(struct k8s_list_decoder *d, const char *data, size_t len, struct err *err);
-bool k8s_list_decoder_needs_more(struct k8s_list_decoder *d); /* see json_decoder_needs_more() */
 /* ret_list: strings borrowed until the decoder is freed. */
 int k8s_list_decoder_finish(struct k8s_list_decoder *d, struct k8s_list *ret_list, struct err *err);
 struct k8s_list_decoder *k8s_list_decoder_free(struct k8s_list_decoder *d); /* NULL */

@@ -625,17 +625,29 @@ FACT(the_limit_applies_to_the_inflated_body)
 
 /* ---- HTTP/2 ---------------------------------------------------------------------------------------------- */
 
+/* The request has the command for http2_server.py as its body. */
+static void http2_start_request(struct http_call *call, struct http_pool *pool, struct http_request r)
+{
+    AUTO(free) char *url = url_of(http2, "https", "/");
+    r.method = "POST";
+    r.url = url;
+    r.body_len = strlen(r.body);
+    assert_int_equal(http_call_start(call, pool, &r, NULL), 0);
+}
+
 static void http2_start(struct http_call *call, struct http_pool *pool, struct http_tls *tls, const char *command,
                         int64_t timeout_ms)
 {
-    AUTO(free) char *url = url_of(http2, "https", "/");
-    const struct http_request r = { .method = "POST",
-                                    .url = url,
-                                    .tls = tls,
-                                    .body = command,
-                                    .body_len = strlen(command),
-                                    .total_timeout_ms = timeout_ms };
-    assert_int_equal(http_call_start(call, pool, &r, NULL), 0);
+    const struct http_request r = { .tls = tls, .body = command, .total_timeout_ms = timeout_ms };
+    http2_start_request(call, pool, r);
+}
+
+static long http2_get_number(struct probe *p, struct http_tls *tls, const char *command)
+{
+    http2_start(&p->call, p->pool, tls, command, 10000);
+    loop_run(p->loop);
+    assert_string_equal(p->err.msg, "");
+    return strtol(p->body, NULL, 10);
 }
 
 static void on_unexpected_done(struct http_call *c, const struct err *err)
@@ -644,7 +656,13 @@ static void on_unexpected_done(struct http_call *c, const struct err *err)
     fail_msg("%s", err->msg);
 }
 
-FACT(a_response_ends_although_idle_streams_have_read_it)
+struct sized_response {
+    const char *command;
+    size_t bytes;
+};
+
+/* Idle streams read on behalf of the others, and so make their buffers overflow. */
+static void assert_complete_beside_idle_streams(const struct sized_response *responses, size_t len)
 {
     AUTO(http_tls_unref) struct http_tls *tls = NULL;
     struct http_call idle[8];
@@ -655,42 +673,70 @@ FACT(a_response_ends_although_idle_streams_have_read_it)
         http_call_init(&idle[i], NULL, NULL, on_unexpected_done);
         http2_start(&idle[i], p.pool, tls, "mute", 0);
     }
-    for (int last = 500; last < 16000; last += 500) {
-        AUTO(free) char *sizes = xasprintf("9000 9000 %d", last);
-        http2_start(&p.call, p.pool, tls, sizes, 10000);
+    for (size_t i = 0; i < len; i++) {
+        const struct http_request r = {
+            .tls = tls, .body = responses[i].command, .total_timeout_ms = 10000, .body_max_bytes = responses[i].bytes
+        };
+        http2_start_request(&p.call, p.pool, r);
         loop_run(p.loop);
         assert_string_equal(p.err.msg, "");
-        assert_int_equal(strlen(p.body), 18000 + last);
+        assert_int_equal(strlen(p.body), responses[i].bytes);
     }
     probe_done(&p);
 }
 
-FACT(a_response_that_fits_the_receive_buffer_ends_with_its_last_data)
+FACT(a_response_ends_although_idle_streams_have_read_it)
 {
-    static const char command[] = "9000 7000 500 end";
+    char commands[31][32];
+    struct sized_response responses[ARRAY_LEN(commands)];
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
+        size_t last = 500 * (i + 1);
+        (void)snprintf(commands[i], sizeof(commands[i]), "9000 9000 %zu", last);
+        responses[i] = (struct sized_response){ commands[i], 18000 + last };
+    }
+    assert_complete_beside_idle_streams(responses, ARRAY_LEN(responses));
+}
+
+FACT(a_response_ends_although_its_last_frame_overflows_the_buffer)
+{
+    static const struct sized_response responses[] = {
+        { "9000 7000 500 end", 16500 },
+        { "16000 385 end", 16385 },
+        { "16384 end", 16384 },
+        { "9000 9000 end", 18000 },
+        { "16000 16000 16000 end", 48000 },
+        { "16384 16384 16384 16384 16384 end", 81920 },
+        { "9000 7000 500 end", 16500 },
+    };
+    assert_complete_beside_idle_streams(responses, ARRAY_LEN(responses));
+}
+
+FACT(a_silent_event_stream_causes_no_further_request)
+{
     AUTO(http_tls_unref) struct http_tls *tls = NULL;
-    AUTO(free) char *url = url_of(http2, "https", "/");
-    struct http_call idle[8];
     struct probe p;
     probe_init(&p, false);
     assert_int_equal(http_tls_new(&(struct http_tls_opts){ .insecure = true }, &tls, &p.err), 0);
-    for (size_t i = 0; i < ARRAY_LEN(idle); i++) {
-        http_call_init(&idle[i], NULL, NULL, on_unexpected_done);
-        http2_start(&idle[i], p.pool, tls, "mute", 0);
-    }
-    const struct http_request request = { .method = "POST",
-                                          .url = url,
-                                          .tls = tls,
-                                          .body = command,
-                                          .body_len = strlen(command),
-                                          .total_timeout_ms = 10000,
-                                          .receive_bytes = 20000 };
-    for (int round = 0; round < 10; round++) {
-        assert_int_equal(http_call_start(&p.call, p.pool, &request, NULL), 0);
-        loop_run(p.loop);
-        assert_string_equal(p.err.msg, "");
-        assert_int_equal(strlen(p.body), 16500);
-    }
+    assert_int_equal(http2_get_number(&p, tls, "stream"), 1);
+    const struct http_request r = { .tls = tls, .body = "unended", .total_timeout_ms = 1000, .is_event_stream = true };
+    http2_start_request(&p.call, p.pool, r);
+    loop_run(p.loop);
+    assert_int_equal(p.err.code, -ETIMEDOUT);
+    assert_int_equal(http2_get_number(&p, tls, "stream"), 5);
+    probe_done(&p);
+}
+
+FACT(a_silent_response_causes_no_further_connection)
+{
+    AUTO(http_tls_unref) struct http_tls *tls = NULL;
+    struct probe p;
+    probe_init(&p, false);
+    assert_int_equal(http_tls_new(&(struct http_tls_opts){ .insecure = true }, &tls, &p.err), 0);
+    long first = http2_get_number(&p, tls, "connection");
+    http2_start(&p.call, p.pool, tls, "goaway", 1000);
+    loop_run(p.loop);
+    assert_int_equal(p.err.code, -ETIMEDOUT);
+    assert_int_equal(http2_get_number(&p, tls, "connection"), first + 1);
     probe_done(&p);
 }
 

@@ -21,7 +21,6 @@ ConfigMaps by namespace (list and watch):
   bookmark  the first watch sends a bookmark of version 77 and ends; the second must start there, and then adds one
   pages     the second page has expired the first time
   later     a list
-  unended   a list that pauses in a long value, and whose response never ends; the watch adds one
   many      a list of 1,200
   refused   403 for half a second, then a list
   scripted  the label selector names a file with a status code, "close", "silence", or objects as NAME:VERSION:VALUE
@@ -114,18 +113,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.begin_stream()
         time.sleep(1000)
 
-    def unended(self, watch):
-        self.begin_stream()
-        if watch:
-            self.chunk({"type": "ADDED", "object": config_map("unended", "b", 6)})
-        else:
-            item = config_map("unended", "a", 5) | {"data": {"key": "x" * 10000}}
-            text = json.dumps({"metadata": {"resourceVersion": "5"}, "items": [item]}).encode()
-            for piece, pause_s in (text[:1000], 0.8), (text[1000:-100], 0.1), (text[-100:], 0):
-                self.chunk(piece)  # The decoder holds the last piece back, because it ends a long token.
-                time.sleep(pause_s)
-        time.sleep(1000)
-
     def scripted(self, script, watch):
         def objects():
             return [config_map("scripted", name, version) | {"data": {"key": value}}
@@ -204,8 +191,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.answer(410, status(410, "Expired", "the continue token has expired"))
             else:
                 self.list_items(namespace, ["c"], 5)
-        elif namespace == "unended":
-            self.unended(watch)
         elif namespace == "later":
             if watch:
                 self.hang()

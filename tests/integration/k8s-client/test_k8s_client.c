@@ -269,15 +269,6 @@ FACT(pages_that_expire_are_asked_for_from_the_start)
     k8s_watch_stop(&f.watch);
 }
 
-FACT(a_whole_list_does_not_wait_for_the_end_of_its_response)
-{
-    static struct follower f;
-    follow(&f, "unended", 0);
-    wait_told(&f, "+a +b ");
-    assert_int_equal(f.lists, 1);
-    k8s_watch_stop(&f.watch);
-}
-
 FACT(a_page_that_is_too_large_is_requested_in_smaller_ones)
 {
     static struct follower f;
