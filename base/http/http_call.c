@@ -476,6 +476,7 @@ static int transfer_prepare(struct transfer *t, const struct http_request *r, st
     t->easy = curl_easy_init();
     if (!t->easy)
         abort();
+    ping_init(t);
     set_callbacks(t);
     set_transport(t, r);
     set_method(t->easy, r);
@@ -516,7 +517,6 @@ int http_call_start(struct http_call *c, struct http_pool *pool, const struct ht
     list_push_back(&pool->transfers, &t->node);
     loop_timer_init(&t->idle, pool->loop, pool->name, on_idle);
     loop_timer_init(&t->dial, pool->loop, pool->name, on_dial_timeout);
-    loop_timer_init(&t->silence, pool->loop, pool->name, ping_on_silence);
     int ret = transfer_prepare(t, r, &local);
     if (ret < 0) {
         transfer_free(t);

@@ -7,13 +7,29 @@
  * libcurl offers no PING frame for connections of a multi handle. A response that falls silent is therefore followed by
  * "OPTIONS *", which is HTTP's own ping (RFC 9110 section 9.3.7). Any reply will do, and Go's server sends one without
  * calling the API server's handlers.
+ *
+ * A connection takes no ping after a GOAWAY, or at its limit of streams. So these responses also get a buffer that few
+ * of them fill. A larger response on such a connection can still wait for other traffic, or for its timeout.
  */
 #include "base/http.h"
 
+#include "base/limits.h"
 #include "base/mem.h"
 #include "http_private.h"
 
 #define PING_AFTER_MS 250
+#define RECEIVE_BYTES (256 * KIB) /* The API server compresses responses above 128 KiB. */
+
+static bool end_may_be_missed(const struct transfer *t)
+{
+    return !t->is_event_stream && !t->pool->single_use && pool_pauses_http2(t->pool);
+}
+
+static int ping_refuse_lookup(void *resolver, void *reserved, void *user)
+{
+    (void)resolver, (void)reserved, (void)user;
+    return 1;
+}
 
 static curl_socket_t ping_refuse_socket(void *user, curlsocktype purpose, struct curl_sockaddr *to)
 {
@@ -49,7 +65,7 @@ static CURL *ping_new(const struct transfer *t)
     (void)curl_easy_setopt(ping, CURLOPT_ERRORBUFFER, NULL);
     (void)curl_easy_setopt(ping, CURLOPT_HEADERFUNCTION, ping_discard);
     (void)curl_easy_setopt(ping, CURLOPT_WRITEFUNCTION, ping_discard);
-    (void)curl_easy_setopt(ping, CURLOPT_RESOLVER_START_FUNCTION, NULL);
+    (void)curl_easy_setopt(ping, CURLOPT_RESOLVER_START_FUNCTION, ping_refuse_lookup);
     (void)curl_easy_setopt(ping, CURLOPT_PREREQFUNCTION, NULL);
     (void)curl_easy_setopt(ping, CURLOPT_OPENSOCKETFUNCTION, ping_refuse_socket);
     return ping;
@@ -64,7 +80,7 @@ void ping_cancel(struct transfer *t)
     curl_easy_cleanup(TAKE_PTR(t->ping));
 }
 
-void ping_on_silence(struct loop_timer *timer)
+static void ping_on_silence(struct loop_timer *timer)
 {
     struct transfer *t = container_of(timer, struct transfer, silence);
 
@@ -73,11 +89,18 @@ void ping_on_silence(struct loop_timer *timer)
     (void)curl_multi_add_handle(t->channel->multi, t->ping); /* After a failure, the call may time out. */
 }
 
+void ping_init(struct transfer *t)
+{
+    loop_timer_init(&t->silence, t->pool->loop, t->pool->name, ping_on_silence);
+    if (end_may_be_missed(t))
+        (void)curl_easy_setopt(t->easy, CURLOPT_BUFFERSIZE, (long)RECEIVE_BYTES);
+}
+
 void ping_schedule(struct transfer *t)
 {
     long version = 0;
 
-    if (t->is_event_stream || t->pool->single_use || !pool_pauses_http2(t->pool))
+    if (!end_may_be_missed(t))
         return;
     (void)curl_easy_getinfo(t->easy, CURLINFO_HTTP_VERSION, &version);
     if (version == CURL_HTTP_VERSION_2_0)

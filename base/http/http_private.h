@@ -114,9 +114,9 @@ void pool_doubt(struct channel *c);           /* NULL: it never got so far */
 bool pool_pauses_http2(const struct http_pool *pool);
 
 /* http_ping.c */
+void ping_init(struct transfer *t);     /* before the request's own options are set */
 void ping_schedule(struct transfer *t); /* after each part of the body */
-void ping_on_silence(struct loop_timer *timer);
-void ping_cancel(struct transfer *t); /* before the transfer leaves its channel */
+void ping_cancel(struct transfer *t);   /* before the transfer leaves its channel */
 
 /* http_call.c */
 void transfer_run_queued(struct transfer *t);

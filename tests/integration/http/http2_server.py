@@ -7,9 +7,9 @@ Its argument is the directory with the certificates of server.py. The body of a 
   stream      the number of the request's stream
   connection  the number of the request's connection
   unended     a response that never ends
-  goaway      the same, on a connection that takes no further requests
   N N ...     DATA frames of these sizes, in several TLS records that arrive together
   N N ... end the same, but the last of them ends the stream, as with Go's server
+  goaway ...  a GOAWAY frame, and then the response to the rest of the command
 A request without a body gets an empty response.
 """
 import itertools
@@ -32,8 +32,9 @@ def response(command, stream, connection_number):
     head = frame(HEADERS, END_HEADERS, stream, STATUS_200)
     if command == b"unended":
         return head + frame(DATA, 0, stream, b"x")
-    if command == b"goaway":
-        return frame(GOAWAY, 0, 0, struct.pack(">II", stream, 0)) + head + frame(DATA, 0, stream, b"x")
+    if command.startswith(b"goaway "):
+        goaway = frame(GOAWAY, 0, 0, struct.pack(">II", stream, 0))
+        return goaway + response(command.removeprefix(b"goaway "), stream, connection_number)
     if command == b"stream":
         parts = [b"%d" % stream]
     elif command == b"connection":

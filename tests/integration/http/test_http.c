@@ -661,8 +661,11 @@ struct sized_response {
     size_t bytes;
 };
 
+enum { SMALL_BUFFER_BYTES = 16384, DEFAULT_BUFFER = 0 };
+
 /* Idle streams read on behalf of the others, and so make their buffers overflow. */
-static void assert_complete_beside_idle_streams(const struct sized_response *responses, size_t len)
+static void assert_complete_beside_idle_streams(const struct sized_response *responses, size_t len,
+                                                size_t receive_bytes)
 {
     AUTO(http_tls_unref) struct http_tls *tls = NULL;
     struct http_call idle[8];
@@ -675,7 +678,11 @@ static void assert_complete_beside_idle_streams(const struct sized_response *res
     }
     for (size_t i = 0; i < len; i++) {
         const struct http_request r = {
-            .tls = tls, .body = responses[i].command, .total_timeout_ms = 10000, .body_max_bytes = responses[i].bytes
+            .tls = tls,
+            .body = responses[i].command,
+            .total_timeout_ms = 10000,
+            .body_max_bytes = responses[i].bytes,
+            .receive_bytes = receive_bytes,
         };
         http2_start_request(&p.call, p.pool, r);
         loop_run(p.loop);
@@ -694,7 +701,7 @@ FACT(a_response_ends_although_idle_streams_have_read_it)
         (void)snprintf(commands[i], sizeof(commands[i]), "9000 9000 %zu", last);
         responses[i] = (struct sized_response){ commands[i], 18000 + last };
     }
-    assert_complete_beside_idle_streams(responses, ARRAY_LEN(responses));
+    assert_complete_beside_idle_streams(responses, ARRAY_LEN(responses), SMALL_BUFFER_BYTES);
 }
 
 FACT(a_response_ends_although_its_last_frame_overflows_the_buffer)
@@ -708,7 +715,14 @@ FACT(a_response_ends_although_its_last_frame_overflows_the_buffer)
         { "16384 16384 16384 16384 16384 end", 81920 },
         { "9000 7000 500 end", 16500 },
     };
-    assert_complete_beside_idle_streams(responses, ARRAY_LEN(responses));
+    assert_complete_beside_idle_streams(responses, ARRAY_LEN(responses), SMALL_BUFFER_BYTES);
+}
+
+FACT(a_response_ends_although_its_connection_takes_no_further_requests)
+{
+    static const struct sized_response response = { "goaway 9000 7000 500 end", 16500 };
+    for (int round = 0; round < 5; round++)
+        assert_complete_beside_idle_streams(&response, 1, DEFAULT_BUFFER);
 }
 
 FACT(a_silent_event_stream_causes_no_further_request)
@@ -733,7 +747,7 @@ FACT(a_silent_response_causes_no_further_connection)
     probe_init(&p, false);
     assert_int_equal(http_tls_new(&(struct http_tls_opts){ .insecure = true }, &tls, &p.err), 0);
     long first = http2_get_number(&p, tls, "connection");
-    http2_start(&p.call, p.pool, tls, "goaway", 1000);
+    http2_start(&p.call, p.pool, tls, "goaway unended", 1000);
     loop_run(p.loop);
     assert_int_equal(p.err.code, -ETIMEDOUT);
     assert_int_equal(http2_get_number(&p, tls, "connection"), first + 1);
