@@ -130,10 +130,14 @@ func (n *node) printIdle(image image, starts []float64, empty, full, later look)
 	figure("agent, private, MiB", measure.MiB(agent.Private), budget{})
 	figure("agent, RSS before, MiB", measure.MiB(before.RSS), budget{})
 	supervisor := func(pick func(measure.Memory) int) float64 { return kib("conmon", pick) + kib("oarsman-run", pick) }
+	// A guest that imports a database interface runs in oarsman-wasm-db.
+	guest := func(pick func(measure.Memory) int) float64 {
+		return kib("oarsman-wasm", pick) + kib("oarsman-wasm-db", pick)
+	}
 	figure("a guest: its supervisor, PSS, KiB", supervisor(pss), budget{})
-	figure("a guest: oarsman-wasm, PSS, KiB", kib("oarsman-wasm", pss), budget{})
-	figure("a guest: both, PSS, MiB", (supervisor(pss)+kib("oarsman-wasm", pss))/1024, budget{most: image.budget})
-	figure("a guest: both, private, MiB", (supervisor(private)+kib("oarsman-wasm", private))/1024, budget{})
+	figure("a guest: oarsman-wasm, PSS, KiB", guest(pss), budget{})
+	figure("a guest: both, PSS, MiB", (supervisor(pss)+guest(pss))/1024, budget{most: image.budget})
+	figure("a guest: both, private, MiB", (supervisor(private)+guest(private))/1024, budget{})
 	n.printCharge(image, (measure.MiB(later.charge-empty.charge))/count)
 	figure("agent's CPU while all are idle, %", 100*float64(later.agentCPU-full.agentCPU)/float64(elapsed), budget{})
 	figure("the whole machine's CPU meanwhile, % of a core", 100*float64(later.machine-full.machine)/float64(elapsed), budget{})
