@@ -7,7 +7,7 @@ oarsman_component(base
   SOURCES src/arena.c src/array.c src/backoff.c src/buf.c src/err.c src/fair_queue.c src/fair_share.c
           src/map.c src/mem.c src/metrics.c src/rate_limit.c
           src/cidr.c src/cpuset.c src/duration.c src/host_port.c src/ip.c src/path_clean.c src/path_tree.c
-          src/rlimits.c src/str.c src/subject.c src/version.c)
+          src/redact.c src/rlimits.c src/str.c src/subject.c src/version.c)
 
 oarsman_component(base_io
   PUBLIC_INCLUDE include

@@ -8,6 +8,8 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "k8s/duration.h"
 
@@ -103,6 +105,14 @@ static void configz_text(struct buf *out, const char *text)
     (void)json_encode(&json_string_type, &value, out);
 }
 
+/* Returns the value of a string setting, without credentials. The caller frees it. */
+static char *public_text(const struct setting *s, const struct config *c)
+{
+    const char *text = str_or(*(char *const *)(const void *)((const char *)c + s->offset), "");
+
+    return s->offset == offsetof(struct config, static_pod_url) ? redact_url(text) : xstrdup(text);
+}
+
 static void put_map(struct buf *out, const struct setting *s, const struct config_map *m)
 {
     buf_putc(out, '{');
@@ -154,14 +164,15 @@ static void put_list(struct buf *out, const struct setting *s, const void *value
 static void configz_value(struct buf *out, const struct setting *s, const struct config *c)
 {
     const void *value = (const char *)c + s->offset;
+    AUTO(free) char *string = s->kind == SETTING_STRING ? public_text(s, c) : NULL;
     char text[32];
 
     switch (s->kind) {
     case SETTING_STRING:
         if (str_eq(s->choices, SETTING_MAYBE))
-            buf_puts(out, str_or(*(char *const *)value, "null"));
+            buf_puts(out, str_or(string, "null"));
         else
-            configz_text(out, *(char *const *)value);
+            configz_text(out, string);
         break;
     case SETTING_BOOL:
         buf_puts(out, *(const bool *)value ? "true" : "false");
@@ -201,10 +212,12 @@ void config_print_values(const struct config *c, struct buf *out)
         if (!s->flag)
             continue;
         buf_printf(out, "%s=", s->flag);
-        if (s->kind == SETTING_STRING)
-            buf_puts(out, str_or(*(char *const *)(const void *)((const char *)c + s->offset), ""));
-        else
+        if (s->kind == SETTING_STRING) {
+            AUTO(free) char *text = public_text(s, c);
+            buf_puts(out, text);
+        } else {
             configz_value(out, s, c);
+        }
         buf_putc(out, '\n');
     }
 }

@@ -8,4 +8,4 @@ oarsman_component(agent_daemon
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK base_io agent_config
   LINK_PRIVATE agent_api_servers agent_csi agent_events agent_health agent_cgroups agent_image_gc agent_instance agent_logind agent_machine agent_runtime agent_node agent_pki agent_eviction agent_pod_io agent_runner agent_refs agent_proxy agent_routes agent_server agent_static k8s_client agent_volume
-               rt_network rt_sandbox rt_selinux agent_policy agent_pinning agent_leftovers agent_pods_api base_state_file agent_connection)
+               rt_network rt_sandbox rt_selinux agent_policy agent_pinning agent_leftovers agent_pods_api base_http base_state_file agent_connection)

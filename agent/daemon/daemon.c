@@ -19,6 +19,7 @@
 
 #include "base/err.h"
 #include "base/file.h"
+#include "base/http_proxy.h"
 #include "base/log.h"
 #include "base/log_format.h"
 #include "base/loop.h"
@@ -142,10 +143,13 @@ static int daemon_start(struct daemon *d, struct err *err)
 int daemon_run(const struct config *config, struct err *err)
 {
     static struct daemon d; /* After a failed start, workers may use it until the caller has exited. */
+    struct err proxy_err = ERR_INIT;
 
     d = (struct daemon){ .config = config, .node.awaits_cloud_addresses = !str_empty(config->cloud_provider) };
     log_set_level(config->verbosity >= 4 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
     (void)signal(SIGPIPE, SIG_IGN);
+    if (http_proxy_check_environment(&proxy_err) < 0)
+        log_error(mod, "requests that need the proxy will fail", "error=" LOG_Q, LOG_QUOTE(proxy_err.msg));
     const int r = daemon_start(&d, err);
     if (r < 0)
         return r;

@@ -13,7 +13,9 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
+#include "base/http_proxy.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "base/subject.h"
 #include "http_private.h"
@@ -127,28 +129,39 @@ static bool is_redirect(const struct transfer *t, long status)
 }
 
 /* libcurl asks its own rules about the environment where it is given no proxy; "" is none. */
-static void set_proxy(const struct transfer *t, const char *url)
+static int set_proxy(const struct transfer *t, const char *url, struct err *err)
 {
-    AUTO(free) char *proxy = t->pool->proxy ? xstrdup(t->pool->proxy) : http_proxy_for(url);
+    AUTO(free) char *proxy = NULL;
 
-    if (strncasecmp(proxy, "https://", strlen("https://")) == 0)
+    if (t->pool->proxy) {
+        if (http_proxy_parse(t->pool->proxy, &proxy, err) < 0)
+            return err_wrap(err, "the proxy's URL is invalid");
+    } else if (http_proxy_for(url, &proxy, err) < 0) {
+        return err->code;
+    }
+
+    if (str_has_prefix(proxy, "https://"))
         t->pool->has_tls_proxy = true;
     (void)curl_easy_setopt(t->easy, CURLOPT_PROXY, proxy);
     (void)curl_easy_setopt(t->easy, CURLOPT_NOPROXY, "");
+    return 0;
 }
 
-/* The next request goes to another URL, which may have another way. */
-static void redirect_proxy(const struct transfer *t)
+/* The next request goes to another URL, which may have another way. Returns false if the transfer has failed. */
+static bool redirect_proxy(struct transfer *t)
 {
     struct curl_header *location = NULL;
+    struct err err = ERR_INIT;
     char *from = NULL;
 
     (void)curl_easy_getinfo(t->easy, CURLINFO_EFFECTIVE_URL, &from);
     if (t->pool->proxy || !from || curl_easy_header(t->easy, "Location", 0, CURLH_HEADER, -1, &location) != CURLHE_OK)
-        return;
+        return true;
     AUTO(free) char *to = http_url_resolve(from, location->value);
-    if (to)
-        set_proxy(t, to);
+    if (!to || set_proxy(t, to, &err) == 0)
+        return true;
+    transfer_fail(t, err.code, err.msg);
+    return false;
 }
 
 static size_t on_header_line(char *line, size_t size, size_t n, void *user)
@@ -163,8 +176,8 @@ static size_t on_header_line(char *line, size_t size, size_t n, void *user)
         return t->call ? len : len + 1;
     (void)curl_easy_getinfo(t->easy, CURLINFO_RESPONSE_CODE, &status);
     if (is_redirect(t, status))
-        redirect_proxy(t);
-    if (status < 200 || is_redirect(t, status))
+        return redirect_proxy(t) ? len : len + 1;
+    if (status < 200)
         return len;
     t->head_seen = true;
     t->channel->timeouts = 0;
@@ -367,6 +380,7 @@ static int set_server_name(struct transfer *t, CURLU *url, struct err *err)
 
 static int set_url(struct transfer *t, struct err *err)
 {
+    AUTO(free) char *shown = redact_url(t->url);
     CURLU *url = curl_url();
     char *scheme = NULL;
     if (!url)
@@ -377,9 +391,9 @@ static int set_url(struct transfer *t, struct err *err)
     int ret = 0;
     bool https = scheme && strcmp(scheme, "https") == 0;
     if (r != CURLUE_OK)
-        ret = err_set(err, -EINVAL, "URL \"%s\": %s", t->url, curl_url_strerror(r));
+        ret = err_set(err, -EINVAL, "URL \"%s\": %s", shown, curl_url_strerror(r));
     else if (!https && strcmp(scheme, "http") != 0)
-        ret = err_set(err, -EINVAL, "URL \"%s\": the scheme must be http or https", t->url);
+        ret = err_set(err, -EINVAL, "URL \"%s\": the scheme must be http or https", shown);
     else if (https && t->tls && t->tls->server_name)
         ret = set_server_name(t, url, err);
     else
@@ -439,7 +453,6 @@ static void set_transport(struct transfer *t, const struct http_request *r)
     (void)curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)r->total_timeout_ms);
     if (pool->user_agent)
         (void)curl_easy_setopt(e, CURLOPT_USERAGENT, pool->user_agent);
-    set_proxy(t, t->url);
     if (r->socket)
         (void)curl_easy_setopt(e, CURLOPT_UNIX_SOCKET_PATH, r->socket);
     if (r->gzip && (curl_version_info(CURLVERSION_NOW)->features & CURL_VERSION_LIBZ))
@@ -481,6 +494,8 @@ static int transfer_prepare(struct transfer *t, const struct http_request *r, st
     set_transport(t, r);
     set_method(t->easy, r);
     if (set_url(t, err) < 0 || set_headers(t, r, err) < 0)
+        return err->code;
+    if (set_proxy(t, t->url, err) < 0)
         return err->code;
     (void)curl_easy_setopt(t->easy, CURLOPT_HTTPHEADER, t->headers);
     if (tls_apply(t->tls, t->easy) < 0)

@@ -9,6 +9,7 @@
 #include "base/certificate.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "http_private.h"
 
@@ -21,6 +22,7 @@ static const struct {
     { CURLE_COULDNT_RESOLVE_HOST, -EHOSTUNREACH },
     { CURLE_COULDNT_RESOLVE_PROXY, -EHOSTUNREACH },
     { CURLE_COULDNT_CONNECT, -ECONNREFUSED },
+    { CURLE_PROXY, -ECONNREFUSED }, /* A SOCKS proxy has not connected. */
     { CURLE_OPERATION_TIMEDOUT, -ETIMEDOUT },
     { CURLE_TOO_MANY_REDIRECTS, -ELOOP },
     { CURLE_FILESIZE_EXCEEDED, -E2BIG },
@@ -115,6 +117,6 @@ void transfer_error(const struct transfer *t, CURLcode result, struct err *err)
     } else {
         err_set(err, code_of(t, result), "%s", t->message[0] ? t->message : curl_easy_strerror(result));
     }
-    /* A query may carry a signature that lets its reader in: it is not shown. */
-    err_wrap(err, "%s %.*s", t->method, (int)strcspn(t->url, "?"), t->url);
+    AUTO(free) char *shown = redact_url(t->url);
+    err_wrap(err, "%s %s", t->method, shown);
 }

@@ -138,5 +138,6 @@ int system_cas_collect(const char *file, const char *directory, struct buf *ret)
 void transfer_error(const struct transfer *t, CURLcode result, struct err *err);
 
 /* http_proxy.c: the proxy for a URL, by the variables that kubelets, kubectl and containerd read (HTTPS_PROXY,
- * HTTP_PROXY and NO_PROXY, or in small letters) and by their rules; libcurl has others. "": none. Caller owns. */
-char *http_proxy_for(const char *url);
+ * HTTP_PROXY and NO_PROXY, or in small letters) and by their rules; libcurl has others. "": none. The caller frees
+ * *ret. Returns 0 or -EINVAL. */
+int http_proxy_for(const char *url, char **ret, struct err *err);

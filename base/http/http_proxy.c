@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "http_private.h"
+#include "base/http_proxy.h"
 
 #include <ctype.h>
 #include <curl/curl.h>
+#include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,9 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "http_private.h"
+
+#define SCHEME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-."
 
 struct target {
     char *scheme, *host, *port;
@@ -145,16 +149,166 @@ static bool target_read(const char *text, struct target *ret)
     return code == CURLUE_OK;
 }
 
-char *http_proxy_for(const char *url)
+/* ---- the proxy's URL ---- */
+
+/* Go lets a SOCKS proxy resolve names, which libcurl calls socks5h. */
+static const struct proxy_scheme {
+    const char *name, *libcurl_name;
+    unsigned port;
+} proxy_schemes[] = {
+    { "http", "http", 80 },
+    { "https", "https", 443 },
+    { "socks5", "socks5h", 1080 },
+    { "socks5h", "socks5h", 1080 },
+};
+
+/* Moves *text behind its scheme. Returns NULL for an unknown one. */
+static const struct proxy_scheme *proxy_take_scheme(const char **text)
+{
+    const size_t len = strspn(*text, SCHEME_CHARACTERS);
+
+    if (!str_has_prefix(*text + len, "://"))
+        return &proxy_schemes[0];
+
+    AUTO(free) char *name = xstrndup(*text, len);
+    to_lower(name);
+    *text += len + strlen("://");
+    for (size_t i = 0; i < ARRAY_LEN(proxy_schemes); i++) {
+        if (str_eq(name, proxy_schemes[i].name))
+            return &proxy_schemes[i];
+    }
+    return NULL;
+}
+
+static int hex_value(char digit)
+{
+    return isdigit((unsigned char)digit) ? digit - '0' : tolower((unsigned char)digit) - 'a' + 10;
+}
+
+/* Appends "USER:PASSWORD@", with all punctuation escaped. A "%" that begins no escape stands for itself. */
+static int proxy_put_login(struct buf *url, const char *login, struct err *err)
+{
+    const char *colon = strchr(login, ':');
+
+    for (const char *s = login; *s; s++) {
+        unsigned char c = (unsigned char)*s;
+
+        if (s == colon) {
+            buf_putc(url, ':');
+            continue;
+        }
+        if (c == '%' && isxdigit((unsigned char)s[1]) && isxdigit((unsigned char)s[2])) {
+            c = (unsigned char)(hex_value(s[1]) * 16 + hex_value(s[2]));
+            s += 2;
+        }
+        if (iscntrl(c))
+            return err_set(err, -EINVAL, "the login contains a control character");
+        if (isalnum(c))
+            buf_putc(url, (char)c);
+        else
+            buf_printf(url, "%%%02X", c);
+    }
+    buf_putc(url, '@');
+    return 0;
+}
+
+/* Appends "HOST:PORT". A path is ignored. */
+static int proxy_put_address(struct buf *url, const char *text, unsigned default_port, struct err *err)
+{
+    AUTO(free) char *host = xstrndup(text, strcspn(text, "/?#"));
+    char *bracket = strrchr(host, ']');
+    char *colon = strchr(bracket ? bracket : host, ':');
+    int64_t port = default_port;
+
+    if (colon)
+        *colon = '\0';
+    if (colon && colon[1] && str_to_i64(colon + 1, 1, UINT16_MAX, &port) < 0)
+        return err_set(err, -EINVAL, "the port is not a number from 1 to 65535");
+    if (!host[0])
+        return err_set(err, -EINVAL, "the host is missing");
+    buf_printf(url, "%s:%u", host, (unsigned)port);
+    return 0;
+}
+
+/* libcurl quotes a proxy's URL if its parser rejects it. */
+static bool libcurl_accepts(const char *text)
+{
+    CURLU *url = curl_url();
+
+    if (!url)
+        abort();
+    const CURLUcode code = curl_url_set(url, CURLUPART_URL, text, CURLU_NON_SUPPORT_SCHEME);
+    curl_url_cleanup(url);
+    return code == CURLUE_OK;
+}
+
+/* The login ends at the last "@" of the whole text, so no part of a password can pass for the host. */
+int http_proxy_parse(const char *text, char **ret, struct err *err)
+{
+    AUTO(buf_done) struct buf url = BUF_TEXT;
+
+    if (!text[0]) {
+        *ret = xstrdup("");
+        return 0;
+    }
+
+    const struct proxy_scheme *scheme = proxy_take_scheme(&text);
+    if (!scheme)
+        return err_set(err, -EINVAL, "the scheme must be http, https or socks5");
+    buf_printf(&url, "%s://", scheme->libcurl_name);
+
+    const char *at = strrchr(text, '@');
+    if (at) {
+        AUTO(free) char *login = xstrndup(text, (size_t)(at - text));
+
+        if (proxy_put_login(&url, login, err) < 0)
+            return -EINVAL;
+        text = at + 1;
+    }
+
+    if (proxy_put_address(&url, text, scheme->port, err) < 0)
+        return -EINVAL;
+    if (!libcurl_accepts(buf_str(&url)))
+        return err_set(err, -EINVAL, "the host is neither a name nor an IP address");
+    *ret = buf_take(&url);
+    return 0;
+}
+
+/* ---- the environment ---- */
+
+static int proxy_from_environment(bool is_https, char **ret, struct err *err)
+{
+    const char *upper = is_https ? "HTTPS_PROXY" : "HTTP_PROXY";
+    const char *lower = is_https ? "https_proxy" : "http_proxy";
+    const char *name = str_empty(getenv(upper)) ? lower : upper;
+
+    if (http_proxy_parse(str_or(getenv(name), ""), ret, err) == 0)
+        return 0;
+    (void)err_wrap(err, "the node's %s is invalid", name);
+    return -EINVAL;
+}
+
+int http_proxy_check_environment(struct err *err)
+{
+    AUTO(free) char *https = NULL;
+    AUTO(free) char *http = NULL;
+
+    if (proxy_from_environment(true, &https, err) < 0)
+        return -EINVAL;
+    return proxy_from_environment(false, &http, err);
+}
+
+int http_proxy_for(const char *url, char **ret, struct err *err)
 {
     struct target t = { .address_len = 0 };
-    const char *proxy = "";
+    int r = 0;
 
     if (target_read(url, &t) && !is_direct(&t))
-        proxy = str_eq(t.scheme, "https") ? proxy_getenv("HTTPS_PROXY", "https_proxy")
-                                          : proxy_getenv("HTTP_PROXY", "http_proxy");
+        r = proxy_from_environment(str_eq(t.scheme, "https"), ret, err);
+    else
+        *ret = xstrdup("");
     curl_free(t.scheme);
     curl_free(t.port);
     free(t.host);
-    return xstrdup(proxy);
+    return r;
 }

@@ -21,6 +21,7 @@
 #include "base/json_write.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "base/yaml.h"
@@ -220,7 +221,11 @@ static int read_server(const struct source *s, struct k8s_access *a, struct err 
         return err_set(err, -EINVAL, "clusters[%zu].cluster.server: not set", s->cluster_at);
     bool scheme = !strncasecmp(server, "https://", 8) || !strncasecmp(server, "http://", 7);
     const char *host = scheme ? strstr(server, "//") + 2 : "";
-    if (!*host || *host == '/' || *host == ':' || strpbrk(server, " \t\r\n?#@"))
+    AUTO(free) char *shown = redact_url(server);
+    if (strpbrk(server, "?#@"))
+        return err_set(err, -EINVAL, "clusters[%zu].cluster.server: the URL of \"%s\" must have no login and no query",
+                       s->cluster_at, shown);
+    if (!*host || *host == '/' || *host == ':' || strpbrk(server, " \t\r\n"))
         return err_set(err, -EINVAL, "clusters[%zu].cluster.server: \"%s\" is not a URL such as https://HOST:6443",
                        s->cluster_at, server);
     size_t len = strlen(server);

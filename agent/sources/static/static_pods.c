@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "base/transient.h"
 #include "base/worker.h"
@@ -213,7 +214,7 @@ static bool has_to_go(const struct static_pods *s, const struct pod_view *existi
 static struct static_origin place_origin(const struct static_pods *s, const struct place *p)
 {
     return (struct static_origin){ .source = p == s->url ? "http" : "file",
-                                   .place = p->name,
+                                   .place = p == s->url ? s->opts.url : p->name,
                                    .node_name = s->opts.node_name };
 }
 
@@ -494,7 +495,7 @@ static const char url_unreadable[] = "cannot read pods from the URL, retrying";
 static void static_pods_on_http(struct http_call *call, const struct err *err)
 {
     struct static_pods *s = container_of(call, struct static_pods, call);
-    AUTO(free) char *status = xasprintf("%s: status %d", s->opts.url, http_call_status(call));
+    AUTO(free) char *status = xasprintf("%s: status %d", s->url->name, http_call_status(call));
     const struct buf *body = http_call_body(call);
 
     loop_timer_start(&s->http_timer, s->opts.http_check_ms);
@@ -552,8 +553,10 @@ struct static_pods *static_pods_new(struct loop *loop, const struct static_pods_
         files_read(&s->changes);
     }
     if (!s->url_ready) {
+        AUTO(free) char *name = redact_url(opts->url);
+
         s->pool = http_pool_new(loop, &http);
-        s->url = place_get(s, opts->url);
+        s->url = place_get(s, name);
         loop_timer_start(&s->http_timer, 0);
     }
     return s;

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "registry.h"
 #include "token.h"
@@ -124,8 +125,11 @@ static int login_try_credentials(struct endpoint *e, const char *challenges, str
 
     l->current = 0;
     l->generation++;
-    if (l->challenge.kind == CHALLENGE_BEARER && token_server_is_insecure(e, l->challenge.realm))
-        return err_wrap(err, "no credential is sent to the token server '%.200s' without TLS", l->challenge.realm);
+    if (l->challenge.kind == CHALLENGE_BEARER && token_server_is_insecure(e, l->challenge.realm)) {
+        AUTO(free) char *realm = redact_url(l->challenge.realm);
+
+        return err_wrap(err, "no credential is sent to the token server '%.200s' without TLS", realm);
+    }
     return err->code;
 }
 

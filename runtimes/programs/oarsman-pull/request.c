@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "digest.h"
 #include "status.h"
@@ -212,6 +213,7 @@ static void attempt_describe_status(const struct attempt *a, struct err *err)
     const struct response *response = a->response;
     const int status = response->status;
     AUTO(buf_done) struct buf via = BUF_TEXT;
+    AUTO(free) char *url = redact_url(response->url);
     char message[512];
 
     status_server_message(&response->body, message, sizeof(message));
@@ -225,8 +227,8 @@ static void attempt_describe_status(const struct attempt *a, struct err *err)
         (void)err_set(err, -EACCES, "pull access denied, repository does not exist or may require authorization%s%s%s",
                       separator, message, buf_str(&via));
     else
-        (void)err_set(err, status_error_code(status, -EPROTO), "unexpected status from GET request to %.*s: %d %s%s%s",
-                      url_public_length(response->url), response->url, status, status_text(status), separator, message);
+        (void)err_set(err, status_error_code(status, -EPROTO), "unexpected status from GET request to %s: %d %s%s%s",
+                      url, status, status_text(status), separator, message);
 }
 
 static enum step attempt_after_bad_status(struct attempt *a, struct err *err)
@@ -253,17 +255,16 @@ static enum step attempt_after_bad_status(struct attempt *a, struct err *err)
 
 static int attempt_follow_redirect(struct attempt *a, struct err *err)
 {
-    const char *from = a->response->url;
-    const int from_len = url_public_length(from);
+    AUTO(free) char *from = redact_url(a->response->url);
     AUTO(free) char *to = response_redirect_target(a->response);
 
     if (a->redirects == REDIRECTS_MAX)
-        return err_set(err, -ELOOP, "%.*s: stopped after %d redirects", from_len, from, REDIRECTS_MAX);
+        return err_set(err, -ELOOP, "%s: stopped after %d redirects", from, REDIRECTS_MAX);
     if (!to || (!url_is_https(to) && !url_is_http(to)))
-        return err_set(err, -EINVAL, "%.*s redirects to an invalid URL", from_len, from);
+        return err_set(err, -EINVAL, "%s redirects to an invalid URL", from);
     if (!url_path_digest(a->request->path) && url_is_http(to) && !url_is_http(from))
-        return err_set(err, -EINVAL, "%.*s redirects from HTTPS to plain HTTP, and no digest protects the response",
-                       from_len, from);
+        return err_set(err, -EINVAL, "%s redirects from HTTPS to plain HTTP, and no digest protects the response",
+                       from);
     a->count--; /* Redirects have their own limit. */
     return attempt_aim(a, to, err);
 }

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "image/ref.h"
 #include "registry.h"
@@ -61,7 +62,9 @@ static int token_choose_server(struct token_request *t, const char *url, struct 
     const bool has_scheme = url_is_https(url) || url_is_http(url);
 
     if (!has_scheme || str_empty(authority) || strchr(authority, '@')) {
-        (void)err_set(err, -EACCES, "failed to authorize: '%s' is not a valid URL for a token server", url);
+        AUTO(free) char *shown = redact_url(url);
+
+        (void)err_set(err, -EACCES, "failed to authorize: '%s' is not a valid URL for a token server", shown);
         return -EACCES;
     }
     t->server = host_endpoint_for(h, url, err);
@@ -210,9 +213,11 @@ static int token_read_response(const struct token_request *t, const struct respo
     char message[512];
 
     if (!response_is_success(response)) {
+        AUTO(free) char *realm = redact_url(t->challenge->realm);
+
         status_server_message(&response->body, message, sizeof(message));
         return err_set(err, status_error_code(response->status, -EACCES),
-                       "failed to authorize: unexpected status from token request to %s: %d%s%s", t->challenge->realm,
+                       "failed to authorize: unexpected status from token request to %s: %d%s%s", realm,
                        response->status, message[0] ? ": server message: " : "", message);
     }
 

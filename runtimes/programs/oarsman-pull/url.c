@@ -22,16 +22,15 @@ char *url_authority(const char *url)
     const char *scheme_end = strstr(url, "://");
     const char *host = scheme_end ? scheme_end + strlen("://") : url;
     const char *default_port = url_is_https(url) ? ":443" : ":80";
-    char *authority = xstrndup(host, strcspn(host, "/?#"));
+    const char *at = memrchr(host, '@', strcspn(host, "/?#"));
 
+    if (at)
+        host = at + 1;
+
+    char *authority = xstrndup(host, strcspn(host, "/?#"));
     if (str_has_suffix(authority, default_port))
         authority[strlen(authority) - strlen(default_port)] = '\0';
     return authority;
-}
-
-int url_public_length(const char *url)
-{
-    return (int)strcspn(url, "?");
 }
 
 void url_encode(struct buf *out, const char *text)

@@ -10,8 +10,6 @@ bool url_is_https(const char *url);
 bool url_is_http(const char *url); /* without TLS */
 /* Returns the host and the port, without a default port. The caller frees it. */
 char *url_authority(const char *url);
-/* Returns the length without the query. Messages leave that out, because it may carry a signature. */
-int url_public_length(const char *url);
 /* Appends the text in percent-encoding. */
 void url_encode(struct buf *out, const char *text);
 /* Returns the digest in "manifests/sha256:…" or "blobs/sha256:…", or NULL if the path names a tag. */
