@@ -65,10 +65,10 @@ static bool diagnose_pod(void *user, const char *socket, const struct k8s_pod *p
                  !str_eq(str_or(d->arguments->namespace_, "default"), pod->metadata.namespace)))
         return true;
     d->pods++;
-    if (check_pod(pod, &text) > 0) {
+    (void)check_pod(pod, &text);
+    put_wait(socket, pod->metadata.uid, &text); /* Without the API server, the status may be from before the boot. */
+    if (text.len)
         d->ill++;
-        put_wait(socket, pod->metadata.uid, &text);
-    }
     if (text.len)
         (void)printf("%s/%s\n%s\n", pod->metadata.namespace, pod->metadata.name, buf_str(&text));
     else if (name)

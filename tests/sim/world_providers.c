@@ -147,6 +147,12 @@ bool pod_volumes_are_unstaging(const struct pod_volumes *v)
     return false;
 }
 
+void pod_volumes_find_origins(const struct pod_volumes *v, const struct k8s_pod *pod, const struct fetched_set *claimed,
+                              struct volume_origin *origins)
+{
+    (void)v, (void)pod, (void)claimed, (void)origins;
+}
+
 int64_t pod_volumes_owning_ms(const struct pod_volumes *v, const char *uid)
 {
     (void)uid;

@@ -90,6 +90,11 @@ static const struct reason_info reasons[REASON_NR] = {
             "https://kubernetes.io/docs/tasks/configure-pod-container/security-context/"
             "#configure-volume-permission-and-ownership-change-policy-for-pods"),
     NORMAL(REASON_DEADLINE_EVENT, "DeadlineExceeded", "Pod was active on the node longer than the specified deadline"),
+    WARNING(REASON_CONFIRMATION_AWAITED, "WaitingForAPIServer",
+            "The pod may have been replaced on another node, and %s. It starts once the API server has confirmed "
+            "that it still exists. Restore the node's connection to the API server."),
+    NORMAL(REASON_CONFIRMED, "ConfirmedByAPIServer",
+           "The pod has waited for the API server, which has now confirmed that it was not replaced"),
 
     NORMAL(REASON_CONTAINER_CREATING, "ContainerCreating", ""),
     NORMAL(REASON_POD_INITIALIZING, "PodInitializing", ""),

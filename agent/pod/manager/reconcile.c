@@ -21,6 +21,7 @@
 #include "decide/update.h"
 #include "manager.h"
 #include "worker/boost.h"
+#include "worker/confirmation.h"
 #include "worker/events.h"
 #include "worker/network_policy.h"
 #include "worker/observe.h"
@@ -129,6 +130,7 @@ static void request_dependencies(struct pod_worker *w, struct pod_pass *pass)
     case STAGE_WAITING:
     case STAGE_ACTIVE:
         dependencies->refs = refs->ops->known(refs, w->object);
+        dependencies->awaits_confirmation = worker_awaits_confirmation(w, observed, pass->arena);
         worker_observe_pinning(w, observed, pass->arena);
         dependencies->awaits_network_policy = worker_awaits_network_policy(w, observed);
         dependencies->awaits_address = worker_awaits_address(w, observed, &pass->now);

@@ -26,6 +26,7 @@
 #include "base/subject.h"
 #include "csi/csi.h"
 #include "k8s/pod_index.h"
+#include "origins.h"
 #include "pod/settings.h"
 #include "step.h"
 
@@ -354,6 +355,12 @@ bool pod_volumes_need_drivers(const struct pod_volumes *v, const char *uid)
 bool pod_volumes_are_unstaging(const struct pod_volumes *v)
 {
     return v->csi && csi_is_unstaging(v->csi);
+}
+
+void pod_volumes_find_origins(const struct pod_volumes *v, const struct k8s_pod *pod, const struct fetched_set *claimed,
+                              struct volume_origin *origins)
+{
+    volume_origins_find(v->settings->root_dir, pod, claimed, origins);
 }
 
 const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, const char *volume, struct arena *arena)

@@ -169,6 +169,10 @@ static void plan_sandbox(struct planner *p)
 static void plan_active(struct planner *p)
 {
     p->sandbox = sandbox_usable(p->pod, p->observed);
+    if (p->observed->dependencies.awaits_confirmation) {
+        planner_wait(p, NULL, "the API server, to confirm that the pod has not been replaced on another node");
+        return;
+    }
     if (p->r->restarting_all) {
         plan_restart_all(p);
         return;

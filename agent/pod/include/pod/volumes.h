@@ -9,6 +9,7 @@
 
 struct arena;
 struct pod_volumes;
+struct volume_origin;
 struct volume_result;
 
 /* Gets the reason and the message of an event, before the prepare ends. user is that of done(). */
@@ -37,6 +38,9 @@ void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn do
 bool pod_volumes_need_drivers(const struct pod_volumes *v, const char *uid);
 /* Returns true if a CSI driver has yet to unstage a volume that no pod has any more. */
 bool pod_volumes_are_unstaging(const struct pod_volumes *v);
+/* Fills an element of origins for each of spec.volumes. They borrow from claimed, which has PersistentVolumes. */
+void pod_volumes_find_origins(const struct pod_volumes *v, const struct k8s_pod *pod, const struct fetched_set *claimed,
+                              struct volume_origin *origins);
 
 struct pod_volume_part { /* the source of one volume mount of one container */
     const char *volume;  /* the volume's path on the host */

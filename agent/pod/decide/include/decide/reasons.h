@@ -84,6 +84,8 @@ enum pod_reason {
     REASON_DEVICES_AWAITED, /* what for */
     REASON_CLAIMS_REMAIN,   /* why */
     REASON_DEADLINE_EVENT,
+    REASON_CONFIRMATION_AWAITED, /* why */
+    REASON_CONFIRMED,
     /* reasons of waiting containers */
     REASON_CONTAINER_CREATING,
     REASON_POD_INITIALIZING,

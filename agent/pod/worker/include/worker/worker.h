@@ -65,7 +65,7 @@ struct worker_qos_share { /* qos_cgroups.c: what the pod adds to the cgroup of i
 };
 
 struct worker_warnings { /* the hash of the last event of each subject; see worker_warning_is_new() */
-    uint64_t devices, network_policy, pinning, unknown_fields;
+    uint64_t confirmation, devices, network_policy, pinning, unknown_fields;
 };
 
 struct pod_worker {
