@@ -172,9 +172,18 @@ struct daemon_shutdown {
     struct inhibitor *inhibitor;        /* NULL if the pods have no grace period, and on a virtual node. */
     struct proc system_state;           /* Queries whether the machine is shutting down. */
     struct pods_shutdown_group *groups; /* The pods' grace periods, by priority. */
-    size_t groups_len;                  /* 0 if the pods keep running. */
+    size_t groups_len;                  /* 0 if the pods halt instead of ending. */
     int64_t pods_ended_ms;              /* When the last pod had ended. */
     struct loop_timer last_status;      /* Polls until the node's last status is stored. */
+};
+
+/* See halt.c. */
+struct daemon_halt {
+    size_t step;
+    int64_t step_end_boot_ms;
+    struct loop_timer poll;
+    struct proc sync;
+    bool is_flushing;
 };
 
 struct daemon {
@@ -182,6 +191,7 @@ struct daemon {
     struct loop *loop;
     struct daemon_memory memory;
     struct daemon_shutdown shutdown;
+    struct daemon_halt halt;
 
     struct daemon_machine machine;
     struct daemon_cluster cluster;
@@ -330,3 +340,9 @@ void daemon_check_leaks(void);
 /* SIGTERM and SIGINT stop the loop. If the machine shuts down and pods have a grace period, they end first. It also
  * takes the inhibitor lock. */
 int daemon_handle_stop_signals(struct daemon *d, struct err *err);
+
+/* ---- halt.c ---- */
+
+/* Stops all containers for a shutdown of the machine, and then the loop. */
+void daemon_halt(struct daemon *d);
+int64_t daemon_halt_seconds(void); /* the longest time that this takes */

@@ -2,10 +2,11 @@
 /*
  * shutdown.c - handles SIGTERM and SIGINT, and implements graceful node shutdown.
  *
- * Pods keep running after the agent exits, unless the machine is shutting down and a shutdown grace period is set.
- * The agent learns of a shutdown in one of three ways:
+ * Pods keep running after the agent exits, unless the machine is shutting down. With a shutdown grace period they then
+ * end, and without one they halt until the boot (halt.c). The agent learns of a shutdown in one of three ways:
  *
- * - logind announces it, and waits for the inhibitor lock. The agent stays, because the shutdown may be cancelled.
+ * - With a grace period, logind announces it, and waits for the inhibitor lock. The agent stays, because the shutdown
+ *   may be cancelled.
  * - SIGTERM arrives without that. systemd sends the same signal for an upgrade, so the agent queries the system state.
  * - The pods of a virtual node end with its container, so there the signal always starts a shutdown.
  */
@@ -74,8 +75,8 @@ static void on_pods_shut_down(void *user)
 /* Without this, systemd kills the agent after the unit's TimeoutStopSec. It never shortens that time. */
 static void extend_stop_timeout(const struct daemon *d)
 {
-    const int64_t seconds = config_shutdown_seconds(d->config) + STOP_MARGIN_S;
-    AUTO(free) char *state = xasprintf("EXTEND_TIMEOUT_USEC=%lld000000", (long long)seconds);
+    const int64_t seconds = d->shutdown.groups_len ? config_shutdown_seconds(d->config) : daemon_halt_seconds();
+    AUTO(free) char *state = xasprintf("EXTEND_TIMEOUT_USEC=%lld000000", (long long)seconds + STOP_MARGIN_S);
     struct err err = ERR_INIT;
 
     if (service_manager_notify(state, &err) < 0)
@@ -142,10 +143,16 @@ static void on_system_state(struct proc *p, const struct proc_exit *exit)
         return;
     }
     if (!str_has_prefix(buf_str(&p->out), "stopping") && !str_has_prefix(buf_str(&p->out), "shutdown")) {
+        log_info(mod, "the machine is not shutting down; pods keep running", "node=%s", d->machine.facts.name);
         daemon_end(d);
         return;
     }
-    begin_shutdown(d);
+    if (d->shutdown.groups_len) {
+        begin_shutdown(d);
+        return;
+    }
+    extend_stop_timeout(d);
+    daemon_halt(d);
 }
 
 static void daemon_terminate(struct daemon *d)
@@ -161,7 +168,7 @@ static void daemon_terminate(struct daemon *d)
         return;
     d->shutdown.must_exit = true;
     proc_init(&d->shutdown.system_state, d->loop, argv[0], on_system_state);
-    if (!d->shutdown.groups_len || d->shutdown.stage == SHUTDOWN_DRAINED)
+    if (d->shutdown.stage == SHUTDOWN_DRAINED)
         daemon_end(d);
     else if (d->shutdown.stage == SHUTDOWN_DRAINING) /* logind has stopped waiting. */
         extend_stop_timeout(d);
@@ -175,7 +182,7 @@ static void daemon_on_terminate(struct loop_signal *s, int signum)
 {
     struct daemon *d = signum == SIGTERM ? container_of(s, struct daemon, shutdown.sigterm)
                                          : container_of(s, struct daemon, shutdown.sigint);
-    log_info(mod, d->config->virtual_node ? "stopping" : "stopping; pods keep running", "signal=%d", signum);
+    log_info(mod, "stopping", "signal=%d", signum);
     daemon_terminate(d);
 }
 

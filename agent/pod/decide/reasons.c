@@ -130,6 +130,7 @@ static const struct reason_info reasons[REASON_NR] = {
     NORMAL(REASON_POD_COMPLETED, "PodCompleted", ""),
     NORMAL(REASON_POD_FAILED, "PodFailed", ""),
     NORMAL(REASON_GATES_NOT_READY, "ReadinessGatesNotReady", "%s"),
+    NORMAL(REASON_HALTING, "NodeShutdown", "the node is shutting down"),
     NORMAL(REASON_RESTART_ALL_STARTED, "RestartAllContainersStarted", "container exited with restart policy rule"),
     NORMAL(REASON_INFEASIBLE, "Infeasible", "Node didn't have enough capacity: %s, requested: %lld, capacity: %lld"),
     NORMAL(REASON_RESIZE_DEFERRED, "Deferred", "%s"),

@@ -59,7 +59,7 @@ static bool pod_has_ended(const struct pod_worker *w, const struct pod_observed 
 {
     const enum pod_act sandbox_action = w->record->live.in_flight[LANE_SANDBOX];
 
-    if (stage <= STAGE_STOPPING)
+    if (stage <= STAGE_HALTED)
         return false;
     if (sandbox_action == ACT_SANDBOX_CREATE || sandbox_action == ACT_SANDBOX_STOP)
         return false;

@@ -11,6 +11,7 @@
 #include "base/str.h"
 #include "decide/plan.h"
 #include "decide/status.h"
+#include "decide/storage.h"
 
 /* ---- Containers ---- */
 
@@ -151,6 +152,29 @@ static const struct observed_devices *observe_devices(const struct pod_worker *w
     return observed;
 }
 
+/* Storage systems give their own pods the highest priority that a user can define. */
+enum halt_group worker_halt_group(const struct pod_worker *w)
+{
+    enum { HIGHEST_USER_PRIORITY = 1000000000 };
+    const struct k8s_pod *pod = worker_pod(w);
+
+    if (!pod)
+        return HALT_WORKLOADS;
+    if (pod_is_static(pod) || pod->spec.priority.value >= HIGHEST_USER_PRIORITY)
+        return HALT_INFRASTRUCTURE;
+    return pod_may_be_driver(pod, w->pods->settings->root_dir) ? HALT_INFRASTRUCTURE : HALT_WORKLOADS;
+}
+
+static void observe_halt(const struct pod_worker *w, struct pod_observed *observed)
+{
+    if (!w->pods->halt.has_withdrawn)
+        return;
+    const enum halt_group group = worker_halt_group(w);
+
+    observed->halt_boot_ns = w->pods->halt.deadline_boot_ns[group];
+    observed->is_withdrawn = group == HALT_WORKLOADS || observed->halt_boot_ns;
+}
+
 struct pod_observed worker_observe(struct pod_worker *w, struct arena *arena)
 {
     const struct pods *p = w->pods;
@@ -167,6 +191,7 @@ struct pod_observed worker_observe(struct pod_worker *w, struct arena *arena)
     const bool containers_known = observe_containers(w, &observed, arena);
     const bool sandboxes_known = observe_sandboxes(w, &observed, arena);
 
+    observe_halt(w, &observed);
     observed.listed = containers_known && sandboxes_known && !health.lists_are_stale &&
                       !pod_waits_for_source(worker_pod(w), &observed, loop_timer_running(&p->first_list));
     return observed;

@@ -73,7 +73,7 @@ bool worker_awaits_turn_to_stop(struct pod_worker *w, const struct pod_observed 
 
     if (w->pods->on_memory_check) /* The agent may have restarted during a drain. */
         sleep_update_request(w, observed);
-    if (!w->sleep || r->stop == STOP_NONE)
+    if (!w->sleep || (r->stop == STOP_NONE && !observed->halt_boot_ns))
         return false;
     struct worker_turn *turn = &w->sleep->turn;
 
@@ -86,7 +86,10 @@ bool worker_awaits_turn_to_stop(struct pod_worker *w, const struct pod_observed 
     }
     if (turn->state != TURN_AWAITED)
         return false;
-    turn->rank_boot_ns = budget_stop_deadline_boot_ns(r->live.ending_boot_ns, r->stop_grace_ms);
+    int64_t grace_ms = r->stop == STOP_NONE ? spec_grace_ms(worker_pod(w)) : r->stop_grace_ms;
+    if (observed->halt_boot_ns)
+        grace_ms = MIN(grace_ms, (observed->halt_boot_ns - r->live.ending_boot_ns) / NS_PER_MS);
+    turn->rank_boot_ns = budget_stop_deadline_boot_ns(r->live.ending_boot_ns, grace_ms);
     const bool is_exempt = turn->bytes == 0 || str_eq(r->verdict_reason, reason_name(REASON_EVICTED));
     if (is_exempt || !w->pods->on_memory_check || now->boot_ns >= turn->rank_boot_ns)
         worker_grant_turn(w, now->boot_ns);

@@ -4,6 +4,7 @@
  *
  *   ACTIVE      the containers (containers.c, prefetch.c), their volumes (volumes.c), a resize and the sandbox
  *   STOPPING    the stop of the main containers together, and then of the sidecars in reverse order (stop.c)
+ *   HALTED      the stop of the sandbox, at a shutdown of the machine (halt.c)
  *   CLEANING    the removal of the containers, the volumes, the sandbox and the pod's directory (cleanup.c)
  *   REPORTING   the deletion of the Pod object, once its final status has been delivered
  *   OVER        the removal of the record
@@ -24,7 +25,7 @@ const char *stage_name(enum pod_stage stage)
     static const char *const names[STAGE_NR] = {
         [STAGE_UNKNOWN] = "unknown",   [STAGE_WAITING] = "waiting",   [STAGE_ACTIVE] = "active",
         [STAGE_STOPPING] = "stopping", [STAGE_CLEANING] = "cleaning", [STAGE_REPORTING] = "reporting",
-        [STAGE_OVER] = "over",         [STAGE_FINISHED] = "finished",
+        [STAGE_OVER] = "over",         [STAGE_FINISHED] = "finished", [STAGE_HALTED] = "halted",
     };
     return names[stage];
 }
@@ -62,6 +63,8 @@ enum pod_stage pod_stage(const struct k8s_pod *pod, const struct pod_record *r, 
         return stage_of_ending_pod(pod, r, observed);
     if (r->verdict == VERDICT_NONE)
         return STAGE_UNKNOWN;
+    if (observed->halt_boot_ns)
+        return pod_is_alive(r, observed) ? STAGE_STOPPING : STAGE_HALTED;
     return r->live.unsupported ? STAGE_WAITING : STAGE_ACTIVE;
 }
 
@@ -242,7 +245,11 @@ void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struc
             planner_wait(&p, NULL, "free memory on the node, to wake up and terminate");
         else
             plan_stopping(&p);
+        plan_halt_deadline(&p);
         plan_contents(&p);
+        break;
+    case STAGE_HALTED:
+        plan_remove_sandboxes(&p, NULL);
         break;
     case STAGE_CLEANING:
         plan_cleaning(&p);

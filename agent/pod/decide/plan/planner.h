@@ -70,6 +70,11 @@ void plan_remove_sandboxes(struct planner *p, const struct observed_sandbox *kee
 void plan_cleaning(struct planner *p);
 void plan_reporting(struct planner *p);
 
+/* ---- halt.c ---- */
+
+/* Ends the hooks and the grace periods of a stopping pod when a shutdown of the machine has no more time for them. */
+void plan_halt_deadline(struct planner *p);
+
 /* ---- stop.c ---- */
 
 /* Sets last_running. */

@@ -62,6 +62,8 @@ enum run_stop run_stop_cause(const struct k8s_pod *pod, const struct pod_record 
         return RUN_STOP_RESIZE;
     if (container_failed_probe(rec) != PROBE_KIND_NR)
         return RUN_STOP_PROBE;
+    if (observed->halt_boot_ns)
+        return RUN_STOP_SANDBOX;
     if (rec->current->unsupervised)
         return RUN_STOP_UNSUPERVISED;
     return sandbox && str_eq(sandbox->id, rec->current->sandbox_id) ? RUN_STOP_NONE : RUN_STOP_SANDBOX;

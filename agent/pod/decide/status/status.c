@@ -291,6 +291,8 @@ static struct verdict_of_condition conditions_ready(const struct conditions_in *
     struct verdict_of_condition containers = containers_ready(in);
     if (!containers.ok)
         return containers;
+    if (in->observed->is_withdrawn)
+        return no(REASON_HALTING, NULL);
     if (has_lost_borrowed_address(in))
         return no(REASON_SANDBOX_NOT_READY, NULL);
     return readiness_gates(in);

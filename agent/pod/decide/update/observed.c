@@ -202,7 +202,7 @@ static void complete_container_records(struct pod_record *r, const struct k8s_po
         complete_container_record(r, pod, &r->containers[i], is_listed[i], observed, now);
 }
 
-static void update_boot_times(struct pod_record *r, const struct now *now)
+static void update_boot_times(struct pod_record *r, const struct pod_observed *observed, const struct now *now)
 {
     for (size_t i = 0; i < r->containers_len; i++) {
         struct container_record *c = &r->containers[i];
@@ -210,7 +210,7 @@ static void update_boot_times(struct pod_record *r, const struct now *now)
         moment_set(&c->live.ended, c->current->finished_wall_ns, now);
         moment_set(&c->live.previous_ended, c->previous->finished_wall_ns, now);
         moment_set(&c->live.backoff, c->backoff_wall_ns, now);
-        if (c->live.backoff.boot_ns < 0) /* A reboot resets the back-off, as on a kubelet. */
+        if (c->live.backoff.boot_ns < 0 || observed->halt_boot_ns) /* A reboot resets the back-off, as on a kubelet. */
             c->backoff_ms = 0;
     }
 }
@@ -303,7 +303,8 @@ static void detect_pod_failure(struct pod_record *r, const struct k8s_pod *pod, 
         pod_events_add(events, NULL, NULL, REASON_DEADLINE_EVENT);
         return;
     }
-    if (r->had_sandbox && !sandbox_usable(pod, observed) && pod_ends_with_sandbox(r, pod))
+    const bool loses_sandbox = observed->halt_boot_ns || !sandbox_usable(pod, observed);
+    if (r->had_sandbox && loses_sandbox && pod_ends_with_sandbox(r, pod))
         record_stop(r, STOP_SANDBOX_LOST, spec_grace_ms(pod), now);
 }
 
@@ -315,7 +316,7 @@ static void record_run_stops(struct pod_record *r, const struct k8s_pod *pod, co
         return;
     const bool ends = pod_ends(pod, r);
 
-    if (!ends)
+    if (!ends && !observed->halt_boot_ns)
         r->live.ending_boot_ns = 0;
     else if (!r->live.ending_boot_ns)
         r->live.ending_boot_ns = now->boot_ns;
@@ -436,14 +437,14 @@ void record_observed_state(struct pod_record *r, const struct k8s_pod *pod, cons
     if (pod)
         merge_pod_object(r, pod, now);
     if (!observed->listed) {
-        update_boot_times(r, now);
+        update_boot_times(r, observed, now);
         detect_deletion(r, pod, observed, now);
         return;
     }
     for (size_t i = observed->containers_len; i-- > 0;) /* oldest first */
         merge_observed_run(r, pod, observed->containers[i]);
     complete_container_records(r, pod, observed, now);
-    update_boot_times(r, now);
+    update_boot_times(r, observed, now);
     oom_add_events(r, now, events);
     merge_sandboxes(r, pod, observed);
     detect_pod_failure(r, pod, observed, now, events);

@@ -62,6 +62,8 @@ struct pod_observed {
     /* The node */
     bool network_ready;
     const char *network_message;
+    bool is_withdrawn;    /* The machine shuts down, so the pod is not Ready. */
+    int64_t halt_boot_ns; /* Its containers must stop for that by this time (plan/halt.c); 0 before its turn. */
 
     struct pod_dependencies dependencies;
 };

@@ -16,6 +16,7 @@ enum pod_stage {
     STAGE_WAITING,   /* it asks for something that is not supported: says so and waits */
     STAGE_ACTIVE,    /* containers are to be started, restarted, kept */
     STAGE_STOPPING,  /* containers still run that must not */
+    STAGE_HALTED,    /* nothing runs because the machine shuts down, but the pod returns after the boot */
     STAGE_CLEANING,  /* nothing runs, nothing will: sandbox, volumes, containers go */
     STAGE_REPORTING, /* all is gone; the end is reported and the object deleted */
     STAGE_OVER,      /* the object is gone as well: the record goes */

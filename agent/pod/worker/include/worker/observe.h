@@ -30,3 +30,5 @@ void worker_exits_done(struct pod_worker *w);
 const char *worker_handler(const struct pod_worker *w, struct arena *arena);
 /* Sets w->backend and returns its health. lists_are_stale is set only if the backend may have a part of the pod. */
 struct rt_health worker_update_backend(struct pod_worker *w, struct arena *arena);
+/* Returns in which turn the pod stops if the machine shuts down; see pods_halt(). */
+enum halt_group worker_halt_group(const struct pod_worker *w);

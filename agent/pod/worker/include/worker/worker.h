@@ -147,6 +147,11 @@ struct pods_shutdown { /* manager/shutdown.c */
     void *user;
 };
 
+struct pods_halt { /* manager/halt.c */
+    bool has_withdrawn;
+    int64_t deadline_boot_ns[HALT_GROUP_NR]; /* 0 before the group's turn */
+};
+
 struct pods {
     const struct pod_settings *settings;
     const struct pod_providers *providers;
@@ -172,6 +177,7 @@ struct pods {
     int64_t log_check_boot_ns; /* of the last check; 0: never */
     size_t log_removals;       /* those of manager/reclaim.c that are in flight */
     struct pods_shutdown shutdown;
+    struct pods_halt halt;
     struct pods_qos_cgroups qos_cgroups;
     struct pods_starts starts;
     /* These callbacks may be NULL. */
