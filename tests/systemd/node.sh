@@ -98,6 +98,20 @@ print_fstab() {
 	done
 }
 
+# A unit loads them, so that they return after a reboot.
+load_modules() {
+	(enter sh -c 'cat >/etc/systemd/system/modules.service && systemctl enable --quiet --now modules') <<-END
+		[Unit]
+		Before=oarsman.service
+		[Service]
+		Type=oneshot
+		ExecStart=mount --mkdir --bind $(dirname "$("$kernel_tool")")/modules /lib/modules
+		ExecStart=busybox modprobe -a overlay bridge veth
+		[Install]
+		WantedBy=multi-user.target
+	END
+}
+
 hold_mounts() {
 	local output
 	[[ -z ${NODE_DISK-}${NODE_NETNS-} ]] || die "NODE_DISK and NODE_NETNS do not work with NODE_MACHINE"
@@ -105,8 +119,7 @@ hold_mounts() {
 	boot_machine
 	output=$(print_fstab | connect "{ cat >/etc/fstab && mkdir -p ${disk_folders[*]/#//srv/} && mount -a && echo done; } 2>&1")
 	[[ $output == *done ]] || die "cannot mount the shared directories: $output"
-	[[ ${NODE_KERNEL-} != packaged ]] ||
-		on_machine sh -c "mount --mkdir --bind $(dirname "$("$kernel_tool")")/modules /lib/modules && busybox modprobe -a overlay bridge veth"
+	[[ ${NODE_KERNEL-} != packaged ]] || load_modules
 }
 
 # ---------------------------------------------------------------- services
