@@ -55,6 +55,7 @@ def nft_rules(node):
     """Yields the rules and set elements in the tables of the node's bridge, Services and NetworkPolicies."""
     for table in re.split(r"^(?=table )", run("nft", "--stateless", "list", "ruleset"), flags=re.MULTILINE):
         if match := re.match(rf"table (\w+ {node.bridge}(-\S+)?) ", table):
+            table = re.sub(r"set gone6? \{.*?\n\t\}", "", table, flags=re.DOTALL)  # Its elements expire.
             items = re.split(r"[\n,{}]", table)
             yield from (f"{match[1]}: {item.strip()}" for item in items if item.strip())
 

@@ -7,7 +7,7 @@ oarsman_component(rt_network
   SOURCES network.c
           bridge/allocator.c bridge/bridge.c bridge/elements.c bridge/firewall.c bridge/flows.c
           bridge/forward_rules.c bridge/host.c bridge/lookup.c bridge/monitor.c
-          bridge/link.c bridge/masquerade.c bridge/mtu.c bridge/pod.c bridge/range.c bridge/rules.c bridge/settings.c bridge/unlink.c
+          bridge/link.c bridge/masquerade.c bridge/mtu.c bridge/pod.c bridge/range.c bridge/refusal.c bridge/rules.c bridge/settings.c bridge/unlink.c
           cni/cni.c cni/collect.c cni/format.c cni/host.c cni/host_local.c cni/netns.c cni/records.c cni/release.c
           cni/status.c cni/watch.c
           kernel/conntrack.c kernel/links.c kernel/netlink.c kernel/netlink_route.c kernel/netlink_route_monitor.c kernel/nfnetlink.c

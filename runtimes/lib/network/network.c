@@ -257,7 +257,7 @@ void rt_network_forget(struct rt_network *n, const char *sandbox_id)
     const struct network_record *r = network_record_get(&n->records, sandbox_id);
     const bool is_stray = r && n->bridge.has_range && bridge_is_stray(n, r);
     AUTO(free) char *placeholder = r ? xstrdup(r->placeholder) : NULL;
-    bridge_mark_addresses(n, r, false);
+    bridge_release_addresses(n, r);
     (void)map_remove(&n->leaving, sandbox_id);
     network_record_drop(&n->records, sandbox_id);
     if (placeholder && n->mode == &network_placeholders)

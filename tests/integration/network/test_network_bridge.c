@@ -54,7 +54,7 @@ static void assert_clean(void)
 {
     assert_int_equal(count("ip -o link show type veth | grep -c oar"), 0);
     assert_int_equal(count("ls " NODE_RUN_DIR "/attachments | wc -l"), 0);
-    assert_int_equal(count("nft list ruleset inet | grep -c elements"), 0);
+    assert_int_equal(count("nft list ruleset inet | grep -v expires | grep -c elements"), 0);
 }
 
 static void teardown(void)

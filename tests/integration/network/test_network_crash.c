@@ -96,8 +96,8 @@ static void assert_clean(void)
 {
     assert_empty("links", "ip -o link show type veth");
     assert_empty("records", "ls -A " NODE_RUN_DIR "/attachments | grep -v '^\\.'");
-    assert_empty("host ports", "nft list ruleset inet | grep elements");
-    assert_empty("IPv6 sources", "nft list ruleset bridge | grep fd00");
+    assert_empty("host ports", "nft list ruleset inet | grep -v expires | grep elements");
+    assert_empty("IPv6 sources", "nft list ruleset bridge | grep -v expires | grep fd00");
     assert_empty("plugins' state", "ls -A /tmp/state");
     assert_empty("named namespaces", "[ ! -d /tmp/named ] || ls -A /tmp/named");
 }

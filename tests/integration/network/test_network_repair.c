@@ -150,6 +150,7 @@ static void attach(const char *name, uint16_t host_port)
 /* Writes the rule set without what depends on history: the order, and the chains of Services that may stay unused. */
 #define LIST_RULES                                                                                  \
     "nft -s list ruleset | sed -E '/chain (one_of|policy)_/,/}/d; /map .*_endpoints/,/typeof/d' | " \
+    "sed -E '/set gone/,/^\\t}/d' | "                                                               \
     "sed -E 's/elements = //; s/[,{}]/\\n/g' | sed -E 's/^\\s+|\\s+$//g' | grep . | LC_ALL=C sort"
 
 static void wait_for_rules(const char *after)

@@ -121,6 +121,8 @@ def nft_rules() -> Iterator[str]:
     """Yields each line of the rule set behind the table and the chain that contain it."""
     blocks = []
     for line in run("nft", "list", "ruleset").splitlines():
+        if " expires " in line:  # the addresses of pods that are gone, which the kernel removes by itself
+            continue
         line = re.sub(r"counter packets \d+ bytes \d+", "counter", line.strip())
         if line.endswith("{"):
             blocks.append(line)

@@ -41,11 +41,42 @@ void bridge_allocator_done(struct bridge_allocator *a)
     map_done(&a->used);
     map_done(&a->reserved);
     map_destroy(&a->reservations, free);
+    map_destroy(&a->released, free);
 }
 
 void bridge_allocator_mark(struct bridge_allocator *a, const struct bridge_addresses *addresses, bool used)
 {
     address_set_change(&a->used, addresses, used);
+}
+
+void bridge_allocator_release(struct bridge_allocator *a, const struct bridge_addresses *addresses, int64_t now_ms)
+{
+    for (int f = 0; f < BRIDGE_FAMILIES; f++) {
+        if (!addresses->of[f].len)
+            continue;
+        int64_t *released_ms = NEW(int64_t);
+
+        *released_ms = now_ms;
+        free(map_put(&a->released, IP_ADDRESS_TEXT(&addresses->of[f]), released_ms));
+    }
+}
+
+void bridge_allocator_expire(struct bridge_allocator *a, int64_t now_ms)
+{
+    const int64_t *released_ms;
+    const char *text;
+
+    map_each_entry(text, released_ms, &a->released)
+        if (now_ms - *released_ms > (int64_t)BRIDGE_RELEASE_S * 1000)
+            free(map_remove(&a->released, text));
+}
+
+bool bridge_allocator_is_released(const struct bridge_allocator *a, const struct bridge_addresses *addresses)
+{
+    for (int f = 0; f < BRIDGE_FAMILIES; f++)
+        if (address_set_has(&a->released, &addresses->of[f]))
+            return true;
+    return false;
 }
 
 static bool address_is_unclaimed(const struct bridge_allocator *a, const struct ip_address *address)
@@ -73,23 +104,34 @@ void bridge_allocator_unreserve(struct bridge_allocator *a, const char *pod_uid)
         address_set_change(&a->reserved, addresses, false);
 }
 
-/* Returns the first unclaimed address from offset on, or else a reserved one, or else none. */
+/* Returns the first free address from offset on, or else the one that was released first, or else a reserved one, or
+ * else none. */
 static struct ip_address find_unused_address(const struct bridge_allocator *a, const struct bridge_range *range,
                                              uint32_t offset)
 {
     const uint32_t last = bridge_range_last_offset(range);
     struct ip_address reserved = { .len = 0 };
+    struct ip_address oldest = { .len = 0 };
+    int64_t oldest_ms = INT64_MAX;
 
     for (uint32_t i = BRIDGE_FIRST_POD_OFFSET; i <= last; i++, offset++) {
         if (offset < BRIDGE_FIRST_POD_OFFSET || offset > last)
             offset = BRIDGE_FIRST_POD_OFFSET;
         const struct ip_address address = bridge_range_address(range, offset);
-        if (address_is_unclaimed(a, &address))
+        if (!address_is_unclaimed(a, &address)) {
+            if (!reserved.len && !address_set_has(&a->used, &address))
+                reserved = address;
+            continue;
+        }
+        const int64_t *released_ms = map_get(&a->released, IP_ADDRESS_TEXT(&address));
+        if (!released_ms)
             return address;
-        if (!reserved.len && !address_set_has(&a->used, &address))
-            reserved = address;
+        if (*released_ms < oldest_ms) {
+            oldest = address;
+            oldest_ms = *released_ms;
+        }
     }
-    return reserved;
+    return oldest.len ? oldest : reserved;
 }
 
 /* After a reboot or a change of the range, the round continues after the highest claimed address. */

@@ -75,6 +75,15 @@ void bridge_mark_addresses(struct rt_network *n, const struct network_record *r,
     bridge_allocator_mark(&n->bridge.allocator, &pod.addresses, used);
 }
 
+void bridge_release_addresses(struct rt_network *n, const struct network_record *r)
+{
+    bridge_mark_addresses(n, r, false);
+    if (!r || !r->attached || !str_eq(r->mode, network_bridge.name))
+        return;
+    const struct bridge_pod pod = bridge_pod_of(r);
+    bridge_allocator_release(&n->bridge.allocator, &pod.addresses, clock_boot_ms());
+}
+
 void rt_network_reserve(struct rt_network *n, const char *pod_uid, struct rt_strings addresses)
 {
     const struct bridge_addresses parsed = bridge_addresses_parse(addresses.items, addresses.len);
@@ -118,6 +127,7 @@ static int bridge_plan(struct rt_network *n, struct network_record *want, struct
     struct bridge_addresses addresses = { 0 };
     if (!n->bridge.has_range)
         return err_set(err, -EAGAIN, "%s", bridge_health(n).message);
+    bridge_allocator_expire(&n->bridge.allocator, clock_boot_ms());
     int r = bridge_nft_check(n, want, err);
     if (r == 0)
         r = bridge_allocator_choose(&n->bridge.allocator, &n->bridge.ranges, want->uid, &addresses, err);

@@ -7,6 +7,7 @@
 /* ---- bridge.c ---- */
 /* Marks the addresses of a record as used or free. r may be NULL, or of another mode. */
 void bridge_mark_addresses(struct rt_network *n, const struct network_record *r, bool used);
+void bridge_release_addresses(struct rt_network *n, const struct network_record *r); /* Its pod is gone. */
 bool bridge_is_stray(const struct rt_network *n,
                      const struct network_record *r); /* It has an address of an earlier range. */
 bool bridge_has_strays(const struct rt_network *n);

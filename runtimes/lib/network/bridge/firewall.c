@@ -23,6 +23,7 @@
 #include "base/subject.h"
 #include "bridge/bridge.h"
 #include "bridge/elements.h"
+#include "bridge/refusal.h"
 #include "bridge/rules.h"
 #include "kernel/conntrack.h"
 
@@ -264,12 +265,22 @@ void bridge_nft_peers(struct net_op *op, net_step_fn then)
     free(previous.items);
 }
 
+static enum refusal_change refusal_change_for(const struct rt_network *n, const struct bridge_pod *pod, bool is_added)
+{
+    if (!is_added)
+        return pod->record->attached ? REFUSAL_BEGIN : REFUSAL_UNCHANGED;
+    return bridge_allocator_is_released(&n->bridge.allocator, &pod->addresses) ? REFUSAL_END : REFUSAL_UNCHANGED;
+}
+
 static void bridge_nft_elements(struct net_op *op, bool add, net_step_fn then)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
     const struct bridge_pod pod = bridge_pod_of(network_record_get(&op->n->records, op->sandbox_id));
     const struct bridge_rules t = bridge_rules_of(op->n);
+    const enum refusal_change refusal = refusal_change_for(op->n, &pod, add);
     bridge_rules_pod(&t, &pod, add, &text);
+    const bool has_sources = text.len > 0;
+    bridge_refusal_format(&t, &pod.addresses, refusal, &text);
     if (text.len == 0 && !op->n->bridge.nft_coming) {
         then(op, NULL);
         return;
@@ -279,9 +290,11 @@ static void bridge_nft_elements(struct net_op *op, bool add, net_step_fn then)
         bridge_nft_submit(op, &text, then);
         return;
     }
-    struct nft_transaction sources = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, t.table);
-    bridge_elements_sources(&pod, add, &sources);
-    commit_elements(op, sources, then);
+    struct nft_transaction elements = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, t.table);
+    if (has_sources)
+        bridge_elements_sources(&pod, add, &elements);
+    bridge_refusal_elements(&t, &pod.addresses, refusal, &elements);
+    commit_elements(op, elements, then);
 }
 
 void bridge_nft_map(struct net_op *op, net_step_fn then)

@@ -20,6 +20,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "bridge/refusal.h"
 #include "services/rules.h"
 
 enum { HOST_PORT_MARK = 0x2000 };
@@ -303,6 +304,7 @@ void bridge_rules_replace(const struct bridge_rules *t, struct buf *ret)
         put_guest_rules(t, ret);
     if (!t->trusting)
         put_owners(t, has_ipv6, ret);
+    bridge_refusal_rules(t, ret);
     bridge_rules_peers(t, ret);
     for (size_t i = 0; i < t->pods_len; i++)
         bridge_rules_pod(t, &t->pods[i], true, ret);

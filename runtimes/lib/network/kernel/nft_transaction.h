@@ -32,7 +32,7 @@ struct nft_set_element {
 enum nft_object_kind { NFT_KIND_SET, NFT_KIND_CHAIN };
 
 struct nft_transaction {
-    uint8_t family;    /* an NFPROTO_ constant */
+    uint8_t family;    /* an NFPROTO_ constant, for the changes that are added next */
     const char *table; /* borrowed */
     size_t len;        /* the number of changes */
     struct buf messages;

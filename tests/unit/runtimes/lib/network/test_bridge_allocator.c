@@ -41,6 +41,30 @@ static void assert_gets(const char *uid, const char *expected)
     bridge_allocator_mark(&allocator, &a, true);
 }
 
+static void release(const char *address, int64_t now_ms)
+{
+    bridge_allocator_mark(&allocator, addresses(address), false);
+    bridge_allocator_release(&allocator, addresses(address), now_ms);
+}
+
+FACT(a_released_address_is_assigned_last)
+{
+    assert_gets(NULL, "10.0.0.2");
+    assert_gets(NULL, "10.0.0.3");
+    assert_gets(NULL, "10.0.0.4");
+    assert_gets(NULL, "10.0.0.5");
+    assert_gets(NULL, "10.0.0.6");
+    release("10.0.0.4", 0);
+    release("10.0.0.3", 50000);
+    release("10.0.0.2", 60000);
+    bridge_allocator_expire(&allocator, 61000);
+    assert_false(bridge_allocator_is_released(&allocator, addresses("10.0.0.4")));
+    assert_gets(NULL, "10.0.0.4");
+    assert_gets(NULL, "10.0.0.3");
+    assert_true(bridge_allocator_is_released(&allocator, addresses("10.0.0.3")));
+    assert_gets(NULL, "10.0.0.2");
+}
+
 FACT(ranges_are_parsed_strictly)
 {
     static const char *const invalid[] = { "10.85.0.1/16",
