@@ -24,6 +24,7 @@
 #include "network/network.h"
 #include "node/node.h"
 #include "pki/pki.h"
+#include "pod/traffic.h"
 #include "pods_api/pods_api.h"
 #include "proxy/proxy.h"
 #include "refs/accounts.h"
@@ -89,6 +90,7 @@ struct daemon_cluster {
 struct daemon_pod {
     struct cluster_api *cluster_api; /* Sends the pods' statuses, events and deletions to the API server. */
     struct runner *runner;           /* The pod manager with its providers and settings, and eviction. */
+    struct pod_services services;    /* Shows the pods whether Services lead to them. */
     struct leftovers *leftovers;     /* Removes what the pods of an earlier boot have left on disk. */
 };
 

@@ -6,6 +6,7 @@
 #include "leftovers/leftovers.h"
 #include "pinning/pinning.h"
 #include "policy/policy.h"
+#include "proxy/proxy.h"
 
 static const char mod[] = "agent";
 
@@ -31,6 +32,24 @@ void daemon_open_pod_reporting(struct daemon *d)
     d->pod.cluster_api = cluster_api_new(d->cluster.client, d->cluster.events, on_status_reported, d);
 }
 
+static bool services_select_pod(struct pod_services *services, const struct k8s_pod *pod)
+{
+    const struct daemon *d = container_of(services, struct daemon, pod.services);
+
+    return refs_api_service_may_select(d->sources.refs, pod);
+}
+
+static enum service_rules services_rules_for(struct pod_services *services, const char *namespace_, const char *address)
+{
+    const struct daemon *d = container_of(services, struct daemon, pod.services);
+
+    if (!d->network.proxy)
+        return SERVICE_RULES_UNKNOWN;
+    if (proxy_may_forward_to(d->network.proxy, namespace_, address))
+        return SERVICE_RULES_HAVE_POD;
+    return SERVICE_RULES_LACK_POD;
+}
+
 int daemon_open_pods(struct daemon *d, struct err *err)
 {
     AUTO(free) char *records = instance_records_dir(d->config);
@@ -46,6 +65,7 @@ int daemon_open_pods(struct daemon *d, struct err *err)
         .devices = d->resources.devices,
         .pinning = pinning_port(d->resources.pinning),
         .network_policy = policy_agent_port(d->network.policy),
+        .services = &d->pod.services,
         .node_name = d->machine.facts.name,
         .host_ips = (const char *const *)d->machine.facts.ips,
         .record_dir = records,
@@ -54,6 +74,7 @@ int daemon_open_pods(struct daemon *d, struct err *err)
         .crash_log_path = crashes,
     };
 
+    d->pod.services = (struct pod_services){ .select_pod = services_select_pod, .rules_for = services_rules_for };
     if (runner_new(d->loop, &opts, &d->pod.runner, err) < 0)
         return err->code;
     refs_api_keep(d->sources.refs, d->pod.runner->providers.store, d->config->keep_secrets);

@@ -21,6 +21,7 @@
 #include "eviction/eviction.h"
 #include "instance/users.h"
 #include "io/local.h"
+#include "io/sockets.h"
 #include "pod/recover.h"
 #include "probe/probes.h"
 #include "selinux_labels/policy.h"
@@ -207,6 +208,8 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .devices = o->devices,
         .pinning = o->pinning,
         .network_policy = o->network_policy,
+        .services = o->services,
+        .sockets = pod_sockets_new(loop, o->runtime->sandboxes),
     };
     if (o->config->early_probes) {
         r->port_lookups = port_lookups_new(o->runtime->sandboxes);
@@ -235,6 +238,7 @@ struct runner *runner_free(struct runner *r)
     log_retention_free(TAKE_PTR(r->providers.log_retention));
     pod_volumes_free(r->providers.volumes);
     pod_files_free(r->providers.files);
+    pod_sockets_free(r->providers.sockets);
     pod_store_free(r->providers.store);
     probes_free(r->providers.probes);
     hooks_free(r->providers.hooks);

@@ -16,6 +16,7 @@
 #include "k8s/node.h"
 #include "k8s/service_cidr.h"
 #include "k8s/watch.h"
+#include "local_endpoints.h"
 #include "metrics.h"
 #include "queue.h"
 
@@ -41,6 +42,9 @@ struct proxy {
     } kinds[WATCHED_NR];
     struct k8s_watch ranges;
     struct proxy_queue queue;
+    struct local_endpoints local_endpoints;
+    bool has_unplanned_change;
+    bool has_uncommitted_change; /* It has been planned, but the kernel may not have it yet. */
     struct pass pass;
     struct rate_limit rate;
     bool has_backlog;          /* The last pass has left Services for the next one, so that the loop is not blocked. */
@@ -135,6 +139,7 @@ static void proxy_on_plan(void *user, const char *service, const struct proxy_pl
 
     report_omitted_rules(p, service, plan);
     rt_services_set(p->rules, service, plan->frontends, plan->len);
+    p->has_uncommitted_change = true;
     proxy_health_update(&p->health, service, plan);
 }
 
@@ -155,6 +160,7 @@ static void proxy_on_pass(struct pass *pass)
 
     proxy_metrics_begin_sync(&p->metrics, clock_now());
     p->has_backlog = proxy_queue_run(&p->queue, &p->node, proxy_on_plan, p);
+    p->has_unplanned_change = p->has_backlog;
     const int64_t duration_ms = clock_boot_ms() - start_ms;
 
     if (duration_ms >= LONG_PASS_MS)
@@ -187,8 +193,10 @@ static void proxy_on_sync(void *user, const struct err *err)
 {
     struct proxy *p = user;
 
-    if (!err)
+    if (!err) {
+        p->has_uncommitted_change = false;
         proxy_metrics_end_sync(&p->metrics, clock_now());
+    }
     proxy_report_sync(p, err);
 }
 
@@ -251,6 +259,9 @@ static void proxy_on_slice(struct k8s_watch *w, struct k8s_object *before, struc
     proxy_metrics_queue_slice(&p->metrics, K8S_OBJECT_AS(before, k8s_slice_brief),
                               K8S_OBJECT_AS(after, k8s_slice_brief), clock_now());
     proxy_queue_change_slice(&p->queue, K8S_OBJECT_AS(before, k8s_slice_brief), K8S_OBJECT_AS(after, k8s_slice_brief));
+    local_endpoints_change(&p->local_endpoints, p->node_name, K8S_OBJECT_AS(before, k8s_slice_brief),
+                           K8S_OBJECT_AS(after, k8s_slice_brief));
+    p->has_unplanned_change = true;
     pass_schedule(&p->pass);
 }
 
@@ -397,6 +408,13 @@ struct proxy_view proxy_view(const struct proxy *p)
                                 .node_ips = { p->node.ips[0], p->node.ips[1] },
                                 .has_caught_up = proxy_queue_has_caught_up(&p->queue),
                                 .failure = p->failure };
+}
+
+bool proxy_may_forward_to(const struct proxy *p, const char *namespace_, const char *address)
+{
+    if (!proxy_queue_has_caught_up(&p->queue) || p->has_unplanned_change || p->has_uncommitted_change)
+        return true;
+    return local_endpoints_contain(&p->local_endpoints, namespace_, address);
 }
 
 const char *proxy_trouble(const struct proxy *p)

@@ -123,6 +123,7 @@ static const struct reason_info reasons[REASON_NR] = {
 
     NORMAL(REASON_NO_SANDBOX, "PodSandboxNotReady", "no pod sandbox exists"),
     NORMAL(REASON_SANDBOX_NOT_READY, "PodSandboxNotReady", "pod sandbox is not ready"),
+    NORMAL(REASON_TERMINATING, "PodTerminating", "the node is terminating the pod"),
     NORMAL(REASON_SANDBOX_NO_ADDRESS, "PodSandboxNotReady", "pod sandbox has no IP address"),
     NORMAL(REASON_NOT_INITIALIZED, "ContainersNotInitialized", "containers with incomplete status: %s"),
     NORMAL(REASON_NOT_READY, "ContainersNotReady", "containers with unready status: %s"),

@@ -28,6 +28,7 @@
 #include "worker/pinning.h"
 #include "worker/report.h"
 #include "worker/sleep.h"
+#include "worker/traffic.h"
 
 struct pod_pass {
     struct arena *arena; /* for everything that is needed only during the pass */
@@ -142,6 +143,11 @@ static void request_dependencies(struct pod_worker *w, struct pod_pass *pass)
         if (w->object && observed->in_source)
             dependencies->refs = refs->ops->known(refs, w->object);
         dependencies->awaits_memory = worker_awaits_turn_to_stop(w, observed, &pass->now);
+        worker_follow_stop_hold(w, dependencies, &pass->now);
+        break;
+    case STAGE_HALTED:
+    case STAGE_CLEANING:
+        worker_follow_drain(w, dependencies, &pass->now);
         break;
     default:
         break;
@@ -219,6 +225,8 @@ static void pass_act(struct pod_worker *w, struct pod_pass *pass)
 
 static void pass_report(struct pod_worker *w, const struct pod_pass *pass)
 {
+    if (pass->observed.dependencies.drain == DRAIN_UNKNOWN)
+        return; /* The sample follows in a moment, and one status then has both the exit and the phase. */
     const bool status_has_changed = worker_status_compute(w, &pass->observed, &pass->now);
 
     /* Nothing else has changed the record since it was saved for the plan. */
@@ -242,6 +250,7 @@ static void schedule_next_pass(struct pod_worker *w, const struct pod_pass *pass
         worker_checkpoint_due(w),
         status_sync_due(&w->status, worker_pod(w), w->record, now),
         w->address.wait.until_boot_ns,
+        w->traffic.wake_boot_ns,
     };
     int64_t due_ns = 0;
 

@@ -26,6 +26,7 @@
 #include "io/store.h"
 #include "k8s/client.h"
 #include "k8s/interest.h"
+#include "k8s/label_selector.h"
 #include "k8s/service_brief.h"
 #include "k8s/token_request.h"
 #include "k8s/watch.h"
@@ -539,6 +540,24 @@ void refs_api_share_services(struct refs_api *r, struct k8s_watch *services)
     k8s_watch_share(&r->services, services);
 }
 
+bool refs_api_service_may_select(const struct refs_api *r, const struct k8s_pod *pod)
+{
+    struct k8s_object *object;
+
+    if (!k8s_watch_listed(&r->services))
+        return true;
+    for (size_t i = 0; k8s_watch_next(&r->services, &i, &object);) {
+        const struct k8s_service_brief *service = K8S_OBJECT_AS(object, k8s_service_brief);
+        const struct k8s_label_selector selector = { .match_labels = service->spec.selector };
+
+        if (!service->spec.selector.len || !str_eq(service->metadata.namespace, pod->metadata.namespace))
+            continue;
+        if (k8s_label_selector_matches(&selector, &pod->metadata.labels))
+            return true;
+    }
+    return false;
+}
+
 void refs_api_keep(struct refs_api *r, struct pod_store *store, bool secrets)
 {
     r->store = store;
@@ -557,10 +576,9 @@ struct refs_api *refs_api_new(struct k8s_client *client, const struct refs_event
                             .credentials = credentials };
     (void)k8s_decode(&k8s_token_request_type, "{}", 2, &r->no_token, NULL);
     k8s_watch_init(&r->services, on_service, on_services_listed, on_services_trouble);
+    /* Headless Services are included, because they select pods too. */
     k8s_watch_start(&r->services, client,
-                    &(struct k8s_watch_opts){ .kind = K8S_KIND_SERVICE,
-                                              .type = &k8s_service_brief_type,
-                                              .field_selector = "spec.clusterIP!=None" });
+                    &(struct k8s_watch_opts){ .kind = K8S_KIND_SERVICE, .type = &k8s_service_brief_type });
     return r;
 }
 

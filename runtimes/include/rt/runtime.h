@@ -209,7 +209,8 @@ struct rt_sandbox {
     const char *cgroup;      /* The pod's cgroup, which is normally cgroup_parent. It is NULL if there is none. */
     bool cgroup_is_absolute; /* The cgroups of the pod and its containers are not below the node's cgroup prefix. */
     bool own_network;
-    bool is_asleep; /* Its containers are frozen. It stays READY, and they stay RUNNING. */
+    bool shows_sockets; /* open_network() leads to the pod's sockets. gVisor has a network stack of its own. */
+    bool is_asleep;     /* Its containers are frozen. It stays READY, and they stay RUNNING. */
 };
 struct rt_sandbox_list {
     const struct rt_sandbox *items;

@@ -83,6 +83,10 @@ void plan_remove_sandboxes(struct planner *p, const struct observed_sandbox *kee
 {
     if (p->r->live.in_flight[LANE_SANDBOX] != ACT_NONE)
         return;
+    if (p->observed->dependencies.drain != DRAIN_NONE) {
+        planner_wait(p, NULL, "its peers to receive the last bytes that it has sent");
+        return;
+    }
 
     for (size_t i = 0; i < p->observed->sandboxes_len; i++) {
         const struct observed_sandbox *sandbox = &p->observed->sandboxes[i];
@@ -138,11 +142,25 @@ static void plan_directory_removal(struct planner *p)
         planner_add(p, (struct pod_action){ .act = ACT_DIRECTORY_REMOVE });
 }
 
+/* Only the sandbox outlives the Pod object, and only while it waits for a peer that makes no progress. */
+static void plan_deletion_during_drain(struct planner *p)
+{
+    const struct pod_observed *observed = p->observed;
+
+    if (observed->dependencies.drain != DRAIN_STALLED || observed->dependencies.has_claims)
+        return;
+    if (observed->containers_len > 0 || p->r->may_have_volumes)
+        return;
+    if (p->pod && p->pod->metadata.deletion_timestamp.has && observed->has_api && observed->in_source)
+        plan_reporting(p);
+}
+
 void plan_cleaning(struct planner *p)
 {
     for (size_t i = 0; i < p->observed->containers_len; i++)
         plan_remove_container(p, p->observed->containers[i]);
     plan_remove_sandboxes(p, NULL);
+    plan_deletion_during_drain(p);
     plan_volume_teardown(p);
     plan_directory_removal(p);
 }

@@ -98,6 +98,10 @@ void plan_stopping(struct planner *p)
     const int64_t grace_ms = r->stop == STOP_NONE ? spec_grace_ms(p->pod) : r->stop_grace_ms;
     const int64_t end_boot_ns = grace_period_end_ns(r->live.ending_boot_ns, grace_ms > min_ms ? grace_ms : min_ms);
 
+    if (p->observed->dependencies.holds_stop) {
+        planner_wait(p, NULL, "its Services to stop sending it connections");
+        return;
+    }
     if (fails_pod && awaits_saved_reason(p, NULL, r->live.ending_boot_ns))
         return;
     for (size_t i = 0; i < p->observed->containers_len; i++) {

@@ -293,6 +293,9 @@ static struct verdict_of_condition conditions_ready(const struct conditions_in *
         return containers;
     if (in->observed->is_withdrawn)
         return no(REASON_HALTING, NULL);
+    /* Only a deletion takes a pod out of its Services by itself. */
+    if (in->observed->dependencies.leaves_services && in->r->stop != STOP_DELETED)
+        return no(REASON_TERMINATING, NULL);
     if (has_lost_borrowed_address(in))
         return no(REASON_SANDBOX_NOT_READY, NULL);
     return readiness_gates(in);
@@ -496,7 +499,7 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     bool stopping = r->stop != STOP_NONE;
     /* The control plane deallocates the claims of a pod whose phase is terminal. */
     bool alive = pod_is_alive(r, observed) || !observed->listed || observed->dependencies.has_claims ||
-                 (r->restarting_all && !stopping);
+                 (r->restarting_all && !stopping) || observed->dependencies.drain == DRAIN_FLOWING;
     struct ending derived = { .phase = pod_phase_derive(pod, r, observed, stopping && !alive) }, e;
     if (!alive && ending_of(r, arena, &e)) {
         if (derived.phase == PHASE_SUCCEEDED && str_eq(e.reason, reason_name(REASON_TERMINATED)) &&

@@ -47,4 +47,6 @@ struct pod_providers {
     struct devices *devices;                   /* may be NULL */
     struct pod_pinning *pinning;               /* NULL: no CPU, memory or topology policy is in force. */
     struct pod_network_policy *network_policy; /* may be NULL */
+    struct pod_services *services;             /* NULL: no stop is held. */
+    struct pod_sockets *sockets;               /* NULL: no sandbox is drained, and services is NULL too. */
 };

@@ -45,6 +45,7 @@ struct runner_opts {
     struct devices *devices;                   /* NULL: none */
     struct pod_pinning *pinning;               /* likewise */
     struct pod_network_policy *network_policy; /* likewise */
+    struct pod_services *services;             /* likewise */
     const char *node_name;
     const char *const *host_ips; /* NULL-terminated, the primary one first */
     const char *record_dir;      /* what must survive a reboot; play puts it where the boot takes it */

@@ -31,6 +31,8 @@ struct proxy *proxy_new(const struct proxy_opts *opts);
 struct k8s_watch *proxy_service_watch(struct proxy *p); /* for k8s_watch_share() */
 /* Passes each version of this node's own object. p may be NULL. */
 void proxy_set_node(struct proxy *p, const struct k8s_node *node);
+/* Returns false if the kernel's rules are current, and no Service has this local address as a ready endpoint. */
+bool proxy_may_forward_to(const struct proxy *p, const char *namespace_, const char *address);
 /* Returns a static message if a lack of permissions keeps the proxy from starting, or else NULL. p may be NULL. */
 const char *proxy_trouble(const struct proxy *p);
 void proxy_write_metrics(struct proxy *p, struct buf *out);

@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "decide/drain.h"
 #include "decide/record.h"
 
 struct observed_sandbox {
@@ -41,6 +42,9 @@ struct pod_dependencies {
     bool awaits_network_policy; /* likewise */
     bool awaits_address;        /* likewise; see address_wait.h */
     bool awaits_memory;         /* No container may be created or stopped yet; see wake_budget.h. */
+    bool holds_stop;            /* No container may be stopped yet; see stop_hold.h. */
+    bool leaves_services;       /* Its stop is held, or has been. */
+    enum drain_state drain;     /* of the sandbox, once no container runs */
     bool has_claims;            /* A resource claim may be prepared, so the pod's phase must not become terminal. */
 };
 

@@ -109,6 +109,7 @@ enum pod_reason {
     /* reasons of conditions */
     REASON_NO_SANDBOX,
     REASON_SANDBOX_NOT_READY,
+    REASON_TERMINATING,
     REASON_SANDBOX_NO_ADDRESS,
     REASON_NOT_INITIALIZED,
     REASON_NOT_READY,

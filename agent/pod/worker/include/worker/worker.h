@@ -8,8 +8,10 @@
 #include "base/map.h"
 #include "decide/address_wait.h"
 #include "decide/admission.h"
+#include "decide/drain.h"
 #include "decide/resources.h"
 #include "decide/status_sync.h"
+#include "decide/stop_hold.h"
 #include "decide/timeline.h"
 #include "pod/pods.h"
 
@@ -64,6 +66,15 @@ struct worker_qos_share { /* qos_cgroups.c: what the pod adds to the cgroup of i
     struct memory_controls memory;
 };
 
+struct worker_traffic { /* traffic.c */
+    bool has_seen_stop; /* The decision to hold the stop has been made. */
+    bool is_holding;
+    bool is_sampling;
+    int64_t wake_boot_ns; /* the time of the next sample */
+    struct stop_hold hold;
+    struct drain drain;
+};
+
 struct worker_warnings { /* the hash of the last event of each subject; see worker_warning_is_new() */
     uint64_t confirmation, devices, network_policy, pinning, unknown_fields;
 };
@@ -107,6 +118,7 @@ struct pod_worker {
     struct worker_checkpoint checkpoint;
     struct worker_exits exits;
     struct worker_qos_share qos_share;
+    struct worker_traffic traffic;
     struct worker_sleep *sleep; /* sleep.c; NULL until the pod requests sleep */
     int sessions;               /* See pods_count_session(). */
     bool sleep_request_is_read; /* from the current annotations and RuntimeClass */

@@ -38,6 +38,8 @@ void refs_api_keep(struct refs_api *r, struct pod_store *store, bool secrets);
 /* Reads Services from a watch of k8s_service_brief that has just been started, instead of its own. */
 void refs_api_share_services(struct refs_api *r, struct k8s_watch *services);
 /* Fetches under way are dropped without an answer. */
+/* Returns true if a Service selects the pod, or if the Services have not been listed. */
+bool refs_api_service_may_select(const struct refs_api *r, const struct k8s_pod *pod);
 struct refs_api *refs_api_free(struct refs_api *r); /* NULL */
 DEFINE_CLEANUP(struct refs_api *, refs_api_free)
 struct pod_refs *refs_api_port(struct refs_api *r); /* borrowed */

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "decide/stop_hold.h"
+
+#include "base/minmax.h"
+#include "base/str.h"
+
+enum {
+    QUIET_MS = 500,
+    FOREIGN_RULES_MS = 1000, /* kube-proxy changes its rules at most once a second. */
+    URGENT_GRACE_MS = 1000,  /* An eviction for a hard threshold has at most this much. */
+};
+
+static int64_t hold_limit_boot_ns(const struct stop_hold *hold)
+{
+    return hold->since_boot_ns + STOP_HOLD_MAX_MS * NS_PER_MS;
+}
+
+static void hold_extend(struct stop_hold *hold, int64_t until_boot_ns)
+{
+    hold->until_boot_ns = max_i64(hold->until_boot_ns, until_boot_ns);
+    hold->until_boot_ns = min_i64(hold->until_boot_ns, hold_limit_boot_ns(hold));
+}
+
+bool stop_hold_applies(const struct pod_record *r, const struct now *now)
+{
+    const struct condition_record *ready = pod_record_condition(r, "Ready");
+
+    if (!ready || !str_eq(ready->status, "True"))
+        return false;
+    if (r->stop == STOP_NONE || r->stop == STOP_SANDBOX_LOST)
+        return false;
+    if (!r->live.stop_is_own)
+        return false; /* An earlier agent may have sent the signal. */
+    if (now->boot_ns - r->live.ending_boot_ns >= STOP_HOLD_MAX_MS * NS_PER_MS)
+        return false;
+    if (r->stop == STOP_DELETED)
+        return r->stop_grace_ms > 0;
+    return r->stop_grace_ms > URGENT_GRACE_MS;
+}
+
+struct stop_hold stop_hold_begin(const struct pod_record *r, const struct now *now)
+{
+    return (struct stop_hold){
+        .since_boot_ns = now->boot_ns,
+        .until_boot_ns = now->boot_ns + QUIET_MS * NS_PER_MS,
+        .grace_ms = r->stop_grace_ms,
+    };
+}
+
+void stop_hold_record_rules(struct stop_hold *hold, enum service_rules rules, const struct now *now)
+{
+    if (hold->is_withdrawn)
+        return;
+    if (rules == SERVICE_RULES_UNKNOWN)
+        hold_extend(hold, hold->since_boot_ns + (FOREIGN_RULES_MS + QUIET_MS) * NS_PER_MS);
+    else
+        hold_extend(hold, now->boot_ns + QUIET_MS * NS_PER_MS);
+    hold->is_withdrawn = rules == SERVICE_RULES_LACK_POD;
+}
+
+void stop_hold_record_connections(struct stop_hold *hold, uint64_t connections, const struct now *now)
+{
+    /* The first count does not show when the last connection has arrived. */
+    if (!hold->counted_boot_ns || connections != hold->connections)
+        hold_extend(hold, now->boot_ns + QUIET_MS * NS_PER_MS);
+    hold->counted_boot_ns = now->boot_ns;
+    hold->connections = connections;
+}
+
+bool stop_hold_continues(const struct stop_hold *hold, struct pod_record *r, const struct now *now)
+{
+    if (r->stop_grace_ms < hold->grace_ms)
+        return false; /* A second request has demanded a faster end, and counts from its own time. */
+    /* Only a count shows that it has been quiet: the agent itself may have been held up. */
+    if (hold->counted_boot_ns < hold->until_boot_ns && now->boot_ns < hold_limit_boot_ns(hold))
+        return true;
+    r->live.ending_boot_ns += now->boot_ns - hold->since_boot_ns;
+    return false;
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "worker/traffic.h"
+
+#include "base/clock.h"
+#include "decide/health.h"
+#include "pod/traffic.h"
+#include "worker/observe.h"
+#include "worker/task.h"
+
+enum { HOLD_SAMPLE_MS = 50 };
+
+static void start_sample(struct pod_worker *w, const char *sandbox_id, bool counts_unsent, pod_sample_fn done)
+{
+    struct pod_sockets *sockets = w->pods->providers->sockets;
+    struct pod_task *task = pod_task_new(w, sizeof(*task), NULL);
+
+    w->traffic.is_sampling = true;
+    sockets->sample(sockets, sandbox_id, counts_unsent, done, task);
+}
+
+/* Returns the sample's pod, or NULL if that is gone. */
+static struct pod_worker *end_sample(struct pod_task *task)
+{
+    struct pod_worker *w = task->worker;
+
+    pod_task_free(task);
+    if (!w)
+        return NULL;
+    w->traffic.is_sampling = false;
+    worker_dirty(w);
+    return w;
+}
+
+/* ---- Before the signal ---- */
+
+static enum service_rules rules_for_pod(const struct pod_worker *w)
+{
+    struct pod_services *services = w->pods->providers->services;
+    const char *address = pod_address(worker_pod(w), w->record, &w->pods->settings->policy);
+
+    return services->rules_for(services, w->record->namespace_, address);
+}
+
+static bool stop_needs_hold(const struct pod_worker *w, const struct now *now)
+{
+    struct pod_services *services = w->pods->providers->services;
+
+    if (!services || !w->object || !stop_hold_applies(w->record, now))
+        return false;
+    return services->select_pod(services, worker_pod(w));
+}
+
+static void on_hold_sample(void *user, const struct socket_sample *sample)
+{
+    struct pod_worker *w = end_sample(user);
+    const struct now now = clock_now();
+
+    if (w)
+        stop_hold_record_connections(&w->traffic.hold, sample ? sample->connections : 0, &now);
+}
+
+static void hold_stop(struct pod_worker *w, const struct now *now)
+{
+    struct worker_traffic *t = &w->traffic;
+    const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
+
+    stop_hold_record_rules(&t->hold, rules_for_pod(w), now);
+    t->is_holding = stop_hold_continues(&t->hold, w->record, now);
+    if (!t->is_holding || now->boot_ns < t->wake_boot_ns)
+        return;
+
+    t->wake_boot_ns = now->boot_ns + HOLD_SAMPLE_MS * NS_PER_MS;
+    if (sandbox && !t->is_sampling)
+        start_sample(w, sandbox->id, false, on_hold_sample);
+}
+
+void worker_follow_stop_hold(struct pod_worker *w, struct pod_dependencies *dependencies, const struct now *now)
+{
+    struct worker_traffic *t = &w->traffic;
+
+    if (!t->has_seen_stop && stop_needs_hold(w, now)) {
+        t->hold = stop_hold_begin(w->record, now);
+        t->is_holding = true;
+    }
+    t->has_seen_stop = true;
+    if (t->is_holding)
+        hold_stop(w, now);
+
+    dependencies->holds_stop = t->is_holding;
+    dependencies->leaves_services = t->hold.since_boot_ns != 0;
+}
+
+/* ---- After the exit ---- */
+
+static void on_drain_sample(void *user, const struct socket_sample *sample)
+{
+    struct pod_worker *w = end_sample(user);
+    const struct now now = clock_now();
+
+    if (w)
+        drain_record_sample(&w->traffic.drain, sample, &now);
+}
+
+static bool has_started_container(const struct pod_record *r)
+{
+    for (size_t i = 0; i < r->containers_len; i++)
+        if (r->containers[i].current->started_wall_ns || r->containers[i].previous->started_wall_ns)
+            return true;
+    return false;
+}
+
+void worker_follow_drain(struct pod_worker *w, struct pod_dependencies *dependencies, const struct now *now)
+{
+    struct worker_traffic *t = &w->traffic;
+    const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
+
+    if (!w->pods->providers->sockets || !has_started_container(w->record))
+        return;
+    if (!sandbox || sandbox->state != RT_SANDBOX_READY || !sandbox->own_network)
+        return;
+
+    if (!t->drain.since_boot_ns)
+        t->drain = drain_begin(worker_pod(w), w->record, !sandbox->shows_sockets, now);
+    dependencies->drain = t->drain.state;
+    if (t->drain.state == DRAIN_NONE || t->is_sampling)
+        return;
+
+    t->wake_boot_ns = t->drain.sample_boot_ns;
+    if (now->boot_ns >= t->drain.sample_boot_ns)
+        start_sample(w, sandbox->id, sandbox->shows_sockets, on_drain_sample);
+}

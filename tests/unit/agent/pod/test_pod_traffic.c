@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The two waits of a pod's end: the hold before its signal, and the drain after its exit. */
+#include "decide/drain.h"
+#include "decide/stop_hold.h"
+#include "fixture.h"
+
+enum { STEP_MS = 50, NEVER = 1000000 };
+
+EACH_FACT(scene_setup, scene_done);
+
+#define SERVER      "'spec':{'containers':[{'name':'a','image':'i'}]}"
+#define HOST_SERVER "'spec':{'containers':[{'name':'a','image':'i','ports':[{'containerPort':80,'hostPort':80}]}]}"
+
+static void stop_ready_pod(enum stop_reason why, int64_t grace_ms)
+{
+    const struct now now = fixture_now(0);
+
+    scene_use("{" SERVER "}");
+    scene_see("s0 a=run +saved", 0);
+    record_string(&pod_record_add_condition(scene.record, "Ready")->status, "True");
+    record_stop(scene.record, why, grace_ms, &now);
+}
+
+static bool is_held_at(int64_t ms)
+{
+    const struct now now = fixture_now(ms);
+
+    return stop_hold_applies(scene.record, &now);
+}
+
+/* Returns the duration of a hold. The rules drop the pod at dropped_ms, which is -1 for another program's rules. */
+static int64_t hold_ms(int64_t dropped_ms, int64_t last_connection_ms)
+{
+    struct now now = fixture_now(0);
+    struct stop_hold hold = stop_hold_begin(scene.record, &now);
+    uint64_t connections = 0;
+
+    for (int64_t ms = 0;; ms += STEP_MS) {
+        enum service_rules rules = ms < dropped_ms ? SERVICE_RULES_HAVE_POD : SERVICE_RULES_LACK_POD;
+
+        if (dropped_ms < 0)
+            rules = SERVICE_RULES_UNKNOWN;
+        if (ms <= last_connection_ms)
+            connections++;
+        now = fixture_now(ms);
+        stop_hold_record_connections(&hold, connections, &now);
+        stop_hold_record_rules(&hold, rules, &now);
+        if (!stop_hold_continues(&hold, scene.record, &now))
+            return ms;
+    }
+}
+
+FACT(only_the_graceful_stop_of_a_ready_pod_is_held)
+{
+    stop_ready_pod(STOP_DELETED, 1000);
+    assert_true(is_held_at(0));
+    assert_false(is_held_at(STOP_HOLD_MAX_MS));
+    record_string(&pod_record_condition(scene.record, "Ready")->status, "False");
+    assert_false(is_held_at(0));
+
+    stop_ready_pod(STOP_DELETED, 0);
+    assert_false(is_held_at(0));
+    stop_ready_pod(STOP_EVICTED, 1000);
+    assert_false(is_held_at(0));
+    stop_ready_pod(STOP_EVICTED, 30000);
+    assert_true(is_held_at(0));
+    scene.record->live.stop_is_own = false;
+    assert_false(is_held_at(0));
+}
+
+FACT(the_hold_lasts_until_the_rules_have_changed_and_connections_have_stopped)
+{
+    stop_ready_pod(STOP_DELETED, 30000);
+    assert_int_equal(hold_ms(100, 0), 600);
+    assert_int_equal(hold_ms(100, 900), 1400);
+    assert_int_equal(hold_ms(-1, 0), 1500);
+    assert_int_equal(hold_ms(-1, 1200), 1700);
+    assert_int_equal(hold_ms(NEVER, 0), STOP_HOLD_MAX_MS);
+    assert_int_equal(hold_ms(100, NEVER), STOP_HOLD_MAX_MS);
+}
+
+FACT(a_pause_of_the_agent_is_not_taken_for_silence)
+{
+    struct now now = fixture_now(0);
+
+    stop_ready_pod(STOP_DELETED, 30000);
+    struct stop_hold hold = stop_hold_begin(scene.record, &now);
+    stop_hold_record_connections(&hold, 7, &now);
+    stop_hold_record_rules(&hold, SERVICE_RULES_LACK_POD, &now);
+    now = fixture_now(900);
+    assert_true(stop_hold_continues(&hold, scene.record, &now));
+}
+
+FACT(the_program_gets_its_whole_grace_period_after_the_hold)
+{
+    AUTO(pod_plan_done) struct pod_plan plan = { .len = 0 };
+    const struct now end = fixture_now(STOP_HOLD_MAX_MS);
+
+    stop_ready_pod(STOP_DELETED, 10000);
+    scene.seen.dependencies.holds_stop = true;
+    assert_string_equal(scene_plan(0), "");
+
+    assert_int_equal(hold_ms(NEVER, 0), STOP_HOLD_MAX_MS);
+    scene.seen.dependencies.holds_stop = false;
+    pod_plan(scene.pod, scene.record, &scene.seen, &fixture_policy, &end, &plan);
+    assert_int_equal(plan.len, 1);
+    assert_int_equal(plan.actions[0].grace_ms, 10000);
+}
+
+FACT(a_shorter_grace_period_ends_the_hold)
+{
+    struct now now = fixture_now(0);
+
+    stop_ready_pod(STOP_DELETED, 30000);
+    const struct stop_hold hold = stop_hold_begin(scene.record, &now);
+    now = fixture_now(100);
+    record_stop(scene.record, STOP_DELETED, 30000, &now);
+    assert_true(stop_hold_continues(&hold, scene.record, &now));
+    record_stop(scene.record, STOP_DELETED, 0, &now);
+    assert_false(stop_hold_continues(&hold, scene.record, &now));
+}
+
+FACT(an_evicted_pod_leaves_its_services_by_its_status)
+{
+    stop_ready_pod(STOP_EVICTED, 30000);
+    scene.seen.dependencies.leaves_services = true;
+    scene_tells(0, "'reason':'PodTerminating'");
+}
+
+/* ---- The drain ---- */
+
+static struct drain drain;
+
+static void begin_drain(const char *spec, bool is_opaque)
+{
+    const struct now now = fixture_now(0);
+
+    scene_use("{%s}", spec);
+    record_stop(scene.record, STOP_DELETED, 30000, &now);
+    drain = drain_begin(scene.pod, scene.record, is_opaque, &now);
+}
+
+static enum drain_state drain_after(int64_t ms, struct socket_sample sample)
+{
+    const struct now now = fixture_now(ms);
+
+    drain_record_sample(&drain, &sample, &now);
+    return drain.state;
+}
+
+static struct socket_sample unsent(uint64_t bytes)
+{
+    return (struct socket_sample){ .unsent_bytes = bytes, .unsent_fins = 1 };
+}
+
+FACT(a_pod_without_unsent_bytes_does_not_wait)
+{
+    begin_drain(SERVER, false);
+    assert_int_equal(drain_after(0, (struct socket_sample){ .connections = 5 }), DRAIN_NONE);
+}
+
+FACT(unsent_bytes_keep_the_network_for_the_grace_period)
+{
+    begin_drain(SERVER, false);
+    assert_int_equal(drain_after(0, unsent(900)), DRAIN_FLOWING);
+    assert_int_equal(drain_after(2000, unsent(900)), DRAIN_STALLED);
+    assert_int_equal(drain_after(9000, unsent(500)), DRAIN_FLOWING);
+    assert_int_equal(drain_after(29999, unsent(400)), DRAIN_FLOWING);
+    assert_int_equal(drain_after(30000, unsent(300)), DRAIN_NONE);
+}
+
+FACT(a_silent_peer_keeps_neither_a_bare_fin_nor_a_host_port)
+{
+    begin_drain(SERVER, false);
+    assert_int_equal(drain_after(0, unsent(0)), DRAIN_FLOWING);
+    assert_int_equal(drain_after(2000, unsent(0)), DRAIN_NONE);
+
+    begin_drain(HOST_SERVER, false);
+    assert_int_equal(drain_after(0, unsent(900)), DRAIN_FLOWING);
+    assert_int_equal(drain_after(5000, unsent(800)), DRAIN_FLOWING);
+    assert_int_equal(drain_after(7000, unsent(800)), DRAIN_NONE);
+}
+
+FACT(a_failed_sample_is_not_taken_for_an_empty_one)
+{
+    const struct now now = fixture_now(0);
+
+    begin_drain(SERVER, false);
+    drain_record_sample(&drain, NULL, &now);
+    assert_int_equal(drain.state, DRAIN_FLOWING);
+}
+
+FACT(a_pod_with_its_own_stack_keeps_its_network_while_it_sends)
+{
+    begin_drain(SERVER, true);
+    assert_int_equal(drain_after(0, (struct socket_sample){ .link_packets = 5 }), DRAIN_STALLED);
+    assert_int_equal(drain_after(1900, (struct socket_sample){ .link_packets = 9 }), DRAIN_FLOWING);
+    assert_int_equal(drain_after(3900, (struct socket_sample){ .link_packets = 9 }), DRAIN_NONE);
+}
+
+FACT(the_phase_waits_only_while_bytes_flow)
+{
+    scene_use("{'spec':{'restartPolicy':'Never','containers':[{'name':'a','image':'i'}]}}");
+    scene_see("s0 a=exit:0 +saved", 0);
+    scene.seen.dependencies.drain = DRAIN_FLOWING;
+    assert_null(strstr(scene_plan(0), "sandbox.stop"));
+    assert_null(strstr(scene_status(0), "'phase':'Succeeded'"));
+
+    scene.seen.dependencies.drain = DRAIN_STALLED;
+    assert_null(strstr(scene_plan(0), "sandbox.stop"));
+    scene_tells(0, "'phase':'Succeeded'");
+
+    scene.seen.dependencies.drain = DRAIN_NONE;
+    assert_non_null(strstr(scene_plan(0), "sandbox.stop"));
+}
