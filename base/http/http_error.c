@@ -4,6 +4,7 @@
  * certificate is wrong, but it keeps the chain, so we check that again.
  */
 #include <errno.h>
+#include <gnutls/gnutls.h>
 #include <string.h>
 
 #include "base/certificate.h"
@@ -40,9 +41,23 @@ static const struct {
     { CURLE_OUT_OF_MEMORY, -ENOMEM },
 };
 
+/* libcurl has one code for all failed handshakes, but its message has that of GnuTLS. */
+static bool is_cut_handshake(const struct transfer *t, CURLcode result)
+{
+    static const int causes[] = { GNUTLS_E_PREMATURE_TERMINATION, GNUTLS_E_PULL_ERROR, GNUTLS_E_PUSH_ERROR };
+
+    for (size_t i = 0; result == CURLE_SSL_CONNECT_ERROR && i < ARRAY_LEN(causes); i++) {
+        if (strstr(t->message, gnutls_strerror(causes[i])))
+            return true;
+    }
+    return false;
+}
+
 static int code_of(const struct transfer *t, CURLcode result)
 {
     long system = 0;
+    if (is_cut_handshake(t, result))
+        return -ECONNRESET;
     if (result == CURLE_COULDNT_CONNECT || result == CURLE_RECV_ERROR || result == CURLE_SEND_ERROR)
         (void)curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &system);
     switch (system) {

@@ -19,6 +19,9 @@
 #define FAST_PIECE_MS 12          /* A stream that delivers a piece sooner is limited by the CPU, not by the network. */
 #define SPLITS_MAX    3           /* After so many failed splits, the download stays one stream. */
 
+#define TRICKLE_BYTES_PER_S 1024
+#define TRICKLES_MAX        16
+
 enum { STREAM_IS_SPLIT = 1 };
 
 /* The stream or a piece, with the fiber that requests it. The window always has space for a piece, so only the stream
@@ -35,7 +38,10 @@ struct part {
     struct sink sink;
     uint64_t first, requested_end;
     uint64_t skip_bytes; /* The host has ignored the range, and sends these bytes again. */
-    bool is_ranged, is_checked;
+    bool is_ranged, is_checked, is_trickling;
+    int status;
+    int64_t measured_since_ms; /* It is 0 before the first byte, and while the store is the obstacle. */
+    uint64_t measured_bytes;
     struct err rejection; /* of the response, by the sink */
 };
 
@@ -55,6 +61,11 @@ struct download {
     uint64_t assigned; /* While it is split, the bytes before this offset have arrived or belong to a piece. */
     bool has_news;     /* A part has ended, or the window has moved. */
 };
+
+bool download_error_is_transient(int code)
+{
+    return code == -EAGAIN || code == -ECONNRESET || code == DOWNLOAD_TRICKLES || route_is_unreachable(code);
+}
 
 /* ---- responses ---- */
 
@@ -161,6 +172,27 @@ static void download_measure_stream(struct download *d, uint64_t offset)
     d->flowing_since_ms = now_ms;
 }
 
+/* Each replaced connection doubles the time for the next one, so a link that is slow itself still finishes. */
+static void part_measure_trickle(struct part *p, size_t len)
+{
+    struct host *h = p->download->host;
+    const int64_t now_ms = clock_boot_ms();
+    const int64_t elapsed_ms = now_ms - p->measured_since_ms;
+
+    if (p->measured_since_ms) {
+        p->measured_bytes += len;
+        if (elapsed_ms < (h->registry->config->progress_timeout_ms / 10) << h->trickles)
+            return;
+        p->is_trickling = p->measured_bytes < (uint64_t)elapsed_ms * TRICKLE_BYTES_PER_S / 1000;
+        if (!p->is_trickling)
+            h->trickles = 0;
+        else if (h->trickles < TRICKLES_MAX)
+            h->trickles++;
+    }
+    p->measured_since_ms = now_ms;
+    p->measured_bytes = 0;
+}
+
 static enum sink_result part_write(struct sink *sink, const struct response *response, const void *data, size_t len)
 {
     struct part *p = container_of(sink, struct part, sink);
@@ -178,6 +210,7 @@ static enum sink_result part_write(struct sink *sink, const struct response *res
         return SINK_STOP;
     if (!window_put(d->blob->window, p->offset, (const char *)data + skip, wanted)) {
         d->flowing_from = p->offset;
+        p->measured_since_ms = 0;
         return SINK_FULL;
     }
     p->skip_bytes -= skip;
@@ -189,7 +222,8 @@ static enum sink_result part_write(struct sink *sink, const struct response *res
         return SINK_STOP;
     if (p->end == WINDOW_NO_END)
         download_measure_stream(d, p->offset);
-    return SINK_TAKEN;
+    part_measure_trickle(p, len);
+    return p->is_trickling ? SINK_STOP : SINK_TAKEN;
 }
 
 /* ---- one part ---- */
@@ -210,6 +244,8 @@ static int part_request(struct part *p, struct response *response, struct err *e
     p->skip_bytes = 0;
     p->is_ranged = !d->rejects_ranges && (p->offset > 0 || is_large);
     p->is_checked = false;
+    p->is_trickling = false;
+    p->measured_since_ms = 0;
     p->request = (struct request){
         .host = d->host,
         .path = d->blob->path,
@@ -221,6 +257,7 @@ static int part_request(struct part *p, struct response *response, struct err *e
     };
 
     const int r = request_run(&p->request, response, err);
+    p->status = response->status;
     free(p->request.target);
     p->request = (struct request){ .host = NULL };
     return r;
@@ -260,6 +297,11 @@ static int part_transfer(struct part *p, struct err *err)
         /* A failure after the last byte does not matter. */
         if (p->offset == p->end || (blob->size_bytes > 0 && p->offset == (uint64_t)blob->size_bytes))
             return 0;
+        if (r == 0 && p->is_trickling) {
+            if (p->download->host->trickles > 1 && host_next(p->download->host, blob->path))
+                return err_set(err, DOWNLOAD_TRICKLES, "%s: less than 1 KiB arrives each second", blob->path);
+            continue;
+        }
         if (r == 0 && blob->size_bytes <= 0)
             return 0;
 
@@ -442,8 +484,8 @@ static void download_stop_parts(struct download *d)
     d->is_split = false;
 }
 
-/* A piece that fails only ends the split. After a broken connection, the other pieces' bytes stay in the window, and
- * the stream fills the gaps. After any other failure, the host may dislike ranges that have an end. */
+/* A piece that fails only ends the split. After an outage, the other pieces' bytes stay in the window, and the stream
+ * fills the gaps. After any other failure, the host may dislike ranges that have an end. */
 static void download_run_split(struct download *d)
 {
     struct err err = ERR_INIT;
@@ -455,8 +497,14 @@ static void download_run_split(struct download *d)
         return;
 
     d->failed_splits++;
-    if (r != -ECONNRESET && !route_is_unreachable(r))
+    if (!download_error_is_transient(r))
         window_rewind(d->blob->window);
+}
+
+/* Hosts and proxies reject a range with any client error, with "Not Implemented", or with another range. */
+static bool part_range_is_refused(const struct part *p, int code)
+{
+    return p->is_ranged && p->status != 0 && (code == -EPROTO || code == -EACCES);
 }
 
 static int download_run(struct download *d, struct err *err)
@@ -465,12 +513,14 @@ static int download_run(struct download *d, struct err *err)
 
     while (!d->is_complete) {
         const int r = download_as_stream(d, err);
-        const bool is_refused = r == -EPROTO || r == -EACCES;
+        const struct part *stream = &d->parts[0];
 
         if (r == STREAM_IS_SPLIT) {
             download_run_split(d);
-        } else if (is_refused && d->parts[0].is_ranged) { /* Hosts and proxies reject ranges with any status. */
+        } else if (part_range_is_refused(stream, r)) {
             d->rejects_ranges = true;
+            window_rewind(window);
+        } else if (r == -EAGAIN && stream->end != WINDOW_NO_END) { /* It may be the end of the range that fails. */
             window_rewind(window);
         } else if (r < 0) {
             return r;

@@ -4,10 +4,11 @@
  *
  * A download begins as one stream, which costs the least CPU time. If the blob is large, the host supports ranges and
  * the store keeps waiting for the network, the download is split into pieces on several connections. A request that
- * breaks resumes where it stopped. If a piece fails, one stream takes over again.
+ * breaks or trickles resumes where it stopped. If a piece fails, one stream takes over again.
  */
 #pragma once
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -20,6 +21,10 @@ struct blob {
     uint64_t max_bytes;
     struct window *window;
 };
+
+/* The host works, but so slowly that the next one should be tried. */
+enum { DOWNLOAD_TRICKLES = -EINPROGRESS };
+bool download_error_is_transient(int code);
 
 /* Returns 0 when the window has received the last byte. Content of a wrong size is -EBADMSG. */
 int download_blob(struct host *h, const struct blob *blob, struct err *err);

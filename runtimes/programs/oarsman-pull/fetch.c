@@ -129,9 +129,7 @@ struct outage {
 /* Returns whether this failure looks like an outage of a host that has worked. */
 static bool host_has_outage(const struct host *h, int code)
 {
-    const bool is_transient = code == -EAGAIN || code == -ECONNRESET || route_is_unreachable(code);
-
-    return is_transient && h->own.has_responded && !h->has_given_up;
+    return download_error_is_transient(code) && h->own.has_responded && !h->has_given_up;
 }
 
 /* Waits before the next round through the hosts. Returns false if there is none. */
@@ -160,7 +158,7 @@ static int blob_get(struct registry *r, const struct puller_command *call, const
     struct outage outage = { .since_ms = 0 };
 
     for (;;) {
-        bool has_outage = false;
+        bool has_outage = false, has_slow_host = false;
 
         for (struct host *h = registry_find_host(r, blob->path, call->host); h; h = host_next(h, blob->path)) {
             if (window_bytes(blob->window) == call->offset)
@@ -177,7 +175,10 @@ static int blob_get(struct registry *r, const struct puller_command *call, const
             }
             failures_record(r, blob->path, h->config->name, err);
             has_outage = has_outage || host_has_outage(h, rc);
+            has_slow_host = has_slow_host || rc == DOWNLOAD_TRICKLES;
         }
+        if (has_slow_host) /* It is better than none. */
+            continue;
 
         (void)failures_describe(r, blob->path, err);
         if (!has_outage)

@@ -33,6 +33,7 @@ struct host {
     bool is_slow;      /* A request has timed out without a response. */
     bool is_patient;   /* Requests get the full timeout; see host_timeout_ms(). */
     bool has_given_up; /* It has outlasted the full timeout, or demands a long pause. */
+    unsigned trickles; /* So many connections in a row have been replaced, because they were too slow. */
     /* The first index is route.system_cas. The second is the client certificate, and the last column has none. */
     struct http_tls *tls[2][LIMIT_HOSTS_CLIENTS + 1];
     struct endpoint own; /* The list of its other endpoints follows. They get no credentials. */

@@ -187,8 +187,11 @@ static enum step attempt_after_silence(const struct attempt *a, struct err *err)
 
 static enum step attempt_after_transport_error(struct attempt *a, struct err *err)
 {
-    const int code = err->code;
+    /* A server that has worked does not stop speaking TLS. One that is overloaded sends any alert. */
+    if (err->code == -EPROTO && a->endpoint->has_responded)
+        err->code = -ECONNRESET;
 
+    const int code = err->code;
     if (a->response->status == 0) {
         if (route_next(a->endpoint, &a->route, code)) {
             if (code == -EKEYREJECTED && !a->untrusted.code && !strstr(err->msg, "unknown authority"))

@@ -39,6 +39,7 @@ static const struct status {
     { 416, false, "Range Not Satisfiable" },
     { 429, true, "Too Many Requests" },
     { 500, true, "Internal Server Error" },
+    { 501, false, "Not Implemented" },
     { 502, true, "Bad Gateway" },
     { 503, true, "Service Unavailable" },
     { 504, true, "Gateway Timeout" },
@@ -50,7 +51,7 @@ static struct status status_find(int status)
         if (statuses[i].status == status)
             return statuses[i];
     }
-    return (struct status){ status, false, "" };
+    return (struct status){ status, status >= 500 && status <= 599, "" };
 }
 
 int status_error_code(int status, int fallback)

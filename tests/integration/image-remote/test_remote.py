@@ -481,6 +481,24 @@ class Tls(Case):
         subprocess.run(["mount", "--bind", directory, "/etc/ssl/certs"], check=True)
         self.addCleanup(subprocess.run, ["umount", "/etc/ssl/certs"], check=True)
 
+    def test_a_cut_handshake_is_repeated_and_costs_no_bytes(self):
+        def verify_request(connection, _):
+            is_cut = cuts.pop(0) if cuts else False
+            if not is_cut:
+                return True
+            os.read(connection.fileno(), 65536)
+            return False
+
+        pair = self.certificate("server")
+        origin = self.tls_host(pair)
+        self.write("_default/hosts.toml", f'server = "https://{origin.address}"\nca = "{pair[0]}"')
+        digest = self.blob(3 * MIB)
+        cuts = [True, False, True, True]
+        origin.server.verify_request = verify_request
+        origin.faults[digest] = origin.cut_after(2 * MIB)
+        self.fetch("r.test/x:1", digest)
+        self.assertEqual([request.get("Range") for request in origin.asked_for(digest)], [None, f"bytes={2 * MIB}-"])
+
     def test_a_real_mirror_with_a_relative_ca_or_skip_verify(self):
         pair = self.certificate("server")
         self.push(self.registry(name="mirror"), "x", self.image)
