@@ -37,6 +37,7 @@ struct transfer *transfer_free(struct transfer *t)
 {
     if (!t)
         return NULL;
+    system_cas_cancel(t);
     pool_remove(t);
     list_remove(&t->node);
     list_remove(&t->queue_node);
@@ -398,8 +399,7 @@ static int set_url(struct transfer *t, struct err *err)
         ret = set_server_name(t, url, err);
     else
         (void)curl_easy_setopt(t->easy, CURLOPT_URL, t->url);
-    if (https && !t->tls)
-        t->tls = http_tls_ref(system_cas_get(&t->pool->system_cas, t->easy));
+    t->needs_system_cas = https && !t->tls;
     (void)curl_easy_setopt(t->easy, CURLOPT_PROTOCOLS_STR, "http,https");
     (void)curl_easy_setopt(t->easy, CURLOPT_REDIR_PROTOCOLS_STR, https ? "https" : "http,https");
     curl_free(scheme);
@@ -551,6 +551,10 @@ void transfer_run_queued(struct transfer *t)
         transfer_free(t);
         return;
     }
+    if (TAKE(t->needs_system_cas, false))
+        system_cas_refresh(t);
+    if (t->cas_refresh)
+        return;
     if (t->channel) {
         if (t->resume) {
             t->resume = t->paused = false;

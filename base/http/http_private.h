@@ -90,6 +90,8 @@ struct transfer {
     size_t body_max, body_seen;
     struct buf body;
     struct http_tls *tls;
+    bool needs_system_cas;
+    struct cas_refresh *cas_refresh; /* It is NULL unless the transfer waits for it. */
     struct curl_slist *headers, *connect_to;
     char *method, *url;
     struct err *failure; /* our own, which replaces libcurl's; NULL: none */
@@ -128,9 +130,10 @@ int tls_apply(const struct http_tls *tls, CURL *easy);
 struct http_tls *http_tls_of_valid_cas(const struct buf *pem); /* It returns NULL if descriptors or memory are short. */
 
 /* http_system_cas.c */
-/* Returns the cached CAs, which follow changes of the system's CA bundle and directory. The result is borrowed. If it
- * is NULL, libcurl has to load the system's CAs itself. */
-struct http_tls *system_cas_get(struct system_cas *cas, CURL *easy);
+/* Lets a worker update the pool's copy of the system's CAs, gives it to the transfer, and queues that again. If they
+ * cannot be collected, libcurl has to load them itself. */
+void system_cas_refresh(struct transfer *t);
+void system_cas_cancel(struct transfer *t);
 /* Appends each valid certificate of the file and the directory once. Returns 0 or a negative errno. */
 int system_cas_collect(const char *file, const char *directory, struct buf *ret);
 

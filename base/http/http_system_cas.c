@@ -23,6 +23,7 @@
 #include "base/sealed_file.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/work.h"
 #include "http_private.h"
 
 #define BUNDLE_BYTES (4 * MIB)
@@ -93,24 +94,83 @@ static int64_t changed_ns(const char *path)
     return stat(path, &st) < 0 ? -1 : ns_from_seconds(st.st_ctim.tv_sec, st.st_ctim.tv_nsec);
 }
 
-struct http_tls *system_cas_get(struct system_cas *cas, CURL *easy)
-{
-    AUTO(buf_done) struct buf bundle = BUF_INIT(BUNDLE_BYTES);
-    char *default_file = NULL, *directory = NULL;
+struct cas_refresh {
+    struct work work;
+    struct transfer *transfer; /* It is NULL after a cancellation. */
+    bool is_current;           /* The pool's copy has these times. */
+    int64_t file_changed_ns, directory_changed_ns;
+    struct buf bundle;
+};
 
-    (void)curl_easy_getinfo(easy, CURLINFO_CAINFO, &default_file); /* These are libcurl's built-in defaults. */
-    (void)curl_easy_getinfo(easy, CURLINFO_CAPATH, &directory);
-    if (str_empty(directory))
-        return NULL;
-    const char *file = str_or(ca_bundle_find(), str_or(default_file, ""));
-    const int64_t file_ns = changed_ns(file), directory_ns = changed_ns(directory);
-    if (cas->tls && cas->file_changed_ns == file_ns && cas->directory_changed_ns == directory_ns)
-        return cas->tls;
+static int cas_refresh_run(void *request, struct err *err)
+{
+    struct cas_refresh *r = request;
+    const curl_version_info_data *defaults = curl_version_info(CURLVERSION_NOW);
+
+    (void)err;
+    if (str_empty(defaults->capath))
+        return 0;
+
+    const char *file = str_or(ca_bundle_find(), str_or(defaults->cainfo, ""));
+    const int64_t file_ns = changed_ns(file), directory_ns = changed_ns(defaults->capath);
+    r->is_current = r->is_current && r->file_changed_ns == file_ns && r->directory_changed_ns == directory_ns;
+    r->file_changed_ns = file_ns;
+    r->directory_changed_ns = directory_ns;
+    if (!r->is_current && system_cas_collect(file, defaults->capath, &r->bundle) != 0)
+        buf_clear(&r->bundle);
+    return 0;
+}
+
+/* Concurrent transfers must end up with the same copy, or they could not share a connection. */
+static void system_cas_update(struct system_cas *cas, const struct cas_refresh *r)
+{
+    const bool is_same = cas->file_changed_ns == r->file_changed_ns &&
+                         cas->directory_changed_ns == r->directory_changed_ns;
+
+    if (r->is_current || (cas->tls && is_same))
+        return;
     http_tls_unref(cas->tls);
-    *cas = (struct system_cas){ .file_changed_ns = file_ns, .directory_changed_ns = directory_ns };
-    if (system_cas_collect(file, directory, &bundle) == 0 && bundle.len > 0)
-        cas->tls = http_tls_of_valid_cas(&bundle);
-    return cas->tls;
+    *cas = (struct system_cas){
+        .tls = r->bundle.len > 0 ? http_tls_of_valid_cas(&r->bundle) : NULL,
+        .file_changed_ns = r->file_changed_ns,
+        .directory_changed_ns = r->directory_changed_ns,
+    };
+}
+
+static void cas_refresh_on_done(void *user, const struct err *err)
+{
+    struct cas_refresh *r = user;
+    struct transfer *t = r->transfer;
+
+    (void)err;
+    if (t) {
+        t->cas_refresh = NULL;
+        system_cas_update(&t->pool->system_cas, r);
+        t->tls = http_tls_ref(t->pool->system_cas.tls);
+        (void)tls_apply(t->tls, t->easy); /* After a failure, libcurl loads the same CAs itself. */
+        pool_queue(t->pool, t);
+    }
+    buf_done(&r->bundle);
+}
+
+void system_cas_refresh(struct transfer *t)
+{
+    const struct system_cas *cas = &t->pool->system_cas;
+    struct cas_refresh *r = t->cas_refresh = work_new(sizeof(*r));
+
+    r->transfer = t;
+    r->is_current = cas->tls != NULL;
+    r->file_changed_ns = cas->file_changed_ns;
+    r->directory_changed_ns = cas->directory_changed_ns;
+    buf_init(&r->bundle, BUNDLE_BYTES);
+    work_start(&r->work, t->pool->loop, WORKER_RUNTIME, cas_refresh_run, cas_refresh_on_done, r);
+}
+
+void system_cas_cancel(struct transfer *t)
+{
+    if (t->cas_refresh)
+        t->cas_refresh->transfer = NULL;
+    t->cas_refresh = NULL;
 }
 
 void http_system_cas_done(struct http_system_cas *cas)

@@ -130,7 +130,7 @@ struct http_tls *http_tls_unref(struct http_tls *tls)
 }
 
 /* If its default file is missing, libcurl fails before the handshake, and the error does not name the server's CA. */
-static const char *system_cas_file(CURL *easy)
+static const char *system_cas_find_file(CURL *easy)
 {
     const char *found = ca_bundle_find();
     char *default_file = NULL;
@@ -139,6 +139,21 @@ static const char *system_cas_file(CURL *easy)
         return found;
     (void)curl_easy_getinfo(easy, CURLINFO_CAINFO, &default_file);
     return default_file && access(default_file, R_OK) == 0 ? default_file : NULL;
+}
+
+/* Every request needs the path, so the disk is searched only once. The paths are static strings. */
+static const char *system_cas_file(CURL *easy)
+{
+    static _Thread_local const char *path;
+    static _Thread_local bool is_known;
+    const char *configured = getenv("SSL_CERT_FILE");
+
+    if (!str_empty(configured))
+        return configured;
+    if (!is_known)
+        path = system_cas_find_file(easy);
+    is_known = true;
+    return path;
 }
 
 static bool tls_peer_may_sign(gnutls_session_t session)
