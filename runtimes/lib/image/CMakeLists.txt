@@ -29,12 +29,14 @@ oarsman_component(rt_image_fields
 oarsman_component(rt_image
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   SOURCES images.c load.c preload.c shared_pull.c
-    pull/local.c pull/pull.c pull/pull_layer.c pull/pull_layers.c pull/pull_plan.c pull/verify.c
+    pull/local.c pull/pull.c pull/pull_documents.c pull/pull_layer.c pull/pull_layers.c pull/pull_plan.c
+    pull/verify.c
     registry/download_budget.c registry/fetch.c registry/fetch_doc.c registry/fetch_file.c registry/fetch_ingest.c
     registry/hosts_dir.c registry/hosts_file.c registry/keyring.c registry/puller.c registry/puller_hosts.c
     registry/toml.c
     manifest/fields_reader.c manifest/manifest.c partial/partial.c
-    store/layer.c store/layer_dir.c store/record.c store/store.c store/store_disk.c store/store_format.c
+    store/layer.c store/layer_dir.c store/layer_watch.c store/record.c store/store.c store/store_disk.c
+    store/store_format.c store/store_lookup.c store/unpack_memory.c
   LINK base rt_contract rt_image_names
   LINK_PRIVATE rt_image_fields rt_operation rt_bundle rt_digest rt_layer_budget rt_selinux base_io base_json base_http
     base_state_file)

@@ -100,16 +100,17 @@ static bool wait_for_change(struct image_op *o, rt_task_fn step)
     return true;
 }
 
-static bool must_wait(struct image_op *o, rt_task_fn step)
+bool image_op_must_wait(struct image_op *o, rt_task_fn step)
 {
-    return !store_is_current(&o->images->store) && wait_for_change(o, step);
+    return !store_is_current(&o->images->store, &o->ticket) && wait_for_change(o, step);
 }
 
 static void status_now(struct rt_task *t)
 {
     struct image_op *o = container_of(t, struct image_op, task);
     /* Every container start begins here, so none overtakes the archives that were there at the agent's start. */
-    if (preload_delays(o->images->preload, o->text) ? wait_for_change(o, status_now) : must_wait(o, status_now))
+    if (preload_delays(o->images->preload, o->text) ? wait_for_change(o, status_now)
+                                                    : image_op_must_wait(o, status_now))
         return;
     struct snapshot *s = image_set_find(&o->images->store.images, o->text);
     struct rt_image_ref ref;
@@ -133,7 +134,7 @@ static struct rt_op *images_status(struct rt_images *base, const char *image, co
 static void list_now(struct rt_task *t)
 {
     struct image_op *o = container_of(t, struct image_op, task);
-    if (must_wait(o, list_now))
+    if (image_op_must_wait(o, list_now))
         return;
     const struct image_set *set = &o->images->store.images;
     size_t len = set->len;
@@ -266,7 +267,7 @@ static void mount_on_done(void *user, const struct err *err)
 static void mount_now(struct rt_task *t)
 {
     struct image_op *o = container_of(t, struct image_op, task);
-    if (image_op_refused(o) || must_wait(o, mount_now))
+    if (image_op_refused(o) || image_op_must_wait(o, mount_now))
         return;
     struct snapshot *s = find_or_fail(o);
     if (!s)
@@ -307,7 +308,7 @@ static void remove_now(struct rt_task *t)
 {
     struct image_op *o = container_of(t, struct image_op, task);
     struct images *m = o->images;
-    if (image_op_refused(o) || must_wait(o, remove_now))
+    if (image_op_refused(o) || image_op_must_wait(o, remove_now))
         return;
     struct snapshot *s = image_set_find(&m->store.images, o->text);
     if (!s) /* gone already is fine */
@@ -326,7 +327,7 @@ static struct rt_op *images_remove(struct rt_images *base, const char *image, co
 static void tag_now(struct rt_task *t)
 {
     struct image_op *o = container_of(t, struct image_op, task);
-    if (image_op_refused(o) || must_wait(o, tag_now))
+    if (image_op_refused(o) || image_op_must_wait(o, tag_now))
         return;
     struct snapshot *s = find_or_fail(o);
     if (!s)
@@ -341,7 +342,7 @@ static void untag_now(struct rt_task *t)
     struct images *m = o->images;
     char text[RT_IMAGE_REF_TEXT_MAX];
     struct err err = ERR_INIT;
-    if (image_op_refused(o) || must_wait(o, untag_now))
+    if (image_op_refused(o) || image_op_must_wait(o, untag_now))
         return;
     struct snapshot *s = find_or_fail(o);
     if (!s)
@@ -479,6 +480,7 @@ static void on_store_change(void *user)
         list_remove(&o->waiting);
         rt_task_later(&o->task, o->task.step);
     }
+    preload_resume(m->preload);
     images_advance(m);
 }
 
@@ -552,6 +554,7 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->local_modules = opts->local_modules;
     AUTO(free) char *reader_path = helper_path(opts->unpack_path, "oarsman-manifest");
     int rc = store_open(&m->store, loop, opts->root, reader_path, opts->read_only, on_store_change, m, err);
+    unpack_memory_init(&m->store.unpack_memory, m->pull_memory_bytes);
     if (rc == 0 && (rc = store_format_set(&m->store, opts->layer_format, err)) < 0)
         store_close(&m->store);
     if (rc < 0) {

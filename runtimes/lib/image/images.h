@@ -57,11 +57,14 @@ struct image_op {
     char *name;                        /* that it gets, or the folder for its files; NULL: none */
     struct rt_ids users;               /* whose those are */
     char id[DIGEST_TEXT_MAX];
+    uint64_t ticket; /* for store_is_current() */
     struct err err;
 };
 
 struct image_op *image_op_new(struct images *images, const struct rt_call *call, const char *text);
 void image_op_fail_later(struct image_op *o, const struct err *err); /* instead of being started */
+/* Returns true if the store is not known to be current. step then runs again later. */
+bool image_op_must_wait(struct image_op *o, rt_task_fn step);
 /* In a store opened read-only: ends with -EROFS. */
 bool image_op_refused(struct image_op *o);
 /* About a file of the node, of which none are taken here: ends with -EPERM. */

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/work.h"
 #include "images.h"
 
 /* index.json of a layout is an image_document. */
@@ -43,6 +44,7 @@ struct load {
     char *temp_dir;          /* NULL: path is a directory */
     int dir_fd;
     bool with_digests;
+    struct load_opening *opening; /* It is NULL unless a worker is opening a file. */
     struct layer unpack;
     struct doc doc;
     struct arena *arena;
@@ -58,14 +60,24 @@ struct load {
     size_t results_len, results_cap;
 };
 
+struct load_opening {
+    struct work work;
+    struct load *load; /* It is NULL after a cancellation. */
+    struct loop *loop;
+    const char *path;
+    int fd;
+    bool is_directory;
+};
+
 static void load_free(struct load *l)
 {
+    if (l->opening)
+        l->opening->load = NULL;
     list_remove(&l->node);
     doc_done(&l->doc);
     if (l->temp_dir)
         discard_tree(l->images->loop, l->temp_dir);
-    if (l->dir_fd >= 0)
-        (void)close(l->dir_fd);
+    close_on_worker(l->images->loop, l->dir_fd);
     for (size_t i = 0; i < l->results_len; i++) {
         (void)snapshot_unref(l->results[i].image);
         (void)strv_free(l->results[i].names);
@@ -149,6 +161,7 @@ static void next_image(struct load *l)
         .platforms = m->platforms,
         .dir_fd = l->dir_fd,
         .for_files = true, /* its purpose is not known yet */
+        .verifier_dir = m->verifier_dir,
     };
     if (l->name && len != 1)
         (void)err_set(&err, -EINVAL, "it holds %zu images: the name %s can be given to only one", len, l->name);
@@ -242,17 +255,7 @@ static void on_layout(struct doc *d, const struct err *failed)
     load_end(l, &err);
 }
 
-static void load_look_into(struct load *l, const char *dir)
-{
-    struct err err = ERR_INIT;
-    l->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (l->dir_fd < 0) {
-        (void)err_errno(&err, errno, "open");
-        load_end(l, &err);
-        return;
-    }
-    read_list(l, "index.json", on_layout);
-}
+static void load_open(struct load *l, const char *path);
 
 static void load_on_unpacked(struct layer *unpack, const struct err *failed)
 {
@@ -262,29 +265,19 @@ static void load_on_unpacked(struct layer *unpack, const struct err *failed)
         return;
     }
     AUTO(free) char *dir = xasprintf("%s/fs", l->temp_dir);
-    load_look_into(l, dir);
+    load_open(l, dir);
 }
 
-static void load_begin(struct rt_task *t)
+static void load_unpack(struct load *l, int fd)
 {
-    struct load *l = container_of(t, struct image_op, task)->owner;
     struct err err = ERR_INIT;
-    struct stat st;
-    AUTO(close) int fd = file_open_input(AT_FDCWD, l->path);
-    if (fd < 0 || fstat(fd, &st) < 0) {
-        (void)err_errno(&err, errno, "open");
-        load_end(l, &err);
-        return;
-    }
-    if (S_ISDIR(st.st_mode)) {
-        load_look_into(l, l->path);
-        return;
-    }
     l->temp_dir = store_temp_path(&l->images->store, &err);
     struct layer_opts opts = {
         .loop = l->images->loop,
         .unpack_path = l->images->unpack_path,
         .limits = l->images->limits,
+        .memory = &l->images->store.unpack_memory,
+        .image = l,
         .in_fd = fd,
         .use_zlib = true, /* No diff ID would reveal wrong output from ISA-L. */
         .temp_dir = l->temp_dir,
@@ -295,6 +288,51 @@ static void load_begin(struct rt_task *t)
     }
     layer_set_below(&l->unpack, NULL, 0);
     layer_verified(&l->unpack);
+}
+
+static int load_run_open(void *request, struct err *err)
+{
+    struct load_opening *o = request;
+    struct stat st;
+    o->fd = file_open_input(AT_FDCWD, o->path);
+    if (o->fd < 0 || fstat(o->fd, &st) < 0)
+        return err_errno(err, errno, "open");
+    o->is_directory = S_ISDIR(st.st_mode);
+    return 0;
+}
+
+static void load_on_opened(void *user, const struct err *failed)
+{
+    struct load_opening *o = user;
+    struct load *l = o->load;
+    if (l)
+        l->opening = NULL;
+    if (l && failed) {
+        load_end(l, failed);
+    } else if (l && o->is_directory) {
+        l->dir_fd = TAKE_FD(o->fd);
+        read_list(l, "index.json", on_layout);
+    } else if (l) {
+        load_unpack(l, o->fd);
+    }
+    close_on_worker(o->loop, o->fd);
+}
+
+static void load_open(struct load *l, const char *path)
+{
+    struct load_opening *o = l->opening = work_new(sizeof(*o));
+    o->load = l;
+    o->loop = l->images->loop;
+    o->path = arena_strdup(o->work.arena, path);
+    work_start(&o->work, o->loop, WORKER_DISK, load_run_open, load_on_opened, o);
+}
+
+static void load_begin(struct rt_task *t)
+{
+    struct image_op *o = container_of(t, struct image_op, task);
+    struct load *l = o->owner;
+    if (!image_op_must_wait(o, load_begin))
+        load_open(l, l->path);
 }
 
 static void load_leave(struct image_op *o)

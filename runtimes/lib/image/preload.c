@@ -40,6 +40,7 @@ struct preload {
     unsigned writes; /* The number of index changes that the pass waits for. */
     char **failed;   /* The stamps of the archives that could not be loaded. */
     int64_t failed_boot_ms;
+    uint64_t ticket; /* Unless it is 0, the pass waits for store_is_current(). */
 };
 
 struct archive_listing {
@@ -331,10 +332,9 @@ static void start_pass(struct dir_watch *w)
 
     if (p->stopped)
         return;
-    if (!store_is_current(&p->images->store)) {
-        dir_watch_wait(w, SETTLE_MS);
+    if (!store_is_current(&p->images->store, &p->ticket))
         return;
-    }
+    p->ticket = 0;
     if (p->failed[0] && clock_boot_ms() - p->failed_boot_ms >= RETRY_FAILED_MS) {
         (void)strv_free(p->failed);
         p->failed = strv_new();
@@ -345,6 +345,12 @@ static void start_pass(struct dir_watch *w)
     for (size_t i = 0; i < p->images->store.images.len; i++)
         l->has_pins = l->has_pins || p->images->store.images.items[i]->detail.image.pinned;
     work_start(&l->work, p->images->loop, WORKER_DISK, list_archives, on_archives_listed, l);
+}
+
+void preload_resume(struct preload *p)
+{
+    if (p && p->ticket)
+        start_pass(&p->changes);
 }
 
 static const struct dir_watch_kind preload_directory = {

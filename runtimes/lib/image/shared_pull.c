@@ -173,6 +173,7 @@ static struct shared_pull *shared_pull_start(struct images *m, const char *key, 
     all.limits = &m->limits;
     all.platforms = wasm_first ? m->wasm_first : m->platforms;
     all.dir_fd = -1;
+    all.verifier_dir = m->verifier_dir;
     s->pull = pull_new(&all, shared_pull_on_progress, shared_pull_on_pulled, s);
     (void)rt_task_init(&s->task, m->loop, &(struct rt_call){ .done = shared_pull_on_done, .user = s }, 0,
                        shared_pull_free);
@@ -233,7 +234,6 @@ static void pull_from_registry(struct image_op *o, const struct rt_pull_request 
             .for_files = req->for_files,
             .for_pod = req->for_pod,
             .first_auth = req->auths.len ? &req->auths.items[0] : NULL,
-            .verifier_dir = m->verifier_dir,
         };
         s = shared_pull_start(m, key, text, &opts, req->wasm_first);
     }

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "confine/confine.h"
+#include "memory_budget.h"
 
 #define DECOMPRESSOR_BYTES (1 * GIB)
 #define CPU_SECONDS        (24 * 3600)
@@ -56,6 +57,9 @@ int confine(enum confinement kind, const struct unpack_limits *layer, struct err
     profile.keeps_all_fds = true;
     profile.limits = limits;
     profile.limits_len = ARRAY_LEN(limits);
+    profile.oom_score_adj = 1000; /* A pull can be repeated, so the kernel should end it and not a pod. */
+    if (layer->memory_fd)
+        memory_budget_connect((int)layer->memory_fd);
     (void)umask(0);
     if (confine_self(&profile, err) < 0)
         return err_wrap(err, "confining the unpacker");

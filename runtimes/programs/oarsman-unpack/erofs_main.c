@@ -15,12 +15,34 @@
 #include "base/err.h"
 #include "confine.h"
 #include "erofs.h"
+#include "memory_budget.h"
 #include "protocol.h"
 
 static int receive_below(void *user, struct below *ret, struct err *err)
 {
     (void)user;
     return below_receive(UNPACK_BELOW_FD, ret, err);
+}
+
+static int copy_below(void *user, struct below *ret, struct err *err)
+{
+    (void)err;
+    *ret = *(const struct below *)user;
+    return 0;
+}
+
+/* A small tree is built while the lower layers are still being unpacked. Those may need the memory of a large one. */
+static int take_memory(struct erofs_request *request, struct below *below, struct err *err)
+{
+    const uint64_t bytes = memory_of_tree(request->list.len);
+
+    if (bytes <= MEMORY_UNCLAIMED_BYTES)
+        return 0;
+    if (below_receive(UNPACK_BELOW_FD, below, err) < 0)
+        return err->code;
+    request->get_below = copy_below;
+    request->user = below;
+    return memory_budget_take(bytes, err);
 }
 
 static int map_list(const struct unpack_limits *limits, struct entry_list *ret, struct err *err)
@@ -42,6 +64,7 @@ static int map_list(const struct unpack_limits *limits, struct entry_list *ret, 
 static int erofs_run(char **argv, struct err *err)
 {
     struct unpack_limits limits = unpack_limits_default;
+    struct below below;
     for (char **arg = argv + 1; *arg; arg += 2) {
         const int known = arg[1] ? unpack_limits_set(&limits, arg[0], arg[1], err) : 0;
         if (known <= 0)
@@ -58,6 +81,8 @@ static int erofs_run(char **argv, struct err *err)
     int rc = confine(CONFINE_EROFS_METADATA, &limits, err);
     if (rc == 0)
         rc = map_list(&limits, &request.list, err);
+    if (rc == 0)
+        rc = take_memory(&request, &below, err);
     return rc < 0 ? rc : erofs_complete(&request, err);
 }
 

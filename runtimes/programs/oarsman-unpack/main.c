@@ -4,7 +4,7 @@
  *
  *   oarsman-unpack [--max-bytes N] [--max-entries N] [--min-free N] [--digest sha256|sha512] [--inflate isal|zlib]
  *                  [--format directory|erofs] [--below arguments|socket] [--entries discard|keep] [--copy LAYER]
- *                  [BELOW…] <layer >result
+ *                  [--memory-fd N] [BELOW…] <layer >result
  *
  * By default it fills the current directory. BELOW are the directories of the lower layers, nearest first; with
  * `--below socket` they arrive later. With `--format erofs` it writes only the content area and the list of entries,

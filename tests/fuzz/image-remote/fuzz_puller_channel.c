@@ -67,12 +67,15 @@ void __wrap_proc_kill(struct proc *p, int signum)
     run->is_killed = true;
 }
 
+static struct http_system_cas system_cas = { .fd = -1 };
+
 int __wrap_http_system_cas_open(struct http_system_cas *cas, struct err *err);
 int __wrap_http_system_cas_open(struct http_system_cas *cas, struct err *err)
 {
-    (void)cas;
     (void)err;
-    return run->blob_fd;
+    http_system_cas_done(cas);
+    cas->fd = dup(run->blob_fd);
+    return cas->fd;
 }
 
 static void receive_commands(void)
@@ -238,7 +241,7 @@ static struct puller *create_puller(struct download_budget *budget)
     static const struct rt_image_ref ref = { .domain = "registry.test", .path = "app", .tag = "latest" };
     static const struct rt_auths auths = { .items = &credential, .len = 1 };
     const struct puller_opts opts = {
-        .loop = loop, .ref = &ref, .auths = &auths, .budget = budget, .warn = check_text
+        .loop = loop, .ref = &ref, .auths = &auths, .system_cas = &system_cas, .budget = budget, .warn = check_text
     };
 
     return puller_new(&opts);
@@ -276,6 +279,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     doc_done(&state.manifest);
     fetch_cancel(&state.blob);
     (void)puller_free(state.puller);
+    worker_drain(loop);
+    http_system_cas_done(&system_cas);
     (void)download_budget_free(budget);
     for (size_t i = 0; i < CALLS_MAX; i++)
         cleanup_close(&state.pipe_fds[i]);

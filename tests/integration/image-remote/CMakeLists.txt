@@ -26,7 +26,7 @@ oarsman_program(taken_over_reader
   LINK rt_image_fields rt_confine base_io -Wl,--wrap=manifest_decode)
 set_target_properties(taken_over_puller taken_over_reader PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
-foreach(part TakenOver Process Watchdog Fields Resume ResumeFaults BadLink)
+foreach(part TakenOver Process Watchdog Memory Fields Resume ResumeFaults Retries Verifiers BadLink)
   string(TOLOWER ${part} name)
   add_test(NAME test_puller_${name}
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_puller.py $<TARGET_FILE:image_tool>

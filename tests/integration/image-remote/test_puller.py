@@ -207,30 +207,137 @@ class Process(PullerCase):
         self.pull_by_name("resolved.test", self.host())
 
 
-class Watchdog(PullerCase):
-    """This test waits for the minute that a puller may be silent."""
+def helpers(process, name):
+    """Returns the running helpers of a pull that have this name, whichever thread has started them."""
+    found = []
+    for task in pathlib.Path(f"/proc/{process.pid}/task").glob("*/children"):
+        with contextlib.suppress(OSError):
+            found += [int(pid) for pid in task.read_text().split() if os.readlink(f"/proc/{pid}/exe").endswith(name)]
+    return found
 
-    def start_stalled_pull(self, size):
+
+class Watchdog(PullerCase):
+    """These tests wait for the time that a helper may stand still."""
+
+    def start_held_pull(self, size, *options):
+        """The registry sends 2 MiB, and the rest only after its release."""
+
+        def hold(request, content):
+            if request.first_byte():
+                request.serve(content)
+                return
+            request.send(200, content[: 2 * MIB], claimed=len(content))
+            origin.released.wait()
+            request.wfile.write(content[2 * MIB :])
+
         origin = self.host()
         (layer,) = self.add_image(origin, size)
-        origin.faults[layer] = origin.hang_after(MIB)
-        pull = self.beside("pull", origin.image)
-        self.wait_until(lambda: origin.asked_for(layer))
-        return origin, pull
+        origin.faults[layer] = hold
+        store = os.path.join(self.store, "partial")
+        before = set(pathlib.Path(store).glob("*"))
+        pull = self.beside(*options, "pull", origin.image)
+        self.wait_until(lambda: any(path.stat().st_size == 2 * MIB for path in set(self.files("partial")) - before))
+        return origin, layer, pull
 
-    def test_a_hung_puller_is_killed_and_one_that_waits_for_its_registry_is_not(self):
-        origin, waiting = self.start_stalled_pull(2 * MIB)
-        _, hung = self.start_stalled_pull(3 * MIB)
-        (puller,) = [pid for pid in children(hung.pid) if os.readlink(f"/proc/{pid}/exe").endswith("oarsman-pull")]
-        with open(os.pidfd_open(puller), "rb", buffering=0) as pidfd:
-            os.kill(puller, signal.SIGSTOP)
-            self.assertIn("oarsman-pull has not responded for 60 s", hung.communicate(timeout=200)[0])
-            self.assertTrue(select.select([pidfd], [], [], 30)[0])
+    def assert_succeeds(self, pull):
+        output = pull.communicate(timeout=200)[0]
+        self.assertEqual(pull.returncode, 0, output)
 
-        origin.faults.clear()
+    def assert_first_bytes_are_kept(self, origin, layer):
+        for request in origin.asked_for(layer)[1:]:
+            self.assertGreaterEqual(int(request["Range"].removeprefix("bytes=").partition("-")[0]), 2 * MIB)
+
+    def test_a_hung_puller_is_replaced_and_one_that_waits_for_its_registry_is_not(self):
+        slow, _, waiting = self.start_held_pull(3 * MIB)
+        patient = helpers(waiting, "oarsman-pull")
+        origin, layer, hung = self.start_held_pull(4 * MIB, "--timeout", "15000")
+        os.kill(helpers(hung, "oarsman-pull")[0], signal.SIGSTOP)
+        self.assert_succeeds(hung)
+        self.assert_first_bytes_are_kept(origin, layer)
+
+        self.assertEqual(helpers(waiting, "oarsman-pull"), patient)
+        slow.released.set()
+        self.assert_succeeds(waiting)
+
+    def test_a_stopped_unpacker_is_replaced(self):
+        origin, layer, pull = self.start_held_pull(8 * MIB, "--timeout", "4000")
+        os.kill(helpers(pull, "oarsman-unpack")[0], signal.SIGSTOP)
         origin.released.set()
-        output = waiting.communicate(timeout=60)[0]
-        self.assertEqual(waiting.returncode, 0, output)
+        self.assert_succeeds(pull)
+        self.assert_first_bytes_are_kept(origin, layer)
+        self.assert_tree(origin.image, self.layers)
+
+    def test_an_unpacker_that_always_stalls_fails_the_pull(self):
+        script = pathlib.Path(self.dir, "stall")
+        script.write_text("#!/bin/sh\nexec sleep 600\n")
+        script.chmod(0o755)
+        self.replace_helper("oarsman-unpack", script)
+        origin = self.host()
+        self.assertIn("the unpacker has made no progress", self.bad("--timeout", "1000", "pull", origin.image))
+
+    def test_an_unpacker_that_waits_for_a_lower_layer_is_left_alone(self):
+        def slowly(request, content):
+            request.send(200, b"", claimed=len(content))
+            step = len(content) // 60 + 1
+            for offset in range(0, len(content), step):
+                request.wfile.write(content[offset : offset + step])
+                time.sleep(0.1)
+
+        origin = self.host()
+        lower, upper = self.add_image(origin, 200_000, 1000)
+        origin.faults[lower] = slowly
+        self.pull(origin.image, "--timeout", "4000")
+        self.assertEqual(len(origin.asked_for(upper)), 1)
+
+
+class Memory(PullerCase):
+    def test_large_windows_take_turns_and_the_oom_killer_prefers_their_unpackers(self):
+        def hold(request, content):
+            request.send(200, content[:MIB], claimed=len(content))
+            origin.released.wait()
+            request.wfile.write(content[MIB:])
+
+        def large_unpackers():
+            paths = [pathlib.Path(f"/proc/{pid}/status") for pid in helpers(pull, "oarsman-unpack")]
+            return [path for path in paths if int(path.read_text().split("RssAnon:")[1].split()[0]) > 20 * 1024]
+
+        zstd = ["zstd", "-1", "--long=26"]
+        commands = (zstd, ["xz", "-T1", "--lzma2=preset=0,dict=64MiB"], zstd)
+        layers = []
+        for i, command in enumerate(commands):
+            noise = random.Random(i).randbytes(MIB + 9)
+            tar = Layer().file(f"zeros{i}", bytes(32 * MIB)).file(f"noise{i}", noise).tar()
+            packed = subprocess.run(command, input=tar, stdout=subprocess.PIPE, check=True).stdout
+            layers.append(Layer("zstd").bytes(packed, mkimage.digest(tar)))
+        origin = self.host()
+        origin.tags["1"] = Image(layers).build(self.blobs)["digest"]
+        digests = [mkimage.digest(layer.raw) for layer in layers]
+        origin.faults.update(dict.fromkeys(digests, hold))
+
+        pull = self.beside("pull", origin.image)
+        self.wait_until(lambda: sum(path.stat().st_size == MIB for path in self.files("partial")) == 3)
+        self.wait_until(large_unpackers)
+        threads = [f"/proc/{pid}/task" for pid in helpers(pull, "oarsman-unpack")]
+        self.wait_until(lambda: all(") S " in s.read_text() for t in threads for s in pathlib.Path(t).glob("*/stat")))
+        (status,) = large_unpackers()
+        self.assertEqual(status.with_name("oom_score_adj").read_text(), "1000\n")
+        origin.released.set()
+        output = pull.communicate(timeout=120)[0]
+        self.assertEqual(pull.returncode, 0, output)
+
+    def test_a_long_list_of_entries_waits_on_the_disk(self):
+        layer = Layer()
+        for i in range(1500):
+            layer.symlink(f"link{i}", "x" * 3000)
+        origin = self.host()
+        origin.tags["1"] = Image([Layer().file("base", "b"), layer.file("last", "l")]).build(self.blobs)["digest"]
+        for layer_format in ("directory", "auto"):
+            self.pull(origin.image, "--format", layer_format)
+            mounted = self.mounted(origin.image)
+            self.assertEqual(len(os.listdir(mounted)), 1502)
+            self.assertEqual(os.readlink(f"{mounted}/link0"), "x" * 3000)
+            subprocess.run(["umount", mounted], check=True)
+            self.good("rm", origin.image)
 
 
 class Fields(PullerCase):
@@ -529,6 +636,79 @@ class ResumeFaults(ResumeCase):
             self.assert_tree(self.origin.image, self.layers)
             self.good("rm", self.origin.image, "then", "discard-partial")
             self.assertEqual(self.files("partial"), [])
+
+
+class Retries(ResumeCase):
+    def trickle(self, request, content):
+        """Sends 100 bytes each second."""
+        status, body, headers = request.requested_part(content)
+        request.send(status, b"", headers, claimed=len(body))
+        for offset in range(0, len(body), 10):
+            request.wfile.write(body[offset : offset + 10])
+            time.sleep(0.1)
+
+    def test_a_connection_that_trickles_is_replaced(self):
+        self.origin.faults[self.layer] = lambda request, content: (
+            request.serve(content) if request.first_byte() else self.trickle(request, content)
+        )
+        self.finish("--timeout", "10000")
+        self.assertRegex(self.ranges()[-1], r"^bytes=[1-9]")
+
+    def test_a_mirror_that_trickles_is_passed_over(self):
+        mirror = self.host()
+        mirror.tags["1"] = self.origin.tags["1"]
+        mirror.faults[self.layer] = self.trickle
+        self.mirrors(self.origin.address, mirror)
+        self.finish("--timeout", "10000")
+        self.assertRegex(self.ranges()[-1], r"^bytes=[1-9]")
+
+    def test_a_slow_link_finishes_even_without_ranges(self):
+        def slowly(request, content):
+            del request.headers["Range"]
+            self.trickle(request, content)
+
+        self.layers = [Layer().file("small", random.Random(0).randbytes(100))]
+        self.origin.tags["1"] = Image(self.layers).build(self.blobs)["digest"]
+        self.origin.faults[mkimage.digest(self.layers[0].build()[0])] = slowly
+        self.finish("--timeout", "10000")
+
+    def test_an_unusual_server_error_is_waited_out(self):
+        for status in (507, 524):
+            refusal = self.origin.answer(status, b"")
+            faults = [self.origin.cut_after(2 * MIB), refusal, refusal]
+            self.origin.faults[self.layer] = lambda request, content, faults=faults: (
+                faults.pop(0)(request, content) if faults else request.serve(content)
+            )
+            self.finish()
+            self.assertEqual(self.ranges(), [None] + 3 * [f"bytes={2 * MIB}-"])
+            self.good("rm", self.origin.image)
+            self.origin.requests.clear()
+
+
+class Verifiers(PullerCase):
+    def setUp(self):
+        super().setUp()
+        self.verifiers = pathlib.Path(self.dir, "verifiers")
+        self.verifiers.mkdir()
+        program = self.verifiers / "judge"
+        program.write_text('#!/bin/sh\ncase $2 in *good*) exit 0 ;; esac\necho "not $2"\nexit 1\n')
+        program.chmod(0o755)
+
+    def archive(self, *names):
+        """Returns an archive as old releases of Docker save it, which has no manifest."""
+        manifest = json.loads(self.blobs.content[self.digest])
+        listed = [{"Config": "config", "RepoTags": names, "Layers": ["layer"]}]
+        archive = Layer().file("manifest.json", json.dumps(listed))
+        archive.file("config", self.blobs.content[manifest["config"]["digest"]])
+        path = pathlib.Path(self.dir, "archive.tar")
+        path.write_bytes(archive.file("layer", self.blobs.content[self.layer]).tar())
+        return path
+
+    def test_each_name_of_an_archive_must_be_accepted(self):
+        for names, rejected in ((("good:1", "bad:1"), "not docker.io/library/bad:1"), ((), "not sha256:")):
+            self.assertIn(rejected, self.bad("--verifier-dir", self.verifiers, "load", self.archive(*names)))
+            self.assert_clean()
+        self.good("--verifier-dir", self.verifiers, "load", self.archive("good:1", "good:2"))
 
 
 class Link:

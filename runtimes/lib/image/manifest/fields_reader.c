@@ -9,14 +9,16 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/minmax.h"
 #include "base/presence.h"
 #include "base/proc.h"
 #include "base/sealed_file.h"
 #include "base/str.h"
 #include "wire.h"
 
-#define READER_DEADLINE_MS 120000
-#define SHA256_DIGITS      64
+#define READER_DEADLINE_MS     120000
+#define READER_DEADLINE_MIN_MS 15000
+#define SHA256_DIGITS          64
 
 /* ---- the cache ---- */
 
@@ -87,7 +89,7 @@ void fields_collect(const char *root)
 static int reader_check_exit(const struct proc_exit *ended, struct buf *error_output, struct err *err)
 {
     if (ended->timed_out)
-        return err_set(err, -ETIMEDOUT, "oarsman-manifest has not finished within %d s", READER_DEADLINE_MS / 1000);
+        return err_set(err, -ETIMEDOUT, "oarsman-manifest has not finished in time");
     if (ended->signal == SIGKILL || ended->signal == SIGTERM || ended->signal == SIGINT)
         return err_set(err, -EAGAIN, "oarsman-manifest was killed by signal %d", ended->signal);
     if (ended->signal) {
@@ -104,21 +106,28 @@ static int reader_check_exit(const struct proc_exit *ended, struct buf *error_ou
     return err->code;
 }
 
-static int reader_run(const char *program, enum fields_kind kind, const struct buf *document, struct buf *output,
-                      struct err *err)
+static int64_t reader_deadline_ms(const struct fields_reader *reader)
+{
+    if (!reader->timeout_ms)
+        return READER_DEADLINE_MS;
+    return min_i64(max_i64(reader->timeout_ms, READER_DEADLINE_MIN_MS), READER_DEADLINE_MS);
+}
+
+static int reader_run(const struct fields_reader *reader, enum fields_kind kind, const struct buf *document,
+                      struct buf *output, struct err *err)
 {
     AUTO(close) int input_fd = file_seal_in_memory("document", buf_str(document), document->len, err);
     AUTO(buf_done) struct buf error_output = BUF_INIT(ERR_MSG_MAX);
     const char *const argv[] = { "oarsman-manifest", "--format=" FIELDS_FORMAT, fields_kind_name(kind), NULL };
     const struct proc_fd input = { input_fd, STDIN_FILENO };
     const struct proc_spec spec = {
-        .path = program, .argv = argv, .fds = &input, .fds_len = 1, .new_session = true, .death_signal = SIGKILL
+        .path = reader->program, .argv = argv, .fds = &input, .fds_len = 1, .new_session = true, .death_signal = SIGKILL
     };
     struct proc_exit ended;
 
     if (input_fd < 0)
         return input_fd;
-    const int r = proc_run(&spec, READER_DEADLINE_MS, output, &error_output, &ended, err);
+    const int r = proc_run(&spec, reader_deadline_ms(reader), output, &error_output, &ended, err);
     if (r < 0)
         return r;
     return reader_check_exit(&ended, &error_output, err);
@@ -133,7 +142,7 @@ int fields_read(const struct fields_reader *reader, enum fields_kind kind, const
     if (cache_load(reader->root, kind, digest, document->len, arena, ret))
         return 0;
 
-    const int r = reader_run(reader->program, kind, document, &output, err);
+    const int r = reader_run(reader, kind, document, &output, err);
     if (r != 0)
         return r;
     if (fields_decode(kind, buf_str(&output), output.len, arena, ret, err) < 0)

@@ -15,6 +15,7 @@ struct fields_reader {
     const char *root;    /* of the store */
     const char *program; /* the path of oarsman-manifest */
     bool read_only;
+    int64_t timeout_ms; /* It shortens the program's deadline, within limits. 0 leaves it. */
 };
 
 enum { FIELDS_INVALID = 1 };

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -17,12 +18,14 @@
 /* A new file needs this many times the layer's size free: for itself, and for the unpacked files. */
 #define SPACE_FACTOR 4
 
+#define LOCK_TRIES 20
+
 #define SLOW_PROBE_MS    125 /* 32 MiB/s */
 #define LONG_DOWNLOAD_MS 10000
 
 struct partial_closing {
     struct work work;
-    int fd;
+    struct partial *partial;
 };
 
 struct partial {
@@ -55,6 +58,19 @@ char *partial_path(const char *root, const char *repository, const char *digest)
 
 /* ---- one file ---- */
 
+/* The last attempt of the same pull may be about to close the file. */
+static bool partial_wait_for_lock(int fd)
+{
+    static const struct timespec pause = { .tv_nsec = 10 * NS_PER_MS };
+
+    for (int tries = 1; flock(fd, LOCK_EX | LOCK_NB) < 0; tries++) {
+        if (errno != EWOULDBLOCK || tries == LOCK_TRIES)
+            return false;
+        (void)nanosleep(&pause, NULL);
+    }
+    return true;
+}
+
 /* Returns the descriptor, or -1. */
 static int partial_lock(const char *path, struct stat *ret_st)
 {
@@ -62,7 +78,7 @@ static int partial_lock(const char *path, struct stat *ret_st)
 
     effect("image.partial");
     AUTO(close) int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC, 0600);
-    if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
+    if (fd < 0 || !partial_wait_for_lock(fd))
         return -1;
     if (fstat(fd, ret_st) < 0 || !S_ISREG(ret_st->st_mode))
         return -1;
@@ -129,31 +145,37 @@ void partial_write(struct partial *p, uint64_t offset, const void *data, size_t 
         p->bytes = 0;
 }
 
-/* Closing a removed file frees its blocks, which can wait for the disk. */
-static int partial_run_close(void *request, struct err *err)
-{
-    struct partial_closing *closing = request;
-
-    (void)err;
-    cleanup_close(&closing->fd);
-    return 0;
-}
-
-struct partial *partial_close(struct partial *p, struct loop *loop, bool keep)
+struct partial *partial_close(struct partial *p, bool keep)
 {
     if (!p)
         return NULL;
 
     if (!keep || p->has_failed || p->bytes == 0)
         (void)unlink(p->path);
-    (void)flock(p->fd, LOCK_UN); /* The next attempt may come before the worker. */
-
-    struct partial_closing *closing = work_new(sizeof(*closing));
-    closing->fd = p->fd;
-    work_start(&closing->work, loop, WORKER_DISK, partial_run_close, NULL, NULL);
+    (void)flock(p->fd, LOCK_UN); /* A child that is about to execute its program shares the descriptor. */
+    cleanup_close(&p->fd);
     free(p->path);
     free(p);
     return NULL;
+}
+
+static int partial_run_close(void *request, struct err *err)
+{
+    const struct partial_closing *closing = request;
+
+    (void)err;
+    (void)partial_close(closing->partial, true);
+    return 0;
+}
+
+void partial_close_later(struct partial *p, struct loop *loop)
+{
+    if (!p)
+        return;
+
+    struct partial_closing *closing = work_new(sizeof(*closing));
+    closing->partial = p;
+    work_start(&closing->work, loop, WORKER_DISK, partial_run_close, NULL, NULL);
 }
 
 /* ---- removal ---- */

@@ -30,7 +30,7 @@ struct partial_opts {
     uint64_t min_free_bytes; /* as in struct disk_budget */
     bool starts_empty;       /* What the file has is dropped. */
 };
-/* Opens or creates the file. Returns NULL if another pull uses it, or if the disk has little space. */
+/* Opens or creates the file. Returns NULL if another pull uses it, or if the disk has little space. Blocking. */
 struct partial *partial_open(const struct partial_opts *opts);
 uint64_t partial_bytes(const struct partial *p);
 /*
@@ -43,8 +43,9 @@ uint64_t partial_bytes(const struct partial *p);
 bool partial_is_worth_keeping(uint64_t size_bytes, int64_t elapsed_ms, int64_t network_ms);
 /* Appends the part of this data that the file lacks. The data must leave no gap. Blocking. */
 void partial_write(struct partial *p, uint64_t offset, const void *data, size_t len);
-/* Frees it, and removes the file unless it is to be kept. Accepts and returns NULL. */
-struct partial *partial_close(struct partial *p, struct loop *loop, bool keep);
+/* Frees it, and removes the file unless it is to be kept. Accepts and returns NULL. Blocking. */
+struct partial *partial_close(struct partial *p, bool keep);
+void partial_close_later(struct partial *p, struct loop *loop); /* on a worker; the file is kept */
 
 /* These skip the files that are in use. */
 /* Runs on a worker. done gets no error for a file that is absent or in use. */

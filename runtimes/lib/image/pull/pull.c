@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * pull.c - fetches the documents of one image, waits for its layers, and records it.
- *
- * rootfs.diff_ids may include or omit a layer that is not a tar archive, because image builders differ in this. An
- * artifact that is pulled for an image volume becomes a directory with one read-only file for each layer.
+ * pull.c - runs the attempts of one pull, and records its image.
  */
 #include "pull.h"
 
@@ -16,14 +13,15 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/work.h"
 #include "image/access.h"
-#include "local.h"
 #include "partial/partial.h"
-#include "verify.h"
+
+#define STALLS_MAX 3
 
 void pull_advance(struct pull *p)
 {
@@ -45,6 +43,15 @@ void pull_fail_in(struct pull *p, const struct err *failed, const char *step)
     pull_fail(p, &err);
 }
 
+bool pull_retries_stall(struct pull *p, const struct err *err)
+{
+    if (err->code != -ETIME || p->stalls == STALLS_MAX)
+        return false;
+    p->stalls++;
+    log_warn("images", "a helper has stalled, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    return true;
+}
+
 void pull_cancel(struct pull *p)
 {
     struct err err = ERR_INIT;
@@ -59,31 +66,11 @@ void pull_hold_given(struct pull *p, const char *path, int fd)
     strv_push(&p->held, path);
 }
 
-struct file_reading {
-    struct work work;
-    struct pull *pull; /* NULL: cancelled; the reading then ends by itself, as files have a limit */
-    struct loop *loop;
-    const char *path, *copy;
-    uint64_t min_free_bytes;
-    struct buf manifest;
-};
-
-static void stop_reading(struct pull *p)
-{
-    doc_done(&p->doc);
-    p->verification = verification_cancel(p->verification);
-    if (p->reading)
-        p->reading->pull = NULL;
-    p->reading = NULL;
-    discard_tree(p->opts.store->loop, p->copy);
-    free(TAKE_PTR(p->copy));
-}
-
 static void pull_free_attempt(struct pull *p)
 {
     /* What has come for a pull that failed is worth something to the next attempt, unless the disk is full. */
     bool keep = p->err.code && p->err.code != -ENOSPC && p->err.code != -EDQUOT;
-    stop_reading(p);
+    pull_documents_stop(p);
     works_forget(&p->discarding);
     pull_layers_free(p); /* It can run the loop, whose callbacks may call pull_advance(). */
     loop_defer_stop(&p->defer);
@@ -198,6 +185,11 @@ static void blobs_written(struct worker_job *job)
         pull_advance(p);
         return;
     }
+    if (TAKE(p->same_is_gone, false)) {
+        (void)snapshot_unref(TAKE_PTR(p->same));
+        pull_documents_continue(p);
+        return;
+    }
     AUTO(strv_free) char **grants = earned_grants(p);
     p->result = snapshot_granted(make_result(p), grants);
     p->committing = true;
@@ -234,10 +226,27 @@ static int write_document(struct pull *p, const char *digest, const struct buf *
     return hold_written(p, TAKE_PTR(path), err);
 }
 
+/* Returns false if a part has been removed meanwhile. */
+static bool hold_image(struct pull *p, const struct image_record *r)
+{
+    const char *root = p->opts.store->root;
+    int rc = hold_written(p, blob_file_path(root, r->config_digest), NULL);
+    if (rc == 0)
+        rc = hold_written(p, blob_file_path(root, r->manifest_digest), NULL);
+    for (size_t i = 0; rc == 0 && i < r->layers.len; i++) {
+        const struct image_layer_record *l = &r->layers.items[i];
+        rc = hold_written(p, l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest), NULL);
+    }
+    return rc == 0;
+}
+
 /* In the turn, so that no blob goes before it is held. */
 static int write_blobs(struct pull *p, struct err *err)
 {
     AUTO(close) int turn_fd = -1;
+    p->same_is_gone = p->same && !hold_image(p, &p->same->record);
+    if (p->same_is_gone)
+        return 0;
     int rc = store_take_turn(p->opts.store->root_fd, &turn_fd, err);
     for (size_t i = 0; rc == 0 && i < p->indexes_len; i++)
         rc = write_document(p, p->indexes[i].digest, &p->indexes[i].data, FIELDS_OF_MANIFEST, &p->indexes[i].fields,
@@ -268,7 +277,7 @@ static void pull_run_write(struct worker_job *job)
         (void)err_set(&p->write_err, rc, "no space left for the image on the disk of %s", p->opts.store->root);
 }
 
-static void commit(struct pull *p)
+void pull_commit(struct pull *p)
 {
     p->committing = true;
     worker_submit(p->opts.store->loop, WORKER_DISK, &p->write_job, pull_run_write, blobs_written);
@@ -309,6 +318,8 @@ static void pull_end(struct pull *p)
     struct snapshot *image = NULL;
     if (p->first_err.code && err.code && !p->cancelled && !str_eq(err.msg, p->first_err.msg))
         (void)err_wrap(&err, "%.400s; then", p->first_err.msg);
+    if (err.code == -ETIME)
+        err.code = -ETIMEDOUT;
     if (err.code) {
         err_reason_default(&err, "ErrImagePull");
     } else { /* with all its names, those of earlier pulls too */
@@ -329,12 +340,13 @@ static void pull_reconcile(struct loop_defer *d);
 static bool pull_retry(struct pull *p)
 {
     const bool has_new_space = p->partials == PARTIALS_DISCARDED;
-    if (p->cancelled || !p->opts.puller)
+    if (p->cancelled)
         return false;
-    if (!has_new_space && (pull_has_full_disk(p) || !puller_may_retry(p->opts.puller)))
+    const bool is_repetition = has_new_space || pull_retries_stall(p, &p->err);
+    if (!is_repetition && (!p->opts.puller || pull_has_full_disk(p) || !puller_may_retry(p->opts.puller)))
         return false;
     pull_free_attempt(p);
-    if (!has_new_space) {
+    if (!is_repetition) {
         puller_prepare_retry(p->opts.puller);
         if (!p->first_err.code)
             p->first_err = p->err;
@@ -346,6 +358,8 @@ static bool pull_retry(struct pull *p)
         .on_done = p->on_done,
         .user = p->user,
         .first_auth = p->first_auth,
+        .parts = p->parts,
+        .stalls = p->stalls,
         .arena = p->arena,
         .held = strv_new(),
         .first_err = p->first_err,
@@ -390,325 +404,16 @@ static void pull_reconcile(struct loop_defer *d)
     if (p->committing || p->aborted)
         return; /* comes again, or is of no use any more */
     if (p->err.code) {
-        stop_reading(p);
+        pull_documents_stop(p);
         if (pull_layers_stop(p))
             pull_handle_failure(p);
+    } else if (p->awaits_store) {
+        pull_start(p);
     } else if (p->ended) {
         pull_end(p);
     } else if (p->layers && pull_layers_advance(p)) {
-        commit(p);
+        pull_commit(p);
     }
-}
-
-/* ---- documents ---- */
-
-static void want_document(struct pull *p, const char *document);
-
-static int check_content(const struct pull *p, struct err *err)
-{
-    const struct image_rootfs *rootfs = &p->spec.rootfs;
-    int rc = 0;
-    if (!p->opts.parts) {
-        rc = manifest_check_usable(&p->manifest, p->is_image, p->opts.for_files, err);
-        return rc < 0 || !p->is_image ? rc : manifest_check_layers(&p->manifest, &p->spec, err);
-    }
-    if (rootfs->diff_ids.len != p->opts.parts->layers_len)
-        return err_set(err, -EINVAL, "image configuration: rootfs.diff_ids has %zu entries for %zu layers",
-                       rootfs->diff_ids.len, p->opts.parts->layers_len);
-    for (size_t i = 0; rc == 0 && i < rootfs->diff_ids.len; i++)
-        rc = digest_check(rootfs->diff_ids.items[i], err);
-    return rc;
-}
-
-static enum manifest_kind pull_config_kind(const struct pull *p)
-{
-    return p->opts.parts ? MANIFEST_IMAGE : manifest_config_kind(p->manifest.config);
-}
-
-/* An image or an artifact? Where the type leaves it open, what lists layers is an image's configuration. */
-static void use_config(struct pull *p, struct doc *d)
-{
-    const enum manifest_kind says = pull_config_kind(p);
-    struct err err = d->invalid;
-    int rc = err.code;
-    (void)snprintf(p->config_digest, sizeof(p->config_digest), "%s", d->digest);
-    p->config_data = TAKE(d->data, (struct buf)BUF_INIT(0));
-    p->config_fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
-    p->config_arena = TAKE_PTR(d->arena);
-    p->spec = d->fields.spec;
-    p->is_image = rc == 0 && (says == MANIFEST_IMAGE || p->spec.rootfs.diff_ids.len > 0);
-    if (rc == 0 || says != MANIFEST_IMAGE) {
-        err_clear(&err);
-        rc = check_content(p, &err);
-        if (rc == 0)
-            rc = pull_layers_init(p, &err);
-    }
-    if (rc < 0) {
-        pull_fail(p, &err);
-        return;
-    }
-    pull_report(p, true);
-    pull_advance(p);
-}
-
-static void on_config(struct doc *d, const struct err *failed)
-{
-    struct pull *p = container_of(d, struct pull, doc);
-    if (failed && failed->code == -E2BIG)
-        pull_fail_in(p, failed, "the image configuration exceeds images.maxConfigSize");
-    else if (failed)
-        pull_fail_in(p, failed, "failed to copy: image configuration");
-    else
-        use_config(p, d);
-}
-
-static void start_doc(struct pull *p, const struct doc_opts *opts, doc_done_fn fn)
-{
-    struct err err = ERR_INIT;
-    if (doc_start(&p->doc, opts, fn, &err) < 0)
-        pull_fail(p, &err);
-}
-
-/* Returns the options that all documents of this pull share. */
-static struct doc_opts pull_doc_opts(const struct pull *p, const char *source, const char *digest)
-{
-    return (struct doc_opts){
-        .loop = p->opts.store->loop,
-        .puller = p->opts.puller,
-        .dir_fd = p->opts.dir_fd,
-        .source = source,
-        .digest = digest,
-        .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
-        .reader = { .root = p->opts.store->root, .program = p->opts.store->reader_path },
-        .kind = FIELDS_OF_MANIFEST,
-    };
-}
-
-static void want_config(struct pull *p, const char *source, const char *digest)
-{
-    struct doc_opts opts = pull_doc_opts(p, source, digest);
-    opts.max_bytes = p->opts.limits->config_bytes;
-    opts.kind = pull_config_kind(p) == MANIFEST_ARTIFACT ? FIELDS_NONE : FIELDS_OF_CONFIG;
-    start_doc(p, &opts, on_config);
-}
-
-static bool pull_hold(struct pull *p, const char *path)
-{
-    bool there = store_hold(p->opts.store, path);
-    if (there)
-        strv_push(&p->held, path);
-    return there;
-}
-
-/* All that it consists of, unless it was removed meanwhile. */
-static bool hold_image(struct pull *p, const struct image_record *r)
-{
-    const char *root = p->opts.store->root;
-    AUTO(free) char *config = blob_file_path(root, r->config_digest);
-    AUTO(free) char *manifest = blob_file_path(root, r->manifest_digest);
-    bool all = pull_hold(p, config) && pull_hold(p, manifest);
-    for (size_t i = 0; all && i < r->layers.len; i++) {
-        const struct image_layer_record *l = &r->layers.items[i];
-        AUTO(free) char *path = l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest);
-        all = pull_hold(p, path);
-    }
-    return all;
-}
-
-static void use_manifest(struct pull *p, struct doc *d)
-{
-    const struct image_document *manifest = &p->manifest;
-    const struct image_set *set = &p->opts.store->images;
-    const char *config = d->fields.manifest.config->digest;
-    p->manifest = d->fields.manifest;
-    (void)snprintf(p->manifest_digest, sizeof(p->manifest_digest), "%s", d->digest);
-    p->manifest_data = TAKE(d->data, (struct buf)BUF_INIT(0));
-    p->manifest_fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
-    p->manifest_arena = TAKE_PTR(d->arena);
-    for (size_t i = 0; i < set->len; i++) {
-        const struct image_record *r = &set->items[i]->record;
-        if (str_eq(r->manifest_digest, p->manifest_digest) && hold_image(p, r)) {
-            p->same = snapshot_ref(set->items[i]); /* nothing is to be fetched, but the names may be new */
-            commit(p);
-            return;
-        }
-    }
-    struct err err = ERR_INIT;
-    if (manifest_check_limits(manifest, p->opts.limits, &err) < 0) {
-        pull_fail(p, &err);
-    } else if (p->opts.file) {
-        struct doc empty = { .data = BUF_TEXT };
-        buf_puts(&empty.data, MANIFEST_EMPTY_CONFIG);
-        (void)snprintf(empty.digest, sizeof(empty.digest), "%s", config);
-        use_config(p, &empty);
-    } else {
-        AUTO(free) char *source = pull_blob_source(p, config);
-        want_config(p, source, config);
-    }
-}
-
-static int pull_read_file(void *request, struct err *err)
-{
-    struct file_reading *r = request;
-    return local_read(r->path, r->copy, r->min_free_bytes, &r->manifest, err);
-}
-
-/* This process has written the manifest, so it needs no confined reader. */
-static void use_own_manifest(struct pull *p, struct buf *data)
-{
-    struct doc d = { .encoded_fields = BUF_TEXT };
-    struct err err = ERR_INIT;
-    if (manifest_decode(data->data, data->len, p->arena, &d.fields.manifest, &err) < 0) {
-        pull_fail(p, &err);
-        return;
-    }
-    digest_of(NULL, data->data, data->len, d.digest);
-    d.data = TAKE(*data, (struct buf)BUF_INIT(0));
-    fields_encode(FIELDS_OF_MANIFEST, &d.fields, &d.encoded_fields);
-    use_manifest(p, &d);
-}
-
-static void on_file_read(void *user, const struct err *failed)
-{
-    struct file_reading *r = user;
-    struct pull *p = r->pull;
-    if (p)
-        p->reading = NULL;
-    if (!p || failed)
-        discard_tree(r->loop, r->copy); /* nothing, when it was never made */
-    if (p && failed) {
-        pull_fail(p, failed);
-    } else if (p) {
-        p->copy = xstrdup(r->copy);
-        use_own_manifest(p, &r->manifest);
-    }
-    buf_done(&r->manifest);
-}
-
-static void on_document(struct doc *d, const struct err *failed);
-
-static void on_verified(void *user, const struct err *failed)
-{
-    struct pull *p = user;
-    p->verification = NULL;
-    if (failed)
-        pull_fail(p, failed);
-    else
-        on_document(&p->doc, NULL);
-}
-
-static void start_verification(struct pull *p, const struct image_document *doc)
-{
-    AUTO(free)
-    char *name = xasprintf("%s%s%s", p->opts.name, strchr(p->opts.document, ':') ? "@" : ":", p->opts.document);
-    const char *oci_type = manifest_is_index(doc) ? "application/vnd.oci.image.index.v1+json"
-                                                  : "application/vnd.oci.image.manifest.v1+json";
-    const struct verification_opts opts = {
-        .loop = p->opts.store->loop,
-        .dir = p->opts.verifier_dir,
-        .name = name,
-        .digest = p->top_digest,
-        .media_type = str_or(doc->media_type, oci_type),
-        .size_bytes = p->doc.data.len,
-    };
-    p->verification = verification_start(&opts, on_verified, p);
-}
-
-static int use_document(struct pull *p, struct doc *d, struct err *err)
-{
-    const struct image_document *doc = &d->fields.manifest;
-    const struct image_descriptor *chosen;
-    if (d->invalid.code) {
-        err_copy(err, &d->invalid);
-        return err->code;
-    }
-    if (!p->top_digest[0]) {
-        (void)snprintf(p->top_digest, sizeof(p->top_digest), "%s", d->digest);
-        if (p->opts.verifier_dir) {
-            start_verification(p, doc);
-            return 0;
-        }
-    }
-    if (manifest_is_index(doc)) {
-        if (++p->depth > LIMIT_IMAGE_INDEX_DEPTH)
-            return err_set(err, -ELOOP, "image indexes are nested too deeply");
-        if (p->opts.puller) {
-            struct pull_index *index = &p->indexes[p->indexes_len++];
-            (void)snprintf(index->digest, sizeof(index->digest), "%s", d->digest);
-            index->data = TAKE(d->data, (struct buf)BUF_INIT(0));
-            index->fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
-        }
-        const int rc = manifest_choose(doc, p->opts.platforms.items, p->opts.platforms.len, &chosen, err);
-        if (rc < 0)
-            return rc;
-        AUTO(free) char *digest = xstrdup(chosen->digest); /* The next document replaces this one. */
-        want_document(p, digest);
-        return 0;
-    }
-    use_manifest(p, d);
-    return 0;
-}
-
-static void on_document(struct doc *d, const struct err *failed)
-{
-    struct pull *p = container_of(d, struct pull, doc);
-    struct err err = ERR_INIT;
-    if (failed)
-        err_copy(&err, failed);
-    if (err.code || use_document(p, d, &err) < 0) {
-        if (p->opts.name)
-            (void)err_wrap(&err, "failed to resolve reference \"%s%s%s\"", p->opts.name,
-                           strchr(p->opts.document, ':') ? "@" : ":", p->opts.document);
-        pull_fail(p, &err);
-    }
-}
-
-static void get_document(struct pull *p, const char *document)
-{
-    const char *digest = strchr(document, ':') ? document : NULL;
-    AUTO(free) char *source = p->opts.puller ? xasprintf("manifests/%s", document) : pull_blob_source(p, document);
-    const struct doc_opts opts = pull_doc_opts(p, source, digest);
-    start_doc(p, &opts, on_document);
-}
-
-static bool pull_has_digest(const struct pull *p, const char *digest)
-{
-    AUTO(free) char *name = xasprintf("%s@%s", p->opts.name, digest);
-    return image_set_find_name(&p->opts.store->images, name);
-}
-
-static void on_stored(struct doc *d, const struct err *failed)
-{
-    AUTO(free) char *digest = failed ? xstrdup(d->wanted) : NULL;
-    if (digest)
-        get_document(container_of(d, struct pull, doc), digest);
-    else
-        on_document(d, NULL);
-}
-
-static void want_document(struct pull *p, const char *document)
-{
-    if (!p->known) {
-        get_document(p, document);
-        return;
-    }
-    AUTO(free) char *path = xasprintf("blobs/%.6s/%s", document, digest_hex(document));
-    struct doc_opts opts = pull_doc_opts(p, path, document);
-    opts.puller = NULL;
-    opts.dir_fd = p->opts.store->root_fd;
-    start_doc(p, &opts, on_stored);
-}
-
-static void on_digest(struct doc *d, const struct err *failed)
-{
-    struct pull *p = container_of(d, struct pull, doc);
-    if (failed || !d->digest_only) {
-        on_document(d, failed);
-        return;
-    }
-    AUTO(free) char *digest = xstrdup(strchr(p->opts.document, ':') ? p->opts.document : d->digest);
-    p->known = pull_has_digest(p, digest);
-    want_document(p, p->known ? digest : p->opts.document);
 }
 
 struct pull *pull_new(const struct pull_opts *opts, pull_progress_fn on_progress, pull_done_fn on_done, void *user)
@@ -744,37 +449,12 @@ struct pull *pull_new(const struct pull_opts *opts, pull_progress_fn on_progress
 void pull_start(struct pull *p)
 {
     struct store *s = p->opts.store;
-    struct err err = ERR_INIT;
+    p->awaits_store = !s->scratch && !store_is_current(s, &p->ticket);
+    if (p->awaits_store)
+        return;
     /* A pull that finds its image in the store needs no scratch directory. */
-    if (store_prepare(s, &err) < 0 && (p->opts.file || s->images.len == 0)) {
-        pull_fail(p, &err);
-        return;
-    }
-    if (p->opts.file) {
-        struct file_reading *r = p->reading = work_new(sizeof(*r));
-        AUTO(free) char *copy = store_temp_path(s, NULL);
-        r->pull = p;
-        r->loop = s->loop;
-        r->path = arena_strdup(r->work.arena, p->opts.file);
-        r->copy = arena_strdup(r->work.arena, copy);
-        r->min_free_bytes = p->opts.limits->min_free_bytes;
-        work_start(&r->work, s->loop, WORKER_DISK, pull_read_file, on_file_read, r);
-        return;
-    }
-    store_format_probe(s); /* The trial runs while the manifest is fetched. */
-    if (p->opts.parts) {
-        want_config(p, p->parts.config, NULL);
-        return;
-    }
-    /* Registries count requests for manifests, but not for their digests: a digest is enough for what is here already.
-     * The answer also proves that the asker may have it. */
-    const char *digest = strchr(p->opts.document, ':') ? p->opts.document : NULL;
-    if (!p->opts.puller || !(digest ? pull_has_digest(p, digest) : !!image_set_find_name(&s->images, p->tags[0]))) {
-        want_document(p, p->opts.document);
-        return;
-    }
-    AUTO(free) char *source = xasprintf("manifests/%s", p->opts.document);
-    struct doc_opts opts = pull_doc_opts(p, source, digest);
-    opts.digest_only = true;
-    start_doc(p, &opts, on_digest);
+    if (!s->scratch && (p->opts.file || s->images.len == 0))
+        pull_fail(p, &s->scratch_err);
+    else
+        pull_documents_start(p);
 }

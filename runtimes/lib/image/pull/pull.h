@@ -58,7 +58,7 @@ void pull_cancel(struct pull *p);  /* an early end; on_done still comes */
 void pull_abort(struct pull *p);   /* frees at once, for the end of the process: no call comes */
 void pull_advance(struct pull *p); /* something has changed in the store */
 
-/* ---- shared by pull.c (documents, the end) and pull_layers.c ---- */
+/* ---- shared by pull.c (the attempts), pull_documents.c and pull_layers.c ---- */
 
 struct pull_index { /* one that led to the manifest, as the registry gave it */
     char digest[DIGEST_TEXT_MAX];
@@ -80,6 +80,7 @@ struct pull {
     struct loop_defer defer; /* breaks recursion: a look at the layers, or the end */
     struct doc doc;
     struct verification *verification; /* It is NULL unless the verifiers are running. */
+    void (*on_accepted)(struct pull *p, struct doc *d);
     struct rt_auth first_auth;
     struct file_reading *reading; /* of opts.file; NULL: not under way */
     char *copy;                   /* made of it, and not taken for its layer yet */
@@ -108,6 +109,7 @@ struct pull {
     struct err write_err;
     bool committing;
     struct snapshot *same; /* an image with this manifest is here: it gets the names. NULL: there is none */
+    bool same_is_gone;     /* The worker could not hold all of its parts. */
     struct snapshot *result;
     struct err err;       /* set: it ends */
     struct err first_err; /* of the first attempt, if this is a later one; see puller_prepare_retry() */
@@ -115,15 +117,26 @@ struct pull {
     enum { PARTIALS_USED, PARTIALS_DISCARDING, PARTIALS_DISCARDED, PARTIALS_UNUSED } partials;
     struct list discarding; /* struct work */
     bool has_kept_bytes;    /* This attempt has had a partial download of its own. */
+    uint64_t ticket;        /* for store_is_current() */
+    bool awaits_store;      /* It has not started yet, because the store has no scratch directory. */
+    unsigned stalls;        /* of helpers, in all attempts */
     bool ended, cancelled, aborted;
 };
 
 void pull_hold_given(struct pull *p, const char *path, int fd); /* until its end */
 void pull_fail(struct pull *p, const struct err *err);          /* the first one counts */
 void pull_fail_in(struct pull *p, const struct err *failed, const char *step);
+/* Returns true if the error is that of a stalled helper, and the step should be repeated. */
+bool pull_retries_stall(struct pull *p, const struct err *err);
 char *pull_blob_source(const struct pull *p, const char *digest); /* where the blob is. Caller frees */
 /* Returns where a download of the layer is kept, or NULL if it is not. The caller frees it. */
 char *pull_partial_path(const struct pull *p, const struct image_layer_record *layer);
+void pull_commit(struct pull *p); /* Writes the documents, and records the image. */
+
+void pull_documents_start(struct pull *p);
+void pull_documents_continue(struct pull *p); /* after the manifest, if the store does not have the image */
+void pull_documents_stop(struct pull *p);
+
 int pull_layers_init(struct pull *p, struct err *err);
 bool pull_layers_advance(struct pull *p); /* starts what can be; are all done? */
 bool pull_layers_stop(struct pull *p);    /* after a failure; has everything ended? */

@@ -4,7 +4,7 @@
  *
  * If the unpacker fails, the download still finishes, so that a wrong digest is reported as such. If ISA-L finds a gzip
  * layer invalid or the unpacker crashes, the layer is fetched once more and inflated with zlib. If the copy of a stored
- * layer fails, the layer is downloaded.
+ * layer fails, the layer is downloaded. If a helper stalls, the layer starts again from the bytes that are kept.
  */
 #include "pull_layer.h"
 
@@ -77,6 +77,7 @@ void pull_layer_open_root(struct pull_layer *l)
 
 static void stop_fetching(struct pull_layer *l)
 {
+    l->lookup = store_lookup_cancel(l->lookup);
     fetch_cancel(&l->fetch);
     if (!l->fetching)
         return;
@@ -112,7 +113,8 @@ static void handle_failure(struct pull_layer *l)
         pull_fail_in(l->pull, &l->fetch_err, "failed to copy");
         break;
     case PLAN_REPORT_UNPACK:
-        pull_fail(l->pull, &l->unpack_err);
+        if (!pull_retries_stall(l->pull, &l->unpack_err))
+            pull_fail(l->pull, &l->unpack_err);
         break;
     }
 }
@@ -164,13 +166,11 @@ static void on_fetched(struct fetch *f, const struct err *err)
 static void take_unpacked(struct pull_layer *l)
 {
     struct store *s = store_of(l);
-    AUTO(free) char *dir = layer_dir_path(s->root, l->chain);
     AUTO(free) char *fs = layer_fs_path(s->root, l->chain);
     pull_hold_given(l->pull, fs, TAKE_FD(l->unpack.held_fd));
     l->unpacked = true;
-    l->record.is_erofs = layer_is_erofs(fs);
-    if (!layer_is(dir, l->chain, &l->record.disk_bytes))
-        l->record.disk_bytes = l->unpack.bytes;
+    l->record.is_erofs = l->unpack.is_erofs;
+    l->record.disk_bytes = l->unpack.bytes;
     /* A container is about to need the top layer, so it is mounted while the index is written. */
     if (l->is_top && l->record.is_erofs)
         (void)start_opening(l);
@@ -211,6 +211,8 @@ static int start_unpacker_on_pipe(struct pull_layer *l, const char *copy_of, int
         .loop = s->loop,
         .unpack_path = l->pull->opts.unpack_path,
         .limits = *l->pull->opts.limits,
+        .memory = &s->unpack_memory,
+        .image = l->pull,
         .in_fd = in_fd,
         .copy_of = copy_of,
         .format = s->format.chosen,
@@ -261,48 +263,80 @@ static int start_fetch(struct pull_layer *l, int sink_fd, struct err *err)
     return 0;
 }
 
-/* Returns the directory of the same layer on another base, which the pull then holds, or NULL. The caller frees it. */
-static char *find_twin(struct pull_layer *l)
+/* twin is the directory of the same layer on another base, or NULL. */
+static void create_layer(struct pull_layer *l, const char *twin)
 {
-    struct store *s = store_of(l);
-    AUTO(free)
-    char *chain = l->chain && l->pull->opts.puller && !l->must_fetch ? store_hold_twin(s, &l->record) : NULL;
-    if (!chain)
-        return NULL;
-    AUTO(free) char *fs = layer_fs_path(s->root, chain);
-    strv_push(&l->pull->held, fs);
-    return layer_dir_path(s->root, chain);
-}
-
-void pull_layer_start(struct pull_layer *l)
-{
-    AUTO(free) char *twin = find_twin(l);
-    struct store *s = store_of(l);
     int sink_fd = -1;
-    fetch_cancel(&l->fetch); /* This frees an earlier attempt. */
-    err_clear(&l->fetch_err);
-    err_clear(&l->unpack_err);
-    l->failure = (struct plan_failure){ .fetch_code = 0 };
-    l->has_below = false;
     l->copying = twin != NULL;
-    l->state = LAYER_RUNNING;
-    l->pull->opts.slots->running++;
-    int rc = 0;
-    if (l->chain) {
-        store_layer_making(s, l->chain);
-        rc = start_unpacker_on_pipe(l, twin, &sink_fd, &l->unpack_err);
-    }
+    const int rc = l->chain ? start_unpacker_on_pipe(l, twin, &sink_fd, &l->unpack_err) : 0;
     if (rc < 0) {
         (void)err_wrap(&l->unpack_err, "failed to extract layer");
         settle(l);
     } else if (twin) {
         cleanup_close(&sink_fd);
         layer_verified(&l->unpack);
+        settle(l); /* Its slot for reading is free. */
     } else if (start_fetch(l, sink_fd, &l->fetch_err) < 0) {
         if (l->unpacking)
             layer_cancel(&l->unpack);
         settle(l);
+    } else {
+        pull_advance(l->pull); /* The lower layers may be there already. */
     }
+}
+
+static void use_stored(struct pull_layer *l, const struct store_lookup_result *found)
+{
+    strv_push(&l->pull->held, found->held_path);
+    l->record.is_erofs = found->is_erofs;
+    l->record.disk_bytes = found->disk_bytes;
+    if (found->archive_bytes)
+        l->record.size = found->archive_bytes;
+}
+
+static void on_looked_up(void *user, const struct err *err, const struct store_lookup_result *found)
+{
+    struct pull_layer *l = user;
+    struct pull *p = l->pull;
+    l->lookup = NULL;
+    stop_fetching(l);
+    if (err) {
+        err_copy(&l->unpack_err, err);
+    } else if (found->held_path) {
+        use_stored(l, found);
+    } else if (p->copy) { /* The copy of a file of this node is the image's only layer. */
+        l->blob_path = TAKE_PTR(p->copy);
+    } else {
+        if (found->twin_path)
+            strv_push(&p->held, found->twin_path);
+        create_layer(l, found->twin_dir);
+        return;
+    }
+    settle(l);
+}
+
+void pull_layer_start(struct pull_layer *l)
+{
+    const struct pull *p = l->pull;
+    const struct store_lookup_opts opts = {
+        .layer = &l->record,
+        .wants_twin = p->opts.puller && !l->must_fetch,
+        .archive_fd = p->opts.dir_fd,
+        .archive_path = p->opts.parts ? l->source : NULL,
+    };
+    fetch_cancel(&l->fetch); /* This frees an earlier attempt. */
+    err_clear(&l->fetch_err);
+    err_clear(&l->unpack_err);
+    l->failure = (struct plan_failure){ .fetch_code = 0 };
+    l->has_below = false;
+    l->copying = false;
+    l->fetching = true;
+    l->state = LAYER_RUNNING;
+    p->opts.slots->running++;
+    p->opts.slots->reading++;
+    if (l->chain)
+        store_layer_making(p->opts.store, l->chain);
+    l->lookup = store_lookup_start(p->opts.store, &opts, on_looked_up, l);
 }
 
 void pull_layer_stop(struct pull_layer *l)

@@ -10,6 +10,7 @@
 #include "registry/fetch.h"
 #include "store/layer.h"
 #include "store/record.h"
+#include "store/store_lookup.h"
 
 enum pull_layer_state { LAYER_WANTED, LAYER_RUNNING, LAYER_DONE };
 
@@ -28,6 +29,7 @@ struct pull_layer {
     bool use_zlib;
     bool copying, must_fetch; /* A failed copy is followed by a fetch. */
     bool fetching, unpacking, has_below;
+    struct store_lookup *lookup; /* It comes first, and counts as fetching. */
     struct fetch fetch;
     struct layer unpack;
     struct plan_failure failure;
@@ -37,6 +39,7 @@ struct pull_layer {
     struct root_opening *opening; /* It is NULL unless a worker is opening root_fd. */
 };
 
+/* Takes the layer from the store, or else creates it. store_check_layer() must have allowed that. */
 void pull_layer_start(struct pull_layer *l);
 /* Opens root_fd of a layer that is done, on a worker. This mounts an EROFS layer. */
 void pull_layer_open_root(struct pull_layer *l);

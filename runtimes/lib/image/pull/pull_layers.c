@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -88,52 +84,19 @@ int pull_layers_init(struct pull *p, struct err *err)
     return 0;
 }
 
-/* ---- layers that the store has ---- */
-
-static void use_stored(struct pull_layer *l, const char *path)
-{
-    struct pull *p = l->pull;
-    AUTO(close) int fd = -1;
-    struct stat st;
-    strv_push(&p->held, path);
-    l->record.is_erofs = l->chain && layer_is_erofs(path);
-    l->state = LAYER_DONE;
-    /* An archive does not say how large a layer is that is not read, because it is here; its file does. */
-    if (l->record.size <= 0 && !p->opts.puller &&
-        path_open_beneath(p->opts.dir_fd, l->source, O_PATH, 0, &fd, NULL) == 0 && fstat(fd, &st) == 0)
-        l->record.size = st.st_size;
-    pull_report(p, true);
-}
-
-/* Another pull or process may have stored a wanted layer, or be working on it. A stored layer is held until the pull
- * has ended. */
-static enum plan_state find_layer(struct pull_layer *l)
-{
-    struct pull *p = l->pull;
-    struct store *s = p->opts.store;
-    AUTO(free) char *path = l->chain ? layer_fs_path(s->root, l->chain) : blob_file_path(s->root, l->record.digest);
-    struct err err = ERR_INIT;
-    switch (l->chain ? store_hold_layer(s, l->chain, &l->record.disk_bytes, &err)
-                     : store_hold_blob(s, l->record.digest, &err)) {
-    case STORE_LAYER_HELD:
-        use_stored(l, path);
-        return PLAN_DONE;
-    case STORE_LAYER_REFUSED:
-        pull_fail(p, &err);
-        return PLAN_BLOCKED;
-    case STORE_LAYER_MAKING:
-        return PLAN_BLOCKED;
-    case STORE_LAYER_ABSENT:
-        break;
-    }
-    if (!p->copy)
-        return l->chain && s->format.probing ? PLAN_BLOCKED : PLAN_STARTABLE;
-    l->blob_path = TAKE_PTR(p->copy); /* The copy of a file of this node is the image's only layer. */
-    l->state = LAYER_DONE;
-    return PLAN_DONE;
-}
-
 /* ---- all of them ---- */
+
+static enum plan_state state_of_wanted(const struct pull_layer *l)
+{
+    struct store *s = l->pull->opts.store;
+    struct err err = ERR_INIT;
+    const enum store_layer state = store_check_layer(s, l->chain, &err);
+    if (state == STORE_LAYER_REFUSED)
+        pull_fail(l->pull, &err);
+    if (state != STORE_LAYER_READY || (l->chain && s->format.probing))
+        return PLAN_BLOCKED;
+    return PLAN_STARTABLE;
+}
 
 static void start_layers(struct pull *p)
 {
@@ -142,7 +105,7 @@ static void start_layers(struct pull *p)
         struct pull_layer *l = &p->layers[i];
         plan[i] = (struct plan_layer){ .state = PLAN_DONE, .is_tar = l->chain != NULL, .bytes = l->record.size };
         if (l->state == LAYER_WANTED)
-            plan[i].state = find_layer(l);
+            plan[i].state = state_of_wanted(l);
         else if (l->state == LAYER_RUNNING)
             plan[i].state = l->fetching ? PLAN_READING : PLAN_WAITING;
     }

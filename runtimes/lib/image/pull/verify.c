@@ -25,10 +25,11 @@ struct verifier_listing {
 };
 
 struct verification {
-    char *dir, *name, *digest, *descriptor;
+    char **names;
+    char *dir, *digest, *descriptor;
     struct verifier_listing *listing; /* It is NULL once the directory has been read. */
     char **programs;
-    size_t next;
+    size_t next_name, next;
     struct proc proc;
     pid_t process_group; /* It is 0 unless a program is running. */
     void (*done)(void *user, const struct err *err);
@@ -54,7 +55,7 @@ struct verification *verification_cancel(struct verification *v)
     proc_done(&v->proc);
     (void)strv_free(v->programs);
     free(v->dir);
-    free(v->name);
+    (void)strv_free(v->names);
     free(v->digest);
     free(v->descriptor);
     free(v);
@@ -75,12 +76,16 @@ static void run_next_verifier(struct verification *v)
     struct err err = ERR_INIT;
 
     if (!v->programs[v->next]) {
+        v->next_name++;
+        v->next = 0;
+    }
+    if (!v->names[v->next_name]) {
         verification_end(v, NULL);
         return;
     }
     AUTO(free) char *path = xasprintf("%s/%s", v->dir, v->programs[v->next]);
     const char *const argv[] = {
-        path, "-name", v->name, "-digest", v->digest, "-stdin-media-type", DESCRIPTOR_MEDIA_TYPE, NULL
+        path, "-name", v->names[v->next_name], "-digest", v->digest, "-stdin-media-type", DESCRIPTOR_MEDIA_TYPE, NULL
     };
     const struct proc_spec spec = {
         .path = path,
@@ -199,7 +204,7 @@ struct verification *verification_start(const struct verification_opts *opts,
 
     *v = (struct verification){
         .dir = xstrdup(opts->dir),
-        .name = xstrdup(opts->name),
+        .names = strv_copy(opts->names),
         .digest = xstrdup(opts->digest),
         .descriptor = encode_descriptor(opts),
         .listing = l,

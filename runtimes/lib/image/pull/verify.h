@@ -19,7 +19,7 @@ struct verification;
 struct verification_opts { /* All strings are copied. */
     struct loop *loop;
     const char *dir;
-    const char *name; /* The full reference that is being pulled. */
+    const char *const *names; /* The programs run for each of these full references. There is at least one. */
     const char *digest, *media_type;
     size_t size_bytes;
 };

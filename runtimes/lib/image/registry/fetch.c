@@ -13,11 +13,22 @@
 #include "fetch_ingest.h"
 #include "partial/partial.h"
 
+struct partial_opening {
+    struct work work;
+    struct fetch *fetch; /* It is NULL after a cancellation. */
+    struct loop *loop;
+    struct partial_opts opts;
+    struct partial *partial;
+};
+
 static void fetch_start_partial(struct fetch *f);
 static void fetch_start_puller(struct fetch *f);
 
 static void fetch_stop_source(struct fetch *f)
 {
+    if (f->opening)
+        f->opening->fetch = NULL;
+    f->opening = NULL;
     f->file = file_source_free(f->file);
     puller_call_cancel(&f->call);
 }
@@ -156,25 +167,54 @@ static void fetch_start_content_store(struct fetch *f, bool may_use_it)
     fetch_start_partial(f);
 }
 
-/* After wrong content, the file starts again, even if it could not be removed. */
-static void fetch_start_partial(struct fetch *f)
+static int fetch_run_open_partial(void *request, struct err *err)
 {
-    const struct partial_opts opts = {
-        .path = f->partial_path,
-        .size_bytes = (uint64_t)f->opts.size_bytes,
-        .min_free_bytes = f->opts.min_free_bytes,
-        .starts_empty = f->opts.first_source > 0,
-    };
-    struct partial *partial = f->partial_path && ingest_bytes(f->ingest) == 0 ? partial_open(&opts) : NULL;
+    struct partial_opening *o = request;
 
-    f->has_partial = partial != NULL;
-    if (partial)
-        ingest_keep_in(f->ingest, partial);
-    if (partial && partial_bytes(partial) > 0) {
+    (void)err;
+    o->partial = partial_open(&o->opts);
+    return 0;
+}
+
+static void fetch_on_partial_opened(void *user, const struct err *err)
+{
+    const struct partial_opening *o = user;
+    struct fetch *f = o->fetch;
+
+    (void)err;
+    if (!f) {
+        partial_close_later(o->partial, o->loop);
+        return;
+    }
+    f->opening = NULL;
+    f->has_partial = o->partial != NULL;
+    if (o->partial)
+        ingest_keep_in(f->ingest, o->partial);
+    if (o->partial && partial_bytes(o->partial) > 0) {
         if (fetch_start_file(f, FETCH_PARTIAL, f->partial_path, NULL) == 0)
             return;
     }
     fetch_start_puller(f);
+}
+
+static void fetch_start_partial(struct fetch *f)
+{
+    if (!f->partial_path || ingest_bytes(f->ingest) > 0) {
+        fetch_start_puller(f);
+        return;
+    }
+
+    struct partial_opening *o = f->opening = work_new(sizeof(*o));
+    o->fetch = f;
+    o->loop = f->opts.loop;
+    o->opts = (struct partial_opts){
+        .path = arena_strdup(o->work.arena, f->partial_path),
+        .size_bytes = (uint64_t)f->opts.size_bytes,
+        .min_free_bytes = f->opts.min_free_bytes,
+        /* After wrong content, the file starts again, even if it could not be removed. */
+        .starts_empty = f->opts.first_source > 0,
+    };
+    work_start(&o->work, o->loop, WORKER_DISK, fetch_run_open_partial, fetch_on_partial_opened, o);
 }
 
 /* ---- the puller ---- */
@@ -193,6 +233,11 @@ static void fetch_on_content(struct puller_call *call)
     const ssize_t n = puller_call_read(call, space.iov_base, space.iov_len);
     if (n < 0)
         return;
+    if (n == 0 && call->result.err.code == -ETIME) { /* A new process continues the download. */
+        fetch_stop_source(f);
+        fetch_start_puller(f);
+        return;
+    }
     if (n == 0) {
         err = call->result.err;
         f->has_tried_all_hosts = err.code && !call->result.has_wrong_content;
@@ -247,10 +292,11 @@ int fetch_start(struct fetch *f, const struct fetch_opts *opts, fetch_progress_f
     f->digest = xstrdup(TAKE_PTR(f->opts.digest));
     f->partial_path = xstrdup(TAKE_PTR(f->opts.partial_path));
 
-    int rc = ingest_new(&ingest, &f->ingest, err);
-    if (rc == 0 && opts->puller)
+    int rc = 0;
+    f->ingest = ingest_new(&ingest);
+    if (opts->puller)
         fetch_start_content_store(f, !opts->path && opts->first_source == 0);
-    else if (rc == 0)
+    else
         rc = fetch_start_file(f, FETCH_DIRECTORY, f->path, err);
     if (rc < 0)
         fetch_cancel(f);

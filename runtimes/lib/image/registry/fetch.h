@@ -55,6 +55,7 @@ struct fetch {
     enum fetch_source first_sender; /* Wrong content is blamed on the source of the first bytes. */
     bool has_tried_all_hosts;
     struct file_source *file;
+    struct partial_opening *opening; /* It is NULL unless a worker is opening partial_path. */
     struct puller_call call;
     struct err wrong_content;
 };

@@ -75,6 +75,8 @@ static int doc_job_run(void *request, struct err *err)
 
     const int r = fields_read(&opts->reader, opts->kind, job->digest, &job->data, job->arena, &job->fields,
                               &job->encoded_fields, &job->invalid);
+    if (r == -ETIMEDOUT)
+        return err_set(err, -ETIME, "%s", job->invalid.msg);
     if (r < 0) /* A missing program must not look like a missing image. */
         return err_set(err, r == -ENOENT ? -EIO : r, "%s", job->invalid.msg);
     return 0;

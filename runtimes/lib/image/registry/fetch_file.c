@@ -113,6 +113,21 @@ int file_source_start(const struct file_source_opts *opts, struct file_source **
     return 0;
 }
 
+/* Closing a removed file frees its blocks, which can wait for the disk. */
+static void file_source_run_close(struct worker_job *job)
+{
+    struct file_source *s = container_of(job, struct file_source, job);
+    cleanup_close(&s->fd);
+    cleanup_close(&s->opts.dir_fd);
+}
+
+static void file_source_destroy(struct worker_job *job)
+{
+    struct file_source *s = container_of(job, struct file_source, job);
+    free(s->path);
+    free(s);
+}
+
 struct file_source *file_source_free(struct file_source *s)
 {
     if (!s)
@@ -121,9 +136,6 @@ struct file_source *file_source_free(struct file_source *s)
         s->state = FILE_SOURCE_ABANDONED;
         return NULL;
     }
-    cleanup_close(&s->fd);
-    cleanup_close(&s->opts.dir_fd);
-    free(s->path);
-    free(s);
+    worker_submit(s->opts.loop, WORKER_DISK, &s->job, file_source_run_close, file_source_destroy);
     return NULL;
 }

@@ -25,12 +25,12 @@
 struct ingest {
     struct ingest_opts opts; /* It has no strings. */
     char *path, *digest;
-    int fd;
+    int pipe_fd;
     char *ring;
     uint64_t begin, hashed, sent, bytes;
     struct loop_defer advance;
     struct loop_fd pipe;
-    bool pipe_is_full, reader_is_gone, finishing, ended, verified, freed;
+    bool pipe_is_full, reader_is_gone, finishing, ended, freed;
     struct err err, source_err;
 
     /* The first bytes of a new download decide whether the others are kept. */
@@ -43,6 +43,8 @@ struct ingest {
     struct worker_job job;
     uint64_t job_end;
     bool job_keeps;
+    int file_fd;
+    bool has_created_file, keeps_file, keeps_partial;
     struct digest_state *hash;
     struct disk_budget disk;
     struct partial *partial;
@@ -66,8 +68,6 @@ static struct iovec ingest_span(const struct ingest *in, uint64_t offset, uint64
 
 static void ingest_destroy(struct ingest *in)
 {
-    cleanup_close(&in->fd);
-    (void)partial_close(in->partial, in->opts.loop, true);
     (void)munmap(in->ring, INGEST_RING_BYTES);
     (void)digest_free(in->hash);
     free(in->path);
@@ -75,17 +75,79 @@ static void ingest_destroy(struct ingest *in)
     free(in);
 }
 
+static int ingest_create_file(struct ingest *in)
+{
+    if (!in->path || in->has_created_file)
+        return 0;
+
+    effect("ingest.create");
+    in->file_fd = open(in->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (in->file_fd < 0)
+        return err_errno(&in->job_err, errno, "create %s", in->path);
+    in->has_created_file = true;
+    in->disk.fd = in->file_fd;
+    return 0;
+}
+
+static bool ingest_has_open_files(const struct ingest *in)
+{
+    return in->partial || in->file_fd >= 0;
+}
+
+static void ingest_run_close(struct worker_job *job)
+{
+    struct ingest *in = container_of(job, struct ingest, job);
+
+    if (in->keeps_file) /* An empty blob has no file yet. */
+        (void)ingest_create_file(in);
+    else if (in->has_created_file)
+        (void)unlink(in->path);
+    cleanup_close(&in->file_fd);
+    in->partial = partial_close(in->partial, in->keeps_partial);
+}
+
+static void ingest_on_closed(struct worker_job *job)
+{
+    struct ingest *in = container_of(job, struct ingest, job);
+
+    in->working = false;
+    if (!in->err.code)
+        in->err = in->job_err;
+    const struct err err = in->err;
+    if (in->freed)
+        ingest_destroy(in);
+    else
+        in->opts.on_finish(in->opts.user, err.code ? &err : NULL);
+}
+
+static void ingest_close_files(struct ingest *in)
+{
+    in->working = true;
+    worker_submit(in->opts.loop, WORKER_DISK, &in->job, ingest_run_close, ingest_on_closed);
+}
+
+/* The owner has freed it, and no job is running. */
+static void ingest_abandon(struct ingest *in)
+{
+    if (ingest_has_open_files(in))
+        ingest_close_files(in);
+    else
+        ingest_destroy(in);
+}
+
 static void ingest_run_job(struct worker_job *job)
 {
     struct ingest *in = container_of(job, struct ingest, job);
 
+    if (ingest_create_file(in) < 0)
+        return;
     for (uint64_t offset = in->hashed; offset < in->job_end;) {
         const struct iovec span = ingest_span(in, offset, in->job_end);
 
         if (in->path) {
             if (disk_budget_take(&in->disk, span.iov_len, &in->job_err) < 0)
                 return;
-            if (file_write_all(in->fd, span.iov_base, span.iov_len, &in->job_err) < 0)
+            if (file_write_all(in->file_fd, span.iov_base, span.iov_len, &in->job_err) < 0)
                 return;
         }
         digest_add(in->hash, span.iov_base, span.iov_len);
@@ -110,7 +172,7 @@ static void ingest_job_done(struct worker_job *job)
         err_copy(&in->err, &in->job_err);
 
     if (in->freed)
-        ingest_destroy(in);
+        ingest_abandon(in);
     else
         ingest_step(in, false);
 }
@@ -119,7 +181,7 @@ static void ingest_write_pipe(struct ingest *in, uint64_t end)
 {
     const struct iovec first = ingest_span(in, in->sent, end);
     const struct iovec spans[] = { first, ingest_span(in, in->sent + first.iov_len, end) };
-    const ssize_t n = pipe_lend(in->fd, spans, ARRAY_LEN(spans));
+    const ssize_t n = pipe_lend(in->pipe_fd, spans, ARRAY_LEN(spans));
 
     if (n >= 0)
         in->sent += (uint64_t)n;
@@ -145,7 +207,7 @@ static void ingest_send(struct ingest *in, uint64_t end, bool writable)
 
     const bool full = in->sent < end;
     if (full != in->pipe_is_full) {
-        const int rc = loop_fd_start(&in->pipe, in->fd, full ? LOOP_WRITE : 0);
+        const int rc = loop_fd_start(&in->pipe, in->pipe_fd, full ? LOOP_WRITE : 0);
 
         if (rc < 0)
             (void)err_errno(&in->err, -rc, "wait for the unpacker");
@@ -166,11 +228,15 @@ static void ingest_end(struct ingest *in)
         (void)err_set(&err, -EBADMSG, "unexpected digest %s, expected %s", actual, in->digest);
 
     in->ended = true;
-    in->verified = !err.code;
+    in->err = err;
+    in->keeps_file = !err.code;
+    in->keeps_partial = err.code != -EBADMSG;
     loop_fd_stop(&in->pipe);
-    cleanup_close(&in->fd);
-    in->partial = partial_close(in->partial, in->opts.loop, err.code != -EBADMSG);
-    in->opts.on_finish(in->opts.user, err.code ? &err : NULL);
+    cleanup_close(&in->pipe_fd);
+    if (in->path || in->partial)
+        ingest_close_files(in);
+    else
+        in->opts.on_finish(in->opts.user, err.code ? &err : NULL);
 }
 
 /* Returns whether the ring has more space. */
@@ -220,19 +286,10 @@ static void ingest_on_writable(struct loop_fd *f, int events)
 
 /* ---- the source ---- */
 
-int ingest_new(const struct ingest_opts *opts, struct ingest **ret, struct err *err)
+struct ingest *ingest_new(const struct ingest_opts *opts)
 {
-    int fd = opts->sink_fd;
-
-    if (opts->path) {
-        effect("ingest.create");
-        fd = open(opts->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (fd < 0)
-            return err_errno(err, errno, "create %s", opts->path);
-    } else {
-        /* This fails only if it would enlarge the pipe, and a smaller pipe is only slower. */
-        (void)fcntl(fd, F_SETPIPE_SZ, (int)PIPE_BYTES);
-    }
+    if (!opts->path) /* This fails only if it would enlarge the pipe, and a smaller pipe is only slower. */
+        (void)fcntl(opts->sink_fd, F_SETPIPE_SZ, (int)PIPE_BYTES);
 
     struct ingest *in = NEW(struct ingest);
     in->ring = mmap(NULL, INGEST_RING_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -241,13 +298,14 @@ int ingest_new(const struct ingest_opts *opts, struct ingest **ret, struct err *
     in->opts = *opts;
     in->path = xstrdup(TAKE_PTR(in->opts.path));
     in->digest = xstrdup(TAKE_PTR(in->opts.digest));
-    in->fd = fd;
-    in->disk = (struct disk_budget){ .fd = fd, .min_free_bytes = opts->min_free_bytes };
+    in->pipe_fd = in->path ? -1 : opts->sink_fd;
+    in->file_fd = -1;
+    in->keeps_partial = true;
+    in->disk = (struct disk_budget){ .fd = -1, .min_free_bytes = opts->min_free_bytes };
     in->hash = digest_new(in->digest);
     loop_defer_init(&in->advance, opts->loop, "image blob", ingest_on_defer);
     loop_fd_init(&in->pipe, opts->loop, "image pipe", ingest_on_writable);
-    *ret = in;
-    return 0;
+    return in;
 }
 
 struct ingest *ingest_free(struct ingest *in)
@@ -257,13 +315,10 @@ struct ingest *ingest_free(struct ingest *in)
 
     loop_defer_stop(&in->advance);
     loop_fd_stop(&in->pipe);
-    if (!in->path) /* The job does not use the pipe, so its reader need not wait for the job. */
-        cleanup_close(&in->fd);
-    else if (!in->verified)
-        (void)unlink(in->path);
+    cleanup_close(&in->pipe_fd); /* The job does not use the pipe, so its reader need not wait for the job. */
     in->freed = true;
     if (!in->working)
-        ingest_destroy(in);
+        ingest_abandon(in);
     return NULL;
 }
 

@@ -37,8 +37,8 @@ struct ingest_opts {
 
 struct ingest;
 /* The strings are copied. No callback runs from within a function of this header. */
-int ingest_new(const struct ingest_opts *opts, struct ingest **ret, struct err *err);
-/* Returns NULL. No callback runs afterwards, and a file that was not verified is removed. NULL is fine. */
+struct ingest *ingest_new(const struct ingest_opts *opts);
+/* Returns NULL. No callback runs afterwards, and a worker removes a file that was not verified. NULL is fine. */
 struct ingest *ingest_free(struct ingest *in);
 /* Takes a file that gets the bytes too, before the first of them. It is removed if they are wrong. */
 void ingest_keep_in(struct ingest *in, struct partial *partial);

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 #include "image/ref.h"
 
@@ -156,7 +157,8 @@ static int read_entry(struct rt_keyring *k, const char *key, const struct keyrin
     c.auth.owner = k->owner;
     int rc = str_empty(e->auth) ? 0 : read_auth(k->arena, e->auth, &c.auth, err);
     if (rc < 0) {
-        (void)err_wrap(err, "auths[\"%.200s\"].auth", key);
+        AUTO(free) char *shown = redact_url(key);
+        (void)err_wrap(err, "auths[\"%.200s\"].auth", shown);
         return rc;
     }
     if (!c.auth.username && !c.auth.identity_token && !c.auth.registry_token)

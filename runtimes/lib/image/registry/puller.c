@@ -10,6 +10,7 @@
 #include "base/effect.h"
 #include "base/http_system_cas.h"
 #include "base/mem.h"
+#include "base/minmax.h"
 #include "base/proc.h"
 #include "base/sealed_file.h"
 #include "base/str.h"
@@ -19,6 +20,8 @@
 #include "wire/wire.h"
 
 #define SILENCE_MAX_MS    (12 * (int64_t)PULLER_HEARTBEAT_MS)
+#define SILENCE_MIN_MS    (3 * (int64_t)PULLER_HEARTBEAT_MS)
+#define RESTARTS_MAX      3
 #define WARNINGS_MAX      64
 #define REPORTS_PER_ROUND 16
 #define ERRNO_MAX         4095
@@ -48,7 +51,15 @@ struct puller {
 
     const struct rt_auth *accepted_auth;
     bool may_retry, has_system_cas;
-    size_t retries, warnings;
+    size_t retries, warnings, restarts;
+    struct cas_loading *cas_loading; /* It is NULL unless a worker reads the system's CAs. */
+};
+
+struct cas_loading {
+    struct work work;
+    struct puller *puller; /* It is NULL if the process has gone. */
+    struct http_system_cas *shared;
+    struct http_system_cas copy;
 };
 
 struct hosts_loading {
@@ -72,6 +83,9 @@ static void puller_close(struct puller *p)
     loop_fd_stop(&p->socket);
     loop_timer_stop(&p->silence);
     works_forget(&p->loading);
+    if (p->cas_loading)
+        p->cas_loading->puller = NULL;
+    p->cas_loading = NULL;
     cleanup_close(&p->socket_fd);
 }
 
@@ -154,10 +168,12 @@ static struct puller_call *puller_find_call(const struct puller *p, uint32_t id)
     return NULL;
 }
 
-/* The store acts on a full disk and on a cancellation, so the process cannot claim those. */
+/* The store acts on a full disk, on a cancellation and on a stall, so the process cannot claim those. */
 static int code_from_report(int32_t code)
 {
-    if (code > 0 || code < -ERRNO_MAX || code == -ENOSPC || code == -EDQUOT || code == -ECANCELED || code == -EPIPE)
+    if (code > 0 || code < -ERRNO_MAX)
+        return -EIO;
+    if (code == -ENOSPC || code == -EDQUOT || code == -ECANCELED || code == -EPIPE || code == -ETIME)
         return -EIO;
     return code;
 }
@@ -206,19 +222,44 @@ static bool call_reserve(struct puller_call *c, size_t chunks)
     return true;
 }
 
+static int puller_load_cas(void *request, struct err *err)
+{
+    struct cas_loading *l = request;
+    const int fd = http_system_cas_open(&l->copy, err);
+
+    return fd < 0 ? fd : 0;
+}
+
+static void puller_on_cas_loaded(void *user, const struct err *failed)
+{
+    struct cas_loading *l = user;
+    struct puller *p = l->puller;
+
+    http_system_cas_done(l->shared);
+    *l->shared = l->copy;
+    if (!p)
+        return;
+    p->cas_loading = NULL;
+    if (failed)
+        puller_fail(p, failed);
+    else
+        puller_send(p, &(struct puller_command){ .type = PULLER_SYSTEM_CAS }, l->shared->fd);
+}
+
+/* Other pulls use the cache meanwhile, so the worker gets a copy. Without a descriptor, it reads the files again. */
 static bool puller_send_system_cas(struct puller *p)
 {
-    struct err err = ERR_INIT;
-
     if (p->has_system_cas)
         return false;
     p->has_system_cas = true;
 
-    const int fd = http_system_cas_open(p->opts.system_cas, &err);
-    if (fd < 0)
-        puller_fail(p, &err);
-    else
-        puller_send(p, &(struct puller_command){ .type = PULLER_SYSTEM_CAS }, fd);
+    struct cas_loading *l = p->cas_loading = work_new(sizeof(*l));
+    l->puller = p;
+    l->shared = p->opts.system_cas;
+    l->copy = *l->shared;
+    if (l->copy.fd >= 0)
+        l->copy.fd = fcntl(l->copy.fd, F_DUPFD_CLOEXEC, 3);
+    work_start(&l->work, p->opts.loop, WORKER_READ, puller_load_cas, puller_on_cas_loaded, l);
     return true;
 }
 
@@ -255,6 +296,11 @@ static bool puller_take_report(struct puller *p, struct puller_report *report)
     }
 }
 
+static int64_t puller_silence_ms(const struct puller *p)
+{
+    return min_i64(max_i64(p->opts.progress_timeout_ms, SILENCE_MIN_MS), SILENCE_MAX_MS);
+}
+
 /* Returns whether there was a report. Without a control buffer, the kernel drops any descriptor that comes with it. */
 static bool puller_receive(struct puller *p)
 {
@@ -270,7 +316,7 @@ static bool puller_receive(struct puller *p)
         return false;
     }
 
-    loop_timer_start(&p->silence, SILENCE_MAX_MS);
+    loop_timer_start(&p->silence, puller_silence_ms(p));
     if (n < 0)
         (void)err_errno(&err, errno, "receive from oarsman-pull");
     else if ((size_t)n != sizeof(report) || !puller_take_report(p, &report))
@@ -299,8 +345,18 @@ static void puller_on_silence(struct loop_timer *t)
 
     if (puller_receive(p))
         return;
-    (void)err_set(&err, -ETIMEDOUT, "oarsman-pull has not responded for %d s", (int)(SILENCE_MAX_MS / 1000));
+    const bool may_restart = p->restarts++ < RESTARTS_MAX;
+    (void)err_set(&err, may_restart ? -ETIME : -ETIMEDOUT, "oarsman-pull has not responded for %d s",
+                  (int)(puller_silence_ms(p) / 1000));
     puller_fail(p, &err);
+    if (!may_restart)
+        return;
+
+    puller_warn(p, err.msg);
+    proc_done(&p->proc);
+    proc_init(&p->proc, p->opts.loop, "oarsman-pull", puller_on_exit);
+    p->has_system_cas = false;
+    p->state = PULLER_IS_NEW;
 }
 
 /* ---- starting ---- */
@@ -428,7 +484,7 @@ static void puller_start(struct puller *p)
         return;
     }
     p->state = PULLER_IS_RUNNING;
-    loop_timer_start(&p->silence, SILENCE_MAX_MS);
+    loop_timer_start(&p->silence, puller_silence_ms(p));
 
     struct hosts_loading *l = work_new(sizeof(*l));
     l->puller = p;

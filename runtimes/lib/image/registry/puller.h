@@ -3,7 +3,8 @@
  * puller.h - runs oarsman-pull for one pull, and makes calls to it. wire/puller_protocol.h describes the channel.
  *
  * The process may be taken over by a registry, so nothing that it sends is trusted. Its reports are checked here, and
- * its content by the callers. If it breaks the protocol, exits or hangs, all its calls fail.
+ * its content by the callers. If it breaks the protocol, exits or hangs, all its calls fail. After a hang, their error
+ * is -ETIME the first few times, and the next call starts a new process.
  */
 #pragma once
 

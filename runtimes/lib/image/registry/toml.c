@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/redact.h"
 #include "base/str.h"
 
 struct toml_parser {
@@ -25,7 +26,8 @@ static int toml_fail(const struct toml_parser *p, const char *message)
 
 static int toml_fail_key(const struct toml_parser *p, const struct toml_value *earlier)
 {
-    (void)err_set(p->err, -EINVAL, "%s:%u: \"%s\" is already defined in line %u", p->file_name, p->line, earlier->key,
+    AUTO(free) char *key = redact_url(earlier->key); /* The key of a host is its URL. */
+    (void)err_set(p->err, -EINVAL, "%s:%u: \"%s\" is already defined in line %u", p->file_name, p->line, key,
                   earlier->line);
     return -EINVAL;
 }

@@ -10,6 +10,7 @@
  *   - layer_verified() has confirmed the digest of the blob.
  *
  * An error is reported as soon as it is known. A full disk is -ENOSPC, and a wrong diff ID is -EBADMSG.
+ * A helper that has stood still for limits.progress_timeout_ms is killed, and the error is -ETIME.
  */
 #pragma once
 
@@ -29,12 +30,16 @@ enum layer_format {
     LAYER_FORMAT_EROFS,     /* The helpers write temp_dir/layer.erofs, and temp_dir/fs stays empty. */
 };
 
+struct unpack_memory;
+
 struct layer_opts { /* layer_start() copies all members. */
     struct loop *loop;
     const char *unpack_path; /* The path of oarsman-unpack. oarsman-erofs is in the same directory. */
     int in_fd;               /* A file or the read end of a pipe. The caller closes it after layer_start(). */
     const char *copy_of;     /* Unless it is NULL, this directory in layers/ is read instead of in_fd. */
     struct rt_image_limits limits;
+    struct unpack_memory *memory; /* It outlives the layer. NULL means that there is no budget. */
+    const void *image;            /* as in struct memory_claim */
     enum layer_format format;
     bool use_zlib;        /* Inflate with zlib instead of ISA-L; see layer.retry_with_zlib. */
     const char *temp_dir; /* layer_start() creates it. It is removed after a failure. */
@@ -50,6 +55,7 @@ typedef void (*layer_done_fn)(struct layer *l, const struct err *err);
 struct layer { /* It is embedded in its owner. */
     layer_done_fn on_done;
     int64_t bytes; /* After a success, this is the size of all files. */
+    bool is_erofs; /* the format of the layer in final_dir, after a success */
     int held_fd;   /* After a success, the caller owns this lock from layer_publish(). It is -1 without final_dir. */
     /* After a failure, this means that ISA-L may be at fault. The owner should start again with use_zlib. */
     bool retry_with_zlib;

@@ -15,7 +15,6 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/mount_table.h"
-#include "base/presence.h"
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/subject.h"
@@ -23,11 +22,8 @@
 #include "bundle/layers.h"
 #include "layer.h"
 #include "partial/partial.h"
-#include "selinux_labels/policy.h"
-#include "selinux_labels/relabel.h"
 
 #define RETRY_MS      1000
-#define SCRATCH_TRIES 16
 #define SYNC_DELAY_MS 1000
 /* Unmounting a layer drops its page cache, so an hourly job keeps its mounts. */
 #define MOUNT_IDLE_MS ((int64_t)2 * 3600 * 1000)
@@ -62,8 +58,10 @@ struct store_held {
 
 char *store_temp_path(struct store *s, struct err *err)
 {
-    if (store_prepare(s, err) < 0)
+    if (!s->scratch) {
+        err_copy(err, &s->scratch_err);
         return NULL;
+    }
     return xasprintf("%s/%u", s->scratch, ++s->scratch_serial);
 }
 
@@ -78,17 +76,6 @@ void store_hold_given(struct store *s, const char *path, int fd)
         (void)map_put(&s->held, path, h);
     }
     h->count++;
-}
-
-bool store_hold(struct store *s, const char *path)
-{
-    struct store_held *h = map_get(&s->held, path);
-    int fd = -1;
-    if (h)
-        h->count++;
-    else if (file_hold(path, false, &fd) == 0)
-        store_hold_given(s, path, fd);
-    return h || fd >= 0;
 }
 
 void store_release(struct store *s, const char *path)
@@ -170,7 +157,7 @@ static void on_purged(void *user, const struct err *err)
 }
 
 /* A hidden image must leave the index before its missing part is stored again. After a power cut, its record would
- * otherwise vouch for a part that was not synced. Returns ABSENT when the store is ready for new parts. */
+ * otherwise vouch for a part that was not synced. Returns READY when the store is ready for new parts. */
 static enum store_layer purge_hidden(struct store *s, struct err *err)
 {
     if (s->purge_err.code) {
@@ -183,84 +170,29 @@ static enum store_layer purge_hidden(struct store *s, struct err *err)
         change_start(s, (struct store_change){
                             .kind = CHANGE_SYNCED, .synced_ids = strv_new(), .on_done = on_purged, .user = s });
     }
-    return s->purge == PURGE_NONE ? STORE_LAYER_ABSENT : STORE_LAYER_MAKING;
+    return s->purge == PURGE_NONE ? STORE_LAYER_READY : STORE_LAYER_BUSY;
 }
 
-static bool may_be_torn(struct store *s, const char *path)
+enum store_layer store_check_layer(struct store *s, const char *chain, struct err *err)
+{
+    return chain && map_get(&s->making, chain) ? STORE_LAYER_BUSY : purge_hidden(s, err);
+}
+
+bool store_may_be_torn(const struct store *s, const char *path)
 {
     AUTO(map_done) struct map indexed = MAP_INIT;
-    if (s->swept || map_get(&s->held, path) || path_presence(path, NULL) == PATH_ABSENT)
+    if (s->swept || map_get(&s->held, path))
         return false;
     for (size_t i = 0; i < s->images.len; i++)
         add_paths_of_image(&indexed, s->root, &s->images.items[i]->record);
     return !map_get(&indexed, path);
 }
 
-/* A collection removes such a file, so the next attempt to pull can succeed. */
-static bool refuse_leftover(struct store *s, const char *path, const char *defect, struct err *err)
+void store_remove_leftovers(struct store *s)
 {
-    if (!defect && may_be_torn(s, path))
-        defect = "a power cut may have damaged it";
-    if (!defect)
-        return false;
-    (void)err_set(err, -EBUSY, "%s cannot be used and has not been removed yet: %s", path, defect);
     if (!s->writing)
         read_index_again(s); /* The damage may be new, and then this finds the images to hide. */
     store_collect(s);
-    return true;
-}
-
-enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *ret_bytes, struct err *err)
-{
-    AUTO(free) char *dir = layer_dir_path(s->root, chain);
-    AUTO(free) char *fs = layer_fs_path(s->root, chain);
-    if (map_get(&s->making, chain))
-        return STORE_LAYER_MAKING;
-    const enum store_layer purging = purge_hidden(s, err);
-    if (purging != STORE_LAYER_ABSENT)
-        return purging;
-    if (refuse_leftover(s, fs, layer_defect(fs), err))
-        return STORE_LAYER_REFUSED;
-    if (!store_hold(s, fs))
-        return STORE_LAYER_ABSENT;
-    if (layer_is(dir, chain, ret_bytes))
-        return STORE_LAYER_HELD;
-    store_release(s, fs);
-    (void)err_set(err, -EEXIST, "layer %s: another layer has the same short name", chain);
-    return STORE_LAYER_REFUSED;
-}
-
-/* An unpacker that writes an EROFS file cannot open files, so it cannot copy a directory. */
-static bool hold_if_twin(struct store *s, const struct image_layer_record *wanted, const struct image_layer_record *l)
-{
-    int64_t bytes = 0;
-    if (!l->chain || !str_eq(l->digest, wanted->digest) || !str_eq(l->diff_id, wanted->diff_id))
-        return false;
-    AUTO(free) char *dir = layer_dir_path(s->root, l->chain);
-    return (l->is_erofs || s->format.chosen == LAYER_FORMAT_DIRECTORY) && layer_has_entries(dir) &&
-           store_hold_layer(s, l->chain, &bytes, NULL) == STORE_LAYER_HELD;
-}
-
-char *store_hold_twin(struct store *s, const struct image_layer_record *layer)
-{
-    for (size_t i = 0; layer->digest && i < s->images.len; i++) {
-        const struct image_record *r = &s->images.items[i]->record;
-        for (size_t k = 0; k < r->layers.len; k++)
-            if (hold_if_twin(s, layer, &r->layers.items[k]))
-                return xstrdup(r->layers.items[k].chain);
-    }
-    return NULL;
-}
-
-enum store_layer store_hold_blob(struct store *s, const char *digest, struct err *err)
-{
-    AUTO(free) char *path = blob_file_path(s->root, digest);
-    const enum store_layer purging = purge_hidden(s, err);
-    if (purging != STORE_LAYER_ABSENT)
-        return purging;
-    if (refuse_leftover(s, path, NULL, err))
-        return STORE_LAYER_REFUSED;
-    return image_set_has_blob(&s->images, digest) && store_hold(s, path) ? STORE_LAYER_HELD : STORE_LAYER_ABSENT;
 }
 
 void store_layer_making(struct store *s, const char *chain)
@@ -322,7 +254,6 @@ static void store_read_done(void *user, const struct err *err)
         err_copy(&c->err, err);
         end_change(s, c);
     }
-    s->unreadable = err != NULL;
     s->on_change(s->user);
 }
 
@@ -336,13 +267,73 @@ static void read_index_again(struct store *s)
     work_start(&s->reading->work, s->loop, WORKER_DISK, store_run_read, store_read_done, s->reading);
 }
 
-bool store_is_current(struct store *s)
+struct index_check {
+    struct work work;
+    struct store *store; /* The worker uses only its root. */
+    bool needs_scratch;
+    struct store_directories directories;
+    int known_fd, copy_fd; /* The store may close its index_fd meanwhile, so the worker uses a copy. */
+    bool is_stale;
+};
+
+static int store_run_check(void *request, struct err *err)
 {
-    if (s->writing || TAKE(s->unreadable, false)) /* as good as it gets: the caller does not wait for ever */
+    struct index_check *c = request;
+    const int rc = c->needs_scratch ? store_create_directories(c->store->root, &c->directories, err) : 0;
+    c->is_stale = !store_is_index(c->directories.root_fd, c->copy_fd);
+    cleanup_close(&c->copy_fd);
+    return rc;
+}
+
+static void store_take_directories(struct store *s, const struct store_directories *d, const struct err *err)
+{
+    if (s->root_fd < 0)
+        s->root_fd = d->root_fd;
+    s->scratch = d->scratch;
+    s->scratch_fd = d->scratch_fd;
+    if (err)
+        s->scratch_err = *err;
+}
+
+static void store_check_done(void *user, const struct err *err)
+{
+    const struct index_check *c = user;
+    struct store *s = c->store;
+    s->checks_done = s->checks_started;
+    if (c->needs_scratch)
+        store_take_directories(s, &c->directories, err);
+    /* A write reads the index too, if another process has changed it. */
+    if (c->is_stale && !s->writing && s->index_fd == c->known_fd)
+        read_index_again(s);
+    s->on_change(s->user);
+}
+
+/* Every container start waits for this check, so it must not queue behind the writes of pulls. */
+static void store_start_check(struct store *s)
+{
+    struct index_check *c = work_new(sizeof(*c));
+    c->store = s;
+    c->needs_scratch = !s->read_only && !s->scratch;
+    c->directories = (struct store_directories){ .root_fd = s->root_fd, .scratch_fd = -1 };
+    c->known_fd = s->index_fd;
+    c->copy_fd = s->index_fd < 0 ? -1 : fcntl(s->index_fd, F_DUPFD_CLOEXEC, 3); /* A failure only causes a read. */
+    s->checks_started++;
+    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
+    work_start(&c->work, s->loop, WORKER_RUNTIME, store_run_check, store_check_done, c);
+}
+
+bool store_is_current(struct store *s, uint64_t *ticket)
+{
+    if (s->writing && s->scratch)
         return true;
-    if (!s->reading && store_is_index(s->root_fd, s->index_fd))
+    if (!*ticket)
+        *ticket = s->checks_started + 1;
+    if (s->reading)
+        return false;
+    if (s->checks_done >= *ticket)
         return true;
-    read_index_again(s);
+    if (s->checks_done == s->checks_started)
+        store_start_check(s);
     return false;
 }
 
@@ -649,56 +640,25 @@ static void on_tidy_timer(struct loop_timer *t)
     loop_timer_start(&s->tidy_timer, TIDY_DELAY_MS);
 }
 
-/*
- * The collection of another process can take the directory before it is locked. Another one is created then.
- *
- * New layers inherit the directory's SELinux label. Containers must be able to read that label, because mprotect(2)
- * checks the layer's own file and not that of the overlay.
- */
-static int make_scratch(struct store *s, struct err *err)
+static int store_open_directories(struct store *s, struct err *err)
 {
-    int rc = -EBUSY;
-    for (int i = 0; i < SCRATCH_TRIES && (rc == -EBUSY || rc == -ENOENT); i++) {
-        AUTO(free) char *path = xasprintf("%s/ingest/XXXXXX", s->root);
-        effect("image.scratch");
-        if (!mkdtemp(path))
-            return err_errno(err, errno, "mkdir %s", path);
-        rc = selinux_relabel_file(path, selinux_readonly_label(), NULL);
-        if (rc == 0)
-            rc = file_hold(path, true, &s->scratch_fd);
-        if (rc == 0)
-            s->scratch = TAKE_PTR(path);
-    }
-    return rc < 0 ? err_errno(err, -rc, "prepare a directory in %s/ingest", s->root) : 0;
-}
-
-static int store_open_root(struct store *s, struct err *err)
-{
-    if (s->root_fd < 0)
+    struct store_directories d = { .root_fd = -1, .scratch_fd = -1 };
+    if (s->read_only) {
         s->root_fd = open(s->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return s->root_fd < 0 ? err_errno(err, errno, "open %s", s->root) : 0;
-}
-
-int store_prepare(struct store *s, struct err *err)
-{
-    static const char *const dirs[] = { "/blobs/sha256", "/blobs/sha512", "/layers", "/ingest", "/fields", "/partial" };
-    if (s->scratch)
-        return 0;
-    int rc = path_mkdirs(s->root, 0700, err);
-    if (rc == 0)
-        rc = store_open_root(s, err);
-    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(dirs); i++) {
-        AUTO(free) char *path = xasprintf("%s%s", s->root, dirs[i]);
-        rc = path_mkdirs(path, 0700, err);
+        return s->root_fd < 0 ? err_errno(err, errno, "open %s", s->root) : 0;
     }
-    return rc < 0 ? rc : make_scratch(s, err);
+    const int rc = store_create_directories(s->root, &d, &s->scratch_err);
+    store_take_directories(s, &d, NULL);
+    if (rc < 0)
+        err_copy(err, &s->scratch_err);
+    return rc;
 }
 
 /* Layers that a power cut may have damaged must be unusable before the first pull. Deleting them can take long, so a
  * worker does that. */
 static int store_start(struct store *s, struct err *err)
 {
-    int rc = s->read_only ? store_open_root(s, err) : store_prepare(s, err);
+    int rc = store_open_directories(s, err);
     if (rc < 0 && !state_file_disk_refuses(rc))
         return rc;
     err_clear(err);

@@ -26,6 +26,7 @@
 #include "base/worker.h"
 #include "record.h"
 #include "store_format.h"
+#include "unpack_memory.h"
 
 struct store_change;
 struct index_reading;
@@ -46,11 +47,13 @@ struct store {
     const char *collect_scratch; /* the value of scratch for the collection that is running */
     int scratch_fd;              /* holds it */
     unsigned scratch_serial;
+    struct err scratch_err;  /* why there is no scratch directory */
     struct image_set images; /* as index_fd has them */
     int index_fd;            /* the index read or written last, open, so that no other gets its inode; -1: none */
     struct map held;         /* path → struct store_held */
     struct map making;       /* chain → any: a layer that a pull of this process is at */
     struct store_format format;
+    struct unpack_memory unpack_memory; /* The store's owner initializes it. */
     bool hides_images; /* The index or its backup lists an image that has a missing or unusable part. */
     enum { PURGE_NONE, PURGE_WRITING, PURGE_COLLECTING } purge; /* A purge removes those images. */
     struct err purge_err;
@@ -61,7 +64,8 @@ struct store {
     struct worker_job write_job, sync_job, collect_job;
     char **syncing_ids;    /* images whose notes go when the disk has answered; NULL: it is not asked */
     char **syncing_layers; /* The paths of their layers. */
-    bool writing, sync_failed, unreadable, collecting, collect_again;
+    bool writing, sync_failed, collecting, collect_again;
+    uint64_t checks_started, checks_done; /* see store_is_current() */
     struct collect_result collected;
     unsigned collect_failures;     /* in a row */
     struct index_reading *reading; /* of an index that another process has changed; NULL: none under way */
@@ -75,22 +79,19 @@ int store_open(struct store *s, struct loop *loop, const char *root, const char 
                void (*on_change)(void *user), void *user, struct err *err);
 void store_close(struct store *s); /* waits for what is being written, and for the disk */
 
-/* Creates the store's directories and the scratch directory. They are missing if the disk was full or read-only at the
- * start. */
-int store_prepare(struct store *s, struct err *err);
-/* Returns an unused path in the scratch directory, or NULL if store_prepare() fails. The caller owns it. */
+/* Returns an unused path in the scratch directory, which the caller owns. It returns NULL if the disk was full or
+ * read-only at the start, and at each store_is_current() since. */
 char *store_temp_path(struct store *s, struct err *err);
 /* Takes a tree or a file away, off the loop; what a kill leaves is swept at the next start. NULL is fine. */
 void discard_tree(struct loop *loop, const char *path);
 /* Closing the last reference to a deleted file or to a file system can wait for the disk. -1 is ignored. */
 void close_on_worker(struct loop *loop, int fd);
 
-/* Is what images says still what the index says? false: it is being read, and on_change comes. One look at a file's
- * name. */
-bool store_is_current(struct store *s);
+/* Returns true if images is at least as new as the index was at the first call with this ticket, which starts as 0.
+ * Otherwise a worker checks that, and on_change follows. The worker also creates a missing scratch directory. */
+bool store_is_current(struct store *s, uint64_t *ticket);
 
-/* Holds what is at a path below the root, if it is there. Counted. */
-bool store_hold(struct store *s, const char *path);
+/* Holds on what is at a path below the root are counted. */
 void store_hold_given(struct store *s, const char *path, int fd); /* held already, by this descriptor, which is taken */
 void store_release(struct store *s, const char *path);
 void store_release_later(struct store *s, const char *path); /* after ten minutes and more */
@@ -98,17 +99,14 @@ void store_release_later(struct store *s, const char *path); /* after ten minute
  * keep the removal of such an image from freeing its space. */
 void store_release_indexed(struct store *s);
 
-/* Unpacked layers. */
-enum store_layer { STORE_LAYER_ABSENT, STORE_LAYER_HELD, STORE_LAYER_MAKING, STORE_LAYER_REFUSED };
-/* HELD: release its lower directory; ret_bytes: of the files in it. REFUSED sets err. */
-enum store_layer store_hold_layer(struct store *s, const char *chain, int64_t *ret_bytes, struct err *err);
-/* Finds the same layer on another base, from which this one can be copied. It returns that layer's chain ID, which the
- * caller frees, and holds its lower directory. It returns NULL if there is none. */
-char *store_hold_twin(struct store *s, const struct image_layer_record *layer);
-/* The same as store_hold_layer() for a layer that is stored as a blob.
- * A digest is no secret, so a blob that is only a manifest or a configuration counts as absent. */
-enum store_layer store_hold_blob(struct store *s, const char *digest, struct err *err);
-void store_layer_making(struct store *s, const char *chain); /* ABSENT before; the others wait for its end */
+/* Returns whether a layer may be looked up (store_lookup.h) and stored now. chain is NULL for a blob. After
+ * STORE_LAYER_BUSY, on_change follows. STORE_LAYER_REFUSED sets err. */
+enum store_layer { STORE_LAYER_READY, STORE_LAYER_BUSY, STORE_LAYER_REFUSED };
+enum store_layer store_check_layer(struct store *s, const char *chain, struct err *err);
+/* Returns whether a file at this path must not be used, because an earlier boot may have left it incomplete. */
+bool store_may_be_torn(const struct store *s, const char *path);
+void store_remove_leftovers(struct store *s); /* Removes such files, so that the next attempt to pull can succeed. */
+void store_layer_making(struct store *s, const char *chain); /* READY before; the others wait for its end */
 void store_layer_ended(struct store *s, const char *chain);  /* made, or not */
 void store_notify(struct store *s);                          /* Calls on_change, so that waiting pulls advance. */
 
@@ -121,6 +119,15 @@ void store_untag(struct store *s, const char *name, store_done_fn on_done, void 
 void store_collect(struct store *s); /* what neither an image nor anybody at work refers to */
 
 /* ---- on the disk, for store.c: store_disk.c, which knows no loop ---- */
+
+struct store_directories {
+    int root_fd;
+    char *scratch;
+    int scratch_fd;
+};
+/* Creates the store's directories and a scratch directory. It opens root_fd if that is -1, which may succeed although a
+ * later step fails. Blocking. */
+int store_create_directories(const char *root, struct store_directories *d, struct err *err);
 
 /* The turn: until the descriptor is closed, no other process changes the index or removes anything. Blocking; -EBUSY
  * after a while. */

@@ -24,6 +24,8 @@
 #include "bundle/layers.h"
 #include "manifest/fields_reader.h"
 #include "partial/partial.h"
+#include "selinux_labels/policy.h"
+#include "selinux_labels/relabel.h"
 #include "store.h"
 
 #define INDEX_BACKUP   "index.json.backup"
@@ -31,6 +33,47 @@
 #define LOCK_WAIT_MS   30000
 #define LOCK_POLL_MS   5
 #define READ_TRIES_MAX 20
+#define SCRATCH_TRIES  16
+
+/*
+ * The collection of another process can take the directory before it is locked. Another one is created then.
+ *
+ * New layers inherit the directory's SELinux label. Containers must be able to read that label, because mprotect(2)
+ * checks the layer's own file and not that of the overlay.
+ */
+static int make_scratch(const char *root, struct store_directories *d, struct err *err)
+{
+    int rc = -EBUSY;
+    for (int i = 0; i < SCRATCH_TRIES && (rc == -EBUSY || rc == -ENOENT); i++) {
+        AUTO(free) char *path = xasprintf("%s/ingest/XXXXXX", root);
+        effect("image.scratch");
+        if (!mkdtemp(path))
+            return err_errno(err, errno, "mkdir %s", path);
+        rc = selinux_relabel_file(path, selinux_readonly_label(), NULL);
+        if (rc == 0)
+            rc = file_hold(path, true, &d->scratch_fd);
+        if (rc == 0)
+            d->scratch = TAKE_PTR(path);
+    }
+    return rc < 0 ? err_errno(err, -rc, "prepare a directory in %s/ingest", root) : 0;
+}
+
+int store_create_directories(const char *root, struct store_directories *d, struct err *err)
+{
+    static const char *const dirs[] = { "/blobs/sha256", "/blobs/sha512", "/layers", "/ingest", "/fields", "/partial" };
+    int rc = path_mkdirs(root, 0700, err);
+    if (rc < 0)
+        return rc;
+    if (d->root_fd < 0)
+        d->root_fd = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (d->root_fd < 0)
+        return err_errno(err, errno, "open %s", root);
+    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(dirs); i++) {
+        AUTO(free) char *path = xasprintf("%s%s", root, dirs[i]);
+        rc = path_mkdirs(path, 0700, err);
+    }
+    return rc < 0 ? rc : make_scratch(root, d, err);
+}
 
 int store_take_turn(int root_fd, int *ret_fd, struct err *err)
 {

@@ -11,7 +11,7 @@ oarsman_component(rt_layer_budget
 # This library contains no decompressor and no archive parser.
 oarsman_component(rt_layer_tree
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
-  SOURCES below.c entry.c erofs.c file_writer.c inode.c tree.c xattr.c
+  SOURCES below.c entry.c erofs.c file_writer.c inode.c memory_budget.c tree.c xattr.c
   LINK base rt_layer_budget)
 
 oarsman_component(rt_unpack

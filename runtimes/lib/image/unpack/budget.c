@@ -29,6 +29,8 @@ int unpack_limits_set(struct unpack_limits *limits, const char *name, const char
         limit = &limits->entries;
     else if (str_eq(name, "--min-free"))
         limit = &limits->min_free_bytes;
+    else if (str_eq(name, "--memory-fd"))
+        limit = &limits->memory_fd;
     else
         return 0;
     if (str_to_u64(value, INT64_MAX, limit) < 0)

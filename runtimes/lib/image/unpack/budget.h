@@ -13,6 +13,7 @@ struct unpack_limits {
     uint64_t bytes;          /* of the uncompressed stream, and of all files as they claim to be */
     uint64_t entries;        /* of the archive */
     uint64_t min_free_bytes; /* See struct disk_budget. */
+    uint64_t memory_fd;      /* for memory_budget_connect(); 0 means that there is none */
 };
 extern const struct unpack_limits unpack_limits_default;
 

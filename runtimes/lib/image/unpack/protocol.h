@@ -10,6 +10,9 @@ enum {
     UNPACK_BELOW_FD = 3,   /* The lower layers arrive on this SOCK_SEQPACKET socket. */
     UNPACK_IMAGE_FD = 4,   /* The EROFS file is open for writing. */
     UNPACK_ENTRIES_FD = 5, /* The unpacker writes the list of entries to this file, and oarsman-erofs reads it. */
+    /* With --memory-fd, a helper sends the memory that it needs in all, as a uint64_t, on this SOCK_SEQPACKET socket.
+     * Unless that is 0, it then waits for one byte. */
+    UNPACK_MEMORY_FD = 6,
 };
 
 /* The list of entries stays in layers/HEX, for stored_layer.h. Its attribute holds its CRC-32. The attribute's name

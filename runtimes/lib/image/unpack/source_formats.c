@@ -6,9 +6,11 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
+#include "base/cleanup.h"
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "memory_budget.h"
 #include "source.h"
 
 #define ZSTD_WINDOW_LOG_MAX 29          /* 512 MiB, as in containerd */
@@ -26,7 +28,41 @@ static int end_unless(struct source *s, int (*at_stream)(struct source *s, struc
 
 struct zstd_state {
     ZSTD_DCtx *context;
+    bool is_in_frame;
+    uint64_t window_bytes; /* the largest so far */
 };
+
+enum { ZSTD_HEADER_BYTES = 18 };
+
+/* Returns the window of the frame that begins with these bytes, or 0. Spec: RFC 8878, section 3.1.1.1 */
+static uint64_t zstd_window_bytes(const uint8_t *data, size_t len)
+{
+    const unsigned long long content_bytes = ZSTD_getFrameContentSize(data, len); /* 0 for a skippable frame */
+
+    if (content_bytes == ZSTD_CONTENTSIZE_ERROR || content_bytes == 0)
+        return 0;
+    if (data[4] & 0x20) /* Single_Segment_Flag */
+        return content_bytes;
+
+    const uint64_t base = UINT64_C(1) << (10 + (data[5] >> 3));
+    const uint64_t window_bytes = base + base / 8 * (data[5] & 7);
+    return content_bytes < window_bytes ? content_bytes : window_bytes;
+}
+
+/* The library rejects an invalid header and a window that is too large. */
+static int zstd_begin_frame(struct source *s, struct err *err)
+{
+    struct zstd_state *z = s->state;
+    const int rc = source_fill(s->input, ZSTD_HEADER_BYTES, err);
+    if (rc < 0)
+        return rc;
+
+    const uint64_t bytes = zstd_window_bytes(s->input->data, s->input->len);
+    z->is_in_frame = true;
+    if (bytes <= z->window_bytes || bytes > UINT64_C(1) << ZSTD_WINDOW_LOG_MAX)
+        return 0;
+    return memory_budget_take(bytes - TAKE(z->window_bytes, bytes), err);
+}
 
 static int zstd_open(struct source *s, struct err *err)
 {
@@ -42,7 +78,7 @@ static int zstd_open(struct source *s, struct err *err)
 static int zstd_read(struct source *s, uint8_t *out, size_t capacity, size_t *ret_len, struct err *err)
 {
     struct zstd_state *z = s->state;
-    int rc = source_fill(s->input, 1, err);
+    int rc = z->is_in_frame ? source_fill(s->input, 1, err) : zstd_begin_frame(s, err);
     if (rc < 0)
         return rc;
     ZSTD_inBuffer from = { s->input->data, s->input->len, 0 };
@@ -54,6 +90,7 @@ static int zstd_read(struct source *s, uint8_t *out, size_t capacity, size_t *re
         return source_invalid(s, ZSTD_getErrorName(status), err);
     source_consume(s->input, from.pos);
     *ret_len = to.pos;
+    z->is_in_frame = status != 0;
     if (status == 0)
         return end_unless(s, source_at_zstd, err);
     return from.pos || to.pos ? 0 : source_truncated(s, err);
@@ -68,11 +105,33 @@ const struct source_format source_zstd = { .name = "zstd", .open = zstd_open, .r
 
 /* ---- xz ---- */
 
+struct xz_state {
+    lzma_stream stream; /* It must be the first member. */
+    uint64_t taken_bytes;
+};
+
+/* The decoder stops at its limit before it allocates a larger dictionary. */
 static int xz_open(struct source *s, struct err *err)
 {
     if (!s->state)
-        s->state = NEW(lzma_stream);
-    return lzma_stream_decoder(s->state, XZ_MEMORY_BYTES, 0) == LZMA_OK ? 0 : err_set(err, -ENOMEM, "no memory for xz");
+        s->state = NEW(struct xz_state);
+    struct xz_state *z = s->state;
+    const bool can_continue = lzma_version_number() >= 50020062; /* Before 5.2.6, it fails after such a stop. */
+    if (lzma_stream_decoder(&z->stream, can_continue ? z->taken_bytes + 1 : XZ_MEMORY_BYTES, 0) != LZMA_OK)
+        return err_set(err, -ENOMEM, "no memory for xz");
+    return 0;
+}
+
+static int xz_raise_limit(struct source *s, struct err *err)
+{
+    struct xz_state *z = s->state;
+    const uint64_t bytes = lzma_memusage(&z->stream);
+
+    if (bytes > XZ_MEMORY_BYTES)
+        return source_invalid(s, "the dictionary is larger than 256 MiB", err);
+    if (bytes <= z->taken_bytes || lzma_memlimit_set(&z->stream, bytes) != LZMA_OK)
+        return err_set(err, -ENOMEM, "no memory for xz");
+    return memory_budget_take(bytes - TAKE(z->taken_bytes, bytes), err);
 }
 
 static int xz_next_stream(struct source *s, struct err *err)
@@ -105,7 +164,7 @@ static int xz_read(struct source *s, uint8_t *out, size_t capacity, size_t *ret_
     if (status == LZMA_BUF_ERROR) /* Two calls in a row have made no progress. */
         return source_truncated(s, err);
     if (status == LZMA_MEMLIMIT_ERROR)
-        return source_invalid(s, "the dictionary is larger than 256 MiB", err);
+        return xz_raise_limit(s, err);
     return status == LZMA_OK ? 0 : source_invalid(s, "the data is invalid", err);
 }
 

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "memory_budget.h"
 #include "source.h"
 
 /* ISA-L copies 64 KiB of history in each call, so small chunks are expensive. Large ones do not fit into the cache. */
@@ -99,6 +100,7 @@ static void *decompress(void *arg)
         (void)produce_chunks(q, source, &q->err);
     q->used_isal = source_uses(source, &source_gzip_isal);
     (void)source_free(source);
+    memory_budget_return();
     announce(q, 0, true);
     return NULL;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <zlib.h>
 
 #include "base/cleanup.h"
@@ -14,12 +15,14 @@
 #include "directory.h"
 #include "entry.h"
 #include "file_writer.h"
+#include "memory_budget.h"
 #include "stored_layer.h"
 #include "stream.h"
 #include "tar.h"
 
 #define XATTR_RECORD      "SCHILY.xattr."
 #define LIST_FLUSH_BYTES  (256 * KIB)
+#define LIST_SPILL_BYTES  (2 * MIB)
 #define LARGE_FILE_BYTES  (2 * MIB)
 #define LARGE_WRITE_BYTES (32 * KIB)
 
@@ -183,6 +186,7 @@ static int write_list(struct unpacker *u, int fd, struct disk_budget *disk, stru
 struct directory_unpacker {
     struct unpacker base;
     struct directory directory;
+    int entries_fd;
 };
 
 /* ext4 needs less processor time for a write into allocated blocks. A failure is left for the write to report. */
@@ -230,8 +234,14 @@ static int copy_large_content(struct unpacker *u, const struct entry *e, int fd,
 
 static int store_in_directory(struct unpacker *u, struct entry *e, struct err *err)
 {
-    struct directory *d = &container_of(u, struct directory_unpacker, base)->directory;
+    struct directory_unpacker *outer = container_of(u, struct directory_unpacker, base);
+    struct directory *d = &outer->directory;
     AUTO(close) int fd = -1;
+    /* Many layers can wait for those below them, so a long list waits on the disk. */
+    if (outer->entries_fd && u->list.len >= LIST_SPILL_BYTES) {
+        if (write_list(u, outer->entries_fd, &d->disk, err) < 0)
+            return err->code;
+    }
     if (e->kind != ENTRY_FILE)
         return e->kind == ENTRY_DIRECTORY ? directory_add_directory(d, e, err) : 0;
     int rc = directory_create_file(d, e, &fd, err);
@@ -244,20 +254,23 @@ static int store_in_directory(struct unpacker *u, struct entry *e, struct err *e
     return rc < 0 ? rc : directory_finish_file(d, e, fd, err);
 }
 
-static int complete_directory(struct directory_unpacker *u, const struct unpack_directory *to, struct err *err)
+static int complete_directory(struct directory_unpacker *u, const struct unpack_directory *to, const char *list,
+                              size_t list_bytes, struct err *err)
 {
     const struct unpack_limits *limits = &u->base.request->limits;
     struct unpack_result *result = u->base.result;
     struct below below = { .len = 0 };
     struct tree tree;
     const struct tree_opts opts = {
-        .list = { u->base.list.data, u->base.list.len, limits->entries, limits->bytes },
+        .list = { list, list_bytes, limits->entries, limits->bytes },
         .below = &below,
         .uid = u->directory.uid,
         .gid = u->directory.gid,
         .now = u->directory.now,
     };
     int rc = to->get_below ? to->get_below(to->user, &below, err) : 0;
+    if (rc == 0)
+        rc = memory_budget_take(memory_of_tree(list_bytes), err);
     if (rc < 0)
         return rc;
     rc = tree_build(&tree, &opts, err);
@@ -266,6 +279,8 @@ static int complete_directory(struct directory_unpacker *u, const struct unpack_
         rc = directory_complete(&u->directory, &tree, err);
     if (rc == 0 && files_stay && to->entries_fd)
         rc = write_list(&u->base, to->entries_fd, &u->directory.disk, err);
+    if (!files_stay)
+        result->entries_checksum = 0;
     if (rc == 0) {
         result->devices_skipped = tree.devices_skipped;
         result->xattrs_skipped += u->directory.xattrs_skipped;
@@ -276,17 +291,39 @@ static int complete_directory(struct directory_unpacker *u, const struct unpack_
     return rc;
 }
 
+static int complete_directory_from_file(struct directory_unpacker *u, const struct unpack_directory *to,
+                                        struct err *err)
+{
+    int rc = write_list(&u->base, to->entries_fd, &u->directory.disk, err);
+    if (rc < 0)
+        return rc;
+
+    const size_t len = (size_t)u->base.list_written_bytes;
+    char *list = mmap(NULL, len, PROT_READ, MAP_PRIVATE, to->entries_fd, 0);
+    if (list == MAP_FAILED)
+        return err_errno(err, errno, "map the list of entries");
+    rc = complete_directory(u, to, list, len, err);
+    (void)munmap(list, len);
+    if (!u->base.result->entries_checksum) /* Without a checksum, the list is never read. */
+        (void)!ftruncate(to->entries_fd, 0);
+    return rc;
+}
+
 int unpack_to_directory(const struct unpack_request *request, const struct unpack_directory *to,
                         struct unpack_result *ret_result, struct err *err)
 {
     AUTO(free) struct directory_unpacker *u = NEW(struct directory_unpacker);
     *ret_result = (struct unpack_result){ .entries = 0 };
     u->base = (struct unpacker){ .request = request, .result = ret_result, .store = store_in_directory };
+    u->entries_fd = to->entries_fd;
     int rc = directory_init(&u->directory, to->root_fd, request->limits.min_free_bytes, err);
     if (rc == 0)
         rc = read_input(&u->base, err);
-    if (rc == 0)
-        rc = complete_directory(u, to, err);
+    if (rc == 0 && u->base.list_written_bytes)
+        rc = complete_directory_from_file(u, to, err);
+    else if (rc == 0)
+        rc = complete_directory(u, to, u->base.list.data, u->base.list.len, err);
+    memory_budget_return();
     directory_done(&u->directory);
     buf_done(&u->base.list);
     return rc;

@@ -31,7 +31,9 @@ struct unpack_directory {
     /* It is called after the input has ended. NULL means that there are no lower layers. */
     int (*get_below)(void *user, struct below *ret, struct err *err);
     void *user;
-    int entries_fd; /* Unless it is 0, this empty file gets the list of entries if stored_layer.h can use it. */
+    /* Unless it is 0, this empty file, open for reading and writing, gets the list of entries if stored_layer.h can use
+     * it. */
+    int entries_fd;
 };
 
 struct unpack_erofs {

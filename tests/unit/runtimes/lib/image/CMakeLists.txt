@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(stem files ref keyring layout manifest mounted platform shared_pull image_record ingest store fields)
+foreach(stem files ref keyring layout manifest mounted platform shared_pull image_record ingest store fields
+    unpack_memory)
   oarsman_unit_test(test_${stem} LINK rt_image rt_image_wire rt_operation rt_digest base_io base_http base_json
     INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
 endforeach()

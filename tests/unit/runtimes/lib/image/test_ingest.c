@@ -7,7 +7,6 @@
 #include "digest.h"
 #include "fact.h"
 #include "partial/partial.h"
-#include "registry/fetch.h"
 #include "registry/fetch_ingest.h"
 
 #define CHUNK      INGEST_CHUNK_BYTES
@@ -77,23 +76,19 @@ static struct ingest_opts file_opts(const char *digest, int64_t size, uint64_t m
 
 static struct ingest *start_file(const char *digest, int64_t size, uint64_t max)
 {
-    struct ingest *in = NULL;
     const struct ingest_opts opts = file_opts(digest, size, max);
-    assert_int_equal(ingest_new(&opts, &in, NULL), 0);
-    return in;
+    return ingest_new(&opts);
 }
 
 static struct ingest *start_pipe(void)
 {
-    struct ingest *in = NULL;
     struct ingest_opts opts = file_opts(w->digest, BLOB_BYTES, 0);
     int fds[2];
     assert_int_equal(pipe2(fds, O_NONBLOCK | O_CLOEXEC), 0);
     w->reader_fd = fds[0];
     opts.path = NULL;
     opts.sink_fd = fds[1];
-    assert_int_equal(ingest_new(&opts, &in, NULL), 0);
-    return in;
+    return ingest_new(&opts);
 }
 
 /* Reads an amount that is no multiple of a page, so that writes to the pipe are partial. */
@@ -198,23 +193,21 @@ FACT(wrong_content_is_refused_and_leaves_nothing)
         if (w->err.code != -EBADMSG || !strstr(w->err.msg, cases[i].why))
             fail_msg("'%s': %s", cases[i].data, w->err.msg);
         (void)ingest_free(in);
+        worker_drain(w->loop);
         assert_false(path_exists(w->path));
         w->finished = false;
         err_clear(&w->err);
     }
 }
 
-FACT(freeing_in_the_middle_of_a_write_leaves_the_path_free_at_once)
+FACT(freeing_in_the_middle_of_a_write_leaves_nothing)
 {
     struct ingest *in = start_file(NULL, -1, GIB);
     put(in, 0, 3 * CHUNK);
     (void)loop_once(w->loop, 0);
     (void)ingest_free(in);
-    in = start_file(NULL, -1, GIB);
     worker_drain(w->loop);
     assert_false(w->finished);
-    assert_true(path_exists(w->path));
-    (void)ingest_free(in);
     assert_false(path_exists(w->path));
 }
 
@@ -232,19 +225,22 @@ FACT(more_than_fits_is_asked_to_wait)
 
 FACT(a_file_that_is_there_is_not_used)
 {
-    struct ingest *in = NULL;
-    const struct ingest_opts opts = file_opts(NULL, -1, GIB);
     assert_int_equal(symlink("/dev/full", w->path), 0);
-    assert_int_equal(ingest_new(&opts, &in, NULL), -EEXIST);
-    assert_null(in);
+    struct ingest *in = start_file(NULL, -1, GIB);
+    put(in, 0, 1);
+    finish(in);
+    (void)ingest_free(in);
+    assert_int_equal(w->err.code, -EEXIST);
+    assert_true(path_exists(w->path));
 }
 
-FACT(a_fetch_whose_file_cannot_be_created_does_not_free_the_source)
+FACT(an_empty_blob_gets_a_file)
 {
-    const struct fetch_opts opts = { .loop = w->loop, .source = "blob", .path = fact_path("missing/blob") };
-    struct fetch f;
-    assert_int_equal(fetch_start(&f, &opts, NULL, NULL, NULL), -ENOENT);
-    fetch_cancel(&f);
+    struct ingest *in = start_file(NULL, 0, GIB);
+    finish(in);
+    (void)ingest_free(in);
+    assert_int_equal(w->err.code, 0);
+    assert_true(path_exists(w->path));
 }
 
 FACT(a_download_is_kept_if_the_network_is_slow_or_the_layer_takes_long)

@@ -13,7 +13,9 @@
 static char *hold_for_a_retry(struct store *s, char *path)
 {
     assert_int_equal(path_mkdirs(path, 0700, NULL), 0);
-    assert_true(store_hold(s, path));
+    int fd = -1;
+    assert_int_equal(file_hold(path, false, &fd), 0);
+    store_hold_given(s, path, fd);
     store_release_later(s, path);
     return path;
 }
