@@ -72,8 +72,9 @@ void oracle_answers(struct oracle *o, const char *id, enum probe_kind kind, bool
     log_debug("answer", good ? "well" : "not well", "pod=%s container=%s#%u probe=%d in_a_row=%d",
               pod_heard(a.life)->metadata.name, a.spec->name, a.run->attempt, kind,
               h->good == good ? h->in_a_row + 1 : 1);
-    const bool is_first = !h->probed;
-    if (!good && is_first && kind != PROBE_READINESS && !is_extra)
+    const int64_t period_ms = (probe->period_seconds ? probe->period_seconds : 10) * INT64_C(1000);
+    const bool has_had_a_period = !probe->initial_delay_seconds && sim_now_ms() - a.run->started_ms >= period_ms;
+    if (!good && !h->probed && !has_had_a_period && kind != PROBE_READINESS && !is_extra)
         breach(a.life, a.spec->name, "a first failure counts, although a kubelet may not have probed yet");
     h->probed = true;
     if (good)

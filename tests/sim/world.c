@@ -156,12 +156,35 @@ static void on_first_list(struct loop_timer *t)
     pods_sources_ready(w->pods);
 }
 
+/* Every pod listens from its start, so that its commands get early checks. */
+static int port_open(struct port_lookups *lookups, const char *pod_uid)
+{
+    (void)lookups;
+    (void)pod_uid;
+    return 0;
+}
+
+static int port_is_listening(int handle, const char *address, uint16_t port)
+{
+    (void)handle;
+    (void)address;
+    (void)port;
+    return 1;
+}
+
+static void port_close(int handle)
+{
+    (void)handle;
+}
+
 void world_start_agent(struct world *w)
 {
+    static struct port_lookups lookups = { port_open, port_is_listening, port_close };
     struct err err = ERR_INIT;
     loop_timer_stop(&w->reborn);
     w->probes = probes_new(w->loop, &w->checks, &w->cluster);
     probes_enable_early_checks(w->probes);
+    probes_watch_ports(w->probes, &lookups);
     w->hooks = hooks_new(w->loop, &w->checks, &w->cluster);
     w->providers.probes = w->probes;
     w->providers.hooks = w->hooks;

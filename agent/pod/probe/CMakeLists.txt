@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
+oarsman_component(agent_stall_meter SOURCES stall_meter.c LINK base)
+
 # agent_probe: schedules and verdicts, over any loop and any implementation of checks. agent_check: the real checks.
 oarsman_component(agent_probe
   SOURCES early_check.c hooks.c port_watch.c probes.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK base agent_pod_headers)
+  LINK base agent_pod_headers
+  LINK_PRIVATE agent_stall_meter)
 
 pkg_check_modules(GNUTLS REQUIRED IMPORTED_TARGET gnutls)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
@@ -22,4 +25,4 @@ oarsman_component(agent_check
 oarsman_component(agent_prober
   SOURCES http1.c http2.c transport.c prober/grpc.c prober/http.c prober/main.c prober/server.c prober/suspect.c
   LINK agent_check_common base_io base_grpc
-  LINK_PRIVATE base_certificate rt_confine PkgConfig::GNUTLS PkgConfig::NGHTTP2 PkgConfig::ZLIB)
+  LINK_PRIVATE agent_stall_meter base_certificate rt_confine PkgConfig::GNUTLS PkgConfig::NGHTTP2 PkgConfig::ZLIB)

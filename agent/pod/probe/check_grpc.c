@@ -18,6 +18,7 @@ struct grpc_check {
     int port;
     long long timeout_s;
     int64_t end_ms;
+    int64_t response_wait_ms;
     bool fails_fast;
 };
 
@@ -69,7 +70,7 @@ static void grpc_check_on_connected(struct dial *d, int fd, const struct err *di
     struct err err = ERR_INIT;
     struct prober_command command = {
         .type = PROBER_GRPC,
-        .timeout_ms = max_i64(g->end_ms - clock_boot_ms(), 1),
+        .timeout_ms = g->response_wait_ms ? g->response_wait_ms : max_i64(g->end_ms - clock_boot_ms(), 1),
         .authority = g->authority,
         .service = g->service,
         .timeout_s = g->timeout_s,
@@ -114,8 +115,14 @@ struct check *check_grpc_start(struct checks *all, const struct check_question *
     g->port = q->grpc->port;
     g->timeout_s = q->timeout_ms / 1000;
     g->fails_fast = q->fails_fast;
+    g->response_wait_ms = q->response_wait_ms;
 
-    const struct prober_target target = { .owner = q->owner, .host = g->address, .ttl = all->probe_ttl };
+    const struct prober_target target = {
+        .owner = q->owner,
+        .host = g->address,
+        .ttl = all->probe_ttl,
+        .trace = q->trace,
+    };
     prober_call_init(&g->call, all->probers, &target, grpc_check_on_result);
     g->end_ms = clock_boot_ms() + q->timeout_ms;
     grpc_check_connect(g);

@@ -23,6 +23,7 @@ struct http_check {
     struct loop_timer deadline, retry; /* until there is a connection */
     int64_t end_ms;                    /* 0: none */
     int64_t listens_by_ms;
+    int64_t response_wait_ms;
 };
 
 static void http_check_free(struct check *c)
@@ -47,7 +48,9 @@ static void http_check_hand_over(struct http_check *h, int fd)
     struct err err = ERR_INIT;
 
     loop_timer_stop(&h->deadline);
-    if (h->end_ms)
+    if (h->response_wait_ms)
+        h->command.timeout_ms = h->response_wait_ms;
+    else if (h->end_ms)
         h->command.timeout_ms = max_i64(h->end_ms - clock_boot_ms(), 1);
     if (prober_call_start(&h->call, &h->command, fd, &err) < 0)
         check_end(&h->check, CHECK_SHORTAGE, err.msg);
@@ -135,9 +138,11 @@ struct check *check_http_start(struct checks *all, const struct check_question *
         .names_host = !str_empty(q->http_get->host),
         .ttl = q->hook ? 0 : all->probe_ttl,
         .keeps_alive = q->hook, /* A hook has no timeout. */
+        .trace = q->trace,
     };
     prober_call_init(&h->call, all->probers, &target, http_check_on_result);
     h->listens_by_ms = clock_boot_ms() + q->listen_wait_ms;
+    h->response_wait_ms = q->response_wait_ms;
     if (q->timeout_ms) {
         h->end_ms = clock_boot_ms() + q->timeout_ms;
         loop_timer_start(&h->deadline, q->timeout_ms);

@@ -93,6 +93,8 @@ static int http1_header(struct http1 *h, const char *name, const char *value, st
             h->head.bad_trailer = true;
     } else if (strcasecmp(name, "Location") == 0 && !r->location) {
         r->location = xstrdup(value);
+    } else if (strcasecmp(name, "Retry-After") == 0) {
+        r->has_retry_after = true;
     }
     return 0;
 }

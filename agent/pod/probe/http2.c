@@ -54,6 +54,8 @@ static int http2_on_header(nghttp2_session *session, const nghttp2_frame *frame,
         r->length = number;
     else if (str_eq(name, "location") && !r->location)
         r->location = xstrdup(value);
+    else if (str_eq(name, "retry-after"))
+        r->has_retry_after = true;
     return 0;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* port_lookup.c - looks up one listening socket with sock_diag(7). Unlike a dump, that scans no table. */
+/* port_lookup.c - looks up listening sockets with sock_diag(7). For a known port, that scans no table. */
 #include "probe/port_lookup.h"
 
 #include <errno.h>
@@ -7,6 +7,7 @@
 #include <linux/netlink.h>
 #include <linux/sock_diag.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sched.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -17,6 +18,13 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "rt/runtime.h"
+
+enum { LISTENERS_MAX = 64, DUMP_BYTES = 8192 };
+
+struct listeners {
+    uint16_t ports[LISTENERS_MAX];
+    size_t len;
+};
 
 struct kernel_port_lookups {
     struct port_lookups base;
@@ -96,7 +104,7 @@ static int kernel_port_open(struct port_lookups *lookups, const char *pod_uid)
 }
 
 /* The kernel finds the socket that would receive a packet to this address, so a wildcard listener matches too. */
-static int kernel_port_is_listening(int fd, const char *address, uint16_t port)
+static int diag_look_up_port(int fd, const char *address, uint16_t port)
 {
     const struct ip_address ip = ip_address_parse(address);
     struct inet_diag_req_v2 body = {
@@ -113,6 +121,64 @@ static int kernel_port_is_listening(int fd, const char *address, uint16_t port)
     if (r == -ENOENT)
         return 0;
     return r < 0 ? r : 1;
+}
+
+/* Adds the ports in one part of a dump. Returns 1 if the dump is complete, 0 if it goes on, or -errno. */
+static int listeners_parse(struct listeners *l, const char *dump, size_t len)
+{
+    struct nlmsghdr header;
+    struct inet_diag_msg listener;
+
+    for (size_t at = 0; at + sizeof(header) <= len; at += NLMSG_ALIGN(header.nlmsg_len)) {
+        memcpy(&header, dump + at, sizeof(header));
+        if (header.nlmsg_type == NLMSG_DONE)
+            return 1;
+        if (header.nlmsg_type == NLMSG_ERROR)
+            return -EIO;
+        if (header.nlmsg_len < NLMSG_LENGTH(sizeof(listener)) || header.nlmsg_len > len - at)
+            return -EBADMSG;
+        if (l->len == LISTENERS_MAX)
+            return -E2BIG;
+        memcpy(&listener, dump + at + NLMSG_HDRLEN, sizeof(listener));
+        l->ports[l->len++] = ntohs(listener.id.idiag_sport);
+    }
+    return 0;
+}
+
+/* Only the old form of the request covers both address families. */
+static int diag_list_listeners(int fd, struct listeners *ret)
+{
+    const struct {
+        struct nlmsghdr header;
+        struct inet_diag_req body;
+    } request = {
+        { .nlmsg_len = sizeof(request), .nlmsg_type = TCPDIAG_GETSOCK, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP },
+        { .idiag_states = 1 << TCP_LISTEN },
+    };
+    char dump[DUMP_BYTES];
+    int r = 0;
+
+    if (send(fd, &request, sizeof(request), 0) < 0)
+        return -errno;
+    while (r == 0) {
+        const ssize_t len = recv(fd, dump, sizeof(dump), 0);
+
+        r = len < 0 ? -errno : listeners_parse(ret, dump, (size_t)len);
+    }
+    return r < 0 ? r : 0;
+}
+
+static int kernel_port_is_listening(int fd, const char *address, uint16_t port)
+{
+    struct listeners listeners = { .len = 0 };
+
+    if (port != PORT_LOOKUP_ANY)
+        return diag_look_up_port(fd, address, port);
+
+    int r = diag_list_listeners(fd, &listeners);
+    for (size_t i = 0; r == 0 && i < listeners.len; i++)
+        r = diag_look_up_port(fd, address, listeners.ports[i]);
+    return r;
 }
 
 static void kernel_port_close(int fd)

@@ -3,7 +3,7 @@
 
 #include "base/str.h"
 
-enum { PORT_WATCH_HANDLES_MAX = 256 }; /* Further probes rely on their early checks alone. */
+enum { PORT_WATCH_HANDLES_MAX = 256 }; /* Further probes get no lookups. */
 
 static int32_t resolve_probe_port(const struct k8s_container *container, const struct k8s_int_or_string *port)
 {
@@ -15,38 +15,54 @@ static int32_t resolve_probe_port(const struct k8s_container *container, const s
     return 0;
 }
 
-static int32_t first_tcp_port(const struct k8s_container *container)
+/* Returns 0 if the probe goes to another host. */
+static int32_t port_of_network_probe(const struct k8s_container *container, const struct k8s_probe *probe)
 {
-    for (size_t i = 0; i < container->ports.len; i++)
-        if (str_eq(str_or(container->ports.items[i].protocol, "TCP"), "TCP"))
-            return container->ports.items[i].container_port;
+    if (probe->grpc)
+        return probe->grpc->port;
+    if (probe->http_get && str_empty(probe->http_get->host))
+        return resolve_probe_port(container, &probe->http_get->port);
+    if (probe->tcp_socket && str_empty(probe->tcp_socket->host))
+        return resolve_probe_port(container, &probe->tcp_socket->port);
     return 0;
 }
 
-uint16_t port_of_probe(const struct k8s_container *container, const struct k8s_probe *probe)
+static bool container_has_network_to_itself(const struct k8s_pod *pod)
 {
-    int32_t port = 0;
-
-    if (probe->exec)
-        port = first_tcp_port(container);
-    else if (probe->grpc)
-        port = probe->grpc->port;
-    else if (probe->http_get && str_empty(probe->http_get->host))
-        port = resolve_probe_port(container, &probe->http_get->port);
-    else if (probe->tcp_socket && str_empty(probe->tcp_socket->host))
-        port = resolve_probe_port(container, &probe->tcp_socket->port);
-
-    if (port < 0 || port > UINT16_MAX)
-        return 0;
-    return (uint16_t)port;
+    if (pod->spec.host_network || pod->spec.containers.len > 1)
+        return false;
+    for (size_t i = 0; i < pod->spec.init_containers.len; i++)
+        if (str_eq(pod->spec.init_containers.items[i].restart_policy, "Always"))
+            return false;
+    return true;
 }
 
-void port_watch_begin(struct port_watch *w, struct port_watches *all, const struct probe_target *target)
+static void port_watch_add(struct port_watch *w, int32_t port)
 {
-    const uint16_t port = port_of_probe(target->spec, target->probe);
+    if (port > 0 && port <= UINT16_MAX && w->ports_len < PORT_WATCH_PORTS_MAX)
+        w->ports[w->ports_len++] = (uint16_t)port;
+}
 
-    if (all->lookups && port)
-        *w = (struct port_watch){ .all = all, .port = port, .handle = -1 };
+static void port_watch_add_declared(struct port_watch *w, const struct k8s_pod *pod,
+                                    const struct k8s_container *container)
+{
+    for (size_t i = 0; i < container->ports.len; i++)
+        if (str_eq(str_or(container->ports.items[i].protocol, "TCP"), "TCP"))
+            port_watch_add(w, container->ports.items[i].container_port);
+    if (w->ports_len == 0 && container_has_network_to_itself(pod))
+        w->ports[w->ports_len++] = PORT_LOOKUP_ANY;
+}
+
+void port_watch_begin(struct port_watch *w, struct port_watches *all, const struct k8s_pod *pod,
+                      const struct probe_target *target)
+{
+    *w = (struct port_watch){ .handle = -1 };
+    if (target->probe->exec)
+        port_watch_add_declared(w, pod, target->spec);
+    else
+        port_watch_add(w, port_of_network_probe(target->spec, target->probe));
+    if (all->lookups && w->ports_len > 0)
+        w->all = all;
 }
 
 void port_watch_end(struct port_watch *w)
@@ -80,13 +96,15 @@ static bool port_watch_has_handle(struct port_watch *w, const char *pod_uid)
 
 bool port_watch_look_up(struct port_watch *w, const char *pod_uid, const char *address)
 {
-    int r = -1;
+    if (port_watch_is_over(w))
+        return false;
 
-    if (port_watch_has_handle(w, pod_uid))
-        r = w->all->lookups->is_listening(w->handle, address, w->port);
+    int r = port_watch_has_handle(w, pod_uid) ? 1 : -1;
+    for (size_t i = 0; r > 0 && i < w->ports_len; i++)
+        r = w->all->lookups->is_listening(w->handle, address, w->ports[i]);
     if (r == 0)
         w->was_closed = true;
-    else
+    if (r < 0)
         port_watch_end(w);
     return r > 0;
 }

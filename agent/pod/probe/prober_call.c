@@ -275,6 +275,13 @@ static bool prober_call_connect(struct prober_call *call, int port)
     return true;
 }
 
+static void prober_call_end_throttled(struct prober_call *call, const char *text)
+{
+    if (call->target.trace)
+        call->target.trace->is_throttled = true;
+    prober_call_end(call, CHECK_BAD, text);
+}
+
 static bool prober_on_report(void *user, const struct prober_report *report, const char *text)
 {
     struct prober *prober = user;
@@ -282,6 +289,11 @@ static bool prober_on_report(void *user, const struct prober_report *report, con
 
     if (report->type == PROBER_CONNECT)
         return !call || prober_call_connect(call, report->value);
+    if (report->type == PROBER_THROTTLED) {
+        if (call)
+            prober_call_end_throttled(call, text);
+        return true;
+    }
     if (report->type != PROBER_RESULT || report->value > CHECK_SHORTAGE)
         return false;
     if (call) /* Otherwise it has been stopped meanwhile. */
@@ -305,6 +317,8 @@ int prober_call_start(struct prober_call *call, struct prober_command *command, 
 {
     struct prober *prober = probers_select(call->all, &call->target);
 
+    if (call->target.trace)
+        call->target.trace->has_connected = true;
     if (prober_ensure_process(prober, err) < 0) {
         (void)close(fd);
         return err->code;

@@ -24,11 +24,12 @@ struct prober_call;
 typedef void (*prober_call_fn)(struct prober_call *call, enum check_answer answer, const char *text);
 
 struct prober_target {
-    uint64_t owner;   /* the subject of the pod */
-    const char *host; /* The call connects to no other one. Borrowed until the call is stopped. */
-    bool names_host;  /* The host is from the spec, and not the pod's address. */
-    int ttl;          /* See base/ttl.h. */
-    bool keeps_alive; /* See dial.h. */
+    uint64_t owner;            /* the subject of the pod */
+    const char *host;          /* The call connects to no other one. Borrowed until the call is stopped. */
+    bool names_host;           /* The host is from the spec, and not the pod's address. */
+    int ttl;                   /* See base/ttl.h. */
+    bool keeps_alive;          /* See dial.h. */
+    struct check_trace *trace; /* may be NULL */
 };
 
 struct prober_call { /* The owner embeds it. */

@@ -56,6 +56,7 @@ enum prober_report_type {
     PROBER_RESULT,  /* ends a check; value is an enum check_answer */
     PROBER_CONNECT, /* requests another connection to the check's host, as for a redirect; value is the port */
     PROBER_PONG,
+    PROBER_THROTTLED, /* ends a check as CHECK_BAD; see struct check_trace */
 };
 
 struct prober_report { /* The text follows. */

@@ -2,7 +2,8 @@
 /*
  * probes.c - runs each probe when it is due, counts the results, and reports a verdict when it changes.
  *
- * Each probe has a timer, and at most one check under way. A result that does not change the verdict does not reach the
+ * A probe runs one check at a time. The exception is an early request that is still open after its timeout: regular
+ * checks then run beside it, so it cannot delay a verdict. A result that does not change the verdict does not reach the
  * pod.
  */
 #include "probe/probes.h"
@@ -22,6 +23,7 @@
 #include "base/subject.h"
 #include "port_watch.h"
 #include "probe/early_check.h"
+#include "stall_meter.h"
 
 #define TRIES       3 /* of a question that could not be asked */
 #define EVENT_BYTES (64 * KIB)
@@ -39,6 +41,7 @@ struct probes {
     bool allows_early_checks;
     struct early_check_counts early_counts;
     struct port_watches port_watches;
+    struct stall_meter stalls; /* Its users are the regular checks. */
 };
 
 struct probed_pod {
@@ -51,6 +54,11 @@ struct probed_pod {
 
 enum { RESULT_SUCCESSFUL, RESULT_FAILED, RESULT_UNKNOWN, RESULT_NR };
 
+struct probe_check {
+    struct check *check; /* NULL: none is under way */
+    int64_t began_ms;
+};
+
 struct probe {
     struct list node;
     struct probed_pod *pod;
@@ -58,16 +66,17 @@ struct probe {
     struct probe_tally tally;
     enum probe_verdict verdict;
     struct loop_timer timer;
+    bool timer_is_early; /* The timer starts an early check. */
     int64_t due_ms;      /* of the current or the next regular check; boot time */
-    struct check *check; /* under way; NULL: none */
-    int64_t check_began_ms;
-    int64_t check_timeout_ms;
-    int64_t forestalled_ms; /* when the regular check was due that an early success has made needless; 0: none */
+    struct probe_check regular_check, early_check;
+    int64_t stalled_ms;       /* the meter's reading when the regular check began */
+    struct check_trace trace; /* of the early check */
+    int64_t forestalled_ms;   /* when the regular check was due that an early success has made needless; 0: none */
     struct early_checks early;
     struct port_watch port_watch;
     struct loop_timer port_timer;
     int tries;
-    bool has_result; /* a success or a failure, also one that did not count */
+    bool has_result; /* a success or a failure, also one that did not count or was left out */
     bool is_failing; /* by its last result */
     bool is_held;    /* It became due during a pause. */
     uint64_t results[RESULT_NR];
@@ -82,7 +91,10 @@ static const char *const kind_names[PROBE_KIND_NR] = {
 
 /* ---- schedule and verdicts: pure ---- */
 
-#define TOGETHER_MS 100
+#define TOGETHER_MS  100
+#define STALL_MIN_MS 100
+/* A kubelet runs a readiness probe as soon as it has noticed the container's start. */
+#define KUBELET_NOTICES_START_MS 1000
 
 static int64_t period_ms(const struct k8s_probe *probe)
 {
@@ -146,6 +158,24 @@ int64_t probe_first_ms(const struct probe_target *t, const struct now *now, cons
     return now_ms + wait_ms;
 }
 
+/* A kubelet's other probes tick from the pod's admission, and their first tick finds no container. */
+int64_t probe_command_first_ms(const struct probe_target *t)
+{
+    const int64_t started_ms = t->started_boot_ns / NS_PER_MS;
+
+    if (!t->probe->exec)
+        return 0;
+    return started_ms + (t->kind == PROBE_READINESS ? KUBELET_NOTICES_START_MS : period_ms(t->probe));
+}
+
+/* The last try tolerates short stalls, so that a container that hangs on a busy node still fails its probe. */
+bool probe_timeout_is_from_stall(int64_t timeout_ms, int64_t duration_ms, int64_t stalled_ms, bool is_last_try)
+{
+    if (duration_ms < timeout_ms || duration_ms - stalled_ms >= timeout_ms + STALL_MIN_MS)
+        return false;
+    return stalled_ms >= (is_last_try ? timeout_ms / 2 : STALL_MIN_MS);
+}
+
 int64_t probe_next_ms(const struct k8s_probe *probe, int64_t due_ms, int64_t now_ms, bool settled)
 {
     int64_t period = period_ms(probe);
@@ -166,6 +196,11 @@ static void probed_pod_count_check(struct probed_pod *pod, bool starts)
         all->on_probing(all->listener_user, k8s_object_metadata(pod->object)->uid, starts);
 }
 
+static int64_t probe_timeout_ms(const struct k8s_probe *probe)
+{
+    return (probe->timeout_seconds > 0 ? probe->timeout_seconds : 1) * INT64_C(1000);
+}
+
 /* A probe that has a verdict in the record has passed before, under an earlier agent. */
 static void probe_begin_early_checks(struct probe *p)
 {
@@ -177,14 +212,24 @@ static void probe_begin_early_checks(struct probe *p)
 
     p->early.are_on = true;
     p->early.type = t->probe->exec ? EARLY_CHECK_EXEC : EARLY_CHECK_NETWORK;
+    p->early.timeout_ms = probe_timeout_ms(t->probe);
     p->early.since_ms = p->due_ms;
     /* A restart of the agent must not make the checks of a container that is never ready frequent again. */
     if (t->started_boot_ns < all->began.boot_ns)
         p->early.since_ms = t->started_boot_ns / NS_PER_MS + t->probe->initial_delay_seconds * INT64_C(1000);
 }
 
+static void probe_cancel_early_check(struct probe *p)
+{
+    if (!p->early_check.check)
+        return;
+    check_cancel(TAKE_PTR(p->early_check.check));
+    probed_pod_count_check(p->pod, false);
+}
+
 static void probe_end_early_checks(struct probe *p)
 {
+    probe_cancel_early_check(p);
     early_checks_end(&p->early);
     port_watch_end(&p->port_watch);
     loop_timer_stop(&p->port_timer);
@@ -193,8 +238,9 @@ static void probe_end_early_checks(struct probe *p)
 static struct probe *probe_free(struct probe *p)
 {
     probe_end_early_checks(p);
-    if (p->check) {
-        check_cancel(p->check);
+    if (p->regular_check.check) {
+        check_cancel(p->regular_check.check);
+        stall_meter_release(&p->pod->all->stalls);
         probed_pod_count_check(p->pod, false);
     }
     loop_timer_stop(&p->timer);
@@ -253,76 +299,50 @@ static void probe_record(struct probe *p, enum check_answer answer, const char *
         probe_judge(p, answer != CHECK_BAD);
 }
 
-static void probe_ask(struct probe *p);
-
-static int64_t probe_timeout_ms(const struct k8s_probe *probe)
-{
-    return (probe->timeout_seconds > 0 ? probe->timeout_seconds : 1) * INT64_C(1000);
-}
-
-/* With early checks, the first regular check of a readiness probe is one of them in effect: it comes before any program
- * can listen. */
-static bool probe_check_is_early(const struct probe *p)
-{
-    return p->early.is_current || (p->early.are_on && !p->has_result);
-}
-
-static bool probe_ignores_failure(const struct probe *p)
-{
-    return probe_check_is_early(p) || !probe_failure_counts(p->target.kind, !p->has_result);
-}
-
-static void probe_record_duration(struct probe *p)
-{
-    const int64_t duration_ms = clock_boot_ms() - p->check_began_ms;
-    const bool may_have_retried = p->target.probe->grpc && !probe_check_is_early(p);
-
-    if (duration_ms >= p->check_timeout_ms && p->check_timeout_ms < probe_timeout_ms(p->target.probe))
-        return; /* It was cut short for the regular check. */
-    if (!may_have_retried || duration_ms < p->early.duration_ms)
-        p->early.duration_ms = duration_ms;
-}
-
 /* Starts the timer for the regular check at due_ms, or for an early one before it. */
 static void probe_schedule(struct probe *p)
 {
-    const int64_t timeout_ms = probe_timeout_ms(p->target.probe);
+    const int64_t now_ms = clock_boot_ms();
 
-    p->early.port_is_closed = p->port_watch.was_closed && !port_watch_is_over(&p->port_watch);
-    const int64_t wait_ms =
-        early_checks_plan_next(&p->early, &p->pod->all->early_counts, timeout_ms, p->due_ms, clock_boot_ms());
+    if (p->regular_check.check || p->is_held)
+        return;
 
-    loop_timer_start(&p->timer, wait_ms);
-}
+    /* The regular check waits for an early one that can still succeed. A command ends at its timeout. */
+    if (p->early_check.check) {
+        const int64_t overdue_ms = p->early_check.began_ms + p->early.timeout_ms + 1;
 
-static void probe_answered(void *user, enum check_answer answer, const char *text)
-{
-    struct probe *p = user;
-    const bool has_succeeded = answer == CHECK_GOOD || answer == CHECK_WARNING;
-
-    p->check = NULL;
-    if (answer >= CHECK_BROKEN && !p->early.is_current) {
-        p->tries++;
-        if (p->tries < TRIES) {
-            probe_ask(p);
-            return;
-        }
-    }
-    p->tries = 0;
-    p->is_failing = answer == CHECK_BAD;
-    probed_pod_count_check(p->pod, false);
-    probe_record_duration(p);
-
-    if (p->early.is_current && !has_succeeded) {
-        probe_schedule(p);
+        p->timer_is_early = false;
+        if (p->early.type == EARLY_CHECK_NETWORK)
+            loop_timer_start(&p->timer, max_i64(p->due_ms, overdue_ms) - now_ms);
         return;
     }
-    if (p->early.is_current)
-        p->forestalled_ms = p->due_ms;
+
+    p->early.port_is_closed = p->port_watch.was_closed && !port_watch_is_over(&p->port_watch);
+    const int64_t pause_ms = early_checks_plan_next(&p->early, &p->pod->all->early_counts, p->due_ms, now_ms);
+    p->timer_is_early = pause_ms >= 0;
+    loop_timer_start(&p->timer, p->timer_is_early ? pause_ms : p->due_ms - now_ms);
+}
+
+static bool answer_is_success(enum check_answer answer)
+{
+    return answer == CHECK_GOOD || answer == CHECK_WARNING;
+}
+
+/* With early checks, the first regular check of a readiness probe is one of them in effect. */
+static bool probe_ignores_failure(const struct probe *p)
+{
+    return !p->has_result && (p->early.are_on || !probe_failure_counts(p->target.kind, true));
+}
+
+/* Counts the result of a regular check or the success of an early one, and plans the next period. */
+static void probe_complete_period(struct probe *p, enum check_answer answer, const char *text, int64_t began_ms)
+{
+    const bool has_succeeded = answer_is_success(answer);
+
     /* The periods count from the first success, so the next one is a period apart. That may also be the success of a
      * regular check, which a slow early one has delayed. */
     if (p->early.are_on && has_succeeded)
-        p->due_ms = p->check_began_ms;
+        p->due_ms = began_ms;
 
     if (answer != CHECK_BAD || !probe_ignores_failure(p))
         probe_record(p, answer, text);
@@ -332,18 +352,20 @@ static void probe_answered(void *user, enum check_answer answer, const char *tex
     const bool goes_on = probe_goes_on(p->target.kind, p->target.verdict);
     if (has_succeeded || !goes_on)
         probe_end_early_checks(p);
-    if (!goes_on)
+    if (!goes_on) {
+        loop_timer_stop(&p->timer);
         return;
+    }
     p->due_ms = probe_next_ms(p->target.probe, p->due_ms, clock_boot_ms(),
                               answer == CHECK_GOOD && p->target.verdict == PROBE_PASSED);
     probe_schedule(p);
 }
 
-static void probe_ask(struct probe *p)
+static struct check_question probe_question(const struct probe *p)
 {
     const struct probe_target *t = &p->target;
-    const int64_t now_ms = clock_boot_ms();
-    const struct check_question question = {
+
+    return (struct check_question){
         .exec = t->probe->exec,
         .http_get = t->probe->http_get,
         .tcp_socket = t->probe->tcp_socket,
@@ -352,27 +374,110 @@ static void probe_ask(struct probe *p)
         .id = t->id,
         .address = t->address,
         .owner = subject_of(k8s_object_metadata(p->pod->object)->uid),
-        .failure_is_ignored = probe_ignores_failure(p),
-        .fails_fast = probe_check_is_early(p),
-        .timeout_ms = early_checks_timeout_ms(&p->early, probe_timeout_ms(t->probe), p->due_ms, now_ms),
+        .timeout_ms = probe_timeout_ms(t->probe),
     };
-
-    p->check_began_ms = now_ms;
-    p->check_timeout_ms = question.timeout_ms;
-    p->check = check_start(p->pod->all->checks, &question, probe_answered, p);
 }
 
-static void probe_on_due(struct loop_timer *t)
-{
-    struct probe *p = container_of(t, struct probe, timer);
+/* ---- regular checks ---- */
 
-    p->is_held = p->pod->is_paused;
-    if (p->is_held)
+static void probe_on_regular_result(void *user, enum check_answer answer, const char *text);
+
+static void probe_try_regular_check(struct probe *p)
+{
+    struct probes *all = p->pod->all;
+    struct check_question question = probe_question(p);
+
+    question.failure_is_ignored = probe_ignores_failure(p);
+    stall_meter_acquire(&all->stalls);
+    p->stalled_ms = stall_meter_read_ms(&all->stalls);
+    p->regular_check.began_ms = clock_boot_ms();
+    p->regular_check.check = check_start(all->checks, &question, probe_on_regular_result, p);
+}
+
+static void probe_on_regular_result(void *user, enum check_answer answer, const char *text)
+{
+    struct probe *p = user;
+    struct stall_meter *stalls = &p->pod->all->stalls;
+    const int64_t stalled_ms = stall_meter_read_ms(stalls) - p->stalled_ms;
+    const int64_t duration_ms = clock_boot_ms() - p->regular_check.began_ms;
+    const int64_t timeout_ms = probe_timeout_ms(p->target.probe);
+    const bool is_last_try = p->tries + 1 >= TRIES;
+
+    p->regular_check.check = NULL;
+    stall_meter_release(stalls);
+    if (answer == CHECK_BAD && probe_timeout_is_from_stall(timeout_ms, duration_ms, stalled_ms, is_last_try)) {
+        answer = CHECK_SHORTAGE;
+        text = "the node was stalled during the check";
+    }
+    if (answer >= CHECK_BROKEN && !is_last_try) {
+        p->tries++;
+        probe_try_regular_check(p);
         return;
-    if (p->early.are_on)
-        early_checks_count(&p->early, &p->pod->all->early_counts, clock_boot_ms());
+    }
+    p->tries = 0;
+    p->is_failing = answer == CHECK_BAD;
+    probed_pod_count_check(p->pod, false);
+
+    if (p->early.type == EARLY_CHECK_EXEC)
+        p->early.duration_ms = duration_ms;
+    /* The server has dealt with a later connection, so an open early request is in its backlog no more. */
+    if (answer < CHECK_BROKEN && duration_ms < timeout_ms)
+        probe_cancel_early_check(p);
+    probe_complete_period(p, answer, text, p->regular_check.began_ms);
+}
+
+/* ---- early checks ---- */
+
+static enum early_check_result probe_early_result(const struct probe *p, enum check_answer answer)
+{
+    if (answer_is_success(answer))
+        return EARLY_CHECK_PASSED;
+    if (p->trace.is_throttled)
+        return EARLY_CHECK_THROTTLED;
+    if (p->trace.has_connected || p->early.type == EARLY_CHECK_EXEC)
+        return EARLY_CHECK_FAILED;
+    return EARLY_CHECK_UNREACHED;
+}
+
+static void probe_on_early_result(void *user, enum check_answer answer, const char *text)
+{
+    struct probe *p = user;
+    const int64_t began_ms = p->early_check.began_ms;
+
+    p->early_check.check = NULL;
+    p->is_failing = answer == CHECK_BAD;
+    probed_pod_count_check(p->pod, false);
+
+    const bool has_succeeded = early_checks_record(&p->early, probe_early_result(p, answer), began_ms, clock_boot_ms());
+    if (has_succeeded) {
+        p->forestalled_ms = p->due_ms;
+        probe_complete_period(p, answer, text, began_ms);
+        return;
+    }
+    if (!p->early.are_on)
+        probe_end_early_checks(p);
+    probe_schedule(p);
+}
+
+static void probe_start_early_check(struct probe *p)
+{
+    struct check_question question = probe_question(p);
+
+    question.failure_is_ignored = true;
+    question.fails_fast = true;
+    question.response_wait_ms = EARLY_CHECK_RESPONSE_WAIT_MS;
+    question.trace = &p->trace;
+    p->trace = (struct check_trace){ .has_connected = false };
+
+    /* This takes the place of the first regular check, whose failure would not count either. */
+    if (!p->has_result)
+        p->due_ms = probe_next_ms(p->target.probe, p->due_ms, clock_boot_ms(), false);
+    p->has_result = true;
+
     probed_pod_count_check(p->pod, true);
-    probe_ask(p);
+    p->early_check.began_ms = clock_boot_ms();
+    p->early_check.check = check_start(p->pod->all->checks, &question, probe_on_early_result, p);
+    probe_schedule(p);
 }
 
 static void probe_schedule_port_lookup(struct probe *p)
@@ -388,26 +493,75 @@ static void probe_schedule_port_lookup(struct probe *p)
         loop_timer_start(&p->port_timer, wait_ms);
 }
 
+/* Returns true if the container listens. Otherwise further lookups follow. */
+static bool probe_look_up_port(struct probe *p)
+{
+    if (port_watch_look_up(&p->port_watch, k8s_object_metadata(p->pod->object)->uid, p->target.address))
+        return true;
+    p->early.port_is_open = false;
+    probe_schedule_port_lookup(p);
+    return false;
+}
+
 static void probe_on_port_timer(struct loop_timer *t)
 {
     struct probe *p = container_of(t, struct probe, port_timer);
     const struct probes *all = p->pod->all;
-    const char *uid = k8s_object_metadata(p->pod->object)->uid;
     const int64_t now_ms = clock_boot_ms();
 
-    if (!port_watch_look_up(&p->port_watch, uid, p->target.address)) {
-        probe_schedule_port_lookup(p);
+    if (!probe_look_up_port(p))
+        return;
+
+    const bool was_closed = TAKE(p->port_watch.was_closed, false);
+    const bool is_news = was_closed || !early_check_is_late(now_ms - p->early.since_ms);
+    if (is_news && all->listener && all->on_listening)
+        all->on_listening(all->listener_user, k8s_object_metadata(p->pod->object)->uid, p->target.spec->name);
+    if (p->early.type == EARLY_CHECK_NETWORK) /* A command needs a lookup before each of its early checks. */
+        port_watch_end(&p->port_watch);
+    if (early_checks_record_open_port(&p->early, was_closed, now_ms))
+        probe_schedule(p);
+}
+
+static void probe_on_early_due(struct probe *p)
+{
+    const bool may_run = p->early.type == EARLY_CHECK_NETWORK || probe_look_up_port(p);
+
+    if (may_run)
+        probe_start_early_check(p);
+    else
+        probe_schedule(p);
+}
+
+/* ---- the start of a probe and of its checks ---- */
+
+static void probe_on_due(struct loop_timer *t)
+{
+    struct probe *p = container_of(t, struct probe, timer);
+
+    p->is_held = p->pod->is_paused;
+    if (p->is_held)
+        return;
+
+    /* A first request, whose failure would not count, stays open like an early one. */
+    const bool is_first_request = p->early.are_on && p->early.type == EARLY_CHECK_NETWORK && !p->has_result;
+    if (p->timer_is_early || is_first_request) {
+        probe_on_early_due(p);
         return;
     }
-    if (!p->port_watch.was_closed && early_check_is_late(now_ms - p->early.since_ms))
-        return; /* It may have been open for long. */
+    probed_pod_count_check(p->pod, true);
+    probe_try_regular_check(p);
+}
 
-    if (all->listener && all->on_listening)
-        all->on_listening(all->listener_user, uid, p->target.spec->name);
-    if (!p->port_watch.was_closed || !early_checks_record_open_port(&p->early, now_ms))
+static void probe_delay_first_command(struct probe *p)
+{
+    const int64_t first_ms = probe_command_first_ms(&p->target);
+
+    if (first_ms <= p->due_ms)
         return;
-    if (!p->check && !p->is_held)
-        probe_schedule(p);
+    p->due_ms = first_ms;
+    /* The program has then had the whole period that an ignored first failure would give it. */
+    if (p->target.kind != PROBE_READINESS && p->target.probe->initial_delay_seconds == 0)
+        p->has_result = true;
 }
 
 static struct probe *probe_new(struct probed_pod *pod, const struct probe_target *target, int64_t not_before_ms)
@@ -427,7 +581,8 @@ static struct probe *probe_new(struct probed_pod *pod, const struct probe_target
     p->due_ms = probe_first_ms(target, &now, &pod->all->began, str_hash(name, strlen(name)));
     p->due_ms = max_i64(p->due_ms, not_before_ms);
     probe_begin_early_checks(p);
-    port_watch_begin(&p->port_watch, &pod->all->port_watches, target);
+    probe_delay_first_command(p);
+    port_watch_begin(&p->port_watch, &pod->all->port_watches, K8S_OBJECT_AS(pod->object, k8s_pod), target);
     probe_schedule_port_lookup(p);
     if (probe_goes_on(target->kind, target->verdict))
         probe_schedule(p); /* A new agent postpones the first regular check, so early ones may precede it. */
@@ -615,6 +770,7 @@ struct probes *probes_new(struct loop *loop, struct checks *checks, struct pod_c
     p->checks = checks;
     p->cluster = cluster;
     p->began = clock_now();
+    stall_meter_init(&p->stalls, loop);
     return p;
 }
 

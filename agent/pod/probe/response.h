@@ -14,6 +14,7 @@ struct probe_response {
     int status;
     int64_t length; /* of the body, as declared; -1: unknown */
     char *location; /* NULL: none */
+    bool has_retry_after;
     struct buf body;
     int grpc_status;    /* from the headers or trailers of HTTP/2; -1: none */
     char *grpc_message; /* likewise, percent-encoded; NULL: none */
@@ -21,6 +22,12 @@ struct probe_response {
 
 #define PROBE_RESPONSE_INIT \
     ((struct probe_response){ .length = -1, .body = BUF_INIT(PROBE_BODY_BYTES), .grpc_status = -1 })
+
+/* Returns true if the server of a failed check wants fewer requests. */
+static inline bool probe_response_is_throttled(const struct probe_response *r)
+{
+    return r->status == 429 || r->has_retry_after;
+}
 
 static inline void probe_response_done(struct probe_response *r)
 {

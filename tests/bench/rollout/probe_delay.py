@@ -55,7 +55,7 @@ def time_gated_pod(api: Api, pod: Object, gate: pathlib.Path, start_s: float) ->
 
 
 def measure_delays(api: Api, directory: pathlib.Path) -> dict[str, list[float]]:
-    """Returns the samples of each kind of probe. Those of exec are less a tenth of the program's start time."""
+    """Returns the samples of each kind of probe."""
     generator = random.Random(1)
     samples: dict[str, list[float]] = {kind: [] for kind in KINDS}
     port = FIRST_PORT
@@ -69,9 +69,9 @@ def measure_delays(api: Api, directory: pathlib.Path) -> dict[str, list[float]]:
                 gate = directory / name
                 os.mkfifo(gate)
                 job = pool.submit(time_gated_pod, api, gated_pod(name, kind, port, directory), gate, start_s)
-                jobs.append((kind, start_s, job))
-        for kind, start_s, job in jobs:
-            samples[kind].append(job.result() - (start_s * 100 if kind == "exec" else 0))
+                jobs.append((kind, job))
+        for kind, job in jobs:
+            samples[kind].append(job.result())
         delete_pods(api)
     return samples
 

@@ -58,10 +58,13 @@ def add_handlers(dice: Dice, spec: Object, container: Object) -> None:
 
 
 def add_slow_probe(dice: Dice, spec: Object) -> None:
+    """It is never a command, because that may not run early, and would then pass or fail by chance."""
     container = dice.choice([each for each in containers_of(spec) if not runs_to_completion(spec, each)])
-    if not container.keys() & {"readinessProbe", "startupProbe"}:
-        container["readinessProbe"] = {**handler(dice, container, "readiness"), "periodSeconds": LONG_PERIOD_S,
-                                       "timeoutSeconds": LONG_GRACE_S}
+    if container.keys() & {"readinessProbe", "startupProbe"}:
+        return
+    probe = handler(dice, container, "readiness")
+    if "exec" not in probe:
+        container["readinessProbe"] = {**probe, "periodSeconds": LONG_PERIOD_S, "timeoutSeconds": LONG_GRACE_S}
 
 
 def identity(dice: Dice) -> Object:

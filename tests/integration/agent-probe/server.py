@@ -40,6 +40,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         path, _, rest = self.path[1:].partition("/")
         if path == "status":
             self.answer(int(rest), b"body")
+        elif path == "retry-after":
+            self.answer(int(rest), **{"Retry-After": "5"})
+        elif path == "late":
+            time.sleep(1.5)
+            self.answer(200)
         elif path == "nul":
             self.answer(int(rest), b"before\0after")
         elif path.startswith("to"):  # /to/URL, /to308/URL
@@ -124,6 +129,11 @@ def grpc_respond(request):
     head = b"\x88" + header(b"content-type", b"application/grpc")  # :status 200
     if service == b"expired":
         return frame(1, 5, 1, head + header(b"grpc-status", b"4"))
+    if service == b"exhausted":
+        return frame(1, 5, 1, head + header(b"grpc-status", b"8"))
+    if service == b"late":
+        time.sleep(1.5)
+        service = b"good"
     if service == b"none":
         return frame(1, 5, 1, head + header(b"grpc-status", b"12") + header(b"grpc-message", b"unknown service"))
     if service in COMPRESSED:

@@ -317,6 +317,55 @@ FACT(an_early_grpc_check_does_not_retry_a_refused_connection)
     assert_in_range(clock_boot_ms() - began_ms, 0, 10000);
 }
 
+FACT(an_early_request_outlasts_its_timeout_and_reports_what_it_has_cost)
+{
+    static const struct {
+        const char *request; /* a path or a service */
+        int server;
+        enum check_answer answer;
+        struct check_trace trace;
+    } cases[] = {
+        { "/late", HTTP, CHECK_GOOD, { true, false } },
+        { "late", GRPC, CHECK_GOOD, { true, false } },
+        { "/status/503", HTTP, CHECK_BAD, { true, false } },
+        { "/silent/early", HTTP, CHECK_BAD, { true, false } },
+        { "bad", GRPC, CHECK_BAD, { true, false } },
+        { "/status/429", HTTP, CHECK_BAD, { true, true } },
+        { "/retry-after/503", HTTPS, CHECK_BAD, { true, true } },
+        { "exhausted", GRPC, CHECK_BAD, { true, true } },
+        { "/retry-after/200", HTTP, CHECK_GOOD, { true, false } },
+        { "/", NOBODY, CHECK_BAD, { false, false } },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const int server = cases[i].server;
+        const struct k8s_grpc_action grpc = { .port = port[server], .service = cases[i].request };
+        const struct k8s_http_get_action http_get = {
+            .scheme = server == HTTPS ? "HTTPS" : "HTTP",
+            .path = cases[i].request,
+            .port = { .is_int = true, .i = port[server] },
+        };
+        struct check_trace trace = { .has_connected = false };
+        const struct check_question question = {
+            .grpc = server == GRPC ? &grpc : NULL,
+            .http_get = server == GRPC ? NULL : &http_get,
+            .address = "127.0.0.1",
+            .fails_fast = true,
+            .timeout_ms = 1000,
+            .response_wait_ms = 60000,
+            .trace = &trace,
+        };
+        struct told t = { .calls = 0 };
+
+        (void)check_start(checks, &question, on_answer, &t);
+        while (t.calls == 0)
+            (void)loop_once(loop, 1000);
+        assert_int_equal(t.answer, cases[i].answer);
+        assert_int_equal(trace.has_connected, cases[i].trace.has_connected);
+        assert_int_equal(trace.is_throttled, cases[i].trace.is_throttled);
+    }
+}
+
 FACT(a_hook_wants_an_answer_whatever_it_is)
 {
     static const struct expected cases[] = {

@@ -123,6 +123,7 @@ static void grpc_job_evaluate(struct grpc_job *g, const struct probe_response *r
 {
     AUTO(buf_done) struct buf message = BUF_TEXT;
 
+    g->job.is_throttled = r->grpc_status == GRPC_RESOURCE_EXHAUSTED || probe_response_is_throttled(r);
     if (r->grpc_status == GRPC_OK) {
         grpc_job_evaluate_message(g, &r->body);
     } else if (r->grpc_status < 0) {

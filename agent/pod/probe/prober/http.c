@@ -80,6 +80,7 @@ static void http_job_evaluate(struct http_job *h, const struct probe_response *r
 {
     AUTO(free) char *body = check_message(r->body.data, r->body.len);
 
+    h->job.is_throttled = probe_response_is_throttled(r);
     if (h->tls_error)
         job_finish(&h->job, CHECK_WARNING,
                    arena_printf(h->arena,

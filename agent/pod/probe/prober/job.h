@@ -23,6 +23,7 @@ struct job { /* Each kind embeds it, and sets ops. */
     int64_t timeout_ms;
     int64_t stalled_ms; /* the server's count when the deadline was set */
     struct loop_timer deadline;
+    bool is_throttled; /* Set before job_finish(). It matters only with CHECK_BAD. */
 };
 
 /* The command is borrowed during the call. They fail only for a request that the agent has already refused. */

@@ -2,13 +2,11 @@
 /*
  * server.c - the prober's end of the channel, and the timeouts of its jobs.
  *
- * A container must not fail its probe because the prober was late. While there are jobs, a timer therefore measures for
- * how long the loop has stalled, and that time is added to their timeouts.
+ * The time for which the loop has stalled is added to the timeouts.
  */
 #include <errno.h>
 #include <sys/socket.h>
 
-#include "base/clock.h"
 #include "base/err.h"
 #include "base/map.h"
 #include "base/mem.h"
@@ -16,8 +14,7 @@
 #include "base/subject.h"
 #include "prober/job.h"
 #include "prober/suspect.h"
-
-enum { PULSE_MS = 100, STALL_MIN_MS = 20 };
+#include "stall_meter.h"
 
 struct prober_server {
     struct loop *loop;
@@ -27,10 +24,7 @@ struct prober_server {
     struct buf out;
     struct loop_defer flush;
     struct map jobs; /* id → struct job */
-
-    struct loop_timer pulse;
-    int64_t pulse_due_ms;
-    int64_t stalled_ms; /* in all */
+    struct stall_meter stalls;
 
     struct err *err; /* why the loop has stopped */
 };
@@ -71,32 +65,6 @@ static void prober_server_report(struct prober_server *s, enum prober_report_typ
     loop_defer_start(&s->flush);
 }
 
-/* ---- stalls ---- */
-
-static void prober_server_start_pulse(struct prober_server *s)
-{
-    s->pulse_due_ms = clock_boot_ms() + PULSE_MS;
-    loop_timer_start(&s->pulse, PULSE_MS);
-}
-
-static void prober_server_count_stall(struct prober_server *s)
-{
-    const int64_t late_ms = clock_boot_ms() - s->pulse_due_ms;
-
-    if (late_ms < STALL_MIN_MS)
-        return;
-    s->stalled_ms += late_ms;
-    prober_server_start_pulse(s);
-}
-
-static void prober_server_on_pulse(struct loop_timer *t)
-{
-    struct prober_server *s = container_of(t, struct prober_server, pulse);
-
-    prober_server_count_stall(s);
-    prober_server_start_pulse(s);
-}
-
 /* ---- jobs ---- */
 
 static void prober_job_free(struct job *job)
@@ -104,15 +72,16 @@ static void prober_job_free(struct job *job)
     struct prober_server *s = job->server;
 
     (void)map_remove(&s->jobs, subject_key(job->id).text);
-    if (map_len(&s->jobs) == 0)
-        loop_timer_stop(&s->pulse);
+    stall_meter_release(&s->stalls);
     loop_timer_stop(&job->deadline);
     job->ops->free(job);
 }
 
 void job_finish(struct job *job, enum check_answer answer, const char *text)
 {
-    prober_server_report(job->server, PROBER_RESULT, job->id, (int)answer, text);
+    const bool is_throttled = job->is_throttled && answer == CHECK_BAD;
+
+    prober_server_report(job->server, is_throttled ? PROBER_THROTTLED : PROBER_RESULT, job->id, (int)answer, text);
     prober_job_free(job);
 }
 
@@ -124,11 +93,10 @@ void job_connect(struct job *job, int port)
 static void prober_job_on_deadline(struct loop_timer *t)
 {
     struct job *job = container_of(t, struct job, deadline);
-    struct prober_server *s = job->server;
+    const int64_t stalled_ms = stall_meter_read_ms(&job->server->stalls);
+    const int64_t lost_ms = stalled_ms - job->stalled_ms;
 
-    prober_server_count_stall(s);
-    const int64_t lost_ms = s->stalled_ms - job->stalled_ms;
-    job->stalled_ms = s->stalled_ms;
+    job->stalled_ms = stalled_ms;
     if (lost_ms > 0)
         loop_timer_start(t, min_i64(lost_ms, job->timeout_ms));
     else
@@ -149,14 +117,13 @@ static void prober_job_start(struct prober_server *s, const struct prober_comman
         return;
     }
 
-    if (map_len(&s->jobs) == 0)
-        prober_server_start_pulse(s);
+    stall_meter_acquire(&s->stalls);
     (void)map_put(&s->jobs, subject_key(command->id).text, job);
     job->loop = s->loop;
     job->server = s;
     job->id = command->id;
     job->timeout_ms = command->timeout_ms;
-    job->stalled_ms = s->stalled_ms;
+    job->stalled_ms = stall_meter_read_ms(&s->stalls);
     loop_timer_init(&job->deadline, s->loop, "probe", prober_job_on_deadline);
     if (job->timeout_ms)
         loop_timer_start(&job->deadline, job->timeout_ms);
@@ -288,7 +255,7 @@ int prober_serve(struct err *err)
         return err->code;
     loop_fd_init(&s.source, s.loop, "channel", prober_server_on_ready);
     loop_defer_init(&s.flush, s.loop, "channel", prober_server_on_flush);
-    loop_timer_init(&s.pulse, s.loop, "pulse", prober_server_on_pulse);
+    stall_meter_init(&s.stalls, s.loop);
 
     const int r = loop_fd_start(&s.source, PROBER_CHANNEL_FD, LOOP_READ);
     if (r < 0)

@@ -24,6 +24,11 @@ enum check_answer {
     CHECK_SHORTAGE, /* The same, but a retry may succeed: the node lacks a resource, or the prober has failed. */
 };
 
+struct check_trace { /* what a failed check has cost the server */
+    bool has_connected;
+    bool is_throttled; /* The response was 429 or RESOURCE_EXHAUSTED, or had Retry-After. */
+};
+
 struct check_question { /* exactly one of the first four; a hook that sleeps needs no check */
     const struct k8s_exec_action *exec;
     const struct k8s_http_get_action *http_get;
@@ -38,6 +43,8 @@ struct check_question { /* exactly one of the first four; a hook that sleeps nee
     bool fails_fast;                       /* A gRPC check does not retry a connection that has failed. */
     int64_t timeout_ms;                    /* 0: none */
     int64_t listen_wait_ms;                /* An HTTP check retries a refused connection for this long. */
+    int64_t response_wait_ms;              /* If not 0, it replaces the timeout once there is a connection. */
+    struct check_trace *trace;             /* An HTTP or gRPC check writes to it until it ends. It may be NULL. */
 };
 
 struct check; /* under way; gone after done() */

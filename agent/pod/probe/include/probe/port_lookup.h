@@ -9,6 +9,8 @@
 
 struct rt_sandboxes;
 
+enum { PORT_LOOKUP_ANY = 0 }; /* in place of a port */
+
 struct port_lookups {
     /* Returns a handle for the pod's network namespace, which keeps that alive, or -errno. */
     int (*open)(struct port_lookups *lookups, const char *pod_uid);

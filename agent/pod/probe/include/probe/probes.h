@@ -23,7 +23,7 @@ DEFINE_CLEANUP(struct probes *, probes_free)
 
 /* Enables the checks of early_check.h for the probes that are set from now on. */
 void probes_enable_early_checks(struct probes *p);
-/* Lets early checks notice an opening port. lookups is borrowed, and may be NULL. */
+/* Lets early checks notice an opening port. Without it, no command runs early. lookups is borrowed, and may be NULL. */
 void probes_watch_ports(struct probes *p, struct port_lookups *lookups);
 
 void probes_metrics(const struct probes *p, struct buf *out); /* as Prometheus reads it */
@@ -59,6 +59,11 @@ bool probe_goes_on(enum probe_kind kind, enum probe_verdict verdict);
 /* When the probe runs first (ms since boot). began: when the agent began. Probes of containers that ran by then are
  * spread over their period; spread: any number, always the same for one probe. */
 int64_t probe_first_ms(const struct probe_target *t, const struct now *now, const struct now *began, uint64_t spread);
+/* Returns the time before which a kubelet would not run the probe's command, or 0 for a network probe. The command could
+ * disturb the entry point, so the first regular check waits until then. */
+int64_t probe_command_first_ms(const struct probe_target *t);
+/* Returns true if a failed check may have timed out only because the agent did not run for stalled_ms of it. */
+bool probe_timeout_is_from_stall(int64_t timeout_ms, int64_t duration_ms, int64_t stalled_ms, bool is_last_try);
 /* When the probe runs next, after it was due at due_ms and has ended by now_ms; a time that has passed: at once.
  * settled: all is well, and nothing waits for the next result. Then all probes of a tenth of a second run together,
  * which takes half as much processor time. */

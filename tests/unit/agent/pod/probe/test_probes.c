@@ -35,7 +35,14 @@ static struct world {
     size_t other_checks;
     int64_t
         good_from_ms; /* if not 0: checks fail before this time and succeed from then on, without "ask" in the story */
-    bool hangs;       /* Until good_from_ms, the server accepts connections but does not respond. */
+    /* The server listens from the start, and has one worker. That serves from serves_from_ms on, and takes answer_ms for
+     * each request, also for an abandoned one. */
+    struct {
+        bool listens;
+        int64_t serves_from_ms;
+        bool ignores_first_connection;
+        size_t rate_limit; /* 0: none */
+    } server;
     struct buf story; /* "1000 ask; 1000 passed readiness a#0" */
 } w;
 
@@ -54,12 +61,21 @@ static void on_answer(struct loop_timer *t)
            "so");
 }
 
-static void answer_after_hang(struct check *c, int64_t timeout_ms)
+static void answer_from_server(struct check *c, const struct check_question *q)
 {
-    const int64_t hang_ms = max_i64(w.good_from_ms - sim_now_ms(), 0);
+    const int64_t patience_ms = q->response_wait_ms ? q->response_wait_ms : q->timeout_ms;
+    const bool is_throttled = w.server.rate_limit && w.checks > w.server.rate_limit;
+    int64_t wait_ms = INT64_MAX;
 
-    c->answer = hang_ms < timeout_ms ? '+' : '-';
-    loop_timer_start(&c->timer, min_i64(hang_ms, timeout_ms));
+    if (q->trace)
+        *q->trace = (struct check_trace){ .has_connected = true, .is_throttled = is_throttled };
+    if (!TAKE(w.server.ignores_first_connection, false)) {
+        w.server.serves_from_ms = max_i64(w.server.serves_from_ms, sim_now_ms()) + w.answer_ms;
+        wait_ms = w.server.serves_from_ms - sim_now_ms();
+    }
+    const bool is_good = wait_ms <= patience_ms && sim_now_ms() >= w.good_from_ms && !is_throttled;
+    c->answer = is_good ? '+' : '-';
+    loop_timer_start(&c->timer, min_i64(wait_ms, patience_ms));
 }
 
 struct check *check_start(struct checks *checks, const struct check_question *question, check_done_fn done, void *user)
@@ -80,11 +96,12 @@ struct check *check_start(struct checks *checks, const struct check_question *qu
     }
     if (w.answers[1])
         w.answers++;
-    assert_int_equal(w.under_way, 0); /* The checks of a probe never overlap. */
+    /* Only a regular check runs beside another one, and only if that waits in a backlog. */
+    assert_in_range(w.under_way, 0, w.server.listens && !question->response_wait_ms ? 1 : 0);
     w.under_way++;
     w.checks++;
-    if (w.hangs)
-        answer_after_hang(c, question->timeout_ms);
+    if (w.server.listens)
+        answer_from_server(c, question);
     else if (w.good_from_ms)
         c->answer = sim_now_ms() >= w.good_from_ms ? '+' : '-';
     else
@@ -147,11 +164,13 @@ EACH_FACT(setup, teardown);
 
 #define EXEC "'exec':{'command':['true']},"
 #define GRPC "'grpc':{'port':80},"
+#define HTTP "'httpGet':{'port':80},"
 
-/* A pod with one container "a" and this probe, which is a TCP probe unless it begins with EXEC or GRPC. */
+/* A pod with one container "a" and this probe, which is a TCP probe unless it begins with EXEC, GRPC or HTTP. */
 static struct k8s_object *pod_new(const char *uid, const char *probe)
 {
-    const char *handler = strstr(probe, EXEC) || strstr(probe, GRPC) ? "" : "'tcpSocket':{'port':80},";
+    const char *handler =
+        strstr(probe, EXEC) || strstr(probe, GRPC) || strstr(probe, HTTP) ? "" : "'tcpSocket':{'port':80},";
     struct k8s_object *pod = NULL;
     char text[1024];
 
@@ -325,6 +344,57 @@ FACT(a_readiness_that_was_taken_from_the_status_is_corrected_by_the_next_answer)
     assert_non_null(strstr(buf_str(&w.story), "readiness passed"));
 }
 
+/* ---- ports ---- */
+
+static struct {
+    int64_t opens_ms, closes_ms;
+    int64_t reported_ms;
+    size_t lookups;
+    int handles;
+} port;
+
+static int fake_port_open(struct port_lookups *lookups, const char *pod_uid)
+{
+    (void)lookups;
+    (void)pod_uid;
+    port.handles++;
+    return 7;
+}
+
+static int fake_port_is_listening(int handle, const char *address, uint16_t number)
+{
+    assert_int_equal(handle, 7);
+    assert_string_equal(address, "10.0.0.1");
+    port.lookups++;
+    return (number == 80 || number == PORT_LOOKUP_ANY) && sim_now_ms() >= port.opens_ms &&
+           sim_now_ms() < port.closes_ms;
+}
+
+static void fake_port_close(int handle)
+{
+    assert_int_equal(handle, 7);
+    port.handles--;
+}
+
+static void on_listening(void *user, const char *uid, const char *container)
+{
+    (void)user;
+    assert_string_equal(container, "a");
+    if (str_eq(uid, "u"))
+        port.reported_ms = sim_now_ms();
+}
+
+static void watch_port(int64_t opens_ms)
+{
+    static struct port_lookups lookups = { fake_port_open, fake_port_is_listening, fake_port_close };
+
+    memset(&port, 0, sizeof(port));
+    port.opens_ms = opens_ms;
+    port.closes_ms = INT64_MAX;
+    probes_watch_ports(w.probes, &lookups);
+    probes_on_listening(w.probes, on_listening);
+}
+
 /* ---- early checks ---- */
 
 static void start_early(enum probe_kind kind, const char *probe, int64_t good_from_ms)
@@ -350,12 +420,20 @@ static void add_other_pods(size_t count, const char *probe)
             .probe = spec->liveness_probe,
             .kind = PROBE_READINESS,
             .id = "other",
+            .address = "10.0.0.1",
             .started_boot_ns = clock_boot_ns(),
         };
 
         probes_set(w.probes, pod, &target, 1);
         k8s_object_unref(pod);
     }
+}
+
+static void start_server(int64_t serves_from_ms, int64_t request_ms)
+{
+    w.server.listens = true;
+    w.server.serves_from_ms = serves_from_ms;
+    w.answer_ms = request_ms;
 }
 
 /* Runs until the next event or verdict, which must be a verdict with this text. Returns its time. */
@@ -443,8 +521,8 @@ FACT(a_server_that_is_never_ready_is_checked_rarely_after_a_minute)
 
 FACT(early_checks_that_time_out_delay_no_restart)
 {
-    w.hangs = true;
-    start_early(PROBE_STARTUP, "'periodSeconds':10,'timeoutSeconds':9,'failureThreshold':2", INT64_MAX);
+    start_server(1000000, 0);
+    start_early(PROBE_STARTUP, HTTP "'periodSeconds':10,'timeoutSeconds':9,'failureThreshold':2", INT64_MAX);
     sim_run_for(w.loop, 60000);
     expect("containers/a Unhealthy: Startup probe failed: so; "
            "containers/a Unhealthy: Startup probe failed: so; 29000 startup failed a#0; ");
@@ -452,20 +530,93 @@ FACT(early_checks_that_time_out_delay_no_restart)
 
 FACT(a_server_that_listens_long_before_it_serves_is_ready_as_soon_as_it_serves)
 {
-    static const char *const probes[] = { "'periodSeconds':10,'timeoutSeconds':5",
+    static const char *const probes[] = { HTTP "'periodSeconds':10,'timeoutSeconds':5",
                                           GRPC "'periodSeconds':10,'timeoutSeconds':5",
-                                          "'periodSeconds':10,'timeoutSeconds':3" };
+                                          HTTP "'periodSeconds':10,'timeoutSeconds':1" };
 
-    w.hangs = true;
     for (size_t i = 0; i < ARRAY_LEN(probes); i++) {
         for (int64_t start_ms = 700; start_ms < 30000; start_ms += 700) {
             buf_clear(&w.story);
-            start_early(PROBE_READINESS, probes[i], sim_now_ms() + start_ms);
+            start_server(sim_now_ms() + start_ms, 0);
+            start_early(PROBE_READINESS, probes[i], 0);
             sim_run_for(w.loop, start_ms + 100);
             assert_non_null(strstr(buf_str(&w.story), "readiness passed"));
             probes_set(w.probes, w.pod, NULL, 0);
         }
     }
+}
+
+FACT(a_slow_worker_finds_no_abandoned_early_requests)
+{
+    start_server(25000, 700);
+    start_early(PROBE_STARTUP, HTTP "'periodSeconds':10,'failureThreshold':6", 0);
+    sim_run_for(w.loop, 25000);
+    assert_int_equal(w.checks, 3); /* Two of them are regular. */
+    expect("containers/a Unhealthy: Startup probe failed: so; containers/a Unhealthy: Startup probe failed: so; ");
+    assert_int_equal(run_until_verdict("startup passed"), 28500);
+    assert_int_equal(w.checks, 5);
+}
+
+FACT(a_response_after_the_timeout_is_no_success)
+{
+    start_server(0, 1500);
+    start_early(PROBE_READINESS, HTTP "'periodSeconds':10", 0);
+    sim_run_for(w.loop, 300000);
+    assert_null(strstr(buf_str(&w.story), "passed"));
+    assert_in_range(w.checks, 30, 30 + EARLY_CHECK_RESPONSES_MAX);
+}
+
+FACT(a_request_that_is_never_answered_delays_no_regular_check)
+{
+    start_server(0, 0);
+    w.server.ignores_first_connection = true;
+    start_early(PROBE_READINESS, HTTP "'periodSeconds':10", 0);
+    assert_int_equal(run_until_verdict("readiness passed"), 10000);
+    assert_int_equal(w.under_way, 0);
+}
+
+FACT(early_checks_resume_when_a_regular_one_overtakes_an_open_request)
+{
+    start_server(0, 0);
+    w.server.ignores_first_connection = true;
+    start_early(PROBE_READINESS, HTTP "'periodSeconds':10", 11000);
+    sim_run_for(w.loop, 10500);
+    expect("containers/a Unhealthy: Readiness probe failed: so; ");
+    assert_in_range(run_until_verdict("readiness passed"), 11000, 11200);
+}
+
+FACT(a_server_that_hangs_gets_a_single_early_request)
+{
+    start_server(INT32_MAX, 0);
+    start_early(PROBE_READINESS, HTTP "'periodSeconds':3600", 0);
+    sim_run_for(w.loop, 3000000);
+    assert_int_equal(w.checks, 1);
+    assert_int_equal(w.under_way, 0);
+}
+
+FACT(the_pauses_grow_once_a_server_has_responded)
+{
+    start_server(0, 0);
+    start_early(PROBE_READINESS, HTTP "'periodSeconds':30", 12000);
+    assert_in_range(run_until_verdict("readiness passed"), 12000, 14000);
+    assert_in_range(w.checks, 1, 40);
+}
+
+FACT(fifty_responses_end_the_early_checks)
+{
+    start_server(0, 0);
+    start_early(PROBE_READINESS, HTTP "'periodSeconds':3600", INT64_MAX);
+    sim_run_for(w.loop, 3000000);
+    assert_int_equal(w.checks, 50);
+}
+
+FACT(a_rate_limit_ends_the_early_checks_but_not_the_regular_ones)
+{
+    start_server(0, 0);
+    w.server.rate_limit = 3;
+    start_early(PROBE_READINESS, HTTP "'periodSeconds':30", INT64_MAX);
+    sim_run_for(w.loop, 65000);
+    assert_int_equal(w.checks, 4 + 2);
 }
 
 FACT(successes_stay_a_period_apart_after_an_early_check_has_delayed_a_regular_one)
@@ -482,6 +633,7 @@ FACT(early_and_regular_checks_of_a_command_together_take_a_tenth_of_the_time)
 {
     static const int64_t durations_ms[] = { 200, 350, 450, 600, 900 };
 
+    watch_port(0);
     for (size_t i = 0; i < ARRAY_LEN(durations_ms); i++) {
         w.answer_ms = durations_ms[i];
         w.checks = 0;
@@ -503,6 +655,7 @@ static void expect_prompt_readiness(void)
 
 FACT(probes_in_their_initial_delay_slow_no_other_down)
 {
+    watch_port(0);
     w.answer_ms = 10;
     add_other_pods(45, EXEC "'initialDelaySeconds':600");
     expect_prompt_readiness();
@@ -510,6 +663,7 @@ FACT(probes_in_their_initial_delay_slow_no_other_down)
 
 FACT(probes_that_never_succeed_slow_no_new_one_down)
 {
+    watch_port(0);
     w.answer_ms = 10;
     add_other_pods(45, EXEC "'periodSeconds':3600");
     sim_run_for(w.loop, 70000);
@@ -518,6 +672,7 @@ FACT(probes_that_never_succeed_slow_no_new_one_down)
 
 FACT(the_early_checks_of_many_commands_share_a_budget)
 {
+    watch_port(0);
     w.answer_ms = 10;
     add_other_pods(50, EXEC "'periodSeconds':3600");
     sim_run_for(w.loop, 2000);
@@ -579,6 +734,7 @@ FACT(a_new_agent_gives_no_early_checks_to_a_probe_that_has_passed)
 
 FACT(probes_whose_early_checks_have_ended_use_no_budget)
 {
+    watch_port(0);
     w.answer_ms = 10;
     add_other_pods(45, EXEC "'periodSeconds':10");
     sim_run_for(w.loop, 205000);
@@ -587,54 +743,6 @@ FACT(probes_whose_early_checks_have_ended_use_no_budget)
 }
 
 /* ---- watched ports ---- */
-
-static struct {
-    int64_t opens_ms;
-    int64_t reported_ms;
-    size_t lookups;
-    int handles;
-} port;
-
-static int fake_port_open(struct port_lookups *lookups, const char *pod_uid)
-{
-    (void)lookups;
-    assert_string_equal(pod_uid, "u");
-    port.handles++;
-    return 7;
-}
-
-static int fake_port_is_listening(int handle, const char *address, uint16_t number)
-{
-    assert_int_equal(handle, 7);
-    assert_string_equal(address, "10.0.0.1");
-    assert_int_equal(number, 80);
-    port.lookups++;
-    return sim_now_ms() >= port.opens_ms;
-}
-
-static void fake_port_close(int handle)
-{
-    assert_int_equal(handle, 7);
-    port.handles--;
-}
-
-static void on_listening(void *user, const char *uid, const char *container)
-{
-    (void)user;
-    assert_string_equal(uid, "u");
-    assert_string_equal(container, "a");
-    port.reported_ms = sim_now_ms();
-}
-
-static void watch_port(int64_t opens_ms)
-{
-    static struct port_lookups lookups = { fake_port_open, fake_port_is_listening, fake_port_close };
-
-    memset(&port, 0, sizeof(port));
-    port.opens_ms = opens_ms;
-    probes_watch_ports(w.probes, &lookups);
-    probes_on_listening(w.probes, on_listening);
-}
 
 FACT(a_port_that_opens_after_minutes_is_checked_at_once_and_then_often)
 {
@@ -698,6 +806,93 @@ FACT(an_expensive_command_runs_as_soon_as_its_containers_port_opens)
     watch_port(700);
     start_early(PROBE_READINESS, EXEC "'periodSeconds':10", 700);
     assert_in_range(run_until_verdict("readiness passed"), 900, 920);
+}
+
+FACT(a_command_has_the_kubelets_timing_while_its_port_is_closed)
+{
+    static const struct {
+        enum probe_kind kind;
+        const char *probe, *story;
+    } cases[] = {
+        { PROBE_READINESS, EXEC "'periodSeconds':10", "1000 ask; 11000 ask; 11000 readiness passed a#0; " },
+        { PROBE_STARTUP, EXEC "'periodSeconds':7,'failureThreshold':1",
+          "7000 ask; containers/a Unhealthy: Startup probe failed: so; 7000 startup failed a#0; " },
+        { PROBE_STARTUP, EXEC "'initialDelaySeconds':2,'periodSeconds':5,'failureThreshold':1",
+          "5000 ask; 10000 ask; 10000 startup passed a#0; " },
+        { PROBE_STARTUP, EXEC "'initialDelaySeconds':8,'periodSeconds':3,'failureThreshold':1",
+          "8000 ask; 11000 ask; 11000 startup passed a#0; " },
+        { PROBE_LIVENESS, EXEC "'periodSeconds':7,'failureThreshold':1",
+          "7000 ask; containers/a Unhealthy: Liveness probe failed: so; 7000 liveness failed a#0; " },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        watch_port(INT64_MAX);
+        w.answers = "-+";
+        start_early(cases[i].kind, cases[i].probe, 0);
+        sim_run_for(w.loop, 12000);
+        expect(cases[i].story);
+        teardown();
+        setup();
+    }
+}
+
+FACT(a_startup_command_waits_for_a_period_without_early_checks_too)
+{
+    make_pod(EXEC "'periodSeconds':10");
+    set(PROBE_STARTUP, 0, 0, PROBE_UNDECIDED);
+    sim_run_for(w.loop, 15000);
+    expect("10000 ask; 10000 startup passed a#0; ");
+}
+
+FACT(a_startup_command_runs_when_the_port_is_open_and_the_initial_delay_is_over)
+{
+    watch_port(1000);
+    start_early(PROBE_STARTUP, EXEC "'initialDelaySeconds':3,'periodSeconds':10", 1);
+    assert_int_equal(run_until_verdict("startup passed"), 3000);
+    assert_int_equal(w.checks, 1);
+}
+
+FACT(the_early_checks_of_a_command_stop_while_the_port_is_closed_again)
+{
+    watch_port(0);
+    port.closes_ms = 2000;
+    start_early(PROBE_STARTUP, EXEC "'periodSeconds':3600", 2000);
+    sim_run_for(w.loop, 100000);
+    expect("");
+    port.closes_ms = INT64_MAX;
+    assert_in_range(run_until_verdict("startup passed"), 100000, 100080);
+}
+
+FACT(a_command_runs_early_only_for_a_listener_of_its_own_container)
+{
+#define CONTAINER(ports) "{'name':'a','ports':[" ports "],'livenessProbe':{" EXEC "'periodSeconds':10}}"
+    static const struct {
+        const char *spec;
+        size_t checks;
+    } cases[] = {
+        { "'containers':[" CONTAINER("") "]", 1 },
+        { "'containers':[" CONTAINER("{'containerPort':53,'protocol':'UDP'}") "]", 1 },
+        { "'containers':[" CONTAINER("") "],'initContainers':[{'name':'b'}]", 1 },
+        { "'containers':[" CONTAINER("") "],'initContainers':[{'name':'b','restartPolicy':'Always'}]", 0 },
+        { "'containers':[" CONTAINER("") ",{'name':'b'}]", 0 },
+        { "'containers':[" CONTAINER("") "],'hostNetwork':true", 0 },
+        { "'containers':[" CONTAINER("{'containerPort':80}") ",{'name':'b'}],'hostNetwork':true", 1 },
+        { "'containers':[" CONTAINER("{'containerPort':80},{'containerPort':81}") "]", 0 },
+    };
+
+    watch_port(0);
+    probes_enable_early_checks(w.probes);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free) char *text = xasprintf("{'metadata':{'name':'p','uid':'u'},'spec':{%s}}", cases[i].spec);
+
+        w.pod = k8s_object_unref(w.pod);
+        assert_int_equal(k8s_decode(&k8s_pod_type, fact_json(text), strlen(text), &w.pod, NULL), 0);
+        w.checks = 0;
+        set(PROBE_STARTUP, 0, sim_now_ms(), PROBE_UNDECIDED);
+        sim_run_for(w.loop, 9000);
+        assert_int_equal(w.checks, cases[i].checks);
+        probes_set(w.probes, w.pod, NULL, 0);
+    }
 }
 
 FACT(an_open_port_is_reported_during_the_initial_delay_but_not_checked)

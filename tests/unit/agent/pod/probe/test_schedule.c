@@ -103,34 +103,57 @@ FACT(questions_keep_to_their_time)
 
 FACT(the_pause_before_an_early_check_grows_with_time_cost_and_load)
 {
+    enum { CLOSED = -1 };
     static const struct {
         enum early_check_type type;
-        int64_t waited_ms, duration_ms;
+        int64_t waited_ms, since_first_response_ms, duration_ms;
         size_t waiting;
         int64_t pause_ms;
     } cases[] = {
-        { EARLY_CHECK_NETWORK, 0, 0, 1, 10 },
-        { EARLY_CHECK_NETWORK, 300, 0, 1, 30 },
-        { EARLY_CHECK_NETWORK, 59000, 0, 1, 50 },
-        { EARLY_CHECK_NETWORK, 60000, 0, 1, 3000 },
-        { EARLY_CHECK_NETWORK, 5000, 400, 1, 400 }, /* a slow response */
-        { EARLY_CHECK_NETWORK, 5000, 1000, 1, 50 }, /* a timeout */
-        { EARLY_CHECK_NETWORK, 5000, 0, 1000, 2000 },
-        { EARLY_CHECK_EXEC, 5000, 5, 1, 500 },
-        { EARLY_CHECK_EXEC, 300, 300, 1, 2700 },
-        { EARLY_CHECK_EXEC, 1000, 1000, 1, 9000 }, /* A command that times out has been running. */
-        { EARLY_CHECK_EXEC, 300, 10, 50, 1000 },
-        { EARLY_CHECK_EXEC, 60000, 100, 1, 6000 },
-        { EARLY_CHECK_EXEC, 60000, 10, 51, 100000 },
+        { EARLY_CHECK_NETWORK, 0, CLOSED, 0, 1, 10 },
+        { EARLY_CHECK_NETWORK, 300, CLOSED, 0, 1, 30 },
+        { EARLY_CHECK_NETWORK, 59000, CLOSED, 0, 1, 50 },
+        { EARLY_CHECK_NETWORK, 60000, CLOSED, 0, 1, 3000 },
+        { EARLY_CHECK_NETWORK, 5000, CLOSED, 0, 1000, 2000 },
+        { EARLY_CHECK_NETWORK, 30000, 0, 0, 1, 20 },
+        { EARLY_CHECK_NETWORK, 30000, 12000, 0, 1, 2000 },
+        { EARLY_CHECK_NETWORK, 5000, 0, 400, 1, 400 }, /* a slow response */
+        { EARLY_CHECK_EXEC, 5000, 3000, 5, 1, 500 },
+        { EARLY_CHECK_EXEC, 300, 0, 300, 1, 2700 },
+        { EARLY_CHECK_EXEC, 1000, 0, 1000, 1, 9000 }, /* A command that times out has been running. */
+        { EARLY_CHECK_EXEC, 300, 0, 10, 50, 1000 },
+        { EARLY_CHECK_EXEC, 60000, 0, 100, 1, 3000 },
+        { EARLY_CHECK_EXEC, 60000, 0, 10, 51, 100000 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        const struct early_check_input in = { .type = cases[i].type,
-                                              .waited_ms = cases[i].waited_ms,
-                                              .duration_ms = cases[i].duration_ms,
-                                              .timeout_ms = 1000,
-                                              .waiting = cases[i].waiting };
+        const int64_t now_ms = cases[i].waited_ms;
+        const struct early_checks e = {
+            .type = cases[i].type,
+            .has_reached = cases[i].since_first_response_ms != CLOSED,
+            .first_response_ms = now_ms - cases[i].since_first_response_ms,
+            .duration_ms = cases[i].duration_ms,
+        };
 
-        assert_int_equal(early_check_pause_ms(&in), cases[i].pause_ms);
+        assert_int_equal(early_checks_pause_ms(&e, cases[i].waiting, now_ms), cases[i].pause_ms);
     }
+}
+
+FACT(a_timeout_does_not_count_if_the_agent_was_stalled)
+{
+    static const struct {
+        int64_t duration_ms, stalled_ms;
+        bool is_last_try, is_from_stall;
+    } cases[] = {
+        { 1000, 0, false, false },    { 1000, 50, false, false }, { 2600, 2450, false, true }, /* across the deadline */
+        { 1000, 800, false, true },                                                            /* before it */
+        { 900, 800, false, false },   /* The check has failed by itself. */
+        { 3000, 1000, false, false }, /* It has had its time all the same. */
+        { 1000, 200, false, true },   { 1000, 200, true, false }, { 2600, 2450, true, true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_int_equal(
+            probe_timeout_is_from_stall(1000, cases[i].duration_ms, cases[i].stalled_ms, cases[i].is_last_try),
+            cases[i].is_from_stall);
 }
