@@ -155,12 +155,12 @@ def proxy(work: pathlib.Path) -> Program:
     return Program("proxy", root, command, lambda: serves_page("127.0.0.1", PROXY_HEALTH_PORT, PROXY_HEALTH_PAGE))
 
 
-def pack_image(program: Program) -> Image:
+def pack_image(program: Program, **more_configuration: str) -> Image:
     archive = subprocess.run(["tar", "-C", program.root, "-c", "."], check=True, stdout=subprocess.PIPE).stdout
     compressed = compress(archive, "gzip")
     program.image_bytes = len(compressed)
     configuration = {"Entrypoint": program.command, "User": str(program.user), "Env": ["PATH=/bin"]}
-    return Image([Layer().bytes(compressed, digest(archive))], configuration)
+    return Image([Layer().bytes(compressed, digest(archive))], configuration | more_configuration)
 
 
 def push_image(name: str, image: Image) -> None:
