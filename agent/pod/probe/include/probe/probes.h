@@ -59,7 +59,7 @@ bool probe_goes_on(enum probe_kind kind, enum probe_verdict verdict);
 /* When the probe runs first (ms since boot). began: when the agent began. Probes of containers that ran by then are
  * spread over their period; spread: any number, always the same for one probe. */
 int64_t probe_first_ms(const struct probe_target *t, const struct now *now, const struct now *began, uint64_t spread);
-/* Returns the time before which a kubelet would not run the probe's command, or 0 for a network probe. The command could
+/* Returns the time before which a kubelet would not run the probe's command, or 0 for a network probe. A command could
  * disturb the entry point, so the first regular check waits until then. */
 int64_t probe_command_first_ms(const struct probe_target *t);
 /* Returns true if a failed check may have timed out only because the agent did not run for stalled_ms of it. */
