@@ -70,7 +70,7 @@ static const struct cause conditions[] = {
       "oarsman image ls shows the sizes of the images; also check /var/log/pods" },
     { "PIDPressure", NULL, "there are too many processes", "find the pod that starts them, and set podPidsLimit" },
     { "NetworkPolicyUnavailable", "lacks permission", "it cannot enforce NetworkPolicies",
-      "kubectl apply -f manifests/cluster/network-policies.yaml" },
+      "kubectl apply -f manifests/cluster/services.yaml" },
     { "NetworkPolicyUnavailable", "kernel module", "it cannot enforce NetworkPolicies",
       "install the module, and restart the agent" },
     { "NetworkPolicyUnavailable", NULL, "it cannot enforce all NetworkPolicies",

@@ -402,6 +402,8 @@ const struct setting settings[] = {
     { OARSMAN("network.testPaths"), BOOL(network_test_paths), .flag = "network-test-paths", .fallback = "true",
       .help = "test the built-in network's paths to other nodes, tunnel where a direct route fails, and take no pods "
               "while no node is reachable" },
+    { OARSMAN("network.enforcePolicies"), BOOL(enforce_policies), .flag = "network-enforce-policies",
+      .fallback = "true", .help = "with network.services builtin, enforce NetworkPolicies" },
     { OARSMAN("network.logPolicyDrops"), BOOL(log_policy_drops), .flag = "log-policy-drops", .fallback = "false",
       .help = "with network.services builtin, log samples of the packets that NetworkPolicies drop" },
     { OARSMAN("network.bridge.name"), STRING(bridge_name), .flag = "bridge-name", .fallback = "oarsman0",
@@ -442,6 +444,8 @@ const struct setting settings[] = {
       .fallback = "/etc/cni/net.d", .help = "directory of the CNI configuration" },
     { OARSMAN("network.cni.binDirs"), STRINGS(cni_bin_dirs), HAS_PATHS, .flag = "cni-bin-dir",
       .fallback = "/opt/cni/bin,/usr/lib/cni", .help = "directories of CNI plugins" },
+    { OARSMAN("network.cni.prepareKernel"), BOOL(cni_prepare_kernel), .flag = "cni-prepare-kernel", .fallback = "false",
+      .help = "with network.mode cni, load br_netfilter and turn forwarding on at each start, as k0s's worker does" },
     { OARSMAN("insecureRegistries"), STRINGS(insecure_registries), .flag = "insecure-registry",
       .help = "registries that use plain HTTP, as host[:port]; loopback registries need no entry" },
     { OARSMAN("registryCertsDir"), STRING(registry_certs_dir), HAS_PATHS, .flag = "registry-certs-dir",

@@ -60,6 +60,7 @@ int daemon_open_policy(struct daemon *d, struct err *err)
                                             .node_name = d->machine.facts.name,
                                             .state_dir = d->config->state_dir,
                                             .logs_drops = d->config->log_policy_drops,
+                                            .is_disabled = !d->config->enforce_policies,
                                             .wake_pod = daemon_wake_pod,
                                             .condition_changed = daemon_on_node_outdated,
                                             .user = d };

@@ -8,6 +8,8 @@
  * Objects are immutable, so a worker encodes them while the loop only holds references. An empty file in the run
  * directory records that a list has arrived in this boot; the snapshot cannot say so, because its write may be late.
  *
+ * An urgent change may have to wait for the write rate, so its namespace gets a mark at once (k8s/watch_unsaved.h).
+ *
  * A struct snapshot belongs to the client and outlives its watch. Its jobs run in order, so a watch that is stopped and
  * started again neither overtakes its own writes nor escapes their rate limit.
  */
@@ -26,6 +28,7 @@
 #include "base/worker.h"
 #include "client_private.h"
 #include "snapshot_items.h"
+#include "snapshot_marks.h"
 
 /* The write rates of one snapshot, to spare flash storage. */
 static const struct {
@@ -44,7 +47,8 @@ static const struct {
 #define HEAD_START           "{\"version\":1,\"source\":\""
 #define TAIL                 "]}\n"
 
-enum { VERSION = 1, SETTLE_MS = 1000, RETRY_MS = 10000, FLUSH_MS = 5000, OBJECTS_PER_ROUND = 500 };
+enum { VERSION = 1, SETTLE_MS = 1000, JOB_POLL_MS = 100, RETRY_MS = 10000, FLUSH_MS = 5000, OBJECTS_PER_ROUND = 500 };
+enum { MARKS_MAX = 64 }; /* Between two saves. Beyond that, one mark stands for all namespaces. */
 
 struct snapshots {
     char *dir, *run_dir;
@@ -74,6 +78,7 @@ struct snapshot {
     bool (*is_urgent)(const struct k8s_object *before, const struct k8s_object *after);
     enum snapshot_urgency urgency; /* of the changes that are not saved */
     int64_t next_write_ms[SNAPSHOT_URGENCY_NR];
+    char **marks; /* the restored ones, and those since the start of the last save; may be NULL */
 };
 
 struct snapshot_job {
@@ -85,6 +90,7 @@ struct snapshot_job {
     const struct json_type *type;
     enum k8s_kind_id kind;
     char *source;
+    char **marks;
     struct k8s_object **objects;
     size_t len, cap, delivered, written_bytes;
     struct snapshot_omissions omissions;
@@ -170,20 +176,46 @@ static int run_snapshot_save(struct snapshot_job *job)
         if (rename(s->temporary, s->path) < 0)
             r = err_errno(&job->err, errno, "replace");
     }
-    if (r < 0)
+    if (r < 0) {
         (void)unlink(s->temporary);
-    return r < 0 ? r : sync_snapshot_dir(job);
+        return r;
+    }
+    if (sync_snapshot_dir(job) < 0)
+        return job->err.code;
+    return snapshot_marks_clear(s->path, &job->err);
+}
+
+/* A snapshot that cannot be marked must not be restored. */
+static int run_snapshot_mark(struct snapshot_job *job)
+{
+    if (snapshot_marks_add(job->snapshot->path, job->marks[0], &job->err) < 0)
+        (void)unlink(job->snapshot->path);
+    return sync_snapshot_dir(job);
 }
 
 static int run_snapshot_discard(struct snapshot_job *job)
 {
-    return path_unlink(job->snapshot->path, &job->err);
+    if (path_unlink(job->snapshot->path, &job->err) < 0)
+        return job->err.code;
+    return snapshot_marks_clear(job->snapshot->path, &job->err);
+}
+
+static const char *namespace_of_object(enum k8s_kind_id kind, const struct k8s_object *object)
+{
+    const struct k8s_object_id id = k8s_object_id(object);
+
+    return str_or(kind == K8S_KIND_NAMESPACE ? id.name : id.namespace, SNAPSHOT_MARK_ALL);
 }
 
 static int job_take_object(void *user, struct k8s_object *object, struct err *err)
 {
     struct snapshot_job *job = user;
 
+    if (job->kind != K8S_KIND_NETWORK_POLICY &&
+        snapshot_marks_cover(job->marks, namespace_of_object(job->kind, object))) {
+        k8s_object_unref(object);
+        return 0;
+    }
     job->objects = xgrow(job->objects, &job->cap, job->len + 1, sizeof(struct k8s_object *));
     job->objects[job->len++] = object;
     return str_empty(k8s_object_id(object).name) ? err_set(err, -EINVAL, "an object has no name") : 0;
@@ -229,6 +261,8 @@ static int run_snapshot_load(struct snapshot_job *job)
                                      .parse = parse_snapshot,
                                      .user = job };
 
+    if (snapshot_marks_list(job->snapshot->path, &job->marks, &job->err) < 0)
+        return job->err.code;
     return state_file_load(&file, &job->err) < 0 ? job->err.code : 0;
 }
 
@@ -270,7 +304,9 @@ static struct snapshot_job *job_new(struct snapshot *s, int (*run)(struct snapsh
     job->done = done;
     job->type = s->owner.type;
     job->kind = s->kind;
-    job->source = run == run_snapshot_discard ? NULL : format_source(s, &job->err);
+    job->marks = strv_new();
+    if (run == run_snapshot_save || run == run_snapshot_load)
+        job->source = format_source(s, &job->err);
     return job;
 }
 
@@ -280,6 +316,7 @@ static void job_free(struct snapshot_job *job)
         k8s_object_unref(job->objects[i]);
     free(job->objects);
     free(job->source);
+    strv_free(job->marks);
     free(job);
 }
 
@@ -329,6 +366,8 @@ static void on_loaded(struct snapshot_job *job)
     if (s->restore != job) {
         job_free(job);
     } else if (job->found) {
+        strv_free(s->marks);
+        s->marks = TAKE_PTR(job->marks);
         loop_timer_start(&s->timer, 0);
     } else {
         snapshot_set_state(s, job->err.code && job->err.code != -ENOTSUP ? SNAPSHOT_WAITING : SNAPSHOT_IDLE);
@@ -439,6 +478,7 @@ static void save_changes(struct snapshot *s)
     if (!s->dirty)
         return;
     s->dirty = false;
+    s->marks = strv_free(s->marks);
     mark_listed(s);
     struct snapshot_job *job = job_new(s, run_snapshot_save, on_snapshot_saved);
     job->urgency = s->urgency;
@@ -448,12 +488,39 @@ static void save_changes(struct snapshot *s)
     job_submit(job);
 }
 
+void snapshot_mark_unsaved(struct snapshot *s, const char *namespace_)
+{
+    if (!s || snapshot_marks_cover(s->marks, namespace_))
+        return;
+    if (!s->marks)
+        s->marks = strv_new();
+    const bool has_own_mark = strv_len(s->marks) < MARKS_MAX && !strchr(namespace_, '/');
+    const char *mark = has_own_mark ? namespace_ : SNAPSHOT_MARK_ALL;
+    struct snapshot_job *job = job_new(s, run_snapshot_mark, job_free);
+    int64_t *next_write_ms = &s->next_write_ms[SNAPSHOT_URGENT];
+
+    strv_push(&s->marks, mark);
+    strv_push(&job->marks, mark);
+    job_submit(job);
+    *next_write_ms = snapshot_next_write_ms(SNAPSHOT_URGENT, *next_write_ms, clock_boot_ms(), 0);
+}
+
+bool snapshot_is_unsaved(const struct snapshot *s, const char *namespace_)
+{
+    return s && snapshot_marks_cover(s->marks, namespace_);
+}
+
+/* The difference between the first list and the file is not known. A later list ends the marks of missed changes. */
 void snapshot_start_saving(struct snapshot *s)
 {
-    if (!s || s->state == SNAPSHOT_SAVING)
+    if (!s)
         return;
+    if (s->state == SNAPSHOT_SAVING && !s->marks)
+        return;
+    if (s->state != SNAPSHOT_SAVING && s->is_urgent)
+        snapshot_mark_unsaved(s, SNAPSHOT_MARK_ALL);
     s->state = SNAPSHOT_SAVING;
-    save_in(s, SNAPSHOT_URGENT, SETTLE_MS);
+    save_in(s, SNAPSHOT_URGENT, s->is_urgent ? 0 : SETTLE_MS);
 }
 
 static const struct json_field *find_embedded_field(const struct json_type *type, const char *key)
@@ -486,9 +553,14 @@ void snapshot_changed(struct snapshot *s, const struct k8s_object *before, const
     mark_listed(s);
     const bool is_urgent = s->is_urgent && s->is_urgent(before, after);
     const enum snapshot_urgency urgency = is_urgent ? SNAPSHOT_URGENT : SNAPSHOT_ROUTINE;
-    if (s->dirty && urgency <= s->urgency)
+    const bool is_scheduled = s->dirty && urgency <= s->urgency;
+    if (is_scheduled && !is_urgent)
         return;
-    if (!before || !after || hash_without_version(before) != hash_without_version(after))
+    if (before && after && hash_without_version(before) == hash_without_version(after))
+        return;
+    if (is_urgent)
+        snapshot_mark_unsaved(s, namespace_of_object(s->kind, after ? after : before));
+    if (!is_scheduled)
         save_in(s, urgency, SETTLE_MS);
 }
 
@@ -519,7 +591,7 @@ static void snapshot_on_timer(struct loop_timer *t)
     } else if (now_ms < s->next_write_ms[s->urgency]) {
         loop_timer_start(t, s->next_write_ms[s->urgency] - now_ms);
     } else if (!list_empty(&s->jobs)) {
-        loop_timer_start(t, SETTLE_MS);
+        loop_timer_start(t, JOB_POLL_MS);
     } else {
         save_changes(s);
     }
@@ -564,6 +636,7 @@ void snapshot_close(struct snapshot *s, bool discard)
     else
         save_changes(s);
     s->dirty = false;
+    s->marks = strv_free(s->marks);
     snapshot_set_state(s, SNAPSHOT_CLOSED);
     free(TAKE_PTR(s->query));
 }

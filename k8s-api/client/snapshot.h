@@ -32,6 +32,9 @@ void snapshot_supersede(struct snapshot *s);
 /* The owner's objects are the server's from now on, so they are saved. */
 void snapshot_start_saving(struct snapshot *s);
 void snapshot_changed(struct snapshot *s, const struct k8s_object *before, const struct k8s_object *after);
+/* See k8s/watch_unsaved.h. */
+void snapshot_mark_unsaved(struct snapshot *s, const char *namespace_);
+bool snapshot_is_unsaved(const struct snapshot *s, const char *namespace_);
 void snapshots_certificates_changed(struct snapshots *all);
 
 /* Compares two values of the file's key "source". Pure. */

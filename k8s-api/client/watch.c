@@ -29,6 +29,7 @@
 #include "client_private.h"
 #include "k8s/backoff.h"
 #include "k8s/object.h"
+#include "k8s/watch_unsaved.h"
 #include "snapshot.h"
 
 #define URL_BYTES            (64 * KIB) /* continue tokens and selectors are long */
@@ -729,6 +730,19 @@ bool k8s_watch_restored(const struct k8s_watch *owner)
 {
     const struct watch *w = owner->impl;
     return w && w->restored;
+}
+
+bool k8s_watch_is_unsaved(const struct k8s_watch *owner, const char *namespace_)
+{
+    const struct watch *w = owner->impl;
+    return w && w->restored && snapshot_is_unsaved(w->snapshot, namespace_);
+}
+
+void k8s_watch_mark_unsaved(struct k8s_watch *owner, const char *namespace_)
+{
+    const struct watch *w = owner->impl;
+    if (w)
+        snapshot_mark_unsaved(w->snapshot, namespace_);
 }
 
 bool k8s_watch_lacks_permission(const struct k8s_watch *owner)

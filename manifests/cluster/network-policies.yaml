@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A node with "network.services: builtin" needs these permissions to enforce NetworkPolicies.
-#
-# They let EVERY node read all Pod objects, including literal values in "env". To restrict that, replace the group with
-# one subject for each such node: { kind: User, name: "system:node:NAME" }.
+# services.yaml includes these permissions, so no cluster needs this file. It keeps commands that name both files working.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: { name: "oarsman:network-policies" }

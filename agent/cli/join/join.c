@@ -327,7 +327,8 @@ static struct network_permissions join_read_permissions(struct join *j, const ch
     if (join_target_parse(j->kubeconfig, kubeconfig, strlen(kubeconfig), j->arena, &node, &(struct err)ERR_INIT) < 0)
         return (struct network_permissions){ .services = false };
     return (struct network_permissions){ .services = join_may_watch(j, &node, "discovery.k8s.io", "endpointslices"),
-                                         .policies = join_may_watch(j, &node, "networking.k8s.io", "networkpolicies") };
+                                         .policies = join_may_watch(j, &node, "networking.k8s.io", "networkpolicies") &&
+                                                     join_may_watch(j, &node, "", "namespaces") };
 }
 
 static void join_print_network(struct join *j, const struct network_choice *choice, const char *kubeconfig)

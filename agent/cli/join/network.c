@@ -65,6 +65,23 @@ bool join_network_choose(const struct network_evidence *e, struct network_choice
     return true;
 }
 
+/* The command works without a checkout, and creates the objects of the manifest. */
+static void describe_missing_permissions(struct network_permissions granted, struct buf *out)
+{
+    buf_puts(out, "  Pods wait until nodes may read Services and each NetworkPolicy. Once in each cluster, apply\n"
+                  "  manifests/cluster/services.yaml, or run:\n    ");
+    if (!granted.services)
+        buf_puts(out, "kubectl create clusterrolebinding oarsman:services --clusterrole=system:node-proxier "
+                      "--group=system:nodes");
+    if (!granted.services && !granted.policies)
+        buf_puts(out, " && ");
+    if (!granted.policies)
+        buf_puts(out, "kubectl create clusterrole oarsman:policies --verb=list,watch "
+                      "--resource=networkpolicies.networking.k8s.io,pods,namespaces && kubectl create "
+                      "clusterrolebinding oarsman:policies --clusterrole=oarsman:policies --group=system:nodes");
+    buf_putc(out, '\n');
+}
+
 void join_network_describe(const struct network_choice *choice, struct network_permissions granted, struct buf *out)
 {
     const bool is_bridge = str_eq(choice->settings.mode, "bridge");
@@ -79,13 +96,7 @@ void join_network_describe(const struct network_choice *choice, struct network_p
     if (str_eq(choice->settings.services, "builtin")) {
         if (granted.services && granted.policies)
             return;
-        if (!granted.services)
-            buf_puts(out,
-                     "  Services and routes to other nodes need this once in each cluster: kubectl create "
-                     "clusterrolebinding oarsman:services --clusterrole=system:node-proxier --group=system:nodes\n");
-        if (!granted.policies)
-            buf_puts(out, "  NetworkPolicy is not enforced without this, once in each cluster: "
-                          "kubectl apply -f manifests/cluster/network-policies.yaml\n");
+        describe_missing_permissions(granted, out);
     } else {
         buf_puts(
             out,

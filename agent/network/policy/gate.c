@@ -3,6 +3,8 @@
 
 #include "base/mem.h"
 
+#define REMEDY "Apply manifests/cluster/services.yaml."
+
 enum { QUIET_FAILURES = 8 };
 
 static bool expects_policies(const struct policy_state *s)
@@ -20,12 +22,11 @@ bool policy_knows_policies(const struct policy_state *s)
     return data > DATA_AWAITED && (s->has_policies || !expects_policies(s));
 }
 
-/* Rules without their peers cut allowed connections. That is better than no rules, but worse than inherited ones. A
- * lost permission removes inherited rules only if the administrator has deleted the marker file. */
+/* Rules without their peers cut allowed connections. That is better than no rules, but worse than inherited ones. */
 bool policy_may_commit(const struct policy_state *s)
 {
     if (!policy_knows_policies(s))
-        return s->sources[WATCH_POLICIES].stays_forbidden && !s->had_policies;
+        return false;
     if (s->kernel.is_inherited && s->is_incomplete)
         return false;
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++) {
@@ -44,14 +45,9 @@ bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns
 {
     const struct policy_source_state *source = &s->sources[WATCH_POLICIES];
 
-    if (!policy_knows_policies(s)) {
-        if (source->stays_forbidden && !s->had_policies)
-            return true;
-        if (expects_policies(s))
-            return false;
-        return source->is_forbidden || (!arrival_boot_ns && s->first_list_is_overdue);
-    }
-    if (!arrival_boot_ns || source->stays_forbidden)
+    if (!policy_knows_policies(s) || source->is_forbidden)
+        return false;
+    if (!arrival_boot_ns)
         return true;
     return source->data == DATA_LISTED && (!source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns);
 }
@@ -74,6 +70,14 @@ bool policy_may_start(const struct policy_state *s, const struct policy_start *p
 {
     const bool awaits_replacement = s->kernel.is_inherited && (pod->is_isolated || !pod->is_new_to_inherited);
 
+    if (s->sources[WATCH_POLICIES].is_forbidden) {
+        *ret_warning = "the node lacks permission to watch NetworkPolicies. " REMEDY;
+        return false;
+    }
+    if (pod->has_unsaved_policies) {
+        *ret_warning = "the stored policies of the namespace are out of date, so the pod waits for the API server";
+        return false;
+    }
     if (!policy_is_current_for(s, pod->arrival_boot_ns) || awaits_replacement) {
         *ret_warning = policy_has_failing_watch(s) ? "the node cannot read the policies or their peers"
                                                    : s->kernel.error;
@@ -117,8 +121,8 @@ static struct policy_condition unavailable(const char *reason, char *message)
 
 static const char *forbidden_consequence(const struct policy_state *s)
 {
-    if (!s->has_policies && !s->had_policies)
-        return "NetworkPolicies are not enforced";
+    if (s->sources[WATCH_POLICIES].is_forbidden)
+        return "Only pods with hostNetwork start";
     return policy_may_commit(s) ? "NetworkPolicy rules are not kept up to date"
                                 : "NetworkPolicy rules are not kept up to date, and pods that they select do not start";
 }
@@ -139,11 +143,8 @@ struct policy_condition policy_condition_of(const struct policy_state *s)
 
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
         if (source_lacks_permission(s, &s->sources[i]))
-            return unavailable(
-                "Forbidden",
-                xasprintf(
-                    "%s, because the node lacks permission to watch %s. Apply manifests/cluster/network-policies.yaml.",
-                    forbidden_consequence(s), kinds[i]));
+            return unavailable("Forbidden", xasprintf("%s, because the node lacks permission to watch %s. " REMEDY,
+                                                      forbidden_consequence(s), kinds[i]));
     if (s->has_policies && s->missing_module)
         return unavailable("KernelModuleMissing",
                            xasprintf("NetworkPolicies need the kernel module %s. Pods that they select do not start.",
@@ -159,6 +160,8 @@ struct policy_condition policy_condition_of(const struct policy_state *s)
             "TooManyRules",
             xasprintf("The NetworkPolicies of namespace %s are too large, so some of them allow nothing.",
                       s->oversized));
+    if (s->is_disabled)
+        return (struct policy_condition){ false, "Disabled", xstrdup("network.enforcePolicies is false.") };
     if (!policy_knows_policies(s))
         return (struct policy_condition){ .reason = NULL };
     return (struct policy_condition){ false, "Enforced", xstrdup("NetworkPolicies are enforced.") };

@@ -33,15 +33,16 @@ struct policy_state {
     bool is_incomplete;         /* see policy_plan_is_incomplete() */
     bool has_policies;
     bool had_policies; /* according to the marker file */
-    bool first_list_is_overdue;
+    bool is_disabled;  /* by the configuration */
 };
 
 struct policy_start {
     int64_t arrival_boot_ns; /* as in pod/network_policy.h */
     bool is_isolated, is_on_bridge;
-    bool reuses_address;      /* The kernel may still have the elements of its last owner. */
-    bool is_new_to_inherited; /* The inherited table is known to have none of its addresses. */
-    bool is_installed;        /* The kernel has the rules that applied when the pod was about to start. */
+    bool has_unsaved_policies; /* The policies come from a snapshot that lacks a change in its namespace. */
+    bool reuses_address;       /* The kernel may still have the elements of its last owner. */
+    bool is_new_to_inherited;  /* The inherited table is known to have none of its addresses. */
+    bool is_installed;         /* The kernel has the rules that applied when the pod was about to start. */
 };
 
 bool policy_knows_policies(const struct policy_state *s);

@@ -2,8 +2,8 @@
 /*
  * policy.c - connects the watches and the node's pods to the plan, and the plan to the kernel.
  *
- * A marker file exists while the cluster has policies. After a reboot without a usable snapshot, it tells a node that
- * must hold its pods back from one that has nothing to enforce.
+ * A marker file exists while the cluster has policies. It shows that an empty snapshot is out of date, and that
+ * there may be rules to remove.
  */
 #include "policy/policy.h"
 
@@ -26,9 +26,10 @@
 #include "drops.h"
 #include "events/events.h"
 #include "inquiry_private.h"
+#include "k8s/watch_unsaved.h"
 #include "sources.h"
 
-enum { FIRST_LIST_MS = 5000, MARKER_RETRY_MS = 5000, FILTER_POLL_MS = 100, COMPILE_PAUSE_MS = 10 };
+enum { MARKER_RETRY_MS = 5000, FILTER_POLL_MS = 100, COMPILE_PAUSE_MS = 10 };
 enum { SUSPENSION_FIRST_MS = 60000, SUSPENSION_MAX_MS = 1800000 };
 
 struct local_pod {
@@ -62,7 +63,7 @@ struct policy_agent {
 
     char *node_name, *marker_path;
     bool has_marker;
-    int64_t first_list_boot_ms, marker_retry_boot_ms; /* The first is 0 before the start. */
+    int64_t marker_retry_boot_ms;
     struct k8s_node_condition condition;
     char *message; /* that of the condition */
 };
@@ -87,7 +88,7 @@ static struct policy_state policy_agent_observe(struct policy_agent *a, enum pol
         .kernel = rt_policy_status(a->kernel),
         .has_policies = k8s_watch_len(&a->sources[WATCH_POLICIES].watch),
         .had_policies = a->has_marker,
-        .first_list_is_overdue = a->first_list_boot_ms && clock_boot_ms() >= a->first_list_boot_ms,
+        .is_disabled = a->opts.is_disabled,
     };
 
     if (a->sources[WATCH_POLICIES].state.data > DATA_AWAITED) {
@@ -263,8 +264,14 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
         return true;
     const struct policy_state state = policy_agent_observe(a, POLICY_UPDATE_SMALL);
     struct policy_start start = local_pod_observe(a, pod, state.kernel.has_table);
+    struct k8s_watch *policies = &a->sources[WATCH_POLICIES].watch;
 
     start.arrival_boot_ns = arrival_boot_ns;
+    start.has_unsaved_policies = k8s_watch_is_unsaved(policies, pod->planned->namespace_);
+    /* To the next agent this is an old pod, which would start behind policies that are older than itself. */
+    if (arrival_boot_ns && state.sources[WATCH_POLICIES].failed_boot_ns &&
+        !policy_is_current_for(&state, arrival_boot_ns))
+        k8s_watch_mark_unsaved(policies, pod->planned->namespace_);
     const bool has_failure = policy_has_failing_watch(&state) || state.kernel.error;
     if (state.kernel.is_inherited && !start.is_isolated && policy_is_current_for(&state, arrival_boot_ns) &&
         has_failure)
@@ -272,7 +279,7 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
             rt_policy_lacks_addresses(a->kernel, pod->planned->addresses, pod->planned->addresses_len);
     const bool may_start = policy_may_start(&state, &start, ret_warning);
 
-    if (may_start || !policy_is_current_for(&state, arrival_boot_ns)) {
+    if (may_start || start.has_unsaved_policies || !policy_is_current_for(&state, arrival_boot_ns)) {
         pod->has_revision = false;
         pod->has_generation = false;
     }
@@ -376,8 +383,6 @@ static void policy_agent_on_pass(struct pass *pass)
     struct policy_state state =
         policy_agent_observe(a, kernel.awaits_whole_commit ? POLICY_UPDATE_WHOLE : POLICY_UPDATE_PACED);
 
-    if (a->first_list_boot_ms && !state.first_list_is_overdue)
-        pass_schedule_at(pass, a->first_list_boot_ms);
     if (state.has_policies)
         update_marker(a, true);
     if (policy_may_commit(&state)) {
@@ -479,8 +484,10 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
 
 void policy_agent_start(struct policy_agent *a)
 {
-    pass_set_deadline(&a->pass, &a->first_list_boot_ms, FIRST_LIST_MS);
-    policy_source_set_needed(&a->sources[WATCH_POLICIES], true);
+    if (a->opts.is_disabled)
+        policy_source_set_empty(&a->sources[WATCH_POLICIES]);
+    else
+        policy_source_set_needed(&a->sources[WATCH_POLICIES], true);
 }
 
 struct policy_agent *policy_agent_free(struct policy_agent *a)

@@ -179,6 +179,13 @@ void policy_source_set_needed(struct policy_source *s, bool is_needed)
     k8s_watch_discard(&s->watch);
 }
 
+void policy_source_set_empty(struct policy_source *s)
+{
+    policy_source_set_needed(s, true); /* Only a started watch can discard the snapshot of an earlier agent. */
+    policy_source_set_needed(s, false);
+    source_on_resumed(&s->watch);
+}
+
 void policy_source_follow_plan(struct policy_source *s, enum policy_peers peers)
 {
     if (policy_plan_needs(s->plan, peers)) {

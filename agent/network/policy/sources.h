@@ -28,6 +28,8 @@ struct policy_source {
 
 /* Starts the watch, or stops it and removes its objects from the plan and from the disk. It may be repeated. */
 void policy_source_set_needed(struct policy_source *s, bool is_needed);
+/* Removes the snapshot, and acts as if the server had listed nothing. */
+void policy_source_set_empty(struct policy_source *s);
 /* Runs the watch of these peers while a local pod needs them, and for a while longer if any rule uses them. */
 void policy_source_follow_plan(struct policy_source *s, enum policy_peers peers);
 /* Returns a watch with all objects of the source, or NULL while there is none. It starts one if necessary. */

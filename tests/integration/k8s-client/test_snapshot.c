@@ -6,6 +6,7 @@
 #include "base/worker.h"
 #include "fact.h"
 #include "k8s/config_map.h"
+#include "k8s/watch_unsaved.h"
 #include "snapshot.h"
 
 #define FILE_PATH fact_path("state/maps.json")
@@ -16,7 +17,7 @@ static struct k8s_client *client;
 static struct k8s_watch watch;
 static struct buf events = BUF_TEXT;
 static int troubles, resumptions;
-static bool stop_on_change, relists;
+static bool stop_on_change, relists, has_urgent_changes;
 
 static void start_server(void)
 {
@@ -33,7 +34,13 @@ static void stop(void)
     troubles = resumptions = 0;
     stop_on_change = false;
 }
-EACH_FACT(NULL, stop);
+
+static void end_fact(void)
+{
+    stop();
+    has_urgent_changes = false;
+}
+EACH_FACT(NULL, end_fact);
 
 static void on_change(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after, struct k8s_object *last)
 {
@@ -101,7 +108,7 @@ static void start_at(const char *host, const char *script)
                                               .namespace = "scripted",
                                               .label_selector = fact_path("script"),
                                               .snapshot = "maps",
-                                              .snapshot_is_urgent = is_addition,
+                                              .snapshot_is_urgent = has_urgent_changes ? is_addition : NULL,
                                               .on_restored = on_restored,
                                               .on_resumed = on_resumed,
                                               .relist_after_trouble = relists });
@@ -279,6 +286,7 @@ FACT(an_urgent_change_overtakes_one_that_waits_for_the_write_rate)
 {
     AUTO(buf_done) struct buf script = BUF_TEXT;
 
+    has_urgent_changes = true;
     for (int i = 0; i < 4; i++) /* This write uses up the burst. */
         buf_printf(&script, "large%d:2:%0*d ", i, 600 * 1024, 0);
     start("large0:1:x large1:1:x large2:1:x large3:1:first a:1:x");
@@ -291,6 +299,40 @@ FACT(an_urgent_change_overtakes_one_that_waits_for_the_write_rate)
     expect("~a ");
     serve("a:3:third urgent:4:x");
     wait_until_saved("urgent");
+}
+
+FACT(a_namespace_with_an_unsaved_urgent_change_is_not_restored)
+{
+    has_urgent_changes = true;
+    start("a:1:x");
+    expect("+a listed ");
+    k8s_watch_flush_snapshots(client);
+    (void)fact_file("state/.maps.json.tmp/makes-writes-fail", "");
+    serve("a:1:x urgent:2:x");
+    expect("+urgent ");
+    start("close");
+    expect("restarted ");
+    assert_true(k8s_watch_is_unsaved(&watch, "scripted"));
+    assert_false(k8s_watch_is_unsaved(&watch, "other"));
+
+    assert_int_equal(path_remove_tree(fact_path("state/.maps.json.tmp"), NULL), 0);
+    serve("a:1:x");
+    expect("+a listed ");
+    start("close");
+    expect("+a restarted ");
+    assert_false(k8s_watch_is_unsaved(&watch, "scripted"));
+}
+
+FACT(a_first_list_that_cannot_be_saved_outdates_all_namespaces)
+{
+    has_urgent_changes = true;
+    save_two();
+    (void)fact_file("state/.maps.json.tmp/makes-writes-fail", "");
+    start("c:2:x");
+    expect("+c listed ");
+    start("close");
+    expect("restarted ");
+    assert_true(k8s_watch_is_unsaved(&watch, "other"));
 }
 
 FACT(an_urgent_change_of_a_full_snapshot_waits_for_a_quarter_of_an_hour)

@@ -52,7 +52,7 @@ FACT(only_missing_permissions_are_named)
 
         join_network_describe(&choice, permissions, &text);
         assert_int_equal(!strstr(buf_str(&text), "oarsman:services"), permissions.services);
-        assert_int_equal(!strstr(buf_str(&text), "network-policies.yaml"), permissions.policies);
+        assert_int_equal(!strstr(buf_str(&text), "oarsman:policies"), permissions.policies);
     }
 }
 
