@@ -13,6 +13,7 @@
 
 #include "base/arena.h"
 #include "base/mem.h"
+#include "senders.h"
 
 enum { USUAL_POD_MTU = 1500, USUAL_KUBELET_PORT = 10250, BRIDGE_ADDRESS_OFFSET = 1 };
 
@@ -687,6 +688,7 @@ struct route_plan route_plan(const struct route_plan_input *in)
         route_family(&p, f);
     if (in->encryption.is_on)
         finish_encryption(&p);
+    p.plan.senders = senders_of_peers(p.peers, p.peers_len, p.plan.arena);
     if (p.self.node)
         p.plan.announcement = plan_announcement(&p);
     p.plan.paths_len = path_sample_list(&p.sample, p.plan.arena, &p.plan.paths);

@@ -65,6 +65,7 @@ struct route_plan {
     size_t unmasqueraded_len;
     bool needs_tunnel[RT_ROUTE_FAMILY_NR];
     struct rt_tunnel tunnels[RT_ROUTE_FAMILY_NR];
+    struct rt_cidrs senders;                       /* see senders.h */
     const struct route_announcement *announcement; /* NULL: this node has no Node. */
     bool filters_bridged;                          /* for rt_network_filter_bridged() */
     bool lacks_tunnel; /* A live node is out of reach in the primary family, because the tunnel has failed. */

@@ -4,6 +4,9 @@
  *
  * A status report of another node costs only its decoding. A pass reads all routes and writes the changed ones, so the
  * pause between two passes grows with the cluster. Until the Nodes are known, the previous agent's routes stay.
+ *
+ * A VXLAN link accepts packets from anyone. The pass that first needs one therefore only writes the rules that check
+ * the senders, and the next pass creates it.
  */
 #include "routes/routes.h"
 
@@ -30,6 +33,7 @@ static const char mod[] = "routes";
 
 enum {
     PAUSE_MS = 100, /* after a pass, plus one millisecond for each node */
+    TABLE_POLL_MS = 20,
     KERNEL_SETTLE_MS = 1000,
     RETRY_MS = 10000,
     JOIN_GRACE_MS = 30000,
@@ -57,6 +61,7 @@ struct routes {
     struct claimant claimant;
     bool is_planned; /* The last pass had the current Nodes, and the pod CIDRs that the bridge has. */
     bool lacks_tunnel;
+    bool awaits_sender_check;               /* The last pass has ended early for it. */
     char *duplicate_range, *unrouted_range; /* see struct claim */
     struct path_tester tester;
     struct path_verdict verdict;
@@ -79,13 +84,21 @@ struct route_pass {
     bool is_listed; /* The Nodes are not from a snapshot. */
     bool disables_offload[RT_ROUTE_FAMILY_NR];
     bool only_restores; /* The pass adds what is missing, and changes nothing that exists. */
+    bool checks_senders[RT_ROUTE_FAMILY_NR];
+    struct err table_err; /* why the tunnels' table cannot be written */
     /* results */
+    bool awaits_sender_check; /* The pass has changed nothing. */
     struct rt_underlay underlay;
     struct route_plan plan; /* It has no arena if the underlay could not be read. */
     struct err tunnel_err, err;
 };
 
 /* ---- on the worker ---- */
+
+static bool would_open_unchecked_port(const struct route_pass *p, enum rt_route_family f)
+{
+    return p->plan.needs_tunnel[f] && !p->underlay.tunnel_mtu[f] && !p->checks_senders[f];
+}
 
 /* An error leaves the MTU as it was read, so one failed request does not withdraw a tunnel that works. */
 static void sync_tunnels(struct route_pass *p)
@@ -95,7 +108,9 @@ static void sync_tunnels(struct route_pass *p)
         if (p->only_restores && *mtu)
             continue;
         p->plan.tunnels[f].disables_offload = p->disables_offload[f];
-        if (p->plan.needs_tunnel[f])
+        if (would_open_unchecked_port(p, f))
+            err_copy(&p->tunnel_err, &p->table_err);
+        else if (p->plan.needs_tunnel[f])
             (void)rt_tunnel_set(p->bridge, &p->plan.tunnels[f], mtu, &p->tunnel_err);
         else if (rt_tunnel_remove(p->bridge, f, &p->tunnel_err) == 0)
             *mtu = 0;
@@ -111,6 +126,11 @@ static void route_pass_run(struct worker_job *job)
     encryptor_load_keys(p->encryptor);
     p->input.encryption = p->encryptor->settings;
     p->plan = route_plan(&p->input);
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        if (would_open_unchecked_port(p, f) && !p->table_err.code)
+            p->awaits_sender_check = true;
+    if (p->awaits_sender_check)
+        return;
     sync_tunnels(p);
     encryptor_sync(p->encryptor, &p->plan.encryption, &p->underlay, p->only_restores);
     if (p->encryptor->err.code)
@@ -181,11 +201,22 @@ static unsigned smaller_mtu(unsigned a, unsigned b) /* 0 means no tunnel. */
     return a && (!b || a < b) ? a : b;
 }
 
+/* A failed tunnel keeps its check, so that the next attempt can create the link at once. */
+static uint16_t vxlan_port_of(const struct route_pass *p, enum rt_route_family f)
+{
+    if (p->input.encryption.is_on)
+        return 0;
+    return p->plan.needs_tunnel[f] || p->underlay.tunnel_mtu[f] || p->input.tunnel_failed[f] ? p->input.port : 0;
+}
+
 static void apply_tunnels(struct routes *r, const struct route_pass *p)
 {
     const unsigned ipv4 = p->underlay.tunnel_mtu[RT_ROUTE_IPV4], ipv6 = p->underlay.tunnel_mtu[RT_ROUTE_IPV6];
     const struct rt_tunnel_rules rules = { .mtu = { smaller_mtu(ipv4, p->encryptor->mtu[RT_ROUTE_IPV4]),
                                                     smaller_mtu(ipv6, p->encryptor->mtu[RT_ROUTE_IPV6]) },
+                                           .vxlan_port = { vxlan_port_of(p, RT_ROUTE_IPV4),
+                                                           vxlan_port_of(p, RT_ROUTE_IPV6) },
+                                           .senders = p->plan.senders,
                                            .peers = p->plan.encryption.peers,
                                            .cluster = p->plan.encryption.cluster,
                                            .routed = p->encryptor->routed,
@@ -400,6 +431,14 @@ static void route_pass_done(struct worker_job *job)
     struct routes *r = p->owner;
 
     r->pass = NULL;
+    r->awaits_sender_check = p->awaits_sender_check;
+    if (p->awaits_sender_check) {
+        r->is_planned = false;
+        apply_tunnels(r, p);
+        schedule_pass(r, TABLE_POLL_MS);
+        route_pass_free(p);
+        return;
+    }
     r->pause_end_ms = clock_boot_ms() + PAUSE_MS + (int64_t)p->input.nodes_len;
     if (p->plan.arena) {
         apply_plan(r, p);
@@ -422,9 +461,19 @@ static void routes_on_timer(struct loop_timer *t)
 {
     struct routes *r = container_of(t, struct routes, timer);
     struct loop *loop = k8s_client_loop(r->opts.client);
-    struct route_pass *p = NEW(struct route_pass);
+    const char *table_error = rt_tunnel_table_error(r->tunnel_table);
     struct k8s_object *o;
 
+    if (r->awaits_sender_check && rt_tunnel_table_is_busy(r->tunnel_table)) {
+        loop_timer_start(t, TABLE_POLL_MS);
+        return;
+    }
+    struct route_pass *p = NEW(struct route_pass);
+
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        p->checks_senders[f] = rt_tunnel_table_checks_senders(r->tunnel_table, f);
+    if (table_error)
+        (void)err_set(&p->table_err, -EIO, "%s", table_error);
     if (!r->monitor) /* Without a monitor, passes are frequent instead. */
         (void)rt_route_monitor_new(loop, routes_on_kernel_change, r, &r->monitor, NULL);
     p->owner = r;

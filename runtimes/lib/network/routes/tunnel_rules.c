@@ -48,6 +48,40 @@ void tunnel_rules_clamp(const struct rt_tunnel_rules *rules, struct buf *ret)
                   "\t}\n");
 }
 
+const char *tunnel_rules_sender_chain(enum rt_route_family family)
+{
+    return family == RT_ROUTE_IPV4 ? "vxlan_input" : "vxlan_input6";
+}
+
+/* The sets have no intervals, which every later run of nft on the machine would read. */
+void tunnel_rules_senders(const struct rt_tunnel_rules *rules, struct buf *ret)
+{
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
+        const struct tunnel_words *w = &tunnel_words[f];
+        bool any = false;
+
+        if (!rules->vxlan_port[f])
+            continue;
+        buf_printf(ret, "\tset nodes%s { type %s_addr;", w->suffix, w->nfproto);
+        for (size_t i = 0; i < rules->senders.len; i++) {
+            const struct cidr *c = &rules->senders.items[i];
+            const struct ip_address address = ip_address_from_bytes(c->address, c->address_len);
+
+            if (rt_route_family_of(c->address_len) != f)
+                continue;
+            buf_printf(ret, "%s%s", any ? ", " : " elements = { ", IP_ADDRESS_TEXT(&address));
+            any = true;
+        }
+        buf_puts(ret, any ? " }; }\n" : " }\n");
+        buf_printf(ret,
+                   "\tchain %s {\n"
+                   "\t\ttype filter hook input priority 0; policy accept;\n"
+                   "\t\tudp dport %u %s saddr != @nodes%s counter drop\n"
+                   "\t}\n",
+                   tunnel_rules_sender_chain(f), rules->vxlan_port[f], w->ip, w->suffix);
+    }
+}
+
 static void put_cidr_sets(const char *name, const struct rt_cidrs *cidrs, struct buf *ret)
 {
     for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++) {

@@ -7,6 +7,10 @@
 
 #define TUNNEL_GUARD_CHAIN "guard_postrouting" /* Only a table with encryption has it. */
 
+/* Returns the name of the chain that checks the senders of a family. */
+const char *tunnel_rules_sender_chain(enum rt_route_family family);
+
 /* These append the declarations inside the table's braces. */
 void tunnel_rules_clamp(const struct rt_tunnel_rules *rules, struct buf *ret);
+void tunnel_rules_senders(const struct rt_tunnel_rules *rules, struct buf *ret);
 void tunnel_rules_guard(const struct rt_tunnel_rules *rules, const char *bridge, struct buf *ret);

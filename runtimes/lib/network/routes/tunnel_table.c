@@ -25,6 +25,7 @@ struct rt_tunnel_table {
     char *clamp, *guard; /* the wanted declarations */
     bool is_inherited;   /* The kernel still has the table of the previous process. */
     bool is_outdated, is_writing;
+    unsigned wanted_checks, written_checks, installed_checks; /* a bit for each family whose senders are checked */
     bool cannot_clamp; /* In a user namespace, newer kernels allow no rule that writes to a packet. */
     struct nft_runner nft;
     struct nft_batch batch;
@@ -66,6 +67,8 @@ static void tunnel_table_write(struct rt_tunnel_table *t)
     else
         nft_watch_stop(&t->watch);
     t->is_writing = true;
+    t->written_checks = t->wanted_checks;
+    t->installed_checks &= t->wanted_checks;
     nft_run(&t->nft, &t->batch, tunnel_table_text(t), tunnel_table_on_written);
 }
 
@@ -76,6 +79,7 @@ static void tunnel_table_on_written(struct nft_batch *b, const struct err *err)
     t->is_writing = false;
     if (!err) {
         err_clear(&t->err);
+        t->installed_checks = t->written_checks;
     } else if (!t->cannot_clamp && *t->clamp && strstr(err->msg, strerror(EPERM))) {
         log_warn("routes", "cannot clamp the TCP MSS on the tunnel, ignoring", "error=" LOG_Q, LOG_QUOTE(err->msg));
         t->cannot_clamp = t->is_outdated = true;
@@ -120,6 +124,7 @@ static char *tunnel_table_guard(const struct rt_tunnel_table *t, const struct rt
 
     if (t->encrypts)
         tunnel_rules_guard(rules, t->bridge, &text);
+    tunnel_rules_senders(rules, &text);
     return buf_take(&text);
 }
 
@@ -147,6 +152,9 @@ struct rt_tunnel_table *rt_tunnel_table_new(struct loop *loop, const char *bridg
     loop_timer_init(&t->retry, loop, "tunnel rules", tunnel_table_on_retry);
     const int r = nft_list_objects(NFPROTO_INET, t->name, note_table_object, &exists, NULL);
 
+    for (enum rt_route_family f = 0; exists && f < RT_ROUTE_FAMILY_NR; f++)
+        if (!nft_chain_is_empty(NFPROTO_INET, t->name, tunnel_rules_sender_chain(f)))
+            t->installed_checks |= 1u << f;
     if (!encrypts) {
         t->is_inherited = exists || r < 0;
         return t;
@@ -187,7 +195,13 @@ void rt_tunnel_table_set(struct rt_tunnel_table *t, const struct rt_tunnel_rules
     free(t->guard);
     t->clamp = buf_take(&clamp);
     t->guard = guard;
-    if (t->is_inherited && may_be_stale)
+    t->wanted_checks = 0;
+    for (enum rt_route_family f = 0; f < RT_ROUTE_FAMILY_NR; f++)
+        if (rules->vxlan_port[f])
+            t->wanted_checks |= 1u << f;
+    const bool lacks_check = (t->wanted_checks & ~t->installed_checks) != 0;
+
+    if (t->is_inherited && may_be_stale && !lacks_check)
         tunnel_table_watch(t);
     else if (t->is_inherited || has_changed)
         tunnel_table_write(t);
@@ -196,6 +210,11 @@ void rt_tunnel_table_set(struct rt_tunnel_table *t, const struct rt_tunnel_rules
 bool rt_tunnel_table_is_busy(const struct rt_tunnel_table *t)
 {
     return t->is_writing;
+}
+
+bool rt_tunnel_table_checks_senders(const struct rt_tunnel_table *t, enum rt_route_family family)
+{
+    return (t->installed_checks & 1u << family) != 0;
 }
 
 const char *rt_tunnel_table_error(const struct rt_tunnel_table *t)

@@ -532,3 +532,19 @@ FACT(a_status_report_is_no_change)
     assert_false(route_node_equal(k8s_object_get(before), k8s_object_get(moved)));
     assert_false(route_node_equal(k8s_object_get(before), k8s_object_get(down)));
 }
+
+FACT(each_address_of_another_node_may_send_to_the_tunnel)
+{
+    const struct test_case c = { .peers = { { NEAR, VXLAN("203.0.113.7") KEY("node-public-ip", "10.0.0.7"), "fd00::2" },
+                                            { FAR, VXLAN(FAR) } } };
+    AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    for (size_t i = 0; i < plan.senders.len; i++) {
+        const struct cidr *sender = &plan.senders.items[i];
+        const struct ip_address address = ip_address_from_bytes(sender->address, sender->address_len);
+
+        buf_printf(&text, "%s ", IP_ADDRESS_TEXT(&address));
+    }
+    assert_string_equal(buf_str(&text), "10.0.0.7 " NEAR " " FAR " 203.0.113.7 fd00::2 ");
+}
