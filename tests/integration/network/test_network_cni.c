@@ -34,7 +34,7 @@ static void start(void)
     struct rt_network_config config = { .mode = RT_NETWORK_CNI,
                                         .cni_conf_dir = CONF_DIR,
                                         .cni_bin_dirs = { dirs, 2 },
-                                        .cni_timeout_ms = 3000,
+                                        .cni_timeout_ms = 2000,
                                         .record_dir = record_dir,
                                         .netns_dir = NAMED_DIR };
     struct err err = ERR_INIT;
@@ -244,7 +244,7 @@ static const struct {
 } failures[] = {
     { "fails", "plugin type=\"fails\" failed (add): no such luck; at all", -EIO },
     { "dies", "plugin type=\"dies\" failed (add): exit code 139: segmentation fault", -EIO },
-    { "hangs", "plugin type=\"hangs\" failed (add): the plugin did not exit within 3 s", -ETIMEDOUT },
+    { "hangs", "plugin type=\"hangs\" failed (add): the plugin did not exit within 4 s", -ETIMEDOUT },
     { "babbles", "plugin type=\"babbles\" failed (add): the plugin's result", -EINVAL },
     { "absent", "failed to find plugin \"absent\" in path [/tmp/bin /usr/lib/cni]", -ENOENT },
 };

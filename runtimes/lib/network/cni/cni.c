@@ -201,7 +201,8 @@ void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command 
                     const struct cni_config *config, const struct network_record *pod)
 {
     c->loop = n->loop;
-    c->timeout_ms = n->cni.timeout_ms;
+    /* A kubelet also waits twice as long for a new sandbox, and Cilium sizes its queue by that. */
+    c->timeout_ms = command == CNI_ADD ? 2 * n->cni.timeout_ms : n->cni.timeout_ms;
     c->host_process = n->cni.host_process;
     c->unused_plugins = 0;
     c->request = (struct cni_request){

@@ -63,7 +63,7 @@ struct rt_network_config {
     /* cni */
     const char *cni_conf_dir;       /* NULL: /etc/cni/net.d */
     struct rt_strings cni_bin_dirs; /* empty: /opt/cni/bin, /usr/lib/cni */
-    int64_t cni_timeout_ms;         /* one plugin's run; 0: 2 min, as long as a kubelet waits for its runtime */
+    int64_t cni_timeout_ms;         /* one plugin's run, and ADD gets twice as long; 0: 2 min */
     const char *record_dir;         /* on a disk, for the files of CNI attachments; NULL: none are written */
     const char *netns_dir;          /* where CNI_NETNS points to (/var/run/netns); NULL: to the pod's netns_path */
     /* If set, this process is in a container, and uses the CNI configuration and plugins of its host (host_cni.h). */
