@@ -219,10 +219,12 @@ FACT(beside_docker_the_administrators_rules_apply_and_containers_are_reached)
         assert_null(node_reach(POD, SOCK_STREAM, NODE_OUTSIDE, port, forbidden));
     }
     RUN("iptables-nft -R DOCKER 1 ! -i up0 -o up0 -j DROP");
+    RUN("iptables-nft -t raw -A PREROUTING -d " NODE_OUTSIDE " ! -i up0 -j DROP");
+    wait_for("iptables-nft -t raw -S | grep -q oarsman:");
     wait_for("[ $(iptables-nft -S DOCKER-USER | grep -c 'up0 .*oarsman:') = 2 ] && [ " OUR_RULES " = 5 ]");
     assert_true(reaches_server(POD, NODE_OUTSIDE, SERVER_PORT));
     uninstall();
-    RUN("[ " OUR_RULES " = 0 ]");
+    RUN("[ " OUR_RULES " = 0 ] && ! iptables-nft -t raw -S | grep oarsman: && iptables-nft -t raw -F");
 }
 
 FACT(the_setting_removes_the_rules_of_the_previous_agent)

@@ -9,6 +9,8 @@
  *                the administrator's rules win.
  *   DOCKER-USER  It precedes the administrator's rules, so it gets only rules for packets to the bridges that Docker
  *                has closed. In the mode "docker", it gets the three rules instead of FORWARD.
+ *   PREROUTING   In the table "raw", Docker drops the packets to each container. A rule for each subnet of those bridges
+ *                precedes that, so that it need not follow the containers.
  *
  * A comment with the bridge's name marks them. They stay when the firewall stops dropping, as it does during a reload.
  */
@@ -225,9 +227,10 @@ static void want_bridge_rules(struct wanted_rules *w, const struct forward_rules
 }
 
 /* Since version 28, Docker drops the packets to a bridge of its own. The other nodes of a kind cluster are there. */
-static void want_rules_to_docker(struct wanted_rules *w, const struct forward_rules *want, const struct map *chains)
+static char **list_closed_bridges(const struct map *chains)
 {
     const struct listed_chain *chain = map_get(chains, "DOCKER");
+    char **links = strv_new();
 
     for (size_t i = 0; chain && chain->rules[i]; i++) {
         if (!str_has_prefix(chain->rules[i], "! -i "))
@@ -235,11 +238,21 @@ static void want_rules_to_docker(struct wanted_rules *w, const struct forward_ru
         const char *start = chain->rules[i] + strlen("! -i ");
         AUTO(free) char *link = xstrndup(start, strcspn(start, " "));
         AUTO(free) char *closing_rule = xasprintf("! -i %s -o %s -j DROP", link, link);
-        AUTO(free) char *from_bridge = xasprintf("-i %s -o %s", want->bridge, link);
-        AUTO(free) char *transit = xasprintf("-o %s " TRANSIT_MATCH, link);
 
-        if (!str_eq(chain->rules[i], closing_rule))
-            continue;
+        if (str_eq(chain->rules[i], closing_rule))
+            strv_push(&links, link);
+    }
+    return links;
+}
+
+static void want_rules_to_docker(struct wanted_rules *w, const struct forward_rules *want, const struct map *chains)
+{
+    AUTO(strv_free) char **links = list_closed_bridges(chains);
+
+    for (char **link = links; *link; link++) {
+        AUTO(free) char *from_bridge = xasprintf("-i %s -o %s", want->bridge, *link);
+        AUTO(free) char *transit = xasprintf("-o %s " TRANSIT_MATCH, *link);
+
         want_rule(w, want, from_bridge);
         want_rule(w, want, transit);
     }
@@ -388,14 +401,48 @@ static void plan_docker_chain(const struct forward_rules *want, const struct map
         put_rule_replacement(chain, DOCKER_CHAIN, &wanted, 1, want->bridge, ret);
 }
 
-void forward_rules_plan(const struct forward_rules *want, const char *listing, struct buf *ret)
+static struct map read_listing(const char *listing)
 {
     AUTO(strv_free) char **lines = strv_split(listing, '\n');
     struct map chains = MAP_INIT;
 
     for (char **line = lines; *line; line++)
         read_listed_line(&chains, *line);
+    return chains;
+}
+
+void forward_rules_plan(const struct forward_rules *want, const char *listing, struct buf *ret)
+{
+    struct map chains = read_listing(listing);
+
     plan_forward_chain(want, &chains, ret);
     plan_docker_chain(want, &chains, ret);
+    map_destroy(&chains, listed_chain_free);
+}
+
+/* ---- PREROUTING ---- */
+
+char **forward_rules_closed_bridges(const char *listing)
+{
+    struct map chains = read_listing(listing);
+    char **links = list_closed_bridges(&chains);
+
+    map_destroy(&chains, listed_chain_free);
+    return links;
+}
+
+void forward_rules_plan_raw(const char *bridge, char *const *subnets, const char *listing, struct buf *ret)
+{
+    struct map chains = read_listing(listing);
+    const struct listed_chain *chain = map_get(&chains, "PREROUTING");
+    AUTO(wanted_rules_done) struct wanted_rules wanted = { .rules = strv_new() };
+
+    for (; *subnets; subnets++) {
+        AUTO(free) char *match = xasprintf("-d %s -i %s", *subnets, bridge);
+
+        want_rule(&wanted, &(struct forward_rules){ .bridge = bridge }, match);
+    }
+    if (chain && !has_wanted_rules(chain, &wanted, bridge))
+        put_rule_replacement(chain, "PREROUTING", &wanted, 1, bridge, ret);
     map_destroy(&chains, listed_chain_free);
 }

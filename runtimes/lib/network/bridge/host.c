@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <net/if.h> /* It must precede the kernel's headers. */
+
 #include "bridge/host.h"
 
 #include <errno.h>
@@ -10,6 +12,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/local_addresses.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/proc.h"
@@ -242,7 +245,59 @@ void bridge_host_load_netfilter(void)
 
 /* ---- iptables ---- */
 
-/* Returns 1 if it has changed the table. */
+/* Appends the subnets of these links in one family, as iptables prints them. */
+static int list_subnets(char *const *links, bool is_ipv6, char ***subnets, struct err *err)
+{
+    AUTO(local_addresses_done) struct local_addresses all = { .len = 0 };
+
+    if (!*links)
+        return 0;
+    if (local_addresses_list(is_ipv6 ? AF_INET6 : AF_INET, &all, err) < 0)
+        return err->code;
+    for (; *links; links++) {
+        const unsigned index = if_nametoindex(*links);
+
+        for (size_t i = 0; i < all.len; i++) {
+            const struct local_address *a = &all.items[i];
+            struct ip_address network = ip_address_from_bytes(a->bytes, is_ipv6 ? 16 : 4);
+
+            if (a->interface_index != index || a->prefix_len == 0)
+                continue;
+            for (unsigned bit = a->prefix_len; bit < 8u * network.len; bit++)
+                network.bytes[bit / 8] &= (uint8_t) ~(0x80u >> bit % 8);
+            strv_pushf(subnets, "%s/%u", IP_ADDRESS_TEXT(&network), a->prefix_len);
+        }
+    }
+    return 0;
+}
+
+/* Returns 1 if it has changed the table. If iptables cannot read it, Docker has no rules there either. */
+static int sync_raw_table(struct xtables_filter table, const struct forward_rules *want, const char *filter_listing,
+                          struct err *err)
+{
+    AUTO(strv_free)
+    char **links = forward_rules_closed_bridges(want->mode == RT_FORWARD_RULES_NEVER ? "" : filter_listing);
+    AUTO(strv_free) char **subnets = strv_new();
+    AUTO(buf_done) struct buf listing = BUF_INIT(LIMIT_NFT_BYTES);
+    AUTO(buf_done) struct buf commands = BUF_TEXT;
+
+    table.is_raw = true;
+    if (list_subnets(links, table.is_ipv6, &subnets, err) < 0)
+        return err->code;
+    if (!*subnets && xtables_find_forward(table) == XTABLES_FORWARD_ABSENT)
+        return 0;
+    int r = xtables_list(table, &listing, err);
+
+    if (r < 0)
+        return r == -EIO ? 0 : r;
+    forward_rules_plan_raw(want->bridge, subnets, buf_str(&listing), &commands);
+    if (commands.len == 0)
+        return 0;
+    r = xtables_apply(table, buf_str(&commands), err);
+    return r < 0 ? r : 1;
+}
+
+/* Returns 1 if it has changed a table. */
 static int sync_filter_table(struct xtables_filter table, const struct forward_rules *want, struct err *err)
 {
     const enum xtables_forward forward = xtables_find_forward(table);
@@ -261,10 +316,12 @@ static int sync_filter_table(struct xtables_filter table, const struct forward_r
         return is_foreign && !is_needed ? 0 : r;
     }
     forward_rules_plan(want, buf_str(&listing), &commands);
-    if (commands.len == 0)
-        return 0;
-    r = xtables_apply(table, buf_str(&commands), err);
-    return r < 0 ? r : 1;
+    if (commands.len > 0) {
+        if (xtables_apply(table, buf_str(&commands), err) < 0)
+            return err->code;
+    }
+    r = sync_raw_table(table, want, buf_str(&listing), err);
+    return r == 0 ? commands.len > 0 : r;
 }
 
 int bridge_host_sync_forward_rules(const struct forward_rules *want, bool ipv4, bool ipv6, struct err *err)

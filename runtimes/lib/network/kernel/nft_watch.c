@@ -95,7 +95,7 @@ static bool concerns_iptables_filter(const struct nlmsghdr *h)
 
     if (!table || (g->nfgen_family != NFPROTO_IPV4 && g->nfgen_family != NFPROTO_IPV6))
         return false;
-    return str_eq(mnl_attr_get_str(table), "filter");
+    return str_eq(mnl_attr_get_str(table), "filter") || str_eq(mnl_attr_get_str(table), "raw");
 }
 
 /* This message ends each transaction, and is also the response to our query. */

@@ -30,44 +30,62 @@ enum { COMMAND_MS = 10000, MESSAGE_BYTES = 4096, FINGERPRINT_BYTES_MAX = 512 * 1
 
 /* ---- the kernel ---- */
 
-/* Any request to iptables-legacy would create its table. */
-static bool legacy_filter_exists(bool is_ipv6)
+static const char *table_name(struct xtables_filter table)
 {
-    const char *path = is_ipv6 ? "/proc/net/ip6_tables_names" : "/proc/net/ip_tables_names";
+    return table.is_raw ? "raw" : FILTER_TABLE;
+}
+
+static const char *chain_name(struct xtables_filter table)
+{
+    return table.is_raw ? "PREROUTING" : "FORWARD";
+}
+
+/* Any request to iptables-legacy would create its table. */
+static bool legacy_table_exists(struct xtables_filter table)
+{
+    AUTO(free) char *line = xasprintf("%s\n", table_name(table));
+    const char *path = table.is_ipv6 ? "/proc/net/ip6_tables_names" : "/proc/net/ip_tables_names";
     AUTO(buf_done) struct buf names = BUF_INIT(MESSAGE_BYTES);
 
     if (file_read(AT_FDCWD, path, &names, NULL) < 0)
         return false;
-    return strstr(buf_str(&names), FILTER_TABLE "\n") != NULL;
+    return strstr(buf_str(&names), line) != NULL;
 }
+
+struct chain_search {
+    struct xtables_filter table;
+    enum xtables_forward found;
+};
 
 static void read_forward_chain(const struct nlmsghdr *h, void *user)
 {
-    enum xtables_forward *found = user;
+    struct chain_search *search = user;
     const struct nlattr *table = nfnetlink_attr(h, NFTA_CHAIN_TABLE);
     const struct nlattr *name = nfnetlink_attr(h, NFTA_CHAIN_NAME);
     const struct nlattr *policy = nfnetlink_attr(h, NFTA_CHAIN_POLICY);
 
     if (!table || !name || !policy)
         return;
-    if (!str_eq(mnl_attr_get_str(table), FILTER_TABLE) || !str_eq(mnl_attr_get_str(name), "FORWARD"))
+    if (!str_eq(mnl_attr_get_str(table), table_name(search->table)))
         return;
-    *found = ntohl(mnl_attr_get_u32(policy)) == NF_DROP ? XTABLES_FORWARD_DROPS : XTABLES_FORWARD_PRESENT;
+    if (!str_eq(mnl_attr_get_str(name), chain_name(search->table)))
+        return;
+    search->found = ntohl(mnl_attr_get_u32(policy)) == NF_DROP ? XTABLES_FORWARD_DROPS : XTABLES_FORWARD_PRESENT;
 }
 
 enum xtables_forward xtables_find_forward(struct xtables_filter table)
 {
-    enum xtables_forward found = XTABLES_FORWARD_ABSENT;
+    struct chain_search search = { .table = table, .found = XTABLES_FORWARD_ABSENT };
     union nfnetlink_request request = { .bytes = "" };
 
     if (table.is_legacy)
-        return legacy_filter_exists(table.is_ipv6) ? XTABLES_FORWARD_PRESENT : XTABLES_FORWARD_ABSENT;
+        return legacy_table_exists(table) ? XTABLES_FORWARD_PRESENT : XTABLES_FORWARD_ABSENT;
     const struct nlmsghdr *h = nfnetlink_put_header(&request, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN, NLM_F_DUMP,
                                                     table.is_ipv6 ? NFPROTO_IPV6 : NFPROTO_IPV4);
 
-    if (nfnetlink_dump(h, read_forward_chain, &found) < 0)
+    if (nfnetlink_dump(h, read_forward_chain, &search) < 0)
         return XTABLES_FORWARD_PRESENT; /* The program can still tell. */
-    return found;
+    return search.found;
 }
 
 static uint64_t extend_fingerprint(uint64_t fingerprint, const void *data, size_t len)
@@ -110,7 +128,7 @@ static uint64_t fingerprint_legacy_filter(uint64_t fingerprint, bool is_ipv6)
     struct ipt_getinfo info = { .name = FILTER_TABLE };
     socklen_t len = sizeof(info);
 
-    if (!legacy_filter_exists(is_ipv6))
+    if (!legacy_table_exists((struct xtables_filter){ .is_ipv6 = is_ipv6 }))
         return fingerprint;
     AUTO(close) int fd = socket(is_ipv6 ? AF_INET6 : AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
 
@@ -186,20 +204,24 @@ int xtables_list(struct xtables_filter table, struct buf *ret, struct err *err)
 
     if (r < 0)
         return r;
-    r = run_xtables_program((const char *const[]){ program, "-w", LOCK_WAIT_S, "-S", NULL }, -1, ret, err);
+    const char *name = table_name(table);
+    const char *const argv[] = { program, "-w", LOCK_WAIT_S, "-S", table.is_raw ? "-t" : NULL, name, NULL };
+    AUTO(free) char *policy = xasprintf("-P %s ", chain_name(table));
+
+    r = run_xtables_program(argv, -1, ret, err);
     if (r < 0)
         return r;
     if (buf_too_large(ret))
-        return err_set(err, -E2BIG, "%s: the table " FILTER_TABLE " has too many rules", program);
-    if (!strstr(buf_str(ret), "-P FORWARD "))
-        return err_set(err, -EIO, "%s cannot read the table " FILTER_TABLE ", which nft has written", program);
+        return err_set(err, -E2BIG, "%s: the table %s has too many rules", program, name);
+    if (!strstr(buf_str(ret), policy))
+        return err_set(err, -EIO, "%s cannot read the table %s, which nft has written", program, name);
     return 0;
 }
 
 int xtables_apply(struct xtables_filter table, const char *commands, struct err *err)
 {
     AUTO(free) char *program = NULL;
-    AUTO(free) char *input = xasprintf("*" FILTER_TABLE "\n%sCOMMIT\n", commands);
+    AUTO(free) char *input = xasprintf("*%s\n%sCOMMIT\n", table_name(table), commands);
     const int r = find_xtables_program(table, "-restore", &program, err);
 
     if (r < 0)

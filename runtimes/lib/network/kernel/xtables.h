@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * xtables.h - the table "filter" of iptables, in both of its backends. A machine can use both at once.
+ * xtables.h - the tables "filter" and "raw" of iptables, in both of its backends. A machine can use both at once.
  *
- * Only the iptables programs change it, because they cannot read most rules that another program has encoded.
+ * Only the iptables programs change them, because they cannot read most rules that another program has encoded.
  */
 #pragma once
 
@@ -15,6 +15,7 @@
 struct xtables_filter {
     bool is_legacy; /* iptables-legacy, as opposed to iptables-nft */
     bool is_ipv6;
+    bool is_raw; /* the table "raw", whose chain PREROUTING takes the place of FORWARD below */
 };
 
 enum xtables_forward { XTABLES_FORWARD_ABSENT, XTABLES_FORWARD_PRESENT, XTABLES_FORWARD_DROPS };

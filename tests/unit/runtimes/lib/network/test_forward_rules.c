@@ -120,3 +120,30 @@ FACT(only_marked_rules_are_removed)
                        "-A FORWARD -i br2 -m comment --comment \"oarsman:br2\" -j ACCEPT\n",
                 DELETE "-D DOCKER-USER" TO);
 }
+
+FACT(pods_pass_the_raw_rules_for_the_subnets_of_docker)
+{
+#define TO_SUBNET " -d 172.18.0.0/16" FROM
+#define RAW       "-P PREROUTING ACCEPT\n-A PREROUTING -d 172.18.0.2/32 ! -i d0 -j DROP\n"
+    static const struct {
+        const char *subnets, *listing, *commands;
+    } cases[] = {
+        { "172.18.0.0/16", RAW, "-I PREROUTING 1" TO_SUBNET },
+        { "172.18.0.0/16", "-A PREROUTING" TO_SUBNET RAW, "" },
+        { NULL, "-A PREROUTING" TO_SUBNET RAW, "-D PREROUTING" TO_SUBNET },
+        { NULL, RAW, "" },
+    };
+    AUTO(strv_free) char **links = forward_rules_closed_bridges(CLOSED DOCKER_CLOSES);
+
+    assert_int_equal(strv_len(links), 1);
+    assert_string_equal(links[0], "d0");
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(strv_free) char **subnets = strv_new();
+        AUTO(buf_done) struct buf commands = BUF_TEXT;
+
+        if (cases[i].subnets)
+            strv_push(&subnets, cases[i].subnets);
+        forward_rules_plan_raw("br", subnets, cases[i].listing, &commands);
+        assert_string_equal(buf_str(&commands), cases[i].commands);
+    }
+}
