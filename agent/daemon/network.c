@@ -7,6 +7,7 @@
 #include "base/metrics.h"
 #include "base/str.h"
 #include "daemon_private.h"
+#include "network/cni_kernel.h"
 #include "network/services.h"
 #include "network/util_chains.h"
 #include "policy/policy.h"
@@ -109,6 +110,20 @@ void daemon_put_network_metrics(void *user, struct buf *out)
     rt_network_write_metrics(runtime_stack_network(d->machine.runtime), out);
 }
 
+static void daemon_prepare_kernel_for_cni(const struct daemon *d)
+{
+    struct err err = ERR_INIT;
+    bool has_ipv6 = false;
+
+    if (!d->config->cni_prepare_kernel || !str_eq(d->config->network_mode, "cni"))
+        return;
+    for (char *const *ip = d->machine.facts.ips; ip && *ip; ip++)
+        if (strchr(*ip, ':'))
+            has_ipv6 = true;
+    if (rt_cni_prepare_kernel(has_ipv6, &err) < 0)
+        log_warn(mod, "cannot prepare the kernel for the CNI plugin", "error=" LOG_Q, LOG_QUOTE(err.msg));
+}
+
 void daemon_open_proxy_and_routes(struct daemon *d)
 {
     const struct routes_wireguard_opts wireguard = { .is_on = str_eq(d->config->network_encryption, "wireguard"),
@@ -118,6 +133,7 @@ void daemon_open_proxy_and_routes(struct daemon *d)
                                                      .cluster_cidrs = d->config->wireguard_cluster_cidrs };
     struct err err = ERR_INIT;
 
+    daemon_prepare_kernel_for_cni(d);
     if (!str_eq(d->config->network_services, "builtin")) {
         if (routes_remove_encryption(d->config->bridge_name, d->config->state_dir, &err) < 0)
             log_warn(mod, "cannot remove the encryption of the built-in network", "error=" LOG_Q, LOG_QUOTE(err.msg));

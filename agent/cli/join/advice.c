@@ -4,7 +4,6 @@
 #include "base/str.h"
 #include "translate/resolver.h"
 
-#define PLAN_LABEL    "plan.upgrade.cattle.io/"
 #define PLAN_SELECTOR "{key: node.oarsman.dev/engine, operator: DoesNotExist}"
 
 enum { LIMIT_UPGRADE_PLANS = 16 };
@@ -30,7 +29,7 @@ void join_collect_upgrade_plans(const struct json_map *labels, char ***plans)
     for (size_t i = 0; i < labels->len; i++) {
         const char *key = labels->items[i].key;
 
-        if (str_has_prefix(key, PLAN_LABEL) && !strv_has(*plans, key) && strv_len(*plans) < LIMIT_UPGRADE_PLANS)
+        if (str_has_prefix(key, JOIN_PLAN_LABEL) && !strv_has(*plans, key) && strv_len(*plans) < LIMIT_UPGRADE_PLANS)
             strv_push(plans, key);
     }
 }
@@ -39,8 +38,9 @@ void join_collect_upgrade_plans(const struct json_map *labels, char ***plans)
 void join_describe_upgrade_plans(const char *node, char *const *plans, struct buf *out)
 {
     if (!*plans) {
-        buf_puts(out, "note: this node would stall a plan of system-upgrade-controller. If you use one, add to its\n"
-                      "nodeSelector.matchExpressions: " PLAN_SELECTOR "\n");
+        buf_puts(out,
+                 "note: this node would stall a new plan of system-upgrade-controller. If you create one, add to its\n"
+                 "nodeSelector.matchExpressions: " PLAN_SELECTOR "\n");
         return;
     }
     buf_printf(out,

@@ -32,6 +32,15 @@ char *join_config_header(const char *node, const char *kubeconfig, const char *c
     return xasprintf(MARK "%s and %s\n" KEYS_MARK "%s\n", node, kubeconfig, cert_dir);
 }
 
+const char *join_config_body(const char *text)
+{
+    while (str_has_prefix(text, MARK) || str_has_prefix(text, KEYS_MARK)) {
+        text += strcspn(text, "\n");
+        text += strspn(text, "\n");
+    }
+    return text;
+}
+
 char *join_authority_path(const char *kubeconfig)
 {
     AUTO(free) char *copy = xstrdup(kubeconfig);
@@ -139,6 +148,13 @@ int join_node_name(const char *config, char **ret, struct err *err)
 
     *ret = r > 0 ? xstrdup(m.node) : NULL;
     return r < 0 ? r : 0;
+}
+
+char *join_recorded_kubeconfig(const char *config)
+{
+    struct membership m = { .node = "" };
+
+    return membership_read(config, &m, &(struct err)ERR_INIT) > 0 ? xstrdup(m.kubeconfig) : NULL;
 }
 
 char *join_replaced_service(const char *config)

@@ -8,7 +8,8 @@
  *   4. the network mode (network.h) ─▶ configuration ─▶ kubeconfig ─▶ service ─▶ checks (verify.c)
  *
  * Steps 1 and 2 write nothing, and the token is never written. The kubeconfig is written last: its presence means that
- * the machine has joined. The README lists the files, and "reset" removes them.
+ * the machine has joined. The README lists the files, and "reset" removes them. A second join keeps the settings
+ * (renewal.c).
  */
 #include "join/join.h"
 
@@ -35,7 +36,7 @@
 #include "translate/translate.h"
 
 /* network is NULL while the mode has not been chosen. */
-static int write_settings(const struct join *j, const struct network_settings *network, struct err *err)
+static int write_settings(const struct join *j, const struct network_settings *network, bool is_final, struct err *err)
 {
     AUTO(free) char *header = join_config_header(j->facts.name, j->kubeconfig, j->cert_dir);
     AUTO(free)
@@ -44,14 +45,20 @@ static int write_settings(const struct join *j, const struct network_settings *n
     AUTO(buf_done) struct buf text = BUF_TEXT;
 
     buf_printf(&text,
-               "%sapiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
+               "%s%sapiVersion: kubelet.config.k8s.io/v1beta1\nkind: KubeletConfiguration\n"
                "authentication: {anonymous: {enabled: false}, webhook: {enabled: true}, x509: {clientCAFile: \"%s\"}}\n"
                "authorization: {mode: Webhook}\nrotateCertificates: true\n%s"
                "---\napiVersion: oarsman.dev/v1alpha1\nkind: OarsmanConfiguration\n%s",
-               header, client_ca, buf_str(&j->settings.kubelet), buf_str(&j->settings.own));
-    if (network)
-        buf_printf(&text, "network: {mode: %s, services: %s%s}\n", network->mode, network->services,
-                   str_eq(network->services, "builtin") ? buf_str(&j->settings.builtin) : "");
+               header, is_final ? "" : JOIN_UNFINISHED_MARK, client_ca, buf_str(&j->settings.kubelet),
+               buf_str(&j->settings.own));
+    if (network) {
+        buf_printf(&text, "network: {mode: %s, services: %s", network->mode, network->services);
+        if (str_eq(network->services, "builtin"))
+            buf_puts(&text, buf_str(&j->settings.builtin));
+        if (str_eq(network->mode, "cni") && j->is_k0s)
+            buf_puts(&text, ", cni: {prepareKernel: true}");
+        buf_puts(&text, "}\n");
+    }
     return join_write_file(j->config, buf_str(&text), err);
 }
 
@@ -93,6 +100,10 @@ static int join_check_cluster(struct join *j, const struct preflight *p, struct 
         if (j->kind->discover(j, err) < 0)
             return err->code;
     }
+    if (j->renewal.config && !out->texts) {
+        if (join_check_renewal(j, p->config, p->has_identity, err) < 0)
+            return err->code;
+    }
     AUTO(k8s_object_unref) struct k8s_object *node = join_read(j, &j->target, &request, &outcome, err);
     if (outcome == K8S_UNAUTHORIZED)
         return err_set(
@@ -110,7 +121,7 @@ static int join_check_cluster(struct join *j, const struct preflight *p, struct 
     if (!out->texts) {
         if (j->kind->read_settings(j, err) < 0)
             return err->code;
-        if (join_take_former_kubelet_config(j, err) < 0)
+        if (!j->renewal.config && join_take_former_kubelet_config(j, err) < 0)
             return err->code;
     }
     j->name_is_unchecked = outcome == K8S_FORBIDDEN;
@@ -220,7 +231,8 @@ static void join_check(struct join *j, const struct config *c, struct complaints
         complaints_add(out, "%s", err.msg);
         return;
     }
-    if (joined && is_node && !j->replace.resumes)
+    const bool may_renew = j->renewal.config && str_eq(joined, facts->name) && !j->skip_if_joined;
+    if (joined && is_node && !j->replace.resumes && !may_renew)
         complaints_add(out, "this machine has joined a cluster: %s exists (oarsman reset undoes it)", j->kubeconfig);
     if (!joined && path_presence(j->config, NULL) != PATH_ABSENT)
         complaints_add(out, "%s was not written by oarsman join and is not replaced: name another file with --config",
@@ -244,7 +256,7 @@ static void join_check(struct join *j, const struct config *c, struct complaints
     const char *server = j->target.server;
     if (join_check_cluster(j, &p, out, &err) < 0)
         complaints_add(out, "%s: %s", server, err.msg);
-    if (j->settings.is_dual_stack && strv_len(c->node_ips) == 0 && !j->replace.has_set_addresses)
+    if (j->settings.is_dual_stack && strv_len(c->node_ips) == 0 && !j->replace.has_set_addresses && !j->renewal.config)
         join_use_both_families(j);
     if (llabs(j->ahead_s) > CLOCK_OFF_S) {
         FILE *stream = out->texts ? stderr : stdout;
@@ -256,35 +268,16 @@ static void join_check(struct join *j, const struct config *c, struct complaints
 
 /* ---- the network mode ---- */
 
-/* Returns the arguments for config_parse() that the agent gets with these flags. The caller owns them. */
-static char **join_agent_argv(const struct join *j, char *const *flags)
+char **join_agent_argv(const struct join *j, char *const *flags)
 {
     char **argv = strv_new();
 
     strv_push(&argv, "agent");
     strv_pushf(&argv, "--config=%s", j->config);
-    for (; *flags; flags++)
+    for (; flags && *flags; flags++)
         if (**flags)
             strv_push(&argv, *flags);
     return argv;
-}
-
-/* The service's flags override the configuration file. */
-static int join_earlier_network(struct join *j, struct err *err)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-    AUTO(free) char *joined = NULL;
-
-    if (join_node_name(j->config, &joined, err) < 0)
-        return err->code;
-    if (!joined || path_presence(j->kubeconfig, NULL) == PATH_ABSENT)
-        return 0;
-    if (file_read_optional(AT_FDCWD, JOIN_FLAGS_FILE, &text, err) < 0)
-        return err->code;
-    AUTO(free) char *line = service_flags_value(buf_str(&text));
-    AUTO(strv_free) char **flags = strv_split(line && strstr(line, j->config) ? line : "", ' ');
-    AUTO(strv_free) char **argv = join_agent_argv(j, flags);
-    return join_network_settings(argv, &j->network.earlier, err);
 }
 
 static int join_choose_by_probe(struct join *j, const char *kubeconfig, const struct config *c,
@@ -297,7 +290,7 @@ static int join_choose_by_probe(struct join *j, const char *kubeconfig, const st
     if (join_probe(kubeconfig, node, c->register_node, arena, &j->network, err) < 0)
         return err_wrap(err, "cannot choose the network mode (--network-mode sets it)");
     (void)join_network_choose(&j->network, ret);
-    return write_settings(j, &ret->settings, err);
+    return write_settings(j, &ret->settings, false, err);
 }
 
 /* The two kinds of review have the same fields, but only this one needs no permission. */
@@ -341,7 +334,7 @@ static void join_print_network(struct join *j, const struct network_choice *choi
         granted = join_read_permissions(j, kubeconfig);
     join_network_describe(choice, granted, &text);
     if (is_cni)
-        join_describe_prerequisites(&j->network, &text);
+        join_describe_prerequisites(&j->network, j->is_k0s, &text);
     else if (j->network.embeds_proxy && j->network.plugin && strstr(j->network.plugin, "flannel"))
         buf_puts(
             &text,
@@ -450,6 +443,8 @@ static int join_finish(struct join *j, const char *pending, const struct network
     effect("configure the service");
     if (join_configure_service(j, err) < 0)
         return err->code;
+    if (!j->renewal.config && write_settings(j, choice ? &choice->settings : &probed.settings, true, err) < 0)
+        return err->code;
     if (write_kubeconfig(j, buf_str(&kubeconfig), err) < 0)
         return err->code;
     (void)printf("joined %s as node %s: %s, %s\n", j->target.server + strlen("https://"), j->facts.name, j->kubeconfig,
@@ -466,11 +461,16 @@ static int join_cluster(struct join *j, const struct config *c, struct err *err)
     j->cert_dir = config_cert_dir(c);
     j->network.has_cri_endpoint = !str_empty(c->cri_endpoint);
     const bool is_chosen = join_network_choose(&j->network, &choice);
-    if (write_settings(j, is_chosen ? &choice.settings : NULL, err) < 0)
-        return err->code;
+    if (j->renewal.config) {
+        if (join_keep_config(j, err) < 0)
+            return err->code;
+    } else {
+        if (write_settings(j, is_chosen ? &choice.settings : NULL, false, err) < 0)
+            return err->code;
+        if (join_write_registries(j, err) < 0)
+            return err->code;
+    }
     if (write_authorities(j, err) < 0)
-        return err->code;
-    if (join_write_registries(j, err) < 0)
         return err->code;
     if (j->kind->enroll(j, pending, err) < 0)
         return err->code;
@@ -530,21 +530,22 @@ static int join_run(struct join *j)
     const bool may_skip = (j->skip_if_joined || j->replaces) && !j->replace.resumes;
     if (!found.texts && may_skip && join_is_repeated(j))
         return join_skip(j);
-    if (!found.texts && join_apply_former_files(j, &err) < 0)
+    if (!found.texts && join_find_earlier_join(j, &err) < 0)
+        complaints_add(&found, "%s", err.msg);
+    if (!found.texts && !j->renewal.flags && join_apply_former_files(j, &err) < 0)
         complaints_add(&found, "%s", err.msg);
     if (!found.texts && j->replaces && replace_add_flags(j, &err) < 0)
         complaints_add(&found, "%s", err.msg);
+    if (!found.texts && join_network_settings(j->line.settings, &j->network.requested, &err) < 0)
+        complaints_add(&found, "%s", err.msg);
+    if (!found.texts && j->renewal.config && join_keep_flags(j, &err) < 0)
+        complaints_add(&found, "%s", err.msg);
     join_check_service_flags(j, &found);
     const struct config_warn warn = { .fn = strv_len(j->former.files) ? print_flag_warning : NULL };
-    if (config_parse(&config, (int)strv_len(j->line.settings), j->line.settings, &warn, &err) < 0)
+    AUTO(strv_free) char **with_file = join_agent_argv(j, j->line.settings + 1);
+    char **argv = j->renewal.config ? with_file : j->line.settings;
+    if (config_parse(&config, (int)strv_len(argv), argv, &warn, &err) < 0)
         complaints_add(&found, "%s", err.msg);
-    if (!found.texts) {
-        r = join_network_settings(j->line.settings, &j->network.requested, &err);
-        if (r >= 0)
-            r = join_earlier_network(j, &err);
-        if (r < 0)
-            complaints_add(&found, "%s", err.msg);
-    }
     if (!found.texts)
         join_check(j, &config, &found);
     for (char **text = found.texts; text && *text; text++)
@@ -586,8 +587,9 @@ static const char *join_choose_paths(struct join *j)
     const char *record = arena_printf(j->arena, "%s" JOIN_REPLACING_SUFFIX, j->config);
     const bool is_converting = j->replaces && (!joined || path_presence(record, NULL) == PATH_PRESENT);
     const bool is_converted = joined && !j->kubeconfig && path_presence(own, NULL) == PATH_PRESENT;
+    AUTO(free) char *recorded = join_recorded_kubeconfig(j->config);
     if (!is_converting && !is_converted)
-        return str_or(j->kubeconfig, "/etc/kubernetes/kubelet.conf");
+        return arena_strdup(j->arena, str_or(j->kubeconfig, str_or(recorded, "/etc/kubernetes/kubelet.conf")));
     join_add_default_flag(j, arena_printf(j->arena, "--cert-dir=%s/pki", dir));
     return str_or(j->kubeconfig, own);
 }
@@ -612,6 +614,7 @@ static int run_join(int argc, char **argv)
     }
     join_settings_done(&j.settings);
     former_settings_done(&j.former.settings);
+    strv_free(j.renewal.flags);
     strv_free(j.former.files);
     strv_free(j.former.kubelet_configs);
     certificate_done(&j.k3s.former_identity);
@@ -680,7 +683,8 @@ const struct command command_join = {
     .about =
         "Checks the machine and the cluster first, and writes nothing if it finds a problem. Then it copies the cluster's kubelet\n"
         "settings, lists those it cannot honour, and starts the service, with the agent's flags given here. oarsman reset undoes it.\n"
-        "The node uses the cluster's CNI plugin if there is one, and otherwise the built-in bridge; --network-mode overrides that.",
+        "The node uses the cluster's CNI plugin if there is one, and otherwise the built-in bridge; --network-mode overrides that.\n"
+        "On a machine that has joined that cluster, it renews the credentials, and changes only the flags given here.",
     .examples = join_examples,
     .options = join_options,
     .takes_settings = true,

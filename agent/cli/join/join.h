@@ -81,6 +81,10 @@ struct join {
         bool has_set_addresses;           /* It has added --node-ip. */
         struct map pods;                  /* a pod's UID → struct replace_pod */
     } replace;
+    struct {
+        const char *config; /* the text of the configuration; NULL unless this join only renews the credentials */
+        char **flags;       /* those of the service; NULL if none are stored */
+    } renewal;
     struct machine_facts facts;
     char *cert_dir;
     struct join_settings settings;
@@ -93,6 +97,20 @@ struct join {
     struct ip_address server_ip;
     int64_t ahead_s; /* how far this machine's clock is ahead of the cluster's */
 };
+
+/* ---- join.c ---- */
+
+/* Returns the arguments for config_parse() that the agent gets with these flags, which may be NULL. The caller owns
+ * them. */
+char **join_agent_argv(const struct join *j, char *const *flags);
+
+/* ---- renewal.c: the steps of a second join, in their order ---- */
+
+int join_find_earlier_join(struct join *j, struct err *err); /* Fills j->renewal and j->network.earlier. */
+int join_keep_flags(struct join *j, struct err *err);
+/* Fails if the verified server is of another cluster. If it is another server of k3s, it adds the flags for that. */
+int join_check_renewal(struct join *j, const struct config *c, bool has_identity, struct err *err);
+int join_keep_config(const struct join *j, struct err *err);
 
 /* ---- input.c ---- */
 

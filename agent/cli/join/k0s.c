@@ -21,6 +21,8 @@ static int k0s_take_profile(struct join *j, const struct k8s_config_map *profile
     const char *name = str_or(profile->metadata.name, "worker-config");
 
     j->is_k0s = true;
+    /* k0s counts tainted nodes when it scales CoreDNS, so a replica could stay Pending and stall its rollouts. */
+    buf_puts(&j->settings.own, "registerTaint: false\n");
     if (k0s_profile_translate(&profile->data, &j->settings, err) < 0)
         return err_wrap(err, "%s", name);
     return join_take_kubelet_config(j, name, str_or(json_map_get(&profile->data, "kubeletConfiguration"), ""), err);

@@ -303,6 +303,8 @@ static bool has_wasmtime_program(const struct join *j)
     return false;
 }
 
+static void k3s_avoid_upgrade_plans(struct join *j);
+
 static int k3s_read_settings(struct join *j, struct err *err)
 {
     const struct k3s_config *config = &j->k3s.config;
@@ -325,8 +327,12 @@ static int k3s_read_settings(struct join *j, struct err *err)
                        backend);
     if (str_eq(backend, K3S_BACKEND_WIREGUARD))
         (void)puts("note: the cluster encrypts the traffic of pods with WireGuard, and so does the built-in network");
-    if (e->embeds_flannel && config->disables_policies)
-        (void)puts("note: the cluster disables NetworkPolicies, but the built-in network enforces them on this node");
+    if (e->embeds_flannel && config->disables_policies && !j->renewal.config) {
+        (void)puts("note: the cluster disables NetworkPolicies, and so does this node (network.enforcePolicies)");
+        buf_puts(&j->settings.builtin, ", enforcePolicies: false");
+    }
+    if (!j->replaces && !j->renewal.config)
+        k3s_avoid_upgrade_plans(j);
     if (e->embeds_flannel && config->flannel_uses_external_ip)
         (void)fprintf(stderr,
                       "warning: flannel uses the nodes' external addresses; if this one's differs from %s, run\n"
@@ -381,14 +387,34 @@ static void k3s_take_plans(void *plans, const struct k8s_object *object)
     join_collect_upgrade_plans(&node->metadata.labels, plans);
 }
 
-/* If the Nodes cannot be listed, the advice for unknown plans applies. */
-void join_describe_k3s_upgrades(struct join *j, struct buf *out)
+/* If the Nodes cannot be listed, the advice for unknown plans applies. The caller frees the labels' keys. */
+static char **k3s_list_upgrade_plans(struct join *j)
 {
     const struct k8s_watch_opts nodes = { .kind = K8S_KIND_NODE, .type = &labelled_node_type };
-    AUTO(strv_free) char **plans = strv_new();
+    char **plans = strv_new();
 
     (void)join_list(j, &j->target, &nodes, k3s_take_plans, &plans, &(struct err)ERR_INIT);
     strv_sort(plans);
+    return plans;
+}
+
+/* The controller skips a node on which a plan's label is "disabled". A plan has no label before its first upgrade, so
+ * the name from k3s's manual is always added. */
+static void k3s_avoid_upgrade_plans(struct join *j)
+{
+    static const char usual[] = JOIN_PLAN_LABEL "agent-plan";
+    AUTO(strv_free) char **plans = k3s_list_upgrade_plans(j);
+
+    if (!strv_has(plans, usual))
+        strv_push(&plans, usual);
+    for (char **plan = plans; *plan; plan++)
+        strv_pushf(&j->line.settings, "--node-labels=%s=disabled", *plan);
+}
+
+void join_describe_k3s_upgrades(struct join *j, struct buf *out)
+{
+    AUTO(strv_free) char **plans = j->replaces ? k3s_list_upgrade_plans(j) : strv_new();
+
     join_describe_upgrade_plans(j->facts.name, plans, out);
 }
 

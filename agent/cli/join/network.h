@@ -70,4 +70,4 @@ int join_probe(const char *kubeconfig, const struct k8s_node *node, bool is_regi
 /* Returns the path of a CNI configuration in dir, in the arena, or NULL. */
 const char *join_find_cni_config(const char *dir, struct arena *arena);
 /* Writes what this machine lacks for the cluster's network. */
-void join_describe_prerequisites(const struct network_evidence *e, struct buf *out);
+void join_describe_prerequisites(const struct network_evidence *e, bool agent_prepares_kernel, struct buf *out);

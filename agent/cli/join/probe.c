@@ -197,7 +197,7 @@ const char *join_find_cni_config(const char *dir, struct arena *arena)
     return search.path;
 }
 
-void join_describe_prerequisites(const struct network_evidence *e, struct buf *out)
+void join_describe_prerequisites(const struct network_evidence *e, bool agent_prepares_kernel, struct buf *out)
 {
     static const char *const argv[] = { "iptables", "--version", NULL };
     AUTO(buf_done) struct buf forwarding = BUF_INIT(16);
@@ -205,6 +205,8 @@ void join_describe_prerequisites(const struct network_evidence *e, struct buf *o
 
     if (proc_run(&(struct proc_spec){ .path = argv[0], .argv = argv }, IPTABLES_MS, NULL, NULL, &exit, NULL) == -ENOENT)
         buf_puts(out, "  Install iptables: the plugin portmap needs it for host ports.\n");
+    if (agent_prepares_kernel)
+        return;
     if (file_read(AT_FDCWD, "/proc/sys/net/ipv4/ip_forward", &forwarding, NULL) == 0 &&
         str_eq(buf_str(&forwarding), "0\n"))
         buf_puts(out,

@@ -9,8 +9,8 @@
  *                the administrator's rules win.
  *   DOCKER-USER  It precedes the administrator's rules, so it gets only rules for packets to the bridges that Docker
  *                has closed. In the mode "docker", it gets the three rules instead of FORWARD.
- *   PREROUTING   In the table "raw", Docker drops the packets to each container. A rule for each subnet of those bridges
- *                precedes that, so that it need not follow the containers.
+ *   PREROUTING   In the table "raw", Docker drops the packets to each container. One rule for each subnet of those
+ *                bridges precedes that, and need not follow the containers.
  *
  * A comment with the bridge's name marks them. They stay when the firewall stops dropping, as it does during a reload.
  */

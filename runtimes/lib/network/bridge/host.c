@@ -18,6 +18,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "kernel/xtables.h"
+#include "network/cni_kernel.h"
 
 #define IPV4_FORWARDING "/proc/sys/net/ipv4/ip_forward"
 #define IPV6_CONF       "/proc/sys/net/ipv6/conf"
@@ -241,6 +242,30 @@ void bridge_host_load_netfilter(void)
         return;
     for (size_t i = 0; i < ARRAY_LEN(all_bridges); i++)
         (void)file_write_value(AT_FDCWD, all_bridges[i], "0", NULL); /* A failure leaves the kernel's default. */
+}
+
+/* ---- CNI plugins ---- */
+
+int rt_cni_prepare_kernel(bool has_ipv6, struct err *err)
+{
+    struct accept_ra_walk walk = { .err = err };
+
+    if (bridge_host_forward_ipv4(err) < 0)
+        return err->code;
+    if (has_ipv6 && bridge_host_forwarding_is_off(true)) {
+        effect("IPv6 forwarding");
+        if (path_each(IPV6_CONF, raise_accept_ra, &walk, err) < 0)
+            return err->code;
+        if (file_write_value(AT_FDCWD, IPV6_FORWARDING, "1", err) < 0)
+            return err->code;
+    }
+    bridge_host_load_netfilter();
+    if (!bridge_host_has_netfilter())
+        return err_set(err, -ENOTSUP, "cannot load the kernel module br_netfilter");
+    effect("bridge-nf-call");
+    if (file_write_value(AT_FDCWD, BRIDGE_NF_CALL "iptables", "1", err) < 0)
+        return err->code;
+    return has_ipv6 ? file_write_value(AT_FDCWD, BRIDGE_NF_CALL "ip6tables", "1", err) : 0;
 }
 
 /* ---- iptables ---- */

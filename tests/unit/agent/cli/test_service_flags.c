@@ -52,3 +52,32 @@ FACT(a_shell_reads_the_printed_flags_unchanged)
 
     assert_string_equal(line, "--a=/b,c '--d=e<1%' 'f'\\''g h' ''");
 }
+
+FACT(flags_are_read_with_any_quoting)
+{
+    static const char *const texts[] = { "OARSMAN_FLAGS='-a  -b'\nA=1\n", "OARSMAN_FLAGS=-a \\\n\t-b\nA=1\n",
+                                         "OARSMAN_FLAGS=-c\nOARSMAN_FLAGS=\" -a\n-b \"\n" };
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        AUTO(free) char *value = service_flags_value(texts[i]);
+        AUTO(strv_free) char **words = service_flags_split(value);
+        AUTO(free) char *line = service_flags_for_shell(words);
+
+        assert_string_equal(line, "-a -b");
+    }
+}
+
+FACT(a_second_join_replaces_only_the_flags_that_it_is_given)
+{
+    AUTO(strv_free)
+    char **earlier = service_flags_split("--config=/c --config-dir=/d --max_pods=1 --node-labels=a=1 "
+                                         "--node-labels=b=1 --network-encryption=wireguard");
+    AUTO(strv_free) char **given = service_flags_split("--max-pods=2 --node-labels=b=1");
+    AUTO(strv_free) char **merged = strv_new();
+
+    service_flags_merge(earlier, given, &merged);
+    AUTO(free) char *line = service_flags_for_shell(merged);
+
+    assert_string_equal(line, "--config-dir=/d --node-labels=a=1 --network-encryption=wireguard --max-pods=2 "
+                              "--node-labels=b=1");
+}
