@@ -283,7 +283,7 @@ const struct setting settings[] = {
     { KUBELET("crashLoopBackOff.maxContainerRestartPeriod"), DURATION(max_restart_backoff_ms, 1000, 300000),
       .fallback = "5m", .help = "maximum back-off before a failed container is restarted" },
     { KUBELET("shutdownGracePeriod"), DURATION(shutdown_grace_ms, 0, INT32_MAX), .fallback = "0s",
-      .help = "time for pods to terminate when the machine shuts down; 0 disables it" },
+      .help = "time for pods to terminate when the machine shuts down; with 0, they return after the boot" },
     { KUBELET("shutdownGracePeriodCriticalPods"), DURATION(shutdown_critical_ms, 0, INT32_MAX), .fallback = "0s",
       .help = "part of shutdownGracePeriod reserved for critical pods, which terminate last" },
     { KUBELET("shutdownGracePeriodByPodPriority"), .kind = SETTING_GRACES, .offset = AT(shutdown_graces),
