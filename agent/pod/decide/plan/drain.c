@@ -21,10 +21,19 @@ static bool pod_has_host_ports(const struct k8s_pod *pod)
     return false;
 }
 
+/* The last deletion of a Pod object never has a grace period, even if it is the node's own. */
+static int64_t drain_grace_ms(const struct k8s_pod *pod, const struct pod_record *r)
+{
+    if (r->stop == STOP_NONE)
+        return spec_grace_ms(pod);
+    if (r->stop == STOP_EVICTED || !pod || pod_is_static(pod))
+        return r->stop_grace_ms;
+    return max_i64(r->stop_grace_ms, spec_grace_ms(pod));
+}
+
 struct drain drain_begin(const struct k8s_pod *pod, const struct pod_record *r, bool is_opaque, const struct now *now)
 {
-    const int64_t grace_ms = r->stop == STOP_NONE ? spec_grace_ms(pod) : r->stop_grace_ms;
-    const int64_t grace_end_boot_ns = grace_period_end_ns(r->live.ending_boot_ns, grace_ms);
+    const int64_t grace_end_boot_ns = grace_period_end_ns(r->live.ending_boot_ns, drain_grace_ms(pod, r));
 
     return (struct drain){
         .state = DRAIN_UNKNOWN,

@@ -169,6 +169,21 @@ FACT(unsent_bytes_keep_the_network_for_the_grace_period)
     assert_int_equal(drain_after(30000, unsent(300)), DRAIN_NONE);
 }
 
+FACT(the_removal_of_the_object_does_not_shorten_the_drain_but_an_eviction_does)
+{
+    const struct now now = fixture_now(0);
+
+    scene_use("{" SERVER "}");
+    record_stop(scene.record, STOP_REMOVED, 0, &now);
+    drain = drain_begin(scene.pod, scene.record, false, &now);
+    assert_int_equal(drain_after(29000, unsent(900)), DRAIN_STALLED);
+
+    scene.record->stop = STOP_EVICTED;
+    drain = drain_begin(scene.pod, scene.record, false, &now);
+    assert_int_equal(drain_after(1000, unsent(900)), DRAIN_FLOWING);
+    assert_int_equal(drain_after(2000, unsent(800)), DRAIN_NONE);
+}
+
 FACT(a_silent_peer_keeps_neither_a_bare_fin_nor_a_host_port)
 {
     begin_drain(SERVER, false);
