@@ -77,6 +77,8 @@ static const struct cause conditions[] = {
       "see docs/network/network-policies.md" },
     { "NetworkUnavailable", " is refused, because ", "it takes no new pods, because an older Node has its pod CIDR",
       "follow the advice at the end of that message" },
+    { "NetworkUnavailable", "has no effect on the built-in",
+      "it takes no new pods, because a network add-on cannot work", "follow the advice at the end of that message" },
     { "NetworkUnavailable", "no other node are reachable",
       "it takes no new pods, because it is cut off from the other nodes' pods",
       "repair one of the paths above; the node then returns to service by itself. If it is meant to work alone, as "

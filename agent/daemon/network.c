@@ -52,6 +52,13 @@ static void daemon_wake_pod(void *user, const char *uid)
         pods_wake(d->pod.runner->pods, uid);
 }
 
+static void daemon_on_add_on(void *user, const char *message)
+{
+    const struct daemon *d = user;
+
+    routes_set_add_on(d->network.routes, message);
+}
+
 /* With external Services the node runs the cluster's network DaemonSets, and leaves policies to them. */
 int daemon_open_policy(struct daemon *d, struct err *err)
 {
@@ -64,6 +71,7 @@ int daemon_open_policy(struct daemon *d, struct err *err)
                                             .is_disabled = !d->config->enforce_policies,
                                             .wake_pod = daemon_wake_pod,
                                             .condition_changed = daemon_on_node_outdated,
+                                            .add_on_changed = daemon_on_add_on,
                                             .user = d };
 
     if (!str_eq(d->config->network_services, "builtin"))

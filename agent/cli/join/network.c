@@ -28,6 +28,9 @@ static void choose_by_probe(const struct network_evidence *e, struct network_cho
     const bool uses_flannel = e->plugin && (strstr(e->plugin, "canal") || strstr(e->plugin, "flannel"));
     if (e->plugin && e->proxy)
         choose_mode(choice, "cni", "the cluster runs the DaemonSets %s and %s on this node", e->plugin, e->proxy);
+    else if (e->add_on)
+        choose_mode(choice, "cni", "the cluster runs the DaemonSet %s on this node, which needs a CNI plugin",
+                    e->add_on);
     else if (uses_flannel && e->embeds_proxy)
         choose_mode(choice, "bridge", "the cluster has no DaemonSet of kube-proxy, and %s uses flannel's overlay",
                     e->plugin);

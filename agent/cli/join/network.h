@@ -29,6 +29,7 @@ struct network_evidence {
     /* The rest is known once the cluster has been probed. */
     bool probed;
     const char *plugin, *proxy; /* "NAMESPACE/NAME" of the DaemonSets that have a pod on the node, or NULL */
+    const char *add_on;         /* the same for one that extends a CNI plugin */
     const char *cni_config;     /* a CNI configuration file that this machine already has, or NULL */
 };
 

@@ -74,7 +74,7 @@ static void network_probe_wait(struct network_probe *p)
 
     if (e->plugin && e->proxy)
         loop_timer_start(&p->deadline, 0);
-    else if (e->plugin || e->proxy)
+    else if (e->plugin || e->proxy || e->add_on)
         loop_timer_start(&p->deadline, SECOND_POD_MS);
     else
         loop_timer_start(&p->deadline, FIRST_POD_MS);
@@ -86,10 +86,14 @@ static void network_probe_on_pod(struct k8s_watch *w, struct k8s_object *before,
     struct network_probe *p = container_of(w, struct network_probe, watch);
     const struct k8s_pod *pod = K8S_OBJECT_AS(after, k8s_pod);
     const enum network_role role = pod ? network_pod_role(pod) : NETWORK_ROLE_NONE;
-    const char **found = role == NETWORK_ROLE_PROXY ? &p->evidence->proxy : &p->evidence->plugin;
+    const char **found = &p->evidence->plugin;
 
     (void)before;
     (void)last;
+    if (role == NETWORK_ROLE_PROXY)
+        found = &p->evidence->proxy;
+    if (role == NETWORK_ROLE_ADD_ON)
+        found = &p->evidence->add_on;
     if (role == NETWORK_ROLE_NONE || *found)
         return;
     *found = arena_printf(p->arena, "%s/%s", str_or(pod->metadata.namespace, ""), network_pod_daemon_set(pod));
@@ -161,7 +165,7 @@ int join_probe(const char *kubeconfig, const struct k8s_node *node, bool is_regi
     loop_timer_stop(&p.deadline);
     k8s_watch_stop(&p.watch);
     k8s_call_cancel(&p.call);
-    e->probed = e->plugin || !p.err.code;
+    e->probed = e->plugin || e->add_on || !p.err.code;
     if (e->probed)
         return 0;
     err_copy(err, &p.err);

@@ -70,6 +70,10 @@ bool policy_may_start(const struct policy_state *s, const struct policy_start *p
 {
     const bool awaits_replacement = s->kernel.is_inherited && (pod->is_isolated || !pod->is_new_to_inherited);
 
+    if (s->add_on) {
+        *ret_warning = s->add_on;
+        return false;
+    }
     if (s->sources[WATCH_POLICIES].is_forbidden) {
         *ret_warning = "the node lacks permission to watch NetworkPolicies. " REMEDY;
         return false;

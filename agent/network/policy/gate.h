@@ -29,6 +29,7 @@ struct policy_state {
     struct rt_policy_status kernel;
     const char *missing_module; /* a kernel module without which pods can evade the rules, or NULL */
     const char *oversized;      /* see policy_plan_oversized() */
+    const char *add_on;         /* why pods would lack the protection of a service mesh, or NULL */
     bool awaits_filter;         /* Packets between local pods may still bypass the rules. */
     bool is_incomplete;         /* see policy_plan_is_incomplete() */
     bool has_policies;

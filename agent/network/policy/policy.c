@@ -30,6 +30,7 @@
 #include "sources.h"
 
 enum { MARKER_RETRY_MS = 5000, FILTER_POLL_MS = 100, COMPILE_PAUSE_MS = 10 };
+enum { ADD_ON_GRACE_MS = 15000 }; /* A rollout deletes the pod of an add-on before it creates the next one. */
 enum { SUSPENSION_FIRST_MS = 60000, SUSPENSION_MAX_MS = 1800000 };
 
 struct local_pod {
@@ -56,6 +57,10 @@ struct policy_agent {
     struct map addresses; /* address → struct local_pod */
     struct list waiting;  /* struct local_pod */
     struct map released;  /* a former pod's address → struct rt_policy_generation, until that is installed */
+
+    struct map add_ons;         /* UID → the message about that pod */
+    char *add_on;               /* one of those, also for a while after the last has gone */
+    int64_t add_on_end_boot_ms; /* a deadline of the pass */
 
     struct policy_blame blame;
     struct backoff suspension;
@@ -89,6 +94,7 @@ static struct policy_state policy_agent_observe(struct policy_agent *a, enum pol
         .has_policies = k8s_watch_len(&a->sources[WATCH_POLICIES].watch),
         .had_policies = a->has_marker,
         .is_disabled = a->opts.is_disabled,
+        .add_on = a->add_on,
     };
 
     if (a->sources[WATCH_POLICIES].state.data > DATA_AWAITED) {
@@ -110,6 +116,43 @@ static struct policy_state policy_agent_observe(struct policy_agent *a, enum pol
     else if (rt_network_is_trusting(a->opts.network))
         s.missing_module = "nf_tables with NF_TABLES_BRIDGE";
     return s;
+}
+
+/* ---- Add-ons that cannot work ---- */
+
+static void update_add_on(struct policy_agent *a)
+{
+    const char *message = NULL;
+    const char *candidate;
+
+    map_each(candidate, &a->add_ons)
+        if (!message || strcmp(candidate, message) < 0)
+            message = candidate;
+    if (!message && !pass_is_due(&a->pass, &a->add_on_end_boot_ms))
+        return;
+    if (str_eq(message, a->add_on))
+        return;
+    free(TAKE(a->add_on, xstrdup(message)));
+    a->opts.add_on_changed(a->opts.user, a->add_on);
+}
+
+static void policy_agent_set_add_on(struct pod_network_policy *port, const char *uid, const char *message)
+{
+    struct policy_agent *a = container_of(port, struct policy_agent, port);
+
+    free(map_put(&a->add_ons, uid, xstrdup(message)));
+    update_add_on(a);
+    pass_schedule(&a->pass);
+}
+
+static void forget_add_on(struct policy_agent *a, const char *uid)
+{
+    AUTO(free) char *message = map_remove(&a->add_ons, uid);
+
+    if (!message)
+        return;
+    pass_set_deadline(&a->pass, &a->add_on_end_boot_ms, ADD_ON_GRACE_MS);
+    pass_schedule(&a->pass);
 }
 
 /* ---- The node's pods ---- */
@@ -217,6 +260,8 @@ static void policy_agent_set_pod(struct pod_network_policy *port, const char *ui
     const bool is_attached = has_addresses && (link || sandbox->state == RT_SANDBOX_READY);
     struct local_pod *pod = map_get(&a->pods, uid);
 
+    if (!object && !sandbox)
+        forget_add_on(a, uid);
     if (pod && !(is_attached && str_eq(pod->sandbox_id, sandbox->id) && str_eq(pod->planned->link, link)))
         local_pod_remove(a, TAKE_PTR(pod));
     if (!is_attached)
@@ -279,7 +324,7 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
             rt_policy_lacks_addresses(a->kernel, pod->planned->addresses, pod->planned->addresses_len);
     const bool may_start = policy_may_start(&state, &start, ret_warning);
 
-    if (may_start || start.has_unsaved_policies || !policy_is_current_for(&state, arrival_boot_ns)) {
+    if (may_start || state.add_on || start.has_unsaved_policies || !policy_is_current_for(&state, arrival_boot_ns)) {
         pod->has_revision = false;
         pod->has_generation = false;
     }
@@ -379,6 +424,7 @@ static void policy_agent_on_pass(struct pass *pass)
     const struct rt_policy_status kernel = rt_policy_status(a->kernel);
     const struct local_pod *pod;
 
+    update_add_on(a);
     suspend_or_resume_namespaces(a, &kernel);
     struct policy_state state =
         policy_agent_observe(a, kernel.awaits_whole_commit ? POLICY_UPDATE_WHOLE : POLICY_UPDATE_PACED);
@@ -453,6 +499,7 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
     a->port = (struct pod_network_policy){
         .set_pod = policy_agent_set_pod,
         .may_start = policy_agent_may_start,
+        .set_add_on = policy_agent_set_add_on,
         .is_selected_as_client = policy_agent_is_selected_as_client,
     };
     a->table = rt_policy_table_new();
@@ -501,6 +548,8 @@ struct policy_agent *policy_agent_free(struct policy_agent *a)
     map_destroy(&a->pods, local_pod_free);
     map_done(&a->addresses);
     map_destroy(&a->released, free);
+    map_destroy(&a->add_ons, free);
+    free(a->add_on);
     rt_policy_free(a->kernel);
     policy_plan_free(a->plan);
     rt_policy_table_free(a->table);

@@ -63,6 +63,7 @@ struct routes {
     bool lacks_tunnel;
     bool awaits_sender_check;               /* The last pass has ended early for it. */
     char *duplicate_range, *unrouted_range; /* see struct claim */
+    char *add_on;                           /* see routes_set_add_on() */
     struct path_tester tester;
     struct path_verdict verdict;
     unsigned max_tunnel_mtu;                   /* network.bridge.mtu, or else 0 until a tunnel has lost large packets */
@@ -283,6 +284,8 @@ static void update_network_condition(struct routes *r, const char *problems)
         announcer_set_condition(&r->announcer, NODE_POD_CIDR_CONFLICT, r->duplicate_range);
     } else if (r->unrouted_range) {
         announcer_set_condition(&r->announcer, NODE_NO_PEER_REACHABLE, r->unrouted_range);
+    } else if (r->add_on) {
+        announcer_set_condition(&r->announcer, NODE_ADD_ON_NOT_RUN, r->add_on);
     } else if (r->opts.wireguard.is_on && (r->lacks_tunnel || rules_error)) {
         message = xasprintf("The traffic of pods cannot be encrypted: %s",
                             str_or(rules_error, str_or(r->problems[PROBLEM_TUNNEL], "the tunnel is missing")));
@@ -295,7 +298,7 @@ static void update_network_condition(struct routes *r, const char *problems)
         announcer_set_condition(&r->announcer, NODE_NO_PEER_REACHABLE, message);
     } else if (r->mode == OVERLAY_NEVER && str_eq(r->announcer.stored.reason, "NoRouteCreated")) {
         r->announcer.wanted.is_known = false; /* This node depends on the routes of that cloud controller. */
-    } else if (r->verdict.reach == REACH_SOME) {
+    } else if (r->verdict.reach == REACH_SOME || str_eq(r->announcer.wanted.reason, NODE_ADD_ON_NOT_RUN)) {
         announcer_set_condition(&r->announcer, NULL, NULL);
     }
 }
@@ -615,6 +618,14 @@ void routes_set_ranges_in_use(struct routes *r, const char *cidrs)
         return;
     r->claimant.settings.in_use = pod_ranges_parse(cidrs);
     r->is_planned = false;
+    schedule_pass(r, 0);
+}
+
+void routes_set_add_on(struct routes *r, const char *message)
+{
+    if (!r)
+        return;
+    free(TAKE(r->add_on, xstrdup(message)));
     schedule_pass(r, 0);
 }
 

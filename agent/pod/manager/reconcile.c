@@ -90,6 +90,7 @@ static void pass_update_record(struct pod_worker *w, struct pod_pass *pass)
 
     if (w->object && observed->listed)
         worker_admit(w, &pass->now, pass->arena);
+    worker_report_network_add_on(w);
     record_observed_state(w->record, worker_pod(w), observed, &w->pods->settings->policy, &pass->now, &pass->events);
     if (end_was_tentative && !w->record->end_is_tentative)
         pod_store_remove_refs(w->pods->providers->store, w->record->uid);

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "worker/network_policy.h"
 
+#include "base/mem.h"
 #include "base/str.h"
+#include "decide/network_pods.h"
+#include "decide/update.h"
 #include "pod/network_policy.h"
 #include "worker/events.h"
 #include "worker/observe.h"
@@ -12,6 +15,20 @@ void worker_report_network(const struct pod_worker *w)
 
     if (policy && !(w->object && worker_pod(w)->spec.host_network))
         policy->set_pod(policy, w->record->uid, w->desired ? w->desired : w->object, worker_newest_sandbox(w));
+}
+
+void worker_report_network_add_on(const struct pod_worker *w)
+{
+    struct pod_network_policy *policy = w->pods->providers->network_policy;
+
+    if (!policy || !w->object || !w->record->live.replaced)
+        return;
+    if (network_pod_role(worker_pod(w)) != NETWORK_ROLE_ADD_ON)
+        return;
+    AUTO(free) char *message = xstrdup(w->record->live.unsupported);
+
+    record_unsupported(w->record, message);
+    policy->set_add_on(policy, w->record->uid, message);
 }
 
 void worker_forget_network(const struct pod_worker *w)

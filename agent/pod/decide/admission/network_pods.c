@@ -31,6 +31,12 @@ static bool is_cni_conf_dir(const char *path)
            str_eq(path, "/etc/cni/net.d/");
 }
 
+/* k3s and MicroK8s have their own. */
+static bool is_any_cni_conf_dir(const char *path)
+{
+    return is_cni_conf_dir(path) || (path && (strstr(path, "/cni/net.d") || strstr(path, "/args/cni-network")));
+}
+
 static bool is_mounted_writable(const struct k8s_pod *pod, const char *volume)
 {
     for (size_t i = 0; i < containers_len(pod); i++) {
@@ -42,13 +48,36 @@ static bool is_mounted_writable(const struct k8s_pod *pod, const char *volume)
     return false;
 }
 
-static bool writes_cni_config(const struct k8s_pod *pod)
+static bool writes_directory(const struct k8s_pod *pod, bool (*matches)(const char *path))
 {
     for (size_t i = 0; i < pod->spec.volumes.len; i++) {
         const struct k8s_volume *v = &pod->spec.volumes.items[i];
-        if (v->host_path && is_cni_conf_dir(v->host_path->path) && is_mounted_writable(pod, v->name))
+        if (v->host_path && matches(v->host_path->path) && is_mounted_writable(pod, v->name))
             return true;
     }
+    return false;
+}
+
+static bool names_add_on(const char *text)
+{
+    static const char *const add_ons[] = { "istio", "linkerd", "kuma", "consul", "mesh", "multus" };
+
+    for (size_t i = 0; text && i < ARRAY_LEN(add_ons); i++)
+        if (strstr(text, add_ons[i]))
+            return true;
+    return false;
+}
+
+/* A plugin that provides the pod network cannot use it, so it always has the host's. */
+static bool is_add_on(const struct k8s_pod *pod)
+{
+    if (!writes_directory(pod, is_any_cni_conf_dir))
+        return false;
+    if (!pod->spec.host_network || names_add_on(network_pod_daemon_set(pod)))
+        return true;
+    for (size_t i = 0; i < containers_len(pod); i++)
+        if (names_add_on(containers_at(pod, i).spec->image))
+            return true;
     return false;
 }
 
@@ -64,13 +93,23 @@ enum network_role network_pod_role(const struct k8s_pod *pod)
     for (size_t i = 0; i < ARRAY_LEN(plugins); i++)
         if (is_labelled_as(pod, plugins[i]))
             return NETWORK_ROLE_PLUGIN;
-    return writes_cni_config(pod) ? NETWORK_ROLE_PLUGIN : NETWORK_ROLE_NONE;
+    if (is_add_on(pod))
+        return NETWORK_ROLE_ADD_ON;
+    return writes_directory(pod, is_cni_conf_dir) ? NETWORK_ROLE_PLUGIN : NETWORK_ROLE_NONE;
 }
 
 const char *replaced_message(const struct k8s_pod *pod, struct arena *arena)
 {
-    if (network_pod_role(pod) == NETWORK_ROLE_NONE)
+    const enum network_role role = network_pod_role(pod);
+
+    if (role == NETWORK_ROLE_NONE)
         return NULL;
+    if (role == NETWORK_ROLE_ADD_ON)
+        return arena_printf(
+            arena,
+            "the DaemonSet %s/%s has no effect on the built-in network, so the node starts no pods "
+            "without hostNetwork. Use a CNI plugin (network.mode: cni), or keep that DaemonSet off this node",
+            str_or(pod->metadata.namespace, "default"), network_pod_daemon_set(pod));
     return arena_printf(arena, "%s is not run here: this node uses its built-in network (network.services: builtin)",
                         network_pod_daemon_set(pod));
 }

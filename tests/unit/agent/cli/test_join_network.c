@@ -19,6 +19,7 @@ static const struct {
     { { PROBED, .has_cri_endpoint = true }, "cni", "external", "CRI runtime" },
     { { .embeds_flannel = true }, "bridge", "builtin", "k3s" },
     { { PROBED, .embeds_proxy = true, .plugin = "kube-system/rke2-canal" }, "bridge", "builtin", "rke2-canal" },
+    { { PROBED, .embeds_proxy = true, .plugin = "a/canal", .add_on = "a/istio" }, "cni", "external", "a/istio" },
     { { .is_kind = true }, "bridge", "builtin", "kind" },
     { { .is_kind = true, .requested = { "cni", NULL } }, "cni", "external", "you requested" },
     { { .requested = { "bridge", NULL } }, "bridge", "builtin", "you requested" },

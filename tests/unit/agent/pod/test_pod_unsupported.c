@@ -100,20 +100,25 @@ FACT(who_makes_networks_is_not_run_where_one_is_made)
     }
 }
 
-FACT(a_daemon_set_that_writes_the_cni_configuration_is_a_plugin)
+FACT(a_daemon_set_that_writes_the_cni_configuration_is_a_plugin_or_an_add_on)
 {
     static const struct {
-        const char *path, *read_only;
+        const char *path, *read_only, *host_network, *name, *image;
         enum network_role role;
-    } cases[] = { { "/etc/cni/net.d", "false", NETWORK_ROLE_PLUGIN },
-                  { "/etc/cni/", "false", NETWORK_ROLE_PLUGIN },
-                  { "/etc/cni/net.d", "true", NETWORK_ROLE_NONE },
-                  { "/etc", "false", NETWORK_ROLE_NONE } };
+    } cases[] = { { "/etc/cni/net.d", "false", "true", "x", "i", NETWORK_ROLE_PLUGIN },
+                  { "/etc/cni/", "false", "true", "x", "i", NETWORK_ROLE_PLUGIN },
+                  { "/etc/cni/net.d", "true", "true", "x", "i", NETWORK_ROLE_NONE },
+                  { "/etc", "false", "true", "istio-cni-node", "i", NETWORK_ROLE_NONE },
+                  { "/etc/cni/net.d", "false", "false", "x", "i", NETWORK_ROLE_ADD_ON },
+                  { "/etc/cni/net.d", "false", "true", "kube-multus-ds", "i", NETWORK_ROLE_ADD_ON },
+                  { "/var/lib/rancher/k3s/agent/etc/cni/net.d", "false", "true", "x", "istio/install-cni",
+                    NETWORK_ROLE_ADD_ON } };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        scene_use("{'metadata':{'ownerReferences':[{'apiVersion':'apps/v1','kind':'DaemonSet','name':'x','uid':'u'}]},"
-                  "'spec':{'volumes':[{'name':'v','hostPath':{'path':'%s'}}],'containers':[{'name':'a'}],"
+        scene_use("{'metadata':{'ownerReferences':[{'apiVersion':'apps/v1','kind':'DaemonSet','name':'%s','uid':'u'}]},"
+                  "'spec':{'hostNetwork':%s,'volumes':[{'name':'v','hostPath':{'path':'%s'}}],"
+                  "'containers':[{'name':'a','image':'%s'}],"
                   "'initContainers':[{'name':'i','volumeMounts':[{'name':'v','mountPath':'/v','readOnly':%s}]}]}}",
-                  cases[i].path, cases[i].read_only);
+                  cases[i].name, cases[i].host_network, cases[i].path, cases[i].image, cases[i].read_only);
         assert_int_equal(network_pod_role(scene.pod), cases[i].role);
     }
 }
