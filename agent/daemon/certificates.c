@@ -3,7 +3,7 @@
  * certificates.c - the kubelet API's certificate and trusted clients: read at the start, and again when the files have
  * changed. kubeadm and cert-manager replace them while the agent runs, mostly by a rename, one file after the other.
  *
- * A stat when a connection arrives and when a client is authenticated detects that, so no timer is needed. An unusable
+ * A worker checks the files when a connection arrives, when a client is authenticated, and every minute. An unusable
  * file is reported once for each change, and the previous one stays in use.
  */
 #include <fcntl.h>
@@ -17,7 +17,9 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/transient.h"
+#include "base/work.h"
 #include "daemon_private.h"
 #include "io/store.h"
 #include "k8s/identity_file.h"
@@ -92,67 +94,125 @@ static void report_change(const char *what, const char *path, struct file_stamp 
         log_info(mod, "reloaded a changed file", "what=%s path=" LOG_Q, what, LOG_QUOTE(path));
 }
 
-/* Renews the self-signed certificate before it expires, and if the clock was wrong when it was created. */
-static void check_self_signed(struct daemon *d)
+struct file_check {
+    struct work work;
+    struct daemon *daemon; /* The worker uses only its configuration and the node's name. */
+    struct file_stamp client_ca_stamp, cert_stamp, key_stamp;
+    bool checks_files, checks_self_signed, is_first_self_signed;
+    char **ips;
+    int64_t now_s;
+
+    bool has_new_ca, has_new_certificate;
+    char *client_ca;
+    struct certificate certificate;
+    int ca_result, certificate_result;
+    struct err ca_err, certificate_err;
+};
+
+static int run_file_check(void *request, struct err *err)
+{
+    struct file_check *f = request;
+    const struct config *c = f->daemon->config;
+
+    (void)err;
+    f->has_new_ca = refresh_file_stamp(c->client_ca_file, &f->client_ca_stamp);
+    if (f->has_new_ca)
+        f->ca_result = read_authorities(c->client_ca_file, &f->client_ca, &f->ca_err);
+    if (f->checks_self_signed) {
+        AUTO(free) char *dir = config_cert_dir(c);
+
+        f->certificate_result = certificate_self_signed(dir, f->daemon->machine.facts.name, (const char *const *)f->ips,
+                                                        f->now_s, &f->certificate, &f->certificate_err);
+    }
+    if (!f->checks_files)
+        return 0;
+    f->has_new_certificate = refresh_file_stamp(c->tls_cert_file, &f->cert_stamp);
+    f->has_new_certificate |= refresh_file_stamp(c->tls_private_key_file, &f->key_stamp);
+    if (f->has_new_certificate)
+        f->certificate_result =
+            certificate_load(c->tls_cert_file, c->tls_private_key_file, &f->certificate, &f->certificate_err);
+    return 0;
+}
+
+/* The self-signed certificate is renewed before it expires, and if the clock was wrong when it was created. */
+static void use_self_signed(struct daemon *d, struct file_check *f)
 {
     struct daemon_certificates *t = &d->cluster.certificates;
     AUTO(free) char *dir = config_cert_dir(d->config);
-    AUTO(certificate_done) struct certificate fresh = { 0 };
-    struct err err = ERR_INIT;
-    int64_t now_ms = clock_boot_ms();
+    int r = f->certificate_result;
 
-    if (t->self_signed_checked_ms && now_ms - t->self_signed_checked_ms < CHECK_MS)
+    if (r == 0 && str_eq(f->certificate.cert, t->certificate.cert))
         return;
-    const bool first = t->self_signed_checked_ms == 0;
-    t->self_signed_checked_ms = now_ms;
-    int r = load_self_signed(d, &fresh, &err);
-    if (r == 0 && str_eq(fresh.cert, t->certificate.cert))
-        return;
-    if (r == CERTIFICATE_NOT_STORED && !first) /* While the disk is full, each check creates another pair. */
+    /* While the disk is full, each check creates another pair. */
+    if (r == CERTIFICATE_NOT_STORED && !f->is_first_self_signed)
         return;
     if (r >= 0)
-        r = server_set_certificate(d->server.kubelet_api, fresh.cert, fresh.key, &err);
+        r = server_set_certificate(d->server.kubelet_api, f->certificate.cert, f->certificate.key, &f->certificate_err);
     if (r < 0) {
-        log_warn(mod, "the serving certificate cannot be renewed", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        log_warn(mod, "the serving certificate cannot be renewed", "error=" LOG_Q, LOG_QUOTE(f->certificate_err.msg));
         return;
     }
     log_info(mod, "the serving certificate was renewed", "path=" LOG_Q, LOG_QUOTE(dir));
-    certificate_done(&t->certificate);
-    t->certificate = TAKE(fresh, ((struct certificate){ 0 }));
+    f->certificate = TAKE(t->certificate, f->certificate);
+}
+
+static void on_file_check(void *user, const struct err *err)
+{
+    struct file_check *f = user;
+    struct daemon *d = f->daemon;
+    struct daemon_certificates *t = &d->cluster.certificates;
+
+    (void)err;
+    t->is_checking_files = false;
+    t->client_ca_stamp = f->client_ca_stamp;
+    t->cert_stamp = f->cert_stamp;
+    t->key_stamp = f->key_stamp;
+    if (f->has_new_ca) {
+        if (f->ca_result == 0)
+            f->ca_result = server_set_client_ca(d->server.kubelet_api, f->client_ca, &f->ca_err);
+        report_change("clientCAFile", d->config->client_ca_file, &t->client_ca_stamp, f->ca_result, &f->ca_err);
+    }
+    if (f->checks_self_signed && !t->issued)
+        use_self_signed(d, f);
+    if (f->has_new_certificate && !t->issued) {
+        if (f->certificate_result == 0)
+            f->certificate_result = server_set_certificate(d->server.kubelet_api, f->certificate.cert,
+                                                           f->certificate.key, &f->certificate_err);
+        report_change("tlsCertFile", d->config->tls_cert_file, &t->cert_stamp, f->certificate_result,
+                      &f->certificate_err);
+    }
+    certificate_done(&f->certificate);
+    free(f->client_ca);
+    strv_free(f->ips);
 }
 
 void daemon_check_certificates(void *user)
 {
     struct daemon *d = user;
-    const struct config *c = d->config;
     struct daemon_certificates *t = &d->cluster.certificates;
+    const int64_t now_ms = clock_boot_ms();
 
-    if (!d->server.kubelet_api) /* it is being created */
+    if (!d->server.kubelet_api || t->is_checking_files)
         return;
-    if (refresh_file_stamp(c->client_ca_file, &t->client_ca_stamp)) {
-        AUTO(free) char *pem = NULL;
-        struct err err = ERR_INIT;
-        int r = read_authorities(c->client_ca_file, &pem, &err);
-        if (r == 0)
-            r = server_set_client_ca(d->server.kubelet_api, pem, &err);
-        report_change("clientCAFile", c->client_ca_file, &t->client_ca_stamp, r, &err);
+    struct file_check *f = work_new(sizeof(*f));
+    const bool is_self_signed = !t->issued && str_empty(d->config->tls_cert_file);
+    SUBJECT_SCOPE(0);
+
+    f->daemon = d;
+    f->client_ca_stamp = t->client_ca_stamp;
+    f->cert_stamp = t->cert_stamp;
+    f->key_stamp = t->key_stamp;
+    f->checks_files = !t->issued && !is_self_signed;
+    f->is_first_self_signed = t->self_signed_checked_ms == 0;
+    f->checks_self_signed = is_self_signed &&
+                            (f->is_first_self_signed || now_ms - t->self_signed_checked_ms >= CHECK_MS);
+    if (f->checks_self_signed) {
+        t->self_signed_checked_ms = now_ms;
+        f->ips = strv_copy((const char *const *)d->machine.facts.ips);
+        f->now_s = k8s_client_wall_ns(d->cluster.client) / NS_PER_S;
     }
-    if (t->issued)
-        return;
-    if (str_empty(c->tls_cert_file)) {
-        check_self_signed(d);
-        return;
-    }
-    const bool cert_changed = refresh_file_stamp(c->tls_cert_file, &t->cert_stamp);
-    const bool key_changed = refresh_file_stamp(c->tls_private_key_file, &t->key_stamp);
-    if (cert_changed || key_changed) {
-        AUTO(certificate_done) struct certificate fresh = { 0 };
-        struct err err = ERR_INIT;
-        int r = certificate_load(c->tls_cert_file, c->tls_private_key_file, &fresh, &err);
-        if (r == 0)
-            r = server_set_certificate(d->server.kubelet_api, fresh.cert, fresh.key, &err);
-        report_change("tlsCertFile", c->tls_cert_file, &t->cert_stamp, r, &err);
-    }
+    t->is_checking_files = true;
+    work_start(&f->work, d->loop, WORKER_READ, run_file_check, on_file_check, f);
 }
 
 /* ---- certificates that the cluster signs ----
@@ -313,7 +373,9 @@ int daemon_open_client(struct daemon *d, const struct k8s_client_opts *opts, str
         t->identity_path = client_certificate_path(c);
     else if (daemon_choose_identity(d, access, err) < 0)
         return err->code;
-    d->cluster.client = k8s_client_new(d->loop, TAKE_PTR(access), opts);
+    struct k8s_client_opts client_opts = *opts;
+    client_opts.checks_files_in_background = true;
+    d->cluster.client = k8s_client_new(d->loop, TAKE_PTR(access), &client_opts);
     if (t->bootstrap)
         k8s_client_suspend(d->cluster.client, "the cluster has not issued this node's client certificate yet");
     return 0;
@@ -410,6 +472,7 @@ static void check_node_identity(struct loop_timer *timer)
     else if (!ahead_s && t->ahead_s)
         log_info(mod, "this machine's clock is in sync again", "ahead_s=0");
     t->ahead_s = ahead_s;
+    daemon_check_certificates(d);
     loop_timer_start(timer, CHECK_MS);
 }
 
@@ -428,7 +491,8 @@ static void renew_serving(struct daemon *d)
 /* The old certificate stays in use until the cluster has signed the new one. */
 void daemon_renew_addresses(struct daemon *d)
 {
-    d->cluster.certificates.self_signed_checked_ms = 0; /* the next connection checks it */
+    d->cluster.certificates.self_signed_checked_ms = 0;
+    daemon_check_certificates(d);
     renew_serving(d);
 }
 

@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/work.h"
 #include "cgroups/pods_unit.h"
 #include "daemon_private.h"
 #include "decide/oom.h"
@@ -56,22 +57,27 @@ void daemon_apply_facts(struct daemon *d)
     rt_network_set_host(runtime_stack_network(d->machine.runtime), d->machine.facts.ips[0]);
 }
 
-/* Returns whether anything has changed. */
-static bool remeasure_machine(struct daemon *d)
-{
-    AUTO(machine_facts_done) struct machine_facts now = { .cpus = 0 };
-    struct err err = ERR_INIT;
-    AUTO(free) char *address = xstrdup(d->machine.facts.ips[0]);
+struct measurement {
+    struct work work;
+    struct daemon *daemon;
+    const struct config *config;
+    const char *server_url;
+    struct machine_facts facts;
+};
 
-    int r = machine_facts_measure(d->config, d->cluster.server_url, &now, &err);
-    const char *reason = r < 0 ? err.msg : now.no_ip;
+/* Returns whether anything has changed. */
+static bool follow_measurement(struct daemon *d, struct machine_facts *now, const struct err *err)
+{
+    AUTO(free) char *address = xstrdup(d->machine.facts.ips[0]);
+    const char *reason = err ? err->msg : now->no_ip;
+
     if (reason && !d->machine.reported_measure_error)
         log_warn(mod, "cannot read the machine's capacity or address; the last values stay in use", "error=" LOG_Q,
                  LOG_QUOTE(reason));
     d->machine.reported_measure_error = reason != NULL;
-    if (r < 0)
+    if (err)
         return false;
-    if (!machine_facts_follow(&d->machine.facts, &now))
+    if (!machine_facts_follow(&d->machine.facts, now))
         return false;
     daemon_apply_facts(d);
     if (!str_eq(address, d->machine.facts.ips[0]))
@@ -82,9 +88,40 @@ static bool remeasure_machine(struct daemon *d)
     return true;
 }
 
+static int run_measurement(void *request, struct err *err)
+{
+    struct measurement *m = request;
+
+    return machine_facts_measure(m->config, m->server_url, &m->facts, err);
+}
+
+static void on_measurement(void *user, const struct err *err)
+{
+    struct measurement *m = user;
+    struct daemon *d = m->daemon;
+
+    d->machine.is_measuring = false;
+    if (follow_measurement(d, &m->facts, err))
+        node_status_soon(d->node.status);
+    machine_facts_done(&m->facts);
+    if (d->machine.measures_again)
+        daemon_refresh_machine(d);
+}
+
 void daemon_refresh_machine(void *user)
 {
-    (void)remeasure_machine(user);
+    struct daemon *d = user;
+
+    d->machine.measures_again = d->machine.is_measuring;
+    if (d->machine.is_measuring)
+        return;
+    struct measurement *m = work_new(sizeof(*m));
+
+    m->daemon = d;
+    m->config = d->config;
+    m->server_url = arena_strdup(m->work.arena, d->cluster.server_url);
+    d->machine.is_measuring = true;
+    work_start(&m->work, d->loop, WORKER_READ, run_measurement, on_measurement, m);
 }
 
 /* ---- limits ---- */
@@ -217,10 +254,7 @@ static void watch_oom_kills(struct daemon *d)
 
 static void on_addresses_settled(struct loop_timer *t)
 {
-    struct daemon *d = container_of(t, struct daemon, machine.address_debounce);
-
-    if (remeasure_machine(d))
-        node_status_soon(d->node.status);
+    daemon_refresh_machine(container_of(t, struct daemon, machine.address_debounce));
 }
 
 static void on_address(struct loop_fd *f, int events)

@@ -145,11 +145,11 @@ static double seconds_left(const struct daemon *d, const char *pem)
 static void certificates_left(const struct daemon *d, double *ret_client, double *ret_serving)
 {
     const struct daemon_certificates *t = &d->cluster.certificates;
-    AUTO(buf_done) struct buf pem = BUF_INIT(LIMIT_CERTIFICATE_BYTES);
+    const int64_t until_s = k8s_client_certificate_until_s(d->cluster.client);
 
     *ret_client = *ret_serving = INFINITY;
-    if (t->identity_path && file_read(AT_FDCWD, t->identity_path, &pem, NULL) == 0)
-        *ret_client = seconds_left(d, buf_str(&pem));
+    if (t->identity_path && !t->bootstrap && until_s)
+        *ret_client = (double)(until_s - k8s_client_wall_ns(d->cluster.client) / NS_PER_S);
     if (t->issued)
         *ret_serving = (double)(t->issued_until_s - k8s_client_wall_ns(d->cluster.client) / NS_PER_S);
     else if (!str_empty(d->config->tls_cert_file) && t->certificate.cert)

@@ -33,7 +33,17 @@ struct identity_origin {
     struct file_stamp seen; /* of the file, before it was read last */
 };
 
+struct identity_copy { /* of a file, as a worker has found it */
+    char *path;        /* NULL: there is no copy */
+    struct file_stamp stamp;
+    char *text;
+    struct err err;
+};
+
 struct k8s_identity {
+    struct identity_copy copies[IDENTITY_PART_NR];
+    struct identity_check *check;                     /* in progress; NULL: none */
+    bool is_checked_in_background;                    /* Only the copies can show a change. */
     struct identity_origin origins[IDENTITY_PART_NR]; /* a text wins over a file */
     bool insecure, disable_compression;
     char *server_name;     /* NULL: the host of the URL */
@@ -43,6 +53,8 @@ struct k8s_identity {
 struct k8s_identity *identity_free(struct k8s_identity *i); /* wipes the texts. NULL */
 DEFINE_CLEANUP(struct k8s_identity *, identity_free)
 
+/* Has a worker renew the copies of the files, unless one is doing so. */
+void identity_check_in_background(struct k8s_identity *i, struct loop *loop);
 bool identity_has(const struct k8s_identity *i, enum identity_part part);
 /* A file has changed since the last reading. A failed read counts, too: it is not repeated before the next change. */
 bool identity_tls_changed(const struct k8s_identity *i);
@@ -123,6 +135,7 @@ extern const struct purpose client_purposes[K8S_PURPOSE_NR];
 struct k8s_client {
     struct loop *loop;
     struct k8s_access *access;
+    bool checks_files_in_background;
     struct http_pool *pools[POOL_NR];
     struct throttle throttles[K8S_PURPOSE_NR];
     struct ip_endpoint peers[K8S_PEERS_MAX];

@@ -12,7 +12,10 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/now.h"
+#include "base/str.h"
+#include "base/subject.h"
 #include "base/transient.h"
+#include "base/work.h"
 #include "k8s/kubeconfig.h"
 #include "k8s/time.h"
 
@@ -24,11 +27,28 @@ static const char *const fields[] = {
     [IDENTITY_KEY] = "client-key",
 };
 
+struct identity_check {
+    struct work work;
+    struct k8s_identity *identity; /* NULL: it has been freed */
+    struct identity_copy copies[IDENTITY_PART_NR];
+};
+
+static void identity_copy_done(struct identity_copy *c)
+{
+    if (c->text)
+        explicit_bzero(c->text, strlen(c->text));
+    free(c->text);
+    free(c->path);
+}
+
 struct k8s_identity *identity_free(struct k8s_identity *i)
 {
     if (!i)
         return NULL;
+    if (i->check)
+        i->check->identity = NULL;
     for (size_t p = 0; p < IDENTITY_PART_NR; p++) {
+        identity_copy_done(&i->copies[p]);
         if (i->origins[p].text)
             explicit_bzero(i->origins[p].text, i->origins[p].text_len);
         free(i->origins[p].text);
@@ -50,21 +70,115 @@ static bool is_file(const struct identity_origin *o)
     return o->path && !o->text;
 }
 
-static bool client_identity_changed(const struct identity_origin *o)
+static int run_check(void *request, struct err *err)
 {
-    struct file_stamp now = is_file(o) ? file_stamp(o->path) : o->seen;
-    return !file_stamp_eq(&now, &o->seen);
+    struct identity_check *check = request;
+
+    (void)err;
+    for (struct identity_copy *c = check->copies; c < check->copies + IDENTITY_PART_NR; c++) {
+        AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
+
+        if (!c->path)
+            continue;
+        const struct file_stamp now = file_stamp(c->path);
+        if (file_stamp_eq(&now, &c->stamp) && now.inode) {
+            free(TAKE_PTR(c->path));
+            continue;
+        }
+        c->stamp = now;
+        if (file_read(AT_FDCWD, c->path, &text, &c->err) == 0)
+            c->text = buf_take(&text);
+    }
+    return 0;
+}
+
+static void on_checked(void *user, const struct err *err)
+{
+    struct identity_check *check = user;
+    struct k8s_identity *i = check->identity;
+
+    (void)err;
+    for (size_t p = 0; p < IDENTITY_PART_NR; p++) {
+        struct identity_copy unused = check->copies[p];
+
+        if (i && unused.path && !errno_is_transient(unused.err.code))
+            unused = TAKE(i->copies[p], unused);
+        identity_copy_done(&unused);
+    }
+    if (i)
+        i->check = NULL;
+}
+
+static const struct identity_copy *copy_of(const struct k8s_identity *i, enum identity_part part)
+{
+    const struct identity_origin *o = &i->origins[part];
+
+    return is_file(o) && str_eq(i->copies[part].path, o->path) ? &i->copies[part] : NULL;
+}
+
+void identity_check_in_background(struct k8s_identity *i, struct loop *loop)
+{
+    bool has_files = false;
+
+    i->is_checked_in_background = true;
+    for (enum identity_part p = 0; p < IDENTITY_PART_NR; p++)
+        has_files |= is_file(&i->origins[p]);
+    if (i->check || !has_files)
+        return;
+    SUBJECT_SCOPE(0);
+
+    i->check = work_new(sizeof(*i->check));
+    i->check->identity = i;
+    for (enum identity_part p = 0; p < IDENTITY_PART_NR; p++) {
+        if (is_file(&i->origins[p]))
+            i->check->copies[p].path = xstrdup(i->origins[p].path);
+        if (copy_of(i, p))
+            i->check->copies[p].stamp = i->copies[p].stamp;
+    }
+    work_start(&i->check->work, loop, WORKER_READ, run_check, on_checked, i->check);
+}
+
+static struct file_stamp current_stamp(const struct k8s_identity *i, enum identity_part part)
+{
+    const struct identity_origin *o = &i->origins[part];
+
+    if (copy_of(i, part))
+        return i->copies[part].stamp;
+    return is_file(o) ? file_stamp(o->path) : o->seen;
+}
+
+static bool has_changed(const struct k8s_identity *i, enum identity_part part)
+{
+    if (i->is_checked_in_background && !copy_of(i, part))
+        return false;
+    const struct file_stamp now = current_stamp(i, part);
+
+    return !file_stamp_eq(&now, &i->origins[part].seen);
 }
 
 bool identity_tls_changed(const struct k8s_identity *i)
 {
-    return client_identity_changed(&i->origins[IDENTITY_CA]) || client_identity_changed(&i->origins[IDENTITY_CERT]) ||
-           client_identity_changed(&i->origins[IDENTITY_KEY]);
+    return has_changed(i, IDENTITY_CA) || has_changed(i, IDENTITY_CERT) || has_changed(i, IDENTITY_KEY);
 }
 
 bool identity_token_changed(const struct k8s_identity *i)
 {
-    return client_identity_changed(&i->origins[IDENTITY_TOKEN]);
+    return has_changed(i, IDENTITY_TOKEN);
+}
+
+static int read_file(const struct k8s_identity *i, enum identity_part part, struct buf *ret, struct err *err)
+{
+    const struct identity_copy *copy = copy_of(i, part);
+
+    if (!copy)
+        return file_read(AT_FDCWD, i->origins[part].path, ret, err);
+    if (copy->err.code) {
+        err_copy(err, &copy->err);
+        return copy->err.code;
+    }
+    if (copy->text && buf_receive(ret, copy->text, strlen(copy->text)) < 0)
+        return err_set(err, -EFBIG, "%s is too large", copy->path);
+    return 0;
 }
 
 int identity_read_part(const struct k8s_identity *i, enum identity_part part, struct buf *ret, struct err *err)
@@ -75,15 +189,9 @@ int identity_read_part(const struct k8s_identity *i, enum identity_part part, st
                                                           : 0;
     if (!o->path)
         return 0;
-    if (file_read(AT_FDCWD, o->path, ret, err) < 0)
+    if (read_file(i, part, ret, err) < 0)
         return err_wrap(err, "%s", fields[part]);
     return ret->len > 0 ? 0 : err_set(err, -EINVAL, "%s: %s is empty", fields[part], o->path);
-}
-
-static void stamp(struct identity_origin *o)
-{
-    if (is_file(o))
-        o->seen = file_stamp(o->path);
 }
 
 int identity_read_tls(struct k8s_identity *i, struct http_tls **ret_tls, struct err *err)
@@ -91,8 +199,9 @@ int identity_read_tls(struct k8s_identity *i, struct http_tls **ret_tls, struct 
     AUTO(buf_done) struct buf ca = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
     AUTO(buf_done) struct buf cert = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
     AUTO(buf_done) struct buf key = BUF_INIT(LIMIT_KUBECONFIG_BYTES);
-    for (size_t p = IDENTITY_CA; p <= IDENTITY_KEY; p++) /* before reading: a later change is noticed next time */
-        stamp(&i->origins[p]);
+    /* The stamps are taken before the reads, so that a later change is noticed next time. */
+    for (enum identity_part p = IDENTITY_CA; p <= IDENTITY_KEY; p++)
+        i->origins[p].seen = current_stamp(i, p);
     int ret = identity_read_part(i, IDENTITY_CA, &ca, err);
     ret = ret ? ret : identity_read_part(i, IDENTITY_CERT, &cert, err);
     ret = ret ? ret : identity_read_part(i, IDENTITY_KEY, &key, err);
@@ -135,8 +244,8 @@ int identity_read_token(struct k8s_identity *i, char **ret_authorization, struct
 {
     struct identity_origin *o = &i->origins[IDENTITY_TOKEN];
     AUTO(buf_done) struct buf text = BUF_INIT(TOKEN_BYTES);
-    stamp(o);
-    if (file_read(AT_FDCWD, o->path, &text, err) < 0) {
+    o->seen = current_stamp(i, IDENTITY_TOKEN);
+    if (read_file(i, IDENTITY_TOKEN, &text, err) < 0) {
         if (errno_is_transient(err->code)) /* The next check retries. */
             o->seen = (struct file_stamp){ 0 };
         return err->code;

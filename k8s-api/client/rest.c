@@ -632,6 +632,7 @@ struct k8s_client *k8s_client_new(struct loop *loop, struct k8s_access *access, 
     c->loop = loop;
     outage_init(&c->outage, loop);
     c->access = access;
+    c->checks_files_in_background = opts->checks_files_in_background;
     c->on_identity = opts->on_identity;
     c->user = opts->user;
     for (size_t i = 0; i < POOL_NR; i++) {
@@ -668,6 +669,8 @@ struct k8s_client *k8s_client_free(struct k8s_client *c)
 const struct k8s_access *client_access(struct k8s_client *c)
 {
     struct err err = ERR_INIT;
+    if (c->checks_files_in_background)
+        identity_check_in_background(c->access->identity, c->loop);
     int r = access_renew(c->access, &err);
     for (size_t i = 0; r == ACCESS_RENEWED && i < POOL_NR; i++)
         http_pool_retire(c->pools[i]);
@@ -718,6 +721,11 @@ void client_note_answer(struct k8s_client *c, const struct http_call *answer)
 int64_t k8s_client_wall_ns(const struct k8s_client *c)
 {
     return c->server_time.wall_ns ? c->server_time.wall_ns + clock_boot_ns() - c->server_time.boot_ns : clock_wall_ns();
+}
+
+int64_t k8s_client_certificate_until_s(const struct k8s_client *c)
+{
+    return c->access->identity->until_s;
 }
 
 char *k8s_client_expired(const struct k8s_client *c)

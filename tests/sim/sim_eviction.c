@@ -72,6 +72,12 @@ static struct load *load_of(const char *uid)
     abort();
 }
 
+void measure_disks(struct measurer *m, void (*fn)(void *user), void *user)
+{
+    (void)m;
+    fn(user);
+}
+
 void measure_signals(struct measurer *m, struct observations *ret)
 {
     int64_t memory = CAPACITY - machine.system_memory, disk = CAPACITY - machine.system_disk - machine.images;

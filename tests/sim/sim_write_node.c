@@ -18,9 +18,8 @@ enum { SECOND_MS = 1000, MINUTE_MS = 60000 };
 
 /* ---- The machine never changes. ---- */
 
-void machine_usage_measure(const struct config *config, const char *images_dir, struct machine_usage *ret)
+void machine_load_measure(const struct config *config, struct machine_usage *ret)
 {
-    (void)images_dir;
     (void)config;
     *ret = (struct machine_usage){ .waiting_percent = 0 };
 }

@@ -5,7 +5,7 @@
  *   check ─▶ valid ─▶ check again when it is to be renewed
  *     └────▶ else: key ─▶ PATH.next ─▶ request ─▶ signed ─▶ PATH ─▶ check
  *
- * Each check reads the files again; a failed or refused request leads to another check, later.
+ * Each check reads the certificate again, on a worker; a failed or refused request leads to another check, later.
  */
 #include "pki/pki.h"
 
@@ -25,6 +25,7 @@
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/work.h"
 #include "k8s/backoff.h"
 #include "k8s/certificate_signing_request.h"
 #include "k8s/watch.h"
@@ -55,6 +56,7 @@ struct pki {
     bool tries_approval;        /* likewise */
     int64_t not_before_boot_ms; /* No request is sent before this time. */
     struct loop_timer timer;
+    struct list reads;
     struct backoff backoff;
     char *key, *request, *name; /* PEM and name of the pending request; NULL: there is none */
     struct k8s_watch watch;     /* of that request */
@@ -108,11 +110,10 @@ static int64_t pki_now_s(const struct pki *p)
     return k8s_client_wall_ns(p->client) / NS_PER_S;
 }
 
-static struct certificate_plan pki_plan(const struct pki *p, struct certificate *ret)
+static struct certificate_plan pki_plan(const struct pki *p, const struct certificate *stored)
 {
     struct certificate_facts facts;
-    bool there = certificate_load(p->path, p->path, ret, NULL) == 0 &&
-                 certificate_facts(ret, &p->subject, &facts, NULL) == 0;
+    bool there = stored->cert && certificate_facts(stored, &p->subject, &facts, NULL) == 0;
 
     facts.came_s = p->came_s;
     const int64_t now_s = pki_now_s(p);
@@ -140,11 +141,11 @@ static void pki_accept(struct pki *p, const struct certificate *c)
     (void)unlink(p->next_path);
     log_info(mod, "stored a new certificate", "use=%s request=%s path=" LOG_Q, uses[p->subject.use].word, p->name,
              LOG_QUOTE(p->path));
-    pki_forget_request(p);
     p->reported = p->renew_at_once = false;
     p->came_s = pki_now_s(p);
-    AUTO(certificate_done) struct certificate stored = { 0 };
-    const struct certificate_plan plan = pki_plan(p, &stored);
+    const struct certificate_plan plan = pki_plan(p, c);
+    pki_forget_request(p);
+    works_forget(&p->reads);
     p->not_before_boot_ms =
         clock_boot_ms() + certificate_pause_ms(&plan, p->came_s, &p->backoff, backoff_chance(p->path));
     loop_timer_start(&p->timer, 0);
@@ -341,15 +342,38 @@ static void pki_send_request(struct pki *p, const struct certificate *current)
         &(struct k8s_watch_opts){ .kind = K8S_KIND_CERTIFICATE_SIGNING_REQUEST, .field_selector = selector });
 }
 
-static void pki_on_check(struct loop_timer *t)
+struct pki_read {
+    struct work work;
+    struct pki *pki;
+    const char *path;
+    struct certificate stored; /* in the arena; empty if the file is unusable */
+};
+
+static int pki_run_read(void *request, struct err *err)
 {
-    struct pki *p = container_of(t, struct pki, timer);
+    struct pki_read *r = request;
     AUTO(certificate_done) struct certificate c = { 0 };
+
+    (void)err;
+    if (certificate_load(r->path, r->path, &c, NULL) < 0)
+        return 0;
+    r->stored.cert = arena_strdup(r->work.arena, c.cert);
+    r->stored.key = arena_strdup(r->work.arena, c.key);
+    return 0;
+}
+
+static void pki_on_read(void *user, const struct err *err)
+{
+    const struct pki_read *r = user;
+    struct pki *p = r->pki;
+    struct loop_timer *t = &p->timer;
+    const struct certificate c = r->stored;
     struct certificate_plan plan = pki_plan(p, &c);
     const int64_t renew_ms = (plan.renew_s - pki_now_s(p)) * 1000, pause_ms = p->not_before_boot_ms - clock_boot_ms();
     const int64_t left_ms = renew_ms > pause_ms ? renew_ms : pause_ms;
     bool fresh = plan.usable && !p->reported;
 
+    (void)err;
     p->reported |= fresh;
     if (left_ms > 0) {
         pki_forget_request(p);
@@ -361,6 +385,18 @@ static void pki_on_check(struct loop_timer *t)
     }
     if (fresh)
         p->usable(p->user, &c); /* p may be gone */
+}
+
+static void pki_on_check(struct loop_timer *t)
+{
+    struct pki *p = container_of(t, struct pki, timer);
+    struct pki_read *r = work_new(sizeof(*r));
+
+    r->pki = p;
+    r->path = arena_strdup(r->work.arena, p->path);
+    works_forget(&p->reads);
+    list_push_back(&p->reads, &r->work.node);
+    work_start(&r->work, t->loop, WORKER_READ, pki_run_read, pki_on_read, r);
 }
 
 struct pki *pki_new(const struct pki_opts *opts)
@@ -379,6 +415,7 @@ struct pki *pki_new(const struct pki_opts *opts)
     p->usable = opts->usable;
     p->user = opts->user;
     p->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 300000, .jitter_percent = 20 };
+    list_init(&p->reads);
     k8s_call_init(&p->create, pki_on_created);
     k8s_call_init(&p->approve, pki_on_approved);
     http_call_init(&p->k3s_call, NULL, NULL, pki_on_k3s_response);
@@ -407,6 +444,7 @@ struct pki *pki_free(struct pki *p)
     if (!p)
         return NULL;
     loop_timer_stop(&p->timer);
+    works_forget(&p->reads);
     pki_forget_request(p);
     free(p->path);
     free(p->next_path);

@@ -94,7 +94,7 @@ int machine_has_dedicated_imagefs(const struct config *config, const char *image
     return errno == ENOENT ? 0 : err_errno(err, errno, "look up %s and %s", config->root_dir, str_or(images_dir, ""));
 }
 
-void machine_usage_measure(const struct config *config, const char *images_dir, struct machine_usage *ret)
+void machine_load_measure(const struct config *config, struct machine_usage *ret)
 {
     AUTO(buf_done) struct buf loadavg = BUF_INIT(TEXT_BYTES);
     struct machine_memory memory;
@@ -102,17 +102,21 @@ void machine_usage_measure(const struct config *config, const char *images_dir, 
     measure_node_memory(config, &memory);
     ret->memory_bytes = memory.capacity_bytes;
     ret->memory_available_bytes = memory.available_bytes;
+    int64_t used = loadavg_tasks(buf_str(&loadavg));
+    ret->pids = machine_pids_max(NULL);
+    ret->pids_available = ret->pids < 0 || used < 0 ? -1 : ret->pids > used ? ret->pids - used : 0;
+    ret->waiting_percent = measure_pressure(config->cgroup_root);
+}
+
+void machine_disks_measure(const struct config *config, const char *images_dir, struct machine_usage *ret)
+{
     measure_fs(config->root_dir, &ret->nodefs_available_bytes, &ret->nodefs_bytes, &ret->nodefs_inodes_free,
                &ret->nodefs_inodes);
     measure_fs(str_or(images_dir, ""), &ret->imagefs_available_bytes, &ret->imagefs_bytes, &ret->imagefs_inodes_free,
                &ret->imagefs_inodes);
-    int64_t used = loadavg_tasks(buf_str(&loadavg));
-    ret->pids = machine_pids_max(NULL);
     const int dedicated = machine_has_dedicated_imagefs(config, images_dir, NULL);
     ret->dedicated_imagefs = dedicated > 0;
     if (dedicated < 0) /* Eviction would rank the pods by their use of the wrong disk. */
         ret->nodefs_available_bytes = ret->nodefs_inodes_free = ret->imagefs_available_bytes =
             ret->imagefs_inodes_free = -1;
-    ret->waiting_percent = measure_pressure(config->cgroup_root);
-    ret->pids_available = ret->pids < 0 || used < 0 ? -1 : ret->pids > used ? ret->pids - used : 0;
 }

@@ -360,11 +360,15 @@ static void eviction_start_cleaning(struct eviction *e, const struct shortage *s
         pods_reclaim_logs(e->pods);
 }
 
-static void eviction_on_disk_timer(struct loop_timer *t)
+static void eviction_continue_reclaim(void *user)
 {
-    struct eviction *e = container_of(t, struct eviction, disk.deadline);
+    struct eviction *e = user;
+    struct loop_timer *t = &e->disk.deadline;
+    const bool is_reclaiming = e->disk.step == ATTEMPT_REMOVING_IMAGES || e->disk.step == ATTEMPT_CLEANING;
     struct shortage s;
 
+    if (!is_reclaiming || loop_timer_running(t)) /* The attempt has moved on during the measurement. */
+        return;
     if (e->disk.step == ATTEMPT_REMOVING_IMAGES && e->disk.pending)
         log_warn(mod, "removing unused images takes too long; continuing", "deadline_ms=%d", IMAGES_DEADLINE_MS);
     if (!attempt_continues(e, &e->disk, &s))
@@ -375,6 +379,13 @@ static void eviction_on_disk_timer(struct loop_timer *t)
         loop_timer_start(t, SETTLE_MS);
     else
         eviction_measure_files(e);
+}
+
+static void eviction_on_disk_timer(struct loop_timer *t)
+{
+    struct eviction *e = container_of(t, struct eviction, disk.deadline);
+
+    measure_disks(e->measurer, eviction_continue_reclaim, e);
 }
 
 static void eviction_reclaim_disk(struct eviction *e, const struct shortage *s)
@@ -400,9 +411,9 @@ static void eviction_adopt_victims(struct eviction *e, const struct shortage *s)
             victims_adopt(&e->victims, pod.uid, policy_grace_ms(s, pod.allocated, e->config->eviction_max_grace_s));
 }
 
-static void eviction_on_check(struct loop_timer *t)
+static void eviction_check(void *user)
 {
-    struct eviction *e = container_of(t, struct eviction, check_timer);
+    struct eviction *e = user;
     struct shortage s;
     const bool is_short = eviction_observe(e, &s);
 
@@ -419,7 +430,7 @@ static void eviction_on_check(struct loop_timer *t)
     struct attempt *a = eviction_attempt_for(e, &s);
     const int64_t pause_ms = a->not_before_ms - clock_boot_ms();
     if (pause_ms > 0 && pause_ms <= MEASURE_RETRY_MS)
-        loop_timer_start(t, pause_ms);
+        loop_timer_start(&e->check_timer, pause_ms);
     if (a->step != ATTEMPT_IDLE || pause_ms > 0)
         return;
     /* Events about a node carry its name as the UID. */
@@ -430,6 +441,13 @@ static void eviction_on_check(struct loop_timer *t)
         eviction_reclaim_disk(e, &s);
     else
         eviction_measure_cgroups(e);
+}
+
+static void eviction_on_check(struct loop_timer *t)
+{
+    struct eviction *e = container_of(t, struct eviction, check_timer);
+
+    measure_disks(e->measurer, eviction_check, e);
 }
 
 static void eviction_on_low_memory(void *user)

@@ -31,6 +31,7 @@
 enum {
     WALKING_WORKERS_MAX = 2, /* A walk that hangs occupies a disk worker, and the pods need the remaining ones. */
     WALK_STEP_DEADLINE_MS = 60000,
+    DISKS_DEADLINE_MS = 250,
     REPORT_DELAY_MS = 20000, /* The size that a CRI runtime reports of a writable layer can be this much older. */
 };
 
@@ -48,6 +49,8 @@ struct measurer {
     const struct pod_settings *settings;
     struct list works, children;
     size_t walking_workers;
+    struct list disk_reads;
+    struct machine_usage disks; /* the last result; its sizes are -1 before the first one */
     struct notifier stalls, alarm;
     void (*low_memory)(void *user);
     void *low_memory_user;
@@ -55,13 +58,82 @@ struct measurer {
 
 /* ---- the node ---- */
 
+struct disk_read {
+    struct work work;
+    struct measurer *measurer;
+    const struct config *config;
+    const char *images_dir;
+    struct machine_usage result;
+    struct loop_timer deadline; /* It runs until fn has been called. */
+    void (*fn)(void *user);
+    void *user;
+};
+
+static int disk_read_run(void *request, struct err *err)
+{
+    struct disk_read *r = request;
+
+    (void)err;
+    machine_disks_measure(r->config, r->images_dir, &r->result);
+    return 0;
+}
+
+static void disk_read_on_deadline(struct loop_timer *t)
+{
+    const struct disk_read *r = container_of(t, struct disk_read, deadline);
+
+    r->fn(r->user);
+}
+
+static void disk_read_on_done(void *user, const struct err *err)
+{
+    struct disk_read *r = user;
+
+    (void)err;
+    r->measurer->disks = r->result;
+    if (!loop_timer_running(&r->deadline))
+        return;
+    loop_timer_stop(&r->deadline);
+    r->fn(r->user);
+}
+
+void measure_disks(struct measurer *m, void (*fn)(void *user), void *user)
+{
+    const struct disk_read *oldest = list_first(&m->disk_reads, struct disk_read, work.node);
+
+    if (oldest && !loop_timer_running(&oldest->deadline)) {
+        fn(user);
+        return;
+    }
+    struct disk_read *r = work_new(sizeof(*r));
+
+    r->measurer = m;
+    r->config = m->config;
+    r->images_dir = arena_strdup(r->work.arena, rt_backend_of(m->runtime, NULL, "")->images_dir);
+    r->fn = fn;
+    r->user = user;
+    loop_timer_init(&r->deadline, m->loop, "eviction disks", disk_read_on_deadline);
+    loop_timer_start(&r->deadline, DISKS_DEADLINE_MS);
+    list_push_back(&m->disk_reads, &r->work.node);
+    work_start(&r->work, m->loop, WORKER_READ, disk_read_run, disk_read_on_done, r);
+}
+
+static void disk_reads_cancel(struct measurer *m)
+{
+    struct disk_read *r;
+
+    list_each(r, &m->disk_reads, struct disk_read, work.node)
+        loop_timer_stop(&r->deadline);
+    works_forget(&m->disk_reads);
+}
+
 void measure_signals(struct measurer *m, struct observations *ret)
 {
     const int64_t limit = m->settings->all_pods.memory_bytes;
     const int64_t used = node_cgroups_working_set(m->cgroups, m->runtime, m->settings->cgroup_root);
-    struct machine_usage u;
+    struct machine_usage u = m->disks;
 
-    machine_usage_measure(m->config, rt_backend_of(m->runtime, NULL, "")->images_dir, &u);
+    machine_load_measure(m->config, &u);
     *ret = (struct observations){
         .of = { [SIGNAL_MEMORY] = { u.memory_available_bytes, u.memory_bytes },
                 [SIGNAL_PODS_MEMORY] = { -1, -1 },
@@ -413,6 +485,10 @@ struct measurer *measurer_new(struct loop *loop, struct rt_runtime *runtime, str
         .loop = loop, .runtime = runtime, .cgroups = cgroups, .config = config, .settings = settings
     };
     list_init(&m->works);
+    list_init(&m->disk_reads);
+    m->disks.nodefs_available_bytes = m->disks.nodefs_bytes = m->disks.nodefs_inodes_free = m->disks.nodefs_inodes = -1;
+    m->disks.imagefs_available_bytes = m->disks.imagefs_bytes = -1;
+    m->disks.imagefs_inodes_free = m->disks.imagefs_inodes = -1;
     list_init(&m->children);
     notifier_init(&m->stalls, m);
     notifier_init(&m->alarm, m);
@@ -430,6 +506,7 @@ struct measurer *measurer_free(struct measurer *m)
         list_remove(&job->work.node);
         arena_unref(job->work.arena);
     }
+    disk_reads_cancel(m);
     works_forget(&m->works);
     notifier_close(&m->stalls);
     notifier_close(&m->alarm);

@@ -17,7 +17,10 @@ struct measurer *measurer_new(struct loop *loop, struct rt_runtime *runtime, str
 /* No callback runs afterwards. m may be NULL. */
 struct measurer *measurer_free(struct measurer *m);
 
-/* Reads a few small files of the kernel, and the statistics of the node's two file systems. */
+/* Has a worker read the statistics of the node's two file systems. fn runs once, possibly from within. It does not wait
+ * for a disk that has stalled, because memory must still be watched. */
+void measure_disks(struct measurer *m, void (*fn)(void *user), void *user);
+/* Reads a few small files of the kernel, and adds the last result of measure_disks(). */
 void measure_signals(struct measurer *m, struct observations *ret);
 
 /* This callback runs once, later, unless the measurement hangs. To keep a result, take a reference to its arena. */

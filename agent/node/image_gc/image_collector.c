@@ -15,6 +15,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/work.h"
 #include "events/events.h"
 #include "machine/usage.h"
 
@@ -139,21 +140,64 @@ static const struct image_use *choose_next(struct image_collector *c)
         return use;
     if (r->all)
         return image_next_for_space(&c->uses, c->opts.config, now_ms);
-    if (!r->measured) {
-        struct machine_usage usage;
-
-        machine_usage_measure(c->opts.config, c->opts.runtime->images_dir, &usage);
-        r->measured = true;
-        r->disk_bytes = usage.imagefs_bytes;
-        if (usage.imagefs_bytes > 0) {
-            r->percent = image_disk_percent(usage.imagefs_bytes, usage.imagefs_available_bytes);
-            r->wanted = image_bytes_to_free(c->opts.config, usage.imagefs_bytes, usage.imagefs_available_bytes);
-        }
-    }
     return r->freed < r->wanted ? image_next_for_space(&c->uses, c->opts.config, now_ms) : NULL;
 }
 
+struct disk_measurement {
+    struct work work;
+    struct image_collector *collector;
+    const struct config *config;
+    const char *images_dir;
+    struct machine_usage usage;
+    void (*next)(struct image_collector *c, const struct machine_usage *usage);
+};
+
+static int disk_measurement_run(void *request, struct err *err)
+{
+    struct disk_measurement *m = request;
+
+    (void)err;
+    machine_disks_measure(m->config, m->images_dir, &m->usage);
+    return 0;
+}
+
+static void disk_measurement_on_done(void *user, const struct err *err)
+{
+    const struct disk_measurement *m = user;
+
+    (void)err;
+    if (m->collector->dead)
+        collector_destroy(m->collector);
+    else
+        m->next(m->collector, &m->usage);
+}
+
+static void measure_disk(struct image_collector *c,
+                         void (*next)(struct image_collector *c, const struct machine_usage *usage))
+{
+    struct disk_measurement *m = work_new(sizeof(*m));
+
+    m->collector = c;
+    m->config = c->opts.config;
+    m->images_dir = arena_strdup(m->work.arena, c->opts.runtime->images_dir);
+    m->next = next;
+    work_start(&m->work, c->timer.loop, WORKER_READ, disk_measurement_run, disk_measurement_on_done, m);
+}
+
 static void remove_next_image(struct image_collector *c);
+
+static void remove_for_space(struct image_collector *c, const struct machine_usage *usage)
+{
+    struct image_round *r = &c->round;
+
+    r->measured = true;
+    r->disk_bytes = usage->imagefs_bytes;
+    if (usage->imagefs_bytes > 0) {
+        r->percent = image_disk_percent(usage->imagefs_bytes, usage->imagefs_available_bytes);
+        r->wanted = image_bytes_to_free(c->opts.config, usage->imagefs_bytes, usage->imagefs_available_bytes);
+    }
+    remove_next_image(c);
+}
 
 static void on_image_removed(void *user, const struct err *err, const void *result)
 {
@@ -187,6 +231,10 @@ static void remove_next_image(struct image_collector *c)
     struct rt_images *images = c->opts.runtime->images;
     const struct image_use *use = choose_next(c);
 
+    if (!use && !c->round.all && !c->round.measured) {
+        measure_disk(c, remove_for_space);
+        return;
+    }
     if (!use) {
         end_round(c, NULL);
         return;
@@ -242,30 +290,27 @@ static void on_partial_discarded(void *user, const struct err *err, const void *
         list_images(c);
 }
 
-static bool round_needs_space(const struct image_collector *c)
-{
-    struct machine_usage usage;
-
-    if (c->round.all)
-        return true;
-    machine_usage_measure(c->opts.config, c->opts.runtime->images_dir, &usage);
-    if (usage.imagefs_bytes <= 0)
-        return false;
-    return image_bytes_to_free(c->opts.config, usage.imagefs_bytes, usage.imagefs_available_bytes) > 0;
-}
-
 /* Partial downloads go first, so that no image is removed and no pod is evicted for the space that they take. */
-static void collector_on_timer(struct loop_timer *t)
+static void begin_round(struct image_collector *c, const struct machine_usage *usage)
 {
-    struct image_collector *c = container_of(t, struct image_collector, timer);
     struct rt_images *images = c->opts.runtime->images;
+    bool needs_space = c->round.all;
 
-    c->busy = true;
-    c->round.all = c->emptied;
-    if (images->ops->discard_partial && round_needs_space(c))
+    if (usage->imagefs_bytes > 0)
+        needs_space |= image_bytes_to_free(c->opts.config, usage->imagefs_bytes, usage->imagefs_available_bytes) > 0;
+    if (images->ops->discard_partial && needs_space)
         (void)images->ops->discard_partial(images, &(struct rt_call){ .done = on_partial_discarded, .user = c });
     else
         list_images(c);
+}
+
+static void collector_on_timer(struct loop_timer *t)
+{
+    struct image_collector *c = container_of(t, struct image_collector, timer);
+
+    c->busy = true;
+    c->round.all = c->emptied;
+    measure_disk(c, begin_round);
 }
 
 /* ---- new and free ---- */

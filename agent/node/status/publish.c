@@ -176,7 +176,7 @@ void node_build_status(struct node *n, bool beat)
 static void measure_annotations(struct node *n, struct node_annotations *a)
 {
     struct machine_usage usage;
-    machine_usage_measure(n->config, NULL, &usage);
+    machine_load_measure(n->config, &usage);
     a->waiting_percent = node_percent_step(a->waiting_percent, usage.waiting_percent);
     if (n->opts.starts)
         n->opts.starts(n->opts.user, &a->good, &a->failed);

@@ -438,7 +438,7 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
         write_fs(w, "fs", &fs->node, NULL);
         if (fs->has_image)
             write_runtime_disks(w, p->usage.pods, &fs->image, left_ms);
-        machine_usage_measure(c, NULL, &usage);
+        machine_load_measure(c, &usage);
         json_write_key_object(w, "rlimit");
         write_time(w, "time", clock_wall_ns());
         json_write_key_int(w, "maxpid", usage.pids);

@@ -16,7 +16,9 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/subject.h"
 #include "base/transient.h"
+#include "base/work.h"
 #include "credentials_private.h"
 #include "image/access.h"
 #include "image/ref.h"
@@ -156,7 +158,8 @@ struct credentials {
     struct loop *loop;
     const char *providers_dir; /* valid only while the configuration is read */
     struct credentials_accounts *accounts;
-    struct node_file file;
+    struct node_file file; /* A worker owns it while file_reads is not empty. */
+    struct list file_reads;
     struct arena *arena; /* holds the providers' configuration */
     struct provider **providers;
     size_t providers_len, providers_cap;
@@ -183,6 +186,7 @@ struct search {
     struct rt_keyring *provided;    /* the credentials from plugins */
     struct provider_query *queries; /* one per provider */
     size_t pending;
+    bool awaits_node_file;
     struct loop_defer end;
     struct err err;
     credentials_done_fn done;
@@ -288,6 +292,53 @@ static void query_providers(struct search *s, const struct k8s_pod *pod)
     }
 }
 
+struct node_file_read {
+    struct work work;
+    struct credentials *credentials;
+    struct rt_keyring *keyring; /* borrowed from the file */
+};
+
+static int node_file_run_read(void *request, struct err *err)
+{
+    struct node_file_read *r = request;
+
+    return node_file_keyring(&r->credentials->file, &r->keyring, err);
+}
+
+static void node_file_on_read(void *user, const struct err *err)
+{
+    const struct node_file_read *r = user;
+    struct search *s;
+
+    list_each(s, &r->credentials->searches, struct search, node) {
+        if (!s->awaits_node_file)
+            continue;
+        s->awaits_node_file = false;
+        if (!err)
+            append_matching_auths(s, r->keyring);
+        else if (!s->err.code)
+            err_copy(&s->err, err);
+        search_source_done(s);
+    }
+}
+
+/* Searches share a read that is in progress. */
+static void query_node_file(struct search *s)
+{
+    struct credentials *c = s->credentials;
+
+    s->pending++;
+    s->awaits_node_file = true;
+    if (!list_empty(&c->file_reads))
+        return;
+    struct node_file_read *r = work_new(sizeof(*r));
+    SUBJECT_SCOPE(0);
+
+    r->credentials = c;
+    list_push_back(&c->file_reads, &r->work.node);
+    work_start(&r->work, c->loop, WORKER_READ, node_file_run_read, node_file_on_read, r);
+}
+
 struct rt_op *credentials_find(struct credentials *c, const struct k8s_pod *pod, const char *image,
                                const struct fetched_set *set, credentials_done_fn done, void *user)
 {
@@ -307,13 +358,9 @@ struct rt_op *credentials_find(struct credentials *c, const struct k8s_pod *pod,
     loop_defer_init(&s->end, c->loop, "credentials", search_on_end);
     for (size_t i = 0; i < c->providers_len; i++)
         s->queries[i] = (struct provider_query){ .request = { .fn = search_on_provided }, .search = s };
-    struct rt_keyring *node_keyring = NULL;
-    int r = secrets_read(secrets, set, &s->err);
-    if (r == 0)
-        r = node_file_keyring(&c->file, &node_keyring, &s->err);
-    if (r == 0) {
+    if (secrets_read(secrets, set, &s->err) == 0) {
         append_matching_auths(s, secrets);
-        append_matching_auths(s, node_keyring);
+        query_node_file(s);
         query_providers(s, pod);
     }
     search_source_done(s);
@@ -343,6 +390,7 @@ int credentials_new(const struct credentials_opts *opts, struct credentials **re
     c->accounts = opts->accounts;
     c->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     list_init(&c->searches);
+    list_init(&c->file_reads);
     node_file_init(&c->file, opts->root_dir);
     if (!str_empty(opts->providers) || !str_empty(opts->providers_dir)) {
         c->providers_dir = str_or(opts->providers_dir, "");
@@ -365,6 +413,10 @@ struct credentials *credentials_free(struct credentials *c)
     for (size_t i = 0; i < c->providers_len; i++)
         provider_free(c->providers[i]);
     free(c->providers);
+    if (!list_empty(&c->file_reads)) {
+        works_forget(&c->file_reads);
+        worker_drain(c->loop);
+    }
     node_file_done(&c->file);
     (void)arena_unref(c->arena);
     free(c);

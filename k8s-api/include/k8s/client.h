@@ -40,6 +40,8 @@ struct k8s_client_opts {
      */
     void (*on_identity)(void *user, const struct err *err);
     void *user;
+    /* A worker checks those files, so that no request waits for a disk. A change takes effect one request later. */
+    bool checks_files_in_background;
 };
 
 struct k8s_client;
@@ -56,6 +58,7 @@ int64_t k8s_client_wall_ns(const struct k8s_client *c);
 /* Returns the last addresses that the client has tried to connect to: those of API servers, or of an HTTP proxy. */
 enum { K8S_PEERS_MAX = 16 };
 const struct ip_endpoint *k8s_client_peers(const struct k8s_client *c, size_t *ret_len);
+int64_t k8s_client_certificate_until_s(const struct k8s_client *c); /* when it expires; 0: there is none */
 /* k8s_access_expired() by the API server's clock; NULL before its first answer. */
 char *k8s_client_expired(const struct k8s_client *c);
 /* Why the last request reached no server, or one that rejected our credentials; NULL: it succeeded. Borrowed until the

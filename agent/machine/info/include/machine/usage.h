@@ -18,8 +18,10 @@ struct machine_usage { /* -1: not known */
 };
 /* Returns 1 if images and writable layers are on another file system than volumes, 0 if not, or an error. */
 int machine_has_dedicated_imagefs(const struct config *config, const char *images_dir, struct err *err);
-/* Reads a few small files of the kernel and calls statfs(2) twice. images_dir is a backend's, or NULL if unknown. */
-void machine_usage_measure(const struct config *config, const char *images_dir, struct machine_usage *ret);
+/* Sets the members that concern no disk, from a few small files of the kernel. */
+void machine_load_measure(const struct config *config, struct machine_usage *ret);
+/* Sets the other members. It blocks if a disk has stalled. images_dir is a backend's, or NULL if unknown. */
+void machine_disks_measure(const struct config *config, const char *images_dir, struct machine_usage *ret);
 
 /* The memory of the machine, by the kubelet's definitions. All members are -1 if it cannot be measured. */
 struct machine_memory {
