@@ -36,6 +36,7 @@ struct create_action {
     size_t image_volumes_mounted;
     enum image_volume_state next_image_volume;
     const struct rt_container *dropped_run; /* see find_dropped_run(); counted */
+    bool has_uncertain_token;               /* A mount is RT_MOUNT_MAYBE_INJECTED. */
 };
 
 /* A step returns one of these, or a negative errno with base.err set. */
@@ -293,12 +294,60 @@ static bool is_new_warning(const struct pod_record *r, const struct rt_container
     return true;
 }
 
+/* The ServiceAccount admission plugin names its volume so. If the pod is silent, its service account decides. */
+static enum rt_mount_origin origin_of(const struct create_action *c, const struct rt_mount *mount)
+{
+    const struct opt_bool requested = c->base.task.worker->record->account_requests_token;
+
+    if (c->in.pod->spec.automount_service_account_token.has || !mount->volume_name)
+        return RT_MOUNT_REQUESTED;
+    if (!str_has_prefix(mount->volume_name, "kube-api-access-"))
+        return RT_MOUNT_REQUESTED;
+    if (!action_providers(&c->base)->refs->ops->requests_token)
+        return RT_MOUNT_INJECTED;
+    if (!requested.has)
+        return RT_MOUNT_MAYBE_INJECTED;
+    return requested.value ? RT_MOUNT_REQUESTED : RT_MOUNT_INJECTED;
+}
+
+static void create_on_account(void *user, const struct err *err, bool is_requested)
+{
+    struct create_action *c = user;
+    struct pod_worker *w = c->base.task.worker;
+    struct err unknown = ERR_INIT;
+
+    if (err && err->code != -EACCES) {
+        (void)err_set(&unknown, -EAGAIN,
+                      "cannot read the service account, which decides whether the WebAssembly handler gets its token; "
+                      "set automountServiceAccountToken in the pod to start without that: %s",
+                      err->msg);
+        create_resume(c, &unknown);
+        return;
+    }
+    if (w && err)
+        worker_event(w, REASON_VOLUME_ACCESS,
+                     "The WebAssembly handler gets no service account token, because this cluster does not let nodes "
+                     "read service accounts. Set automountServiceAccountToken in the pod to true or false.");
+    if (w)
+        w->record->account_requests_token = (struct opt_bool){ .has = true, .value = is_requested };
+    repeat_step(c);
+    create_resume(c, NULL);
+}
+
 static void create_on_created(void *user, const struct err *err, const void *result)
 {
     struct create_action *c = user;
     struct pod_worker *w = c->base.task.worker;
     const struct rt_container *created = err ? NULL : result;
 
+    /* Only the backend can tell a handler from other containers, and those must not cost a request. */
+    if (w && err && err->code == -ENOKEY && c->has_uncertain_token) {
+        struct pod_refs *refs = action_providers(&c->base)->refs;
+
+        c->base.op = NULL;
+        refs->ops->requests_token(refs, c->in.pod, create_on_account, c);
+        return;
+    }
     if (w && created && created->warning && is_new_warning(w->record, created))
         worker_event(w, REASON_VOLUME_ACCESS, created->warning);
     if (w && !err && c->dropped_run) {
@@ -313,6 +362,13 @@ static int create_in_runtime(struct create_action *c)
 {
     struct rt_containers *containers = action_providers(&c->base)->runtime->containers;
 
+    c->has_uncertain_token = false;
+    for (size_t i = 0; i < c->out.config.mounts_len; i++) {
+        struct rt_mount *mount = (struct rt_mount *)(uintptr_t)&c->out.config.mounts[i];
+
+        mount->origin = origin_of(c, mount);
+        c->has_uncertain_token |= mount->origin == RT_MOUNT_MAYBE_INJECTED;
+    }
     c->base.request_boot_ns = clock_boot_ns();
     effect("container create");
     c->base.op =

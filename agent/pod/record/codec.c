@@ -63,33 +63,34 @@ JSON_STRUCT(record_container, RECORD_CONTAINER_FIELDS);
     F(value, int64_t, observed_generation, "generation", 0)
 JSON_STRUCT(record_condition, RECORD_CONDITION_FIELDS);
 
-#define RECORD_FILE_FIELDS(F)                                        \
-    F(value, int64_t, version, "version", JSON_REQUIRED)             \
-    F(value, const char *, uid, "uid", JSON_REQUIRED)                \
-    F(value, const char *, namespace_, "namespace", 0)               \
-    F(value, const char *, name, "name", 0)                          \
-    F(value, const char *, verdict, "verdict", 0)                    \
-    F(value, const char *, verdict_reason, "verdictReason", 0)       \
-    F(value, const char *, verdict_message, "verdictMessage", 0)     \
-    F(value, int64_t, start_wall_ns, "start", 0)                     \
-    F(value, bool, exclusive_cpus, "exclusiveCPUs", 0)               \
-    F(value, int64_t, resizing, "resizing", 0)                       \
-    F(value, int64_t, applied_memory_request, "appliedMemory", 0)    \
-    F(value, bool, restarting_all, "restartingAll", 0)               \
-    F(value, int64_t, next_sandbox_attempt, "nextSandboxAttempt", 0) \
-    F(embed, rt_ids, users, "users", 0)                              \
-    F(value, bool, had_sandbox, "hadSandbox", 0)                     \
-    F(value, bool, may_have_volumes, "volumesMade", 0)               \
-    F(value, bool, may_have_directory, "remainsMade", 0)             \
-    F(value, const char *, stop, "stop", 0)                          \
-    F(value, bool, end_is_tentative, "tentativeEnd", 0)              \
-    F(value, int64_t, stop_wall_ns, "stopSince", 0)                  \
-    F(value, int64_t, stop_grace_ms, "stopGraceMs", 0)               \
-    F(value, const char *, phase, "phase", 0)                        \
-    F(value, const char *, reason, "reason", 0)                      \
-    F(value, const char *, message, "message", 0)                    \
-    F(values, const char *, pod_ips, "podIPs", 0)                    \
-    F(objects, record_condition, conditions, "conditions", 0)        \
+#define RECORD_FILE_FIELDS(F)                                                    \
+    F(value, int64_t, version, "version", JSON_REQUIRED)                         \
+    F(value, const char *, uid, "uid", JSON_REQUIRED)                            \
+    F(value, const char *, namespace_, "namespace", 0)                           \
+    F(value, const char *, name, "name", 0)                                      \
+    F(value, const char *, verdict, "verdict", 0)                                \
+    F(value, const char *, verdict_reason, "verdictReason", 0)                   \
+    F(value, const char *, verdict_message, "verdictMessage", 0)                 \
+    F(value, int64_t, start_wall_ns, "start", 0)                                 \
+    F(value, bool, exclusive_cpus, "exclusiveCPUs", 0)                           \
+    F(value, struct opt_bool, account_requests_token, "accountRequestsToken", 0) \
+    F(value, int64_t, resizing, "resizing", 0)                                   \
+    F(value, int64_t, applied_memory_request, "appliedMemory", 0)                \
+    F(value, bool, restarting_all, "restartingAll", 0)                           \
+    F(value, int64_t, next_sandbox_attempt, "nextSandboxAttempt", 0)             \
+    F(embed, rt_ids, users, "users", 0)                                          \
+    F(value, bool, had_sandbox, "hadSandbox", 0)                                 \
+    F(value, bool, may_have_volumes, "volumesMade", 0)                           \
+    F(value, bool, may_have_directory, "remainsMade", 0)                         \
+    F(value, const char *, stop, "stop", 0)                                      \
+    F(value, bool, end_is_tentative, "tentativeEnd", 0)                          \
+    F(value, int64_t, stop_wall_ns, "stopSince", 0)                              \
+    F(value, int64_t, stop_grace_ms, "stopGraceMs", 0)                           \
+    F(value, const char *, phase, "phase", 0)                                    \
+    F(value, const char *, reason, "reason", 0)                                  \
+    F(value, const char *, message, "message", 0)                                \
+    F(values, const char *, pod_ips, "podIPs", 0)                                \
+    F(objects, record_condition, conditions, "conditions", 0)                    \
     F(objects, record_container, containers, "containers", 0)
 JSON_STRUCT(record_file, RECORD_FILE_FIELDS);
 
@@ -188,6 +189,7 @@ static struct record_file record_to_file(const struct pod_record *r, bool runs, 
         .verdict_message = r->verdict_message,
         .start_wall_ns = r->start_wall_ns,
         .exclusive_cpus = r->exclusive_cpus,
+        .account_requests_token = r->account_requests_token,
         .resizing = r->resizing,
         .applied_memory_request = r->applied_memory_request,
         .restarting_all = r->restarting_all,
@@ -308,6 +310,7 @@ static void record_from_file(struct pod_record *r, const struct record_file *fil
     r->verdict_message = xstrdup(file->verdict_message);
     r->start_wall_ns = file->start_wall_ns;
     r->exclusive_cpus = file->exclusive_cpus;
+    r->account_requests_token = file->account_requests_token;
     r->resizing = file->resizing;
     r->applied_memory_request = file->applied_memory_request;
     r->restarting_all = file->restarting_all;

@@ -74,7 +74,10 @@ static void account_lookup_finish(struct account_lookup *a, const struct err *er
 
     if (a->account) {
         const struct k8s_object_meta *meta = k8s_object_metadata(a->account);
+        const struct opt_bool automount =
+            K8S_OBJECT_AS(a->account, k8s_service_account)->automount_service_account_token;
 
+        account.requests_automount = automount.has && automount.value;
         account.uid = meta->uid;
         account.annotations = &meta->annotations;
     }
@@ -138,7 +141,7 @@ static void account_next(struct account_lookup *a)
     const char *token = a->account ? account_cached_token(a) : NULL;
     struct err err = ERR_INIT;
 
-    if (token)
+    if (token || (a->account && !a->audience))
         account_lookup_finish(a, NULL, token);
     else if ((a->account ? get_token(a, &err) : get_account(a, &err)) < 0)
         account_lookup_finish(a, &err, NULL);

@@ -31,6 +31,7 @@
 #include "k8s/token_request.h"
 #include "k8s/watch.h"
 #include "pod_certificates.h"
+#include "refs/accounts.h"
 #include "refs/refs.h"
 #include "refs_private.h"
 #include "trust_bundles.h"
@@ -54,6 +55,8 @@ struct refs_api {
     /* These two are created for the first pod that needs them. */
     struct trust_bundles *bundles;
     struct pod_certificates *certificates;
+    struct accounts *accounts;
+    struct list token_questions;
 };
 
 struct held_object {
@@ -488,10 +491,59 @@ static struct rt_op *refs_api_find_auths(struct pod_refs *port, const struct k8s
     return credentials_find(container_of(port, struct refs_api, port)->credentials, pod, image, set, done, user);
 }
 
+struct token_question {
+    struct list node;
+    struct refs_api *refs;
+    const char *uid;
+    void (*done)(void *user, const struct err *err, bool is_requested);
+    void *user;
+};
+
+/* An API server that has issued a token for the pod knows that the pod is on this node. */
+static bool has_token(const struct held *h)
+{
+    for (size_t i = 0; h && i < h->all.len; i++)
+        if (h->all.items[i].kind == REFERENCE_TOKEN && token_object(held_find(h, &h->all.items[i])))
+            return true;
+    return false;
+}
+
+static void token_question_free(struct token_question *q)
+{
+    list_remove(&q->node);
+    free(q);
+}
+
+static void on_account(void *user, const struct err *err, const struct credentials_account *account)
+{
+    struct token_question *q = user;
+    struct err denied = ERR_INIT;
+
+    if (err && err->code == -EPERM && has_token(map_get(&q->refs->held, q->uid))) {
+        (void)err_set(&denied, -EACCES, "%s", err->msg);
+        err = &denied;
+    }
+    q->done(q->user, err, !err && account->requests_automount);
+    token_question_free(q);
+}
+
+static void refs_api_requests_token(struct pod_refs *port, const struct k8s_pod *pod,
+                                    void (*done)(void *user, const struct err *err, bool is_requested), void *user)
+{
+    struct refs_api *r = container_of(port, struct refs_api, port);
+    struct credentials_accounts *accounts = accounts_port(r->accounts);
+    struct token_question *q = NEW(struct token_question);
+
+    *q = (struct token_question){ .refs = r, .uid = pod->metadata.uid, .done = done, .user = user };
+    list_push_back(&r->token_questions, &q->node);
+    accounts->fetch(accounts, pod, NULL, on_account, q);
+}
+
 static const struct pod_refs_ops ops = { .known = refs_api_known,
                                          .release = refs_api_release,
                                          .get = refs_api_get,
                                          .reread_claims = refs_api_reread_claims,
+                                         .requests_token = refs_api_requests_token,
                                          .auths = refs_api_find_auths };
 
 static void on_service(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
@@ -573,7 +625,9 @@ struct refs_api *refs_api_new(struct k8s_client *client, const struct refs_event
                             .client = client,
                             .events = *events,
                             .interests = k8s_interests_new(client),
+                            .accounts = accounts_new(client),
                             .credentials = credentials };
+    list_init(&r->token_questions);
     (void)k8s_decode(&k8s_token_request_type, "{}", 2, &r->no_token, NULL);
     k8s_watch_init(&r->services, on_service, on_services_listed, on_services_trouble);
     /* Headless Services are included, because they select pods too. */
@@ -587,6 +641,8 @@ struct refs_api *refs_api_free(struct refs_api *r)
     if (!r)
         return NULL;
     map_destroy(&r->held, held_free);
+    accounts_free(r->accounts);
+    list_destroy(&r->token_questions, struct token_question, node, token_question_free);
     trust_bundles_free(r->bundles);
     pod_certificates_free(r->certificates);
     k8s_watch_stop(&r->services);

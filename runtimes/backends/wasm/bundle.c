@@ -2,7 +2,8 @@
 /*
  * bundle.c - makes a bundle for oarsman-wasm.
  *
- * On the loop: is the container WebAssembly, and with what arguments? Then its module is compiled, or found compiled.
+ * A worker finds out whether the container is WebAssembly, and the loop adds the arguments. Then its module is
+ * compiled, or found compiled.
  * In a worker: the group, the root file system if the image brings one, config.json.
  *
  * The group is made here and not by oarsman-wasm, which would have to search a list of mounts that grows with the
@@ -56,6 +57,7 @@ struct wasm_request { /* one bundle in the making */
     struct rt_bundle *bundle;
     const struct rt_image_detail *detail; /* a reference */
     struct wasm_image image;              /* borrows from it */
+    bool has_wasm_handler;                /* The pod's RuntimeClass asks for WebAssembly. */
     struct wasm_choice choice;
     struct rt_sandbox_place place; /* strings in the bundle's arena */
     const char *group;             /* path of the container's, as rt_cgroup_make() takes it */
@@ -110,6 +112,7 @@ static int wasm_request_choose(struct wasm_request *q, struct err *err)
         .handler = json_map_get(&c->annotations, WASM_POD_HANDLER),
         .cwd = str_or(c->working_dir, image->working_dir),
         .search_path = wasm_search_path(image),
+        .wanted = q->has_wasm_handler,
         .text_format = q->backend->text_format,
         .mounts = c->mounts,
         .mounts_len = c->mounts_len,
@@ -118,13 +121,9 @@ static int wasm_request_choose(struct wasm_request *q, struct err *err)
     for (size_t i = 0; i < c->envs_len; i++)
         if (str_eq(c->envs[i].key, "PATH"))
             ask.search_path = c->envs[i].value;
-    for (char **h = q->backend->handlers; *h; h++)
-        ask.wanted |= str_eq(*h, q->bundle->place->runtime_handler);
     if (process_args(&c->command, &c->args, &image->entrypoint, &image->cmd, &q->args, NULL) == 0)
         ask.args = (struct rt_strings){ .items = (const char *const *)q->args, .len = strv_len(q->args) };
-    if (wasm_choose(&q->image, &ask, q->bundle->arena, &q->choice, err) < 0)
-        return err->code;
-    return q->choice.wasm ? 0 : RT_BUNDLE_NOT_MINE;
+    return wasm_choose(&q->image, &ask, q->bundle->arena, &q->choice, err);
 }
 
 static void set_arguments(struct wasm_request *q, const char *component)
@@ -213,37 +212,41 @@ static const char *image_name(const struct rt_bundle *b)
     return str_or(b->config->image, str_or(b->config->image_id, "?"));
 }
 
-static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
+static int wasm_bundle_begin(struct wasm_backend *backend, struct rt_bundle *b)
 {
-    struct wasm_backend *backend = user;
-    AUTO(wasm_request_free) struct wasm_request *q = NEW(struct wasm_request);
-    int r;
+    const struct rt_image_detail *detail = rt_images_get(backend->images, str_or(b->config->image_id, ""));
 
     b->data = NULL;
+    if (!detail)
+        return RT_BUNDLE_NOT_MINE; /* the last backend reports it */
+    struct wasm_request *q = NEW(struct wasm_request);
+
     q->backend = backend;
     q->stubbed = (struct buf)BUF_TEXT;
     q->bundle = b;
-    q->detail = rt_images_get(backend->images, str_or(b->config->image_id, ""));
-    if (!q->detail)
-        return RT_BUNDLE_NOT_MINE; /* the last backend reports it */
-    q->detail = rt_image_detail_ref(q->detail);
-    if (!b->layers_mounted && !layers_are_mounted(&q->detail->lower_dirs)) { /* The choice reads the entry point. */
-        b->data = TAKE_PTR(q);
-        return RT_BUNDLE_NEEDS_LAYERS;
-    }
-    r = wasm_image_of(q->detail, b->arena, &q->image, err);
-    if (r == 0)
-        r = wasm_request_choose(q, err);
-    if (r == 0)
-        r = wasm_request_fill(q, err);
-    if (r == 0) {
-        const struct rt_method_input choice = { .wasm = true, .oarsman_run_is_default = b->oarsman_run_is_default };
+    q->detail = rt_image_detail_ref(detail);
+    q->has_wasm_handler = b->place->runtime_handler && strv_has(backend->handlers, b->place->runtime_handler);
+    b->data = q;
+    return RT_BUNDLE_NEEDS_EXAMINING;
+}
 
-        b->method = rt_method_choose(&choice);
-        b->runtime = backend->program;
-        b->data = TAKE_PTR(q);
-    }
-    return r < 0 ? err_wrap(err, "image %s", image_name(b)) : r;
+static int wasm_bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
+{
+    struct wasm_backend *backend = user;
+
+    if (!b->is_examined)
+        return wasm_bundle_begin(backend, b);
+    AUTO(wasm_request_free) struct wasm_request *q = TAKE_PTR(b->data);
+    const struct rt_method_input choice = { .wasm = true, .oarsman_run_is_default = b->oarsman_run_is_default };
+
+    if (!q->choice.wasm)
+        return RT_BUNDLE_NOT_MINE;
+    if (wasm_request_fill(q, err) < 0)
+        return err_wrap(err, "image %s", image_name(b));
+    b->method = rt_method_choose(&choice);
+    b->runtime = backend->program;
+    b->data = TAKE_PTR(q);
+    return 0;
 }
 
 static void cancel_all(struct wasm_request *q)
@@ -256,6 +259,33 @@ static void cancel_all(struct wasm_request *q)
             wasm_cache_wait_cancel(TAKE_PTR(q->wanted[i].wait));
 }
 
+/* A Spin component gets only the volumes that it names. Other handlers get all but an injected token. */
+static int omit_injected_mounts(struct wasm_request *q, struct err *err)
+{
+    const struct rt_container_config *c = q->bundle->config;
+
+    if (q->spec.kind != WASM_HTTP || q->spec.application)
+        return 0;
+    struct rt_mount *mounts = arena_alloc(q->bundle->arena, (c->mounts_len + 1) * sizeof(*mounts));
+    struct rt_container_config *requested = arena_copy(q->bundle->arena, c, sizeof(*c));
+    size_t len = 0;
+
+    if (!mounts || !requested)
+        return err_set(err, -E2BIG, "the container's configuration is too large");
+    for (size_t i = 0; i < c->mounts_len; i++) {
+        if (c->mounts[i].origin == RT_MOUNT_MAYBE_INJECTED)
+            return err_set(err, -ENOKEY, "it is unknown whether the volume at %s was requested",
+                           c->mounts[i].container_path);
+        if (c->mounts[i].origin == RT_MOUNT_REQUESTED)
+            mounts[len++] = c->mounts[i];
+    }
+    requested->mounts = mounts;
+    requested->mounts_len = len;
+    q->bundle->config = requested;
+    q->spec.config = requested;
+    return 0;
+}
+
 /* The settings depend on the kind of the guest, which is known once all its modules have been compiled. */
 static void apply_guest_settings(struct wasm_request *q)
 {
@@ -266,8 +296,10 @@ static void apply_guest_settings(struct wasm_request *q)
                                             .spin = q->spec.application != NULL };
     AUTO(buf_done) struct buf warning = BUF_TEXT;
     struct err err = ERR_INIT;
-    const int r = wasm_settings_read(&in, &q->listen, &warning, &err);
+    int r = omit_injected_mounts(q, &err);
 
+    if (r == 0)
+        r = wasm_settings_read(&in, &q->listen, &warning, &err);
     q->spec.address = str_or(q->listen.address, NULL);
     q->spec.port = q->listen.port ? q->listen.port : q->spec.port;
     if (q->app.spin.has_more_commands)
@@ -453,11 +485,18 @@ static void wasm_bundle_free(void *user, struct rt_bundle *b)
 
 /* ---- in a worker ---- */
 
-static int wasm_bundle_mount_layers(struct rt_bundle *b, struct err *err)
+static int wasm_bundle_examine(struct rt_bundle *b, struct err *err)
 {
-    const struct wasm_request *q = b->data;
+    struct wasm_request *q = b->data;
 
-    return layers_mount(&q->detail->lower_dirs, err);
+    if (!layers_are_mounted(&q->detail->lower_dirs)) { /* The choice reads the entry point. */
+        if (layers_mount(&q->detail->lower_dirs, err) < 0)
+            return err->code;
+    }
+    int r = wasm_image_of(q->detail, b->arena, &q->image, err);
+    if (r == 0)
+        r = wasm_request_choose(q, err);
+    return r < 0 ? err_wrap(err, "image %s", image_name(b)) : 0;
 }
 
 static int wasm_bundle_make_group(struct wasm_request *q, const struct rt_resources *limits, struct err *err)
@@ -679,7 +718,7 @@ struct rt_bundler wasm_backend_bundler(struct wasm_backend *b)
 {
     return (struct rt_bundler){ .user = b,
                                 .prepare = wasm_bundle_prepare,
-                                .mount_layers = wasm_bundle_mount_layers,
+                                .examine = wasm_bundle_examine,
                                 .await = await,
                                 .unawait = unawait,
                                 .make = wasm_bundle_make,

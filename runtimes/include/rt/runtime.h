@@ -272,6 +272,12 @@ struct rt_sandboxes_ops {
 enum rt_mount_propagation { RT_PROPAGATION_PRIVATE, RT_PROPAGATION_HOST_TO_CONTAINER, RT_PROPAGATION_BIDIRECTIONAL };
 /* What files of a mount are not: programs, devices, or givers of rights. */
 enum { RT_MOUNT_NOEXEC = 1, RT_MOUNT_NODEV = 2, RT_MOUNT_NOSUID = 4, RT_MOUNT_DATA = 7 };
+/* A WebAssembly handler may publish all that it can open, so it gets no credentials that nobody has requested. */
+enum rt_mount_origin {
+    RT_MOUNT_REQUESTED,
+    RT_MOUNT_INJECTED,       /* Admission has added this token by default. */
+    RT_MOUNT_MAYBE_INJECTED, /* The creation of a handler fails with -ENOKEY, and the caller has to find out. */
+};
 struct rt_mount {
     const char *container_path;
     const char *host_path; /* absolute, exists */
@@ -287,6 +293,7 @@ struct rt_mount {
     /* These replace host_path for an image volume if the backend has no mount(). image_sub_path may be NULL. */
     const char *image_id, *image_sub_path;
     const char *volume_name; /* in the pod's spec; NULL: the node has added this mount */
+    enum rt_mount_origin origin;
 };
 struct rt_device {
     const char *container_path, *host_path;
@@ -467,6 +474,7 @@ enum rt_event_kind {
     RT_EVENT_CONTAINER_OOM,
     RT_EVENT_SUPERVISOR_LOST, /* the container may live on, but its exit code will not be known */
     RT_EVENT_LOG_ERROR,       /* Output of the container was lost. This is reported once for each container. */
+    RT_EVENT_LOG_FULL,        /* The container's log should be rotated now, or the container will have to wait. */
     RT_EVENT_SANDBOX_CHANGED,
     RT_EVENT_IMAGES_CHANGED,
     RT_EVENT_HEALTH_CHANGED,

@@ -245,13 +245,12 @@ static void create_abandon(struct container_operation *o)
 }
 
 /* If the runtime is missing as well, the error names both programs. */
-static void find_supervisor(struct container_operation *o, const struct rt_container_manager *s)
+static void find_conmon_run(struct rt_operation *op)
 {
-    if (o->bundle.method->supervisor == RT_SUPERVISOR_OARSMAN_RUN) {
-        o->supervisor = s->oarsman_run;
-        return;
-    }
+    struct container_operation *o = container_of(op, struct container_operation, op);
+    const struct rt_container_manager *s = ((const struct container *)op->object)->s;
     AUTO(free) char *path = NULL;
+
     if (rt_find_program(s->conmon, &path, &o->op.err) < 0)
         return;
     if (path) {
@@ -265,8 +264,6 @@ static void find_supervisor(struct container_operation *o, const struct rt_conta
 
 static int record_method(struct container_operation *o, struct container *c)
 {
-    if (o->bundle.method)
-        find_supervisor(o, c->s);
     if (o->op.err.code < 0)
         return o->op.err.code;
     if (o->op.task.reported)
@@ -302,9 +299,21 @@ static void write_bundle(struct rt_operation *op)
         (void)supervisor_spawn(&o->launch, op->object, &o->bundle, o->supervisor, &ignored);
 }
 
+static void find_supervisor(struct rt_operation *op)
+{
+    struct container_operation *o = container_of(op, struct container_operation, op);
+
+    if (o->bundle.method && o->bundle.method->supervisor == RT_SUPERVISOR_CONMON) {
+        rt_operation_worker(op, WORKER_RUNTIME, find_conmon_run, write_bundle);
+        return;
+    }
+    o->supervisor = ((const struct container *)op->object)->s->oarsman_run;
+    write_bundle(op);
+}
+
 static void relabel_and_write_bundle(struct rt_operation *op)
 {
-    container_relabel(container_of(op, struct container_operation, op), write_bundle);
+    container_relabel(container_of(op, struct container_operation, op), find_supervisor);
 }
 
 /* ---- preparation, before anything is created ---- */
@@ -345,7 +354,8 @@ static int create_prepare(struct container_operation *o)
         .cgroup_path = arena_strdup(a, cgroup),
         .weights = c->s->weights,
         .oarsman_run_is_default = c->s->oarsman_run_is_default,
-        .layers_mounted = o->bundle.layers_mounted,
+        .is_examined = o->bundle.is_examined,
+        .data = o->bundle.data,
         .config = config,
         .place = place,
         .gvisor_pid = place->gvisor_pid,
@@ -404,14 +414,14 @@ static void create_on_cancel(struct rt_task *t)
     create_abandon(o);
 }
 
-static void mount_layers_run(struct rt_operation *op)
+static void examine_run(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
 
-    (void)o->bundler->mount_layers(&o->bundle, &op->err);
+    (void)o->bundler->examine(&o->bundle, &op->err);
 }
 
-static void mount_layers_done(struct rt_operation *op)
+static void examine_done(struct rt_operation *op)
 {
     struct container_operation *o = container_of(op, struct container_operation, op);
 
@@ -421,8 +431,7 @@ static void mount_layers_done(struct rt_operation *op)
         create_abandon(o);
         return;
     }
-    o->bundler->free(o->bundler->user, &o->bundle);
-    o->bundle.layers_mounted = true;
+    o->bundle.is_examined = true;
     container_build(op);
 }
 
@@ -431,10 +440,12 @@ void container_build(struct rt_operation *op)
     struct container_operation *o = container_of(op, struct container_operation, op);
     const int code = create_prepare(o);
 
-    if (code < 0) {
+    if (code < 0 && o->bundle.is_examined && o->bundle.data) {
+        create_abandon(o);
+    } else if (code < 0) {
         rt_create_fail(op);
-    } else if (code == RT_BUNDLE_NEEDS_LAYERS) {
-        rt_operation_worker(op, WORKER_RUNTIME, mount_layers_run, mount_layers_done);
+    } else if (code == RT_BUNDLE_NEEDS_EXAMINING) {
+        rt_operation_worker(op, WORKER_RUNTIME, examine_run, examine_done);
     } else if (!o->bundle.runtime) {
         rt_operation_worker(op, WORKER_RUNTIME, inspect_run, relabel_and_write_bundle);
     } else if (o->bundler->await) {

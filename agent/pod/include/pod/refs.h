@@ -24,6 +24,10 @@ struct pod_refs_ops {
                struct err *err);
     /* Reads the pod's PersistentVolumes again, because a node cannot watch them. It may be NULL. */
     void (*reread_claims)(struct pod_refs *r, const char *uid);
+    /* Finds out whether the pod's service account asks for its token to be mounted. The error is -EACCES if the API
+     * server lets no node read service accounts. pod must stay valid until done(). It may be NULL. */
+    void (*requests_token)(struct pod_refs *r, const struct k8s_pod *pod,
+                           void (*done)(void *user, const struct err *err, bool is_requested), void *user);
     /* Finds the credentials for an image, first those of the pull secrets in set. An error names a Secret that cannot
      * be parsed. pod must stay valid until done(). It is NULL if the provider has no credentials at all. */
     struct rt_op *(*auths)(struct pod_refs *r, const struct k8s_pod *pod, const char *image,

@@ -198,8 +198,9 @@ struct pod_record {
     int64_t start_wall_ns;                  /* status.startTime */
     bool restarting_all;                    /* All containers are being stopped for a RestartAllContainers rule. */
     int64_t resizing; /* the generation whose resources are allocated but not yet applied; 0 if there is none */
-    int64_t applied_memory_request; /* of the whole pod until that resize is applied; otherwise 0 */
-    bool exclusive_cpus;            /* The CPU quotas are computed for a pod that has its exclusive CPUs. */
+    int64_t applied_memory_request;         /* of the whole pod until that resize is applied; otherwise 0 */
+    bool exclusive_cpus;                    /* The CPU quotas are computed for a pod that has its exclusive CPUs. */
+    struct opt_bool account_requests_token; /* It is looked up once, and only for a WebAssembly handler. */
     uint32_t next_sandbox_attempt;
     struct rt_ids users;     /* of the pod's user namespace, until its directory has been removed; may be empty */
     bool had_sandbox;        /* The newest sandbox has been ready. */

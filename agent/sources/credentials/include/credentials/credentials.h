@@ -18,10 +18,12 @@ struct credentials;
 struct credentials_account { /* the service account of a pod */
     const char *uid;
     const struct json_map *annotations;
-    const char *token; /* for the audience, bound to the pod */
+    const char *token;       /* for the audience, bound to the pod */
+    bool requests_automount; /* automountServiceAccountToken is set, and true. */
 };
 struct credentials_accounts {
-    /* Fetches the pod's service account. done is called once, asynchronously. pod is borrowed until then. */
+    /* Fetches the pod's service account. done is called once, asynchronously. pod is borrowed until then.
+     * Without an audience, no token is fetched. */
     void (*fetch)(struct credentials_accounts *a, const struct k8s_pod *pod, const char *audience,
                   void (*done)(void *user, const struct err *err, const struct credentials_account *account),
                   void *user);

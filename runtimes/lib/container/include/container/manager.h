@@ -22,6 +22,7 @@
 #include "base/err.h"
 #include "cgroup/cgroup.h"
 #include "container/method.h"
+#include "rt/log_limit.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
 #include "selinux_labels/label.h"
@@ -48,7 +49,7 @@ struct rt_bundle {
     int64_t gvisor_pid;            /* as in place */
     struct selinux_labels selinux; /* in arena */
     bool oarsman_run_is_default;   /* for rt_method_choose() */
-    bool layers_mounted;           /* mount_layers() has run, so prepare() must not request it again. */
+    bool is_examined;              /* examine() has run, and data is what prepare() had set before. */
     const struct rt_method *method; /* prepare() or inspect() chooses it */
     const char *runtime;            /* prepare() or inspect() sets the absolute path of the method's runtime */
     int mount_ns_fd;                /* the mount namespace that the runtime's create needs; borrowed. 0: the agent's */
@@ -59,7 +60,7 @@ struct rt_bundle {
     const char *seccomp_policy;
     void *data; /* the backend's private data */
 };
-enum { RT_BUNDLE_NOT_MINE = 1, RT_BUNDLE_NEEDS_LAYERS };
+enum { RT_BUNDLE_NOT_MINE = 1, RT_BUNDLE_NEEDS_EXAMINING };
 typedef void (*rt_bundle_ready_fn)(struct rt_bundle *b, const struct err *err);
 /* Loop: reports an event about the bundle's container. */
 void rt_bundle_report(struct rt_bundle *b, enum rt_event_kind kind, const char *message);
@@ -67,13 +68,13 @@ void rt_bundle_report(struct rt_bundle *b, enum rt_event_kind kind, const char *
 /* A backend writes the bundles of one kind of container. The first backend that accepts a container gets it. */
 struct rt_bundler {
     void *user;
-    /* Loop: looks up the inputs of make(), and copies them into the bundle. It must be fast. RT_BUNDLE_NOT_MINE
+    /* Loop: looks up the inputs of make(), and copies them into the bundle. It touches no disk. RT_BUNDLE_NOT_MINE
      * means that this bundler declines the container and retains nothing, so the next one is tried. The last one
      * accepts all. */
     int (*prepare)(void *user, struct rt_bundle *b, struct err *err);
-    /* Worker, only if prepare() has returned RT_BUNDLE_NEEDS_LAYERS: mounts the layers that prepare() has to read. Then
-     * free() is called, and the bundlers are tried again. */
-    int (*mount_layers)(struct rt_bundle *b, struct err *err);
+    /* Worker, only if prepare() has returned RT_BUNDLE_NEEDS_EXAMINING: reads the files that show whether the
+     * container is this bundler's. Then prepare() is called again. Only the first bundler may ask for this. */
+    int (*examine)(struct rt_bundle *b, struct err *err);
     /* Worker, only if prepare() has set no runtime: reads the files that the choice of the method depends on, and
      * finds the runtime. It creates nothing for the container. */
     int (*inspect)(struct rt_bundle *b, struct err *err);
@@ -110,6 +111,7 @@ struct rt_container_manager_config {
     struct rt_sandboxes *sandboxes;    /* borrowed until free */
     const struct rt_bundler *bundlers; /* tried in this order; copied */
     size_t bundlers_len;
+    struct rt_log_limit log_limit; /* The receiver of RT_EVENT_LOG_FULL has to rotate the logs. */
     /* Another process manages the containers. They can be listed with their labels, measured and connected to, but
      * nothing is written or removed. No other operation is allowed. */
     bool observes;

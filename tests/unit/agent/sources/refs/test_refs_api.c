@@ -10,6 +10,7 @@
 #include "k8s/pod.h"
 #include "k8s/token_request.h"
 #include "k8s/watch.h"
+#include "refs/accounts.h"
 #include "refs/refs.h"
 #include "refs_private.h"
 #include "sim.h"
@@ -181,6 +182,36 @@ struct rt_op *credentials_find(struct credentials *c, const struct k8s_pod *pod,
     return NULL;
 }
 
+static void forbid_account(struct credentials_accounts *a, const struct k8s_pod *pod, const char *audience,
+                           void (*done)(void *user, const struct err *err, const struct credentials_account *account),
+                           void *user)
+{
+    struct err err = ERR_INIT;
+
+    (void)a, (void)pod, (void)audience;
+    (void)err_set(&err, -EPERM, "forbidden");
+    done(user, &err, NULL);
+}
+
+struct accounts *accounts_new(struct k8s_client *client)
+{
+    (void)client;
+    return NULL;
+}
+
+struct accounts *accounts_free(struct accounts *a)
+{
+    return a;
+}
+
+struct credentials_accounts *accounts_port(struct accounts *a)
+{
+    static struct credentials_accounts forbidding = { .fetch = forbid_account };
+
+    (void)a;
+    return &forbidding;
+}
+
 /* ---- the disk ---- */
 
 static struct {
@@ -259,6 +290,24 @@ FACT(a_runtime_class_is_enough_for_a_sandbox_and_tokens_come_last)
     assert_int_equal(port->ops->known(port, pod), REFS_OBJECTS);
     server.has_token = true;
     assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+}
+
+static void on_token_answer(void *user, const struct err *err, bool is_requested)
+{
+    assert_false(is_requested);
+    *(int *)user = err->code;
+}
+
+FACT(a_forbidden_service_account_is_final_only_once_the_server_knows_the_pod)
+{
+    int code = 0;
+
+    (void)port->ops->known(port, pod);
+    port->ops->requests_token(port, K8S_OBJECT_AS(pod, k8s_pod), on_token_answer, &code);
+    assert_int_equal(code, -EPERM);
+    server.has_token = true;
+    port->ops->requests_token(port, K8S_OBJECT_AS(pod, k8s_pod), on_token_answer, &code);
+    assert_int_equal(code, -EACCES);
 }
 
 FACT(get_returns_the_current_version_of_an_object)
