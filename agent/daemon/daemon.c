@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/http_proxy.h"
@@ -50,7 +51,9 @@ void daemon_log_config_warning(void *config, const char *text)
 
 static void on_slow(const char *source_name, int64_t took_ms)
 {
-    log_warn(mod, "a callback blocked the loop", "source=%s took_ms=%lld", source_name, (long long)took_ms);
+    /* A long stall has its own limit, so that the short ones of a busy machine do not hide it. */
+    if (log_is_news(clock_boot_ms(), "blocked loop %s %d", source_name, took_ms >= 3000))
+        log_warn(mod, "a callback blocked the loop", "source=%s took_ms=%lld", source_name, (long long)took_ms);
 }
 
 static int prepare_process(struct daemon *d, struct err *err)

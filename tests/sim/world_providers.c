@@ -285,22 +285,12 @@ void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t l
     (void)answer_new(world_of_files(f), CALL_FILES_WRITE, 3, done, user);
 }
 
-int pod_files_link(const char *target, const char *path, struct err *err)
+void pod_files_change_links(struct pod_files *f, enum pod_link_change change, const struct pod_link *links, size_t len,
+                            pod_done_fn done, void *user)
 {
-    (void)target, (void)path, (void)err;
-    return 0;
-}
-
-int pod_files_unlink(const char *path, struct err *err)
-{
-    (void)path, (void)err;
-    return 0;
-}
-
-int pod_files_remove_link(const char *target, const char *path, struct err *err)
-{
-    (void)target;
-    return pod_files_unlink(path, err);
+    (void)f, (void)change, (void)links, (void)len;
+    if (done)
+        done(user, NULL);
 }
 
 void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes)
@@ -308,9 +298,9 @@ void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_byt
     (void)f, (void)path, (void)max_bytes;
 }
 
-bool pod_files_may_exist(struct pod_files *f, const char *path)
+bool pod_files_had_directory(struct pod_files *f, const char *uid)
 {
-    return map_get(&world_of_files(f)->mounted, strrchr(path, '/') + 1);
+    return map_get(&world_of_files(f)->mounted, uid);
 }
 
 void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user)

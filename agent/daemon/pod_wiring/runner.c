@@ -211,6 +211,8 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .services = o->services,
         .sockets = pod_sockets_new(loop, o->runtime->sandboxes),
     };
+    AUTO(free) char *pods_dir = xasprintf("%s/pods", r->settings.root_dir);
+    pod_files_find_directories(r->providers.files, pods_dir);
     if (o->config->early_probes) {
         r->port_lookups = port_lookups_new(o->runtime->sandboxes);
         probes_enable_early_checks(r->providers.probes);

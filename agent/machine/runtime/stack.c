@@ -229,6 +229,7 @@ static int open_runtime(struct runtime_stack *s, struct loop *loop, const struct
         .sandboxes = s->sandboxes,
         .images = s->images,
         .source = { .user = s, .find = find_image },
+        .log_limit = { .max_bytes = config->log_max_bytes, .max_files = config->log_max_files },
         .warn = s->warn.fn,
         .warn_user = s->warn.user,
     };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cleanup.c - the last three actions of a pod, which remove its directory, its API object, and its logs and record. */
 #include "action.h"
+#include "action/run.h"
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/limits.h"
@@ -8,7 +9,6 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "container_logs.h"
 #include "worker/paths.h"
 
 enum { FORGET_RETRY_MAX_MS = 60000 };
@@ -70,29 +70,30 @@ static void forget_on_logs_removed(void *user, const struct err *err)
     pod_task_free(task);
 }
 
-static void forget_remove_logs(struct forget_action *f)
+static void forget_on_links_removed(void *user, const struct err *err)
 {
+    struct forget_action *f = user;
     const struct pod_worker *w = f->base.task.worker;
+
+    if (!w) {
+        pod_task_free(&f->base.task);
+        return;
+    }
+    if (err && pod_task_retry(&f->base.task, &f->retry, FORGET_RETRY_MAX_MS))
+        return;
     const struct pod_providers *providers = w->pods->providers;
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
-    bool failed = false;
 
-    for (size_t i = 0; i < w->record->containers_len; i++) {
-        const struct container_record *c = &w->record->containers[i];
-        int r = container_log_unlink(w, c->name, c->current, &f->base.err);
-
-        if (r >= 0)
-            r = container_log_unlink(w, c->name, c->previous, &f->base.err);
-        if (r < 0)
-            failed = true;
-    }
-    if (failed && pod_task_retry(&f->base.task, &f->retry, FORGET_RETRY_MAX_MS))
-        return;
     if (providers->log_retention)
         providers->log_retention->add(providers->log_retention, path_of_log_directory(w, arena), clock_wall_ns(),
                                       forget_on_logs_removed, f);
     else
         pod_files_remove_tree(providers->files, path_of_log_directory(w, arena), forget_on_logs_removed, f);
+}
+
+static void forget_remove_logs(struct forget_action *f)
+{
+    container_log_unlink_all(f->base.task.worker, forget_on_links_removed, f);
 }
 
 static bool forget_begin_grace_period(struct forget_action *f)

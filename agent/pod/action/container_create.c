@@ -352,7 +352,7 @@ static void create_on_created(void *user, const struct err *err, const void *res
         worker_event(w, REASON_VOLUME_ACCESS, created->warning);
     if (w && !err && c->dropped_run) {
         /* A link that stays is collected at the agent's next start. */
-        (void)container_log_unlink(w, c->dropped_run->name, c->dropped_run, &c->base.err);
+        container_log_unlink(w, c->dropped_run, NULL, NULL);
         container_files_remove(w, c->dropped_run);
     }
     action_end(&c->base, err);

@@ -14,9 +14,17 @@
 struct log_link {
     struct pod_task task;
     char *id;
+    enum pod_link_change change;
     struct loop_timer retry;
     bool has_warned;
 };
+
+static struct pod_link log_link_of(const struct pod_worker *w, const char *container, const struct rt_container *run,
+                                   struct arena *arena)
+{
+    return (struct pod_link){ .path = run->id ? path_of_log_link(w, container, run->id, arena) : NULL,
+                              .target = run->log_path };
+}
 
 static void log_link_release(struct pod_task *task)
 {
@@ -26,26 +34,34 @@ static void log_link_release(struct pod_task *task)
     free(l->id);
 }
 
+static void on_log_linked(void *user, const struct err *err)
+{
+    struct log_link *l = user;
+
+    if (err && !l->has_warned) {
+        l->has_warned = true;
+        log_warn("pod", "cannot create the link for log collectors", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    }
+    if (err && errno_is_transient(err->code)) {
+        if (pod_task_retry(&l->task, &l->retry, INT64_MAX))
+            return;
+    }
+    pod_task_free(&l->task);
+}
+
 static void log_link_try(struct log_link *l)
 {
     const struct pod_worker *w = l->task.worker;
     const struct rt_container *c = w ? worker_find_container(w, l->id) : NULL;
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    const char *link = c ? path_of_log_link(w, c->name, c->id, arena) : NULL;
-    struct err err = ERR_INIT;
-    int r = 0;
 
-    if (link && c->log_path)
-        r = pod_files_link(c->log_path, link, &err);
-    if (r < 0 && !l->has_warned) {
-        l->has_warned = true;
-        log_warn("pod", "cannot create the link for log collectors", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (!c || !c->log_path) {
+        pod_task_free(&l->task);
+        return;
     }
-    if (errno_is_transient(r)) {
-        if (pod_task_retry(&l->task, &l->retry, INT64_MAX))
-            return;
-    }
-    pod_task_free(&l->task);
+    const struct pod_link link = log_link_of(w, c->name, c, arena);
+
+    pod_files_change_links(w->pods->providers->files, l->change, &link, 1, on_log_linked, l);
 }
 
 static void on_log_link_retry(struct loop_timer *t)
@@ -53,38 +69,52 @@ static void on_log_link_retry(struct loop_timer *t)
     log_link_try(container_of(t, struct log_link, retry));
 }
 
-void container_log_link(struct pod_worker *w, const char *id)
+static void log_link_start(struct pod_worker *w, const char *id, enum pod_link_change change)
 {
     struct log_link *l = pod_task_new(w, sizeof(*l), log_link_release);
 
     l->id = xstrdup(id);
+    l->change = change;
     loop_timer_init(&l->retry, w->pods->providers->loop, "retry of a log link", on_log_link_retry);
     log_link_try(l);
 }
 
+void container_log_link(struct pod_worker *w, const char *id)
+{
+    log_link_start(w, id, POD_LINK_CREATE);
+}
+
 void container_log_links_repair(struct pod_worker *w, const struct pod_observed *observed)
 {
-    struct pod_files *files = w->pods->providers->files;
-
     for (size_t i = 0; i < observed->containers_len; i++) {
         const struct rt_container *c = observed->containers[i];
-        AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-        const char *link = c->id && c->started_wall_ns && c->log_path ? path_of_log_link(w, c->name, c->id, arena)
-                                                                      : NULL;
 
-        if (link && !pod_files_may_exist(files, link) && pod_files_may_exist(files, c->log_path))
-            container_log_link(w, c->id);
+        if (c->id && c->started_wall_ns)
+            log_link_start(w, c->id, POD_LINK_REPAIR);
     }
 }
 
-int container_log_unlink(const struct pod_worker *w, const char *container, const struct rt_container *run,
-                         struct err *err)
+void container_log_unlink(const struct pod_worker *w, const struct rt_container *run, pod_done_fn done, void *user)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    const char *link = run->id ? path_of_log_link(w, container, run->id, arena) : NULL;
-    const int r = link ? pod_files_remove_link(run->log_path, link, err) : 0;
+    const struct pod_link link = log_link_of(w, run->name, run, arena);
 
-    return errno_is_transient(r) ? r : 0;
+    pod_files_change_links(w->pods->providers->files, POD_LINK_REMOVE, &link, 1, done, user);
+}
+
+void container_log_unlink_all(const struct pod_worker *w, pod_done_fn done, void *user)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const size_t len = 2 * w->record->containers_len;
+    struct pod_link *links = arena_alloc(arena, (len + 1) * sizeof(*links));
+
+    for (size_t i = 0; i < w->record->containers_len; i++) {
+        const struct container_record *c = &w->record->containers[i];
+
+        links[2 * i] = log_link_of(w, c->name, c->current, arena);
+        links[2 * i + 1] = log_link_of(w, c->name, c->previous, arena);
+    }
+    pod_files_change_links(w->pods->providers->files, POD_LINK_REMOVE, links, len, done, user);
 }
 
 void container_files_remove(const struct pod_worker *w, const struct rt_container *run)
@@ -97,5 +127,6 @@ void container_files_remove(const struct pod_worker *w, const struct rt_containe
     if (run->log_path)
         pod_files_prune_logs(w->pods->providers->files, run->log_path, keeps_old_logs ? s->old_logs_bytes : 0);
     /* A file that stays is removed with the pod's directory. */
-    (void)pod_files_unlink(path_of_termination_log(w, run->name, run->attempt, arena), NULL);
+    const struct pod_link termination_log = { .path = path_of_termination_log(w, run->name, run->attempt, arena) };
+    pod_files_change_links(w->pods->providers->files, POD_LINK_REMOVE, &termination_log, 1, NULL, NULL);
 }

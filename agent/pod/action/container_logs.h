@@ -7,8 +7,7 @@
 /* Creates the link for log collectors. The container runs without it, so a failure is only logged. A transient error is
  * retried for as long as the container exists. */
 void container_log_link(struct pod_worker *w, const char *id);
-/* Removes that link, unless a later run has taken it over. Returns only an error that is worth a retry. */
-int container_log_unlink(const struct pod_worker *w, const char *container, const struct rt_container *run,
-                         struct err *err);
+/* Removes that link, unless a later run has taken it over. An error is worth a retry. done may be NULL. */
+void container_log_unlink(const struct pod_worker *w, const struct rt_container *run, pod_done_fn done, void *user);
 /* Removes the termination log of a run that the record no longer has, and prunes the logs of old runs. */
 void container_files_remove(const struct pod_worker *w, const struct rt_container *run);

@@ -29,20 +29,32 @@ static void remove_on_removed(void *user, const struct err *err, const void *res
     action_end(&r->base, err);
 }
 
+static void remove_container(void *user, const struct err *err)
+{
+    struct remove_action *r = user;
+    struct action *a = &r->base;
+
+    if (err || !a->task.worker) {
+        action_end(a, err);
+        return;
+    }
+    struct rt_containers *containers = action_providers(a)->runtime->containers;
+
+    effect("container remove");
+    a->op =
+        containers->ops->remove(containers, a->planned.id, &(struct rt_call){ .done = remove_on_removed, .user = r });
+}
+
 /* The link is removed first, because nothing names it once the container has gone. */
 static void remove_start(struct action *a)
 {
     struct remove_action *r = container_of(a, struct remove_action, base);
-    struct rt_containers *containers = action_providers(a)->runtime->containers;
 
     r->run = rt_container_ref(worker_find_container(a->task.worker, a->planned.id));
-    if (drops_log(r) && container_log_unlink(a->task.worker, r->run->name, r->run, &a->err) < 0) {
-        action_end(a, &a->err);
-        return;
-    }
-    effect("container remove");
-    a->op =
-        containers->ops->remove(containers, a->planned.id, &(struct rt_call){ .done = remove_on_removed, .user = r });
+    if (drops_log(r))
+        container_log_unlink(a->task.worker, r->run, remove_container, r);
+    else
+        remove_container(r, NULL);
 }
 
 static void remove_release(struct action *a)

@@ -3,7 +3,6 @@
  * files.c - small files of pods, each request one job on a worker.
  *
  * Requests of one pod come one after the other (its lanes see to that), so jobs need no order among themselves.
- * Links are the exception: they are cheap, and made on the loop.
  */
 #include "io/local.h"
 
@@ -29,14 +28,9 @@
 #include "base/subject.h"
 #include "base/transient.h"
 #include "base/work.h"
+#include "files_private.h"
 #include "logs/log_stream.h"
-
-struct pod_files {
-    struct loop *loop;
-    struct list works;
-    struct size_checks *checks; /* the batch that is being collected; NULL: none */
-    struct loop_defer start_checks;
-};
+#include "rt/log_limit.h"
 
 struct file_work { /* strings lie in its arena */
     struct work work;
@@ -109,38 +103,27 @@ void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t l
     work_start(&w->work, f->loop, WORKER_RUNTIME, files_run_write, done, user);
 }
 
-/* ---- links ---- */
-
-int pod_files_link(const char *target, const char *path, struct err *err)
-{
-    effect("log link");
-    int r = path_unlink(path, err); /* of an earlier run */
-    if (r == 0)
-        r = path_mkdirs_parent(path, 0755, err);
-    return r == 0 && symlink(target, path) < 0 ? err_errno(err, errno, "link %s", path) : r;
-}
-
-int pod_files_unlink(const char *path, struct err *err)
-{
-    effect("unlink");
-    return path_unlink(path, err);
-}
-
-int pod_files_remove_link(const char *target, const char *path, struct err *err)
-{
-    char current[LIMIT_PATH_BYTES] = "";
-
-    if (target && readlink(path, current, sizeof(current) - 1) < 0)
-        return errno == ENOENT ? 0 : err_errno(err, errno, "read the link %s", path);
-    return !target || str_eq(current, target) ? pod_files_unlink(path, err) : 0;
-}
-
 /* ---- trees ---- */
 
-bool pod_files_may_exist(struct pod_files *f, const char *path)
+static int add_found_uid(int dir_fd, const char *name, void *user)
 {
-    (void)f;
-    return path_presence(path, NULL) != PATH_ABSENT;
+    struct pod_files *f = user;
+
+    (void)dir_fd;
+    (void)map_put(&f->found_uids, name, f);
+    return 0;
+}
+
+void pod_files_find_directories(struct pod_files *f, const char *pods_dir)
+{
+    const int r = path_each(pods_dir, add_found_uid, f, NULL);
+
+    f->has_found_all = r == 0 || r == -ENOENT;
+}
+
+bool pod_files_had_directory(struct pod_files *f, const char *uid)
+{
+    return !f->has_found_all || map_get(&f->found_uids, uid);
 }
 
 static int run_remove_tree(void *request, struct err *err)
@@ -318,6 +301,10 @@ void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const st
  * the one before. */
 #define LOG_FLOOD_BYTES ((int64_t)(64 * MIB))
 
+/* A log that has filled faster is not compressed either. That would cost much CPU time for a file that will soon be
+ * removed, and a reader that is behind could not continue in it. */
+enum { LOG_FLOOD_S = 10 };
+
 struct rotated_logs {
     char *dir, *prefix; /* "0.log." */
     char **paths;       /* oldest first */
@@ -394,9 +381,47 @@ static void compress_log(const char *path, int64_t max_bytes, int64_t max_files)
     (void)unlink(path);
 }
 
-/* Makes room for two files: the log that is about to be renamed, and its successor. */
-static void rotated_logs_shrink(const struct rotated_logs *r, int64_t max_bytes, int64_t max_files)
+static char *rotated_log_path(const char *path, time_t wall_s)
 {
+    char stamp[32];
+    struct tm tm;
+
+    (void)gmtime_r(&wall_s, &tm);
+    (void)strftime(stamp, sizeof(stamp), "%Y%m%d-%H%M%S", &tm);
+    return xasprintf("%s.%s", path, stamp);
+}
+
+/* Names the supervisor's overflow file after its last write. A rotation may have taken the name of that second. */
+static void adopt_overflow(const char *path)
+{
+    AUTO(free) char *overflow = xasprintf("%s" RT_LOG_OVERFLOW_SUFFIX, path);
+    struct stat st;
+
+    if (lstat(overflow, &st) < 0)
+        return;
+    for (time_t earlier_s = 0; earlier_s < 2; earlier_s++) {
+        AUTO(free) char *rotated = rotated_log_path(path, st.st_mtime - earlier_s);
+
+        if (renameat2(AT_FDCWD, overflow, AT_FDCWD, rotated, RENAME_NOREPLACE) == 0)
+            return;
+    }
+}
+
+static int64_t rotated_log_bytes(const char *path)
+{
+    AUTO(free) char *compressed = xasprintf("%s.gz", path);
+    struct stat st;
+
+    if (lstat(path, &st) == 0 || lstat(compressed, &st) == 0)
+        return st.st_size;
+    return 0;
+}
+
+/* Makes room for two files: the log that is about to be renamed, which has log_bytes, and its successor. */
+static void rotated_logs_shrink(const struct rotated_logs *r, const struct rt_log_limit *limit, int64_t log_bytes,
+                                bool compresses)
+{
+    int64_t free_bytes = rt_log_rotated_bytes(limit) - log_bytes;
     int64_t files = 2;
 
     for (size_t i = strv_len(r->paths); i-- > 0;) {
@@ -406,34 +431,52 @@ static void rotated_logs_shrink(const struct rotated_logs *r, int64_t max_bytes,
         /* An interrupted compression leaves one of these beside its source. */
         const bool is_leftover = str_has_suffix(path, ".tmp") || (is_compressed && strv_has(r->paths, source));
 
-        if (is_leftover || ++files > max_files)
+        files += !is_leftover;
+        if (is_leftover || files > limit->max_files || free_bytes <= 0) {
             (void)unlink(path);
-        else if (!is_compressed)
-            compress_log(path, max_bytes, max_files);
+            continue;
+        }
+        if (compresses && !is_compressed)
+            compress_log(path, limit->max_bytes, limit->max_files);
+        free_bytes -= rotated_log_bytes(source);
+        if (free_bytes < 0) {
+            AUTO(free) char *compressed = xasprintf("%s.gz", source);
+
+            (void)unlink(source);
+            (void)unlink(compressed);
+        }
     }
+}
+
+static bool is_flood(const struct rotated_logs *r, const char *path, time_t now_s)
+{
+    AUTO(free) char *recent = rotated_log_path(path, now_s - LOG_FLOOD_S);
+    const size_t len = strv_len(r->paths);
+
+    return len > 0 && strcmp(r->paths[len - 1], recent) > 0;
 }
 
 int log_files_rotate(const char *path, int64_t max_bytes, int64_t max_files, struct err *err)
 {
     AUTO(rotated_logs_done) struct rotated_logs earlier = { .dir = NULL };
     const time_t now_s = (time_t)(clock_wall_ns() / NS_PER_S);
-    char stamp[32];
-    struct tm tm;
+    const struct rt_log_limit limit = { .max_bytes = max_bytes, .max_files = max_files };
     struct stat st;
 
     if (stat(path, &st) < 0)
         return err_errno(err, errno, "rotate %s", path);
     if (st.st_size <= max_bytes)
         return err_set(err, -EAGAIN, "the log is too small to rotate");
+    adopt_overflow(path);
     const int r = rotated_logs_list(path, &earlier, err);
     if (r < 0)
         return r;
-    (void)gmtime_r(&now_s, &tm);
-    (void)strftime(stamp, sizeof(stamp), "%Y%m%d-%H%M%S", &tm);
-    AUTO(free) char *rotated = xasprintf("%s.%s", path, stamp);
+    AUTO(free) char *rotated = rotated_log_path(path, now_s);
     if (strv_has(earlier.paths, rotated))
-        return err_set(err, -EAGAIN, "the log has been rotated in this second");
-    rotated_logs_shrink(&earlier, max_bytes, max_files);
+        return err_set(err, -EBUSY, "the log has been rotated in this second");
+    /* The log can still grow to its full size. */
+    const int64_t log_bytes = st.st_size > rt_log_full_bytes(&limit) ? st.st_size : rt_log_full_bytes(&limit);
+    rotated_logs_shrink(&earlier, &limit, log_bytes, !is_flood(&earlier, path, now_s));
     effect("rotate log");
     return rename(path, rotated) < 0 ? err_errno(err, errno, "rename %s", path) : 0;
 }
@@ -638,6 +681,7 @@ struct pod_files *pod_files_new(struct loop *loop)
 
     f->loop = loop;
     list_init(&f->works);
+    list_init(&f->link_requests);
     loop_defer_init(&f->start_checks, loop, "log sizes", start_size_checks);
     return f;
 }
@@ -649,8 +693,10 @@ struct pod_files *pod_files_free(struct pod_files *f)
     loop_defer_stop(&f->start_checks);
     if (f->checks)
         arena_unref(f->checks->work.arena);
+    link_requests_drop(f);
     works_forget(&f->works);
     worker_drain(f->loop);
+    map_done(&f->found_uids);
     free(f);
     return NULL;
 }

@@ -168,10 +168,12 @@ static int grace_run_unlink(void *request, struct err *err)
 
         if (!str_eq(path, d->path))
             continue;
-        if (pod_files_unlink(*link, err) < 0)
+        effect("unlink");
+        if (path_unlink(*link, err) < 0)
             return err->code;
     }
-    return pod_files_unlink(d->marker, err);
+    effect("unlink");
+    return path_unlink(d->marker, err);
 }
 
 static void grace_on_unlinked(void *user, const struct err *err)
@@ -341,7 +343,8 @@ int log_grace_load(struct pod_log_grace *port, struct err *err)
 
         loop_timer_start(&d->timer, deleted_logs_grace_left_ms(g->period_ms, d->deleted_wall_ns, clock_wall_ns()));
         if (path_presence(containers, NULL) != PATH_ABSENT) {
-            (void)pod_files_unlink(d->marker, NULL); /* The next start tries again. */
+            effect("unlink");
+            (void)unlink(d->marker); /* The next start tries again. */
             grace_dir_free(d);
         }
     }

@@ -6,6 +6,9 @@
  * After a rotation the path names another file, which the writer creates after its last write to the old one: the rest
  * of the old file comes first, then the new one from its start. The reader trusts a rotation only at the second end of
  * the file, because the writer may have written between the last read and the check.
+ *
+ * A fast writer can be several rotations ahead. The files in between are found by the time of their last write, unless
+ * they have been compressed.
  */
 #include "log_reader.h"
 
@@ -16,10 +19,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/str.h"
 #include "base/transient.h"
 #include "k8s/time.h"
 #include "logs/log_stream.h"
@@ -102,13 +107,73 @@ static void scan_file(struct log_scan *s, int fd, off_t size)
     }
 }
 
+/* ---- rotated files ---- */
+
+/* A kubelet checks the size of a log at this interval, so it leaves a shorter burst of output in one file. */
+#define BURST_NS (10 * NS_PER_S)
+
+struct rotated_search {
+    const char *log_name;
+    const struct stat *last;
+    int64_t after_wall_ns;
+    int64_t found_wall_ns;
+    int fd;
+};
+
+static int64_t modified_wall_ns(const struct stat *st)
+{
+    return ns_from_seconds(st->st_mtim.tv_sec, st->st_mtim.tv_nsec);
+}
+
+static int rotated_search_visit(int dir_fd, const char *name, void *user)
+{
+    struct rotated_search *s = user;
+    struct stat st;
+
+    if (!str_has_prefix(name, s->log_name) || str_has_suffix(name, ".gz") || str_has_suffix(name, ".tmp"))
+        return 0;
+    AUTO(close) int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (fd < 0 || fstat(fd, &st) < 0)
+        return 0;
+    if (!S_ISREG(st.st_mode) || file_is_same(&st, s->last))
+        return 0;
+    if (modified_wall_ns(&st) <= s->after_wall_ns || modified_wall_ns(&st) > s->found_wall_ns)
+        return 0;
+    cleanup_close(&s->fd);
+    s->fd = TAKE_FD(fd);
+    s->found_wall_ns = modified_wall_ns(&st);
+    return 0;
+}
+
+/* Opens the first rotated file that was written after that time, or else continues with last_fd. */
+static void open_next_file(struct log_reader *r, int64_t after_wall_ns)
+{
+    const char *slash = strrchr(r->path, '/');
+    struct stat last;
+    struct rotated_search search = { .last = &last, .after_wall_ns = after_wall_ns, .fd = -1 };
+
+    if (slash && fstat(r->last_fd, &last) == 0) {
+        AUTO(free) char *dir = xstrndup(r->path, (size_t)(slash - r->path));
+        AUTO(free) char *prefix = xasprintf("%s.", slash + 1);
+
+        search.log_name = prefix;
+        search.found_wall_ns = modified_wall_ns(&last);
+        (void)path_each(dir, rotated_search_visit, &search, NULL);
+    }
+    r->fd = search.fd >= 0 ? search.fd : TAKE_FD(r->last_fd);
+    r->offset = r->from[0] = r->from[1] = 0;
+}
+
 /* ---- reading on ---- */
 
 void log_reader_init(struct log_reader *r, const char *path, const struct log_options *options)
 {
-    *r = (struct log_reader){
-        .path = xstrdup(path), .options = *options, .fd = -1, .end = -1, .is_new = !options->since_wall_ns
-    };
+    *r = (struct log_reader){ .path = xstrdup(path),
+                              .options = *options,
+                              .fd = -1,
+                              .last_fd = -1,
+                              .end = -1,
+                              .is_new = !options->since_wall_ns };
     buf_init(&r->pending, LIMIT_CONTAINER_LOG_LINE_BYTES);
     log_text_init(&r->text, options->timestamps, options->limit_bytes ? options->limit_bytes : INT64_MAX);
 }
@@ -117,6 +182,7 @@ void log_reader_done(struct log_reader *r)
 {
     if (r->fd >= 0)
         (void)close(r->fd);
+    cleanup_close(&r->last_fd);
     buf_done(&r->pending);
     log_text_done(&r->text);
     free(r->path);
@@ -151,6 +217,10 @@ int log_reader_open(struct log_reader *r, struct err *err)
             return 0;
         err_copy(err, &failed);
         return failed.code;
+    }
+    if (!o->has_tail && !o->since_wall_ns && fstat(r->fd, &st) == 0) {
+        r->last_fd = TAKE_FD(r->fd);
+        open_next_file(r, modified_wall_ns(&st) - BURST_NS);
     }
     /* Lines whose last record is too old, and those before the last tail_lines, are not wanted. */
     if ((o->has_tail || o->since_wall_ns) && fstat(r->fd, &st) == 0) {
@@ -225,6 +295,29 @@ static bool rewind_if_truncated(struct log_reader *r)
     return true;
 }
 
+/* Returns true at the second end of a file that has been rotated, and opens the new log as last_fd. */
+static bool confirm_rotation(struct log_reader *r)
+{
+    r->rotated = !r->rotated;
+    if (r->rotated)
+        return false;
+    const int old_fd = TAKE_FD(r->fd);
+
+    (void)open_file(r, NULL); /* If it has gone again, the next call finds its successor. */
+    r->last_fd = r->fd;
+    r->fd = old_fd;
+    return true;
+}
+
+static void leave_file(struct log_reader *r, struct buf *out)
+{
+    AUTO(close) int old_fd = TAKE_FD(r->fd);
+    struct stat st;
+
+    put_rest(r, out, true);
+    open_next_file(r, fstat(old_fd, &st) == 0 ? modified_wall_ns(&st) : INT64_MAX);
+}
+
 /* Returns 0 to go on reading, else what log_reader_read() returns. */
 static int at_end(struct log_reader *r, bool running, bool impatient, struct buf *out)
 {
@@ -232,21 +325,18 @@ static int at_end(struct log_reader *r, bool running, bool impatient, struct buf
     struct stat opened, named;
     const bool over = !r->options.follow || !running;
 
+    if (r->last_fd >= 0) {
+        leave_file(r, out);
+        return 0;
+    }
     if (r->options.follow && r->fd < 0 && open_file(r, NULL))
         return 0;
     if (r->options.follow && r->fd >= 0 && rewind_if_truncated(r))
         return 0;
     if (r->options.follow && r->fd >= 0 && fstat(r->fd, &opened) == 0 && stat(r->path, &named) == 0 &&
         !file_is_same(&opened, &named)) {
-        if (!r->rotated) {
-            r->rotated = true;
-            return 0;
-        }
-        r->rotated = false;
-        put_rest(r, out, true);
-        (void)close(TAKE_FD(r->fd));
-        r->offset = r->from[0] = r->from[1] = 0;
-        (void)open_file(r, NULL); /* if it has gone again, the next call finds its successor */
+        if (confirm_rotation(r))
+            leave_file(r, out);
         return 0;
     }
     if (over)

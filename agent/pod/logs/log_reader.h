@@ -52,6 +52,7 @@ struct log_reader {
     char *path;
     struct log_options options;
     int fd;
+    int last_fd;        /* a later file, which follows fd and the rotated files between them; -1: none is open */
     off_t from[2];      /* records of stdout and stderr before it are not wanted */
     bool is_new;        /* this file has a line that is new enough: the later ones are, too */
     struct buf pending; /* read, not yet cut into records */

@@ -11,6 +11,7 @@
 #include "logs/log_stream.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/inotify.h>
 #include <unistd.h>
@@ -25,6 +26,7 @@
 enum {
     READY_BYTES = 4 << 20,
     OPEN_LINE_MS = 100,
+    POLL_MS = 250, /* without inotify */
 };
 
 struct log_stream {
@@ -33,6 +35,7 @@ struct log_stream {
     struct log_watcher *watcher; /* of the log's folder; NULL: none */
     struct list node;            /* of the watcher's streams */
     int wd;
+    struct loop_timer poll;     /* It runs while the directory cannot be watched. */
     bool touched;               /* the folder has changed, and on_change was not called yet */
     struct loop_timer patience; /* for the end of a line */
     bool impatient;             /* it has run out */
@@ -43,6 +46,7 @@ struct log_stream {
     struct worker_job job;
     bool busy, opened, running, flush;
     struct log_reader reader;
+    int dir_fd; /* of a followed log; -1: none */
     size_t max_bytes;
     struct buf ready;
     int outcome; /* of the last piece, not returned yet; 0: none */
@@ -107,55 +111,48 @@ static void watcher_on_inotify(struct loop_fd *f, int events)
     watcher_release(w);
 }
 
-static int watcher_get(struct loop *loop, struct log_watcher **ret, struct err *err)
+/* Returns NULL if inotify is unavailable. */
+static struct log_watcher *watcher_get(struct loop *loop)
 {
     struct log_watcher *w;
 
     list_each(w, &watchers, struct log_watcher, node)
-        if (w->loop == loop) {
-            *ret = w;
-            return 0;
-        }
+        if (w->loop == loop)
+            return w;
     int fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
     if (fd < 0)
-        return err_errno(err, errno, "follow logs");
+        return NULL;
     w = NEW(struct log_watcher);
     w->loop = loop;
     w->fd = fd;
     list_init(&w->streams);
     list_push_back(&watchers, &w->node);
     loop_fd_init(&w->source, loop, "logs", watcher_on_inotify);
-    int r = loop_fd_start(&w->source, fd, LOOP_READ);
-    if (r < 0) {
+    if (loop_fd_start(&w->source, fd, LOOP_READ) < 0) {
         watcher_release(w);
-        return err_errno(err, -r, "follow logs");
+        return NULL;
     }
-    *ret = w;
-    return 0;
+    return w;
 }
 
-/* Watches the folder, not the file: rotation renames one and creates another. */
-static int watch_folder(struct log_stream *s, const char *path, struct err *err)
+/* Watches the folder, not the file: rotation renames one and creates another. A worker has opened it, because the
+ * lookup of a path can block. */
+static bool watch_folder(struct log_stream *s)
 {
-    const char *slash = strrchr(path, '/');
-    AUTO(free) char *folder = xstrndup(path, slash ? (size_t)(slash - path) : 0);
-    struct log_watcher *watcher = NULL;
+    AUTO(free) char *path = xasprintf("/proc/self/fd/%d", s->dir_fd);
+    struct log_watcher *watcher = watcher_get(s->loop);
 
-    if (!slash)
-        return err_set(err, -EINVAL, "log path %s is not absolute", path);
-    int r = watcher_get(s->loop, &watcher, err);
-    if (r < 0)
-        return r;
+    if (!watcher)
+        return false;
     /* the same folder has the same wd, and the first mask counts for all */
-    s->wd = inotify_add_watch(watcher->fd, folder, IN_MODIFY | IN_CREATE | IN_MOVED_TO | IN_ONLYDIR);
+    s->wd = inotify_add_watch(watcher->fd, path, IN_MODIFY | IN_CREATE | IN_MOVED_TO | IN_ONLYDIR);
     if (s->wd < 0) {
-        int code = errno;
         watcher_release(watcher);
-        return err_errno(err, code, "watch %s", folder);
+        return false;
     }
     s->watcher = watcher;
     list_push_back(&watcher->streams, &s->node);
-    return 0;
+    return true;
 }
 
 static void unwatch_folder(struct log_stream *s)
@@ -176,11 +173,26 @@ static void unwatch_folder(struct log_stream *s)
 
 /* ---- the stream ---- */
 
+static void log_stream_close_files(struct worker_job *job)
+{
+    struct log_stream *s = container_of(job, struct log_stream, job);
+
+    log_reader_done(&s->reader);
+    cleanup_close(&s->dir_fd);
+}
+
+static void log_stream_on_closed(struct worker_job *job)
+{
+    free(container_of(job, struct log_stream, job));
+}
+
+/* Closing the last descriptor of a removed log frees its blocks, which is work for the disk. */
 static void log_stream_destroy(struct log_stream *s)
 {
-    log_reader_done(&s->reader);
+    SUBJECT_SCOPE(s->subject);
+
     buf_done(&s->ready);
-    free(s);
+    worker_submit(s->loop, WORKER_READ, &s->job, log_stream_close_files, log_stream_on_closed);
 }
 
 struct log_stream *log_stream_free(struct log_stream *s)
@@ -189,6 +201,7 @@ struct log_stream *log_stream_free(struct log_stream *s)
         return NULL;
     unwatch_folder(s);
     loop_timer_stop(&s->patience);
+    loop_timer_stop(&s->poll);
     s->freed = true;
     if (!s->busy)
         log_stream_destroy(s);
@@ -210,22 +223,42 @@ static void log_stream_on_patience(struct loop_timer *t)
     log_stream_wake(s);
 }
 
+static void log_stream_on_poll(struct loop_timer *t)
+{
+    log_stream_wake(container_of(t, struct log_stream, poll));
+}
+
 int log_stream_open(struct loop *loop, const char *path, const struct log_options *options,
                     const struct log_stream_events *events, struct log_stream **ret, struct err *err)
 {
-    AUTO(log_stream_free) struct log_stream *s = NEW(struct log_stream);
+    if (options->follow && path[0] != '/')
+        return err_set(err, -EINVAL, "log path %s is not absolute", path);
+    struct log_stream *s = NEW(struct log_stream);
 
     s->loop = loop;
+    s->dir_fd = -1;
     s->subject = subject_current();
     s->events = *events;
     log_reader_init(&s->reader, path, options);
     buf_init(&s->ready, READY_BYTES);
     loop_timer_init(&s->patience, loop, "partial log line", log_stream_on_patience);
-    int r = options->follow ? watch_folder(s, path, err) : 0;
-    if (r < 0)
-        return r;
-    *ret = TAKE_PTR(s);
+    loop_timer_init(&s->poll, loop, "log without inotify", log_stream_on_poll);
+    *ret = s;
     return 0;
+}
+
+static int log_stream_open_files(struct log_stream *s)
+{
+    const char *path = s->reader.path;
+
+    if (s->reader.options.follow) {
+        AUTO(free) char *dir = xstrndup(path, (size_t)(strrchr(path, '/') - path));
+
+        s->dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        if (s->dir_fd < 0)
+            return err_errno(&s->err, errno, "watch %s", dir);
+    }
+    return log_reader_open(&s->reader, &s->err);
 }
 
 static void log_stream_run(struct worker_job *job)
@@ -233,7 +266,7 @@ static void log_stream_run(struct worker_job *job)
     struct log_stream *s = container_of(job, struct log_stream, job);
 
     if (!s->opened)
-        s->outcome = log_reader_open(&s->reader, &s->err);
+        s->outcome = log_stream_open_files(s);
     s->opened = true;
     if (s->outcome == 0)
         s->outcome = log_reader_read(&s->reader, s->running, s->flush, &s->ready, s->max_bytes);
@@ -247,6 +280,12 @@ static void log_stream_on_piece(struct worker_job *job)
     if (s->freed) {
         log_stream_destroy(s);
         return;
+    }
+    if (s->dir_fd >= 0 && !s->watcher) {
+        if (watch_folder(s))
+            s->changed = true; /* The log may have grown before the watch began. */
+        else
+            loop_timer_start(&s->poll, POLL_MS);
     }
     if (s->outcome == LOG_STREAM_WAIT && log_text_waits(&s->reader.text) && !loop_timer_running(&s->patience))
         loop_timer_start(&s->patience, OPEN_LINE_MS);

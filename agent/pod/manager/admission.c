@@ -139,29 +139,30 @@ static struct admission_result run_admission_checks(struct pod_worker *w, struct
 
 /* ---- The verdict ---- */
 
-static bool has_pod_directory(const struct pod_worker *w, struct arena *arena)
+/* A directory that this agent has created is in the pod's record. */
+static bool has_pod_directory(const struct pod_worker *w)
 {
-    return pod_files_may_exist(w->pods->providers->files, path_of_pod_directory(w, arena));
+    return pod_files_had_directory(w->pods->providers->files, w->record->uid);
 }
 
-static void accept_pod(struct pod_worker *w, bool was_checked, struct arena *arena)
+static void accept_pod(struct pod_worker *w, bool was_checked)
 {
     const struct k8s_pod *pod = worker_pod(w);
 
     record_admission(w->record, NULL, NULL);
-    if (phase_is_terminal(phase_from_name(pod->status.phase)) && !w->has_containers && !has_pod_directory(w, arena))
+    if (phase_is_terminal(phase_from_name(pod->status.phase)) && !w->has_containers && !has_pod_directory(w))
         record_nothing_created(w->record);
     if (was_checked && w->pods->settings->node.lacks_selinux_module && pod_has_selinux_options(pod))
         worker_event(w, REASON_SE_LINUX, NULL);
 }
 
-static void reject_pod(struct pod_worker *w, const struct admission_result *result, struct arena *arena)
+static void reject_pod(struct pod_worker *w, const struct admission_result *result)
 {
     struct pod_cluster *cluster = w->pods->providers->cluster;
     struct pod_record *r = w->record;
 
     record_admission(r, result->reason, result->message);
-    if (has_pod_directory(w, arena))
+    if (has_pod_directory(w))
         record_directory_found(r);
     cluster->ops->refused(cluster, worker_pod(w), result->reason, result->message);
     log_warn("pod", "refused", "pod=%s/%s reason=%s error=" LOG_Q, r->namespace_, r->name, result->reason,
@@ -186,9 +187,9 @@ static void admit_new_pod(struct pod_worker *w, const struct now *now, struct ar
         return;
 
     if (result.outcome == ADMISSION_ADMITTED)
-        accept_pod(w, needs_checks, arena);
+        accept_pod(w, needs_checks);
     else
-        reject_pod(w, &result, arena);
+        reject_pod(w, &result);
     w->admission.reservation = 0;
     pods_wake_waiting(w->pods);
 }

@@ -2,6 +2,7 @@
 /*
  * log_rotate.c - checks the logs of running containers against containerLogMaxSize and containerLogMaxFiles.
  *
+ * That happens at an interval, and when a supervisor asks for it (rt/log_limit.h).
  * pod_files_rotate() renames a log that is too large, and the runtime then reopens it, so no line is lost. A log that
  * is missing is reopened too: somebody has removed it, or the previous agent was killed between the two steps.
  */
@@ -37,6 +38,15 @@ static void rotation_end(void *user, const struct err *err)
     pod_task_free(&((struct rotation *)user)->task);
 }
 
+static void check_again_soon(struct pods *p)
+{
+    const int64_t delay_ms = FLOOD_CHECK_MS - (clock_boot_ns() - p->log_check_boot_ns) / NS_PER_MS;
+
+    /* The delay counts from the last check, so that a series of rotations cannot postpone the next one. */
+    if (!p->is_stopped && p->settings->log_check_ms > FLOOD_CHECK_MS)
+        loop_timer_start(&p->log_check, delay_ms > 0 ? delay_ms : 0);
+}
+
 /* A container that has exited meanwhile creates no new log, so its old one gets its name back. */
 static void on_reopened(void *user, const struct err *err, const void *result)
 {
@@ -48,8 +58,8 @@ static void on_reopened(void *user, const struct err *err, const void *result)
         pod_files_restore_log(p->providers->files, r->run->log_path, rotation_end, r);
         return;
     }
-    if (r->task.worker && p->settings->log_check_ms > FLOOD_CHECK_MS)
-        loop_timer_start(&p->log_check, FLOOD_CHECK_MS);
+    if (r->task.worker)
+        check_again_soon(p);
     pod_task_free(&r->task);
 }
 
@@ -71,6 +81,8 @@ static void on_rotated(void *user, const struct err *err)
     const struct rt_container *c = w && err && err->code == -ENOENT ? worker_find_container(w, r->run->id) : NULL;
     const char *slash = strrchr(r->run->log_path, '/');
 
+    if (w && err && err->code == -EBUSY)
+        check_again_soon(w->pods);
     if (!c || c->state != RT_CONTAINER_RUNNING || !slash) {
         rotation_reopen(r, err);
         return;
@@ -91,19 +103,23 @@ static bool is_being_rotated(struct pod_worker *w, const char *id)
     return false;
 }
 
-static void rotate_pod(struct pod_worker *w)
+void log_rotation_check(struct pod_worker *w)
 {
     const struct pod_settings *s = w->pods->settings;
     const struct rt_container_list list = worker_containers(w);
     SUBJECT_SCOPE(subject_of(w->record->uid));
 
-    if (w->backend.is_unreachable)
+    if (w->backend.is_unreachable || w->pods->is_stopped)
         return;
     for (size_t i = 0; i < list.len; i++) {
         const struct rt_container *c = list.items[i];
 
-        if (c->state != RT_CONTAINER_RUNNING || !c->log_path || is_being_rotated(w, c->id))
+        if (c->state != RT_CONTAINER_RUNNING || !c->log_path)
             continue;
+        if (is_being_rotated(w, c->id)) {
+            check_again_soon(w->pods);
+            continue;
+        }
         struct rotation *r = pod_task_new(w, sizeof(*r), rotation_release);
 
         r->run = rt_container_ref(c);
@@ -122,16 +138,16 @@ static void on_log_check(struct loop_timer *t)
     struct pod_worker *w;
 
     p->log_check_boot_ns = now_ns;
+    loop_timer_start(t, p->settings->log_check_ms);
     for (size_t i = 0; (w = worker_next_active(p, &i));) {
         const int64_t frozen_boot_ns = worker_sleep_view(w).frozen_boot_ns;
 
         if (!frozen_boot_ns || frozen_boot_ns >= before_ns)
-            rotate_pod(w);
+            log_rotation_check(w);
     }
     metric_observe(&pods_log_check_seconds, (double)(clock_boot_ns() - now_ns) / NS_PER_S, "");
     if (before_ns)
         metric_observe(&pods_log_check_interval_seconds, (double)(now_ns - before_ns) / NS_PER_S, "");
-    loop_timer_start(t, p->settings->log_check_ms);
 }
 
 void log_rotation_start(struct pods *p)

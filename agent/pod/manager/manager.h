@@ -66,3 +66,4 @@ void pods_quarantine_done(struct pods *p);
 /* ---- log_rotate.c ---- */
 
 void log_rotation_start(struct pods *p);
+void log_rotation_check(struct pod_worker *w); /* Checks one pod now. */

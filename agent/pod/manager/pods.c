@@ -301,6 +301,8 @@ static void pods_on_event(void *user, const struct rt_event *event)
 
     if (event->kind == RT_EVENT_LOG_ERROR)
         report_log_error(w, event);
+    else if (event->kind == RT_EVENT_LOG_FULL)
+        log_rotation_check(w);
     else if (event->kind == RT_EVENT_COMPILING)
         worker_event(w, REASON_COMPILING, event->message);
     else if (event->kind == RT_EVENT_SETTING_IGNORED)

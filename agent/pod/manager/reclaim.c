@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "pod/reclaim.h"
 
+#include "action/run.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -24,17 +25,6 @@ static void reclaim_on_logs_removed(void *user, const struct err *err)
     pod_task_free(task);
 }
 
-/* A link that stays is removed with the pod. */
-static void reclaim_log_link(const struct pod_worker *w, const struct container_record *c,
-                             const struct rt_container *run)
-{
-    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    const char *link = run->id ? path_of_log_link(w, c->name, run->id, arena) : NULL;
-
-    if (link)
-        (void)pod_files_remove_link(run->log_path, link, NULL);
-}
-
 static void reclaim_all_logs(struct pod_worker *w)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
@@ -42,10 +32,7 @@ static void reclaim_all_logs(struct pod_worker *w)
     if (w->logs_are_reclaimed)
         return;
     w->logs_are_reclaimed = true;
-    for (size_t i = 0; i < w->record->containers_len; i++) {
-        reclaim_log_link(w, &w->record->containers[i], w->record->containers[i].current);
-        reclaim_log_link(w, &w->record->containers[i], w->record->containers[i].previous);
-    }
+    container_log_unlink_all(w, NULL, NULL); /* A link that stays is removed with the pod. */
     w->pods->log_removals++;
     pod_files_remove_tree(w->pods->providers->files, path_of_log_directory(w, arena), reclaim_on_logs_removed,
                           pod_task_new(w, sizeof(struct pod_task), NULL));

@@ -104,6 +104,7 @@ static int start_container_manager(struct oci *oci, const struct rt_oci_config *
         .sandboxes = config->sandboxes,
         .bundlers = bundlers,
         .bundlers_len = len,
+        .log_limit = config->log_limit,
     };
 
     return rt_container_manager_new(oci->loop, &manager, &oci->manager, err);

@@ -365,6 +365,7 @@ static void container_init(void *object)
     list_init(&c->jobs);
     loop_timer_init(&c->retry_timer, c->s->loop, "container retry", container_on_retry_timer);
     loop_timer_init(&c->kill_timer, c->s->loop, "container kill", container_on_kill_timer);
+    stuck_supervisor_init(c);
 }
 
 static void container_unwatch(void *object)
@@ -424,6 +425,7 @@ static int container_adopt(void *object, struct err *err)
         return 0;
     }
     exits_watch_container(c, true);
+    supervisor_send_log_limit(c);
     container_update_sandbox(c);
     return 0;
 }

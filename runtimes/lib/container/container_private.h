@@ -68,8 +68,10 @@ struct rt_container_manager {
     size_t bundlers_len;
     const struct rt_container **listed; /* the last result of list() */
     size_t listed_len, listed_cap;
-    int exits_fd; /* inotify */
+    struct rt_log_limit log_limit;
+    int exits_fd; /* inotify; -1: it is unavailable, and exits_poll runs */
     struct loop_fd exits_watch;
+    struct loop_timer exits_poll;
     rt_event_fn event_fn;
     void *event_user;
     struct list execs; /* exec.c: the running streaming execs */
@@ -101,7 +103,12 @@ struct container {
     bool start_requested; /* Start was called, so a refused container is EXITED. */
     int watch_fd;         /* pidfd of the supervisor, or of the container if the supervisor has died; -1: none */
     struct loop_fd watch;
-    int init_fd;          /* pidfd of the container under conmon, which may lose the exit code; -1: none */
+    int init_fd; /* pidfd of the container; -1: none */
+    struct {
+        struct loop_fd watch; /* of init_fd */
+        struct loop_timer timer;
+        unsigned checks;
+    } stuck;              /* stuck_supervisor.c */
     struct list for_exit; /* the operations that wait for the exit */
     struct loop_timer kill_timer;
     int64_t kill_at_ms; /* the time of the SIGKILL on the boot clock; 0: no stop is in progress */
@@ -179,6 +186,8 @@ int supervisor_proceed(struct supervisor_launch *l, supervisor_fn fn, struct err
 void supervisor_launch_done(struct supervisor_launch *l);
 /* Writes the request to DIR/ctl without blocking. Returns -ENXIO if no supervisor is reading. */
 int supervisor_reopen_log(const char *dir, struct err *err);
+/* Gives a running oarsman-run the current limit, which may have changed since the container was created. */
+void supervisor_send_log_limit(const struct container *c);
 /* Sends the read end of a command's output pipe to the supervisor (rt/exec_pipes.h), without blocking. After a failure,
  * only the agent has the pipe. fd is borrowed, and may be -1. */
 void supervisor_share_pipe(const struct container *c, int fd);
@@ -275,7 +284,7 @@ void container_update_sandbox(const struct container *c); /* after container_is_
 void container_move_supervisor(struct container *c);      /* Moves the supervisor into its v2 cgroup, on a worker. */
 
 /* ---- manager.c: detects the exit of a container or of its supervisor ---- */
-int exits_watch(struct rt_container_manager *s, struct err *err);
+void exits_watch(struct rt_container_manager *s);
 void exits_unwatch(struct rt_container_manager *s);
 /* Watches the supervisor of a created container, and handles an exit that has already happened. quiet suppresses
  * events. */
@@ -285,6 +294,12 @@ void exits_unwatch_container(struct container *c);
 int exits_collect(struct container *c);
 void exits_write_file(struct container *c);       /* Stores an exit code that the supervisor has failed to store. */
 void exits_report_log_error(struct container *c); /* Reports the supervisor's log error, if there is one. */
+void exits_take_over(struct container *c, int exit_code); /* Reports an exit in the supervisor's place. */
+
+/* ---- stuck_supervisor.c ---- */
+void stuck_supervisor_init(struct container *c);
+int stuck_supervisor_watch(struct container *c); /* watch_fd must be the supervisor's pidfd until the next function. */
+void stuck_supervisor_unwatch(struct container *c);
 
 /* ---- create.c, remove.c: the callbacks that struct rt_kind documents ---- */
 const void *container_copy_config(struct arena *a, const void *config);

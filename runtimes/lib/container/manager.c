@@ -217,6 +217,8 @@ static struct rt_container_manager *copy_config(struct loop *loop, const struct 
     s->sandboxes = config->sandboxes;
     s->bundlers = arena_copy(s->arena, config->bundlers, config->bundlers_len * sizeof(*s->bundlers));
     s->bundlers_len = config->bundlers_len;
+    if (config->log_limit.max_bytes <= RT_LOG_LIMIT_BYTES_MAX)
+        s->log_limit = config->log_limit;
     s->exits_fd = -1;
     s->null_fd = -1;
     s->agent_pipe[0] = s->agent_pipe[1] = -1;
@@ -243,7 +245,7 @@ int rt_container_manager_new(struct loop *loop, const struct rt_container_manage
     if (r == 0)
         r = create_supervisor_cgroup(s, config->conmon_cgroup, err);
     if (r == 0)
-        r = exits_watch(s, err); /* The watch starts before the adoption, so that no exit is missed. */
+        exits_watch(s); /* The watch starts before the adoption, so that no exit is missed. */
     s->objects.observed = config->observes;
     if (r == 0)
         r = rt_objects_adopt(&s->objects, err);
@@ -315,6 +317,8 @@ void rt_container_manager_set_events(struct rt_container_manager *s, rt_event_fn
  *                    ├─ process alive ──▶ SUPERVISOR_LOST, watch the process ─▶ exited, code unknown
  *                    └─ process gone ───▶ exited, code unknown unless exits_recover() finds it
  *
+ * Without inotify, the pidfds still report every exit, and the directory is polled for the supervisors' other reports.
+ *
  * Only ENOENT proves that the file is absent, and only ESRCH that a process is gone. After any other error the state
  * stays as it is, and the whole check is retried.
  */
@@ -353,6 +357,17 @@ void exits_report_log_error(struct container *c)
     c->retries.report_log_error = errno_is_transient(r);
     if (c->retries.report_log_error)
         container_retry_later(c);
+}
+
+static void exits_report_full_log(struct container *c)
+{
+    AUTO(free) char *path = xasprintf("%s/%s" RT_LOG_FULL_SUFFIX, c->s->exits_dir, c->record.id);
+
+    if (c->s->objects.observed)
+        return;
+    (void)unlink(path); /* The next request replaces a file that stays. */
+    supervisor_send_log_limit(c);
+    exits_report(c, RT_EVENT_LOG_FULL, NULL);
 }
 
 /* Resumes an operation that has waited for the exit. */
@@ -457,6 +472,16 @@ void exits_write_file(struct container *c)
         container_retry_later(c);
 }
 
+void exits_take_over(struct container *c, int exit_code)
+{
+    c->exit_code = exit_code;
+    c->finished_wall_ns = clock_wall_ns();
+    if (container_is_in_gvisor(c))
+        container_kill_cgroup(c);
+    exits_write_file(c);
+    exits_ended(c, false);
+}
+
 /* Since Linux 6.15, a pidfd keeps the exit status of a process that another one has reaped (PIDFD_GET_INFO). */
 static bool pidfd_exit_code(int pidfd, int *ret)
 {
@@ -505,13 +530,16 @@ static int watch_process(struct container *c, int64_t pid, uint64_t start_ticks)
 /* Returns -ESRCH if the supervisor is gone. */
 static int watch_supervisor(struct container *c)
 {
-    if (container_method(c)->supervisor == RT_SUPERVISOR_CONMON && c->init_fd < 0) {
+    const bool needs_pidfd = !c->s->objects.observed || container_method(c)->supervisor == RT_SUPERVISOR_CONMON;
+
+    if (needs_pidfd && c->init_fd < 0) {
         const int r = proc_open((pid_t)c->record.pid, c->record.pid_start_ticks, &c->init_fd);
 
         if (r < 0 && r != -ESRCH)
             return r;
     }
-    return watch_process(c, c->record.conmon_pid, c->record.conmon_start_ticks);
+    const int r = watch_process(c, c->record.conmon_pid, c->record.conmon_start_ticks);
+    return r < 0 ? r : stuck_supervisor_watch(c);
 }
 
 /* Handles a container that has neither a supervisor nor an exit file. */
@@ -584,6 +612,7 @@ void exits_unwatch_container(struct container *c)
 {
     if (c->watch_fd < 0)
         return;
+    stuck_supervisor_unwatch(c);
     loop_fd_stop(&c->watch);
     (void)close(c->watch_fd);
     c->watch_fd = -1;
@@ -592,17 +621,17 @@ void exits_unwatch_container(struct container *c)
 /* After an error, the supervisor's pidfd triggers the next attempt. */
 static void on_exit_file(struct rt_container_manager *s, const char *name)
 {
-    const bool log_error = str_has_suffix(name, RT_LOG_ERROR_SUFFIX);
-    AUTO(free) char *id = xstrndup(name, strlen(name) - (log_error ? strlen(RT_LOG_ERROR_SUFFIX) : 0));
+    const char *suffix = name + strcspn(name, ".");
+    AUTO(free) char *id = xstrndup(name, (size_t)(suffix - name));
     struct container *c = map_get(&s->objects.by_id, id);
 
     if (!c)
         return;
-    if (log_error) {
+    if (str_eq(suffix, RT_LOG_ERROR_SUFFIX))
         exits_report_log_error(c);
-        return;
-    }
-    if (!c->record.made || c->exited)
+    else if (str_eq(suffix, RT_LOG_FULL_SUFFIX))
+        exits_report_full_log(c);
+    if (*suffix || !c->record.made || c->exited)
         return;
     if (exits_collect(c) == PATH_PRESENT)
         exits_ended(c, false);
@@ -626,22 +655,46 @@ static void exits_on_inotify(struct loop_fd *f, int events)
      * fires. */
 }
 
-int exits_watch(struct rt_container_manager *s, struct err *err)
+static void exits_watch_or_poll(struct rt_container_manager *s)
 {
-    int r;
+    enum { POLL_MS = 1000 };
+    AUTO(close) int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    int r = fd < 0 ? fd : inotify_add_watch(fd, s->exits_dir, IN_MOVED_TO | IN_CLOSE_WRITE);
 
-    s->exits_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    if (s->exits_fd < 0)
-        return err_errno(err, errno, "inotify");
-    if (inotify_add_watch(s->exits_fd, s->exits_dir, IN_MOVED_TO | IN_CLOSE_WRITE) < 0)
-        return err_errno(err, errno, "watch %s", s->exits_dir);
+    if (r >= 0)
+        r = loop_fd_start(&s->exits_watch, fd, LOOP_READ);
+    if (r >= 0)
+        s->exits_fd = TAKE_FD(fd);
+    else
+        loop_timer_start(&s->exits_poll, POLL_MS);
+}
+
+static int exits_on_entry(int dir_fd, const char *name, void *user)
+{
+    (void)dir_fd;
+    on_exit_file(user, name);
+    return 0;
+}
+
+static void exits_on_poll(struct loop_timer *t)
+{
+    struct rt_container_manager *s = container_of(t, struct rt_container_manager, exits_poll);
+
+    exits_watch_or_poll(s);
+    (void)path_each(s->exits_dir, exits_on_entry, s, NULL);
+}
+
+void exits_watch(struct rt_container_manager *s)
+{
     loop_fd_init(&s->exits_watch, s->loop, "container exits", exits_on_inotify);
-    r = loop_fd_start(&s->exits_watch, s->exits_fd, LOOP_READ);
-    return r < 0 ? err_errno(err, -r, "watch %s", s->exits_dir) : 0;
+    loop_timer_init(&s->exits_poll, s->loop, "container exits", exits_on_poll);
+    exits_watch_or_poll(s);
 }
 
 void exits_unwatch(struct rt_container_manager *s)
 {
+    if (s->exits_poll.loop)
+        loop_timer_stop(&s->exits_poll);
     if (s->exits_fd < 0)
         return;
     loop_fd_stop(&s->exits_watch);

@@ -59,6 +59,8 @@ static int remove_files(const struct rt_container_manager *s, const char *id, co
     r = remove_file(s->exits_dir, id, "", err);
     if (r == 0)
         r = remove_file(s->exits_dir, id, RT_LOG_ERROR_SUFFIX, err);
+    if (r == 0)
+        r = remove_file(s->exits_dir, id, RT_LOG_FULL_SUFFIX, err);
     (void)snprintf(path, sizeof(path), "%s/.%s.tmp", s->exits_dir, id); /* of a supervisor that was killed */
     if (r == 0)
         r = path_unlink(path, err);

@@ -44,6 +44,18 @@
     F(value, bool, retry, "retry", 0)
 JSON_DEFINE(supervisor_line, SUPERVISOR_LINE_FIELDS);
 
+static void push_log_limit(char ***argv, const struct rt_log_limit *limit, enum rt_supervisor supervisor)
+{
+    if (!limit->max_bytes)
+        return;
+    if (supervisor == RT_SUPERVISOR_CONMON) {
+        strv_pushf(argv, "--log-size-max=%lld", 2 * (long long)rt_log_overflow_bytes(limit));
+        return;
+    }
+    strv_pushf(argv, "--log-max-bytes=%lld", (long long)limit->max_bytes);
+    strv_pushf(argv, "--log-max-files=%lld", (long long)limit->max_files);
+}
+
 static char **supervisor_command_line(const char *program, const struct container *c, const struct rt_bundle *b)
 {
     const struct rt_container_config *config = b->config;
@@ -70,6 +82,7 @@ static char **supervisor_command_line(const char *program, const struct containe
     strv_pushf(&argv, "%s/conmon.pid", c->object.dir);
     strv_push(&argv, "-l");
     strv_pushf(&argv, "k8s-file:%s", c->record.log_path);
+    push_log_limit(&argv, &s->log_limit, b->method->supervisor);
     strv_push(&argv, "--full-attach");
     strv_push(&argv, "--no-sync-log");
     strv_push(&argv, "--runtime-arg");
@@ -276,17 +289,36 @@ int supervisor_proceed(struct supervisor_launch *l, supervisor_fn fn, struct err
     return 0;
 }
 
-int supervisor_reopen_log(const char *dir, struct err *err)
+static int supervisor_send(const char *dir, const char *request, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/ctl", dir);
     AUTO(close) int fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-    static const char request[] = "2 0 0\n";
+    const size_t len = strlen(request);
 
     if (fd < 0)
         return err_errno(err, errno, "%s", path);
-    if (write(fd, request, sizeof(request) - 1) != (ssize_t)sizeof(request) - 1)
+    if (write(fd, request, len) != (ssize_t)len)
         return err_errno(err, errno, "write to %s", path);
     return 0;
+}
+
+int supervisor_reopen_log(const char *dir, struct err *err)
+{
+    return supervisor_send(dir, "2 0 0\n", err);
+}
+
+/* After a failure, the supervisor's next request for a rotation repeats this. */
+void supervisor_send_log_limit(const struct container *c)
+{
+    const struct rt_log_limit *limit = &c->s->log_limit;
+
+    if (c->s->objects.observed || c->exited || container_method(c)->supervisor != RT_SUPERVISOR_OARSMAN_RUN)
+        return;
+    AUTO(free)
+    char *request =
+        xasprintf("%d %lld %lld\n", RT_LOG_LIMIT_MESSAGE, (long long)limit->max_bytes, (long long)limit->max_files);
+
+    (void)supervisor_send(c->object.dir, request, NULL);
 }
 
 static void send_exec_pipe(int socket_fd, int dir_fd, const int fds[RT_EXEC_PIPE_FDS])

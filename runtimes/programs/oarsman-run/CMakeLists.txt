@@ -19,7 +19,7 @@ target_link_libraries(run_static INTERFACE ${YAJL_STATIC} ${UV_STATIC} ${CGROUP_
 # A test links these objects too.
 add_library(run_objects OBJECT
   config.c confine.c create.c delegate.c devices.c exec.c exec_pipes.c exit_file.c finisher.c hook.c init.c lifecycle.c
-  log.c main.c gvisor_proxy.c rootfs.c supervisor_confine.c supervisor_loop.c)
+  log.c log_limit.c main.c gvisor_proxy.c rootfs.c supervisor_confine.c supervisor_loop.c)
 target_include_directories(run_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_options(run_objects PRIVATE ${oarsman_banned})
 target_link_libraries(run_objects PUBLIC run_static PRIVATE oarsman_flags)

@@ -105,6 +105,13 @@ static size_t without_cr(const char *line, size_t len)
     return len > 0 && line[len - 1] == '\r' ? len - 1 : len;
 }
 
+static size_t record_bytes(const struct run_log *log)
+{
+    const bool is_lowered = log->record_bytes > 0 && log->record_bytes < LIMIT_CONTAINER_LOG_RECORD_BYTES;
+
+    return is_lowered ? log->record_bytes : LIMIT_CONTAINER_LOG_RECORD_BYTES;
+}
+
 /* Writes the lines at the start of data that fit into one record each, and returns their length. */
 static size_t write_short_lines(struct run_log *log, enum run_log_stream stream, const char *data, size_t len)
 {
@@ -120,7 +127,7 @@ static size_t write_short_lines(struct run_log *log, enum run_log_stream stream,
         if (!end)
             break;
         const size_t line = without_cr(at, (size_t)(end - at));
-        if (line > LIMIT_CONTAINER_LOG_RECORD_BYTES)
+        if (line > record_bytes(log))
             break;
         parts[n++] = iovec_of(head, head_len);
         if (at + line < end) {
@@ -139,8 +146,10 @@ void run_log_write(struct run_log *log, enum run_log_stream stream, const char *
 {
     if (log->lost > 0)
         report_lost_bytes(log);
+    if (log->pending_len[stream] > record_bytes(log)) /* The limit has been lowered. */
+        write_pending(log, stream, 'P', "", 0);
     for (size_t used; len > 0; data += used, len -= used) {
-        const size_t space = LIMIT_CONTAINER_LOG_RECORD_BYTES - log->pending_len[stream];
+        const size_t space = record_bytes(log) - log->pending_len[stream];
         const char *end = memchr(data, '\n', len);
         const size_t line = end ? without_cr(data, (size_t)(end - data)) : len;
 

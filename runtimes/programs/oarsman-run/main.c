@@ -47,7 +47,9 @@ static const struct option conmon_options[] = {
     { "stdin", no_argument, NULL, 'i' },
     { "leave-stdin-open", no_argument, NULL, 'o' },
     { "terminal", no_argument, NULL, 't' },
-    { "gvisor-pid", required_argument, NULL, 'g' }, /* conmon has no such option. */
+    { "gvisor-pid", required_argument, NULL, 'g' }, /* conmon has neither this option nor the next two. */
+    { "log-max-bytes", required_argument, NULL, 'B' },
+    { "log-max-files", required_argument, NULL, 'F' },
     { NULL, 0, NULL, 0 },
 };
 
@@ -95,6 +97,14 @@ static int parse_conmon_options(int argc, char **argv, struct run_supervisor *s)
             break;
         case 'g':
             if (str_to_i64(optarg, 2, INT32_MAX, &s->gvisor_pid) < 0)
+                return -1;
+            break;
+        case 'B':
+            if (str_to_i64(optarg, 0, INT64_MAX, &s->log_limit.max_bytes) < 0)
+                return -1;
+            break;
+        case 'F':
+            if (str_to_i64(optarg, 0, INT64_MAX, &s->log_limit.max_files) < 0)
                 return -1;
             break;
         case '?':

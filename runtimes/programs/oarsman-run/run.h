@@ -10,6 +10,7 @@
 
 #include "base/limits.h"
 #include "init/init.h"
+#include "rt/log_limit.h"
 
 /* ---- config.c: reads config.json, and rejects what this program does not support ---- */
 
@@ -181,9 +182,9 @@ struct run_report {
 };
 /* All files that a confined supervisor can touch. A copy of one of these strings does not pass its filter. */
 struct run_paths {
-    const char *log;
-    struct run_report exit, log_error;      /* in the exit directory */
-    struct run_report refused, bundle_exit; /* These and the rest are in the bundle. */
+    const char *log, *log_overflow;
+    struct run_report exit, log_error, log_full; /* in the exit directory */
+    struct run_report refused, bundle_exit;      /* These and the rest are in the bundle. */
     const char *exit_reserved, *oom_reserved, *oom;
 };
 struct run_result {
@@ -207,6 +208,10 @@ struct run_log {
     uint64_t lost;                       /* bytes that could not be written; the log reports them as soon as it can */
     int error;                           /* the errno of the last failed write; 0: none has failed */
     size_t pending_len[RUN_LOG_STREAMS]; /* bytes of a line that has no end yet; a process has one log */
+    size_t record_bytes;                 /* If this is not 0, it lowers LIMIT_CONTAINER_LOG_RECORD_BYTES. */
+    struct rt_log_limit limit;
+    int64_t rotation_deadline_boot_ms; /* 0: no rotation has been requested */
+    int64_t missed_rotations;          /* deadlines that have passed since the log was new */
 };
 int run_log_open(struct run_log *log, struct err *err); /* Also reopens the log after a rotation. */
 /* Writes the complete lines, and keeps the rest for the next call. Only a line of more than
@@ -214,6 +219,13 @@ int run_log_open(struct run_log *log, struct err *err); /* Also reopens the log 
 void run_log_write(struct run_log *log, enum run_log_stream stream, const char *data, size_t len);
 /* Writes the rest as a partial record, and reports lost bytes, at the end of the stream. */
 void run_log_flush(struct run_log *log, enum run_log_stream stream);
+
+/* ---- log_limit.c ---- */
+void run_log_set_limit(struct run_log *log, const struct rt_log_limit *limit); /* An invalid limit counts as none. */
+/* Returns how many bytes of output the log can take now, and requests its rotation if that is due. The result is 0 only
+ * if may_wait is set. Call it again when the log has been reopened, or after run_log_wait_ms(). */
+size_t run_log_capacity(struct run_log *log, const struct run_paths *paths, bool may_wait);
+int run_log_wait_ms(const struct run_log *log);
 
 /* ---- exec_pipes.c: keeps the background jobs of commands from getting SIGPIPE when the agent ends ---- */
 struct pollfd;
@@ -243,6 +255,7 @@ void run_exec_pipes_handle(struct run_exec_pipes *pipes, const struct pollfd *p)
 struct run_supervisor {
     struct init_options options;
     const char *exit_dir, *supervisor_pid_file, *log_path;
+    struct rt_log_limit log_limit;
     const char *runtime; /* the program that creates the container; NULL: this one */
     char **runtime_args; /* the arguments of that program */
     int64_t gvisor_pid;  /* the kernel of the gVisor sandbox that the container joins; 0: none */

@@ -66,7 +66,10 @@ int run_paths_create(const struct run_supervisor *s, struct run_paths *ret, stru
     AUTO(free) char *exit_file = xasprintf("%s/%s", s->exit_dir, s->options.id);
     AUTO(free) char *log_error = xasprintf("%s" RT_LOG_ERROR_SUFFIX, exit_file);
     AUTO(free) char *temporary = xasprintf("%s/.%s.tmp", s->exit_dir, s->options.id);
-    const size_t size = strlen(s->log_path) + strlen(exit_file) + strlen(log_error) + strlen(temporary) + 4;
+    AUTO(free) char *log_full = xasprintf("%s" RT_LOG_FULL_SUFFIX, exit_file);
+    AUTO(free) char *overflow = xasprintf("%s" RT_LOG_OVERFLOW_SUFFIX, s->log_path);
+    const size_t size = strlen(s->log_path) + strlen(overflow) + strlen(exit_file) + strlen(log_error) +
+                        strlen(log_full) + strlen(temporary) + 6;
     char *const mapping = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     char *next = mapping;
 
@@ -81,10 +84,13 @@ int run_paths_create(const struct run_supervisor *s, struct run_paths *ret, stru
     ret->bundle_exit = (struct run_report){ .path = "exit", .temporary = ret->refused.temporary };
 
     ret->log = append_path(&next, s->log_path);
+    ret->log_overflow = append_path(&next, overflow);
     ret->exit.path = append_path(&next, exit_file);
     ret->exit.temporary = append_path(&next, temporary);
     ret->log_error.path = append_path(&next, log_error);
     ret->log_error.temporary = ret->exit.temporary;
+    ret->log_full.path = append_path(&next, log_full);
+    ret->log_full.temporary = ret->exit.temporary;
     if (mprotect(mapping, size, PROT_READ) < 0)
         return err_errno(err, errno, "protect the supervisor's paths");
     return 0;
@@ -119,6 +125,8 @@ int run_confine_supervisor(const struct run_paths *paths, int pidfd, const int *
         IF_ADDRESS("unlinkat", 1, paths->refused.temporary),
         ALLOW_RENAME(paths->exit.temporary, paths->exit.path),
         ALLOW_RENAME(paths->log_error.temporary, paths->log_error.path),
+        ALLOW_RENAME(paths->log_full.temporary, paths->log_full.path),
+        ALLOW_RENAME(paths->log, paths->log_overflow),
         ALLOW_RENAME(paths->refused.temporary, paths->refused.path),
         ALLOW_RENAME(paths->bundle_exit.temporary, paths->bundle_exit.path),
         ALLOW_RENAME(paths->oom_reserved, paths->oom),

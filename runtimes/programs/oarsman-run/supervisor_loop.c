@@ -5,7 +5,8 @@
  *
  * Output is read only while every attached client can take it, so a slow client loses nothing and slows the container
  * down. A client that stalls the container for LIMIT_ATTACH_STALL_S is disconnected with an error. No call blocks on a
- * client: input, log rotation and the container's exit are handled during a stall.
+ * client: input, log rotation and the container's exit are handled during a stall. A full log slows the container down
+ * in the same way (log_limit.c).
  *
  * Once the container exists, the process is confined (supervisor_confine.c). The loop and the exit therefore allocate
  * no memory, and a system call that is new to them must be added to the filter.
@@ -40,7 +41,7 @@
 #include "rt/attach.h"
 #include "run.h"
 
-enum { CLIENTS_MAX = LIMIT_ATTACH_CLIENTS, CHUNK_BYTES = RT_PACKET_BYTES, HANGUP_MS = 100 };
+enum { CLIENTS_MAX = LIMIT_ATTACH_CLIENTS, CHUNK_BYTES = RT_PACKET_BYTES, HANGUP_MS = 100, DRAIN_WAIT_MS = 10000 };
 /* The stack that a call of madvise() may need, and the stack that is always mapped. */
 enum { CALL_BYTES = 512, STACK_BYTES = 64 * KIB };
 enum { STREAM_IN, STREAM_OUT, STREAM_ERR, STREAMS };
@@ -68,6 +69,8 @@ struct supervisor {
     int earlier_oom_kills; /* A gVisor container shares that counter with its pod. */
     int exit_fd;           /* the reserved exit file */
     bool log_error_reported;
+    bool log_is_full;          /* The last output has not been read, because the log waits for its rotation. */
+    int64_t drain_end_boot_ms; /* From then on, the container's last output waits no more. 0: it has not exited. */
     int control_fd, attach_fd;
     struct client clients[CLIENTS_MAX];
     size_t clients_len;
@@ -154,8 +157,16 @@ static size_t read_stream(struct supervisor *v, int stream)
 {
     const enum run_log_stream log_stream = stream == STREAM_OUT ? RUN_LOG_STDOUT : RUN_LOG_STDERR;
     UNINITIALIZED char packet[1 + CHUNK_BYTES];
-    ssize_t n = v->ends[stream] < 0 ? 0 : read(v->ends[stream], packet + 1, CHUNK_BYTES);
+    const bool may_wait = !v->drain_end_boot_ms || clock_boot_ms() < v->drain_end_boot_ms;
 
+    if (v->ends[stream] < 0)
+        return 0;
+    const size_t capacity = run_log_capacity(&v->log, &v->paths, may_wait);
+    v->log_is_full = capacity == 0;
+    if (v->log_is_full)
+        return 0;
+
+    const ssize_t n = read(v->ends[stream], packet + 1, capacity < CHUNK_BYTES ? capacity : CHUNK_BYTES);
     if (n > 0) {
         packet[0] = stream == STREAM_OUT ? RT_PACKET_STDOUT : RT_PACKET_STDERR;
         run_log_write(&v->log, log_stream, packet + 1, (size_t)n);
@@ -167,7 +178,7 @@ static size_t read_stream(struct supervisor *v, int stream)
         return 0;
     if (v->tty) {
         v->tty_hung_up = true;
-    } else if (v->ends[stream] >= 0) {
+    } else {
         run_log_flush(&v->log, log_stream);
         (void)close(TAKE_FD(v->ends[stream]));
     }
@@ -255,7 +266,7 @@ static void handle_client(struct supervisor *v, size_t i, short events)
 
 /* ---- control messages ---- */
 
-/* "1 ROWS COLUMNS" resizes the terminal, and "2 0 0" reopens the log. */
+/* "1 ROWS COLUMNS" resizes the terminal, and "2 0 0" reopens the log. rt/log_limit.h has a third message. */
 static void handle_ctl_line(struct supervisor *v, char *line)
 {
     enum { TYPE, ROWS, COLUMNS, FIELDS };
@@ -265,10 +276,14 @@ static void handle_ctl_line(struct supervisor *v, char *line)
     for (size_t i = 0; i < FIELDS; i++) {
         const char *field = strsep(&line, " ");
 
-        if (!field || str_to_i64(field, 0, UINT16_MAX, &fields[i]) < 0)
+        if (!field || str_to_i64(field, 0, INT64_MAX, &fields[i]) < 0)
             return;
     }
     if (line)
+        return;
+    if (fields[TYPE] == RT_LOG_LIMIT_MESSAGE)
+        run_log_set_limit(&v->log, &(struct rt_log_limit){ .max_bytes = fields[1], .max_files = fields[2] });
+    if (fields[ROWS] > UINT16_MAX || fields[COLUMNS] > UINT16_MAX)
         return;
 
     const struct winsize size = { .ws_row = (unsigned short)fields[ROWS], .ws_col = (unsigned short)fields[COLUMNS] };
@@ -316,16 +331,19 @@ static int poll_timeout_ms(const struct supervisor *v)
 
         return left_ms > 0 ? (int)left_ms : 0;
     }
+    if (v->log_is_full)
+        return run_log_wait_ms(&v->log);
     return v->tty_hung_up ? HANGUP_MS : -1;
 }
 
 static int poll_events(struct supervisor *v, struct pollfd *p)
 {
     const bool input_pending = v->input_len > 0, stalled = v->stall_deadline_ms != 0;
+    const bool paused = stalled || v->log_is_full;
 
     p[AT_EXIT] = (struct pollfd){ .fd = v->init->pidfd, .events = POLLIN };
-    p[AT_OUT] = (struct pollfd){ .fd = stalled || v->tty_hung_up ? -1 : v->ends[STREAM_OUT], .events = POLLIN };
-    p[AT_ERR] = (struct pollfd){ .fd = stalled ? -1 : v->ends[STREAM_ERR], .events = POLLIN };
+    p[AT_OUT] = (struct pollfd){ .fd = paused || v->tty_hung_up ? -1 : v->ends[STREAM_OUT], .events = POLLIN };
+    p[AT_ERR] = (struct pollfd){ .fd = paused ? -1 : v->ends[STREAM_ERR], .events = POLLIN };
     p[AT_IN] = (struct pollfd){ .fd = input_pending && !v->tty_hung_up ? v->ends[STREAM_IN] : -1, .events = POLLOUT };
     p[AT_CONTROL] = (struct pollfd){ .fd = v->control_fd, .events = POLLIN };
     p[AT_ATTACH] = (struct pollfd){ .fd = v->attach_fd, .events = POLLIN };
@@ -357,6 +375,7 @@ static void supervisor_until_exit(struct supervisor *v)
         int n = poll_events(v, p);
 
         v->tty_hung_up = false;
+        v->log_is_full = false;
         if (n < 0) {
             p[AT_EXIT].revents = 0;
             continue;
@@ -378,6 +397,21 @@ static void supervisor_until_exit(struct supervisor *v)
 
 /* ---- the exit ---- */
 
+static void drain_stream(struct supervisor *v, int stream)
+{
+    for (size_t total = 0; total < LIMIT_PROC_DRAIN_BYTES;) {
+        struct pollfd control = { .fd = v->control_fd, .events = POLLIN };
+
+        v->log_is_full = false;
+        const size_t n = read_stream(v, stream);
+        if (n == 0 && !v->log_is_full)
+            return;
+        total += n;
+        if (poll(&control, 1, v->log_is_full ? run_log_wait_ms(&v->log) : 0) > 0)
+            handle_ctl(v);
+    }
+}
+
 /* The exit code must not wait for a slow client, so the rest of the output is queued in its socket, where it outlives
  * this process. The rest is bounded, because processes in a shared PID namespace may go on writing. */
 static void drain_output(struct supervisor *v)
@@ -387,14 +421,9 @@ static void drain_output(struct supervisor *v)
     for (const struct client *c = v->clients; c < v->clients + v->clients_len; c++)
         if (setsockopt(c->fd, SOL_SOCKET, SO_SNDBUFFORCE, bytes, sizeof(*bytes)) < 0)
             (void)setsockopt(c->fd, SOL_SOCKET, SO_SNDBUF, bytes, sizeof(*bytes));
-    for (int stream = STREAM_OUT; stream <= STREAM_ERR; stream++) {
-        for (size_t total = 0; total < LIMIT_PROC_DRAIN_BYTES;) {
-            const size_t n = read_stream(v, stream);
-            if (n == 0)
-                break;
-            total += n;
-        }
-    }
+    v->drain_end_boot_ms = clock_boot_ms() + DRAIN_WAIT_MS;
+    drain_stream(v, STREAM_OUT);
+    drain_stream(v, STREAM_ERR);
     run_log_flush(&v->log, RUN_LOG_STDOUT);
     run_log_flush(&v->log, RUN_LOG_STDERR);
     write_log_error_file(v);
@@ -552,6 +581,7 @@ static int create_container_process(struct supervisor *v, struct err *err)
     if (run_paths_create(v->s, &v->paths, err) < 0)
         return err->code;
     v->log.path = v->paths.log;
+    run_log_set_limit(&v->log, &v->s->log_limit);
     if (run_log_open(&v->log, err) < 0)
         return err->code;
     if (open_sockets(v, err) < 0)

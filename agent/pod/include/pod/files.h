@@ -19,12 +19,24 @@ struct pod_file {
 /* Creates the directory dir with mode 0755, and then writes the files, which are copied. */
 void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *dir, pod_done_fn done,
                      void *user);
-int pod_files_link(const char *target, const char *path, struct err *err); /* replaces an existing link */
-int pod_files_unlink(const char *path, struct err *err);                   /* A missing file is no error. */
-/* Removes a link, unless it now leads to another target. target may be NULL. A missing link is no error. */
-int pod_files_remove_link(const char *target, const char *path, struct err *err);
-/* Returns false only if the path is known to be absent. It must not lie in a volume. */
-bool pod_files_may_exist(struct pod_files *f, const char *path);
+
+struct pod_link {
+    const char *path; /* NULL: the entry is skipped */
+    const char *target;
+};
+enum pod_link_change {
+    POD_LINK_CREATE, /* It replaces an existing link. */
+    POD_LINK_REPAIR, /* It creates a link that is missing, if its target exists. */
+    /* It spares a link that now has another target. Without a target it removes any file. It reports only errors that
+     * are worth a retry. */
+    POD_LINK_REMOVE,
+};
+/* The changes take effect in the order of the calls. links is copied, and done may be NULL. */
+void pod_files_change_links(struct pod_files *f, enum pod_link_change change, const struct pod_link *links, size_t len,
+                            pod_done_fn done, void *user);
+
+/* Returns false only if the pod is known to have had no directory when the agent started. */
+bool pod_files_had_directory(struct pod_files *f, const char *uid);
 void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user);
 
 /* These two read the last max_bytes of a file, and the last lines of a container's log. text is borrowed. It is NULL
@@ -43,7 +55,7 @@ void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const st
 /* path is the log of one run. Removes the logs of that run and of earlier ones, except for the newest max_bytes. */
 void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes);
 /* Renames a log that is larger than max_bytes, keeps max_files of it, and compresses the older ones. The result is
- * -EAGAIN if the log is not that large, and -ENOENT if it is missing. */
+ * -EAGAIN if the log is not that large, -EBUSY if it has been rotated in this second, and -ENOENT if it is missing. */
 void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, int64_t max_files, pod_done_fn done,
                       void *user);
 /* Undoes the last rotation, if the container has not created a new log. */

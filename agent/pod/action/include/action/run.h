@@ -13,3 +13,5 @@ void actions_cancel(struct pod_worker *w);
 void actions_cancel_outdated_pulls(struct pod_worker *w);
 /* Creates the log links that are missing because an agent was killed right after a container's start. */
 void container_log_links_repair(struct pod_worker *w, const struct pod_observed *observed);
+/* Removes the log links of all runs in the pod's record. An error is worth a retry. done may be NULL. */
+void container_log_unlink_all(const struct pod_worker *w, pod_done_fn done, void *user);

@@ -13,6 +13,7 @@ struct loop;
 struct pods;
 
 struct pod_files *pod_files_new(struct loop *loop);
+void pod_files_find_directories(struct pod_files *f, const char *pods_dir); /* for the agent's start; it blocks */
 struct pod_files *pod_files_free(struct pod_files *f); /* Waits for the workers. No more callbacks run. */
 /* Reads a host file that the node passes to its pods. The caller owns the result. Returns NULL if the file is missing
  * or unreadable, and logs the latter. Only a transient error sets *transient. */

@@ -12,6 +12,7 @@
 #include "cgroup/cgroup.h"
 #include "container/manager.h"
 #include "network/network.h"
+#include "rt/log_limit.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
 
@@ -58,6 +59,7 @@ struct rt_oci_config {
     struct rt_sandboxes *sandboxes;
     struct rt_images *images;
     struct rt_oci_image_source source;
+    struct rt_log_limit log_limit; /* of each container */
     /* Containers of another kind in the same pods: asked first for each container. NULL: there are none. Copied; its
      * user is borrowed until free. */
     const struct rt_bundler *other;

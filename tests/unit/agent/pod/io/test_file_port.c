@@ -86,12 +86,26 @@ FACT(a_link_that_a_later_run_has_taken_over_stays)
 {
     const char *link = fact_path("link");
     struct stat st;
+    const struct pod_link first = { .path = link, .target = "0.log" }, second = { .path = link, .target = "1.log" };
+    int result = 1;
+    struct loop *loop;
 
-    assert_int_equal(pod_files_link("0.log", link, NULL), 0);
-    assert_int_equal(pod_files_link("1.log", link, NULL), 0);
-    assert_int_equal(pod_files_remove_link("0.log", link, NULL), 0);
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    struct pod_files *files = pod_files_new(loop);
+    pod_files_change_links(files, POD_LINK_CREATE, &first, 1, NULL, NULL);
+    pod_files_change_links(files, POD_LINK_CREATE, &second, 1, NULL, NULL);
+    pod_files_change_links(files, POD_LINK_REMOVE, &first, 1, NULL, NULL);
+    loop_run(loop);
     assert_int_equal(lstat(link, &st), 0);
-    for (int i = 0; i < 2; i++)
-        assert_int_equal(pod_files_remove_link("1.log", link, NULL), 0);
+
+    pod_files_change_links(files, POD_LINK_REMOVE, &second, 1, NULL, NULL);
+    pod_files_change_links(files, POD_LINK_REMOVE, &second, 1, on_rotated, &result);
+    loop_run(loop);
+    assert_int_equal(result, 0);
     assert_int_equal(lstat(link, &st), -1);
+
+    for (int i = 0; i < 2; i++) /* The second request has not started, and is dropped. */
+        pod_files_change_links(files, POD_LINK_REMOVE, &first, 1, NULL, NULL);
+    pod_files_free(files);
+    loop_free(loop);
 }

@@ -77,8 +77,8 @@ FACT(bursts_are_kept_with_the_mode_of_their_log)
 {
     struct stat st;
 
-    put("0.log", MAX_BYTES * MAX_FILES * 2);
-    put("0.log.20200101-000000.gz", MAX_BYTES * MAX_FILES * 2);
+    put("0.log", MAX_BYTES * 2);
+    put("0.log.20200101-000000.gz", MAX_BYTES * 2);
     put("0.log.20200102-000000", MAX_BYTES * MAX_FILES * 2);
     assert_int_equal(rotate(), 0);
     assert_int_equal(files(), 3);
@@ -86,16 +86,35 @@ FACT(bursts_are_kept_with_the_mode_of_their_log)
     assert_int_equal(st.st_mode & 0777, 0600);
 }
 
-FACT(a_flood_is_kept_uncompressed)
+FACT(the_files_before_a_flood_are_removed_to_keep_the_total_size)
 {
     put("0.log", MAX_BYTES + 1);
     put("0.log.20200101-000000.gz", 10);
     put("0.log.20200102-000000", 0);
     assert_int_equal(truncate(fact_path("0.log.20200102-000000"), 300 << 20), 0);
     assert_int_equal(rotate(), 0);
-    assert_true(there("0.log.20200101-000000.gz"));
-    assert_int_equal(file_stamp(fact_path("0.log.20200102-000000")).size_bytes, 300 << 20);
-    assert_int_equal(files(), 3);
+    assert_int_equal(files(), 1);
+}
+
+FACT(a_log_that_has_filled_within_seconds_stays_uncompressed)
+{
+    put("0.log", MAX_BYTES + 1);
+    put("0.log.20200101-000000", MAX_BYTES + 1);
+    put("0.log.29990101-000000", MAX_BYTES + 1);
+    assert_int_equal(rotate(), 0);
+    assert_true(there("0.log.20200101-000000") && there("0.log.29990101-000000"));
+}
+
+FACT(an_overflow_file_is_named_after_its_last_write)
+{
+    const struct timespec times[2] = { { .tv_sec = 86400 }, { .tv_sec = 86400 } };
+
+    put("0.log", MAX_BYTES + 1);
+    put("0.log.overflow", MAX_BYTES * 2);
+    assert_int_equal(utimensat(AT_FDCWD, fact_path("0.log.overflow"), times, 0), 0);
+    assert_int_equal(rotate(), 0);
+    assert_true(there("0.log.19700102-000000.gz"));
+    assert_int_equal(files(), 2);
 }
 
 FACT(leftovers_of_a_compression_displace_no_log)

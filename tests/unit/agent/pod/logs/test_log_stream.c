@@ -7,6 +7,8 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/mem.h"
+#include "base/str.h"
 #include "fact.h"
 
 static struct loop *loop;
@@ -352,11 +354,50 @@ FACT(an_absent_file_is_an_error_but_not_for_followers)
     reads("one\n", LOG_STREAM_WAIT);
 }
 
+/* Moves the log aside, with its last write at that time. */
+static void rotate_at(time_t modified_s)
+{
+    const struct timespec times[2] = { { .tv_sec = modified_s }, { .tv_sec = modified_s } };
+    AUTO(free) char *rotated = xasprintf("%s.%lld", path, (long long)modified_s);
+
+    assert_int_equal(utimensat(AT_FDCWD, path, times, 0), 0);
+    assert_int_equal(rename(path, rotated), 0);
+}
+
+FACT(a_follower_catches_up_with_several_rotations)
+{
+    append(path, "2026-01-01T00:00:01Z stdout F old\n");
+    rotate_at(100);
+    append(path, "2026-01-01T00:00:02Z stdout F one\n");
+    open_stream(true);
+    reads("one\n", LOG_STREAM_WAIT);
+    rotate_at(200);
+    append(path, "2026-01-01T00:00:03Z stdout F two\n");
+    rotate_at(300);
+    append(path, "2026-01-01T00:00:04Z stdout P th\n");
+    rotate_at(400);
+    append(path, "2026-01-01T00:00:05Z stdout F ree\n");
+    awaits("two\nthree\n");
+}
+
+FACT(a_burst_is_read_from_its_first_file)
+{
+    append(path, "2026-01-01T00:00:01Z stdout F old\n");
+    rotate_at(100);
+    append(path, "2026-01-01T00:00:02Z stdout F one\n");
+    rotate_at((time_t)(clock_wall_ns() / NS_PER_S) - 1);
+    append(path, "2026-01-01T00:00:03Z stdout F two\n");
+    open_stream(false);
+    reads("one\ntwo\n", LOG_STREAM_END);
+}
+
 FACT(an_absent_folder_is_an_error)
 {
     struct err err = ERR_INIT;
+    AUTO(buf_done) struct buf out = BUF_TEXT;
     o.follow = true;
-    assert_int_equal(log_stream_open(loop, "/tmp/no/such/folder/0.log", &o, &events, &s, &err), -ENOENT);
+    assert_int_equal(log_stream_open(loop, "/tmp/no/such/folder/0.log", &o, &events, &s, &err), 0);
+    assert_int_equal(read_piece(&out, &err), -ENOENT);
     assert_string_equal(err.msg, "watch /tmp/no/such/folder: No such file or directory");
 }
 
@@ -481,8 +522,11 @@ FACT(pieces_are_bounded)
 
 /* Streams whose callbacks free each other. */
 static struct log_stream *group[3];
+static bool is_ending;
 static void end_all(void *user)
 {
+    if (!is_ending)
+        return;
     (void)user;
     changes++;
     for (size_t i = 0; i < ARRAY_LEN(group); i++)
@@ -497,6 +541,13 @@ FACT(a_callback_may_free_all_streams)
     append(path, L1);
     for (size_t i = 0; i < ARRAY_LEN(group); i++)
         assert_int_equal(log_stream_open(loop, path, &o, &ending, &group[i], &err), 0);
+    is_ending = false;
+    for (size_t i = 0; i < ARRAY_LEN(group); i++) { /* The first piece starts the watch. */
+        s = group[i];
+        reads("one\n", LOG_STREAM_WAIT);
+    }
+    s = NULL;
+    is_ending = true;
     append(path, L2);
     wait_change();
     assert_int_equal(changes, 1);
