@@ -110,6 +110,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
                     .is_virtual_node = c->virtual_node,
                     .restart_backoff_max_ms = c->max_restart_backoff_ms,
                     .pull_backoff_max_ms = 300000,
+                    .head_start_ms = 1000,
                     .parallel_pulls_max = c->serialize_image_pulls ? 1 : (size_t)c->max_parallel_image_pulls },
         .facts = { .node_name = o->node_name,
                    .host_ips = o->host_ips,

@@ -10,8 +10,9 @@ oarsman_component(agent_decide
           admission/virtual_node.c
           update/action.c update/observed.c update/oom.c update/reported_status.c update/restart_all.c
           update/shutdown.c update/update.c
-          plan/address_wait.c plan/boost.c plan/cleanup.c plan/confirmation.c plan/containers.c plan/drain.c plan/halt.c plan/plan.c
-          plan/prefetch.c plan/resize.c plan/run_stop.c plan/sleep.c plan/stop.c plan/stop_hold.c plan/volume_readiness.c plan/volumes.c plan/wake_budget.c
+          plan/address_wait.c plan/boost.c plan/cleanup.c plan/confirmation.c plan/containers.c plan/drain.c plan/halt.c
+          plan/head_start.c plan/plan.c plan/prefetch.c plan/resize.c plan/run_stop.c plan/sleep.c plan/stop.c
+          plan/stop_hold.c plan/volume_readiness.c plan/volumes.c plan/wake_budget.c
           status/container_status.c status/news.c status/pull_progress.c status/quarantine.c status/shown.c
           status/status.c status/sync.c
           timeline/describe.c timeline/timeline.c

@@ -37,6 +37,7 @@
 #include "trust_bundles.h"
 
 enum { ANSWER_TIMEOUT_MS = 10000, KEEP_DELAY_MS = 2000 };
+enum { LATE_OBJECT_MS = 1000 };
 enum { REMEMBERED = 2 }; /* an answer, but the node's own */
 
 struct refs_api {
@@ -71,6 +72,7 @@ struct held { /* for one pod */
     struct list objects, tokens, claims, bundles, certificates;
     struct map holders;        /* the elements of those lists, by reference_key() */
     struct loop_timer timeout; /* runs: answers are waited for */
+    struct loop_timer late;    /* While it runs, an optional object that is absent may still be created. */
     struct loop_timer keep;    /* runs: what the pod was given is to be written */
     bool has_container;        /* One has been created since the agent started. */
     uint64_t kept_hash;        /* of what was written last */
@@ -95,6 +97,11 @@ static void on_interest(struct k8s_interest *i)
 static void refs_on_timeout(struct loop_timer *t)
 {
     held_changed(container_of(t, struct held, timeout));
+}
+
+static void on_late_objects_overdue(struct loop_timer *t)
+{
+    held_changed(container_of(t, struct held, late));
 }
 
 static void on_keep(struct loop_timer *t);
@@ -188,6 +195,11 @@ static void report_empty_projections(const struct refs_api *r, const struct k8s_
     }
 }
 
+static bool pod_is_new(const struct k8s_pod *pod)
+{
+    return pod->metadata.creation_timestamp.has && !pod->status.start_time.has && !pod_is_static(pod);
+}
+
 static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
 {
     const char *uid = k8s_object_metadata(pod)->uid;
@@ -206,6 +218,9 @@ static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
         loop_timer_init(&h->timeout, k8s_client_loop(r->client), "references", refs_on_timeout);
         loop_timer_start(&h->timeout, ANSWER_TIMEOUT_MS);
         loop_timer_init(&h->keep, k8s_client_loop(r->client), "saved references", on_keep);
+        loop_timer_init(&h->late, k8s_client_loop(r->client), "late objects", on_late_objects_overdue);
+        if (pod_is_new(K8S_OBJECT_AS(pod, k8s_pod)))
+            loop_timer_start(&h->late, LATE_OBJECT_MS);
         (void)map_put(&r->held, uid, h);
     }
     if (h->pod == pod)
@@ -237,6 +252,7 @@ static void held_free(struct held *h)
     trust_bundle_users_free(&h->bundles);
     pod_certificate_list_free(&h->certificates);
     loop_timer_stop(&h->timeout);
+    loop_timer_stop(&h->late);
     loop_timer_stop(&h->keep);
     fetched_done(&h->kept);
     map_done(&h->omitted_secrets);
@@ -379,6 +395,15 @@ out:
     return answer;
 }
 
+/* "kubectl apply" creates one object after another, and a container can start in between. It would then silently run
+ * without the settings in an optional object. A required one is waited for anyway, and a failed pull is retried. */
+static bool may_still_be_created(const struct held *h, const struct reference *ref)
+{
+    const bool has_settings = ref->kind == REFERENCE_CONFIG_MAP || ref->kind == REFERENCE_SECRET;
+
+    return has_settings && ref->optional && !ref->best_effort && loop_timer_running(&h->late);
+}
+
 /* A pod certificate always has content, but until it is issued that content is an error. */
 static bool is_awaited(struct held *h, const struct reference *ref)
 {
@@ -386,7 +411,9 @@ static bool is_awaited(struct held *h, const struct reference *ref)
 
     if (ref->kind == REFERENCE_POD_CERTIFICATE)
         return pod_certificate_is_pending(held_find(h, ref));
-    return held_answer(h, ref, &object, NULL) == 0;
+    if (held_answer(h, ref, &object, NULL) == 0)
+        return true;
+    return !object && may_still_be_created(h, ref);
 }
 
 /* A burst of requests is written once. */
@@ -412,8 +439,10 @@ static enum refs_known refs_api_known(struct pod_refs *port, struct k8s_object *
     /* A container that was created before the tokens came could not save the objects yet. */
     if (known == REFS_ALL && h->has_container && !h->kept_hash && loop_timer_running(&h->timeout))
         loop_timer_start(&h->keep, 0);
-    if (known == REFS_ALL)
+    if (known == REFS_ALL) {
         loop_timer_stop(&h->timeout);
+        loop_timer_stop(&h->late);
+    }
     /* A running pod requests nothing, and the previous agent may have been killed before it had saved. */
     if (known == REFS_ALL && !h->kept_hash && k8s_watch_listed(&h->refs->services))
         keep_later(h);

@@ -44,14 +44,13 @@ static bool may_block_next_container(const struct planner *p, const struct conta
 }
 
 /* The containers after an init container wait until it has succeeded, and those after a sidecar until its start. */
-static bool blocks_next_container(const struct planner *p, const struct container_ref *c,
-                                  const struct container_record *rec)
+static bool blocks_next_container(struct planner *p, const struct container_ref *c, const struct container_record *rec)
 {
     if (!may_block_next_container(p, c))
         return false;
     if (init_must_run_again(p, c, rec))
         return true;
-    return container_delays_initialization(c, rec);
+    return container_delays_initialization(c, rec) || planner_awaits_sidecar(p, c, rec);
 }
 
 /* A container that has had a run or an image check in this sandbox is not blocked again, whatever happens to those
@@ -255,6 +254,8 @@ static void plan_container_step(struct planner *p, const struct container_ref *c
     } else if (step == STEP_RESTART && is_in_restart_backoff(p, rec)) {
         planner_wake_at(p, restart_due_boot_ns(rec, p->policy));
         planner_wait(p, rec, "the end of its restart back-off");
+    } else if (step == STEP_RESTART && planner_delays_restart(p, rec)) {
+        planner_wait(p, rec, "its restart, because it has exited right after its start");
     } else {
         plan_create(p, c, rec);
     }

@@ -243,6 +243,8 @@ void pod_plan(const struct k8s_pod *pod, const struct pod_record *r, const struc
     case STAGE_STOPPING:
         if (observed->dependencies.awaits_memory)
             planner_wait(&p, NULL, "free memory on the node, to wake up and terminate");
+        else if (planner_delays_sidecar_stop(&p))
+            planner_wait(&p, NULL, "its sidecars to process the last output of the other containers");
         else
             plan_stopping(&p);
         plan_halt_deadline(&p);

@@ -75,6 +75,13 @@ void plan_reporting(struct planner *p);
 /* Ends the hooks and the grace periods of a stopping pod when a shutdown of the machine has no more time for them. */
 void plan_halt_deadline(struct planner *p);
 
+/* ---- head_start.c ---- */
+
+/* These return true for as long as the wait lasts, and schedule a pass for its end. */
+bool planner_delays_restart(struct planner *p, const struct container_record *rec);
+bool planner_awaits_sidecar(struct planner *p, const struct container_ref *c, const struct container_record *rec);
+bool planner_delays_sidecar_stop(struct planner *p);
+
 /* ---- stop.c ---- */
 
 /* Sets last_running. */

@@ -4,7 +4,7 @@ oarsman_component(agent_pod_fixture
   SOURCES fixture.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK agent_decide fact)
-foreach(stem address_wait addresses admission backoff boost confirmation containers halt health interruptions ledger memory oom overcommit plan prefetch pull_progress qos_groups quarantine reasons resources shutdown sleep status status_news status_sync storage timeline traffic unsupported update users wake_budget)
+foreach(stem address_wait addresses admission backoff boost confirmation containers halt head_start health interruptions ledger memory oom overcommit plan prefetch pull_progress qos_groups quarantine reasons resources shutdown sleep status status_news status_sync storage timeline traffic unsupported update users wake_budget)
   oarsman_unit_test(test_pod_${stem} LINK agent_pod_fixture)
 endforeach()
 oarsman_unit_test(test_record_codec LINK agent_pod_fixture agent_record_codec)

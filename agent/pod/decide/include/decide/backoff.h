@@ -2,7 +2,7 @@
 /*
  * backoff.h - how long to wait before trying again.
  *
- * Restarts (kubernetes.io, "Container restarts"): the first is at once, the next ones wait 10 s, 20 s, 40 s … up to
+ * Restarts (kubernetes.io, "Container restarts"): the first has none, the next ones wait 10 s, 20 s, 40 s … up to
  * the node's maximum, counted from the end of the last run; a run that ended more than ten minutes after the wait last
  * grew starts over. Who is killed for a probe waits only if it comes too soon after the end of the run before.
  *

@@ -79,6 +79,7 @@ struct pod_policy {
     size_t host_ips_len;
     int64_t restart_backoff_max_ms; /* 300 s; at least 1 s */
     int64_t pull_backoff_max_ms;    /* 300 s */
+    int64_t head_start_ms;          /* 1 s; see plan/head_start.c */
     size_t parallel_pulls_max;      /* on the node; 0: no limit */
     bool disk_is_short;             /* of what has ended, only what the status needs is kept */
     bool is_virtual_node;

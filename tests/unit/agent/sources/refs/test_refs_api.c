@@ -310,6 +310,43 @@ FACT(a_forbidden_service_account_is_final_only_once_the_server_knows_the_pod)
     assert_int_equal(code, -EACCES);
 }
 
+static void use_pod_with_absent_optional_map(const char *status)
+{
+    AUTO(free)
+    char *json = xasprintf("{'metadata':{'namespace':'ns','uid':'u','creationTimestamp':'2020-01-01T00:00:00Z'},"
+                           "'spec':{'containers':[{'name':'c','envFrom':[{'configMapRef':{'name':'m',"
+                           "'optional':true}}]}]},'status':{%s}}",
+                           status);
+
+    k8s_object_unref(pod);
+    pod = fact_object(&k8s_pod_type, json);
+    server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_ABSENT;
+    server.services = true;
+}
+
+FACT(a_new_pod_waits_a_second_for_an_optional_object)
+{
+    use_pod_with_absent_optional_map("");
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    sim_run_for(server.loop, 1001);
+    assert_int_equal(changes, 1);
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+}
+
+FACT(that_wait_ends_when_the_object_is_created)
+{
+    use_pod_with_absent_optional_map("");
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_PRESENT;
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+}
+
+FACT(a_pod_that_has_started_before_does_not_wait_for_an_optional_object)
+{
+    use_pod_with_absent_optional_map("'startTime':'2020-01-01T00:00:00Z'");
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+}
+
 FACT(get_returns_the_current_version_of_an_object)
 {
     AUTO(fetched_done) struct fetched_set first = { .len = 0 }, second = { .len = 0 };
