@@ -123,8 +123,9 @@ int64_t early_checks_plan_next(struct early_checks *e, struct early_check_counts
     early_checks_count(e, counts, now_ms);
     const bool skips_pause = TAKE(e->skips_pause, false);
     const int64_t pause_ms = skips_pause ? 0 : early_checks_pause_ms(e, *e->counter, now_ms);
+    const int64_t margin_ms = skips_pause ? 0 : early_checks_margin_ms(e);
 
-    if (now_ms + pause_ms + early_checks_margin_ms(e) < due_ms)
+    if (now_ms + pause_ms + margin_ms < due_ms)
         return pause_ms;
     early_checks_uncount(e);
     return -1;

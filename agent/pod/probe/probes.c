@@ -93,8 +93,9 @@ static const char *const kind_names[PROBE_KIND_NR] = {
 
 #define TOGETHER_MS  100
 #define STALL_MIN_MS 100
-/* A kubelet runs a readiness probe as soon as it has noticed the container's start. */
-#define KUBELET_NOTICES_START_MS 1000
+/* A kubelet runs a readiness probe at each sync of the pod. Two of those follow a container's start. */
+#define KUBELET_FIRST_SYNC_MS  100
+#define KUBELET_SECOND_SYNC_MS 1000
 
 static int64_t period_ms(const struct k8s_probe *probe)
 {
@@ -165,7 +166,7 @@ int64_t probe_command_first_ms(const struct probe_target *t)
 
     if (!t->probe->exec)
         return 0;
-    return started_ms + (t->kind == PROBE_READINESS ? KUBELET_NOTICES_START_MS : period_ms(t->probe));
+    return started_ms + (t->kind == PROBE_READINESS ? KUBELET_FIRST_SYNC_MS : period_ms(t->probe));
 }
 
 /* The last try tolerates short stalls, so that a container that hangs on a busy node still fails its probe. */
@@ -346,6 +347,15 @@ static void probe_complete_period(struct probe *p, enum check_answer answer, con
 
     if (answer != CHECK_BAD || !probe_ignores_failure(p))
         probe_record(p, answer, text);
+
+    /* Early checks may never run this command, so it also gets the kubelet's second check. */
+    const int64_t second_sync_ms = p->target.started_boot_ns / NS_PER_MS + KUBELET_SECOND_SYNC_MS;
+    const bool is_readiness_command = p->target.kind == PROBE_READINESS && p->target.probe->exec;
+    if (answer == CHECK_BAD && is_readiness_command && p->due_ms < second_sync_ms) {
+        p->due_ms = second_sync_ms;
+        probe_schedule(p);
+        return;
+    }
     if (answer < CHECK_BROKEN)
         p->has_result = true;
 

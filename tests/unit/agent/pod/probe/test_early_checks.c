@@ -480,7 +480,9 @@ FACT(a_command_has_the_kubelets_timing_while_its_port_is_closed)
         enum probe_kind kind;
         const char *probe, *story;
     } cases[] = {
-        { PROBE_READINESS, EXEC "'periodSeconds':10", "1000 ask; 11000 ask; 11000 readiness passed a#0; " },
+        { PROBE_READINESS, EXEC "'periodSeconds':10", "100 ask; 1000 ask; 1000 readiness passed a#0; 11000 ask; " },
+        { PROBE_READINESS, EXEC "'initialDelaySeconds':1,'periodSeconds':10",
+          "1000 ask; 11000 ask; 11000 readiness passed a#0; " },
         { PROBE_STARTUP, EXEC "'periodSeconds':7,'failureThreshold':1",
           "7000 ask; containers/a Unhealthy: Startup probe failed: so; 7000 startup failed a#0; " },
         { PROBE_STARTUP, EXEC "'initialDelaySeconds':2,'periodSeconds':5,'failureThreshold':1",
@@ -500,6 +502,14 @@ FACT(a_command_has_the_kubelets_timing_while_its_port_is_closed)
         teardown();
         setup();
     }
+}
+
+FACT(a_readiness_command_that_fails_twice_waits_for_its_period)
+{
+    w.answers = "--+";
+    start_early(PROBE_READINESS, EXEC "'periodSeconds':10", 0);
+    sim_run_for(w.loop, 12000);
+    expect("100 ask; 1000 ask; 11000 ask; 11000 readiness passed a#0; ");
 }
 
 FACT(a_startup_command_waits_for_a_period_without_early_checks_too)
