@@ -9,7 +9,7 @@ oarsman_component(agent_join_parsers
   LINK base base_yaml agent_pki
   LINK_PRIVATE agent_config rt_image_names PkgConfig::ZLIB)
 oarsman_program(oarsman
-  SOURCES main.c kubelet_version.c command.c image.c agent_socket.c pods.c streams.c wasm.c cri.c diagnose.c causes.c firewall.c ruleset.c reset.c terminal.c
+  SOURCES main.c kubelet_version.c command.c image.c node_images.c agent_socket.c pods.c streams.c wasm.c cri.c diagnose.c causes.c firewall.c ruleset.c reset.c terminal.c
     play/play.c play/controllers.c play/claims.c play/machine.c play/report.c play/services.c
     join/join.c join/input.c join/requests.c join/kubeadm.c join/k0s.c join/k3s.c join/preflight.c join/files.c
     join/advice.c join/former_files.c join/former_service.c join/network.c join/probe.c join/renewal.c join/service.c join/verify.c

@@ -24,6 +24,7 @@
 #include "instance/layout.h"
 #include "instance/registry.h"
 #include "io/store.h"
+#include "node_images.h"
 #include "runner/runner.h"
 #include "runtime/end_sandbox.h"
 #include "runtime/programs.h"
@@ -204,7 +205,7 @@ static int run_cri(int argc, char **argv)
     config_init(&config);
     if (!command_parse(&command_cri, argc, argv, &a, &line))
         return line.code;
-    if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0)
+    if (node_images_parse(&config, NODE_IMAGES_SETTINGS, line.settings, NULL, &err) < 0)
         return command_fail("cri", "%s", err.msg);
     if (cri_dispatch(&config, line.names, &a, &err) < 0)
         return command_fail("cri", "%s", err.msg);

@@ -7,7 +7,6 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/file.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -15,7 +14,7 @@
 #include "config/config.h"
 #include "credentials/credentials.h"
 #include "image/image.h"
-#include "instance/registry.h"
+#include "node_images.h"
 #include "runtime/images.h"
 #include "terminal.h"
 
@@ -254,19 +253,6 @@ static int image_act(char **names, const struct image_arguments *a, const struct
     return r < 0 ? err_wrap(err, "%s", *names) : 0;
 }
 
-static int warn_of_other_store(void *user, const struct instance_info *instance)
-{
-    const struct config *own = user;
-    AUTO(free) char *state_dir = path_clean(instance->config.state_dir);
-
-    if (!instance->config.guest && !str_eq(state_dir, own->state_dir))
-        (void)fprintf(stderr,
-                      "oarsman image: warning: using the images in %s, but the agent uses %s; pass its --config or "
-                      "--state-dir\n",
-                      own->state_dir, state_dir);
-    return 0;
-}
-
 static int run_image(int argc, char **argv)
 {
     AUTO(command_line_done) struct command_line line = { 0 };
@@ -277,11 +263,8 @@ static int run_image(int argc, char **argv)
     config_init(&config);
     if (!command_parse(&command_image, argc, argv, &a, &line))
         return line.code;
-    AUTO(free) char *default_state_dir = xstrdup(config.state_dir);
-    if (config_parse(&config, (int)strv_len(line.settings), line.settings, NULL, &err) < 0)
+    if (node_images_parse(&config, NODE_IMAGES_STORE, line.settings, NULL, &err) < 0)
         return command_fail("image", "%s", err.msg);
-    if (str_eq(config.state_dir, default_state_dir))
-        (void)instances_each(INSTANCE_REGISTRY, warn_of_other_store, &config, NULL);
     if (image_act(line.names, &a, &config, &err) < 0)
         return command_fail("image", "%s", err.msg);
     return 0;

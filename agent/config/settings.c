@@ -458,7 +458,7 @@ const struct setting settings[] = {
       .choices = "directory|erofs|erofs-loop|auto",
       .help = "how new layers are stored; auto takes an EROFS format if one works on this machine" },
     { OARSMAN("images.pullMemory"), BYTES(image_pull_memory_bytes, 8 << 20, INT64_MAX), .flag = "image-pull-memory",
-      .fallback = "64Mi", .help = "memory for the download buffers of all image pulls together" },
+      .fallback = "64Mi", .help = "memory for the download buffers of all pulls, and as much for unpacking" },
     { OARSMAN("images.progressTimeout"), DURATION(image_progress_timeout_ms, 1000, DAY_MS),
       .flag = "image-progress-timeout", .fallback = "5m",
       .help = "how long a pull waits for a registry's response, or for the end of an outage during a download" },
@@ -479,7 +479,7 @@ const struct setting settings[] = {
       .fallback = "/var/lib/containerd/io.containerd.content.v1.content",
       .help = "content store of a containerd that ran on this machine; layers in it are not downloaded" },
     { OARSMAN("images.verifierDir"), PATH(image_verifier_dir), .flag = "image-verifier-dir",
-      .help = "directory of image verifier programs with containerd's interface; each must accept a pulled image" },
+      .help = "directory of image verifier programs with containerd's interface; each must accept a new image" },
     { OARSMAN("images.preloadDir"), PATH(image_preload_dir), .flag = "image-preload-dir",
       .help = "watched directory of image archives, which are loaded and never garbage-collected; if empty, "
               "STATE-DIR/preload" },

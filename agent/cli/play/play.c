@@ -27,6 +27,7 @@
 #include "k8s/pod.h"
 #include "machine/addresses.h"
 #include "network/network.h"
+#include "node_images.h"
 #include "refs/refs.h"
 #include "runner/runner.h"
 #include "runner/server_pods.h"
@@ -244,7 +245,7 @@ static int read_settings(struct play *p, struct err *err)
     strv_push(&flags, "--v=0");
     for (char **flag = p->line.settings + 1; *flag; flag++)
         strv_push(&flags, *flag);
-    return config_parse(&p->config, (int)strv_len(flags), flags, &warn, err);
+    return node_images_parse(&p->config, NODE_IMAGES_SETTINGS, flags, &warn, err);
 }
 
 static void print_notes(char *const *notes)

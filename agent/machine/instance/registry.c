@@ -28,6 +28,7 @@
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "config/image_flags.h"
 #include "instance/layout.h"
 
 #define GUEST_RUN_DIR      "/run/oarsman-play"
@@ -156,6 +157,10 @@ static void print_stored_settings(const struct config *config, struct buf *text)
         for (size_t k = 0; k < len && !str_empty(values[k]); k++)
             buf_printf(text, "--%s=%s\n", stored_settings[i].flag, values[k]);
     }
+
+    AUTO(strv_free) char **image_flags = config_image_flags(config);
+    for (char **flag = image_flags; *flag; flag++)
+        buf_printf(text, "%s\n", *flag);
 }
 
 int instance_register(const char *dir, const struct config *config, int *lock_fd, struct err *err)

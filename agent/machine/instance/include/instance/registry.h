@@ -19,7 +19,7 @@ struct err;
 struct instance_info {
     bool alive;           /* Its process is running. */
     int64_t pid;          /* of its last process */
-    struct config config; /* only the settings that are needed to find and remove its resources */
+    struct config config; /* only its image settings, and those that are needed to find and remove its resources */
 };
 
 /* Registers this process for config->run_dir, for as long as *lock_fd is open. *lock_fd is -1 at the first call, and
