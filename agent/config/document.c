@@ -84,6 +84,8 @@ static int set_strings(const struct document *d, const struct setting *s, const 
 
 static int set_map(const struct document *d, const struct setting *s, const struct yaml_node *n, struct err *err)
 {
+    if (n->kind != YAML_MAP && s->of_lists) /* A header may contain a token, so it is not quoted. */
+        return err_set(err, -EINVAL, "expected a map of lists");
     if (n->kind != YAML_MAP)
         return expected(setting_kind_names[s->kind], n, err);
     if (!d->source->adds)

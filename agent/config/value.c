@@ -208,8 +208,10 @@ static int value_add_part(const struct setting *s, struct config *c, const char 
         return setting_add_pair(s, c, part, "", err);
     if (!equals || equals == part) /* eviction thresholds are written with '<' on command lines */
         equals = s->path && str_has_prefix(s->path, "eviction") ? strchr(part, '<') : NULL;
+    if (!equals && s->of_lists) /* A header may contain a token, so it is not quoted. */
+        return err_set(err, -EINVAL, "expected key:value");
     if (!equals)
-        return err_set(err, -EINVAL, "expected key%cvalue, got \"%s\"", s->of_lists ? ':' : '=', part);
+        return err_set(err, -EINVAL, "expected key=value, got \"%s\"", part);
     AUTO(free) char *key = xstrndup(part, (size_t)(equals - part));
     return setting_add_pair(s, c, key, equals + 1, err);
 }
