@@ -2,8 +2,8 @@
 /*
  * sockets.c - reads the files of /proc/net for a pod that may have no process any more.
  *
- * Unlike sock_diag(7), they need no kernel module. Listing the sockets scans the node's whole hash table, so that is done
- * only if sockstat counts any. A socket whose peer has acknowledged everything is no longer counted.
+ * Unlike sock_diag(7), they need no kernel module. Listing the sockets scans the node's whole hash table, so that is
+ * done only if sockstat counts any. A socket whose peer has acknowledged everything is no longer counted.
  */
 #include "io/sockets.h"
 

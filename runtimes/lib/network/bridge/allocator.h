@@ -5,8 +5,8 @@
  * Addresses are assigned round-robin, so that stale connections and caches seldom reach an address's next owner. A
  * dual-stack pod gets the same offset in both ranges if possible, so an IPv6 address keeps its MAC address too.
  *
- * For a while after its pod has gone, an address is "released". The node then refuses connections to it (refusal.h), and
- * assigns it only if it has no other.
+ * For a while after its pod has gone, an address is "released". The node then refuses connections to it (refusal.h),
+ * and assigns it only if it has no other.
  */
 #pragma once
 

@@ -2,8 +2,8 @@
 /*
  * drain.h - how long a pod keeps its network after its last container has exited. Pure.
  *
- * close() returns while the kernel still has bytes to send, and they are lost with the pod's link. The sandbox therefore
- * stays until the peers have acknowledged them, for at most the grace period.
+ * close() returns while the kernel still has bytes to send, and they are lost with the pod's link. The sandbox
+ * therefore stays until the peers have acknowledged them, for at most the grace period.
  *
  * The terminal phase waits as long as bytes are flowing, because network plugins and policies on other nodes drop a pod
  * that has ended. A peer that is silent, or has stopped reading, holds up neither the phase nor the Pod's deletion.

@@ -6,8 +6,8 @@
  * server that has closed its port refuses those.
  *
  * No proxy acknowledges a change. The hold therefore lasts until this node's rules have dropped the pod, and then until
- * no connection has arrived for half a second, which covers other nodes and ingress controllers. The grace period begins
- * afterwards.
+ * no connection has arrived for half a second, which covers other nodes and ingress controllers. The grace period
+ * begins afterwards.
  */
 #pragma once
 
@@ -37,7 +37,7 @@ struct stop_hold { /* All zero: the stop is not held. */
 bool stop_hold_applies(const struct pod_record *r, const struct now *now);
 struct stop_hold stop_hold_begin(const struct pod_record *r, const struct now *now);
 
-/* Both are called repeatedly during the hold. connections is the total since the pod's start, or 0 if that is unknown. */
+/* Both are called repeatedly during the hold. connections is the pod's total, or 0 if that is unknown. */
 void stop_hold_record_rules(struct stop_hold *hold, enum service_rules rules, const struct now *now);
 void stop_hold_record_connections(struct stop_hold *hold, uint64_t connections, const struct now *now);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* traffic.h - the two waits of a pod's end: before its signal (decide/stop_hold.h), and after its exit (decide/drain.h). */
+/* traffic.h - the two waits of a pod's end: before its signal (stop_hold.h), and after its exit (drain.h). */
 #pragma once
 
 #include "worker/worker.h"
