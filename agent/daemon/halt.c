@@ -26,10 +26,15 @@ enum {
     FLUSH_MS = 10000,
 };
 
-static void withdraw_pods(struct daemon *d)
+static void withdraw_workloads(struct daemon *d)
 {
     node_set_shutdown(d->node.status, true);
-    pods_withdraw(d->pod.runner->pods);
+    pods_withdraw(d->pod.runner->pods, HALT_WORKLOADS);
+}
+
+static void withdraw_infrastructure(struct daemon *d)
+{
+    pods_withdraw(d->pod.runner->pods, HALT_INFRASTRUCTURE);
 }
 
 static bool statuses_are_delivered(const struct daemon *d)
@@ -90,10 +95,12 @@ static const struct halt_step {
     int64_t limit_ms;
     const char *overdue; /* the warning at the limit, or NULL */
 } steps[] = {
-    { withdraw_pods, statuses_are_delivered, STATUS_MS, NULL },
+    { withdraw_workloads, statuses_are_delivered, STATUS_MS, NULL },
     { NULL, has_no_containers, PROPAGATION_MS, NULL },
     { halt_workloads, have_halted, WORKLOADS_MS + KILL_MS, "some pods have not stopped" },
     { flush_file_systems, is_flushed, FLUSH_MS, "some file systems have not been flushed" },
+    { withdraw_infrastructure, statuses_are_delivered, STATUS_MS, NULL },
+    { NULL, has_no_containers, PROPAGATION_MS, NULL },
     { halt_infrastructure, have_halted, INFRASTRUCTURE_MS + KILL_MS, "some pods have not stopped" },
     { flush_file_systems, is_flushed, FLUSH_MS, "some file systems have not been flushed" },
     { NULL, statuses_are_delivered, STATUS_MS, NULL },

@@ -73,11 +73,18 @@ void socket_sample_add_link(struct socket_sample *sample, const char *line)
 /* An open socket counts too, because a mesh's proxy on the node forwards the pod's bytes through one. */
 void socket_sample_add_socket(struct socket_sample *sample, const char *line)
 {
+    enum { ZERO_WINDOW_TIMER = 4, UNANSWERED_PROBES_MAX = 2 };
     unsigned state = 0;
     uint64_t queued = 0;
+    unsigned timer = 0;
+    unsigned probes = 0;
 
-    if (sscanf(line, "%*s %*s %*s %x %" SCNx64, &state, &queued) != 2 || queued == 0)
+    if (sscanf(line, "%*s %*s %*s %x %" SCNx64 ":%*x %x:%*x %*x %*u %u", &state, &queued, &timer, &probes) != 4)
         return;
+    if (queued == 0)
+        return;
+    if (timer == ZERO_WINDOW_TIMER && probes <= UNANSWERED_PROBES_MAX)
+        sample->closed_windows++;
     if (state == TCP_ESTABLISHED || state == TCP_CLOSE_WAIT)
         sample->unsent_bytes += queued;
     if (state == TCP_FIN_WAIT1 || state == TCP_CLOSING || state == TCP_LAST_ACK) {

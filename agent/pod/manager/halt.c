@@ -4,9 +4,9 @@
 #include "manager.h"
 #include "worker/observe.h"
 
-void pods_withdraw(struct pods *p)
+void pods_withdraw(struct pods *p, enum halt_group group)
 {
-    p->halt.has_withdrawn = true;
+    p->halt.has_withdrawn[group] = true;
     pods_wake_active(p);
 }
 
@@ -16,18 +16,26 @@ void pods_halt(struct pods *p, enum halt_group group, int64_t limit_ms)
     pods_wake_active(p);
 }
 
+static bool worker_has_running_container(const struct pod_worker *w)
+{
+    const struct rt_container_list containers = worker_containers(w);
+
+    for (size_t i = 0; i < containers.len; i++)
+        if (containers.items[i]->state == RT_CONTAINER_RUNNING)
+            return true;
+    return false;
+}
+
 /* A sandbox whose stop has failed is left to the next agent. */
 static bool worker_has_halted(const struct pod_worker *w)
 {
-    const struct rt_container_list containers = worker_containers(w);
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
     const struct pod_live *live = &w->record->live;
 
     if (!list_empty(&w->dirty))
         return false;
-    for (size_t i = 0; i < containers.len; i++)
-        if (containers.items[i]->state == RT_CONTAINER_RUNNING)
-            return false;
+    if (worker_has_running_container(w))
+        return false;
     if (!live->saved && !live->save_failures)
         return false;
     if (live->sandbox_teardown.delay_ms)
@@ -71,7 +79,7 @@ bool pods_have_containers(const struct pods *p)
     const struct pod_worker *w;
 
     for (size_t i = 0; (w = worker_next_active(p, &i));)
-        if (worker_containers(w).len > 0)
+        if (worker_has_running_container(w))
             return true;
     return false;
 }

@@ -167,12 +167,12 @@ enum halt_group worker_halt_group(const struct pod_worker *w)
 
 static void observe_halt(const struct pod_worker *w, struct pod_observed *observed)
 {
-    if (!w->pods->halt.has_withdrawn)
+    if (!w->pods->halt.has_withdrawn[HALT_WORKLOADS])
         return;
     const enum halt_group group = worker_halt_group(w);
 
     observed->halt_boot_ns = w->pods->halt.deadline_boot_ns[group];
-    observed->is_withdrawn = group == HALT_WORKLOADS || observed->halt_boot_ns;
+    observed->is_withdrawn = w->pods->halt.has_withdrawn[group];
 }
 
 struct pod_observed worker_observe(struct pod_worker *w, struct arena *arena)

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "decide/health.h"
+#include "pod/network_policy.h"
 #include "pod/traffic.h"
 #include "worker/observe.h"
 #include "worker/task.h"
@@ -109,20 +110,52 @@ static bool has_started_container(const struct pod_record *r)
     return false;
 }
 
+static bool host_port_is_wanted(const struct pod_worker *w)
+{
+    const struct pod_worker *other;
+
+    if (!w->object || !pods_share_host_port(worker_pod(w), worker_pod(w)))
+        return false;
+    for (size_t i = 0; (other = worker_next_active(w->pods, &i));) {
+        if (!other->is_wanted || !other->object || worker_newest_sandbox(other))
+            continue;
+        if (pods_share_host_port(worker_pod(w), worker_pod(other)))
+            return true;
+    }
+    return false;
+}
+
+static bool network_is_tied_to_object(const struct pod_worker *w)
+{
+    struct pod_network_policy *policy = w->pods->providers->network_policy;
+
+    if (!w->pods->settings->makes_network)
+        return true;
+    return policy && policy->is_selected_as_client(policy, w->record->uid);
+}
+
 void worker_follow_drain(struct pod_worker *w, struct pod_dependencies *dependencies, const struct now *now)
 {
     struct worker_traffic *t = &w->traffic;
-    const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
 
-    if (!w->pods->providers->sockets || !has_started_container(w->record))
+    if (t->has_drained || !w->pods->providers->sockets || !has_started_container(w->record))
         return;
+    const bool port_is_wanted = t->drain.has_sample && host_port_is_wanted(w); /* It lists other sandboxes. */
+    const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
     if (!sandbox || sandbox->state != RT_SANDBOX_READY || !sandbox->own_network)
         return;
 
     if (!t->drain.since_boot_ns)
-        t->drain = drain_begin(worker_pod(w), w->record, !sandbox->shows_sockets, now);
-    dependencies->drain = t->drain.state;
-    if (t->drain.state == DRAIN_NONE || t->is_sampling)
+        t->drain = drain_begin(now);
+    const struct drain_conditions conditions = {
+        .is_opaque = !sandbox->shows_sockets,
+        .is_tied = network_is_tied_to_object(w),
+        .in_source = w->in_source,
+        .host_port_is_wanted = port_is_wanted,
+    };
+    dependencies->drain = drain_state_of(&t->drain, worker_pod(w), w->record, &conditions, now);
+    t->has_drained = dependencies->drain == DRAIN_NONE;
+    if (t->has_drained || t->is_sampling)
         return;
 
     t->wake_boot_ns = t->drain.sample_boot_ns;

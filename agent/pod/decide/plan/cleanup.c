@@ -142,12 +142,12 @@ static void plan_directory_removal(struct planner *p)
         planner_add(p, (struct pod_action){ .act = ACT_DIRECTORY_REMOVE });
 }
 
-/* Only the sandbox outlives the Pod object, and only while it waits for a peer that makes no progress. */
+/* Only the sandbox outlives the Pod object, and only while it drains in the background. */
 static void plan_deletion_during_drain(struct planner *p)
 {
     const struct pod_observed *observed = p->observed;
 
-    if (observed->dependencies.drain != DRAIN_STALLED || observed->dependencies.has_claims)
+    if (observed->dependencies.drain != DRAIN_BACKGROUND || observed->dependencies.has_claims)
         return;
     if (observed->containers_len > 0 || p->r->may_have_volumes)
         return;

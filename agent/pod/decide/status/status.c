@@ -499,7 +499,7 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     bool stopping = r->stop != STOP_NONE;
     /* The control plane deallocates the claims of a pod whose phase is terminal. */
     bool alive = pod_is_alive(r, observed) || !observed->listed || observed->dependencies.has_claims ||
-                 (r->restarting_all && !stopping) || observed->dependencies.drain == DRAIN_FLOWING;
+                 (r->restarting_all && !stopping) || observed->dependencies.drain == DRAIN_FOREGROUND;
     struct ending derived = { .phase = pod_phase_derive(pod, r, observed, stopping && !alive) }, e;
     if (!alive && ending_of(r, arena, &e)) {
         if (derived.phase == PHASE_SUCCEEDED && str_eq(e.reason, reason_name(REASON_TERMINATED)) &&

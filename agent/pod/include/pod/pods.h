@@ -74,7 +74,7 @@ void pods_cancel_shutdown(struct pods *p);
 /* A halt is the other way to prepare for a shutdown. It stops containers and sandboxes, but ends no pod that can run
  * again after the boot. It cannot be cancelled. */
 enum halt_group { HALT_WORKLOADS, HALT_INFRASTRUCTURE, HALT_GROUP_NR };
-void pods_withdraw(struct pods *p); /* Reports the workloads as not ready. */
+void pods_withdraw(struct pods *p, enum halt_group group); /* Reports its pods as not ready. */
 /* Each pod of the group gets its own grace period, up to limit_ms. */
 void pods_halt(struct pods *p, enum halt_group group, int64_t limit_ms);
 bool pods_have_halted(const struct pods *p); /* of the groups so far */

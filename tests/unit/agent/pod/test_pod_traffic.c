@@ -130,14 +130,18 @@ FACT(an_evicted_pod_leaves_its_services_by_its_status)
 /* ---- The drain ---- */
 
 static struct drain drain;
+static struct drain_conditions conditions;
 
-static void begin_drain(const char *spec, bool is_opaque)
+static void begin_drain(const char *pod, enum stop_reason why, int64_t grace_ms)
 {
     const struct now now = fixture_now(0);
 
-    scene_use("{%s}", spec);
-    record_stop(scene.record, STOP_DELETED, 30000, &now);
-    drain = drain_begin(scene.pod, scene.record, is_opaque, &now);
+    scene_use("{%s}", pod);
+    scene.record->live.ending_boot_ns = now.boot_ns;
+    if (why != STOP_NONE)
+        record_stop(scene.record, why, grace_ms, &now);
+    drain = drain_begin(&now);
+    conditions = (struct drain_conditions){ .in_source = true };
 }
 
 static enum drain_state drain_after(int64_t ms, struct socket_sample sample)
@@ -145,7 +149,7 @@ static enum drain_state drain_after(int64_t ms, struct socket_sample sample)
     const struct now now = fixture_now(ms);
 
     drain_record_sample(&drain, &sample, &now);
-    return drain.state;
+    return drain_state_of(&drain, scene.pod, scene.record, &conditions, &now);
 }
 
 static struct socket_sample unsent(uint64_t bytes)
@@ -155,73 +159,88 @@ static struct socket_sample unsent(uint64_t bytes)
 
 FACT(a_pod_without_unsent_bytes_does_not_wait)
 {
-    begin_drain(SERVER, false);
+    begin_drain(SERVER, STOP_DELETED, 30000);
     assert_int_equal(drain_after(0, (struct socket_sample){ .connections = 5 }), DRAIN_NONE);
 }
 
 FACT(unsent_bytes_keep_the_network_for_the_grace_period)
 {
-    begin_drain(SERVER, false);
-    assert_int_equal(drain_after(0, unsent(900)), DRAIN_FLOWING);
-    assert_int_equal(drain_after(2000, unsent(900)), DRAIN_STALLED);
-    assert_int_equal(drain_after(9000, unsent(500)), DRAIN_FLOWING);
-    assert_int_equal(drain_after(29999, unsent(400)), DRAIN_FLOWING);
+    begin_drain(SERVER, STOP_DELETED, 30000);
+    assert_int_equal(drain_after(0, unsent(900)), DRAIN_FOREGROUND);
+    assert_int_equal(drain_after(2000, unsent(900)), DRAIN_BACKGROUND);
+    assert_int_equal(drain_after(9000, unsent(500)), DRAIN_FOREGROUND);
+    assert_int_equal(drain_after(29999, unsent(400)), DRAIN_FOREGROUND);
     assert_int_equal(drain_after(30000, unsent(300)), DRAIN_NONE);
 }
 
-FACT(the_removal_of_the_object_does_not_shorten_the_drain_but_an_eviction_does)
+FACT(a_short_grace_period_applies_while_somebody_waits_for_the_pod)
 {
-    const struct now now = fixture_now(0);
-
-    scene_use("{" SERVER "}");
-    record_stop(scene.record, STOP_REMOVED, 0, &now);
-    drain = drain_begin(scene.pod, scene.record, false, &now);
-    assert_int_equal(drain_after(29000, unsent(900)), DRAIN_STALLED);
-
-    scene.record->stop = STOP_EVICTED;
-    drain = drain_begin(scene.pod, scene.record, false, &now);
-    assert_int_equal(drain_after(1000, unsent(900)), DRAIN_FLOWING);
+    begin_drain(SERVER, STOP_DELETED, 1000);
+    assert_int_equal(drain_after(1500, unsent(900)), DRAIN_FOREGROUND);
     assert_int_equal(drain_after(2000, unsent(800)), DRAIN_NONE);
+
+    begin_drain(SERVER, STOP_REMOVED, 0);
+    conditions.in_source = false;
+    assert_int_equal(drain_after(29000, unsent(900)), DRAIN_BACKGROUND);
 }
 
-FACT(a_silent_peer_keeps_neither_a_bare_fin_nor_a_host_port)
+FACT(a_silent_peer_does_not_keep_a_bare_fin)
 {
-    begin_drain(SERVER, false);
-    assert_int_equal(drain_after(0, unsent(0)), DRAIN_FLOWING);
+    begin_drain(SERVER, STOP_DELETED, 30000);
+    assert_int_equal(drain_after(0, unsent(0)), DRAIN_FOREGROUND);
     assert_int_equal(drain_after(2000, unsent(0)), DRAIN_NONE);
+}
 
-    begin_drain(HOST_SERVER, false);
-    assert_int_equal(drain_after(0, unsent(900)), DRAIN_FLOWING);
-    assert_int_equal(drain_after(5000, unsent(800)), DRAIN_FLOWING);
-    assert_int_equal(drain_after(7000, unsent(800)), DRAIN_NONE);
+FACT(a_slow_peer_keeps_a_host_port_only_until_another_pod_wants_it)
+{
+    begin_drain(HOST_SERVER, STOP_DELETED, 30000);
+    assert_int_equal(drain_after(0, unsent(900)), DRAIN_FOREGROUND);
+    assert_int_equal(drain_after(2000, unsent(800)), DRAIN_BACKGROUND);
+    conditions.host_port_is_wanted = true;
+    assert_int_equal(drain_after(2100, unsent(700)), DRAIN_NONE);
+}
+
+FACT(the_object_of_a_tied_pod_never_goes_before_its_sandbox)
+{
+    begin_drain(SERVER, STOP_NONE, 0);
+    conditions.is_tied = true;
+    assert_int_equal(drain_after(9000, unsent(900)), DRAIN_FOREGROUND);
+
+    begin_drain(SERVER, STOP_DELETED, 30000);
+    conditions.is_tied = true;
+    assert_int_equal(drain_after(9000, (struct socket_sample){ .unsent_bytes = 900, .closed_windows = 1 }),
+                     DRAIN_FOREGROUND);
+    assert_int_equal(drain_after(9100, unsent(900)), DRAIN_NONE);
 }
 
 FACT(a_failed_sample_is_not_taken_for_an_empty_one)
 {
     const struct now now = fixture_now(0);
 
-    begin_drain(SERVER, false);
+    begin_drain(SERVER, STOP_DELETED, 30000);
+    assert_int_equal(drain_state_of(&drain, scene.pod, scene.record, &conditions, &now), DRAIN_UNKNOWN);
     drain_record_sample(&drain, NULL, &now);
-    assert_int_equal(drain.state, DRAIN_FLOWING);
+    assert_int_equal(drain_state_of(&drain, scene.pod, scene.record, &conditions, &now), DRAIN_FOREGROUND);
 }
 
 FACT(a_pod_with_its_own_stack_keeps_its_network_while_it_sends)
 {
-    begin_drain(SERVER, true);
-    assert_int_equal(drain_after(0, (struct socket_sample){ .link_packets = 5 }), DRAIN_STALLED);
-    assert_int_equal(drain_after(1900, (struct socket_sample){ .link_packets = 9 }), DRAIN_FLOWING);
+    begin_drain(SERVER, STOP_DELETED, 30000);
+    conditions.is_opaque = true;
+    assert_int_equal(drain_after(0, (struct socket_sample){ .link_packets = 5 }), DRAIN_BACKGROUND);
+    assert_int_equal(drain_after(1900, (struct socket_sample){ .link_packets = 9 }), DRAIN_FOREGROUND);
     assert_int_equal(drain_after(3900, (struct socket_sample){ .link_packets = 9 }), DRAIN_NONE);
 }
 
-FACT(the_phase_waits_only_while_bytes_flow)
+FACT(the_phase_waits_only_for_a_drain_in_the_foreground)
 {
     scene_use("{'spec':{'restartPolicy':'Never','containers':[{'name':'a','image':'i'}]}}");
     scene_see("s0 a=exit:0 +saved", 0);
-    scene.seen.dependencies.drain = DRAIN_FLOWING;
+    scene.seen.dependencies.drain = DRAIN_FOREGROUND;
     assert_null(strstr(scene_plan(0), "sandbox.stop"));
     assert_null(strstr(scene_status(0), "'phase':'Succeeded'"));
 
-    scene.seen.dependencies.drain = DRAIN_STALLED;
+    scene.seen.dependencies.drain = DRAIN_BACKGROUND;
     assert_null(strstr(scene_plan(0), "sandbox.stop"));
     scene_tells(0, "'phase':'Succeeded'");
 

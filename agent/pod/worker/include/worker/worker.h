@@ -69,6 +69,7 @@ struct worker_qos_share { /* qos_cgroups.c: what the pod adds to the cgroup of i
 struct worker_traffic { /* traffic.c */
     bool has_seen_stop; /* The decision to hold the stop has been made. */
     bool is_holding;
+    bool has_drained;
     bool is_sampling;
     int64_t wake_boot_ns; /* the time of the next sample */
     struct stop_hold hold;
@@ -160,7 +161,7 @@ struct pods_shutdown { /* manager/shutdown.c */
 };
 
 struct pods_halt { /* manager/halt.c */
-    bool has_withdrawn;
+    bool has_withdrawn[HALT_GROUP_NR];
     int64_t deadline_boot_ns[HALT_GROUP_NR]; /* 0 before the group's turn */
 };
 

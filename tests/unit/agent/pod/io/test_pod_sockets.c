@@ -28,7 +28,7 @@ FACT(unsent_bytes_and_fins_are_counted)
         "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n",
         "   0: 00000000:0050 00000000:0000 0A 00000080:00000000 00:00000000 00000000 0 0 11\n", /* listening */
         "   1: 0200550A:9C40 010200C0:2328 02 00000001:00000000 01:00000064 00000000 0 0 12\n", /* connecting */
-        "   2: 0200550A:9C41 010200C0:2328 04 00000101:00000000 01:00000014 00000000 0 0 0\n",  /* closed, with data */
+        "   2: 0200550A:9C41 010200C0:2328 04 00000101:00000000 04:00000014 00000000 0 0 0\n",  /* closed, with data */
         "   3: 0200550A:9C42 010200C0:2328 09 00000001:00000000 01:00000014 00000000 0 0 0\n",  /* only its FIN */
         "1004: 0200550A:9C43 010200C0:2328 01 00000010:00000000 01:00000014 00000000 0 0 13\n", /* open */
         "1005: 0200550A:9C44 010200C0:2328 05 00000000:00000000 03:00001700 00000000 0 0 0\n",  /* acknowledged */
@@ -40,4 +40,5 @@ FACT(unsent_bytes_and_fins_are_counted)
         socket_sample_add_socket(&sample, lines[i]);
     assert_int_equal(sample.unsent_bytes, 0x110);
     assert_int_equal(sample.unsent_fins, 2);
+    assert_int_equal(sample.closed_windows, 1);
 }
