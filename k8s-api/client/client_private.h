@@ -53,8 +53,8 @@ struct k8s_identity {
 struct k8s_identity *identity_free(struct k8s_identity *i); /* wipes the texts. NULL */
 DEFINE_CLEANUP(struct k8s_identity *, identity_free)
 
-/* Has a worker renew the copies of the files, unless one is doing so. */
-void identity_check_in_background(struct k8s_identity *i, struct loop *loop);
+/* Has a worker renew the copies of the files, unless one is doing so. done() follows unless i is freed first. */
+void identity_check_in_background(struct k8s_identity *i, struct loop *loop, void (*done)(void *user), void *user);
 bool identity_has(const struct k8s_identity *i, enum identity_part part);
 /* A file has changed since the last reading. A failed read counts, too: it is not repeated before the next change. */
 bool identity_tls_changed(const struct k8s_identity *i);

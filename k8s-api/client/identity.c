@@ -30,6 +30,8 @@ static const char *const fields[] = {
 struct identity_check {
     struct work work;
     struct k8s_identity *identity; /* NULL: it has been freed */
+    void (*done)(void *user);
+    void *user;
     struct identity_copy copies[IDENTITY_PART_NR];
 };
 
@@ -105,8 +107,10 @@ static void on_checked(void *user, const struct err *err)
             unused = TAKE(i->copies[p], unused);
         identity_copy_done(&unused);
     }
-    if (i)
-        i->check = NULL;
+    if (!i)
+        return;
+    i->check = NULL;
+    check->done(check->user);
 }
 
 static const struct identity_copy *copy_of(const struct k8s_identity *i, enum identity_part part)
@@ -116,7 +120,7 @@ static const struct identity_copy *copy_of(const struct k8s_identity *i, enum id
     return is_file(o) && str_eq(i->copies[part].path, o->path) ? &i->copies[part] : NULL;
 }
 
-void identity_check_in_background(struct k8s_identity *i, struct loop *loop)
+void identity_check_in_background(struct k8s_identity *i, struct loop *loop, void (*done)(void *user), void *user)
 {
     bool has_files = false;
 
@@ -129,6 +133,8 @@ void identity_check_in_background(struct k8s_identity *i, struct loop *loop)
 
     i->check = work_new(sizeof(*i->check));
     i->check->identity = i;
+    i->check->done = done;
+    i->check->user = user;
     for (enum identity_part p = 0; p < IDENTITY_PART_NR; p++) {
         if (is_file(&i->origins[p]))
             i->check->copies[p].path = xstrdup(i->origins[p].path);

@@ -666,11 +666,10 @@ struct k8s_client *k8s_client_free(struct k8s_client *c)
     return NULL;
 }
 
-const struct k8s_access *client_access(struct k8s_client *c)
+static void client_renew_access(void *user)
 {
+    struct k8s_client *c = user;
     struct err err = ERR_INIT;
-    if (c->checks_files_in_background)
-        identity_check_in_background(c->access->identity, c->loop);
     int r = access_renew(c->access, &err);
     for (size_t i = 0; r == ACCESS_RENEWED && i < POOL_NR; i++)
         http_pool_retire(c->pools[i]);
@@ -678,6 +677,14 @@ const struct k8s_access *client_access(struct k8s_client *c)
         snapshots_certificates_changed(c->snapshots);
     if (r != 0 && c->on_identity)
         c->on_identity(c->user, r < 0 ? &err : NULL);
+}
+
+const struct k8s_access *client_access(struct k8s_client *c)
+{
+    if (c->checks_files_in_background)
+        identity_check_in_background(c->access->identity, c->loop, client_renew_access, c);
+    else
+        client_renew_access(c);
     return c->access;
 }
 
