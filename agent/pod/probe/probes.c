@@ -163,10 +163,16 @@ int64_t probe_first_ms(const struct probe_target *t, const struct now *now, cons
 int64_t probe_command_first_ms(const struct probe_target *t)
 {
     const int64_t started_ms = t->started_boot_ns / NS_PER_MS;
+    const int64_t delay_ms = t->probe->initial_delay_seconds * INT64_C(1000);
+    const int64_t tick_ms = period_ms(t->probe);
 
     if (!t->probe->exec)
         return 0;
-    return started_ms + (t->kind == PROBE_READINESS ? KUBELET_FIRST_SYNC_MS : period_ms(t->probe));
+    if (t->kind == PROBE_READINESS && delay_ms <= KUBELET_SECOND_SYNC_MS)
+        return started_ms + KUBELET_FIRST_SYNC_MS;
+    if (delay_ms <= tick_ms)
+        return started_ms + tick_ms;
+    return started_ms + (delay_ms + tick_ms - 1) / tick_ms * tick_ms; /* the first tick after the delay */
 }
 
 /* The last try tolerates short stalls, so that a container that hangs on a busy node still fails its probe. */

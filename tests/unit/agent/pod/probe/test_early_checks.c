@@ -487,8 +487,10 @@ FACT(a_command_has_the_kubelets_timing_while_its_port_is_closed)
           "7000 ask; containers/a Unhealthy: Startup probe failed: so; 7000 startup failed a#0; " },
         { PROBE_STARTUP, EXEC "'initialDelaySeconds':2,'periodSeconds':5,'failureThreshold':1",
           "5000 ask; 10000 ask; 10000 startup passed a#0; " },
-        { PROBE_STARTUP, EXEC "'initialDelaySeconds':8,'periodSeconds':3,'failureThreshold':1",
-          "8000 ask; 11000 ask; 11000 startup passed a#0; " },
+        { PROBE_STARTUP, EXEC "'initialDelaySeconds':5,'periodSeconds':3,'failureThreshold':1",
+          "6000 ask; 9000 ask; 9000 startup passed a#0; " },
+        { PROBE_READINESS, EXEC "'initialDelaySeconds':2,'periodSeconds':5",
+          "5000 ask; 10000 ask; 10000 readiness passed a#0; " },
         { PROBE_LIVENESS, EXEC "'periodSeconds':7,'failureThreshold':1",
           "7000 ask; containers/a Unhealthy: Liveness probe failed: so; 7000 liveness failed a#0; " },
     };
