@@ -204,8 +204,7 @@
 #define LIMIT_WASM_HTTP_REQUESTS    128       /* handled at a time: others wait */
 #define LIMIT_WASM_HTTP_CONNECTIONS 1024      /* served at a time: others wait */
 #define LIMIT_WASM_HTTP_THREADS     4         /* that serve one handler */
-#define LIMIT_WASM_HTTP_CPU_MS      30000     /* computing of one request: it is ended, 500 */
-#define LIMIT_WASM_HTTP_ANSWER_MS   60000     /* until a handler has begun to answer: it is ended, 504 */
+#define LIMIT_WASM_HTTP_GRACE_MS    60000     /* for a handler whose client has left: it is cancelled */
 #define LIMIT_WASM_HTTP_STALL_MS    120000    /* for a client to accept more of a response: closed */
 #define LIMIT_WASM_HTTP_HEADER_MS   30000     /* for a client to send the head of a request: closed */
 /* Wasm modules: a module beyond one of these is refused, in words */

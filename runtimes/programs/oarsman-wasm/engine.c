@@ -227,13 +227,13 @@ static int core_run(void *loaded, const struct engine_guest *g, struct component
 
 /* ---- components: commands and HTTP handlers ---- */
 
-/* A model's text does not stream, so the response begins only after the whole call. */
-static uint32_t response_limit_ms(const struct engine_guest *g)
+/* A call to a model may take longer than the usual grace period. */
+static uint32_t grace_ms_of(const struct engine_guest *g)
 {
     for (size_t i = 0; i < g->len; i++)
         if (g->configs[i].manifest && g->configs[i].manifest->models.len > 0)
-            return LIMIT_WASM_HTTP_ANSWER_MS + LIMIT_MODEL_CALL_MS;
-    return LIMIT_WASM_HTTP_ANSWER_MS;
+            return LIMIT_WASM_HTTP_GRACE_MS + LIMIT_MODEL_CALL_MS;
+    return LIMIT_WASM_HTTP_GRACE_MS;
 }
 
 static struct component_serve_limits serve_limits_of(const struct engine_guest *g)
@@ -243,8 +243,7 @@ static struct component_serve_limits serve_limits_of(const struct engine_guest *
     return (struct component_serve_limits){
         .requests = requests + (g->triggers && g->triggers->command >= 0), /* A command keeps its instance. */
         .connections = 2 * requests > LIMIT_WASM_HTTP_CONNECTIONS ? 2 * requests : LIMIT_WASM_HTTP_CONNECTIONS,
-        .cpu_ms = LIMIT_WASM_HTTP_CPU_MS,
-        .answer_ms = response_limit_ms(g),
+        .grace_ms = grace_ms_of(g),
         .header_ms = LIMIT_WASM_HTTP_HEADER_MS,
         .idle_ms = g->idle_ms,
         .chaining = g->chaining,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * wasm_serve_tool ARTIFACT PORT REQUESTS CONNECTIONS CPU_MS ANSWER_MS HEADER_MS: the engine's HTTP server with limits
+ * wasm_serve_tool ARTIFACT PORT REQUESTS CONNECTIONS GRACE_MS HEADER_MS: the engine's HTTP server with limits
  * that a test can reach. It has three threads, also on a small machine. Nothing around it is confined.
  */
 #include <stdio.h>
@@ -38,10 +38,14 @@ int main(int argc, char **argv)
     struct component_socket socket = { .listen_fd = -1 };
     const char *const paths[] = { argv[1] };
 
-    if (argc != 8)
-        return fail("usage: wasm_serve_tool ARTIFACT PORT REQUESTS CONNECTIONS CPU_MS ANSWER_MS HEADER_MS");
+    if (argc != 7)
+        return fail("usage: wasm_serve_tool ARTIFACT PORT REQUESTS CONNECTIONS GRACE_MS HEADER_MS");
     limits = (struct component_serve_limits){
-        number(argv[3]), number(argv[4]), number(argv[5]), number(argv[6]), number(argv[7]), 3, 0, false
+        .requests = number(argv[3]),
+        .connections = number(argv[4]),
+        .grace_ms = number(argv[5]),
+        .header_ms = number(argv[6]),
+        .threads = 3,
     };
     if (component_load(paths, 1, &limits, 0, &c, &end) < 0)
         return fail(end.message);

@@ -235,7 +235,13 @@ class Fairness(Serving):
             client, before = begin("/spin"), cpu_seconds(c.pid)
             wait_for(lambda: cpu_seconds(c.pid) > before + 0.05, "its computing")
             client.close()
-            wait_for(lambda: host.read(c.err).count("exceeded its CPU time limit") == count, "its end")
+            wait_for(lambda: host.read(c.err).count("after its client had left") == count, "its end")
+
+    def test_so_does_one_whose_upload_is_unread(self):
+        c = self.serving()
+        with connect() as client:
+            client.sendall(b"POST /spin HTTP/1.1\r\nHost: x\r\nContent-Length: 9000000\r\n\r\n" + b"x" * 60000)
+        wait_for(lambda: "after its client had left" in host.read(c.err), "its end")
 
     def test_a_client_that_closes_its_sending_side_gets_its_response(self):
         self.serving()
@@ -302,11 +308,11 @@ class Ending(Serving):
 class Limits(Serving):
     """With limits that a test can reach, which the program's own are not."""
 
-    def limited(self, requests=4, connections=8, cpu_ms=300, answer_ms=500, header_ms=500):
+    def limited(self, requests=4, connections=8, grace_ms=500, header_ms=500):
         artifact, _ = host.compiled(host.guest("http"))
         err = open(os.path.join(self.dir, "err"), "wb")
         self.addCleanup(err.close)
-        server = subprocess.Popen([host.SERVE_TOOL, artifact, str(PORT), *map(str, (requests, connections, cpu_ms, answer_ms, header_ms))],
+        server = subprocess.Popen([host.SERVE_TOOL, artifact, str(PORT), *map(str, (requests, connections, grace_ms, header_ms))],
                                   stderr=err)
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)
@@ -316,24 +322,33 @@ class Limits(Serving):
     def said(self):
         return host.read(os.path.join(self.dir, "err"))
 
-    def test_time_until_an_answer_begins(self):
-        self.limited()
-        self.assertEqual(get("/sleep?5000"), (504, b"the handler took too long\n"))
-        self.assertIn("no response within 500 ms", self.said())
-        self.assertEqual(get("/drip?8")[0], 200)  # once it has begun it may go on
+    def test_a_request_has_no_time_limit_while_its_client_waits(self):
+        server = self.limited(grace_ms=100)
+        self.assertEqual(get("/sleep?1500"), (200, b"hello\n"))
+        with begin("/spin") as client:
+            wait_for(lambda: cpu_seconds(server.pid) > 1.5, "its computing")
+            client.setblocking(False)
+            self.assertRaises(BlockingIOError, client.recv, 1)
+            self.assertEqual(self.said(), "")
 
-    def test_that_time_counts_from_the_last_byte_of_an_upload(self):
+    def test_a_handler_whose_client_has_left_is_cancelled(self):
+        self.limited()
+        with begin("/sleep?600000"):
+            wait_for(has_read_all_requests, "the server to read the request")
+        wait_for(lambda: "500 ms after its client had left" in self.said(), "its end")
+
+    def test_an_upload_may_be_slow(self):
         def upload():
             for _ in range(40):
                 time.sleep(0.1)
                 yield b"x"
 
-        self.limited(answer_ms=3000, cpu_ms=30000)
+        self.limited(grace_ms=3000)
         status, body = get("/echo", method="POST", body=upload())
         self.assertEqual((status, body.partition(b"\n")[2]), (200, b"x" * 40))
 
     def test_a_stalled_upload_gives_its_instance_to_a_waiting_request(self):
-        self.limited(requests=1, answer_ms=2000, cpu_ms=30000, header_ms=30000)
+        self.limited(requests=1, grace_ms=2000, header_ms=30000)
         with connect() as client, http.client.HTTPResponse(client) as response:
             client.sendall(b"POST /upload HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nx")
             response.begin()
@@ -344,7 +359,7 @@ class Limits(Serving):
                 response.read()
 
     def test_all_threads_finish_their_requests_after_sigterm(self):
-        server = self.limited(requests=8, connections=100, cpu_ms=30000, answer_ms=30000, header_ms=30000)
+        server = self.limited(requests=8, connections=100, grace_ms=30000, header_ms=30000)
         self.assertEqual(get("/")[0], 200)
         clients = [begin("/sleep?300") for _ in range(60)]
         wait_for(has_read_all_requests, "the server to read all requests")  # A closed listener resets its queue.
@@ -354,13 +369,6 @@ class Limits(Serving):
                 response.begin()
                 self.assertEqual(response.read(), b"hello\n")
         self.assertEqual(server.wait(30), 0)
-
-    def test_time_of_computing(self):
-        self.limited(answer_ms=5000)
-        begun = time.monotonic()
-        self.assertEqual(get("/spin"), (500, b"the handler failed\n"))
-        self.assertLess(time.monotonic() - begun, 3)
-        self.assertIn("exceeded its CPU time limit", self.said())
 
     def test_time_for_the_head_of_a_request(self):
         self.limited()
@@ -372,7 +380,7 @@ class Limits(Serving):
             self.assertLess(time.monotonic() - begun, 3)
 
     def test_requests_at_a_time(self):
-        self.limited(requests=2, answer_ms=5000)
+        self.limited(requests=2, grace_ms=5000)
         clients = [begin("/sleep?300") for _ in range(6)]
         begun = time.monotonic()
         for client in clients:
@@ -394,6 +402,6 @@ class Limits(Serving):
         second.close()
 
     def test_work_after_the_answer_is_limited_too(self):
-        self.limited(requests=1, answer_ms=1000)
+        self.limited(requests=1, grace_ms=1000)
         for _ in range(3):
             self.assertEqual(get("/"), (200, b"hello\n"))

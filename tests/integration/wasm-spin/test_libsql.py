@@ -28,7 +28,9 @@ class Libsql(ServiceTest):
         self.check("sqlite-async", "default", *done("CREATE TABLE t (n)", "INSERT INTO t (rowid) VALUES (4), (5)"),
                    ("counters", "(5, 2)"),
                    ("types | SELECT ?, ?, ?, ?, ?",
-                    '...[Integer(-9223372036854775808), Real(0.5), Text("é\\""), Blob([0, 255]), Null]...'))
+                    '...[Integer(-9223372036854775808), Real(0.5), Text("é\\""), Blob([0, 255]), Null]...'),
+                   ("SELECT 1.0 / 11", "...[Real(0.09090909090909091)]..."),
+                   ("SELECT 14.0 / 15", "...[Real(0.9333333333333333)]..."))
         self.check("sqlite1", "default", *done("BEGIN", "DELETE FROM t", "ROLLBACK", "BEGIN"),
                    ("SELECT * FROM absent", "Err(Io(...no such table: absent..."), ("SELEKT", "Err(Io(..."),
                    *done("INSERT INTO t VALUES (?) | kept", "COMMIT", "BEGIN", "DELETE FROM t"))

@@ -119,8 +119,7 @@ unsafe impl Sync for Config {}
 pub struct Limits {
     pub requests: u32,
     pub connections: u32,
-    pub cpu_ms: u32,
-    pub answer_ms: u32,
+    pub grace_ms: u32,
     pub header_ms: u32,
     pub threads: u32,
     pub idle_ms: u32,

@@ -92,8 +92,7 @@ struct component_triggers {
 struct component_serve_limits {
     uint32_t requests;    /* handled at a time, each in an instance of its own; others wait */
     uint32_t connections; /* served at a time; others wait */
-    uint32_t cpu_ms;      /* computing of one request, then it is ended */
-    uint32_t answer_ms;   /* from the last byte of a request until its response, then 504; also for work after that */
+    uint32_t grace_ms;    /* for a handler whose request has ended, or whose upload has stalled, to keep its instance */
     uint32_t header_ms;   /* for a client to send the head of a request */
     uint32_t threads;     /* that serve; at least 1 */
     uint32_t idle_ms;     /* without a request, then it ends; probes of a kubelet do not count. 0: it never does */

@@ -52,7 +52,7 @@ thread_local! {
     static TURN: Arc<Semaphore> = Arc::new(Semaphore::new(1));
 }
 
-/// The CPU time of one request, in microseconds.
+/// The CPU time of one request, in microseconds. It has no limit while the client waits.
 pub struct Budget {
     spent: AtomicU64,
     limit: AtomicU64,
@@ -60,8 +60,8 @@ pub struct Budget {
 }
 
 impl Budget {
-    pub fn new(limit: Duration, is_probe: bool) -> Arc<Budget> {
-        Arc::new(Budget { spent: AtomicU64::new(0), limit: AtomicU64::new(limit.as_micros() as u64), is_probe })
+    pub fn new(is_probe: bool) -> Arc<Budget> {
+        Arc::new(Budget { spent: AtomicU64::new(0), limit: AtomicU64::new(u64::MAX), is_probe })
     }
 
     pub fn limit_remainder(&self, remainder: Duration) {
@@ -72,7 +72,7 @@ impl Budget {
         store.set_epoch_deadline(1);
         store.epoch_deadline_callback(move |_| {
             let spent = self.spent.load(Relaxed);
-            ensure!(spent < self.limit.load(Relaxed), "the request exceeded its CPU time limit");
+            ensure!(spent < self.limit.load(Relaxed), "the handler went on computing after its client had left");
             let queue = (!self.is_probe && spent > TICK.as_micros() as u64).then(|| TURN.with(Arc::clone));
             let pause = async move {
                 let _turn = futures::future::OptionFuture::from(queue.map(Semaphore::acquire_owned)).await;

@@ -3,13 +3,14 @@
 //!
 //! Both send a FIN, but only the second one's kernel answers further data with a reset. Every response begins with the
 //! same byte, so the server sends that byte ahead of the response.
+use futures::FutureExt;
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::Mutex;
 use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::sleep;
 
@@ -38,6 +39,12 @@ impl State {
             Ok(0) | Err(_) => Poll::Ready(()),
             Ok(_) => Poll::Pending,
         }
+    }
+
+    /// Unlike a read, this also sees a FIN or a reset that follows unread data.
+    fn is_read_closed(&self) -> bool {
+        let readiness = self.stream.ready(Interest::READABLE).now_or_never();
+        readiness.is_some_and(|ready| ready.is_ok_and(|ready| ready.is_read_closed()))
     }
 
     fn send_first_byte(&mut self) {
@@ -69,8 +76,20 @@ impl ClientSocket {
 
     /// Completes when the client has left. It must be polled in the same task as the connection, and after it.
     pub async fn abandoned(&self) {
-        poll_fn(|cx| self.0.lock().unwrap().poll_end_of_input(cx)).await;
-        {
+        let closed_with_unread_input = async {
+            loop {
+                sleep(CHECK_INTERVAL_MAX).await;
+                if self.0.lock().unwrap().is_read_closed() {
+                    return;
+                }
+            }
+        };
+        let has_read_all = tokio::select! {
+            biased;
+            () = poll_fn(|cx| self.0.lock().unwrap().poll_end_of_input(cx)) => true,
+            () = closed_with_unread_input => false,
+        };
+        if has_read_all {
             let state = self.0.lock().unwrap();
             let is_late = state.last_input.is_none_or(|input| input.elapsed() > HALF_CLOSE_TIME);
             if is_late && !state.owes_response {

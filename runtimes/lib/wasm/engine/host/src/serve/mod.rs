@@ -111,7 +111,7 @@ impl Caller {
             span.end_with(status);
             return crate::spin_http::buffered_response(status, route.headers, text.into());
         }
-        let budget = cpu::Budget::new(millis(server.limits.cpu_ms), is_probe);
+        let budget = cpu::Budget::new(is_probe);
         let invocation = Invocation { caller: self, route, client, budget };
         let response = task::respond(invocation, request, active, span.context()).await;
         span.end_with(response.status());

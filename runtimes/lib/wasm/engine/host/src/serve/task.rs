@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//! The task that runs a handler, and the deadlines that cancel it.
+//! The task that runs a handler, and the deadlines that cancel it. None applies while a client waits for the handler.
 //!
 //! The task outlives the response and the connection, because a handler may still have work to do: a webhook responds
 //! first, and a client may leave between two writes to a database.
@@ -72,10 +72,15 @@ async fn preemption(caller: Caller, delivery: Delivery, budget: &Budget) {
 async fn cancellation(caller: Caller, delivery: oneshot::Receiver<Delivery>, budget: &Budget) -> String {
     let server = caller.server;
     let Ok(delivery) = delivery.await else { return "its request has failed".into() };
-    match timeout(millis(server.limits.answer_ms), preemption(caller, delivery, budget)).await {
-        Ok(()) => "its client has left, and other requests are waiting".into(),
-        Err(_) => format!("it was still running {} ms after the end of its request", server.limits.answer_ms),
+    let (grace_ms, has_responded) = (server.limits.grace_ms, matches!(delivery, Delivery::Complete(_)));
+    if timeout(millis(grace_ms), preemption(caller, delivery, budget)).await.is_ok() {
+        return "its client has left, and other requests are waiting".into();
     }
+    if !has_responded {
+        return format!("it was still running {grace_ms} ms after its client had left");
+    }
+    server.slots.offer(caller.position).await;
+    format!("it was still running {grace_ms} ms after its response, and other requests are waiting")
 }
 
 /// Hands the wait for a response over to the handler's task if the client leaves first.
@@ -98,21 +103,19 @@ pub async fn respond(
     let slot = tokio::select! {
         biased;
         slot = server.slots.acquire(position) => slot,
-        // Callers that stream their responses have no deadline, and may together need more slots than there are.
-        () = sleep(millis(server.limits.answer_ms)), if position.depth > 0 => {
+        // Callers have no deadline, and may together need more slots than there are.
+        () = sleep(millis(server.limits.grace_ms)), if position.depth > 0 => {
             eprintln!("nested request failed: all instances are in use; raise wasm.oarsman.dev/max-concurrent-requests");
             return plain(StatusCode::SERVICE_UNAVAILABLE, b"the application is overloaded\n");
         }
     };
     let upload = Upload::observe(&mut request);
-    let stalled = upload.clone().idle(millis(server.limits.answer_ms));
     // A bidirectional stream may pause for long, so it is cancelled only if its slot is needed.
-    let preempted =
-        upload.stall(millis(server.limits.answer_ms) + ABANDONED_GRACE, move || server.slots.offer(position));
+    let preempted = upload.stall(millis(server.limits.grace_ms), move || server.slots.offer(position));
     let (responder, response) = oneshot::channel();
     let (report_delivery, delivery) = oneshot::channel();
     let held = (slot, active.clone(), server.clock.keep_ticking());
-    let task = tokio::spawn(async move {
+    tokio::spawn(async move {
         let (_held, budget) = (held, invocation.budget.clone());
         let span = Span::component(parent, invocation.config());
         let handler = pin!(invocation.run(request, responder));
@@ -126,15 +129,7 @@ pub async fn respond(
     });
     let mut awaited = Awaited(None);
     let (response, _) = awaited.0.insert((response, report_delivery));
-    let outcome = tokio::select! {
-        biased;
-        outcome = response => outcome,
-        () = stalled => {
-            task.abort();
-            eprintln!("no response within {} ms: the request was cancelled", server.limits.answer_ms);
-            return plain(StatusCode::GATEWAY_TIMEOUT, b"the handler took too long\n");
-        }
-    };
+    let outcome = response.await;
     let failure = |cause: &str| {
         eprintln!("request failed: the handler {cause}");
         plain(StatusCode::INTERNAL_SERVER_ERROR, b"the handler failed\n")

@@ -20,7 +20,6 @@ use std::net::Ipv4Addr;
 use std::pin::pin;
 use std::sync::OnceLock;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
 use tokio::sync::watch;
 use wasmtime::component::ComponentExportIndex;
 use wasmtime::{Error, Result, ensure, format_err};
@@ -58,7 +57,7 @@ async fn invoke<T>(
         caller: Caller { server, position },
         route: Routed { component, ..Routed::default() },
         client: (Ipv4Addr::UNSPECIFIED, 0).into(),
-        budget: Budget::new(Duration::from_micros(u64::MAX), false),
+        budget: Budget::new(false),
     };
     let work = pin!(async { call(&mut invocation.instantiate(context).await?).await });
     Span::component(trace::current(), invocation.config()).run(invocation.budget.charge(work)).await
@@ -91,7 +90,7 @@ impl Target {
         let context = guest::process_context(server.handlers[*component].outbound.config);
         let call = pin!(invoke(server, *component, context, async |instance| self.entry.call(instance, message).await));
         let mut call = pin!(Span::message(if *mqtt { "mqtt" } else { "redis" }, topic).run(call));
-        let patience = millis(server.limits.answer_ms);
+        let patience = millis(server.limits.grace_ms);
         let result = match tokio::time::timeout(patience, &mut call).await {
             Ok(result) => result,
             Err(_) => {

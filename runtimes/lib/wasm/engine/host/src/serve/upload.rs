@@ -9,7 +9,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use wasmtime_wasi_http::{Error, WasiBody};
 
 struct ObservedBody {
@@ -40,7 +40,6 @@ impl Body for ObservedBody {
 }
 
 /// The channel reports each read, and whether the handler now waits for the client. An empty body has no channel.
-#[derive(Clone)]
 pub struct Upload(Option<watch::Receiver<bool>>);
 
 impl Upload {
@@ -61,11 +60,6 @@ impl Upload {
         }
         self.0 = None;
         false
-    }
-
-    /// Completes when the handler has read nothing for this long, whatever the reason.
-    pub async fn idle(mut self, limit: Duration) {
-        while timeout(limit, self.next_read()).await.is_ok() {}
     }
 
     /// Completes if the handler waits for the client for this long, and then until `afterwards` completes.
