@@ -21,13 +21,16 @@ void worker_report_network_add_on(const struct pod_worker *w)
 {
     struct pod_network_policy *policy = w->pods->providers->network_policy;
 
-    if (!policy || !w->object || !w->record->live.replaced)
+    /* A stored pod counts too, because other pods can start before a restarted agent has admitted it. */
+    if (!policy || !w->object || !w->pods->settings->makes_network)
         return;
     if (network_pod_role(worker_pod(w)) != NETWORK_ROLE_ADD_ON)
         return;
-    AUTO(free) char *message = xstrdup(w->record->live.unsupported);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const char *message = replaced_message(worker_pod(w), arena);
 
-    record_unsupported(w->record, message);
+    if (w->record->live.replaced)
+        record_unsupported(w->record, message);
     policy->set_add_on(policy, w->record->uid, message);
 }
 

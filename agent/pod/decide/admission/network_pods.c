@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/network_pods.h"
 
+#include <ctype.h>
+
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -58,12 +60,24 @@ static bool writes_directory(const struct k8s_pod *pod, bool (*matches)(const ch
     return false;
 }
 
+static bool contains_word(const char *text, const char *word)
+{
+    for (const char *at = strstr(text, word); at; at = strstr(at + 1, word)) {
+        const bool begins = at == text || !isalpha((unsigned char)at[-1]);
+        const bool ends = !isalpha((unsigned char)at[strlen(word)]);
+
+        if (begins && ends)
+            return true;
+    }
+    return false;
+}
+
 static bool names_add_on(const char *text)
 {
     static const char *const add_ons[] = { "istio", "linkerd", "kuma", "consul", "mesh", "multus" };
 
     for (size_t i = 0; text && i < ARRAY_LEN(add_ons); i++)
-        if (strstr(text, add_ons[i]))
+        if (contains_word(text, add_ons[i]))
             return true;
     return false;
 }

@@ -110,6 +110,7 @@ FACT(a_daemon_set_that_writes_the_cni_configuration_is_a_plugin_or_an_add_on)
                   { "/etc/cni/net.d", "true", "true", "x", "i", NETWORK_ROLE_NONE },
                   { "/etc", "false", "true", "istio-cni-node", "i", NETWORK_ROLE_NONE },
                   { "/etc/cni/net.d", "false", "false", "x", "i", NETWORK_ROLE_ADD_ON },
+                  { "/etc/cni/net.d", "false", "true", "x", "consulting.example/cni", NETWORK_ROLE_PLUGIN },
                   { "/etc/cni/net.d", "false", "true", "kube-multus-ds", "i", NETWORK_ROLE_ADD_ON },
                   { "/var/lib/rancher/k3s/agent/etc/cni/net.d", "false", "true", "x", "istio/install-cni",
                     NETWORK_ROLE_ADD_ON } };
