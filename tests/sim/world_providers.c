@@ -360,7 +360,8 @@ void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, 
 
 void pod_files_restore_log(struct pod_files *f, const char *path, pod_done_fn done, void *user)
 {
-    pod_files_rotate(f, path, 0, 0, done, user);
+    if (done)
+        pod_files_rotate(f, path, 0, 0, done, user);
 }
 
 /* ---- the disk ---- */

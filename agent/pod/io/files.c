@@ -297,8 +297,8 @@ void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const st
 
 /* ---- rotation of logs ---- */
 
-/* A larger file stays uncompressed. Its compression would delay the next rotation, so each file would be larger than
- * the one before. */
+/* A larger file stays uncompressed if it exceeds the total size too. Its compression would delay the next rotation, so
+ * each file would be larger than the one before. */
 #define LOG_FLOOD_BYTES ((int64_t)(64 * MIB))
 
 /* A log that has filled faster is not compressed either. That would cost much CPU time for a file that will soon be
@@ -374,7 +374,7 @@ static void compress_log(const char *path, int64_t max_bytes, int64_t max_files)
     /* A pod that mounts this directory could block the worker with a pipe. */
     if (in < 0 || fstat(in, &st) < 0 || !S_ISREG(st.st_mode))
         return;
-    if (st.st_size > LOG_FLOOD_BYTES && st.st_size / max_files > max_bytes)
+    if (st.st_size > LOG_FLOOD_BYTES && st.st_size / max_files / 2 > max_bytes)
         return;
     if (copy_compressed(in, tmp, st.st_mode & 0666, &err) < 0 || rename(tmp, gz) < 0)
         path = tmp;
@@ -391,20 +391,22 @@ static char *rotated_log_path(const char *path, time_t wall_s)
     return xasprintf("%s.%s", path, stamp);
 }
 
-/* Names the supervisor's overflow file after its last write. A rotation may have taken the name of that second. */
-static void adopt_overflow(const char *path)
+/* Names the supervisor's overflow file after its last write. A rotation may have taken the name of that second.
+ * Returns whether there was such a file. */
+static bool adopt_overflow(const char *path)
 {
     AUTO(free) char *overflow = xasprintf("%s" RT_LOG_OVERFLOW_SUFFIX, path);
     struct stat st;
 
     if (lstat(overflow, &st) < 0)
-        return;
+        return false;
     for (time_t earlier_s = 0; earlier_s < 2; earlier_s++) {
         AUTO(free) char *rotated = rotated_log_path(path, st.st_mtime - earlier_s);
 
         if (renameat2(AT_FDCWD, overflow, AT_FDCWD, rotated, RENAME_NOREPLACE) == 0)
-            return;
+            return true;
     }
+    return false;
 }
 
 static int64_t rotated_log_bytes(const char *path)
@@ -417,12 +419,13 @@ static int64_t rotated_log_bytes(const char *path)
     return 0;
 }
 
-/* Makes room for two files: the log that is about to be renamed, which has log_bytes, and its successor. */
+/* Makes room for two files: the log that is about to be renamed, which has log_bytes, and its successor. An
+ * overflow file is the first part of that log, so it does not count as another file yet. */
 static void rotated_logs_shrink(const struct rotated_logs *r, const struct rt_log_limit *limit, int64_t log_bytes,
-                                bool compresses)
+                                bool has_overflow, bool compresses)
 {
     int64_t free_bytes = rt_log_rotated_bytes(limit) - log_bytes;
-    int64_t files = 2;
+    int64_t files = has_overflow ? 1 : 2;
 
     for (size_t i = strv_len(r->paths); i-- > 0;) {
         const char *path = r->paths[i];
@@ -436,7 +439,9 @@ static void rotated_logs_shrink(const struct rotated_logs *r, const struct rt_lo
             (void)unlink(path);
             continue;
         }
-        if (compresses && !is_compressed)
+        const bool fits = rotated_log_bytes(source) <= free_bytes;
+
+        if (!is_compressed && (compresses || !fits))
             compress_log(path, limit->max_bytes, limit->max_files);
         free_bytes -= rotated_log_bytes(source);
         if (free_bytes < 0) {
@@ -467,7 +472,7 @@ int log_files_rotate(const char *path, int64_t max_bytes, int64_t max_files, str
         return err_errno(err, errno, "rotate %s", path);
     if (st.st_size <= max_bytes)
         return err_set(err, -EAGAIN, "the log is too small to rotate");
-    adopt_overflow(path);
+    const bool has_overflow = adopt_overflow(path);
     const int r = rotated_logs_list(path, &earlier, err);
     if (r < 0)
         return r;
@@ -476,7 +481,7 @@ int log_files_rotate(const char *path, int64_t max_bytes, int64_t max_files, str
         return err_set(err, -EBUSY, "the log has been rotated in this second");
     /* The log can still grow to its full size. */
     const int64_t log_bytes = st.st_size > rt_log_full_bytes(&limit) ? st.st_size : rt_log_full_bytes(&limit);
-    rotated_logs_shrink(&earlier, &limit, log_bytes, !is_flood(&earlier, path, now_s));
+    rotated_logs_shrink(&earlier, &limit, log_bytes, has_overflow, !is_flood(&earlier, path, now_s));
     effect("rotate log");
     return rename(path, rotated) < 0 ? err_errno(err, errno, "rename %s", path) : 0;
 }

@@ -9,6 +9,9 @@
  *
  * A fast writer can be several rotations ahead. The files in between are found by the time of their last write, unless
  * they have been compressed.
+ *
+ * A reader starts no earlier than the files that were rotated within BURST_NS before the last write, whatever its
+ * options are. In the middle of a rotation there is no log, and the newest rotated file stands in for it.
  */
 #include "log_reader.h"
 
@@ -42,6 +45,7 @@ struct log_scan {
     const struct log_options *options;
     int64_t lines; /* still wanted */
     off_t end;     /* The last complete record ends at this offset. */
+    off_t base;    /* the offset of the scanned file: 0 for the last file, and negative for the earlier ones */
     struct {
         off_t from;
         bool seen;  /* a line of it is wanted */
@@ -95,16 +99,21 @@ static void scan_file(struct log_scan *s, int fd, off_t size)
         for (const char *at = piece + (end - start); (at = memrchr(piece, '\n', (size_t)(at - piece)));) {
             const off_t next = start + (at - piece) + 1;
             if (whole)
-                scan_record(s, at + 1, (size_t)(piece + n - at) - 1, next);
-            else
+                scan_record(s, at + 1, (size_t)(piece + n - at) - 1, s->base + next);
+            else if (s->base == 0)
                 s->end = s->streams[0].from = s->streams[1].from = next;
             whole = true;
             if (scan_is_over(s))
                 return;
         }
         if (!start && whole)
-            scan_record(s, piece, (size_t)n, 0);
+            scan_record(s, piece, (size_t)n, s->base);
     }
+}
+
+static off_t scan_start(const struct log_scan *s)
+{
+    return s->streams[0].from < s->streams[1].from ? s->streams[0].from : s->streams[1].from;
 }
 
 /* ---- rotated files ---- */
@@ -113,10 +122,11 @@ static void scan_file(struct log_scan *s, int fd, off_t size)
 #define BURST_NS (10 * NS_PER_S)
 
 struct rotated_search {
-    const char *log_name;
-    const struct stat *last;
-    int64_t after_wall_ns;
-    int64_t found_wall_ns;
+    const struct stat *last; /* This file is skipped. NULL: none is. */
+    int64_t after_wall_ns;   /* The last write of the result is later than this, */
+    int64_t until_wall_ns;   /* and not later than this. */
+    bool wants_newest;       /* instead of the oldest */
+    const char *prefix;
     int fd;
 };
 
@@ -130,38 +140,99 @@ static int rotated_search_visit(int dir_fd, const char *name, void *user)
     struct rotated_search *s = user;
     struct stat st;
 
-    if (!str_has_prefix(name, s->log_name) || str_has_suffix(name, ".gz") || str_has_suffix(name, ".tmp"))
+    if (!str_has_prefix(name, s->prefix) || str_has_suffix(name, ".gz") || str_has_suffix(name, ".tmp"))
         return 0;
     AUTO(close) int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0 || fstat(fd, &st) < 0)
         return 0;
-    if (!S_ISREG(st.st_mode) || file_is_same(&st, s->last))
+    if (!S_ISREG(st.st_mode))
         return 0;
-    if (modified_wall_ns(&st) <= s->after_wall_ns || modified_wall_ns(&st) > s->found_wall_ns)
+    if (s->last && file_is_same(&st, s->last))
+        return 0;
+    if (modified_wall_ns(&st) <= s->after_wall_ns || modified_wall_ns(&st) > s->until_wall_ns)
         return 0;
     cleanup_close(&s->fd);
     s->fd = TAKE_FD(fd);
-    s->found_wall_ns = modified_wall_ns(&st);
+    if (s->wants_newest)
+        s->after_wall_ns = modified_wall_ns(&st);
+    else
+        s->until_wall_ns = modified_wall_ns(&st);
     return 0;
+}
+
+/* Returns a descriptor, or -1 if the log has no such rotated file. */
+static int open_rotated_file(const char *path, struct rotated_search search)
+{
+    const char *slash = strrchr(path, '/');
+
+    if (!slash)
+        return -1;
+    AUTO(free) char *dir = xstrndup(path, (size_t)(slash - path));
+    AUTO(free) char *prefix = xasprintf("%s.", slash + 1);
+
+    search.prefix = prefix;
+    search.fd = -1;
+    (void)path_each(dir, rotated_search_visit, &search, NULL);
+    return search.fd;
+}
+
+/* Returns the time before which no rotated file is read. An empty log has had no write, only its creation. */
+static int64_t burst_start_wall_ns(const char *path, const struct stat *last)
+{
+    const struct rotated_search newest = { .until_wall_ns = modified_wall_ns(last), .wants_newest = true };
+    AUTO(close) int fd = last->st_size == 0 ? open_rotated_file(path, newest) : -1;
+    struct stat st;
+
+    if (fd < 0 || fstat(fd, &st) < 0)
+        return modified_wall_ns(last) - BURST_NS;
+    return modified_wall_ns(&st) - BURST_NS;
 }
 
 /* Opens the first rotated file that was written after that time, or else continues with last_fd. */
 static void open_next_file(struct log_reader *r, int64_t after_wall_ns)
 {
-    const char *slash = strrchr(r->path, '/');
     struct stat last;
-    struct rotated_search search = { .last = &last, .after_wall_ns = after_wall_ns, .fd = -1 };
+    struct rotated_search search = { .last = &last, .after_wall_ns = after_wall_ns };
 
-    if (slash && fstat(r->last_fd, &last) == 0) {
-        AUTO(free) char *dir = xstrndup(r->path, (size_t)(slash - r->path));
-        AUTO(free) char *prefix = xasprintf("%s.", slash + 1);
-
-        search.log_name = prefix;
-        search.found_wall_ns = modified_wall_ns(&last);
-        (void)path_each(dir, rotated_search_visit, &search, NULL);
+    if (fstat(r->last_fd, &last) == 0) {
+        search.until_wall_ns = modified_wall_ns(&last);
+        r->fd = open_rotated_file(r->path, search);
     }
-    r->fd = search.fd >= 0 ? search.fd : TAKE_FD(r->last_fd);
-    r->offset = r->from[0] = r->from[1] = 0;
+    if (r->fd < 0)
+        r->fd = TAKE_FD(r->last_fd);
+    r->offset = 0;
+}
+
+/* Continues the scan in the rotated files, and makes the reader start in the one that has the first wanted record.
+ * Returns the offset of that file in the scan. */
+static off_t scan_rotated_files(struct log_reader *r, struct log_scan *scan, const struct stat *last)
+{
+    struct rotated_search search = { .last = last,
+                                     .after_wall_ns = burst_start_wall_ns(r->path, last),
+                                     .until_wall_ns = modified_wall_ns(last),
+                                     .wants_newest = true };
+    off_t first_base = 0;
+
+    while (!scan_is_over(scan)) {
+        AUTO(close) int fd = open_rotated_file(r->path, search);
+        struct stat st;
+
+        if (fd < 0 || fstat(fd, &st) < 0)
+            break;
+        if (modified_wall_ns(&st) > search.until_wall_ns) /* A pod may be writing to this directory. */
+            break;
+        search.until_wall_ns = modified_wall_ns(&st) - 1;
+        scan->base -= st.st_size;
+        scan_file(scan, fd, st.st_size);
+        if (scan_start(scan) >= scan->base + st.st_size)
+            continue;
+        if (r->last_fd < 0)
+            r->last_fd = TAKE_FD(r->fd);
+        cleanup_close(&r->fd);
+        r->fd = TAKE_FD(fd);
+        first_base = scan->base;
+    }
+    return first_base;
 }
 
 /* ---- reading on ---- */
@@ -205,35 +276,62 @@ static bool open_file(struct log_reader *r, struct err *err)
     return r->fd >= 0;
 }
 
-int log_reader_open(struct log_reader *r, struct err *err)
+/* Opens the log, or the newest rotated file if the log is missing. */
+static bool open_last_file(struct log_reader *r, struct err *err)
+{
+    const struct rotated_search newest = { .until_wall_ns = INT64_MAX, .wants_newest = true };
+
+    if (open_file(r, err))
+        return true;
+    if (err->code != -ENOENT)
+        return false;
+    AUTO(close) int fd = open_rotated_file(r->path, newest);
+
+    /* The search may have missed the newest file, because that has got the log's name back. */
+    if (!open_file(r, NULL))
+        r->fd = TAKE_FD(fd);
+    return r->fd >= 0;
+}
+
+/* Lines whose last record is too old, and those before the last tail_lines, are not wanted. */
+static void seek_wanted_lines(struct log_reader *r, const struct stat *last)
 {
     const struct log_options *o = &r->options;
     struct log_scan scan = { .options = o, .lines = o->has_tail ? o->tail_lines : INT64_MAX };
-    struct err failed = ERR_INIT;
-    struct stat st;
 
-    if (!open_file(r, &failed)) {
+    scan_file(&scan, r->fd, last->st_size);
+    const off_t base = scan_rotated_files(r, &scan, last);
+
+    /* The scan has counted neither an incomplete record nor later lines, and they must not exceed tail_lines. */
+    if (o->has_tail && !o->follow)
+        r->end = scan.lines > 0 ? last->st_size : scan.end;
+    r->from[0] = scan.streams[0].from - base;
+    r->from[1] = scan.streams[1].from - base;
+    r->is_new = !o->since_wall_ns || scan.streams[0].seen || scan.streams[1].seen;
+    r->offset = scan_start(&scan) - base;
+    (void)lseek(r->fd, r->offset, SEEK_SET);
+}
+
+int log_reader_open(struct log_reader *r, struct err *err)
+{
+    const struct log_options *o = &r->options;
+    struct err failed = ERR_INIT;
+    struct stat last;
+
+    if (!open_last_file(r, &failed)) {
         if (failed.code == -ENOENT && o->follow)
             return 0;
         err_copy(err, &failed);
         return failed.code;
     }
-    if (!o->has_tail && !o->since_wall_ns && fstat(r->fd, &st) == 0) {
-        r->last_fd = TAKE_FD(r->fd);
-        open_next_file(r, modified_wall_ns(&st) - BURST_NS);
+    if (fstat(r->fd, &last) < 0)
+        return err_errno(err, errno, "unable to open log file \"%s\"", r->path);
+    if (o->has_tail || o->since_wall_ns) {
+        seek_wanted_lines(r, &last);
+        return 0;
     }
-    /* Lines whose last record is too old, and those before the last tail_lines, are not wanted. */
-    if ((o->has_tail || o->since_wall_ns) && fstat(r->fd, &st) == 0) {
-        scan_file(&scan, r->fd, st.st_size);
-        /* The scan has counted neither an incomplete record nor later lines, and they must not exceed tail_lines. */
-        if (o->has_tail && !o->follow)
-            r->end = scan.lines > 0 ? st.st_size : scan.end;
-    }
-    r->from[0] = scan.streams[0].from;
-    r->from[1] = scan.streams[1].from;
-    r->is_new = !o->since_wall_ns || scan.streams[0].seen || scan.streams[1].seen;
-    r->offset = r->from[0] < r->from[1] ? r->from[0] : r->from[1];
-    (void)lseek(r->fd, r->offset, SEEK_SET);
+    r->last_fd = TAKE_FD(r->fd);
+    open_next_file(r, burst_start_wall_ns(r->path, &last));
     return 0;
 }
 
@@ -315,6 +413,9 @@ static void leave_file(struct log_reader *r, struct buf *out)
     struct stat st;
 
     put_rest(r, out, true);
+    /* The first wanted record of a stream may lie in a later file. */
+    for (size_t i = 0; i < ARRAY_LEN(r->from); i++)
+        r->from[i] = r->from[i] > r->offset ? r->from[i] - r->offset : 0;
     open_next_file(r, fstat(old_fd, &st) == 0 ? modified_wall_ns(&st) : INT64_MAX);
 }
 
@@ -350,6 +451,8 @@ static size_t next_piece_bytes(const struct log_reader *r)
 {
     const off_t left = r->end - r->offset - (off_t)r->pending.len;
 
+    if (r->last_fd >= 0) /* The end lies in that file. */
+        return LOG_PIECE_BYTES;
     return r->end < 0 || left > LOG_PIECE_BYTES ? LOG_PIECE_BYTES : (size_t)left;
 }
 

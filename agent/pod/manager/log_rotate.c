@@ -5,6 +5,9 @@
  * That happens at an interval, and when a supervisor asks for it (rt/log_limit.h).
  * pod_files_rotate() renames a log that is too large, and the runtime then reopens it, so no line is lost. A log that
  * is missing is reopened too: somebody has removed it, or the previous agent was killed between the two steps.
+ *
+ * A container can exit at any point of a rotation, even after its supervisor has been told to reopen the log. So a
+ * missing log is restored after every exit, including those that happened while the agent was down.
  */
 #include <errno.h>
 #include <string.h>
@@ -45,6 +48,12 @@ static void check_again_soon(struct pods *p)
     /* The delay counts from the last check, so that a series of rotations cannot postpone the next one. */
     if (!p->is_stopped && p->settings->log_check_ms > FLOOD_CHECK_MS)
         loop_timer_start(&p->log_check, delay_ms > 0 ? delay_ms : 0);
+}
+
+void log_rotation_undo(struct pod_worker *w, const struct rt_container *c)
+{
+    if (c && c->state == RT_CONTAINER_EXITED && c->log_path)
+        pod_files_restore_log(w->pods->providers->files, c->log_path, NULL, NULL);
 }
 
 /* A container that has exited meanwhile creates no new log, so its old one gets its name back. */

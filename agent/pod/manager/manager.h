@@ -67,3 +67,5 @@ void pods_quarantine_done(struct pods *p);
 
 void log_rotation_start(struct pods *p);
 void log_rotation_check(struct pod_worker *w); /* Checks one pod now. */
+/* Undoes a rotation that the container has not completed before its exit. c may be NULL, or still be running. */
+void log_rotation_undo(struct pod_worker *w, const struct rt_container *c);

@@ -299,6 +299,9 @@ static void pods_on_event(void *user, const struct rt_event *event)
     if (!w)
         return;
 
+    if (event->kind == RT_EVENT_CONTAINER_EXITED && event->container_id && !p->is_stopped)
+        log_rotation_undo(w, worker_find_container(w, event->container_id));
+
     if (event->kind == RT_EVENT_LOG_ERROR)
         report_log_error(w, event);
     else if (event->kind == RT_EVENT_LOG_FULL)

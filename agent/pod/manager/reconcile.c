@@ -100,6 +100,8 @@ static void pass_update_record(struct pod_worker *w, struct pod_pass *pass)
     if (!w->log_links_are_checked) {
         w->log_links_are_checked = true;
         container_log_links_repair(w, observed);
+        for (size_t i = 0; i < observed->containers_len; i++)
+            log_rotation_undo(w, observed->containers[i]);
     }
     update_liveness(w, observed);
 }

@@ -5,10 +5,12 @@
  * When the log exceeds max_bytes, oarsman-run creates a file in the exit directory. The agent removes that file,
  * rotates the log and has it reopened. Meanwhile the log can grow by a quarter, and then the container has to wait.
  *
- * A container must not depend on the agent. Without a rotation, oarsman-run lets the log grow in steps, and then
- * renames it to an overflow file, which replaces the previous one. The agent's next rotation adopts that file.
+ * A container must not depend on the agent. Without a rotation, oarsman-run lets the log grow in steps, and waits
+ * before a step only if the agent has taken the last request. At half of the space that the rotated files leave, it
+ * renames the log to an overflow file, which the agent's next rotation adopts. When the other half is full too, the
+ * log replaces that file, whose size is reported as lost output.
  *
- * conmon cannot wait. It starts a new log when it reaches the size of those two files together.
+ * conmon cannot wait. It empties a log that has reached the total size by itself.
  */
 #pragma once
 
@@ -34,14 +36,14 @@ static inline int64_t rt_log_full_bytes(const struct rt_log_limit *limit)
     return limit->max_bytes + limit->max_bytes / 4;
 }
 
-/* The total size of the rotated files that the agent keeps. */
-static inline int64_t rt_log_rotated_bytes(const struct rt_log_limit *limit)
+/* The permitted size of all files together. */
+static inline int64_t rt_log_total_bytes(const struct rt_log_limit *limit)
 {
-    return rt_log_full_bytes(limit) * (limit->max_files - 1);
+    return 2 * limit->max_bytes * limit->max_files;
 }
 
-/* The size at which the log becomes the overflow file. Two such files fit beside the rotated ones. */
-static inline int64_t rt_log_overflow_bytes(const struct rt_log_limit *limit)
+/* The total size of the rotated files that the agent keeps. A full log and an overflow file fit beside them. */
+static inline int64_t rt_log_rotated_bytes(const struct rt_log_limit *limit)
 {
-    return limit->max_bytes * (3 * limit->max_files + 4) / 8;
+    return rt_log_total_bytes(limit) - 2 * rt_log_full_bytes(limit);
 }

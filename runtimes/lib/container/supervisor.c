@@ -49,7 +49,7 @@ static void push_log_limit(char ***argv, const struct rt_log_limit *limit, enum 
     if (!limit->max_bytes)
         return;
     if (supervisor == RT_SUPERVISOR_CONMON) {
-        strv_pushf(argv, "--log-size-max=%lld", 2 * (long long)rt_log_overflow_bytes(limit));
+        strv_pushf(argv, "--log-size-max=%lld", (long long)rt_log_total_bytes(limit));
         return;
     }
     strv_pushf(argv, "--log-max-bytes=%lld", (long long)limit->max_bytes);

@@ -212,8 +212,14 @@ struct run_log {
     struct rt_log_limit limit;
     int64_t rotation_deadline_boot_ms; /* 0: no rotation has been requested */
     int64_t missed_rotations;          /* deadlines that have passed since the log was new */
+    bool is_unattended;                /* The agent has not taken the last request for a rotation. */
+    bool has_dropped;                  /* An overflow file has been replaced. */
+    size_t rotations;                  /* by the agent */
+    int64_t overflow_bytes;            /* the size of the overflow file; 0: there is none */
+    int64_t dropped_bytes;             /* the loss that the log reports in its first line */
+    int64_t overflow_dropped_bytes;    /* the same for the overflow file */
 };
-int run_log_open(struct run_log *log, struct err *err); /* Also reopens the log after a rotation. */
+int run_log_open(struct run_log *log, struct err *err); /* Closes the previous file, if there is one. */
 /* Writes the complete lines, and keeps the rest for the next call. Only a line of more than
  * LIMIT_CONTAINER_LOG_RECORD_BYTES is split into partial records ("P"). */
 void run_log_write(struct run_log *log, enum run_log_stream stream, const char *data, size_t len);
@@ -226,6 +232,8 @@ void run_log_set_limit(struct run_log *log, const struct rt_log_limit *limit); /
  * if may_wait is set. Call it again when the log has been reopened, or after run_log_wait_ms(). */
 size_t run_log_capacity(struct run_log *log, const struct run_paths *paths, bool may_wait);
 int run_log_wait_ms(const struct run_log *log);
+/* Opens a new log after a rotation, and counts the old one against the limit. After an error that one stays in use. */
+int run_log_reopen(struct run_log *log, struct err *err);
 
 /* ---- exec_pipes.c: keeps the background jobs of commands from getting SIGPIPE when the agent ends ---- */
 struct pollfd;

@@ -123,6 +123,7 @@ int run_confine_supervisor(const struct run_paths *paths, int pidfd, const int *
         ALLOW_OPEN(paths->refused.temporary, RUN_REPORT_FLAGS, RUN_REPORT_MODE),
         IF_ADDRESS("unlinkat", 1, paths->exit.temporary),
         IF_ADDRESS("unlinkat", 1, paths->refused.temporary),
+        IF_ADDRESS("unlinkat", 1, paths->log_full.path),
         ALLOW_RENAME(paths->exit.temporary, paths->exit.path),
         ALLOW_RENAME(paths->log_error.temporary, paths->log_error.path),
         ALLOW_RENAME(paths->log_full.temporary, paths->log_full.path),

@@ -129,9 +129,12 @@ static void accept_client(struct supervisor *v)
 /* Notifies the agent of the first output that was lost. A notification that fails is retried with the next output. */
 static void write_log_error_file(struct supervisor *v)
 {
-    if (!v->log.error || v->log_error_reported)
+    if (v->log_error_reported)
         return;
-    const char *text = strerror(v->log.error);
+    if (!v->log.error && !v->log.has_dropped)
+        return;
+    const char *text = v->log.error ? strerror(v->log.error)
+                                    : "the logs reached their size limit while the agent was not rotating them";
 
     v->log_error_reported = run_report_write(&v->paths.log_error, text, strlen(text)) == 0;
 }
@@ -288,7 +291,7 @@ static void handle_ctl_line(struct supervisor *v, char *line)
 
     const struct winsize size = { .ws_row = (unsigned short)fields[ROWS], .ws_col = (unsigned short)fields[COLUMNS] };
     if (fields[TYPE] == REOPEN_LOG)
-        (void)run_log_open(&v->log, NULL); /* After an error the old file stays in use. */
+        (void)run_log_reopen(&v->log, NULL);
     else if (fields[TYPE] == RESIZE && v->tty)
         (void)ioctl(v->ends[STREAM_OUT], TIOCSWINSZ, &size);
 }

@@ -117,6 +117,16 @@ FACT(an_overflow_file_is_named_after_its_last_write)
     assert_int_equal(files(), 2);
 }
 
+FACT(a_recent_overflow_file_that_does_not_fit_is_compressed)
+{
+    put("0.log", MAX_BYTES * MAX_FILES);
+    put("0.log.overflow", MAX_BYTES * MAX_FILES);
+    put("0.log.29990101-000000", 1);
+    assert_int_equal(utimensat(AT_FDCWD, fact_path("0.log.overflow"), (struct timespec[2]){ { 0 } }, 0), 0);
+    assert_int_equal(rotate(), 0);
+    assert_true(there("0.log.19700101-000000.gz"));
+}
+
 FACT(leftovers_of_a_compression_displace_no_log)
 {
     put("0.log", MAX_BYTES + 1);

@@ -391,6 +391,53 @@ FACT(a_burst_is_read_from_its_first_file)
     reads("one\ntwo\n", LOG_STREAM_END);
 }
 
+FACT(the_last_lines_are_found_in_the_files_of_a_burst)
+{
+    const time_t now_s = (time_t)(clock_wall_ns() / NS_PER_S);
+    static const char *const tails[] = {
+        "", "four\n", "three\nfour\n", "two\nthree\nfour\n", "one\ntwo\nthree\nfour\n", "one\ntwo\nthree\nfour\n"
+    };
+
+    append(path, "2026-01-01T00:00:01Z stdout F old\n");
+    rotate_at(100);
+    append(path, "2026-01-01T00:00:02Z stdout F one\n2026-01-01T00:00:03Z stderr P fo\n");
+    rotate_at(now_s - 2);
+    append(path, "2026-01-01T00:00:04Z stdout F two\n2026-01-01T00:00:05Z stdout P th\n");
+    rotate_at(now_s - 1);
+    append(path, "2026-01-01T00:00:06Z stdout F ree\n2026-01-01T00:00:07Z stderr F ur\n");
+    o.has_tail = true;
+    for (size_t i = 0; i < ARRAY_LEN(tails); i++) {
+        o.tail_lines = (int64_t)i;
+        open_stream(false);
+        reads(tails[i], LOG_STREAM_END);
+    }
+}
+
+FACT(a_late_rotation_does_not_hide_the_last_lines)
+{
+    append(path, "2026-01-01T00:00:01Z stdout F old\n");
+    rotate_at(100);
+    append(path, "2026-01-01T00:00:02Z stdout F one\n");
+    rotate_at(200);
+    append(path, "");
+    open_stream(false);
+    reads("one\n", LOG_STREAM_END);
+    o.has_tail = true;
+    o.tail_lines = 2;
+    open_stream(false);
+    reads("one\n", LOG_STREAM_END);
+}
+
+FACT(a_follower_moves_from_a_rotated_file_to_a_log_that_was_missing)
+{
+    append(path, "2026-01-01T00:00:01Z stdout F one\n");
+    rotate_at(100);
+    open_stream(true);
+    reads("one\n", LOG_STREAM_WAIT);
+    append(path, "2026-01-01T00:00:02Z stdout F two\n");
+    awaits("two\n");
+}
+
 FACT(an_absent_folder_is_an_error)
 {
     struct err err = ERR_INIT;
