@@ -23,15 +23,15 @@ static void assert_at_ms(int64_t is_ms, int64_t wanted_ms)
 FACT(readiness_comes_soon_after_the_probe_can_pass)
 {
     const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"
-                                           "'server:1','readinessProbe':{'exec':{'command':['6','20','9999']},"
+                                           "'server:1','readinessProbe':{'exec':{'command':['7','20','9999']},"
                                            "'initialDelaySeconds':5,'periodSeconds':2,'failureThreshold':2}}]}}");
     sim_run_for(world.loop, 1000);
-    while (!world_container(&world, uid, "c")->ready) /* The probe can pass from 6 s on. Its period would end at 7 s. */
+    while (!world_container(&world, uid, "c")->ready) /* The probe can pass from 7 s on. Its period would end at 8 s. */
         assert_true(sim_step(world.loop));
-    assert_in_range(sim_now_ms() - run(uid, "c", 0)->started_ms, 6000, 6150);
+    assert_in_range(sim_now_ms() - run(uid, "c", 0)->started_ms, 7000, 7250);
     while (world_container(&world, uid, "c")->ready) /* from 20 on it is not well: the second time it says so counts */
         assert_true(sim_step(world.loop));
-    assert_in_range(sim_now_ms() - run(uid, "c", 0)->started_ms, 22000, 22250);
+    assert_in_range(sim_now_ms() - run(uid, "c", 0)->started_ms, 23000, 23350);
     sim_run_for(world.loop, 60 * 1000);
     assert_int_equal(world_container(&world, uid, "c")->restart_count, 0);
 }

@@ -535,8 +535,10 @@ FACT(a_status_report_is_no_change)
 
 FACT(each_address_of_another_node_may_send_to_the_tunnel)
 {
-    const struct test_case c = { .peers = { { NEAR, VXLAN("203.0.113.7") KEY("node-public-ip", "10.0.0.7"), "fd00::2" },
-                                            { FAR, VXLAN(FAR) } } };
+    const struct test_case c = {
+        .peers = { { .ip = NEAR, .meta = VXLAN("203.0.113.7") KEY("node-public-ip", "10.0.0.7"), .ip6 = "fd00::2" },
+                   { .ip = FAR, .meta = VXLAN(FAR) } }
+    };
     AUTO(route_plan_done) struct route_plan plan = plan_case(&c);
     AUTO(buf_done) struct buf text = BUF_TEXT;
 
