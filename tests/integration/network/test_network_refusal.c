@@ -143,6 +143,7 @@ FACT(a_request_on_an_open_connection_is_reset)
     const struct timeval limit = { .tv_sec = 10 };
     char byte;
 
+    assert_true(listener >= 0);
     assert_int_equal(setsockopt(connection, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)), 0);
     detach_pod("server");
     assert_int_equal(send(connection, "x", 1, MSG_NOSIGNAL), 1);

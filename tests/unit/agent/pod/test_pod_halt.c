@@ -42,7 +42,7 @@ FACT(a_halted_container_returns_although_it_has_exited_with_0)
 FACT(a_halted_pod_keeps_its_network_while_its_last_bytes_flow)
 {
     see_halting("s0 a=exit:0 b=exit:0", 0);
-    scene.seen.dependencies.drain = DRAIN_FLOWING;
+    scene.seen.dependencies.drain = DRAIN_FOREGROUND;
     assert_string_equal(scene_plan(0), "");
     scene.seen.dependencies.drain = DRAIN_NONE;
     assert_string_equal(scene_plan(0), "sandbox.stop");
