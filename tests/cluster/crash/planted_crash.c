@@ -42,6 +42,7 @@ int mkdir(const char *path, mode_t mode)
 /* A timer on the event loop starts a probe. */
 int connect(int fd, __CONST_SOCKADDR_ARG addr, socklen_t len)
 {
+    static int has_waited;
     const struct sockaddr_in *address = addr.__sockaddr_in__;
     const int port = address->sin_family == AF_INET ? ntohs(address->sin_port) : 0;
 
@@ -51,7 +52,10 @@ int connect(int fd, __CONST_SOCKADDR_ARG addr, socklen_t len)
         compute(INT_MAX);
     if (port == SLOW_PORT)
         compute(SLOW_MS);
-    if (port == WAITING_PORT) /* like a slow disk */
+    /* Like a slow disk. It happens only once, because the agent repeats a check during which it was stalled. */
+    if (port == WAITING_PORT && !has_waited) {
+        has_waited = 1;
         (void)sleep(WAITING_S);
+    }
     return (int)syscall(SYS_connect, fd, address, len);
 }
