@@ -7,17 +7,14 @@
  * addresses has probably got new ones from its cloud too, so the file does not apply to it.
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/ip.h"
-#include "base/log.h"
 #include "base/mem.h"
+#include "base/state_file.h"
+#include "base/stored_file.h"
 #include "base/str.h"
 #include "daemon_private.h"
-
-static const char mod[] = "agent";
 
 enum { CLOUD_ADDRESSES_BYTES = 1024 };
 
@@ -33,6 +30,16 @@ static char *join_addresses(char *const *ips)
     for (size_t i = 0; ips[i]; i++)
         buf_printf(&line, "%s%s", i ? "," : "", ips[i]);
     return buf_take(&line);
+}
+
+static void open_address_file(struct daemon *d, const char *content)
+{
+    AUTO(free) char *path = cloud_addresses_path(d);
+    const struct stored_file_opts opts = {
+        .path = path, .mode = 0644, .subject = "node addresses", .content = content
+    };
+
+    d->node.address_file = stored_file_new(d->loop, &opts);
 }
 
 static int parse_cloud_addresses(void *user, const char *text, size_t len, struct err *err)
@@ -54,7 +61,7 @@ static int parse_cloud_addresses(void *user, const char *text, size_t len, struc
     AUTO(free) char *own = join_addresses(d->machine.facts.ips);
     if (*ips && (str_empty(own) || str_eq(own, newline + 1)))
         d->node.cloud_ips = TAKE_PTR(ips);
-    d->node.stored_addresses = xstrdup(text);
+    open_address_file(d, text);
     return 0;
 }
 
@@ -74,19 +81,11 @@ int daemon_restore_cloud_addresses(struct daemon *d, struct err *err)
 
 void daemon_store_cloud_addresses(struct daemon *d)
 {
-    AUTO(free) char *path = cloud_addresses_path(d);
     AUTO(free) char *cloud = join_addresses(d->node.cloud_ips);
     AUTO(free) char *own = join_addresses(d->machine.facts.ips);
     AUTO(free) char *text = xasprintf("%s\n%s", cloud, own);
-    struct err err = ERR_INIT;
 
-    if (str_eq(text, d->node.stored_addresses))
-        return;
-    if (file_write_atomic(AT_FDCWD, path, text, strlen(text), 0644, FILE_SYNC, &err) < 0) {
-        if (log_is_news(clock_boot_ms(), "cloud addresses %d", err.code))
-            log_warn(mod, "cannot store the node's addresses, retrying", "error=" LOG_Q, LOG_QUOTE(err.msg));
-        return;
-    }
-    free(d->node.stored_addresses);
-    d->node.stored_addresses = TAKE_PTR(text);
+    if (!d->node.address_file)
+        open_address_file(d, NULL);
+    stored_file_set(d->node.address_file, text);
 }

@@ -119,14 +119,13 @@ static const struct start_step start_steps[] = {
     { .may_fail = daemon_open_local_socket },       /* server.c */
 
     /* Everything that follows changes of the cluster and of the machine. */
-    { .run = daemon_renew_certificates },        /* certificates.c */
-    { .run = daemon_report_skipped_cni_config }, /* network.c */
-    { .run = daemon_open_proxy_and_routes },     /* network.c */
-    { .run = daemon_restore_util_chains },       /* network.c */
-    { .run = daemon_watch_machine },             /* machine.c */
-    { .run = daemon_start_policy },              /* network.c */
-    { .run = daemon_start_pod_sources },         /* sources.c */
-    { .may_fail = daemon_handle_stop_signals },  /* shutdown.c */
+    { .run = daemon_renew_certificates },       /* certificates.c */
+    { .run = daemon_open_proxy_and_routes },    /* network.c */
+    { .run = daemon_restore_util_chains },      /* network.c */
+    { .run = daemon_watch_machine },            /* machine.c */
+    { .run = daemon_start_policy },             /* network.c */
+    { .run = daemon_start_pod_sources },        /* sources.c */
+    { .may_fail = daemon_handle_stop_signals }, /* shutdown.c */
 };
 
 /* Stops at the first step that fails. Nothing is undone, because the caller exits. */

@@ -99,6 +99,7 @@ struct daemon_pod {
 /* The pod CIDRs of the bridge, each time separated by commas. Any string may be NULL. See pod_cidrs.c. */
 struct daemon_ranges {
     char *applied;                   /* Those that replace the configured ones, and are stored on disk. */
+    struct stored_file *file;        /* It has those, and is NULL until they change. */
     char *refused, *local_refusal;   /* Those that collide with this machine's network, and the message. */
     char *cluster_refusal;           /* The message about a collision with another node. */
     bool awaits_claim;               /* The configured ones have not been compared with those of other nodes yet. */
@@ -109,7 +110,6 @@ struct daemon_ranges {
 /* The components of agent/network. See network.c and pod_cidrs.c. */
 struct daemon_network {
     struct daemon_ranges ranges;
-    uint64_t skipped_cni_config_hash;   /* The hash of the logged error in a CNI configuration, or 0. */
     bool reported_spoofable_addresses;  /* The log says that pods can use each other's addresses. */
     struct rt_util_chains *util_chains; /* NULL while the agent maintains no iptables chains. */
     struct policy_agent *policy;        /* NULL if the agent does not enforce NetworkPolicies. */
@@ -144,11 +144,11 @@ struct daemon_sources {
 
 /* The components of agent/node. See node.c. */
 struct daemon_node {
-    struct node *status;             /* Maintains the Node object and its Lease. */
-    struct image_gc *image_gc;       /* Removes unused images. */
-    bool awaits_cloud_addresses;     /* The node has a cloud provider, and has not read its Node yet. */
-    char **cloud_ips, **cloud_names; /* From the Node. NULL until a cloud controller has given it an IP address. */
-    char *stored_addresses;          /* The text of the file of cloud_addresses.c, or NULL. */
+    struct node *status;              /* Maintains the Node object and its Lease. */
+    struct image_gc *image_gc;        /* Removes unused images. */
+    bool awaits_cloud_addresses;      /* The node has a cloud provider, and has not read its Node yet. */
+    char **cloud_ips, **cloud_names;  /* From the Node. NULL until a cloud controller has given it an IP address. */
+    struct stored_file *address_file; /* that of cloud_addresses.c, or NULL */
     struct arena *labels, *spec, *allocatable; /* Copies of the Node's parts, which the pods' settings borrow. */
     struct skipped_slots skipped_slots;        /* Of a virtual node with placeholder pods. */
 };
@@ -272,7 +272,6 @@ int daemon_open_policy(struct daemon *d, struct err *err);
 void daemon_start_policy(struct daemon *d);
 void daemon_open_proxy_and_routes(struct daemon *d);
 void daemon_put_network_metrics(void *user, struct buf *out); /* for both port 10250 and port 10249 */
-void daemon_report_skipped_cni_config(struct daemon *d);
 void daemon_on_network_changed(void *user);
 /* Starts to maintain the iptables chains, once. It is called when the node is known to be part of a cluster, because
  * only the cluster's pods use them and nothing removes them. */

@@ -23,6 +23,7 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/work.h"
 #include "daemon_private.h"
 #include "k8s/identity_file.h"
 
@@ -154,24 +155,25 @@ static int k3s_store_server_authority(const struct config *c, const char *pem, s
     return text ? file_write_atomic(AT_FDCWD, c->kubeconfig, text, strlen(text), 0600, FILE_SYNC, err) : 0;
 }
 
-static int k3s_take_authority(struct daemon_k3s *k3s, const char *pem, struct err *err)
-{
-    const struct daemon *d = k3s->daemon;
+/* A worker reads the kubeconfig before each download, and stores the result. */
+struct authority_job {
+    struct work work;
+    struct daemon_k3s *k3s;
+    const struct config *config;
+    struct k8s_access *access;
+    bool is_client_ca;
+    const char *pem;
+    bool needs_renewals;
+};
 
-    if (k3s_check_status(http_call_status(&k3s->ca_call), pem, err) < 0)
-        return err->code;
-    if (certificate_check_authorities(pem, err) < 0)
-        return err->code;
-    if (!k3s->wants_client_ca)
-        return k3s_store_server_authority(d->config, pem, err);
-    const int r = k3s_store_authority(d->config->client_ca_file, pem, err);
-    if (r <= 0)
-        return r;
-    pki_renew_now(d->cluster.certificates.client);
-    pki_renew_now(d->cluster.certificates.serving);
-    pki_renew_now(k3s->proxy.pki);
-    pki_renew_now(k3s->controller.pki);
-    return 0;
+static struct authority_job *authority_job_new(struct daemon_k3s *k3s)
+{
+    struct authority_job *job = work_new(sizeof(*job));
+
+    job->k3s = k3s;
+    job->config = k3s->daemon->config;
+    job->is_client_ca = k3s->wants_client_ca;
+    return job;
 }
 
 static void k3s_retry_authorities(struct daemon_k3s *k3s, const struct err *err)
@@ -181,30 +183,76 @@ static void k3s_retry_authorities(struct daemon_k3s *k3s, const struct err *err)
     loop_timer_start(&k3s->ca_timer, CA_RETRY_MS);
 }
 
-static void k3s_on_authority(struct http_call *call, const struct err *failure)
+static int k3s_run_store(void *request, struct err *err)
 {
-    struct daemon_k3s *k3s = container_of(call, struct daemon_k3s, ca_call);
-    struct err err = *failure;
+    struct authority_job *job = request;
 
-    if (err.code || k3s_take_authority(k3s, buf_str(http_call_body(call)), &err) < 0) {
-        k3s_retry_authorities(k3s, &err);
+    if (!job->is_client_ca)
+        return k3s_store_server_authority(job->config, job->pem, err);
+    const int r = k3s_store_authority(job->config->client_ca_file, job->pem, err);
+
+    job->needs_renewals = r > 0;
+    return r < 0 ? r : 0;
+}
+
+static void k3s_on_stored(void *user, const struct err *err)
+{
+    const struct authority_job *job = user;
+    struct daemon_k3s *k3s = job->k3s;
+
+    if (err) {
+        k3s_retry_authorities(k3s, err);
         return;
+    }
+    if (job->needs_renewals) {
+        pki_renew_now(k3s->daemon->cluster.certificates.client);
+        pki_renew_now(k3s->daemon->cluster.certificates.serving);
+        pki_renew_now(k3s->proxy.pki);
+        pki_renew_now(k3s->controller.pki);
     }
     k3s->wants_client_ca = !k3s->wants_client_ca;
     loop_timer_start(&k3s->ca_timer, k3s->wants_client_ca ? 0 : CA_PERIOD_MS);
 }
 
-static void k3s_on_ca_timer(struct loop_timer *timer)
+static void k3s_on_authority(struct http_call *call, const struct err *failure)
 {
-    struct daemon_k3s *k3s = container_of(timer, struct daemon_k3s, ca_timer);
+    struct daemon_k3s *k3s = container_of(call, struct daemon_k3s, ca_call);
+    const char *pem = buf_str(http_call_body(call));
+    struct err err = *failure;
+
+    if (!err.code)
+        (void)k3s_check_status(http_call_status(call), pem, &err);
+    if (!err.code)
+        (void)certificate_check_authorities(pem, &err);
+    if (err.code) {
+        k3s_retry_authorities(k3s, &err);
+        return;
+    }
+    struct authority_job *job = authority_job_new(k3s);
+
+    job->pem = arena_strdup(job->work.arena, pem);
+    work_start(&job->work, k3s->daemon->loop, WORKER_DISK, k3s_run_store, k3s_on_stored, job);
+}
+
+static int k3s_run_load(void *request, struct err *err)
+{
+    struct authority_job *job = request;
+
+    return k8s_kubeconfig_load(job->config->kubeconfig, NULL, &job->access, err);
+}
+
+static void k3s_on_loaded(void *user, const struct err *failure)
+{
+    struct authority_job *job = user;
+    struct daemon_k3s *k3s = job->k3s;
     struct daemon *d = k3s->daemon;
     AUTO(free) char *base = api_servers_url_in_use(d->cluster.api_servers, d->config->k3s_url);
     AUTO(free) char *url = xasprintf("%s/%s-ca.crt", base, k3s->wants_client_ca ? "client" : "server");
-    AUTO(k8s_access_free) struct k8s_access *access = NULL;
+    AUTO(k8s_access_free) struct k8s_access *access = TAKE_PTR(job->access);
     struct err err = ERR_INIT;
 
-    if (k8s_kubeconfig_load(d->config->kubeconfig, NULL, &access, &err) < 0) {
-        k3s_retry_authorities(k3s, &err);
+    if (failure) {
+        k3s_retry_authorities(k3s, failure);
         return;
     }
     const struct http_request request = {
@@ -212,6 +260,13 @@ static void k3s_on_ca_timer(struct loop_timer *timer)
     };
     if (http_call_start(&k3s->ca_call, k3s_pool(d, access), &request, &err) < 0)
         k3s_retry_authorities(k3s, &err);
+}
+
+static void k3s_on_ca_timer(struct loop_timer *timer)
+{
+    struct authority_job *job = authority_job_new(container_of(timer, struct daemon_k3s, ca_timer));
+
+    work_start(&job->work, timer->loop, WORKER_READ, k3s_run_load, k3s_on_loaded, job);
 }
 
 /* Only the files that "oarsman join" has written are replaced. */

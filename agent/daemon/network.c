@@ -17,22 +17,10 @@ static const char mod[] = "agent";
 
 /* ---- the pod network ---- */
 
-void daemon_report_skipped_cni_config(struct daemon *d)
-{
-    const char *error = rt_network_skipped_config(runtime_stack_network(d->machine.runtime));
-    const uint64_t hash = *error ? str_hash(error, strlen(error)) : 0;
-
-    if (hash && hash != d->network.skipped_cni_config_hash)
-        log_warn(mod, "the first CNI configuration is invalid, so new pods get the network of a later file",
-                 "error=" LOG_Q, LOG_QUOTE(error));
-    d->network.skipped_cni_config_hash = hash;
-}
-
 void daemon_on_network_changed(void *user)
 {
     struct daemon *d = user;
 
-    daemon_report_skipped_cni_config(d);
     if (rt_network_is_trusting(runtime_stack_network(d->machine.runtime)) && !d->network.reported_spoofable_addresses) {
         d->network.reported_spoofable_addresses = true;
         log_warn(mod, "pods can use each other's addresses: this kernel has no NF_TABLES_BRIDGE", "bridge=%s",
@@ -52,11 +40,11 @@ static void daemon_wake_pod(void *user, const char *uid)
         pods_wake(d->pod.runner->pods, uid);
 }
 
-static void daemon_on_add_on(void *user, const char *message)
+static void daemon_on_blocker(void *user, const char *message)
 {
     const struct daemon *d = user;
 
-    routes_set_add_on(d->network.routes, message);
+    routes_set_blocker(d->network.routes, message);
 }
 
 /* With external Services the node runs the cluster's network DaemonSets, and leaves policies to them. */
@@ -71,7 +59,7 @@ int daemon_open_policy(struct daemon *d, struct err *err)
                                             .is_disabled = !d->config->enforce_policies,
                                             .wake_pod = daemon_wake_pod,
                                             .condition_changed = daemon_on_node_outdated,
-                                            .add_on_changed = daemon_on_add_on,
+                                            .blocker_changed = daemon_on_blocker,
                                             .user = d };
 
     if (!str_eq(d->config->network_services, "builtin"))

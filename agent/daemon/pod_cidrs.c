@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/state_file.h"
+#include "base/stored_file.h"
 #include "base/str.h"
 #include "daemon_private.h"
 #include "network/network.h"
@@ -175,8 +176,10 @@ static void apply_bridge_cidrs(struct daemon *d, const char *cidrs)
     free(d->network.ranges.applied);
     d->network.ranges.applied = xstrdup(cidrs);
     routes_set_ranges_in_use(d->network.routes, cidrs);
-    if (file_write_atomic(AT_FDCWD, path, cidrs, strlen(cidrs), 0644, FILE_SYNC, &err) < 0)
-        log_warn(mod, "cannot persist the pod CIDR", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (!d->network.ranges.file)
+        d->network.ranges.file =
+            stored_file_new(d->loop, &(struct stored_file_opts){ .path = path, .mode = 0644, .subject = "pod CIDR" });
+    stored_file_set(d->network.ranges.file, cidrs);
 }
 
 static void use_bridge_cidrs(struct daemon *d, const char *cidrs)

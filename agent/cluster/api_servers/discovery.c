@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* discovery.c - polls the endpoints of the Service "kubernetes", which a node may not watch, and stores them. */
-#include <fcntl.h>
-
 #include "api_servers_private.h"
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/state_file.h"
+#include "base/stored_file.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "k8s/backoff.h"
 #include "k8s/rest.h"
 
@@ -24,50 +22,9 @@ struct discovery {
     struct backoff interval;
     struct k8s_call call;
     char *error;
-    char *path;
-    char *stored; /* the content of that file; NULL: unknown */
-    struct list writes;
+    char *loaded; /* the content of the file at the start, or NULL */
+    struct stored_file *file;
 };
-
-struct discovery_write {
-    struct work work;
-    const char *path, *text;
-};
-
-static int discovery_run_write(void *request, struct err *err)
-{
-    const struct discovery_write *w = request;
-
-    if (path_mkdirs_parent(w->path, 0700, err) < 0)
-        return err->code;
-    return file_write_atomic(AT_FDCWD, w->path, w->text, strlen(w->text), 0600, FILE_SYNC, err);
-}
-
-static void discovery_on_written(void *user, const struct err *err)
-{
-    struct discovery *d = user;
-
-    if (!err)
-        return;
-    free(TAKE_PTR(d->stored));
-    if (log_is_news(clock_boot_ms(), "store API servers"))
-        log_warn(MOD, "cannot store the list of API servers, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
-}
-
-static void discovery_store(struct discovery *d)
-{
-    AUTO(free) char *text = server_list_encode(&d->servers->list, d->servers->url);
-
-    if (str_eq(text, d->stored) || !list_empty(&d->writes))
-        return;
-    struct discovery_write *w = work_new(sizeof(*w));
-    w->path = arena_strdup(w->work.arena, d->path);
-    w->text = arena_strdup(w->work.arena, text);
-    list_push_back(&d->writes, &w->work.node);
-    work_start(&w->work, d->servers->loop, WORKER_DISK, discovery_run_write, discovery_on_written, d);
-    free(d->stored);
-    d->stored = TAKE_PTR(text);
-}
 
 static void discovery_on_response(struct k8s_call *call, const struct k8s_result *result)
 {
@@ -77,7 +34,8 @@ static void discovery_on_response(struct k8s_call *call, const struct k8s_result
 
     if (result->outcome == K8S_OK) {
         server_list_update(&s->list, K8S_OBJECT_AS(result->object, k8s_endpoints), clock_boot_ms());
-        discovery_store(d);
+        AUTO(free) char *text = server_list_encode(&s->list, s->url);
+        stored_file_set(d->file, text);
         tunnels_update_soon(s->tunnels);
         d->interval.first_ms = d->interval.max_ms;
     } else if (result->outcome != K8S_UNREACHABLE &&
@@ -104,7 +62,7 @@ static int discovery_parse_state(void *user, const char *text, size_t len, struc
 
     if (server_list_decode(&d->servers->list, d->servers->url, text, len, err) < 0)
         return err->code;
-    d->stored = xstrdup(text);
+    d->loaded = xstrdup(text);
     return 0;
 }
 
@@ -120,17 +78,18 @@ struct discovery *discovery_new(struct api_servers *s, const char *state_path)
     struct err err = ERR_INIT;
 
     d->servers = s;
-    d->path = xstrdup(state_path);
     d->interval =
         (struct backoff){ .first_ms = 2000,
                           .max_ms = str_empty(s->config->api_server_tunnel_url) ? POLL_MS : POLL_FOR_TUNNELS_MS,
                           .jitter_percent = 25 };
-    list_init(&d->writes);
     k8s_call_init(&d->call, discovery_on_response);
     loop_timer_init(&d->timer, s->loop, "API server discovery", discovery_on_timer);
     loop_timer_start(&d->timer, 0);
     if (state_file_load(&file, &err) < 0)
         log_warn(MOD, "cannot read the stored API servers, ignoring", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    d->file = stored_file_new(
+        s->loop, &(struct stored_file_opts){
+                     .path = state_path, .mode = 0600, .subject = "list of API servers", .content = d->loaded });
     return d;
 }
 
@@ -138,12 +97,11 @@ void discovery_free(struct discovery *d)
 {
     if (!d)
         return;
-    works_forget(&d->writes);
+    stored_file_free(d->file);
     k8s_call_cancel(&d->call);
     loop_timer_stop(&d->timer);
     free(d->error);
-    free(d->path);
-    free(d->stored);
+    free(d->loaded);
     free(d);
 }
 

@@ -5,13 +5,13 @@
  *   check ─▶ valid ─▶ check again when it is to be renewed
  *     └────▶ else: key ─▶ PATH.next ─▶ request ─▶ signed ─▶ PATH ─▶ check
  *
- * Each check reads the certificate again, on a worker; a failed or refused request leads to another check, later.
+ * Each check reads the certificate again; a failed or refused request leads to another check, later. Workers access the
+ * files.
  */
 #include "pki/pki.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -57,6 +57,8 @@ struct pki {
     int64_t not_before_boot_ms; /* No request is sent before this time. */
     struct loop_timer timer;
     struct list reads;
+    struct list writes; /* No check begins during one. Its end starts the timer or a request. */
+    bool key_is_bad;    /* The next request must not use PATH.next. */
     struct backoff backoff;
     char *key, *request, *name; /* PEM and name of the pending request; NULL: there is none */
     struct k8s_watch watch;     /* of that request */
@@ -75,12 +77,17 @@ static const struct {
     [PKI_K3S_CONTROLLER] = { .word = "k3s-controller" },
 };
 
-static void pki_forget_request(struct pki *p)
+static void pki_stop_calls(struct pki *p)
 {
     k8s_call_cancel(&p->create);
     k8s_call_cancel(&p->approve);
     http_call_cancel(&p->k3s_call);
     k8s_watch_stop(&p->watch);
+}
+
+static void pki_forget_request(struct pki *p)
+{
+    pki_stop_calls(p);
     if (p->key)
         explicit_bzero(p->key, strlen(p->key));
     free(p->key);
@@ -99,8 +106,7 @@ static void pki_try_later(struct pki *p, bool key_is_bad, const char *why)
 
     log_warn(mod, "no certificate yet", "use=%s request=%s retry_ms=%lld error=" LOG_Q, uses[p->subject.use].word,
              str_or(p->name, "none"), (long long)wait_ms, LOG_QUOTE(why));
-    if (key_is_bad)
-        (void)unlink(p->next_path);
+    p->key_is_bad |= key_is_bad;
     pki_forget_request(p);
     loop_timer_start(&p->timer, wait_ms);
 }
@@ -123,6 +129,59 @@ static struct certificate_plan pki_plan(const struct pki *p, const struct certif
     return plan;
 }
 
+struct pki_write {
+    struct work work;
+    struct pki *pki;
+    const char *path, *next_path;
+    struct certificate certificate; /* the signed one, or the one in use; in the arena */
+    bool needs_new_key;
+    char *key; /* for a request; in the arena */
+};
+
+static struct pki_write *pki_write_new(struct pki *p, const struct certificate *c)
+{
+    struct pki_write *w = work_new(sizeof(*w));
+
+    w->pki = p;
+    w->path = arena_strdup(w->work.arena, p->path);
+    w->next_path = arena_strdup(w->work.arena, p->next_path);
+    w->certificate.cert = arena_strdup(w->work.arena, c->cert);
+    w->certificate.key = arena_strdup(w->work.arena, c->key);
+    works_forget(&p->reads);
+    list_push_back(&p->writes, &w->work.node);
+    return w;
+}
+
+static int pki_run_store(void *request, struct err *err)
+{
+    const struct pki_write *w = request;
+
+    if (pki_store_keep(w->path, &w->certificate, err) < 0)
+        return err->code;
+    (void)unlink(w->next_path);
+    return 0;
+}
+
+static void pki_on_stored(void *user, const struct err *err)
+{
+    const struct pki_write *w = user;
+    struct pki *p = w->pki;
+
+    if (err) {
+        pki_try_later(p, false, err->msg);
+        return;
+    }
+    log_info(mod, "stored a new certificate", "use=%s request=%s path=" LOG_Q, uses[p->subject.use].word, p->name,
+             LOG_QUOTE(p->path));
+    p->reported = p->renew_at_once = false;
+    p->came_s = pki_now_s(p);
+    const struct certificate_plan plan = pki_plan(p, &w->certificate);
+    pki_forget_request(p);
+    p->not_before_boot_ms =
+        clock_boot_ms() + certificate_pause_ms(&plan, p->came_s, &p->backoff, backoff_chance(p->path));
+    loop_timer_start(&p->timer, 0);
+}
+
 static void pki_accept(struct pki *p, const struct certificate *c)
 {
     struct certificate_facts facts;
@@ -134,21 +193,14 @@ static void pki_accept(struct pki *p, const struct certificate *c)
         wrong = true;
         (void)err_set(&err, -EINVAL, "the signed certificate has expired, or does not match the request");
     }
-    if (wrong || pki_store_keep(p->path, c, &err) < 0) {
-        pki_try_later(p, wrong, err.msg);
+    if (wrong) {
+        pki_try_later(p, true, err.msg);
         return;
     }
-    (void)unlink(p->next_path);
-    log_info(mod, "stored a new certificate", "use=%s request=%s path=" LOG_Q, uses[p->subject.use].word, p->name,
-             LOG_QUOTE(p->path));
-    p->reported = p->renew_at_once = false;
-    p->came_s = pki_now_s(p);
-    const struct certificate_plan plan = pki_plan(p, c);
-    pki_forget_request(p);
-    works_forget(&p->reads);
-    p->not_before_boot_ms =
-        clock_boot_ms() + certificate_pause_ms(&plan, p->came_s, &p->backoff, backoff_chance(p->path));
-    loop_timer_start(&p->timer, 0);
+    struct pki_write *w = pki_write_new(p, c);
+
+    pki_stop_calls(p);
+    work_start(&w->work, k8s_client_loop(p->client), WORKER_DISK, pki_run_store, pki_on_stored, w);
 }
 
 static void pki_on_created(struct k8s_call *c, const struct k8s_result *result)
@@ -298,36 +350,51 @@ static int pki_parse_next_key(void *user, const char *text, size_t len, struct e
 }
 
 /* The key of a pending request; not that of the certificate in use, which a kill can have left there. */
-static int pki_next_key(struct pki *p, const struct certificate *current, struct err *err)
+static int pki_run_next_key(void *request, struct err *err)
 {
+    struct pki_write *w = request;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CERTIFICATE_BYTES);
-    const struct state_file file = { .path = p->next_path,
+    AUTO(certificate_done) struct certificate fresh = { 0 };
+    const struct state_file file = { .path = w->next_path,
                                      .max_bytes = LIMIT_CERTIFICATE_BYTES,
                                      .flags = STATE_FILE_CACHE,
                                      .parse = pki_parse_next_key,
                                      .user = &text };
-    const int loaded = state_file_load(&file, err);
 
-    if (loaded < 0)
-        return loaded;
-    if (loaded == 0 && !(current->key && strstr(current->key, buf_str(&text)))) {
-        p->key = buf_take(&text);
-        return 0;
+    if (!w->needs_new_key) {
+        const int loaded = state_file_load(&file, err);
+
+        if (loaded < 0)
+            return loaded;
+        if (loaded == 0 && !(w->certificate.key && strstr(w->certificate.key, buf_str(&text)))) {
+            w->key = arena_strdup(w->work.arena, buf_str(&text));
+            return 0;
+        }
     }
-    if (certificate_key_new(&p->key, err) < 0)
+    if (certificate_key_new(&fresh.key, err) < 0)
         return err->code;
-    AUTO(free) char *dir = xstrdup(p->next_path);
+    w->key = arena_strdup(w->work.arena, fresh.key);
     effect("key for a certificate");
-    if (path_mkdirs(dirname(dir), 0755, err) < 0)
+    if (path_mkdirs_parent(w->next_path, 0755, err) < 0)
         return err->code;
-    return file_write_atomic(AT_FDCWD, p->next_path, p->key, strlen(p->key), 0600, FILE_SYNC, err);
+    return file_write_atomic(AT_FDCWD, w->next_path, w->key, strlen(w->key), 0600, FILE_SYNC, err);
 }
 
-static void pki_send_request(struct pki *p, const struct certificate *current)
+static void pki_on_next_key(void *user, const struct err *failure)
 {
+    const struct pki_write *w = user;
+    struct pki *p = w->pki;
     struct err err = ERR_INIT;
 
-    if (pki_next_key(p, current, &err) < 0 || pki_request_new(p->key, &p->subject, &p->request, &p->name, &err) < 0) {
+    if (failure) {
+        pki_try_later(p, !errno_is_transient(failure->code), failure->msg);
+        return;
+    }
+    p->key_is_bad = false;
+    p->key = xstrdup(w->key);
+    explicit_bzero(w->key, strlen(w->key));
+    loop_timer_start(&p->timer, PENDING_S * 1000);
+    if (pki_request_new(p->key, &p->subject, &p->request, &p->name, &err) < 0) {
         pki_try_later(p, !errno_is_transient(err.code), err.msg);
         return;
     }
@@ -340,6 +407,14 @@ static void pki_send_request(struct pki *p, const struct certificate *current)
     k8s_watch_start(
         &p->watch, p->client,
         &(struct k8s_watch_opts){ .kind = K8S_KIND_CERTIFICATE_SIGNING_REQUEST, .field_selector = selector });
+}
+
+static void pki_send_request(struct pki *p, const struct certificate *current)
+{
+    struct pki_write *w = pki_write_new(p, current);
+
+    w->needs_new_key = p->key_is_bad;
+    work_start(&w->work, k8s_client_loop(p->client), WORKER_DISK, pki_run_next_key, pki_on_next_key, w);
 }
 
 struct pki_read {
@@ -390,6 +465,9 @@ static void pki_on_read(void *user, const struct err *err)
 static void pki_on_check(struct loop_timer *t)
 {
     struct pki *p = container_of(t, struct pki, timer);
+
+    if (!list_empty(&p->writes))
+        return;
     struct pki_read *r = work_new(sizeof(*r));
 
     r->pki = p;
@@ -416,6 +494,7 @@ struct pki *pki_new(const struct pki_opts *opts)
     p->user = opts->user;
     p->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 300000, .jitter_percent = 20 };
     list_init(&p->reads);
+    list_init(&p->writes);
     k8s_call_init(&p->create, pki_on_created);
     k8s_call_init(&p->approve, pki_on_approved);
     http_call_init(&p->k3s_call, NULL, NULL, pki_on_k3s_response);
@@ -445,6 +524,7 @@ struct pki *pki_free(struct pki *p)
         return NULL;
     loop_timer_stop(&p->timer);
     works_forget(&p->reads);
+    works_forget(&p->writes);
     pki_forget_request(p);
     free(p->path);
     free(p->next_path);

@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/metrics.h"
 #include "base/presence.h"
+#include "base/stored_file.h"
 #include "base/str.h"
 #include "client_match.h"
 #include "drops.h"
@@ -29,7 +30,7 @@
 #include "k8s/watch_unsaved.h"
 #include "sources.h"
 
-enum { MARKER_RETRY_MS = 5000, FILTER_POLL_MS = 100, COMPILE_PAUSE_MS = 10 };
+enum { FILTER_POLL_MS = 100, COMPILE_PAUSE_MS = 10 };
 enum { ADD_ON_GRACE_MS = 15000 }; /* A rollout deletes the pod of an add-on before it creates the next one. */
 enum { SUSPENSION_FIRST_MS = 60000, SUSPENSION_MAX_MS = 1800000 };
 
@@ -60,6 +61,7 @@ struct policy_agent {
 
     struct map add_ons;         /* UID → the message about that pod */
     char *add_on;               /* one of those, also for a while after the last has gone */
+    char *blocker;              /* why no pod starts, as it was last reported; NULL: they do */
     int64_t add_on_end_boot_ms; /* a deadline of the pass */
 
     struct policy_blame blame;
@@ -68,7 +70,7 @@ struct policy_agent {
 
     char *node_name, *marker_path;
     bool has_marker;
-    int64_t marker_retry_boot_ms;
+    struct stored_file *marker;
     struct k8s_node_condition condition;
     char *message; /* that of the condition */
 };
@@ -130,10 +132,8 @@ static void update_add_on(struct policy_agent *a)
             message = candidate;
     if (!message && !pass_is_due(&a->pass, &a->add_on_end_boot_ms))
         return;
-    if (str_eq(message, a->add_on))
-        return;
-    free(TAKE(a->add_on, xstrdup(message)));
-    a->opts.add_on_changed(a->opts.user, a->add_on);
+    if (!str_eq(message, a->add_on))
+        free(TAKE(a->add_on, xstrdup(message)));
 }
 
 static void policy_agent_set_add_on(struct pod_network_policy *port, const char *uid, const char *message)
@@ -346,25 +346,11 @@ static bool policy_agent_is_selected_as_client(struct pod_network_policy *port, 
 
 /* ---- The pass ---- */
 
-/* A failure does not hold back the rules. */
+/* The rules do not wait for the disk. */
 static void update_marker(struct policy_agent *a, bool is_wanted)
 {
-    struct err err = ERR_INIT;
-
-    if (is_wanted == a->has_marker || pass_is_before(&a->pass, a->marker_retry_boot_ms))
-        return;
-    effect("policy marker");
-    const int r = is_wanted ? file_write_atomic(AT_FDCWD, a->marker_path, "", 0, 0600, FILE_SYNC, &err)
-                            : path_unlink(a->marker_path, &err);
-
-    if (r >= 0) {
-        a->has_marker = is_wanted;
-        return;
-    }
-    pass_set_deadline(&a->pass, &a->marker_retry_boot_ms, MARKER_RETRY_MS);
-    if (log_is_news(clock_boot_ms(), "policy marker %d", r))
-        log_warn("policy", "cannot record whether there are NetworkPolicies, retrying", "error=" LOG_Q,
-                 LOG_QUOTE(err.msg));
+    a->has_marker = is_wanted;
+    stored_file_set(a->marker, is_wanted ? "" : NULL);
 }
 
 static void update_policy_condition(struct policy_agent *a, const struct policy_state *state)
@@ -382,6 +368,19 @@ static void update_policy_condition(struct policy_agent *a, const struct policy_
     if (c.is_unavailable)
         log_warn("policy", "cannot enforce NetworkPolicies", "reason=" LOG_Q, LOG_QUOTE(a->message));
     a->opts.condition_changed(a->opts.user);
+}
+
+/* The scheduler must not send pods to a node that would start none. This follows the update of the condition. */
+static void update_blocker(struct policy_agent *a, const struct policy_state *state)
+{
+    const char *blocker = a->add_on;
+
+    if (!blocker && state->sources[WATCH_POLICIES].stays_forbidden)
+        blocker = a->message;
+    if (str_eq(str_or(blocker, ""), str_or(a->blocker, "")))
+        return;
+    free(TAKE(a->blocker, xstrdup(blocker)));
+    a->opts.blocker_changed(a->opts.user, a->blocker);
 }
 
 /* The event is about a policy, so that the owner of the namespace sees it. */
@@ -439,6 +438,7 @@ static void policy_agent_on_pass(struct pass *pass)
     forget_released_addresses(a, state.kernel.has_table);
     report_oversized_namespaces(a);
     update_policy_condition(a, &state);
+    update_blocker(a, &state);
     list_each(pod, &a->waiting, struct local_pod, waiting)
         a->opts.wake_pod(a->opts.user, pod->uid);
 }
@@ -523,6 +523,10 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
         return err_wrap(err, "NetworkPolicies");
     }
     a->has_marker = marker != PATH_ABSENT;
+    a->marker = stored_file_new(
+        k8s_client_loop(opts->client),
+        &(struct stored_file_opts){
+            .path = a->marker_path, .mode = 0600, .subject = "policy marker", .content = a->has_marker ? "" : NULL });
     if (opts->logs_drops)
         policy_drops_start(&a->drops, k8s_client_loop(opts->client), a->plan, a->table);
     *ret = a;
@@ -550,10 +554,12 @@ struct policy_agent *policy_agent_free(struct policy_agent *a)
     map_destroy(&a->released, free);
     map_destroy(&a->add_ons, free);
     free(a->add_on);
+    free(a->blocker);
     rt_policy_free(a->kernel);
     policy_plan_free(a->plan);
     rt_policy_table_free(a->table);
     free(a->node_name);
+    stored_file_free(a->marker);
     free(a->marker_path);
     free(a->message);
     free(a);

@@ -63,7 +63,7 @@ struct routes {
     bool lacks_tunnel;
     bool awaits_sender_check;               /* The last pass has ended early for it. */
     char *duplicate_range, *unrouted_range; /* see struct claim */
-    char *add_on;                           /* see routes_set_add_on() */
+    char *blocker;                          /* see routes_set_blocker() */
     struct path_tester tester;
     struct path_verdict verdict;
     unsigned max_tunnel_mtu;                   /* network.bridge.mtu, or else 0 until a tunnel has lost large packets */
@@ -275,6 +275,12 @@ static void report_paths(struct routes *r, const char *problems)
     events_record(r->opts.events, &node, EVENT_WARNING, "PodNetworkUnreachable", "%s", problems);
 }
 
+/* An earlier agent may have stored it. */
+static bool announces_blocker(const struct announcer *a)
+{
+    return str_eq(a->wanted.reason, NODE_PODS_UNPROTECTED) || str_eq(a->stored.reason, NODE_PODS_UNPROTECTED);
+}
+
 static void update_network_condition(struct routes *r, const char *problems)
 {
     AUTO(free) char *message = NULL;
@@ -284,8 +290,8 @@ static void update_network_condition(struct routes *r, const char *problems)
         announcer_set_condition(&r->announcer, NODE_POD_CIDR_CONFLICT, r->duplicate_range);
     } else if (r->unrouted_range) {
         announcer_set_condition(&r->announcer, NODE_NO_PEER_REACHABLE, r->unrouted_range);
-    } else if (r->add_on) {
-        announcer_set_condition(&r->announcer, NODE_ADD_ON_NOT_RUN, r->add_on);
+    } else if (r->blocker) {
+        announcer_set_condition(&r->announcer, NODE_PODS_UNPROTECTED, r->blocker);
     } else if (r->opts.wireguard.is_on && (r->lacks_tunnel || rules_error)) {
         message = xasprintf("The traffic of pods cannot be encrypted: %s",
                             str_or(rules_error, str_or(r->problems[PROBLEM_TUNNEL], "the tunnel is missing")));
@@ -298,7 +304,7 @@ static void update_network_condition(struct routes *r, const char *problems)
         announcer_set_condition(&r->announcer, NODE_NO_PEER_REACHABLE, message);
     } else if (r->mode == OVERLAY_NEVER && str_eq(r->announcer.stored.reason, "NoRouteCreated")) {
         r->announcer.wanted.is_known = false; /* This node depends on the routes of that cloud controller. */
-    } else if (r->verdict.reach == REACH_SOME || str_eq(r->announcer.wanted.reason, NODE_ADD_ON_NOT_RUN)) {
+    } else if (r->verdict.reach == REACH_SOME || announces_blocker(&r->announcer)) {
         announcer_set_condition(&r->announcer, NULL, NULL);
     }
 }
@@ -621,11 +627,11 @@ void routes_set_ranges_in_use(struct routes *r, const char *cidrs)
     schedule_pass(r, 0);
 }
 
-void routes_set_add_on(struct routes *r, const char *message)
+void routes_set_blocker(struct routes *r, const char *message)
 {
     if (!r)
         return;
-    free(TAKE(r->add_on, xstrdup(message)));
+    free(TAKE(r->blocker, xstrdup(message)));
     schedule_pass(r, 0);
 }
 

@@ -152,7 +152,7 @@ static bool keeps_stored_condition(const struct node_status_in *in, const struct
 
     /* Only the built-in network would clear these. */
     if (str_eq(stored->reason, NODE_NO_PEER_REACHABLE) || str_eq(stored->reason, NODE_TUNNEL_FAILED) ||
-        str_eq(stored->reason, NODE_POD_CIDR_CONFLICT) || str_eq(stored->reason, NODE_ADD_ON_NOT_RUN))
+        str_eq(stored->reason, NODE_POD_CIDR_CONFLICT) || str_eq(stored->reason, NODE_PODS_UNPROTECTED))
         return str_eq(in->config->network_services, "builtin");
     if (str_eq(type, NETWORK_POLICY_UNAVAILABLE))
         return in->network_policy && !in->network_policy->status;

@@ -111,7 +111,7 @@ static void scan_file(struct log_scan *s, int fd, off_t size)
     }
 }
 
-static off_t scan_start(const struct log_scan *s)
+static off_t log_scan_start(const struct log_scan *s)
 {
     return s->streams[0].from < s->streams[1].from ? s->streams[0].from : s->streams[1].from;
 }
@@ -224,7 +224,7 @@ static off_t scan_rotated_files(struct log_reader *r, struct log_scan *scan, con
         search.until_wall_ns = modified_wall_ns(&st) - 1;
         scan->base -= st.st_size;
         scan_file(scan, fd, st.st_size);
-        if (scan_start(scan) >= scan->base + st.st_size)
+        if (log_scan_start(scan) >= scan->base + st.st_size)
             continue;
         if (r->last_fd < 0)
             r->last_fd = TAKE_FD(r->fd);
@@ -308,7 +308,7 @@ static void seek_wanted_lines(struct log_reader *r, const struct stat *last)
     r->from[0] = scan.streams[0].from - base;
     r->from[1] = scan.streams[1].from - base;
     r->is_new = !o->since_wall_ns || scan.streams[0].seen || scan.streams[1].seen;
-    r->offset = scan_start(&scan) - base;
+    r->offset = log_scan_start(&scan) - base;
     (void)lseek(r->fd, r->offset, SEEK_SET);
 }
 

@@ -19,4 +19,4 @@
 #define NODE_NO_PEER_REACHABLE   "NoPeerReachable"
 #define NODE_TUNNEL_FAILED       "TunnelFailed"
 #define NODE_POD_CIDR_CONFLICT   "PodCIDRConflict"
-#define NODE_ADD_ON_NOT_RUN      "NetworkAddOnNotRun"
+#define NODE_PODS_UNPROTECTED    "PodsWouldBeUnprotected"

@@ -182,11 +182,6 @@ static struct rt_network_health cni_health(struct rt_network *n)
     return (struct rt_network_health){ false, n->message };
 }
 
-const char *rt_network_skipped_config(const struct rt_network *n)
-{
-    return n->cni.watch.found.arena ? n->cni.watch.found.message : "";
-}
-
 static int cni_plan(struct rt_network *n, struct network_record *want, struct arena *arena, struct err *err)
 {
     (void)arena;

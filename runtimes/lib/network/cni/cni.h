@@ -132,7 +132,7 @@ void cni_status_refresh(struct rt_network *n);               /* The configuratio
 void cni_status_stop(struct rt_network *n);
 
 /*
- * ---- cni/watch.c: the active configuration, which is the first valid file of a directory in name order ----
+ * ---- cni/watch.c: the active configuration, which is the first file of a directory in name order ----
  *
  * The directory is watched with inotify even before it exists, because a pod often writes the configuration long after
  * the node has started. All reads but the first run on a worker.
@@ -140,7 +140,7 @@ void cni_status_stop(struct rt_network *n);
 struct cni_found {       /* immutable */
     struct arena *arena; /* It is NULL if no configuration was found. */
     struct cni_config *config;
-    char message[ERR_MSG_MAX]; /* It explains a missing configuration or a skipped first file, or is "". */
+    char message[ERR_MSG_MAX]; /* It explains a missing or invalid configuration, or is "". */
     bool incomplete;           /* A transient error has prevented a result. */
 };
 

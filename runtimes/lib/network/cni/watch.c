@@ -96,15 +96,17 @@ void cni_find(const char *dir, struct cni_found *ret)
     AUTO(strv_free) char **names = strv_new();
     struct cni_found found = { .config = NULL };
     found.incomplete = errno_is_transient(path_each(dir, cni_watch_collect, &names, NULL));
-    if (!*names)
-        (void)snprintf(found.message, sizeof(found.message), "no configuration in %s", dir);
     strv_sort(names);
-    for (size_t i = 0; i < strv_len(names) && !found.arena && !found.incomplete; i++) {
-        AUTO(free) char *path = xasprintf("%s/%s", dir, names[i]);
+    if (!*names) {
+        (void)snprintf(found.message, sizeof(found.message), "no configuration in %s", dir);
+    } else if (!found.incomplete) {
+        /* A later file would be another network, perhaps without the policies or the mesh of the first. */
+        AUTO(free) char *path = xasprintf("%s/%s", dir, names[0]);
         struct err err = ERR_INIT;
-        if (read_config(dir, path, &found, &err) < 0 && i == 0)
+
+        if (read_config(dir, path, &found, &err) < 0)
             (void)snprintf(found.message, sizeof(found.message), "%.300s: %.600s", path, err.msg);
-        found.incomplete = errno_is_transient(err.code); /* The next file would be another network. */
+        found.incomplete = errno_is_transient(err.code);
     }
     *ret = found;
 }

@@ -20,7 +20,7 @@ struct policy_agent_opts { /* The strings are copied, and the rest is borrowed. 
     bool is_disabled;                              /* The agent acts as if the cluster had no policies. */
     void (*wake_pod)(void *user, const char *uid); /* A pod that had to wait should try again. */
     void (*condition_changed)(void *user);
-    void (*add_on_changed)(void *user, const char *message); /* why no pod starts, or NULL */
+    void (*blocker_changed)(void *user, const char *message); /* why no pod starts, or NULL */
     void *user;
 };
 

@@ -54,8 +54,8 @@ int routes_remove_encryption(const char *bridge, const char *state_dir, struct e
 void routes_set_node(struct routes *r, const struct k8s_node *node);
 /* Call it with the pod CIDRs that the bridge has. */
 void routes_set_ranges_in_use(struct routes *r, const char *cidrs);
-/* Keeps new pods away while a network add-on cannot work. The message is copied, and NULL ends that. */
-void routes_set_add_on(struct routes *r, const char *message);
+/* Keeps new pods away while none could start with its protections. The message is copied, and NULL ends that. */
+void routes_set_blocker(struct routes *r, const char *message);
 /* Returns whether the node has its pod CIDRs, and each tested path has a result that is not about to change. */
 bool routes_are_checked(const struct routes *r);
 size_t routes_unreachable_peers(const struct routes *r);

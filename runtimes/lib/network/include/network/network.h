@@ -132,8 +132,6 @@ struct rt_network_health {
     const char *message; /* for people, when not ready; lives until the next call */
 };
 struct rt_network_health rt_network_health(struct rt_network *n);
-/* Names an invalid CNI configuration file that precedes the one in use, with its error. "" means there is none. */
-const char *rt_network_skipped_config(const struct rt_network *n);
 typedef void (*rt_network_changed_fn)(void *user); /* health may have changed */
 void rt_network_on_change(struct rt_network *n, rt_network_changed_fn fn, void *user);
 

@@ -12,7 +12,7 @@ static void put(const char *name, const char *text)
     assert_int_equal(file_write_atomic(AT_FDCWD, path, text, strlen(text), 0600, 0, NULL), 0);
 }
 
-FACT(the_first_good_file_by_name_is_taken)
+FACT(only_the_first_file_by_name_is_taken)
 {
     struct cni_found found;
     put("30-c.conf", "{\"cniVersion\":\"1.0.0\",\"name\":\"c\",\"type\":\"x\"}");
@@ -20,12 +20,12 @@ FACT(the_first_good_file_by_name_is_taken)
     put("05-readme.txt", "{\"cniVersion\":\"1.0.0\",\"name\":\"txt\",\"type\":\"x\"}");
     put("10-a.json", "broken");
     cni_find(fact_folder(), &found);
-    assert_non_null(found.arena);
-    assert_string_equal(found.config->name, "b");
+    assert_null(found.arena);
     assert_non_null(strstr(found.message, "10-a.json: "));
-    arena_unref(found.arena);
     assert_int_equal(unlink(fact_path("10-a.json")), 0);
     cni_find(fact_folder(), &found);
+    assert_non_null(found.arena);
+    assert_string_equal(found.config->name, "b");
     assert_string_equal(found.message, "");
     arena_unref(found.arena);
 }
