@@ -70,10 +70,11 @@ void drain_record_sample(struct drain *d, const struct socket_sample *sample, co
 
 /* ---- The state ---- */
 
-/* The last deletion of a Pod object never has a grace period, even if it is the node's own. Nobody waits after it. */
+/* The deletion of a Pod that has ended has no grace period, even if it is the node's own. Nobody waits after it. */
 static int64_t drain_grace_ms(const struct k8s_pod *pod, const struct pod_record *r, const struct drain_conditions *c)
 {
-    const bool object_is_gone = r->live.api_deleted || !c->in_source;
+    const bool has_ended = phase_is_terminal(r->phase) && r->stop == STOP_DELETED;
+    const bool object_is_gone = has_ended || !c->in_source;
 
     if (r->stop == STOP_NONE)
         return spec_grace_ms(pod);

@@ -179,6 +179,10 @@ FACT(a_short_grace_period_applies_while_somebody_waits_for_the_pod)
     assert_int_equal(drain_after(1500, unsent(900)), DRAIN_FOREGROUND);
     assert_int_equal(drain_after(2000, unsent(800)), DRAIN_NONE);
 
+    begin_drain(SERVER, STOP_DELETED, 0);
+    scene.record->phase = PHASE_SUCCEEDED;
+    assert_int_equal(drain_after(29000, unsent(900)), DRAIN_BACKGROUND);
+
     begin_drain(SERVER, STOP_REMOVED, 0);
     conditions.in_source = false;
     assert_int_equal(drain_after(29000, unsent(900)), DRAIN_BACKGROUND);
