@@ -135,7 +135,7 @@ static struct log_watcher *watcher_get(struct loop *loop)
     return w;
 }
 
-/* Watches the folder, not the file: rotation renames one and creates another. A worker has opened it, because the
+/* Watches the directory, not the file: rotation renames one and creates another. A worker has opened it, because the
  * lookup of a path can block. */
 static bool watch_folder(struct log_stream *s)
 {

@@ -6,7 +6,7 @@
  * pod_files_rotate() renames a log that is too large, and the runtime then reopens it, so no line is lost. A log that
  * is missing is reopened too: somebody has removed it, or the previous agent was killed between the two steps.
  *
- * A container can exit at any point of a rotation, even after its supervisor has been told to reopen the log. So a
+ * A container can exit at any point of a rotation, even after its supervisor has been asked to reopen the log. So a
  * missing log is restored after every exit, including those that happened while the agent was down.
  */
 #include <errno.h>

@@ -155,10 +155,10 @@ FACT(the_node_waits_for_a_configuration)
     wait_for_change();
     assert_false(rt_network_health(network).ready);
     assert_non_null(strstr(rt_network_health(network).message, "10-bad.conflist"));
-    configure("20-good.conf", "{\"cniVersion\":\"0.3.1\",\"name\":\"n\",\"type\":\"first\"}");
+    configure("05-good.conf", "{\"cniVersion\":\"0.3.1\",\"name\":\"n\",\"type\":\"first\"}");
     wait_for_change();
     assert_true(rt_network_health(network).ready);
-    assert_int_equal(unlink(CONF_DIR "/20-good.conf"), 0);
+    assert_int_equal(unlink(CONF_DIR "/05-good.conf"), 0);
     wait_for_change();
     assert_false(rt_network_health(network).ready);
 }
