@@ -56,13 +56,14 @@ int daemon_open_policy(struct daemon *d, struct err *err)
                                             .node_name = d->machine.facts.name,
                                             .state_dir = d->config->state_dir,
                                             .logs_drops = d->config->log_policy_drops,
+                                            .is_virtual_node = d->config->virtual_node,
                                             .is_disabled = !d->config->enforce_policies,
                                             .wake_pod = daemon_wake_pod,
                                             .condition_changed = daemon_on_node_outdated,
                                             .blocker_changed = daemon_on_blocker,
                                             .user = d };
 
-    if (!str_eq(d->config->network_services, "builtin"))
+    if (!str_eq(d->config->network_services, "builtin") && !d->config->virtual_node)
         return policy_agent_uninstall(opts.network, opts.state_dir, err);
     return policy_agent_new(&opts, &d->network.policy, err);
 }

@@ -17,6 +17,7 @@ struct policy_agent_opts { /* The strings are copied, and the rest is borrowed. 
     struct rt_network *network;
     const char *node_name, *state_dir;
     bool logs_drops;
+    bool is_virtual_node;                          /* The cluster's plugin does not know who the node's pods are. */
     bool is_disabled;                              /* The agent acts as if the cluster had no policies. */
     void (*wake_pod)(void *user, const char *uid); /* A pod that had to wait should try again. */
     void (*condition_changed)(void *user);
