@@ -16,7 +16,7 @@ metadata:
   name: oarsman-0
   namespace: oarsman
 ---
-# The only permission is to act as this node. The Node authorizer and NodeRestriction then apply.
+# The service account may only act as this node. The Node authorizer and NodeRestriction then apply.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -31,6 +31,28 @@ metadata:
   name: oarsman:virtual-node:oarsman-0
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsman:virtual-node:oarsman-0" }
 subjects: [{ kind: ServiceAccount, name: oarsman-0, namespace: oarsman }]
+---
+# The node enforces NetworkPolicies and translates Services itself. It also looks for policies of other kinds, which it cannot enforce.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: oarsman:virtual-node:oarsman-0:network
+rules:
+  - { apiGroups: [""], resources: [pods, namespaces, services, nodes], verbs: [list, watch] }
+  - { apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch] }
+  - { apiGroups: [networking.k8s.io], resources: [networkpolicies, servicecidrs], verbs: [list, watch] }
+  - { apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies], verbs: [list, watch] }
+  - { apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [networkpolicies, globalnetworkpolicies], verbs: [list, watch] }
+  - apiGroups: [policy.networking.k8s.io]
+    resources: [adminnetworkpolicies, baselineadminnetworkpolicies, clusternetworkpolicies]
+    verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: oarsman:virtual-node:oarsman-0:network
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsman:virtual-node:oarsman-0:network" }
+subjects: [{ apiGroup: rbac.authorization.k8s.io, kind: User, name: "system:node:oarsman-0" }]
 ---
 # A node may not delete its own Node, so the manifest owns it. Add labels and taints here, and in the ConfigMap below.
 apiVersion: v1

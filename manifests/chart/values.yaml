@@ -30,6 +30,10 @@ placeholders:
   enabled: null # By default, a new release has them unless the cluster uses kindnet or flannel, and an upgrade changes nothing.
   count: 16 # For each node, which can run as many pods. Each takes an address and a pod slot of the host.
 
+# A node enforces NetworkPolicies, but not the policies of Cilium's or Calico's own kinds, nor cluster-wide ones. A pod that such a
+# policy may select waits. With true, it runs without that policy.
+ignoreForeignPolicies: false
+
 # The priority class and the annotations of the outer pods. They and the placeholders have two annotations that you can override:
 # cluster-autoscaler.kubernetes.io/safe-to-evict: "false" and karpenter.sh/do-not-disrupt: "true".
 priorityClassName: ""

@@ -30,7 +30,7 @@ metadata:
   name: "{{ $name }}"
   namespace: "{{ $.Release.Namespace }}"
 ---
-# The only permission is to act as this node. The Node authorizer and NodeRestriction then apply.
+# The service account may only act as this node. The Node authorizer and NodeRestriction then apply.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -45,6 +45,28 @@ metadata:
   name: oarsman:virtual-node:{{ $name }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsman:virtual-node:{{ $name }}" }
 subjects: [{ kind: ServiceAccount, name: "{{ $name }}", namespace: "{{ $.Release.Namespace }}" }]
+---
+# The node enforces NetworkPolicies and translates Services itself. It also looks for policies of other kinds, which it cannot enforce.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: oarsman:virtual-node:{{ $name }}:network
+rules:
+  - { apiGroups: [""], resources: [pods, namespaces, services, nodes], verbs: [list, watch] }
+  - { apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch] }
+  - { apiGroups: [networking.k8s.io], resources: [networkpolicies, servicecidrs], verbs: [list, watch] }
+  - { apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies], verbs: [list, watch] }
+  - { apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [networkpolicies, globalnetworkpolicies], verbs: [list, watch] }
+  - apiGroups: [policy.networking.k8s.io]
+    resources: [adminnetworkpolicies, baselineadminnetworkpolicies, clusternetworkpolicies]
+    verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: oarsman:virtual-node:{{ $name }}:network
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "oarsman:virtual-node:{{ $name }}:network" }
+subjects: [{ apiGroup: rbac.authorization.k8s.io, kind: User, name: "system:node:{{ $name }}" }]
 {{- if eq $certificate "self-approved" }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -178,6 +200,9 @@ spec:
             {{- end }}
             {{- if ne $certificate "self-signed" }}
             - --rotate-server-certificates
+            {{- end }}
+            {{- if $.Values.ignoreForeignPolicies }}
+            - --network-ignore-foreign-policies
             {{- end }}
             {{- if $credentials.providers }}
             - --image-credential-provider-config=/etc/virtual-node/credential-providers.json
