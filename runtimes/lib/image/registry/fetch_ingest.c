@@ -111,6 +111,7 @@ static void ingest_on_closed(struct worker_job *job)
     struct ingest *in = container_of(job, struct ingest, job);
 
     in->working = false;
+    cleanup_close(&in->pipe_fd);
     if (!in->err.code)
         in->err = in->job_err;
     const struct err err = in->err;
@@ -232,8 +233,12 @@ static void ingest_end(struct ingest *in)
     in->keeps_file = !err.code;
     in->keeps_partial = err.code != -EBADMSG;
     loop_fd_stop(&in->pipe);
-    cleanup_close(&in->pipe_fd);
-    if (in->path || in->partial)
+    const bool has_files = in->path || in->partial;
+
+    /* The unpacker would report the early end of its input before the owner has heard of the cause. */
+    if (!err.code || !has_files)
+        cleanup_close(&in->pipe_fd);
+    if (has_files)
         ingest_close_files(in);
     else
         in->opts.on_finish(in->opts.user, err.code ? &err : NULL);
