@@ -121,6 +121,28 @@ static void daemon_prepare_kernel_for_cni(const struct daemon *d)
         log_warn(mod, "cannot prepare the kernel for the CNI plugin", "error=" LOG_Q, LOG_QUOTE(err.msg));
 }
 
+/* NetworkPolicies apply to a connection's real server, so a virtual node cannot leave Services to its host. */
+static void daemon_open_private_proxy(struct daemon *d)
+{
+    const struct config_virtual_node *node = d->config->virtual_node;
+    struct rt_network *network = runtime_stack_network(d->machine.runtime);
+    AUTO(free) char *table = xasprintf("%s" RT_SERVICES_TABLE, d->config->bridge_name);
+    const struct proxy_opts opts = { .client = d->cluster.proxy_client,
+                                     .events = d->cluster.events,
+                                     .network = network,
+                                     .node_name = d->machine.facts.name,
+                                     .bridge = rt_network_pod_links(network),
+                                     .table = table,
+                                     .host_addresses = node->host_addresses,
+                                     .host_name = node->host_name,
+                                     .has_routed_pods = node->network != VIRTUAL_NETWORK_BRIDGE,
+                                     .on_failure = on_proxy_failure,
+                                     .user = d };
+
+    d->network.proxy = proxy_new(&opts);
+    refs_api_share_services(d->sources.refs, proxy_service_watch(d->network.proxy));
+}
+
 void daemon_open_proxy_and_routes(struct daemon *d)
 {
     const struct routes_wireguard_opts wireguard = { .is_on = str_eq(d->config->network_encryption, "wireguard"),
@@ -131,6 +153,10 @@ void daemon_open_proxy_and_routes(struct daemon *d)
     struct err err = ERR_INIT;
 
     daemon_prepare_kernel_for_cni(d);
+    if (d->config->virtual_node && !str_eq(d->config->network_services, "builtin")) {
+        daemon_open_private_proxy(d);
+        return;
+    }
     if (!str_eq(d->config->network_services, "builtin")) {
         if (routes_remove_encryption(d->config->bridge_name, d->config->state_dir, &err) < 0)
             log_warn(mod, "cannot remove the encryption of the built-in network", "error=" LOG_Q, LOG_QUOTE(err.msg));

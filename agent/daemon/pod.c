@@ -43,7 +43,7 @@ static enum service_rules services_rules_for(struct pod_services *services, cons
 {
     const struct daemon *d = container_of(services, struct daemon, pod.services);
 
-    if (!d->network.proxy)
+    if (!d->network.proxy || d->config->virtual_node) /* Its clients use the proxies of other nodes. */
         return SERVICE_RULES_UNKNOWN;
     if (proxy_may_forward_to(d->network.proxy, namespace_, address))
         return SERVICE_RULES_HAVE_POD;

@@ -17,6 +17,7 @@
 #include "init.h"
 #include "machine/addresses.h"
 #include "machine/container.h"
+#include "network/services.h"
 #include "pod_network.h"
 #include "settings.h"
 
@@ -118,7 +119,13 @@ static int run_with_host_records(struct config *config, const char *host_process
     AUTO(free) char *dir = xasprintf("%s/%s", all_nodes, config->hostname_override);
     AUTO(free) char *attachments = xasprintf("%s/attachments", dir);
     AUTO(free) char *sockets = xasprintf("%s/root" HOST_SOCKETS "/%s", host_process, config->hostname_override);
+    AUTO(strv_free) char **host_addresses = NULL;
+
+    if (rt_services_host_addresses(host_process, &host_addresses, err) < 0)
+        return err->code;
     const struct config_virtual_node node = { .host_process = host_process,
+                                              .host_name = getenv("HOST_NODE_NAME"),
+                                              .host_addresses = (const char *const *)host_addresses,
                                               .attachments_dir = attachments,
                                               .placeholder_dir = sockets,
                                               .network = choice->network,

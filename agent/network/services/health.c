@@ -151,6 +151,8 @@ static void health_on_listen(struct loop_timer *t)
     struct health_check *c;
     size_t attempts = 0;
 
+    if (h->is_private)
+        return;
     map_each(c, &h->checks) {
         if (!c->port || c->server)
             continue;

@@ -11,7 +11,8 @@
 #include "plan.h"
 
 struct proxy_health {
-    bool leaving; /* The Node is about to be deleted. */
+    bool leaving;    /* The Node is about to be deleted. */
+    bool is_private; /* No load balancer sends connections here, so no port is opened. */
     void (*write_metrics)(void *user, struct buf *out);
     void *user;
     /* private */

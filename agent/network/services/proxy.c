@@ -31,6 +31,7 @@ enum watched { SERVICES, SLICES, WATCHED_NR };
 struct proxy {
     struct k8s_client *client;
     struct events *events;
+    struct rt_network *network;
     void (*on_failure)(void *user, const char *message);
     void *user;
     char *node_name, *zone;
@@ -179,6 +180,7 @@ static void proxy_report_sync(struct proxy *p, const struct err *err)
 
     if (proxy_health_set_in_sync(&p->health, !err)) {
         log_info(mod, "the rules of Services are installed", "services=%zu", k8s_watch_len(&p->kinds[SERVICES].watch));
+        rt_services_report_installed(p->network);
         rt_services_tune_conntrack(); /* The rules have loaded its module. */
     }
     if (str_eq(str_or(failure, ""), str_or(p->failure, "")))
@@ -326,6 +328,8 @@ static void update_offline_dns(struct proxy *p)
 {
     const struct k8s_watch *services = &p->kinds[SERVICES].watch, *slices = &p->kinds[SLICES].watch;
 
+    if (!p->dns_config.program)
+        return;
     if (p->dns)
         offline_dns_update(p->dns, services, slices);
     else if (p->kinds[SERVICES].complete && p->kinds[SLICES].complete && k8s_watch_restored(services) &&
@@ -388,10 +392,11 @@ static void proxy_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, cons
         alternate_dns_bypass(kind->proxy);
     if (!log_is_news(clock_boot_ms(), "watch services %d %d %d", outcome, err->code, is_forbidden))
         return;
-    log_warn(
-        mod,
-        is_forbidden ? NO_PERMISSION ": kubectl apply -f manifests/cluster/services.yaml" : "cannot watch Services",
-        "outcome=%s retry_ms=%lld error=" LOG_Q, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
+    const char *lack = kind->proxy->health.is_private ? NO_PERMISSION ": upgrade the chart or the manifest"
+                                                      : NO_PERMISSION
+                           ": kubectl apply -f manifests/cluster/services.yaml";
+    log_warn(mod, is_forbidden ? lack : "cannot watch Services", "outcome=%s retry_ms=%lld error=" LOG_Q,
+             k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
 struct k8s_watch *proxy_service_watch(struct proxy *p)
@@ -449,7 +454,9 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
 
     *p = (struct proxy){ .client = opts->client, .on_failure = opts->on_failure, .user = opts->user };
     p->events = opts->events;
-    p->node.name = p->node_name = xstrdup(opts->node_name);
+    p->network = opts->network;
+    p->node_name = xstrdup(opts->node_name);
+    p->node.name = str_or(opts->host_name, p->node_name);
     p->dns_config = opts->dns;
     p->dns_config.node_name = p->node_name;
     loop_timer_init(&p->dns_timer, loop, "offline dns", proxy_on_dns_timer);
@@ -459,15 +466,20 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     proxy_health_init(&p->health, loop);
     p->health.write_metrics = opts->write_metrics;
     p->health.user = opts->user;
+    p->health.is_private = opts->host_addresses;
     proxy_metrics_init(&p->metrics, clock_now());
     p->rules = rt_services_new(loop, &(struct rt_services_config){ .table = opts->table,
                                                                    .bridge = opts->bridge,
+                                                                   .host_addresses = opts->host_addresses,
+                                                                   .has_routed_pods = opts->has_routed_pods,
                                                                    .on_sync = proxy_on_sync,
                                                                    .on_progress = proxy_on_progress,
                                                                    .on_empty = proxy_on_empty_table,
                                                                    .user = p });
     k8s_watch_init(&p->ranges, proxy_on_range, NULL, proxy_on_ranges_trouble);
     rt_services_enable_forwarding(opts->network);
+    if (opts->host_addresses)
+        rt_services_await(opts->network);
     for (size_t i = 0; i < WATCHED_NR; i++) {
         p->kinds[i].proxy = p;
         k8s_watch_init(&p->kinds[i].watch, i == SERVICES ? proxy_on_service : proxy_on_slice, proxy_on_listed,

@@ -15,12 +15,14 @@
 #include "bridge/bridge.h"
 #include "cni/cni.h"
 #include "cni/records.h"
+#include "network/services.h"
 #include "network_internal.h"
 #include "network_record.h"
 
 #define DEFAULT_BRIDGE   "oarsman0"
 #define DEFAULT_TABLE    "oarsman"
 #define DEFAULT_CONF_DIR "/etc/cni/net.d"
+#define NO_SERVICES_YET  "the rules of Services are not installed yet"
 enum { MTU_MIN = 576, MTU_MAX = 65535, DEFAULT_PLUGIN_MS = 120000 };
 
 static const struct network_mode *const network_modes[] = {
@@ -177,7 +179,22 @@ struct rt_network *rt_network_free(struct rt_network *n)
 
 struct rt_network_health rt_network_health(struct rt_network *n)
 {
+    if (n->awaits_services)
+        return (struct rt_network_health){ .message = NO_SERVICES_YET };
     return n->mode->health(n);
+}
+
+void rt_services_await(struct rt_network *n)
+{
+    n->awaits_services = map_len(&n->records) == 0;
+}
+
+void rt_services_report_installed(struct rt_network *n)
+{
+    if (!n->awaits_services)
+        return;
+    n->awaits_services = false;
+    network_changed(n);
 }
 
 void rt_network_on_change(struct rt_network *n, rt_network_changed_fn fn, void *user)
@@ -236,6 +253,8 @@ int rt_network_plan(struct rt_network *n, const struct rt_network_pod *pod, stru
                                    .egress_bits = pod->egress_bits };
     if (!path_is_name(pod->sandbox_id))
         return err_set(err, -EINVAL, "sandbox id \"%.100s\" is not a valid name", pod->sandbox_id);
+    if (n->awaits_services)
+        return err_set(err, -EAGAIN, NO_SERVICES_YET);
     int r = plan_ports(&want, pod, own, err);
     if (r == 0 && n->mode == &network_cni) {
         cni_request_capabilities(pod, &capabilities);

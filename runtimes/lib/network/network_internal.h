@@ -49,6 +49,8 @@ struct rt_network {
     rt_network_loss_fn lost;
     void *lost_user;
     char message[ERR_MSG_MAX]; /* of health */
+    bool has_source_check;     /* see transit/transit.c */
+    bool awaits_services;      /* see rt_services_await() */
     bool closing;              /* freed when the last operation of our own has ended */
     struct loop_defer free_later;
     struct {                       /* bridge */
@@ -122,6 +124,7 @@ struct net_op {
         bool borrows_socket;
         struct err err;
     } commit;
+    int lender_netns_fd; /* see transit_attach() */
     struct cni_chain chain;
     bool tried_current; /* detach: the configuration in force has been tried, too */
     /* while it waits for the collection of stale attachments */
@@ -142,6 +145,9 @@ struct net_op *net_op_new(struct rt_network *n, const char *sandbox_id, const st
 void net_op_end(struct net_op *op, const struct err *err);
 const struct network_mode *network_mode_named(const char *name); /* NULL: unknown */
 void network_changed(struct rt_network *n);
+
+/* ---- transit/transit.c ---- */
+bool network_has_transit(const struct rt_network *n);
 
 /* ---- placeholder/mode.c ---- */
 void network_on_placeholders_changed(struct placeholder_pool *pool);

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Pods in the place of real placeholder processes. The test's own namespace is the host, and its commands configure
- * each placeholder as a CNI plugin would. */
+/* Pods in the place of real placeholder processes. The test's own namespace is the outer pod, and its commands
+ * configure each placeholder as a CNI plugin would. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
-#include <net/if.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -18,15 +17,16 @@
 #include "base/loop.h"
 #include "base/worker.h"
 #include "fact.h"
-#include "kernel/netlink_tc.h"
 #include "network/placeholder.h"
 #include "node.h"
 
 #undef fork /* The child runs the placeholder's code, while the workers are idle. */
 
-#define SOCKETS    "/tmp/placeholders"
-#define IN(netns)  "nsenter --net=/tmp/ns/" netns " "
-#define RUN(shell) assert_int_equal(node_shell(shell), 0)
+#define SOCKETS       "/tmp/placeholders"
+#define OUTER_ADDRESS "10.50.0.100"
+#define IN(netns)     "nsenter --net=/tmp/ns/" netns " "
+#define LIST_NETWORK  "ip link; ip rule; ip -6 rule; ip route show table all"
+#define RUN(shell)    assert_int_equal(node_shell(shell), 0)
 
 enum { PORT = 8080, ROUNDS_MAX = 3000, ROUND_MS = 10 };
 
@@ -55,8 +55,11 @@ static void enter(void)
 {
     node_enter();
     node_add_outside();
-    RUN("sysctl -q net.ipv4.ip_forward=1 net.ipv6.conf.default.accept_dad=0");
-    RUN("ip address add 169.254.1.1/32 dev lo && ip address add fd51::1/128 dev lo");
+    (void)node_add_netns("host");
+    RUN("ip link set up0 netns /tmp/ns/host && ip address add " OUTER_ADDRESS "/32 dev lo");
+    RUN(IN("host") "sh -ec 'ip address add " NODE_ADDRESS "/24 dev up0; ip link set up0 up; ip link set lo up;"
+                   "sysctl -q net.ipv4.ip_forward=1 net.ipv6.conf.default.accept_dad=0;"
+                   "ip address add 169.254.1.1/32 dev lo; ip address add fd51::1/128 dev lo'");
     RUN(IN("outside") "ip route add 10.50.0.0/24 via " NODE_ADDRESS);
     assert_int_equal(loop_new(&loop, NULL), 0);
 }
@@ -104,8 +107,8 @@ static void remove_all(void)
     for (int i = 0; i < (int)ARRAY_LEN(processes); i++)
         if (processes[i])
             kill_placeholder(i);
-    RUN("tc qdisc delete dev up0 ingress 2>/dev/null; :");
-    RUN("rm -r " SOCKETS "; for a in 1 2 3; do ip link delete host$a 2>/dev/null; done; :");
+    RUN(IN("host") "tc qdisc delete dev up0 ingress 2>/dev/null; :");
+    RUN("rm -r " SOCKETS "; for a in 1 2 3; do " IN("host") "ip link delete host$a 2>/dev/null; done; :");
 }
 EACH_FACT(start_agent, remove_all);
 
@@ -137,13 +140,14 @@ static void add_placeholder(int number, const char *configuration)
     AUTO(free) char *name = xasprintf("placeholder%d", number);
     const int64_t size = rt_network_pods_max(network);
     AUTO(free)
-    char *commands = xasprintf("set -e; export A=%d; netns=%s;"
+    char *commands = xasprintf("nsenter --net=/tmp/ns/host sh -e <<'END'\n"
+                               "export A=%d; netns=%s;"
                                "ip link add host$A address ee:ee:ee:ee:ee:ee mtu 1400 up type veth"
                                " peer name eth0 address 02:00:00:00:00:0$A mtu 1400 netns $netns;"
                                "sysctl -q net.ipv4.conf.host$A.rp_filter=1; ip address add fe80::1/64 dev host$A;"
                                "nsenter --net=$netns sh -ec 'ip link set eth0 up; %s';"
                                "ip route add 10.50.0.$A dev host$A; ip route add fd50::$A dev host$A;"
-                               "ip neighbour add 10.50.0.$A lladdr 02:00:00:00:00:0$A dev host$A",
+                               "ip neighbour add 10.50.0.$A lladdr 02:00:00:00:00:0$A dev host$A\nEND",
                                number, node_add_netns(name), configuration);
 
     RUN(commands);
@@ -184,37 +188,97 @@ static void must_be_connected(const char *id, const char *address)
     assert_string_equal(str_or(node_reach(netns, SOCK_STREAM, NODE_OUTSIDE, PORT, outside), ""), address);
 }
 
-FACT(a_pod_gets_the_addresses_and_routes_of_its_placeholder)
+FACT(a_pod_gets_the_address_of_its_placeholder)
 {
     static const char *const plugins[] = { LIKE_CALICO, LIKE_AWS, LIKE_CILIUM, LIKE_PTP };
-#define DESCRIBE "sh -c 'ip route; ip neighbour show nud permanent; ip link show eth0 | grep -o \"mtu [0-9]*\"'"
 
     for (size_t i = 0; i < ARRAY_LEN(plugins); i++) {
         add_placeholder(1, plugins[i]);
         must_attach("pod", "10.50.0.1");
         must_be_connected("pod", "10.50.0.1");
-
-        AUTO(free) char *wanted = node_output(IN("placeholder1") DESCRIBE), *found = node_output(IN("pod") DESCRIBE);
-        assert_string_equal(found, wanted);
         remove_all();
         start_agent();
     }
 }
 
-/* Like Calico's eBPF data plane, this puts the IPv4 packets from outside into a pod with the host's MAC address. */
-static void redirect_outside_to_peer(const char *link)
+FACT(a_pod_sends_no_packet_that_is_too_large_for_the_routes_of_its_placeholder)
 {
+    add_placeholder(1, LIKE_CILIUM);
+    must_attach("pod", "10.50.0.1");
+    RUN(IN("pod") "ip link show eth0 | grep -q 'mtu 1400'");
+    RUN(IN("pod") "ip route show default | grep -q 'mtu 1300'");
+}
+
+FACT(the_host_finds_a_pod_without_a_permanent_neighbour)
+{
+    add_placeholder(1, LIKE_CALICO);
+    must_attach("pod", "10.50.0.1");
+    RUN(IN("host") "ip neighbour delete 10.50.0.1 dev host1");
+    must_be_connected("pod", "10.50.0.1");
+}
+
+FACT(the_node_and_its_other_pods_reach_a_pod_without_the_host)
+{
+    add_placeholder(1, LIKE_CALICO);
+    must_attach("server", "10.50.0.1");
+    add_placeholder(2, LIKE_CALICO);
+    must_attach("client", "10.50.0.2");
+    RUN(IN("host") "sh -ec 'ip link set host1 down; ip link set host2 down'");
+    AUTO(close) int server = node_listen_dual_stack("/tmp/ns/server", SOCK_STREAM, PORT);
+
+    assert_string_equal(str_or(node_reach("/tmp/ns/client", SOCK_STREAM, "10.50.0.1", PORT, server), ""), "10.50.0.2");
+    assert_string_equal(str_or(node_reach("/tmp/ns/client", SOCK_STREAM, "fd50::1", PORT, server), ""), "fd50::2");
+    assert_string_equal(str_or(node_reach(NULL, SOCK_STREAM, "10.50.0.1", PORT, server), ""), OUTER_ADDRESS);
+}
+
+FACT(a_pod_cannot_send_from_the_address_of_another)
+{
+    static const char *const targets[] = { "10.50.0.1", "fd50::1" };
+
+    add_placeholder(1, LIKE_CALICO);
+    must_attach("server", "10.50.0.1");
+    add_placeholder(2, LIKE_CALICO);
+    must_attach("client", "10.50.0.2");
+    AUTO(close) int server = node_listen_dual_stack("/tmp/ns/server", SOCK_DGRAM, PORT);
+
+    assert_non_null(node_reach("/tmp/ns/client", SOCK_DGRAM, "10.50.0.1", PORT, server));
+    RUN(IN("client") "sh -ec 'ip address add 10.50.0.3/32 dev eth0; ip address add fd50::3/128 dev eth0 nodad;"
+                     "ip route add 10.50.0.1 via 169.254.1.1 src 10.50.0.3;"
+                     "ip address delete fd50::2/128 dev eth0'");
+    for (size_t i = 0; i < ARRAY_LEN(targets); i++) {
+        AUTO(close) int fd = node_connect("/tmp/ns/client", SOCK_DGRAM, targets[i], PORT);
+
+        assert_int_equal(send(fd, "x", 1, 0), 1);
+    }
+    assert_int_equal(recv(server, &(char){ 0 }, 1, MSG_DONTWAIT), -1);
+}
+
+FACT(a_placeholder_without_a_pod_has_its_address_again)
+{
+    AUTO(free) char *before = node_output(LIST_NETWORK);
+
+    add_placeholder(1, LIKE_CALICO);
+    must_attach("pod", "10.50.0.1");
+    must_detach("pod");
+    must_be_connected("placeholder1", "10.50.0.1");
+    AUTO(free) char *after = node_output(LIST_NETWORK);
+    assert_string_equal(after, before);
+}
+
+/* Like Calico's eBPF data plane, this puts the IPv4 packets from outside into a pod with the host's MAC address. */
+static void redirect_outside_to_peer(void)
+{
+    AUTO(free) char *link = node_output(IN("host") "ip link show host1");
     const struct bpf_insn program[] = {
         { BPF_LDX | BPF_MEM | BPF_W, BPF_REG_2, BPF_REG_1, offsetof(struct __sk_buff, protocol), 0 },
         { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, 0 },
         { BPF_JMP | BPF_JNE | BPF_K, BPF_REG_2, 0, 3, htons(ETH_P_IP) },
-        { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_1, 0, 0, (int32_t)if_nametoindex(link) },
+        { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_1, 0, 0, (int32_t)strtol(link, NULL, 10) },
         { BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_2, 0, 0, 0 },
         { BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_redirect_peer },
         { BPF_JMP | BPF_EXIT, 0, 0, 0, 0 },
     };
-    AUTO(netlink_close) struct netlink *nl = NULL;
-    union bpf_attr load;
+    union bpf_attr load, pin;
 
     memset(&load, 0, sizeof(load));
     load.prog_type = BPF_PROG_TYPE_SCHED_CLS;
@@ -224,15 +288,19 @@ static void redirect_outside_to_peer(const char *link)
     AUTO(close) int program_fd = (int)syscall(SYS_bpf, BPF_PROG_LOAD, &load, sizeof(load));
 
     assert_true(program_fd >= 0);
-    RUN("tc qdisc add dev up0 ingress");
-    assert_int_equal(netlink_open(&nl, NULL), 0);
-    assert_int_equal(netlink_add_arrival_program(nl, (int)if_nametoindex("up0"), program_fd, NULL), 0);
+    RUN("mkdir /tmp/bpf && mount -t bpf bpf /tmp/bpf");
+    memset(&pin, 0, sizeof(pin));
+    pin.pathname = (uint64_t)(uintptr_t) "/tmp/bpf/redirect";
+    pin.bpf_fd = (uint32_t)program_fd;
+    assert_int_equal(syscall(SYS_bpf, BPF_OBJ_PIN, &pin, sizeof(pin)), 0);
+    RUN(IN("host") "tc qdisc add dev up0 ingress");
+    RUN(IN("host") "tc filter add dev up0 ingress bpf direct-action object-pinned /tmp/bpf/redirect");
 }
 
 FACT(a_pod_receives_what_an_ebpf_data_plane_delivers_to_its_placeholder)
 {
     add_placeholder(1, LIKE_CALICO);
-    redirect_outside_to_peer("host1");
+    redirect_outside_to_peer();
     must_be_connected("placeholder1", "10.50.0.1");
     must_attach("pod", "10.50.0.1");
     must_be_connected("pod", "10.50.0.1");
@@ -242,7 +310,7 @@ FACT(ipv6_works_at_once)
 {
     add_placeholder(1, LIKE_CALICO);
     must_attach("pod", "10.50.0.1");
-    AUTO(close) int on_host = node_listen_dual_stack(NULL, SOCK_STREAM, PORT);
+    AUTO(close) int on_host = node_listen_dual_stack("/tmp/ns/host", SOCK_STREAM, PORT);
 
     assert_string_equal(str_or(node_reach("/tmp/ns/pod", SOCK_STREAM, "fd51::1", PORT, on_host), ""), "fd50::1");
 }
@@ -266,22 +334,18 @@ FACT(each_placeholder_serves_one_pod_and_the_longest_unused_one_is_next)
     must_be_connected("fourth", "10.50.0.1");
 }
 
-FACT(rate_limits_are_outside_the_pod_and_go_with_it)
+FACT(rate_limits_are_outside_the_pod)
 {
     const struct rt_network_pod pod = {
         .sandbox_id = "pod", .netns_path = "/tmp/ns/pod", .ingress_bits = 8000000, .egress_bits = 16000000
     };
 
     add_placeholder(1, LIKE_CALICO);
-    AUTO(free) char *before = node_output(IN("placeholder1") "tc qdisc");
     (void)node_add_netns("pod");
     assert_int_equal(node_attach(loop, network, &pod).err.code, 0);
     must_be_connected("pod", "10.50.0.1");
-    RUN(IN("placeholder1") "tc qdisc show dev to-pod | grep -q 'rate 8Mbit'");
-    RUN(IN("placeholder1") "tc qdisc show dev eth0 | grep -q 'rate 16Mbit'");
-    must_detach("pod");
-    AUTO(free) char *after = node_output(IN("placeholder1") "tc qdisc");
-    assert_string_equal(after, before);
+    RUN("tc qdisc | grep -q 'dev oarp.* rate 8Mbit'");
+    RUN("tc qdisc | grep -q 'dev oaru.* rate 16Mbit'");
 }
 
 FACT(a_terminating_placeholder_waits_for_its_pod)

@@ -103,7 +103,7 @@ void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu)
 
 void rt_services_enable_forwarding(struct rt_network *n)
 {
-    if (n->bridge.serves)
+    if (n->bridge.serves || n->mode != &network_bridge)
         return;
     n->bridge.serves = true;
     bridge_host_load_netfilter();
@@ -114,6 +114,8 @@ void rt_services_enable_forwarding(struct rt_network *n)
 
 int rt_network_filter_bridged(struct rt_network *n)
 {
+    if (n->mode != &network_bridge)
+        return 0;
     if (!bridge_host_has_netfilter())
         return -ENOTSUP;
     if (!n->bridge.wants_filter) {

@@ -24,6 +24,7 @@
 #include "cni/records.h"
 #include "kernel/netlink.h"
 #include "network_internal.h"
+#include "transit/transit.h"
 
 enum { BUSY_RETRY_MS = 200, BUSY_RETRIES_MAX = 25 }; /* libcni also waits five seconds. */
 
@@ -184,11 +185,12 @@ static struct rt_network_health cni_health(struct rt_network *n)
 
 static int cni_plan(struct rt_network *n, struct network_record *want, struct arena *arena, struct err *err)
 {
-    (void)arena;
     struct rt_network_health h = cni_health(n);
     if (!h.ready)
         return err_set(err, -EAGAIN, "%s", h.message);
     want->cni_config = n->cni.watch.found.config->text;
+    if (network_has_transit(n))
+        transit_plan(want, arena);
     return 0;
 }
 
@@ -224,7 +226,7 @@ static int record_result(struct net_op *op, struct err *err)
     r.addresses.items = ips.items;
     r.addresses.len = ips.len;
     r.cni_result = *result;
-    r.attached = true;
+    r.attached = !network_has_transit(op->n);
     network_record_put(&op->n->records, &r);
     return 0;
 }
@@ -244,6 +246,28 @@ static void cni_on_file_updated(void *user, const struct err *err)
     net_mode_end(user, NULL);
 }
 
+static void cni_end_attach(struct net_op *op, const struct err *err)
+{
+    if (err || !op->n->cni.record_dir)
+        net_mode_end(op, err);
+    else
+        cni_record_write_later(op->n, network_record_get(&op->n->records, op->sandbox_id), cni_on_file_updated, op);
+}
+
+static void cni_attach_transit(struct net_op *op)
+{
+    const char *path = cni_netns_path(op->arena, op->n->cni.netns_dir, op->sandbox_id);
+    const int lender_fd = open(path, O_RDONLY | O_CLOEXEC);
+    struct err err = ERR_INIT;
+
+    if (lender_fd >= 0) {
+        transit_attach(op, lender_fd, cni_end_attach);
+        return;
+    }
+    (void)err_errno(&err, errno, "open network namespace %s", path);
+    net_mode_end(op, &err);
+}
+
 static void added(struct cni_chain *c, const struct err *err)
 {
     struct net_op *op = container_of(c, struct net_op, chain);
@@ -255,12 +279,14 @@ static void added(struct cni_chain *c, const struct err *err)
         (void)record_result(op, &failure);
     }
     cni_chain_done(c);
-    if (failure.code)
+    if (failure.code) {
         cni_collect_hurry(op->n); /* A stale attachment may hold the last address. */
-    if (failure.code || !op->n->cni.record_dir)
         net_mode_end(op, &failure);
-    else
-        cni_record_write_later(op->n, network_record_get(&op->n->records, op->sandbox_id), cni_on_file_updated, op);
+    } else if (network_has_transit(op->n)) {
+        cni_attach_transit(op);
+    } else {
+        cni_end_attach(op, NULL);
+    }
 }
 
 static void cni_add_now(void *user, const struct err *err)
@@ -295,7 +321,7 @@ static void cni_name_then_add(void *user, const struct err *err)
         return;
     }
     struct netns_work *w = work_new(sizeof(*w));
-    w->source = op->link.netns_path;
+    w->source = network_has_transit(op->n) ? NULL : op->link.netns_path;
     w->path = named;
     work_start(&w->work, op->n->loop, WORKER_RUNTIME, netns_work_run, cni_add_now, op);
 }
@@ -360,6 +386,8 @@ static const char *netns_for_del(const struct net_op *op, const struct network_r
 {
     const char *named = cni_netns_path(op->arena, op->n->cni.netns_dir, op->sandbox_id);
     const char *own = op->netns_path ? op->netns_path : r->netns_path;
+    if (network_has_transit(op->n)) /* The plugins have never seen the pod's own namespace. */
+        own = NULL;
     return cni_netns_exists(named) ? named : cni_netns_exists(own) ? own : "";
 }
 
@@ -420,10 +448,21 @@ static void cni_detach_now(struct net_op *op)
     }
 }
 
+static void cni_on_transit_detached(struct net_op *op, const struct err *err)
+{
+    if (err)
+        net_mode_end(op, err);
+    else
+        cni_collect_before_del(op, cni_detach_now);
+}
+
 static void cni_detach(struct net_op *op, net_step_fn then)
 {
     op->mode_then = then;
-    cni_collect_before_del(op, cni_detach_now);
+    if (network_has_transit(op->n))
+        transit_detach(op, cni_on_transit_detached);
+    else
+        cni_collect_before_del(op, cni_detach_now);
 }
 
 const struct network_mode network_cni = {

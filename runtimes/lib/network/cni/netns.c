@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <linux/magic.h>
+#include <sched.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -13,11 +14,30 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/proc.h"
 #include "base/str.h"
 
 const char *cni_netns_path(struct arena *arena, const char *dir, const char *sandbox_id)
 {
     return dir ? arena_printf(arena, "%s/cni-%s", dir, sandbox_id) : NULL;
+}
+
+/* This runs in a child process. */
+static int mount_new_netns(void *path)
+{
+    if (unshare(CLONE_NEWNET) < 0)
+        return -errno;
+    return mount("/proc/self/ns/net", path, NULL, MS_BIND, NULL) < 0 ? -errno : 0;
+}
+
+static int add_new_netns(const char *path, struct err *err)
+{
+    AUTO(free) char *target = xstrdup(path);
+    int result = 0;
+
+    if (proc_call(mount_new_netns, target, &result, err) < 0)
+        return err->code;
+    return result < 0 ? err_errno(err, -result, "create the network namespace %s", path) : 0;
 }
 
 int cni_netns_add(const char *source, const char *path, struct err *err)
@@ -30,6 +50,8 @@ int cni_netns_add(const char *source, const char *path, struct err *err)
     if (mknod(path, S_IFREG | 0444, 0) < 0)
         return err_errno(err, errno, "create %s", path);
     effect("named namespace");
+    if (!source)
+        return add_new_netns(path, err);
     return mount(source, path, NULL, MS_BIND, NULL) < 0 ? err_errno(err, errno, "mount %s at %s", source, path) : 0;
 }
 

@@ -335,6 +335,7 @@ unsigned netlink_mtu_at(struct netlink *nl, const char *address, unsigned most)
 
 struct global_address_search {
     int index;
+    bool is_inverse; /* It searches all other links. */
     struct netlink_addresses *found;
 };
 
@@ -344,7 +345,7 @@ static int take_global_address(const struct nlmsghdr *h, void *user)
     const struct global_address_search *s = user;
     const struct nlattr *own = NULL;
     const int r = mnl_attr_parse(h, sizeof(*m), take_address_part, (void *)&own);
-    if (own && (int)m->ifa_index == s->index && m->ifa_scope < RT_SCOPE_LINK &&
+    if (own && ((int)m->ifa_index == s->index) != s->is_inverse && m->ifa_scope < RT_SCOPE_LINK &&
         (m->ifa_family == AF_INET || m->ifa_family == AF_INET6) && s->found->len < ARRAY_LEN(s->found->items))
         s->found->items[s->found->len++] =
             (struct netlink_address){ ip_address_from_bytes(mnl_attr_get_payload(own), mnl_attr_get_payload_len(own)),
@@ -352,16 +353,27 @@ static int take_global_address(const struct nlmsghdr *h, void *user)
     return r;
 }
 
-int netlink_global_addresses(struct netlink *nl, int index, struct netlink_addresses *ret, struct err *err)
+static int search_global_addresses(struct netlink *nl, struct global_address_search s, struct err *err)
 {
     const struct ifaddrmsg m = { .ifa_family = AF_UNSPEC };
-    struct global_address_search s = { index, ret };
     int r = -EINTR;
     for (int i = 0; r == -EINTR && i < NETLINK_DUMP_TRIES; i++) {
-        ret->len = 0;
+        s.found->len = 0;
         r = netlink_talk(nl, netlink_begin(nl, RTM_GETADDR, NLM_F_DUMP, &m, sizeof(m)), take_global_address, &s);
     }
     return r < 0 ? err_errno(err, -r, "list addresses") : 0;
+}
+
+int netlink_global_addresses(struct netlink *nl, int index, struct netlink_addresses *ret, struct err *err)
+{
+    return search_global_addresses(nl, (struct global_address_search){ .index = index, .found = ret }, err);
+}
+
+int netlink_global_addresses_except(struct netlink *nl, int index, struct netlink_addresses *ret, struct err *err)
+{
+    const struct global_address_search search = { .index = index, .is_inverse = true, .found = ret };
+
+    return search_global_addresses(nl, search, err);
 }
 
 /* Sleeps longer with each call. Returns false once the time is up. */

@@ -101,6 +101,8 @@ struct netlink_addresses {
     size_t len;
 };
 int netlink_global_addresses(struct netlink *nl, int index, struct netlink_addresses *ret, struct err *err);
+/* The same for all other links. */
+int netlink_global_addresses_except(struct netlink *nl, int index, struct netlink_addresses *ret, struct err *err);
 /* It replaces an existing one. mtu 0 means that of the interface. */
 int netlink_add_default_route(struct netlink *nl, int index, const struct ip_address *gateway, unsigned mtu,
                               struct err *err);

@@ -15,8 +15,6 @@
 
 #define INGRESS_HANDLE TC_H_MAJ(TC_H_INGRESS)
 
-enum { PROGRAM_PRIORITY = 1, REDIRECT_PRIORITY = 2 }; /* The filter with the lower number runs first. */
-
 /* The bucket has tokens for a tenth of a second, and at least for the largest packet that the kernel builds. Packets
  * wait for some 25 ms at most. */
 int netlink_limit_rate(struct netlink *nl, int index, uint64_t bits, struct err *err)
@@ -69,26 +67,20 @@ static int add_ingress_qdisc(struct netlink *nl, int index)
     return netlink_talk(nl, h, NULL, NULL);
 }
 
-static struct nlmsghdr *begin_arrival_filter(struct netlink *nl, int index, uint32_t priority, const char *kind)
-{
-    const struct tcmsg m = { .tcm_ifindex = index,
-                             .tcm_parent = INGRESS_HANDLE,
-                             .tcm_info = TC_H_MAKE(priority << 16, htons(ETH_P_ALL)) };
-    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL, &m, sizeof(m));
-
-    mnl_attr_put_strz(h, TCA_KIND, kind);
-    return h;
-}
-
 /* A selector without keys matches every packet. More kernels have u32 than matchall. */
 static int redirect_arrivals(struct netlink *nl, int index, int to_index)
 {
-    enum { FIRST_ACTION = 1 };
+    enum { FIRST_ACTION = 1, PRIORITY = 2 };
+    const struct tcmsg m = { .tcm_ifindex = index,
+                             .tcm_parent = INGRESS_HANDLE,
+                             .tcm_info = TC_H_MAKE(PRIORITY << 16, htons(ETH_P_ALL)) };
     const struct tc_u32_sel selector = { .flags = TC_U32_TERMINAL };
     const struct tc_mirred redirect = { .action = TC_ACT_STOLEN,
                                         .eaction = TCA_EGRESS_REDIR,
                                         .ifindex = (uint32_t)to_index };
-    struct nlmsghdr *h = begin_arrival_filter(nl, index, REDIRECT_PRIORITY, "u32");
+    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_EXCL, &m, sizeof(m));
+
+    mnl_attr_put_strz(h, TCA_KIND, "u32");
     struct nlattr *options = mnl_attr_nest_start(h, TCA_OPTIONS);
 
     mnl_attr_put(h, TCA_U32_SEL, sizeof(selector), &selector);
@@ -113,47 +105,6 @@ static int add_redirect(struct netlink *nl, int index, int to_index)
     if (r == 0)
         r = redirect_arrivals(nl, index, to_index);
     return r == -ENOENT ? -EOPNOTSUPP : r; /* The kind of the qdisc, the filter or the action is unknown. */
-}
-
-int netlink_redirect(struct netlink *nl, int index, int to_index, struct err *err)
-{
-    const int r = add_redirect(nl, index, to_index);
-
-    if (r == -EOPNOTSUPP)
-        return err_set(err, r, "redirect packets: the kernel needs the modules sch_ingress, cls_u32 and act_mirred");
-    return r < 0 ? err_errno(err, -r, "redirect the packets of network interface %d", index) : 0;
-}
-
-int netlink_add_arrival_program(struct netlink *nl, int index, int program_fd, struct err *err)
-{
-    struct nlmsghdr *h = begin_arrival_filter(nl, index, PROGRAM_PRIORITY, "bpf");
-    struct nlattr *options = mnl_attr_nest_start(h, TCA_OPTIONS);
-
-    mnl_attr_put_u32(h, TCA_BPF_FD, (uint32_t)program_fd);
-    mnl_attr_put_u32(h, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
-    mnl_attr_nest_end(h, options);
-    const int r = netlink_talk(nl, h, NULL, NULL);
-    return r < 0 ? err_errno(err, -r, "attach a BPF program to network interface %d", index) : 0;
-}
-
-/* The kernel responds with ENOENT if there is none, and with EINVAL if it has another kind. */
-static int delete_qdisc(struct netlink *nl, int index, uint32_t parent, const char *kind)
-{
-    const struct tcmsg m = { .tcm_ifindex = index, .tcm_parent = parent };
-    struct nlmsghdr *h = netlink_begin(nl, RTM_DELQDISC, 0, &m, sizeof(m));
-
-    mnl_attr_put_strz(h, TCA_KIND, kind);
-    const int r = netlink_talk(nl, h, NULL, NULL);
-    return r == -ENOENT || r == -EINVAL ? 0 : r;
-}
-
-int netlink_reset_traffic_control(struct netlink *nl, int index, struct err *err)
-{
-    int r = delete_qdisc(nl, index, TC_H_INGRESS, "ingress");
-
-    if (r == 0)
-        r = delete_qdisc(nl, index, TC_H_ROOT, "tbf");
-    return r < 0 ? err_errno(err, -r, "reset the traffic control of network interface %d", index) : 0;
 }
 
 int netlink_limit_arrival_rate(struct netlink *nl, int index, const char *queue, uint64_t bits, struct err *err)

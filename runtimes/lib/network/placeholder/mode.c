@@ -6,9 +6,8 @@
 
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "network_internal.h"
-#include "placeholder/link.h"
+#include "transit/transit.h"
 
 static struct rt_network_health placeholders_health(struct rt_network *n)
 {
@@ -27,20 +26,11 @@ static int placeholders_plan(struct rt_network *n, struct network_record *want, 
         return err_set(err, -ENOSPC, "no placeholder pod is free: %zu run on the host of this virtual node",
                        placeholder_pool_size(&n->placeholders));
     want->placeholder = arena_strdup(arena, placeholder->name);
+    transit_plan(want, arena);
     return 0;
 }
 
-/* The pool may drop the placeholder meanwhile, so the request has its own descriptor. */
-struct link_work {
-    struct work work;
-    struct net_op *op;
-    int placeholder_netns_fd;
-    const char *pod_netns_path;
-    uint64_t ingress_bits, egress_bits;
-    struct netlink_addresses addresses;
-};
-
-/* Returns -ENOENT if the pool does not have the namespace. */
+/* The pool may drop the placeholder meanwhile, so the operation needs its own descriptor. */
 static int duplicate_placeholder_netns(const struct net_op *op, struct err *err)
 {
     const struct network_record *record = network_record_get(&op->n->records, op->sandbox_id);
@@ -52,95 +42,28 @@ static int duplicate_placeholder_netns(const struct net_op *op, struct err *err)
     return fd < 0 ? err_errno(err, errno, "duplicate the descriptor of a placeholder's network namespace") : fd;
 }
 
-/* ---- attach ---- */
-
-static int run_link_create(void *request, struct err *err)
+static void on_placeholder_attached(struct net_op *op, const struct err *err)
 {
-    struct link_work *w = request;
-    AUTO(close) int placeholder_fd = w->placeholder_netns_fd;
-    AUTO(close) int pod_fd = open(w->pod_netns_path, O_RDONLY | O_CLOEXEC);
-    const struct placeholder_link link = { .placeholder_netns_fd = placeholder_fd,
-                                           .pod_netns_fd = pod_fd,
-                                           .ingress_bits = w->ingress_bits,
-                                           .egress_bits = w->egress_bits };
-
-    if (pod_fd < 0)
-        return err_errno(err, errno, "open network namespace %s", w->pod_netns_path);
-    return placeholder_link_create(&link, &w->addresses, err);
-}
-
-static void on_link_created(void *user, const struct err *err)
-{
-    const struct link_work *w = user;
-    struct net_op *op = w->op;
-    struct network_record record = *network_record_get(&op->n->records, op->sandbox_id);
-    const char *addresses[ARRAY_LEN(w->addresses.items)];
+    const struct network_record *record = network_record_get(&op->n->records, op->sandbox_id);
     struct err failure = ERR_INIT;
 
     if (err) {
         err_copy(&failure, err);
-        (void)err_wrap(&failure, "use the placeholder pod %s", record.placeholder);
-        net_mode_end(op, &failure);
-        return;
+        (void)err_wrap(&failure, "use the placeholder pod %s", record->placeholder);
     }
-    for (size_t i = 0; i < w->addresses.len; i++)
-        addresses[i] = arena_strdup(w->work.arena, IP_ADDRESS_TEXT(&w->addresses.items[i].address));
-    record.addresses.items = addresses;
-    record.addresses.len = w->addresses.len;
-    record.attached = true;
-    network_record_put(&op->n->records, &record);
-    net_mode_end(op, NULL);
+    net_mode_end(op, &failure);
 }
 
 static void placeholders_attach(struct net_op *op, net_step_fn then)
 {
-    const struct network_record *record = network_record_get(&op->n->records, op->sandbox_id);
     struct err err = ERR_INIT;
     const int netns_fd = duplicate_placeholder_netns(op, &err);
 
     op->mode_then = then;
-    if (netns_fd < 0) {
+    if (netns_fd < 0)
         net_mode_end(op, &err);
-        return;
-    }
-    struct link_work *w = work_new(sizeof(*w));
-    w->op = op;
-    w->pod_netns_path = arena_strdup(w->work.arena, record->netns_path);
-    w->placeholder_netns_fd = netns_fd;
-    w->ingress_bits = record->ingress_bits;
-    w->egress_bits = record->egress_bits;
-    work_start(&w->work, op->n->loop, WORKER_RUNTIME, run_link_create, on_link_created, w);
-}
-
-/* ---- detach ---- */
-
-static int run_link_remove(void *request, struct err *err)
-{
-    const struct link_work *w = request;
-    AUTO(close) int placeholder_fd = w->placeholder_netns_fd;
-
-    return placeholder_link_remove(placeholder_fd, err);
-}
-
-static void on_link_removed(void *user, const struct err *err)
-{
-    net_mode_end(user, err);
-}
-
-static void placeholders_detach(struct net_op *op, net_step_fn then)
-{
-    struct err err = ERR_INIT;
-    const int netns_fd = duplicate_placeholder_netns(op, &err);
-
-    op->mode_then = then;
-    if (netns_fd < 0) {
-        /* The veth pair goes with the pod's namespace, and the placeholder's next pod replaces the rest. */
-        net_mode_end(op, netns_fd == -ENOENT ? NULL : &err);
-        return;
-    }
-    struct link_work *w = work_new(sizeof(*w));
-    w->placeholder_netns_fd = netns_fd;
-    work_start(&w->work, op->n->loop, WORKER_RUNTIME, run_link_remove, on_link_removed, op);
+    else
+        transit_attach(op, netns_fd, on_placeholder_attached);
 }
 
 const struct network_mode network_placeholders = {
@@ -148,7 +71,7 @@ const struct network_mode network_placeholders = {
     .health = placeholders_health,
     .plan = placeholders_plan,
     .attach = placeholders_attach,
-    .detach = placeholders_detach,
+    .detach = transit_detach,
 };
 
 /* ---- what the owner sees ---- */

@@ -223,7 +223,7 @@ static void plan_replacement(const struct rt_policy *p, struct policy_steps *ste
     struct buf text = BUF_TEXT;
 
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        policy_write_base(p->table, names[i], p->network->bridge.name, &text);
+        policy_write_base(p->table, names[i], rt_network_pod_links(p->network), &text);
         write_partitions(p, names[i], RT_POLICY_SMALL, RT_POLICY_LARGE, &text);
         policy_steps_add_text(steps, &text, 1);
     }
@@ -237,7 +237,7 @@ static void plan_creation(const struct rt_policy *p, struct policy_steps *steps)
 {
     struct buf text = BUF_TEXT;
 
-    policy_write_base(p->table, p->name, p->network->bridge.name, &text);
+    policy_write_base(p->table, p->name, rt_network_pod_links(p->network), &text);
     write_partitions(p, p->name, RT_POLICY_SMALL, RT_POLICY_SMALL, &text);
     if (p->is_outdated) {
         AUTO(buf_done) struct buf rest = BUF_TEXT;
@@ -393,7 +393,7 @@ const char *rt_policy_link(const struct rt_policy *p, const char *sandbox_id)
 {
     const struct network_record *r = network_record_get(&p->network->records, sandbox_id);
 
-    return r && str_eq(r->mode, network_bridge.name) ? r->link : NULL;
+    return r ? r->link : NULL;
 }
 
 static void policy_on_retry(struct loop_timer *t)

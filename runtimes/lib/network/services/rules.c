@@ -283,8 +283,9 @@ static void put_traffic_policy(const struct service_rules *r, const struct rt_fr
                                struct service_elements *ret)
 {
     AUTO(free) char *verdict = choose_endpoint(r, f, f->local_policy, ret);
+    const bool may_keep_pod_address = r->config->host_addresses && !f->local_policy; /* Replies return by this node. */
 
-    if (f->kind == RT_FRONTEND_CLUSTER_IP) {
+    if (f->kind == RT_FRONTEND_CLUSTER_IP || may_keep_pod_address) {
         buf_printf(rules, "iifname != \"%s\" " SET_MARK "\n", r->config->bridge);
     } else if (!f->local_policy) {
         buf_puts(rules, SET_MARK "\n");
@@ -329,6 +330,26 @@ static void need_base_chain(const struct service_rules *r, const char *name, con
     r->need(r->user, &(struct service_object){ NFT_KIND_CHAIN, name, declaration, rules, true });
 }
 
+static struct name need_host_addresses(const struct service_rules *r, const struct family *family)
+{
+    AUTO(buf_done) struct buf declaration = BUF_TEXT;
+    size_t len = 0;
+
+    buf_printf(&declaration, "type %s;", family->type);
+    for (const char *const *address = r->config->host_addresses; *address; address++) {
+        if (ip_address_parse(*address).len != family->len)
+            continue;
+        buf_printf(&declaration, "%s%s", len ? ", " : " elements = { ", *address);
+        len++;
+    }
+    if (len)
+        buf_puts(&declaration, " };");
+    const struct name name = hashed_name("host", &declaration);
+
+    need_set(r, name.text, buf_str(&declaration), true);
+    return name;
+}
+
 /* Declares a set or verdict map for each family, and appends the rules that look the packet up in them. */
 static void put_lookups(const struct service_rules *r, enum service_match match, enum service_role role,
                         const char *verdict, struct buf *ret)
@@ -344,7 +365,9 @@ static void put_lookups(const struct service_rules *r, enum service_match match,
         char set[SERVICE_NAME_BYTES];
 
         need_set(r, service_set_name(&key, role, 0, set), type, true);
-        if (match == MATCH_NODE_PORT && r->config->loopback)
+        if (match == MATCH_NODE_PORT && r->config->host_addresses)
+            buf_printf(ret, "%s daddr @%s ", f->ip, need_host_addresses(r, f).text);
+        else if (match == MATCH_NODE_PORT && r->config->loopback)
             buf_printf(ret, "meta nfproto %s fib daddr type local ", f->nfproto);
         else if (match == MATCH_NODE_PORT)
             buf_printf(ret, "%s daddr != %s fib daddr type local ", f->ip, f->loopback);
@@ -435,7 +458,8 @@ static void need_masquerading(const struct service_rules *r)
     buf_puts(&rules, "meta mark & " MARK " != 0 meta mark set meta mark ^ " MARK " " MASQUERADE "\n");
     buf_printf(&rules, "oifname != \"%s\" accept\n", bridge);
     /* Only without br_netfilter is a packet routed from the bridge to the bridge. Its reply would bypass conntrack. */
-    buf_printf(&rules, "iifname \"%s\" " MASQUERADE "\n", bridge);
+    if (!r->config->has_routed_pods)
+        buf_printf(&rules, "iifname \"%s\" " MASQUERADE "\n", bridge);
     /* A pod has reached itself. */
     for (const struct family *f = families; f < families + ARRAY_LEN(families); f++) {
         buf_printf(&rules, "meta nfproto %s ", f->nfproto);

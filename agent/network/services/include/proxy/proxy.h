@@ -21,11 +21,15 @@ struct proxy_opts {
     const char *node_name;      /* copied, as below */
     const char *bridge;         /* of this node's pods */
     const char *table;          /* of nftables */
+    /* The next three are for a virtual node, whose proxy serves only its own pods. They are borrowed. */
+    const char *const *host_addresses; /* NULL on a machine */
+    const char *host_name;             /* Its endpoints count as local. NULL: the node's own do. */
+    bool has_routed_pods;              /* as in struct rt_services_config */
     /* Receives the reason why the rules cannot be installed, and NULL when that is over. */
     void (*on_failure)(void *user, const char *message);
     void (*write_metrics)(void *user, struct buf *out); /* the page /metrics of kube-proxy's port */
     void *user;
-    struct offline_dns_config dns; /* Its strings outlive the proxy. */
+    struct offline_dns_config dns; /* Its strings outlive the proxy. Without a program there is none. */
 };
 struct proxy *proxy_new(const struct proxy_opts *opts);
 struct k8s_watch *proxy_service_watch(struct proxy *p); /* for k8s_watch_share() */

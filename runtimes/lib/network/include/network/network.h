@@ -112,13 +112,17 @@ void rt_network_set_overlay(struct rt_network *n, unsigned port, unsigned mtu);
 /* Whether packets for this address come here: it is of the node's range, or CNI assigns the addresses. */
 bool rt_network_has_address(const struct rt_network *n, const char *address);
 
+/* Returns the name of the interfaces at which the packets of pods arrive, as a pattern for nftables. */
+const char *rt_network_pod_links(const struct rt_network *n);
+
 /* Whether pods can spoof addresses, because this kernel has no NF_TABLES_BRIDGE. Known when the first pod has
  * been attached; changed() is called then. */
 bool rt_network_is_trusting(const struct rt_network *n);
 
 /* Passes packets between pods of the bridge through the inet hooks, and so through the machine's firewall, until the
  * bridge is deleted. Policies need that, and Services then keep a local client's address. It follows
- * rt_services_enable_forwarding(), and may be repeated. Returns 0, -EINPROGRESS, or -ENOTSUP without br_netfilter. */
+ * rt_services_enable_forwarding(), and may be repeated. Returns 0, -EINPROGRESS, or -ENOTSUP without br_netfilter.
+ * The other modes need nothing, and return 0. */
 int rt_network_filter_bridged(struct rt_network *n);
 
 /* bridge: why the node's IPv6 range is not used; NULL: it is used, or there is none. */

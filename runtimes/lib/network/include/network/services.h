@@ -63,7 +63,11 @@ struct rt_services_config {
     const char *table;  /* family inet; the bridge's name and RT_SERVICES_TABLE: rt_network_uninstall() finds it */
     const char *bridge; /* of this node's pods */
     bool loopback;      /* node ports are reached there, too, where they are host ports of a pod as well */
-    const char *nft;    /* NULL: "nft" in PATH */
+    /* If set, this is a virtual node, which translates only the connections that begin on it. Node ports are at these
+     * addresses of its host. The list is NULL-terminated and borrowed. */
+    const char *const *host_addresses;
+    bool has_routed_pods; /* "bridge" is a pattern for their links. */
+    const char *nft;      /* NULL: "nft" in PATH */
     /* Called on the loop when all changes are in force, or with the error of a repeated failure. Retries go on. It is
      * not called before rt_services_complete(), and must not free the object. */
     void (*on_sync)(void *user, const struct err *err);
@@ -76,6 +80,12 @@ struct rt_services_config {
 /* Creates the bridge as soon as its range is known. That turns forwarding on, which a node without pods needs for
  * targets on other nodes. Call it after rt_network_adopted(). */
 void rt_services_enable_forwarding(struct rt_network *n);
+/* Keeps a network without pods from being ready until the second call. The host of a virtual node would translate a
+ * pod's connections to Services, after NetworkPolicies have been applied to the wrong address. */
+void rt_services_await(struct rt_network *n);
+void rt_services_report_installed(struct rt_network *n);
+/* Lists the addresses at which a virtual node's host serves node ports. The caller frees them. Blocking. */
+int rt_services_host_addresses(const char *host_process, char ***ret, struct err *err);
 /* Gives connection tracking kube-proxy's timeouts and at least its size, as far as the kernel allows that here. */
 void rt_services_tune_conntrack(void);
 
