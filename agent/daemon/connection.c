@@ -28,11 +28,11 @@ void daemon_serve_connection(struct server *s, struct httpd_request *r)
     struct err err = ERR_INIT;
     bool awaits_list = false;
 
-    if (!str_eq(d->config->network_services, "builtin")) {
+    if (!str_eq(d->config->network_services, "builtin") && !d->config->virtual_node) {
         httpd_answer_text(r, 400, "this needs network.services: builtin; here the cluster's add-ons run the network\n");
         return;
     }
-    if (!opts.proxy || !opts.routes || !opts.policy) {
+    if (!opts.proxy || !opts.policy || (!opts.routes && !d->config->virtual_node)) {
         httpd_answer_text(r, 503, "the agent has not started its network yet; see oarsman diagnose node\n");
         return;
     }

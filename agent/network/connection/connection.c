@@ -104,7 +104,7 @@ static struct ip_address node_client_address(const struct tracer *t, const struc
 {
     const struct ip_address routed = node_source_address(server);
 
-    if (routed.len || !routes_view_find(t->routes, server).is_in_pod_cidr)
+    if (routed.len || !t->routes || !routes_view_find(t->routes, server).is_in_pod_cidr)
         return routed;
     for (size_t i = 0; i < ARRAY_LEN(t->proxy.node_ips); i++)
         if (t->proxy.node_ips[i].len == server->len)
@@ -241,7 +241,7 @@ int connection_diagnose(const struct connection_opts *opts, struct buf *out, boo
                         .arena = arena,
                         .policies = policies,
                         .proxy = proxy_view(opts->proxy),
-                        .routes = routes_view(opts->routes, arena) };
+                        .routes = opts->routes ? routes_view(opts->routes, arena) : NULL };
     const int r = trace_operands(&t, out, err);
 
     *ret_awaits_list = policy_inquiry_awaits_list(policies);

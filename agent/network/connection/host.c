@@ -65,7 +65,8 @@ static void host_identify_elsewhere(struct tracer *t, struct host *host)
 {
     struct policy_known_pod pod;
 
-    host->peer = routes_view_find(t->routes, &host->address);
+    if (t->routes)
+        host->peer = routes_view_find(t->routes, &host->address);
     if (host->peer.is_node_address) {
         host->kind = HOST_OTHER_NODE;
         host->name = arena_printf(t->arena, "node %s", host->peer.node);

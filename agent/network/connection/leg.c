@@ -71,6 +71,21 @@ static enum outcome put_decision(const struct leg *leg, enum rt_policy_direction
     return OUTCOME_UNKNOWN;
 }
 
+static enum outcome put_remedy(const struct leg *leg, enum rt_policy_direction direction,
+                               const struct policy_decision *d, struct buf *out)
+{
+    const struct host *local = direction == RT_INGRESS ? leg->client : leg->server;
+
+    if (d->is_taken_for_placeholder)
+        report_line(out, leg->indent, "", "dropped all the same: Cilium takes %s for its placeholder", local->name);
+    else
+        report_line(out, leg->indent, "", "dropped all the same: other nodes take %s for the outer pod", local->name);
+    report_line(out, leg->indent, "",
+                "Virtual nodes check the real pod, so it is safe to add this with kubectl apply:");
+    report_line(out, leg->indent, "", "%s", d->remedy);
+    return OUTCOME_DROPPED;
+}
+
 static enum outcome trace_policies(struct tracer *t, const struct leg *leg, enum rt_policy_direction direction,
                                    const struct rt_policy_flow *flow, struct buf *out)
 {
@@ -80,8 +95,12 @@ static enum outcome trace_policies(struct tracer *t, const struct leg *leg, enum
     const char *node = str_or(pod->peer.node, "the pod's node");
 
     t->is_pending |= decision.is_pending;
+    if (decision.remedy)
+        return put_remedy(leg, direction, &decision, out);
     if (pod->kind == HOST_LOCAL_POD || decision.verdict == POLICY_NOT_ISOLATED)
         return outcome;
+    if (!t->routes && (leg->client->kind == HOST_LOCAL_POD || leg->server->kind == HOST_LOCAL_POD))
+        return outcome; /* A virtual node enforces the policies of both ends. */
     if (outcome == OUTCOME_UNKNOWN)
         report_line(out, leg->indent, "", "Run this command on %s, which enforces that pod's policies.", node);
     else
@@ -137,16 +156,17 @@ static enum outcome put_peer_path(const struct leg *leg, const char *preposition
     return outcome;
 }
 
+static bool port_may_be_translated(struct tracer *t, const struct rt_policy_flow *flow)
+{
+    if (tracer_find_node_port(t, flow))
+        return true;
+    return policy_inquiry_may_be_host_port(t->policies, connection_protocol_names[flow->protocol], flow->server.port);
+}
+
 /* The server is another node, which may change the destination. */
 static bool server_may_translate(struct tracer *t, const struct leg *leg)
 {
-    const char *protocol = connection_protocol_names[leg->flow.protocol];
-
-    if (leg->server->kind != HOST_OTHER_NODE)
-        return false;
-    if (tracer_find_node_port(t, &leg->flow))
-        return true;
-    return policy_inquiry_may_be_host_port(t->policies, protocol, leg->flow.server.port);
+    return leg->server->kind == HOST_OTHER_NODE && port_may_be_translated(t, &leg->flow);
 }
 
 static enum outcome trace_path_to_other_node(struct tracer *t, const struct leg *leg, struct buf *out)
@@ -259,6 +279,24 @@ static enum outcome trace_path_elsewhere(struct tracer *t, const struct leg *leg
     return OUTCOME_UNKNOWN;
 }
 
+/* A virtual node checks a connection before it changes the source. */
+static enum outcome trace_path_through_host(struct tracer *t, const struct leg *leg, struct buf *out)
+{
+    const bool is_to_private_bridge = rt_network_is_pod_address(t->opts->network, &leg->flow.server.address);
+
+    if (leg->server->kind == HOST_OUTSIDE && port_may_be_translated(t, &leg->flow)) {
+        report_line(out, leg->indent, "path", "unknown: it may lead to a node port or a host port");
+        report_line(out, leg->indent, "", "Name the Service or the pod behind it.");
+        return OUTCOME_UNKNOWN;
+    }
+    if (is_to_private_bridge && !leg->is_translated) {
+        report_line(out, leg->indent, "path", "unreachable: other nodes have no route to the private bridge");
+        return OUTCOME_UNREACHABLE;
+    }
+    report_line(out, leg->indent, "path", "through the network of the host, where this node cannot follow it");
+    return OUTCOME_ALLOWED;
+}
+
 static bool leg_leaves_this_node(const struct leg *leg)
 {
     return !host_is_on_this_node(leg->server) && (host_is_on_this_node(leg->client) || leg->masquerades);
@@ -305,6 +343,8 @@ static enum outcome trace_path(struct tracer *t, const struct leg *leg, struct i
         report_line(out, leg->indent, "path", "within this node");
         return OUTCOME_ALLOWED;
     }
+    if (!t->routes && (ends_here || leg_leaves_this_node(leg)))
+        return trace_path_through_host(t, leg, out);
     if (ends_here)
         return trace_incoming_path(t, leg, source, out);
     if (leg_leaves_this_node(leg))

@@ -17,7 +17,7 @@ struct tracer {
     struct arena *arena;
     struct policy_inquiry *policies;
     struct proxy_view proxy;
-    const struct routes_view *routes;
+    const struct routes_view *routes; /* NULL on a virtual node */
     struct local_addresses node_addresses;
     size_t traced_endpoints;
     bool is_pending; /* Some rule that it has read may not be in the kernel yet. */

@@ -140,6 +140,7 @@ static void namespace_remove_rules(struct policy_plan *plan, struct policy_names
     ns->draft = (struct map)MAP_INIT;
     ns->admission = POLICY_ABSENT;
     ns->is_compiling = false;
+    ns->was_enforced = false;
     ns->truncated = POLICY_RESOURCE_NR;
     free(TAKE_PTR(ns->warning));
     list_remove(&ns->dirty);
@@ -177,7 +178,7 @@ static void apply_claim(struct policy_plan *plan, const struct policy_claim *cla
 static bool prepare_claim(struct policy_plan *plan, struct policy_namespace *ns, struct policy_claim *claim)
 {
     *claim = (struct policy_claim){
-        .owner = ns, .name = ns->name, .has_pods = ns->local_pods > 0, .excess = POLICY_RESOURCE_NR
+        .owner = ns, .name = ns->name, .has_pods = ns->subjects > 0, .excess = POLICY_RESOURCE_NR
     };
     if (!claim->has_pods && ns->admission == POLICY_ABSENT && plan->policies > LIMIT_POLICY_EAGER) {
         if (ns->snapshot_revision != ns->revision)

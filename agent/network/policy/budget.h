@@ -46,7 +46,7 @@ struct policy_claim {
     void *owner;
     const char *name;
     struct policy_size size;
-    bool has_pods; /* on this node */
+    bool has_pods; /* that are subjects of the rules */
     /* the result */
     enum policy_admission admission;
     enum rt_policy_class class_;

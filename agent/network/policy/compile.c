@@ -94,7 +94,7 @@ static void compile_peer(struct policy_compiler *c, const struct k8s_network_pol
         rule->peers[rule->peers_len++] = set;
 }
 
-/* A name is resolved on the server: for ingress that is a local pod, and for egress any pod of the cluster. */
+/* A name is resolved on the server: for ingress that is a subject, and for egress any pod of the cluster. */
 static void compile_port(struct policy_compiler *c, const struct k8s_network_policy_port *spec,
                          struct rt_policy_rule *rule)
 {
@@ -115,10 +115,11 @@ static void compile_port(struct policy_compiler *c, const struct k8s_network_pol
         port.first = (uint16_t)first;
         port.last = (uint16_t)last;
     } else if (spec->port.has) {
-        const bool is_local = rule->direction == RT_INGRESS;
-        const struct policy_selection servers = {
-            .scope = is_local ? c->ns : NULL, .local_only = is_local, .port_name = spec->port.s, .protocol = protocol
-        };
+        const bool is_subject = rule->direction == RT_INGRESS;
+        const struct policy_selection servers = { .scope = is_subject ? c->ns : NULL,
+                                                  .local_only = is_subject && !c->plan->covers_cluster,
+                                                  .port_name = spec->port.s,
+                                                  .protocol = protocol };
 
         port.named = compile_selection(c, servers);
         if (!port.named)
@@ -150,7 +151,7 @@ static void compile_policy(struct policy_compiler *c, const struct policy_entry 
 {
     const struct policy_selection subjects = { .scope = c->ns,
                                                .pods = &entry->policy->spec.pod_selector,
-                                               .local_only = true };
+                                               .local_only = !c->plan->covers_cluster };
     struct rt_policy_rule rule = { .policy = arena_strdup(c->arena, entry->name) };
 
     if (!entry->size.of[POLICY_RULES])

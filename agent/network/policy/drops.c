@@ -24,7 +24,7 @@ static void packet_end_try_pod(struct packet_end *end, const struct policy_pod *
     if (end->pod && end->pod->is_local)
         return;
     for (size_t i = 0; i < pod->addresses_len; i++)
-        if (ip_address_compare(&pod->addresses[i], &end->at->address) == 0)
+        if (!pod->claims[i].is_displaced && ip_address_compare(&pod->addresses[i], &end->at->address) == 0)
             end->pod = pod;
 }
 
@@ -92,7 +92,7 @@ static void drops_on_packet(void *user, const struct rt_dropped_packet *packet)
     put_packet_protocol(packet->protocol, &fields);
     put_packet_end("client", client, &fields);
     put_packet_end("server", server, &fields);
-    if (isolated && isolated->is_local)
+    if (isolated && isolated->classes)
         put_isolating_policies(d->plan, isolated, packet->direction, &fields);
     log_info("policy", packet->is_reply ? "dropped a reply" : "dropped a packet", "%s", buf_str(&fields));
 }

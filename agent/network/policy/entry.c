@@ -187,14 +187,12 @@ static int entry_compare(const void *left, const void *right)
 
 static void snapshot_limit_subjects(struct policy_snapshot *s)
 {
-    size_t keys = 0;
-
     for (; s->matched_len < s->len; s->matched_len++) {
         const struct policy_entry *entry = s->entries[s->matched_len];
 
-        keys += entry->subject_keys;
-        if (!entry->subjects || keys > LIMIT_POLICY_SUBJECT_KEYS)
+        if (!entry->subjects || s->subject_keys + entry->subject_keys > LIMIT_POLICY_SUBJECT_KEYS)
             break;
+        s->subject_keys += entry->subject_keys;
     }
     for (size_t i = s->matched_len; i < s->len; i++)
         for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++)

@@ -43,7 +43,8 @@ struct policy_peer_list policy_rule_peers(const struct k8s_network_policy_rule *
 struct policy_snapshot {
     struct policy_entry **entries; /* the cheapest first; each with a reference */
     size_t len;
-    size_t matched_len; /* Later entries select all pods, in these directions: */
+    size_t subject_keys; /* of the entries that are matched */
+    size_t matched_len;  /* Later entries select all pods, in these directions: */
     bool selects_all[RT_DIRECTION_NR];
     size_t fitting_len;          /* Later entries allow nothing. It is at most matched_len. */
     struct policy_size size;     /* of the entries that fit */

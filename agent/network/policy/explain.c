@@ -14,6 +14,13 @@ void policy_plan_each_pod(const struct policy_plan *plan, policy_pod_fn fn, void
             fn(user, pod);
 }
 
+const struct policy_pod *policy_plan_find_owner(const struct policy_plan *plan, const struct ip_address *address)
+{
+    const struct policy_address_claim *claim = policy_owners_find(&plan->owners, address);
+
+    return claim ? claim->pod : NULL;
+}
+
 void policy_plan_name_policies(const struct policy_plan *plan, const struct policy_pod *pod,
                                enum rt_policy_direction direction, struct policy_decision *ret)
 {

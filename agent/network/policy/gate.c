@@ -3,7 +3,10 @@
 
 #include "base/mem.h"
 
-#define REMEDY "Apply manifests/cluster/services.yaml."
+#define FORBIDDEN_POLICIES "the node lacks permission to watch NetworkPolicies. "
+#define FORBIDDEN_PEERS    "the node lacks permission to watch all Pods and Namespaces. "
+#define MACHINE_REMEDY     "Apply manifests/cluster/services.yaml."
+#define VIRTUAL_REMEDY     "Upgrade the virtual node's chart or manifest."
 
 enum { QUIET_FAILURES = 8 };
 
@@ -40,16 +43,30 @@ bool policy_may_commit(const struct policy_state *s)
     return true;
 }
 
+bool policy_checks_both_ends(const struct policy_state *s)
+{
+    return s->is_virtual_node && s->has_policies;
+}
+
 /* After an outage, the watch of the node's pods can resume first. A new pod's policy may then still be on its way. */
+static bool source_is_current_for(const struct policy_source_state *source, int64_t arrival_boot_ns)
+{
+    if (source->data != DATA_LISTED || source->is_forbidden)
+        return false;
+    return !source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns;
+}
+
+/* A pod that a snapshot lacks is not only missing as a peer. As a subject, it would also be unprotected. */
 bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns)
 {
     const struct policy_source_state *source = &s->sources[WATCH_POLICIES];
 
     if (!policy_knows_policies(s) || source->is_forbidden)
         return false;
-    if (!arrival_boot_ns)
-        return true;
-    return source->data == DATA_LISTED && (!source->failed_boot_ns || arrival_boot_ns < source->failed_boot_ns);
+    for (size_t i = 0; policy_checks_both_ends(s) && i < POLICY_SOURCE_NR; i++)
+        if (!source_is_current_for(&s->sources[i], arrival_boot_ns))
+            return false;
+    return !arrival_boot_ns || source_is_current_for(source, arrival_boot_ns);
 }
 
 /* After a failure, rules go on without the peers. */
@@ -66,6 +83,18 @@ bool policy_has_failing_watch(const struct policy_state *s)
     return false;
 }
 
+/* Returns NULL unless a missing permission keeps all pods from starting. */
+static const char *permission_warning(const struct policy_state *s)
+{
+    const bool lacks_peers = s->sources[WATCH_PEER_PODS].is_forbidden || s->sources[WATCH_NAMESPACES].is_forbidden;
+
+    if (s->sources[WATCH_POLICIES].is_forbidden)
+        return s->is_virtual_node ? FORBIDDEN_POLICIES VIRTUAL_REMEDY : FORBIDDEN_POLICIES MACHINE_REMEDY;
+    if (policy_checks_both_ends(s) && lacks_peers)
+        return FORBIDDEN_PEERS VIRTUAL_REMEDY;
+    return NULL;
+}
+
 bool policy_may_start(const struct policy_state *s, const struct policy_start *pod, const char **ret_warning)
 {
     const bool awaits_replacement = s->kernel.is_inherited && (pod->is_isolated || !pod->is_new_to_inherited);
@@ -74,8 +103,8 @@ bool policy_may_start(const struct policy_state *s, const struct policy_start *p
         *ret_warning = s->add_on;
         return false;
     }
-    if (s->sources[WATCH_POLICIES].is_forbidden) {
-        *ret_warning = "the node lacks permission to watch NetworkPolicies. " REMEDY;
+    if (permission_warning(s)) {
+        *ret_warning = permission_warning(s);
         return false;
     }
     if (pod->has_unsaved_policies) {
@@ -125,7 +154,7 @@ static struct policy_condition unavailable(const char *reason, char *message)
 
 static const char *forbidden_consequence(const struct policy_state *s)
 {
-    if (s->sources[WATCH_POLICIES].is_forbidden)
+    if (permission_warning(s))
         return "Only pods with hostNetwork start";
     return policy_may_commit(s) ? "NetworkPolicy rules are not kept up to date"
                                 : "NetworkPolicy rules are not kept up to date, and pods that they select do not start";
@@ -144,11 +173,12 @@ struct policy_condition policy_condition_of(const struct policy_state *s)
     static const char *const kinds[] = {
         [WATCH_POLICIES] = "NetworkPolicies", [WATCH_PEER_PODS] = "all Pods", [WATCH_NAMESPACES] = "Namespaces"
     };
+    const char *remedy = s->is_virtual_node ? VIRTUAL_REMEDY : MACHINE_REMEDY;
 
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
         if (source_lacks_permission(s, &s->sources[i]))
-            return unavailable("Forbidden", xasprintf("%s, because the node lacks permission to watch %s. " REMEDY,
-                                                      forbidden_consequence(s), kinds[i]));
+            return unavailable("Forbidden", xasprintf("%s, because the node lacks permission to watch %s. %s",
+                                                      forbidden_consequence(s), kinds[i], remedy));
     if (s->has_policies && s->missing_module)
         return unavailable("KernelModuleMissing",
                            xasprintf("NetworkPolicies need the kernel module %s. Pods that they select do not start.",

@@ -35,6 +35,7 @@ struct policy_state {
     bool has_policies;
     bool had_policies; /* according to the marker file */
     bool is_disabled;  /* by the configuration */
+    bool is_virtual_node;
 };
 
 struct policy_start {
@@ -50,6 +51,8 @@ bool policy_knows_policies(const struct policy_state *s);
 bool policy_awaits_list(const struct policy_source_state *source);
 bool policy_has_failing_watch(const struct policy_state *s);
 bool policy_may_commit(const struct policy_state *s);
+/* Returns whether the node's rules check both ends of each connection, so that they concern every local pod. */
+bool policy_checks_both_ends(const struct policy_state *s);
 /* Returns whether the known policies are recent enough for a pod that arrived at this time. */
 bool policy_is_current_for(const struct policy_state *s, int64_t arrival_boot_ns);
 /* If the pod waits because of a failure, *ret_warning is set to a borrowed message. */

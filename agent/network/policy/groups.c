@@ -26,6 +26,9 @@ static bool group_selects_namespace(const struct policy_group *group, const stru
 static void group_count_addresses(struct policy_group *group, const struct policy_pod *pod, int32_t port, int delta)
 {
     for (size_t i = 0; i < pod->addresses_len; i++) {
+        if (pod->claims[i].is_displaced)
+            continue;
+        group->plan->changed_classes |= 1U << group->class_;
         rt_policy_set_count(group->set, &(struct ip_endpoint){ pod->addresses[i], (uint16_t)port }, delta);
         group->members += (size_t)delta;
         group->plan->members += (size_t)delta;
@@ -124,6 +127,7 @@ static struct policy_group *policy_group_new(struct policy_plan *plan, const cha
     *group = (struct policy_group){
         .plan = plan,
         .key = xstrdup(key),
+        .class_ = s->class_,
         .namespaces = namespaces,
         .pods = pods,
         .local_only = s->local_only,

@@ -100,6 +100,12 @@ static void index_host_ports(struct policy_inquiry *q, const struct peer_contain
     }
 }
 
+/* A placeholder reports the address that it has lent to a pod of a virtual node. */
+static bool yields_address(const struct policy_inquiry *q, const struct peer_pod *pod, const struct ip_address *address)
+{
+    return peer_pod_is_placeholder(pod) && map_get(&q->remote_pods, IP_ADDRESS_TEXT(address));
+}
+
 /* Returns false if the pods are not available. */
 static bool index_remote_pods(struct policy_inquiry *q)
 {
@@ -121,7 +127,7 @@ static bool index_remote_pods(struct policy_inquiry *q)
         for (size_t i = 0; i < pod->status.pod_ips.len; i++) {
             const struct ip_address address = ip_address_parse(pod->status.pod_ips.items[i].ip);
 
-            if (address.len)
+            if (address.len && !yields_address(q, pod, &address))
                 (void)map_put(&q->remote_pods, IP_ADDRESS_TEXT(&address), object);
         }
     }
@@ -295,12 +301,23 @@ static struct policy_decision decide_for_remote_pod(struct policy_inquiry *q, en
     return decision;
 }
 
+static void add_remedy(struct policy_inquiry *q, enum rt_policy_direction direction, const struct rt_policy_flow *flow,
+                       struct policy_decision *d)
+{
+    AUTO(free) char *json = policy_plan_remedy_for_flow(q->opts.plan, q->opts.stand_ins, direction, flow, d->reasons);
+
+    d->remedy = json ? arena_strdup(q->arena, json) : NULL;
+    d->is_taken_for_placeholder = q->opts.stand_ins->are_placeholders;
+}
+
 struct policy_decision policy_inquiry_decide(struct policy_inquiry *q, enum rt_policy_direction direction,
                                              const struct rt_policy_flow *flow)
 {
     const struct ip_address *subject = direction == RT_INGRESS ? &flow->server.address : &flow->client;
     const struct policy_pod *pod = map_get(&q->local_pods, IP_ADDRESS_TEXT(subject));
 
+    if (!pod)
+        pod = policy_plan_find_owner(q->opts.plan, subject);
     if (q->work > INQUIRY_WORK_MAX)
         return unknown_decision("The policies are too large to evaluate for so many connections. Name a single one.");
     if (!pod)
@@ -310,5 +327,7 @@ struct policy_decision policy_inquiry_decide(struct policy_inquiry *q, enum rt_p
     struct policy_decision decision = inquiry_evaluate(q, q->opts.plan, pod, direction, flow);
 
     decision.is_pending |= !q->opts.is_installed;
+    if (decision.verdict == POLICY_ALLOWED)
+        add_remedy(q, direction, flow, &decision);
     return decision;
 }

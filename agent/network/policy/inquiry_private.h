@@ -4,9 +4,11 @@
 
 #include "policy/inquiry.h"
 #include "sources.h"
+#include "stand_in.h"
 
 struct policy_inquiry_opts { /* All are borrowed. */
     const struct policy_plan *plan;
+    const struct policy_stand_ins *stand_ins;
     struct policy_source *pods, *namespaces;
     bool knows_policies, has_policies;
     bool is_installed;          /* The kernel has all of the plan's table. */

@@ -68,8 +68,10 @@ bool policy_namespace_has_rules(const struct policy_namespace *ns)
 
 void policy_namespace_mark_dirty(struct policy_plan *plan, struct policy_namespace *ns)
 {
-    if (!list_linked(&ns->dirty))
-        list_push_back(&plan->dirty, &ns->dirty);
+    if (list_linked(&ns->dirty))
+        return;
+    ns->dirty_checkpoint = plan->checkpoint;
+    list_push_back(&plan->dirty, &ns->dirty);
 }
 
 void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struct k8s_object *peer_namespace)
@@ -82,6 +84,11 @@ void policy_plan_set_namespace(struct policy_plan *plan, const char *name, struc
 }
 
 /* ---- Isolation ---- */
+
+static bool is_subject(const struct policy_plan *plan, const struct policy_pod *pod)
+{
+    return pod->is_local || plan->covers_cluster;
+}
 
 static void set_needed_peers(struct policy_plan *plan, struct policy_pod *pod, unsigned peers)
 {
@@ -101,6 +108,7 @@ static void set_needed_peers(struct policy_plan *plan, struct policy_pod *pod, u
 static void match_policies(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod)
 {
     set_needed_peers(plan, pod, policy_snapshot_match(&ns->snapshot, pod, pod->is_selected));
+    pod->matched_revision = ns->snapshot_revision;
 }
 
 void policy_namespace_refresh(struct policy_plan *plan, struct policy_namespace *ns)
@@ -112,17 +120,39 @@ void policy_namespace_refresh(struct policy_plan *plan, struct policy_namespace 
     policy_snapshot_done(&ns->snapshot);
     ns->snapshot = policy_snapshot_take(&ns->policies);
     ns->snapshot_revision = ns->revision;
+    ns->snapshot_checkpoint = plan->checkpoint;
     plan->needs_admission = true;
     map_each(pod, &ns->pods)
         if (pod->is_local)
             match_policies(plan, ns, pod);
 }
 
+bool policy_namespace_match_remote(struct policy_plan *plan, struct policy_namespace *ns)
+{
+    struct policy_pod *pod;
+
+    if (!plan->covers_cluster)
+        return true;
+    map_each(pod, &ns->pods) {
+        if (pod->matched_revision == ns->snapshot_revision)
+            continue;
+        if (plan->work > POLICY_WORK_PER_UPDATE)
+            return false;
+        match_policies(plan, ns, pod);
+        plan->work += ns->snapshot.subject_keys;
+    }
+    return true;
+}
+
 bool policy_namespace_awaits_peers(const struct policy_plan *plan, const struct policy_namespace *ns)
 {
     const struct policy_pod *pod;
 
-    if (!plan->missing_peers || !ns->local_pods || ns->admission == POLICY_CLOSED)
+    if (!plan->missing_peers || ns->admission == POLICY_CLOSED)
+        return false;
+    if (plan->covers_cluster)
+        return true;
+    if (!ns->subjects)
         return false;
     map_each(pod, &ns->pods)
         if (pod->needed_peers & plan->missing_peers)
@@ -130,29 +160,40 @@ bool policy_namespace_awaits_peers(const struct policy_plan *plan, const struct 
     return false;
 }
 
-static void set_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
-                          enum rt_policy_class class_, const bool wanted[RT_DIRECTION_NR])
+static void count_isolation(struct policy_plan *plan, const struct policy_pod *pod, enum rt_policy_class class_,
+                            enum rt_policy_direction direction, int delta)
 {
     struct rt_policy_partition *partition = rt_policy_table_partition(plan->table, class_);
 
+    if (pod->is_local && !pod->link)
+        return;
+    for (size_t i = 0; i < pod->addresses_len; i++) {
+        const struct rt_policy_isolation isolation = { direction, pod->ns->name, pod->link, pod->addresses[i] };
+
+        if (pod->claims[i].is_displaced)
+            continue;
+        rt_policy_partition_isolate(partition, &isolation, delta);
+        if (!pod->is_local && direction == RT_INGRESS)
+            policy_host_ports_count(&plan->host_ports[class_], partition, pod, &pod->addresses[i], delta);
+        plan->changed_classes |= 1U << class_;
+    }
+}
+
+static void set_isolation(struct policy_plan *plan, struct policy_pod *pod, enum rt_policy_class class_,
+                          const bool wanted[RT_DIRECTION_NR])
+{
     for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++) {
         if (pod->is_isolated[class_][direction] == wanted[direction])
             continue;
         pod->is_isolated[class_][direction] = wanted[direction];
         pod->classes |= 1U << class_;
-        if (!pod->link)
-            continue;
-        for (size_t i = 0; i < pod->addresses_len; i++) {
-            const struct rt_policy_isolation isolation = { direction, ns->name, pod->link, pod->addresses[i] };
-
-            rt_policy_partition_isolate(partition, &isolation, wanted[direction] ? 1 : -1);
-        }
+        count_isolation(plan, pod, class_, direction, wanted[direction] ? 1 : -1);
     }
 }
 
 static void isolate_if_selected(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod)
 {
-    set_isolation(plan, ns, pod, ns->installed_class, pod->is_selected);
+    set_isolation(plan, pod, ns->installed_class, pod->is_selected);
     pod->planned_revision = ns->snapshot_revision;
 }
 
@@ -161,7 +202,7 @@ void policy_namespace_isolate(struct policy_plan *plan, struct policy_namespace 
     struct policy_pod *pod;
 
     map_each(pod, &ns->pods)
-        if (pod->is_local)
+        if (is_subject(plan, pod))
             isolate_if_selected(plan, ns, pod);
 }
 
@@ -173,75 +214,126 @@ void policy_namespace_uninstall(struct policy_plan *plan, struct policy_namespac
     if (!installation->has_rules)
         return;
     map_each(pod, &ns->pods)
-        set_isolation(plan, ns, pod, class_, no_direction);
+        set_isolation(plan, pod, class_, no_direction);
     rt_policy_partition_remove_rules(rt_policy_table_partition(plan->table, class_), ns->name);
     policy_installation_done(installation);
 }
 
 /* New rules may have to wait. A running pod that a new label selects is isolated at once. */
-static void inherit_isolation(struct policy_plan *plan, const struct policy_namespace *ns, struct policy_pod *pod,
-                              const struct policy_pod *old, enum rt_policy_class class_)
+static void inherit_isolation(struct policy_plan *plan, struct policy_pod *pod, const struct policy_pod *old,
+                              enum rt_policy_class class_)
 {
     bool wanted[RT_DIRECTION_NR];
 
     for (enum rt_policy_direction d = 0; d < RT_DIRECTION_NR; d++)
         wanted[d] = old->is_isolated[class_][d] || (pod->is_selected[d] && !old->is_selected[d]);
-    set_isolation(plan, ns, pod, class_, wanted);
+    set_isolation(plan, pod, class_, wanted);
+}
+
+/* ---- Addresses that several pods report ---- */
+
+static void count_pod(struct policy_plan *plan, const struct policy_pod *pod, int delta)
+{
+    policy_groups_count(plan, pod->ns, pod, delta);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        for (enum rt_policy_direction d = 0; d < RT_DIRECTION_NR; d++)
+            if (pod->is_isolated[c][d])
+                count_isolation(plan, pod, c, d, delta);
+}
+
+/* Leaves each of the pod's addresses in the table only for its owner. */
+static void settle_addresses(struct policy_plan *plan, const struct policy_pod *pod)
+{
+    for (size_t i = 0; plan->covers_cluster && i < pod->addresses_len; i++) {
+        struct policy_address_claim *first = policy_owners_find(&plan->owners, &pod->addresses[i]);
+
+        for (struct policy_address_claim *claim = first; claim; claim = claim->next) {
+            if (claim->is_displaced == (claim != first))
+                continue;
+            count_pod(plan, claim->pod, -1);
+            claim->is_displaced = claim != first;
+            count_pod(plan, claim->pod, 1);
+        }
+    }
 }
 
 /* ---- Pods ---- */
 
-/* old is the pod's earlier version, or NULL. */
-static void add_local_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod,
-                          const struct policy_pod *old)
+/* old is the pod's earlier version, or NULL. A new pod of another node waits for nothing, so it gets the earlier rules
+ * until its namespace is compiled. */
+static void add_subject(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod,
+                        struct policy_pod *old)
 {
-    ns->local_pods++;
+    ns->subjects++;
     match_policies(plan, ns, pod);
+    if (old && is_subject(plan, old) && old->matched_revision != pod->matched_revision)
+        match_policies(plan, ns, old);
     if (!list_linked(&ns->governed))
         return;
-    if (ns->local_pods == 1)
+    if (ns->subjects == 1)
         plan->needs_admission = true;
     if (!policy_namespace_has_rules(ns) || (pod->needed_peers & plan->missing_peers))
         policy_namespace_mark_dirty(plan, ns);
-    if (!old && ns->warning && !list_linked(&ns->unreported))
+    if (!old && pod->is_local && ns->warning && !list_linked(&ns->unreported))
         list_push_back(&plan->unreported, &ns->unreported);
     for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++) {
         if (c == ns->installed_class && !list_linked(&ns->dirty))
             isolate_if_selected(plan, ns, pod);
         else if (old && ns->installations[c].has_rules)
-            inherit_isolation(plan, ns, pod, old, c);
+            inherit_isolation(plan, pod, old, c);
+        else if (!pod->is_local && ns->installations[c].has_rules)
+            set_isolation(plan, pod, c, pod->is_selected);
     }
 }
 
-static void remove_local_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod)
+static void remove_subject(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod)
 {
-    ns->local_pods--;
-    if (!ns->local_pods && list_linked(&ns->governed))
+    ns->subjects--;
+    if (!ns->subjects && list_linked(&ns->governed))
         plan->needs_admission = true;
     for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
-        set_isolation(plan, ns, pod, c, no_direction);
+        set_isolation(plan, pod, c, no_direction);
     set_needed_peers(plan, pod, 0);
+}
+
+static void add_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod,
+                    struct policy_pod *old)
+{
+    plan->changed_classes = old ? old->changed_classes : 0;
+    pod->ns = ns;
+    if (plan->covers_cluster)
+        policy_owners_add(&plan->owners, pod);
+    policy_groups_count(plan, ns, pod, 1);
+    if (is_subject(plan, pod))
+        add_subject(plan, ns, pod, old);
+    settle_addresses(plan, pod);
+}
+
+static void remove_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod)
+{
+    policy_groups_count(plan, ns, pod, -1);
+    if (is_subject(plan, pod))
+        remove_subject(plan, ns, pod);
+    settle_addresses(plan, pod);
+    policy_pod_free(pod);
 }
 
 void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const char *key, struct policy_pod *pod)
 {
     struct policy_namespace *ns = namespace_get(plan, namespace_);
 
-    if (pod && pod->is_local)
+    if (pod && is_subject(plan, pod))
         policy_namespace_refresh(plan, ns);
     struct policy_pod *old = pod ? map_put(&ns->pods, key, pod) : map_remove(&ns->pods, key);
 
-    if (pod) {
-        policy_groups_count(plan, ns, pod, 1);
-        if (pod->is_local)
-            add_local_pod(plan, ns, pod, old);
-    }
-    if (old) {
-        policy_groups_count(plan, ns, old, -1);
-        if (old->is_local)
-            remove_local_pod(plan, ns, old);
-        policy_pod_free(old);
-    }
+    if (old && plan->covers_cluster)
+        policy_owners_remove(&plan->owners, old);
+    if (pod)
+        add_pod(plan, ns, pod, old);
+    if (old)
+        remove_pod(plan, ns, old);
+    if (pod)
+        pod->changed_classes = plan->changed_classes;
     policy_namespace_free_if_unused(plan, ns);
 }
 
@@ -324,6 +416,8 @@ bool policy_plan_uses(const struct policy_plan *plan, enum policy_peers peers)
 
 bool policy_plan_needs(const struct policy_plan *plan, enum policy_peers peers)
 {
+    if (plan->covers_cluster)
+        return plan->policies > 0;
     return (peers == PEERS_PODS ? plan->needing_pods : plan->needing_namespaces) > 0;
 }
 
@@ -343,12 +437,21 @@ struct policy_plan *policy_plan_new(struct rt_policy_table *table)
     return plan;
 }
 
+void policy_plan_cover_cluster(struct policy_plan *plan)
+{
+    plan->covers_cluster = true;
+    rt_policy_table_enable_translation(plan->table);
+}
+
 struct policy_plan *policy_plan_free(struct policy_plan *plan)
 {
     if (!plan)
         return NULL;
     map_destroy(&plan->namespaces, policy_namespace_free);
     map_done(&plan->groups);
+    policy_owners_done(&plan->owners);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        policy_host_ports_done(&plan->host_ports[c]);
     free(plan);
     return NULL;
 }

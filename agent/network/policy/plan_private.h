@@ -5,6 +5,8 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "entry.h"
+#include "host_ports.h"
+#include "owners.h"
 #include "plan.h"
 
 /* A unit of work is about one comparison of a label. Each class gets its own amount in an update, some 10 ms. */
@@ -24,15 +26,15 @@ struct policy_namespace {
     char *name;
     struct k8s_object *object; /* NULL if its labels are unknown */
     struct map pods;           /* key → struct policy_pod */
-    size_t local_pods;
+    size_t subjects;
     struct list groups; /* those that select only pods of this namespace */
 
     struct map policies; /* name → struct policy_entry */
     uint64_t revision, listed_revision;
     struct list governed; /* linked while it has policies, or has just lost the last */
-    /* Local pods are matched against the snapshot. It stays during a compilation, so that edits cannot starve that. */
+    /* Subjects are matched against the snapshot. It stays during a compilation, so that edits cannot starve that. */
     struct policy_snapshot snapshot;
-    uint64_t snapshot_revision;
+    uint64_t snapshot_revision, snapshot_checkpoint;
     size_t members; /* of its groups, when they were last counted */
 
     /* what admission.c has decided */
@@ -42,6 +44,7 @@ struct policy_namespace {
     bool is_suspended;
 
     struct list dirty;
+    uint64_t dirty_checkpoint; /* the first that its rules may not cover, while it is dirty */
     bool is_compiling;
     struct map draft;               /* key → struct policy_group: the references of the compilation in progress */
     enum policy_resource truncated; /* why its last selectors match nothing, or POLICY_RESOURCE_NR */
@@ -49,6 +52,7 @@ struct policy_namespace {
     struct policy_installation installations[RT_POLICY_CLASS_NR];
     enum rt_policy_class installed_class; /* that of the newest rules */
     uint64_t installed_revision, installed_generation;
+    bool was_enforced;  /* The kernel has had rules of it before the newest. */
     struct list moving; /* linked while it has rules in other partitions too */
 
     char *warning; /* NULL if all its policies have their full effect */
@@ -57,9 +61,14 @@ struct policy_namespace {
 
 struct policy_plan {
     struct rt_policy_table *table;
-    struct map namespaces;      /* name → struct policy_namespace */
-    struct map groups;          /* key → struct policy_group */
-    struct list cluster_groups; /* those that select pods of any namespace */
+    bool covers_cluster;
+    struct policy_host_ports host_ports[RT_POLICY_CLASS_NR];
+    struct policy_owners owners; /* empty unless it covers the cluster */
+    uint64_t checkpoint;         /* the next one */
+    unsigned changed_classes;    /* the bit 1 << CLASS is set with each change of a partition's elements */
+    struct map namespaces;       /* name → struct policy_namespace */
+    struct map groups;           /* key → struct policy_group */
+    struct list cluster_groups;  /* those that select pods of any namespace */
     /* These are lists of struct policy_namespace. The first of the dirty ones has waited longest. */
     struct list governed, dirty, moving, oversized, unreported;
     size_t policies;
@@ -67,7 +76,7 @@ struct policy_plan {
     struct policy_size allowance;            /* of each namespace; only selectors and members are used */
     size_t members, counted_members;         /* of all groups, now and when those of the namespaces were counted */
     size_t remote_groups, labelled_groups;   /* those that need other nodes' pods, and the labels of namespaces */
-    size_t needing_pods, needing_namespaces; /* local pods */
+    size_t needing_pods, needing_namespaces; /* subjects */
     unsigned missing_peers;
     size_t work; /* for the current class in the current update */
 };
@@ -80,6 +89,8 @@ bool policy_namespace_awaits_peers(const struct policy_plan *plan, const struct 
 void policy_namespace_mark_dirty(struct policy_plan *plan, struct policy_namespace *ns);
 /* Takes a new snapshot and matches the local pods, if the policies have changed and no compilation is in progress. */
 void policy_namespace_refresh(struct policy_plan *plan, struct policy_namespace *ns);
+/* Matches the subjects on other nodes. Returns false if the work of this update is used up before the last. */
+bool policy_namespace_match_remote(struct policy_plan *plan, struct policy_namespace *ns);
 /* Isolates the selected pods in the partition of the newest rules. */
 void policy_namespace_isolate(struct policy_plan *plan, struct policy_namespace *ns);
 void policy_namespace_uninstall(struct policy_plan *plan, struct policy_namespace *ns, enum rt_policy_class class_);
@@ -99,6 +110,7 @@ struct policy_group {
     struct policy_plan *plan;
     char *key;
     size_t refs;
+    enum rt_policy_class class_;
     size_t members;
     struct list node;                          /* in the groups of its scope, or of the cluster */
     struct policy_selector *namespaces, *pods; /* NULL: all */

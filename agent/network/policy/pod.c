@@ -51,6 +51,8 @@ static void policy_pod_add_address(struct policy_pod *pod, const char *text)
 {
     const struct ip_address address = ip_address_parse(text);
 
+    if (pod->addresses_len && ip_address_compare(&address, &pod->addresses[0]) == 0)
+        return;
     if (address.len && pod->addresses_len < ARRAY_LEN(pod->addresses))
         pod->addresses[pod->addresses_len++] = address;
 }
@@ -93,6 +95,11 @@ size_t policy_pod_find_port(const struct policy_pod *pod, const char *name)
     return low;
 }
 
+bool peer_pod_is_placeholder(const struct peer_pod *pod)
+{
+    return str_eq(json_sorted_map_get(&pod->metadata.labels, POLICY_NAME_LABEL), "oarsman-placeholder");
+}
+
 struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
 {
     const struct peer_pod *peer = K8S_OBJECT_AS(object, peer_pod);
@@ -103,6 +110,8 @@ struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
         policy_pod_new(object, peer->metadata.namespace, peer->metadata.name, &peer->metadata.labels);
     const struct peer_container *containers = peer->spec.containers.items, *init = peer->spec.init_containers.items;
 
+    pod->is_placeholder = peer_pod_is_placeholder(peer);
+    pod->is_terminating = peer->metadata.deletion_timestamp != NULL;
     for (size_t i = 0; i < peer->status.pod_ips.len; i++)
         policy_pod_add_address(pod, peer->status.pod_ips.items[i].ip);
     for (size_t i = 0; i < peer->spec.containers.len; i++)

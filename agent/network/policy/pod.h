@@ -7,10 +7,11 @@
 #include "network/policy_table.h"
 
 /* The watch of other nodes' pods keeps only these fields. */
-#define PEER_METADATA_FIELDS(F)                                    \
-    F(value, const char *, name, "name", 0)                        \
-    F(value, const char *, namespace, "namespace", 0)              \
-    F(value, const char *, resource_version, "resourceVersion", 0) \
+#define PEER_METADATA_FIELDS(F)                                        \
+    F(value, const char *, name, "name", 0)                            \
+    F(value, const char *, namespace, "namespace", 0)                  \
+    F(value, const char *, resource_version, "resourceVersion", 0)     \
+    F(value, const char *, deletion_timestamp, "deletionTimestamp", 0) \
     F(value, struct json_map, labels, "labels", 0)
 JSON_STRUCT(peer_metadata, PEER_METADATA_FIELDS);
 
@@ -25,7 +26,9 @@ JSON_STRUCT(peer_container, PEER_CONTAINER_FIELDS);
     F(value, bool, host_network, "hostNetwork", 0)
 JSON_STRUCT(peer_spec, PEER_SPEC_FIELDS);
 
-#define PEER_STATUS_FIELDS(F) F(objects, k8s_pod_ip, pod_ips, "podIPs", 0)
+#define PEER_STATUS_FIELDS(F)                       \
+    F(objects, k8s_host_ip, host_ips, "hostIPs", 0) \
+    F(objects, k8s_pod_ip, pod_ips, "podIPs", 0)
 JSON_STRUCT(peer_status, PEER_STATUS_FIELDS);
 
 #define PEER_POD_FIELDS(F)                           \
@@ -40,6 +43,18 @@ JSON_STRUCT(peer_namespace, PEER_NAMESPACE_FIELDS);
 /* What rules can need to know about the cluster: the pods of other nodes, and the labels of namespaces. */
 enum policy_peers { PEERS_PODS = 1, PEERS_NAMESPACES = 2 };
 
+#define POLICY_NAME_LABEL "app.kubernetes.io/name"
+
+/* Returns whether the pod has the label of a virtual node's placeholders. */
+bool peer_pod_is_placeholder(const struct peer_pod *pod);
+
+/* A pod's report of an address. See owners.h. */
+struct policy_address_claim {
+    struct policy_pod *pod;
+    struct policy_address_claim *next;
+    bool is_displaced; /* Another pod owns the address, so the table does not have it for this one. */
+};
+
 struct policy_pod {
     struct k8s_object *object; /* holds the names, the labels and the ports */
     const char *namespace_, *name;
@@ -50,12 +65,17 @@ struct policy_pod {
     struct ip_address addresses[2];
     size_t addresses_len;
     char *link; /* NULL unless the pod is on this node's bridge */
-    bool is_local;
-    /* The plan sets the rest, for local pods. */
+    bool is_local, is_placeholder, is_terminating;
+    /* The plan sets the rest. */
+    struct policy_namespace *ns;
+    struct policy_address_claim claims[2]; /* for each address; only a plan for the whole cluster uses them */
+    /* The rest is only for subjects. */
+    uint64_t matched_revision; /* of the policies from which is_selected follows */
     bool is_selected[RT_DIRECTION_NR];
     /* In each partition. It lags behind is_selected while the namespace waits to be compiled. */
     bool is_isolated[RT_POLICY_CLASS_NR][RT_DIRECTION_NR];
     unsigned classes;          /* the bit 1 << CLASS for each partition that has ever isolated it */
+    unsigned changed_classes;  /* likewise for those whose elements its arrival and its updates have changed */
     uint64_t planned_revision; /* of the policies according to which it is isolated, or 0 */
     unsigned needed_peers;
 };

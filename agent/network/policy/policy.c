@@ -28,6 +28,7 @@
 #include "events/events.h"
 #include "inquiry_private.h"
 #include "k8s/watch_unsaved.h"
+#include "remedy_events.h"
 #include "sources.h"
 
 enum { FILTER_POLL_MS = 100, COMPILE_PAUSE_MS = 10 };
@@ -39,7 +40,7 @@ struct local_pod {
     struct policy_pod *planned; /* The plan owns it. */
     /* Its start waits for fixed targets, so that a stream of other changes cannot hold it back. */
     bool has_revision, has_generation;
-    uint64_t revision;
+    uint64_t revision, checkpoint;
     struct rt_policy_generation generation;
     struct list waiting;
 };
@@ -53,6 +54,7 @@ struct policy_agent {
     struct rt_policy *kernel;
     struct pass pass;
     struct policy_drops drops;
+    struct policy_remedy_events remedies;
 
     struct map pods;      /* UID → struct local_pod */
     struct map addresses; /* address → struct local_pod */
@@ -96,6 +98,7 @@ static struct policy_state policy_agent_observe(struct policy_agent *a, enum pol
         .has_policies = k8s_watch_len(&a->sources[WATCH_POLICIES].watch),
         .had_policies = a->has_marker,
         .is_disabled = a->opts.is_disabled,
+        .is_virtual_node = a->opts.is_virtual_node,
         .add_on = a->add_on,
     };
 
@@ -260,8 +263,10 @@ static void policy_agent_set_pod(struct pod_network_policy *port, const char *ui
     const bool is_attached = has_addresses && (link || sandbox->state == RT_SANDBOX_READY);
     struct local_pod *pod = map_get(&a->pods, uid);
 
-    if (!object && !sandbox)
+    if (!object && !sandbox) {
         forget_add_on(a, uid);
+        policy_remedy_events_forget(&a->remedies, uid);
+    }
     if (pod && !(is_attached && str_eq(pod->sandbox_id, sandbox->id) && str_eq(pod->planned->link, link)))
         local_pod_remove(a, TAKE_PTR(pod));
     if (!is_attached)
@@ -279,19 +284,30 @@ static void policy_agent_set_pod(struct pod_network_policy *port, const char *ui
 }
 
 /* Sets the pod's targets if it has none, and returns how far it has come. */
-static struct policy_start local_pod_observe(const struct policy_agent *a, struct local_pod *pod, bool has_table)
+static struct policy_start local_pod_observe(const struct policy_agent *a, struct local_pod *pod,
+                                             const struct policy_state *node)
 {
     const struct policy_pod *planned = pod->planned;
+    const bool has_table = node->kernel.has_table;
+    unsigned classes = planned->classes;
 
-    if (!pod->has_revision)
+    if (!pod->has_revision) {
         pod->revision = policy_plan_revision(a->plan, planned->namespace_);
-    const enum policy_pod_state state = policy_plan_pod_state(a->plan, planned->namespace_, planned, pod->revision);
+        pod->checkpoint = policy_plan_checkpoint(a->plan);
+    }
+    enum policy_pod_state state = policy_plan_pod_state(a->plan, planned->namespace_, planned, pod->revision);
+
+    if (policy_checks_both_ends(node) && state != POLICY_POD_WAITING) {
+        const bool has_rules = policy_plan_has_reached(a->plan, pod->checkpoint, planned, &classes);
+
+        state = has_rules ? POLICY_POD_PLANNED : POLICY_POD_WAITING;
+    }
     struct policy_start start = { .is_isolated = state != POLICY_POD_UNSELECTED,
                                   .is_on_bridge = planned->link,
                                   .reuses_address = has_table && has_released_address(a, planned) };
 
     if (!pod->has_generation)
-        pod->generation = rt_policy_generation(a->kernel, planned->classes);
+        pod->generation = rt_policy_generation(a->kernel, classes);
     pod->has_revision = true;
     pod->has_generation = state == POLICY_POD_PLANNED;
     start.is_installed = state != POLICY_POD_WAITING && !start.reuses_address &&
@@ -308,7 +324,7 @@ static bool policy_agent_may_start(struct pod_network_policy *port, const char *
     if (!pod)
         return true;
     const struct policy_state state = policy_agent_observe(a, POLICY_UPDATE_SMALL);
-    struct policy_start start = local_pod_observe(a, pod, state.kernel.has_table);
+    struct policy_start start = local_pod_observe(a, pod, &state);
     struct k8s_watch *policies = &a->sources[WATCH_POLICIES].watch;
 
     start.arrival_boot_ns = arrival_boot_ns;
@@ -437,6 +453,8 @@ static void policy_agent_on_pass(struct pass *pass)
     }
     forget_released_addresses(a, state.kernel.has_table);
     report_oversized_namespaces(a);
+    if (state.has_policies && map_len(&a->pods))
+        policy_remedy_events_schedule(&a->remedies);
     update_policy_condition(a, &state);
     update_blocker(a, &state);
     list_each(pod, &a->waiting, struct local_pod, waiting)
@@ -471,6 +489,7 @@ struct policy_inquiry *policy_agent_inquire(struct policy_agent *a)
 
     return policy_inquiry_new(
         &(struct policy_inquiry_opts){ .plan = a->plan,
+                                       .stand_ins = &a->remedies.stand_ins,
                                        .pods = &a->sources[WATCH_PEER_PODS],
                                        .namespaces = &a->sources[WATCH_NAMESPACES],
                                        .knows_policies = policy_knows_policies(&state),
@@ -491,6 +510,21 @@ void policy_agent_write_metrics(struct policy_agent *a, struct buf *out)
 
 /* ---- Lifetime ---- */
 
+/* Cilium's agent has this directory on each host, also where its plugin is chained to another. */
+static bool host_runs_cilium(const char *host_process)
+{
+    AUTO(free) char *path = xasprintf("%s/root/run/cilium", host_process);
+
+    return path_presence(path, NULL) == PATH_PRESENT;
+}
+
+static struct policy_stand_ins choose_stand_ins(const struct policy_agent_opts *opts)
+{
+    if (opts->outer_address)
+        return (struct policy_stand_ins){ .outer_address = ip_address_parse(opts->outer_address) };
+    return (struct policy_stand_ins){ .are_placeholders = opts->host_process && host_runs_cilium(opts->host_process) };
+}
+
 int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent **ret, struct err *err)
 {
     struct policy_agent *a = NEW(struct policy_agent);
@@ -504,9 +538,14 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
     };
     a->table = rt_policy_table_new();
     a->plan = policy_plan_new(a->table);
+    if (opts->is_virtual_node)
+        policy_plan_cover_cluster(a->plan);
     a->node_name = xstrdup(opts->node_name);
     a->marker_path = policy_marker_path(opts->state_dir);
     a->suspension = (struct backoff){ .first_ms = SUSPENSION_FIRST_MS, .max_ms = SUSPENSION_MAX_MS };
+    a->remedies =
+        (struct policy_remedy_events){ .plan = a->plan, .events = opts->events, .stand_ins = choose_stand_ins(opts) };
+    policy_remedy_events_init(&a->remedies, k8s_client_loop(opts->client));
     list_init(&a->waiting);
     pass_init(&a->pass, k8s_client_loop(opts->client), "network policies", policy_agent_on_pass);
     for (enum policy_source_id id = 0; id < POLICY_SOURCE_NR; id++)
@@ -549,6 +588,7 @@ struct policy_agent *policy_agent_free(struct policy_agent *a)
     for (size_t i = 0; i < POLICY_SOURCE_NR; i++)
         policy_source_stop(&a->sources[i]);
     policy_drops_stop(&a->drops);
+    policy_remedy_events_done(&a->remedies);
     map_destroy(&a->pods, local_pod_free);
     map_done(&a->addresses);
     map_destroy(&a->released, free);

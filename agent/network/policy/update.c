@@ -60,7 +60,7 @@ const char *policy_plan_oversized(const struct policy_plan *plan)
     const struct policy_namespace *ns;
 
     list_each(ns, &plan->oversized, struct policy_namespace, oversized)
-        if (ns->local_pods)
+        if (ns->subjects)
             return ns->name;
     return NULL;
 }
@@ -71,7 +71,7 @@ bool policy_plan_next_warning(struct policy_plan *plan, struct policy_warning *r
 
     list_each(ns, &plan->unreported, struct policy_namespace, unreported) {
         list_remove(&ns->unreported);
-        if (!ns->local_pods || !ns->snapshot.len)
+        if (!ns->subjects || !ns->snapshot.len)
             continue;
         *ret = (struct policy_warning){ ns->name, ns->snapshot.entries[ns->snapshot.len - 1]->object, ns->warning };
         return true;
@@ -99,6 +99,16 @@ static void finish_moves(struct policy_plan *plan, enum policy_update_mode mode)
 
 /* ---- Compilation ---- */
 
+/* Returns whether the kernel has got any of its rules. */
+static bool namespace_is_enforced(const struct policy_plan *plan, const struct policy_namespace *ns)
+{
+    const struct rt_policy_partition *partition = rt_policy_table_partition(plan->table, ns->installed_class);
+
+    if (ns->was_enforced)
+        return true;
+    return policy_namespace_has_rules(ns) && rt_policy_partition_is_installed(partition, ns->installed_generation);
+}
+
 static void namespace_activate(struct policy_plan *plan, struct policy_namespace *ns)
 {
     if (ns->installed_class != ns->class_ && policy_namespace_has_rules(ns) && !list_linked(&ns->moving))
@@ -113,14 +123,19 @@ static void namespace_activate(struct policy_plan *plan, struct policy_namespace
 /* A namespace that stays dirty goes to the end of the list. */
 static void namespace_compile(struct policy_plan *plan, struct policy_namespace *ns)
 {
-    const enum policy_compile_result result = policy_compile(plan, ns);
+    enum policy_compile_result result = POLICY_UNFINISHED;
 
+    ns->was_enforced = namespace_is_enforced(plan, ns);
+    if (policy_namespace_match_remote(plan, ns))
+        result = policy_compile(plan, ns);
     ns->is_compiling = result != POLICY_COMPILED;
-    if (result == POLICY_COMPILED)
+    if (result == POLICY_COMPILED) {
         namespace_activate(plan, ns);
+        ns->dirty_checkpoint = ns->snapshot_checkpoint;
+    }
     list_remove(&ns->dirty);
     if (ns->is_compiling || ns->snapshot_revision != ns->revision)
-        policy_namespace_mark_dirty(plan, ns);
+        list_push_back(&plan->dirty, &ns->dirty);
     if (result != POLICY_UNFINISHED)
         plan->needs_admission = true;
 }
@@ -229,8 +244,32 @@ bool policy_plan_is_incomplete(const struct policy_plan *plan)
     list_each(ns, &plan->dirty, struct policy_namespace, dirty) {
         const bool is_current = policy_namespace_has_rules(ns) && ns->installed_revision >= ns->listed_revision;
 
-        if (ns->local_pods && !is_current && namespace_is_ready(plan, ns))
+        if (ns->subjects && !is_current && namespace_is_ready(plan, ns))
             return true;
     }
     return false;
+}
+
+/* ---- Checkpoints ---- */
+
+uint64_t policy_plan_checkpoint(struct policy_plan *plan)
+{
+    return plan->checkpoint++;
+}
+
+bool policy_plan_has_reached(const struct policy_plan *plan, uint64_t checkpoint, const struct policy_pod *pod,
+                             unsigned *ret_classes)
+{
+    const struct policy_namespace *ns;
+    unsigned classes = pod->classes | pod->changed_classes;
+
+    list_each(ns, &plan->governed, struct policy_namespace, governed) {
+        if (!ns->subjects || (ns->class_ == RT_POLICY_LARGE && namespace_is_enforced(plan, ns)))
+            continue;
+        if (list_linked(&ns->dirty) && ns->dirty_checkpoint <= checkpoint)
+            return false;
+        classes |= 1U << ns->installed_class;
+    }
+    *ret_classes = classes;
+    return true;
 }

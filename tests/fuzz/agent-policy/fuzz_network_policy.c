@@ -9,6 +9,8 @@
  *   - No namespace has more rules, sets or bytes than the budget has counted for it.
  *   - A small namespace that the input does not name keeps its rules and its isolated pod.
  *
+ * An input that begins with an empty line is that of a virtual node, where no address may have two verdicts.
+ *
  * With OARSMAN_POLICY_RULES=1 in the environment, it prints all commands, which check-with-nft then gives to nft.
  */
 #include <stdio.h>
@@ -46,8 +48,8 @@ static bool consists_of(const char *word, const char *characters)
 
 static bool is_object_name(const char *word)
 {
-    static const char *const starts[] = { "ingress", "egress",   "pods-",      "ports-",
-                                          "hairpin", "isolated", "addresses-", "changed-" };
+    static const char *const starts[] = { "ingress",  "egress",     "pods-",    "ports-",     "hairpin",
+                                          "isolated", "addresses-", "changed-", "host-ports-" };
 
     if (str_has_prefix(word, "medium-") || str_has_prefix(word, "large-"))
         word = strchr(word, '-') + 1;
@@ -153,7 +155,7 @@ static void check_table(const struct policy_driver *d, const struct map *objects
             const struct policy_size none = { .of = { 0 } };
             const struct policy_size *size = ns->admission == POLICY_ADMITTED ? &ns->snapshot.size : &none;
 
-            assert(ns->installed_class == c && (ns->local_pods || c == RT_POLICY_SMALL));
+            assert(ns->installed_class == c && (ns->subjects || c == RT_POLICY_SMALL));
             assert(policy_size_fits(&none, size, &policy_class_limits[c]));
             assert(policy_size_fits(&total, size, &policy_node_limit));
             policy_size_add(&total, size);
@@ -161,6 +163,19 @@ static void check_table(const struct policy_driver *d, const struct map *objects
         }
     }
     assert(map_len(objects) <= objects_len);
+}
+
+static void check_dispatch(const struct rt_policy_set *dispatch)
+{
+    AUTO(map_done) struct map addresses = MAP_INIT;
+    struct policy_element *e;
+
+    map_each(e, &dispatch->elements) {
+        AUTO(free) char *address = xstrndup(e->text, strcspn(e->text, " "));
+        const struct policy_element *earlier = map_put(&addresses, address, e);
+
+        assert(!earlier);
+    }
 }
 
 static void check_bystander(const struct policy_driver *d)
@@ -184,6 +199,9 @@ static void commit(struct policy_driver *d, struct map *objects, bool is_first)
     assert(is_first || !strstr(buf_str(&log), "/" BYSTANDER));
     check_commands(&log, objects);
     check_table(d, objects);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        for (enum rt_policy_direction direction = 0; direction < RT_DIRECTION_NR; direction++)
+            check_dispatch(d->table->partitions[c].dispatch[direction]);
     check_bystander(d);
 }
 
@@ -222,6 +240,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     if (strstr(input, BYSTANDER) || strstr(input, "\\u006") || strstr(input, "\\u007")) /* An escape can spell it. */
         return 0;
+    if (input[0] == '\n')
+        policy_plan_cover_cluster(d->plan);
     print_table(d);
     for (size_t i = 0; i < ARRAY_LEN(bystander_objects); i++)
         (void)policy_driver_apply(d, bystander_objects[i], strlen(bystander_objects[i]));

@@ -20,7 +20,7 @@
 enum { ARRIVAL_MS = 10000, SILENCE_MS = 10, PODS = 3 };
 
 /* Pods a and b are in namespace x, and c is in y. o is a pod of y on another machine, n is the node, and s is a
- * Service in front of a. */
+ * Service in front of a. h is an address of o's machine, to which nothing is routed. */
 static const struct host {
     const char *name, *netns, *addresses[2], *namespace_;
     int named_port;
@@ -31,6 +31,7 @@ static const struct host {
     { "o", "/tmp/ns/outside", { NODE_OUTSIDE, "fd00:1::2" }, "y", 83 },
     { "n", "/proc/self/ns/net", { "10.85.0.1", "fd00:85::1" }, NULL, 0 },
     { "s", "/tmp/ns/a", { "10.96.0.1", "fd00:96::1" }, NULL, 0 },
+    { "h", "/tmp/ns/outside", { "10.97.0.1", "fd00:97::1" }, NULL, 0 },
 };
 
 static struct loop *loop;
@@ -137,7 +138,7 @@ static bool commit(void)
     return before.ru_minflt == after.ru_minflt;
 }
 
-static void start_agent(void)
+static void start_agent_of(bool is_virtual_node)
 {
     AUTO(k8s_object_unref)
     struct k8s_object *y = fact_object(&peer_namespace_type, "{'metadata':{'labels':{'ns':'y'}}}");
@@ -145,10 +146,17 @@ static void start_agent(void)
 
     table = rt_policy_table_new();
     plan = policy_plan_new(table);
+    if (is_virtual_node)
+        policy_plan_cover_cluster(plan);
     assert_int_equal(rt_policy_new(network, table, on_changed, NULL, &kernel, &err), 0);
     policy_plan_set_namespace(plan, "y", y);
     for (size_t i = 0; hosts[i].namespace_; i++)
         set_pod(&hosts[i], hosts[i].name);
+}
+
+static void start_agent(void)
+{
+    start_agent_of(false);
 }
 
 static void stop_agent(void)
@@ -278,6 +286,29 @@ FACT(policies_allow_what_they_name)
     set_policy("0-no-pods", "p", NULL);
     (void)commit();
     assert_int_equal(node_shell("nft list tables | grep -q policies"), 1);
+}
+
+FACT(a_virtual_node_also_enforces_the_policies_of_the_other_end)
+{
+    AUTO(k8s_object_unref)
+    struct k8s_object *o = fact_object(&peer_pod_type,
+                                       "{'spec':{'containers':[{'ports':[{'containerPort':83,'hostPort':83},"
+                                       "{'containerPort':84,'hostPort':84,'protocol':'UDP'}]}]},"
+                                       "'status':{'hostIPs':[{'ip':'10.97.0.1'},{'ip':'fd00:97::1'}],"
+                                       "'podIPs':[{'ip':'" NODE_OUTSIDE "'},{'ip':'fd00:1::2'}]}}");
+
+    stop_agent();
+    start_agent_of(true);
+    set_policy("y", "p",
+               "'ingress':[{'from':[{'namespaceSelector':{}," APP("a") "}]}],'egress':[{'ports':[{'port':81}]}]");
+    (void)commit();
+    expect("both ends", "+aot80 -bot80 +not80 -oat80 +oat81 +abt80");
+    policy_plan_set_pod(plan, "y", "o", policy_pod_new_remote(o));
+    assert_true(commit());
+    expect("host ports", "+aht83 +ahu84 -bht83 -bhu84");
+    policy_plan_set_pod(plan, "y", "o", NULL);
+    assert_true(commit());
+    assert_int_equal(node_shell("nft list table inet oarsman0-policies | grep -q -e 10.97 -e fd00:97"), 1);
 }
 
 /* Adds a policy for pod a whose rules allow only addresses that no host has. Each rule costs two of nftables. */

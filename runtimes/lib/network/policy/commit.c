@@ -62,9 +62,9 @@ static const size_t *set_address_lens(const struct rt_policy_set *set)
 static void write_set_head(const struct rt_policy_set *set, size_t address_len, struct buf *out)
 {
     const char *address = address_len == 4 ? "ipv4_addr" : "ipv6_addr";
+    const bool is_map = set->type == POLICY_SET_DISPATCH || set->type == POLICY_SET_HOST_PORTS;
 
-    buf_printf(out, "%s %s%s { type ", set->type == POLICY_SET_DISPATCH ? "map" : "set", set->name,
-               set_suffix(address_len));
+    buf_printf(out, "%s %s%s { type ", is_map ? "map" : "set", set->name, set_suffix(address_len));
     switch (set->type) {
     case POLICY_SET_PODS:
         buf_printf(out, "%s;", address);
@@ -83,6 +83,9 @@ static void write_set_head(const struct rt_policy_set *set, size_t address_len, 
         break;
     case POLICY_SET_LINK_ADDRESSES:
         buf_printf(out, "ifname . %s;", address);
+        break;
+    case POLICY_SET_HOST_PORTS:
+        buf_printf(out, "%s . inet_proto . inet_service : %s . inet_service;", address, address);
         break;
     }
 }
@@ -143,6 +146,8 @@ void policy_write_base(const struct rt_policy_table *t, const char *name, const 
     buf_printf(out, "table inet %s {\n", name);
     declare_fixed_sets(t, false, out);
     policy_rules_write_inet(bridge, t->log_group, out);
+    if (t->partitions[RT_POLICY_SMALL].host_ports)
+        policy_rules_write_translation(bridge, out);
     buf_printf(out, "}\ntable bridge %s {\n", name);
     declare_fixed_sets(t, true, out);
     policy_rules_write_bridge(out);
@@ -231,6 +236,8 @@ static void add_element_change(struct element_writer *w, const struct policy_ele
                    w->steps->table, set, e->text);
     if (e->count) {
         element.chain = verdict ? verdict + strlen(POLICY_GOTO) : NULL;
+        element.value = e->key.value_len ? e->key.bytes + e->key.len : NULL;
+        element.value_len = e->key.value_len;
         nft_transaction_add_element(t, set, &element);
         return;
     }

@@ -6,7 +6,7 @@
 #include "base/map.h"
 #include "network/policy_table.h"
 
-enum { POLICY_SET_NAME_BYTES = 32, POLICY_KEY_BYTES = 32 };
+enum { POLICY_SET_NAME_BYTES = 32, POLICY_KEY_BYTES = 44 };
 
 enum policy_set_type {
     POLICY_SET_PODS,
@@ -16,6 +16,7 @@ enum policy_set_type {
     POLICY_SET_HAIRPIN,
     POLICY_SET_LINKS,
     POLICY_SET_LINK_ADDRESSES,
+    POLICY_SET_HOST_PORTS,
 };
 
 enum policy_set_state {
@@ -38,6 +39,7 @@ struct rt_policy_set {
 struct policy_key {
     unsigned char bytes[POLICY_KEY_BYTES]; /* in the kernel's layout */
     uint16_t len;
+    uint16_t value_len;   /* of a host port's pod, whose bytes follow the key */
     uint16_t address_len; /* selects the set of the family; 0 if the key has no address */
 };
 
@@ -49,7 +51,7 @@ struct policy_element {
     int count;
     bool is_committed;
     struct policy_key key;
-    char text[]; /* "KEY", or "KEY : goto CHAIN" */
+    char text[]; /* "KEY", "KEY : VALUE" or "KEY : goto CHAIN" */
 };
 
 struct policy_namespace_rules {
@@ -63,7 +65,8 @@ struct rt_policy_partition {
     struct list sets, changed_elements;
     struct map namespaces; /* name → struct policy_namespace_rules */
     struct rt_policy_set *dispatch[RT_DIRECTION_NR], *hairpin, *links, *link_addresses;
-    bool has_changed_rules; /* A set or a chain comes, goes or changes. */
+    struct rt_policy_set *host_ports; /* NULL unless translation is enabled */
+    bool has_changed_rules;           /* A set or a chain comes, goes or changes. */
     bool is_committing;
     bool last_commit_had_rules;
     uint64_t started, installed; /* generations */

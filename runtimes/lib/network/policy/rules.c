@@ -7,7 +7,7 @@
  *   input hook   ─▶ to-node       ─ the client is in @egress  ─▶ egress/NAMESPACE
  *
  * Both hooks come after DNAT and before SNAT, so they see the real client and the real server. Connections that the
- * node opens, such as probes, pass no check.
+ * node opens, such as probes, pass no check. On a virtual node, the two maps also have the pods of other nodes.
  *
  * Every packet is checked, and a reply is checked with its ends swapped. Accepting established connections would be
  * cheaper, but they would outlive a new policy, and a pod would inherit those of the last owner of its address.
@@ -151,6 +151,21 @@ void policy_rules_write_bridge(struct buf *out)
             buf_printf(out, "oifname . %s daddr @%saddresses-%s accept\n", f->header, policy_class_prefixes[c],
                        f->suffix);
     buf_puts(out, "ether type arp accept\n" ACCEPT_NEIGHBOUR_DISCOVERY "counter drop\n}\n");
+}
+
+/* Node ports have an earlier hook, and so come first, as they do on the other node. */
+void policy_rules_write_translation(const char *bridge, struct buf *out)
+{
+    buf_printf(out,
+               "chain to-host-port {\n"
+               "type nat hook prerouting priority -100; policy accept;\n"
+               "iifname != \"%s\" accept\n",
+               bridge);
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        for (const struct policy_family *f = policy_families; f->header; f++)
+            buf_printf(out, "dnat %s to %s daddr . meta l4proto . th dport map @%shost-ports-%s\n", f->header,
+                       f->header, policy_class_prefixes[c], f->suffix);
+    buf_puts(out, "}\n");
 }
 
 void policy_rules_write_inet(const char *bridge, uint16_t log_group, struct buf *out)

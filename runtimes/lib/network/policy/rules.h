@@ -32,3 +32,5 @@ void policy_write_if_reply(const char *verdict, struct buf *out);
 /* These write the bodies of the two tables. The fixed sets of all partitions must have been declared. */
 void policy_rules_write_inet(const char *bridge, uint16_t log_group, struct buf *out);
 void policy_rules_write_bridge(struct buf *out);
+/* Adds the hook for the host ports of other nodes to the inet table. */
+void policy_rules_write_translation(const char *bridge, struct buf *out);

@@ -11,6 +11,7 @@
 #include "policy/namespace.h"
 #include "policy/partition.h"
 #include "policy/rules.h"
+#include "services/elements.h"
 
 /* ---- Sets ---- */
 
@@ -91,12 +92,14 @@ void rt_policy_set_remove(struct rt_policy_set *set)
 struct element_builder {
     struct policy_key key;
     struct buf text;
+    const char *separator; /* before the next field; NULL: none */
 };
 #define ELEMENT_BUILDER ((struct element_builder){ .text = BUF_TEXT })
 
 static void element_add_field(struct element_builder *b, const void *bytes, size_t len, const char *text)
 {
-    buf_printf(&b->text, "%s%s", b->key.len ? " . " : "", text);
+    buf_printf(&b->text, "%s%s", str_or(b->separator, ""), text);
+    b->separator = " . ";
     memcpy(b->key.bytes + b->key.len, bytes, len);
     b->key.len = (uint16_t)(b->key.len + (len + 3) / 4 * 4);
 }
@@ -105,6 +108,14 @@ static void element_add_address(struct element_builder *b, const struct ip_addre
 {
     element_add_field(b, address->bytes, address->len, IP_ADDRESS_TEXT(address));
     b->key.address_len = address->len;
+}
+
+static void element_add_port(struct element_builder *b, uint16_t port)
+{
+    AUTO(free) char *text = xasprintf("%d", port);
+    const uint16_t bytes = htons(port);
+
+    element_add_field(b, &bytes, sizeof(bytes), text);
 }
 
 static void element_add_link(struct element_builder *b, const char *link)
@@ -144,12 +155,8 @@ static struct element_builder element_of_member(const struct rt_policy_set *set,
     struct element_builder b = ELEMENT_BUILDER;
 
     element_add_address(&b, &member->address);
-    if (set->type == POLICY_SET_PORTS) {
-        AUTO(free) char *text = xasprintf("%d", member->port);
-        const uint16_t port = htons(member->port);
-
-        element_add_field(&b, &port, sizeof(port), text);
-    }
+    if (set->type == POLICY_SET_PORTS)
+        element_add_port(&b, member->port);
     return b;
 }
 
@@ -177,6 +184,8 @@ void rt_policy_partition_isolate(struct rt_policy_partition *p, const struct rt_
     element_add_address(&b, &isolation->address);
     buf_printf(&b.text, POLICY_GOTO "%s", chain);
     element_count(&b, p->dispatch[isolation->direction], delta);
+    if (!isolation->link)
+        return;
 
     element_add_address(&b, &isolation->address);
     element_add_address(&b, &isolation->address);
@@ -190,6 +199,24 @@ void rt_policy_partition_isolate(struct rt_policy_partition *p, const struct rt_
     element_add_link(&b, isolation->link);
     element_add_address(&b, &isolation->address);
     element_count(&b, p->link_addresses, delta);
+}
+
+void rt_policy_partition_translate(struct rt_policy_partition *p, const struct rt_policy_host_port *port, int delta)
+{
+    static const uint8_t protocols[] = { [RT_TCP] = IPPROTO_TCP, [RT_UDP] = IPPROTO_UDP, [RT_SCTP] = IPPROTO_SCTP };
+    struct element_builder b = ELEMENT_BUILDER;
+
+    element_add_address(&b, &port->host.address);
+    element_add_field(&b, &protocols[port->protocol], 1, service_protocol_name(port->protocol));
+    element_add_port(&b, port->host.port);
+    const uint16_t key_len = b.key.len;
+
+    b.separator = " : ";
+    element_add_address(&b, &port->pod.address);
+    element_add_port(&b, port->pod.port);
+    b.key.value_len = (uint16_t)(b.key.len - key_len);
+    b.key.len = key_len;
+    element_count(&b, p->host_ports, delta);
 }
 
 /* ---- Rules ---- */
@@ -360,6 +387,12 @@ struct rt_policy_table *rt_policy_table_free(struct rt_policy_table *t)
 void rt_policy_table_set_log_group(struct rt_policy_table *t, uint16_t group)
 {
     t->log_group = group;
+}
+
+void rt_policy_table_enable_translation(struct rt_policy_table *t)
+{
+    for (enum rt_policy_class c = 0; c < RT_POLICY_CLASS_NR; c++)
+        t->partitions[c].host_ports = policy_set_add_fixed(&t->partitions[c], POLICY_SET_HOST_PORTS, "host-ports");
 }
 
 struct rt_policy_partition *rt_policy_table_partition(struct rt_policy_table *t, enum rt_policy_class class_)

@@ -12,11 +12,11 @@ struct proxy;
 struct routes;
 struct rt_network;
 
-struct connection_opts { /* All are borrowed, and none is NULL. */
+struct connection_opts { /* All are borrowed, and only routes can be NULL. */
     const struct rt_network *network;
     const struct pods *pods;
     const struct proxy *proxy;
-    const struct routes *routes;
+    const struct routes *routes; /* NULL on a virtual node, whose host routes its packets */
     struct policy_agent *policy;
     const char *node_name;
     const char *namespace_; /* for names without one */

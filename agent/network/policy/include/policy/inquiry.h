@@ -3,7 +3,8 @@
  * inquiry.h - what the NetworkPolicies decide about a connection, for a diagnosis.
  *
  * For a pod of this node, the answer comes from the rules and sets that are written to the kernel. For a pod of another
- * node, the same code compiles that pod's rules from the objects that this node has read.
+ * node, the same code compiles that pod's rules from the objects that this node has read. A virtual node has those
+ * rules in its kernel too.
  */
 #pragma once
 
@@ -31,6 +32,10 @@ struct policy_decision { /* The strings are borrowed until the next call. */
     size_t reasons_len, omitted_reasons;
     const char *warning; /* why the verdict is unknown, or why policies allow less than they say; may be NULL */
     bool is_pending;     /* A change has not reached the kernel yet. */
+    /* Not NULL if the connection is allowed, but the subject's node takes a pod of this virtual node for another and
+     * drops it. It is the JSON of the NetworkPolicy to add. */
+    const char *remedy;
+    bool is_taken_for_placeholder; /* and otherwise for the outer pod */
 };
 
 struct policy_known_pod { /* The members are borrowed until the inquiry is freed. */

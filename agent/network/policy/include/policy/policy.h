@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* policy.h - enforces NetworkPolicies for the pods of the built-in bridge. */
+/* policy.h - enforces NetworkPolicies for the pods of the built-in bridge, and for those of a virtual node. */
 #pragma once
 
 #include "k8s/node.h"
@@ -16,6 +16,8 @@ struct policy_agent_opts { /* The strings are copied, and the rest is borrowed. 
     struct events *events;
     struct rt_network *network;
     const char *node_name, *state_dir;
+    const char *host_process;  /* of a virtual node with placeholders, as in struct config_virtual_node; or NULL */
+    const char *outer_address; /* of a virtual node with the private bridge, or NULL */
     bool logs_drops;
     bool is_virtual_node;                          /* The cluster's plugin does not know who the node's pods are. */
     bool is_disabled;                              /* The agent acts as if the cluster had no policies. */

@@ -59,13 +59,19 @@ struct rt_policy_match {
 };
 struct rt_policy_match rt_policy_rule_match(const struct rt_policy_rule *rule, const struct rt_policy_flow *flow);
 
-/* In this direction, a local pod's address has only the connections that the rules of its namespace allow. If several
- * partitions isolate it, that of the smallest class decides. */
+/* In this direction, a pod's address has only the connections that the rules of its namespace allow. If several
+ * partitions isolate it, that of the smallest class decides. At a commit, it may belong to only one namespace. */
 struct rt_policy_isolation {
     enum rt_policy_direction direction;
     const char *namespace_; /* It must have rules in the partition at the next commit. */
-    const char *link;       /* the pod's port of the bridge */
+    const char *link;       /* the pod's port of the bridge; NULL for a pod of another node */
     struct ip_address address;
+};
+
+/* A connection of a local pod to this port of another node goes directly to the pod behind it. */
+struct rt_policy_host_port {
+    enum rt_protocol protocol;
+    struct ip_endpoint host, pod; /* of the same family */
 };
 
 /* The numbers on which the size of a rule depends. */
@@ -86,6 +92,8 @@ struct rt_policy_table *rt_policy_table_new(void);
 struct rt_policy_table *rt_policy_table_free(struct rt_policy_table *t); /* NULL */
 /* Sends samples of the dropped packets to this group of network/drop_log.h. Call it before the first commit. */
 void rt_policy_table_set_log_group(struct rt_policy_table *t, uint16_t group);
+/* Adds the hook and the maps for rt_policy_partition_translate(). Call it before the first commit. */
+void rt_policy_table_enable_translation(struct rt_policy_table *t);
 struct rt_policy_partition *rt_policy_table_partition(struct rt_policy_table *t, enum rt_policy_class class_);
 
 /* Returns an empty set of addresses, or of addresses with a port. The partition owns it, and commits it once a rule
@@ -97,6 +105,8 @@ void rt_policy_set_remove(struct rt_policy_set *set);
 void rt_policy_set_count(struct rt_policy_set *set, const struct ip_endpoint *member, int delta);
 bool rt_policy_set_has(const struct rt_policy_set *set, const struct ip_endpoint *member);
 void rt_policy_partition_isolate(struct rt_policy_partition *p, const struct rt_policy_isolation *isolation, int delta);
+/* At a commit, a host's port may lead to only one pod. */
+void rt_policy_partition_translate(struct rt_policy_partition *p, const struct rt_policy_host_port *port, int delta);
 
 /* Replaces the rules of a namespace; len may be 0. The kernel has a table only while some namespace has rules. */
 void rt_policy_partition_set_rules(struct rt_policy_partition *p, const char *namespace_,

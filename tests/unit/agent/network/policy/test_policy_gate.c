@@ -2,6 +2,7 @@
 /* When NetworkPolicy rules are committed, when a pod starts, and what the Node reports. */
 #include "gate.h"
 
+#include "base/mem.h"
 #include "fact.h"
 
 #define POLICIES(...) .sources[WATCH_POLICIES] = { __VA_ARGS__ }
@@ -12,6 +13,7 @@
 #define REVOKED       FORBIDDEN, .stays_forbidden = true
 #define SOME          .has_policies = true
 #define LISTED        POLICIES(.data = DATA_LISTED), SOME
+#define VIRTUAL       .is_virtual_node = true, .sources[WATCH_NAMESPACES].data = DATA_LISTED
 #define INHERITED     .kernel.is_inherited = true
 
 FACT(commits_starts_and_the_condition_follow_what_is_known)
@@ -50,6 +52,12 @@ FACT(commits_starts_and_the_condition_follow_what_is_known)
         { "no module", { LISTED, .missing_module = "m" }, "con", "KernelModuleMissing" },
         { "nft fails", { LISTED, .kernel.error = "e" }, "con", "RulesFailed" },
         { "oversized", { LISTED, .oversized = "x" }, "con", "TooManyRules" },
+        { "virtual, no policies", { POLICIES(.data = DATA_LISTED), .is_virtual_node = true }, "con", "Enforced" },
+        { "virtual, all listed", { LISTED, PEERS(.data = DATA_LISTED), VIRTUAL }, "con", "Enforced" },
+        { "virtual, pods awaited", { LISTED, PEERS(AWAITED), VIRTUAL }, "c--", "Enforced" },
+        { "virtual, stored pods", { LISTED, PEERS(.data = DATA_SNAPSHOT), VIRTUAL }, "c--", "Enforced" },
+        { "virtual, outage of pods", { LISTED, PEERS(.data = DATA_LISTED, FAILED), VIRTUAL }, "co-", "Enforced" },
+        { "virtual, pods forbidden", { LISTED, PEERS(AWAITED, FORBIDDEN), VIRTUAL }, "c--", "Forbidden" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -92,6 +100,21 @@ FACT(a_selected_pod_starts_only_behind_its_rules)
 
         if (policy_may_start(&cases[i].state, &cases[i].pod, &warning) != cases[i].starts || !warning == cases[i].warns)
             fail_msg("case %zu", i);
+    }
+}
+
+FACT(a_virtual_node_names_its_own_remedy)
+{
+    const struct policy_state states[] = { { POLICIES(AWAITED, FORBIDDEN), VIRTUAL },
+                                           { LISTED, PEERS(AWAITED, FORBIDDEN), VIRTUAL } };
+
+    for (size_t i = 0; i < ARRAY_LEN(states); i++) {
+        AUTO(free) char *message = policy_condition_of(&states[i]).message;
+        const char *warning = "";
+
+        assert_false(policy_may_start(&states[i], &(struct policy_start){ .is_on_bridge = true }, &warning));
+        assert_non_null(strstr(warning, "Upgrade the virtual node's chart"));
+        assert_non_null(strstr(message, "Upgrade the virtual node's chart"));
     }
 }
 
