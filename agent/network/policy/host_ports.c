@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "host_ports.h"
 
+#include <assert.h>
+
 #include "base/mem.h"
 #include "base/str.h"
 
@@ -37,10 +39,11 @@ static struct port_report *reports_remove(struct port_report *first, const struc
 {
     struct port_report **link = &first;
 
-    while ((*link)->pod != pod)
+    while (*link && (*link)->pod != pod)
         link = &(*link)->next;
     struct port_report *report = *link;
 
+    assert(report);
     *link = report->next;
     free(report);
     return first;
