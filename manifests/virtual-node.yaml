@@ -41,6 +41,7 @@ rules:
   - { apiGroups: [""], resources: [pods, namespaces, services, nodes], verbs: [list, watch] }
   - { apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch] }
   - { apiGroups: [networking.k8s.io], resources: [networkpolicies, servicecidrs], verbs: [list, watch] }
+  - { apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [list, watch] }
   - { apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies], verbs: [list, watch] }
   - { apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [networkpolicies, globalnetworkpolicies], verbs: [list, watch] }
   - apiGroups: [policy.networking.k8s.io]

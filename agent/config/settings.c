@@ -404,6 +404,10 @@ const struct setting settings[] = {
               "while no node is reachable" },
     { OARSMAN("network.enforcePolicies"), BOOL(enforce_policies), .flag = "network-enforce-policies",
       .fallback = "true", .help = "with network.services builtin, enforce NetworkPolicies" },
+    { OARSMAN("network.ignoreForeignPolicies"), BOOL(ignore_foreign_policies),
+      .flag = "network-ignore-foreign-policies", .fallback = "false",
+      .help = "on a virtual node, run the pods that Cilium's, Calico's or cluster-wide network policies may select, "
+              "without those policies" },
     { OARSMAN("network.logPolicyDrops"), BOOL(log_policy_drops), .flag = "log-policy-drops", .fallback = "false",
       .help = "with network.services builtin, log samples of the packets that NetworkPolicies drop" },
     { OARSMAN("network.bridge.name"), STRING(bridge_name), .flag = "bridge-name", .fallback = "oarsman0",

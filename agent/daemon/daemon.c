@@ -97,6 +97,7 @@ static const struct start_step start_steps[] = {
     { .may_fail = daemon_open_runtime },          /* machine.c */
     { .may_fail = daemon_open_pinning },          /* resources.c */
     { .may_fail = daemon_open_policy },           /* network.c */
+    { .run = daemon_watch_foreign_policies },     /* foreign_policy.c */
     { .may_fail = daemon_create_plugin_dirs },    /* machine.c */
     { .may_fail = daemon_open_devices },          /* resources.c */
     { .run = daemon_open_csi },                   /* storage.c */

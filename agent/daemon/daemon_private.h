@@ -110,12 +110,13 @@ struct daemon_ranges {
 /* The components of agent/network. See network.c and pod_cidrs.c. */
 struct daemon_network {
     struct daemon_ranges ranges;
-    bool reported_spoofable_addresses;  /* The log says that pods can use each other's addresses. */
-    struct rt_util_chains *util_chains; /* NULL while the agent maintains no iptables chains. */
-    struct policy_agent *policy;        /* NULL if the agent does not enforce NetworkPolicies. */
-    struct proxy *proxy;                /* NULL if another program implements Services. */
-    char *dns_program;                  /* The path of oarsman-dns, which the proxy borrows. */
-    struct routes *routes;              /* NULL if another program routes to other nodes. */
+    bool reported_spoofable_addresses;             /* The log says that pods can use each other's addresses. */
+    struct rt_util_chains *util_chains;            /* NULL while the agent maintains no iptables chains. */
+    struct policy_agent *policy;                   /* NULL if the agent does not enforce NetworkPolicies. */
+    struct proxy *proxy;                           /* NULL if another program implements Services. */
+    char *dns_program;                             /* The path of oarsman-dns, which the proxy borrows. */
+    struct routes *routes;                         /* NULL if another program routes to other nodes. */
+    struct pod_foreign_policies *foreign_policies; /* NULL unless a virtual node watches them. */
 };
 
 /* The components of agent/storage. See storage.c. */
@@ -277,6 +278,9 @@ void daemon_on_network_changed(void *user);
  * only the cluster's pods use them and nothing removes them. */
 void daemon_maintain_util_chains(struct daemon *d);
 void daemon_restore_util_chains(struct daemon *d);
+
+/* ---- foreign_policy.c ---- */
+void daemon_watch_foreign_policies(struct daemon *d);
 
 /* ---- pod_cidrs.c ---- */
 /* Returns the path of the file with the last pod CIDRs. The caller frees it. */

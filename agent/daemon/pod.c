@@ -65,6 +65,7 @@ int daemon_open_pods(struct daemon *d, struct err *err)
         .devices = d->resources.devices,
         .pinning = pinning_port(d->resources.pinning),
         .network_policy = policy_agent_port(d->network.policy),
+        .foreign_policies = d->network.foreign_policies,
         .services = &d->pod.services,
         .node_name = d->machine.facts.name,
         .host_ips = (const char *const *)d->machine.facts.ips,

@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(part offline_dns policy routes services connection)
+foreach(part foreign_policy offline_dns policy routes services connection)
   add_subdirectory(${part})
 endforeach()

@@ -646,7 +646,7 @@ void k8s_watch_start(struct k8s_watch *owner, struct k8s_client *client, const s
     owner->impl = w;
     w->owner = owner;
     w->client = client;
-    w->kind = &k8s_kinds[opts->kind];
+    w->kind = opts->custom_kind ? opts->custom_kind : &k8s_kinds[opts->kind];
     w->api_version = str_or(opts->api_version, w->kind->api_version);
     w->type = opts->type ? opts->type : w->kind->type;
     w->namespace = xstrdup(opts->namespace);

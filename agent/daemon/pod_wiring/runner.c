@@ -209,6 +209,7 @@ int runner_new(struct loop *loop, const struct runner_opts *o, struct runner **r
         .devices = o->devices,
         .pinning = o->pinning,
         .network_policy = o->network_policy,
+        .foreign_policies = o->foreign_policies,
         .services = o->services,
         .sockets = pod_sockets_new(loop, o->runtime->sandboxes),
     };

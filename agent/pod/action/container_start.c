@@ -8,6 +8,8 @@
 #include <errno.h>
 
 #include "action.h"
+#include "action/run.h"
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/mem.h"
 #include "container_logs.h"
@@ -100,6 +102,20 @@ static void start_cancel(struct action *a)
         hooks_cancel(action_providers(a)->hooks, s);
     graceful_stop_follow_pod(&s->stop);
     graceful_stop_cancel_hook(&s->stop);
+}
+
+void actions_end_starts(struct pod_worker *w, int64_t grace_ms)
+{
+    struct pod_task *task;
+
+    list_each(task, &w->tasks, struct pod_task, node) {
+        struct action *a = action_of_task(task);
+
+        if (!a || a->kind != &action_container_start)
+            continue;
+        graceful_stop_shorten(&container_of(a, struct start_action, base)->stop, clock_boot_ms() + grace_ms);
+        start_cancel(a);
+    }
 }
 
 static void start_release(struct action *a)

@@ -127,23 +127,26 @@ static void on_shortened(void *user, const struct err *err, const void *result)
     (void)user, (void)err, (void)result;
 }
 
-void graceful_stop_follow_pod(struct graceful_stop *s)
+void graceful_stop_shorten(struct graceful_stop *s, int64_t end_ms)
 {
     const struct action *a = s->action;
-    const struct pod_record *r = a->task.worker->record;
     struct rt_containers *containers = action_providers(a)->runtime->containers;
-
-    if (!s->deadline_boot_ms || r->stop == STOP_NONE)
-        return;
-    const int64_t end_ms = grace_period_end_ns(r->live.ending_boot_ns, r->stop_grace_ms) / NS_PER_MS;
     const int64_t left_ms = end_ms - clock_boot_ms();
 
-    if (end_ms >= s->deadline_boot_ms)
+    if (!s->deadline_boot_ms || end_ms >= s->deadline_boot_ms)
         return;
     s->deadline_boot_ms = end_ms;
     if (s->step == STOP_STEP_SIGNALLED)
         (void)containers->ops->stop(containers, a->planned.id, left_ms > MIN_GRACE_MS ? left_ms : MIN_GRACE_MS,
                                     &(struct rt_call){ .done = on_shortened });
+}
+
+void graceful_stop_follow_pod(struct graceful_stop *s)
+{
+    const struct pod_record *r = s->action->task.worker->record;
+
+    if (s->deadline_boot_ms && r->stop != STOP_NONE)
+        graceful_stop_shorten(s, grace_period_end_ns(r->live.ending_boot_ns, r->stop_grace_ms) / NS_PER_MS);
 }
 
 /* A sidecar no longer waits for its turn either. */

@@ -28,4 +28,5 @@ void graceful_stop_done(struct graceful_stop *s);
 void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms);
 /* Moves the end of a stop that is in progress forward to that of the pod's grace period. */
 void graceful_stop_follow_pod(struct graceful_stop *s);
+void graceful_stop_shorten(struct graceful_stop *s, int64_t end_ms); /* on the boot clock */
 void graceful_stop_cancel_hook(struct graceful_stop *s);

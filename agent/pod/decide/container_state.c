@@ -17,7 +17,7 @@ struct container_record *container_record_at(const struct pod_record *r, size_t 
 
 const struct observed_sandbox *sandbox_usable(const struct k8s_pod *pod, const struct pod_observed *observed)
 {
-    if (observed->sandboxes_len == 0 || !observed->sandboxes[0].ready)
+    if (observed->sandboxes_len == 0 || !observed->sandboxes[0].ready || sandbox_is_revoked(observed))
         return NULL;
     bool needs_address = pod && !pod->spec.host_network;
     return needs_address && observed->sandboxes[0].ips_len == 0 ? NULL : &observed->sandboxes[0];

@@ -83,6 +83,8 @@ static const struct reason_info reasons[REASON_NR] = {
     WARNING(REASON_NOT_PINNED, "FailedPinning", "The pod runs in the shared pool until it can be pinned: %s"),
     WARNING(REASON_CPUSET_FAILED, "FailedPinning", "A cpuset is out of date: %s"),
     WARNING(REASON_NETWORK_POLICY_FAILED, "FailedNetworkPolicy", "Waiting for the pod's NetworkPolicy rules: %s"),
+    WARNING(REASON_FOREIGN_POLICY_WAITS, "ForeignNetworkPolicy", "The pod waits, because %s."),
+    WARNING(REASON_FOREIGN_POLICY_STOPS, "ForeignNetworkPolicy", "The pod is stopped, because %s."),
     WARNING(REASON_DEVICES_AWAITED, "FailedPrepareDevices", "Waiting for devices: %s"),
     WARNING(REASON_CLAIMS_REMAIN, "FailedUnprepareDynamicResources", "Failed to unprepare dynamic resources: %s"),
     WARNING(REASON_OWNERSHIP_SLOW, "VolumePermissionChangeInProgress",

@@ -194,6 +194,8 @@ static void pass_plan(struct pod_worker *w, struct pod_pass *pass)
     const bool may_start_containers = pass->stage == STAGE_ACTIVE || pass->stage == STAGE_UNKNOWN;
     if (!may_start_containers || r->restarting_all)
         actions_cancel(w);
+    else if (sandbox_is_revoked(&pass->observed))
+        actions_end_starts(w, REVOKED_GRACE_MS);
     else if (pass->stage == STAGE_ACTIVE)
         actions_cancel_outdated_pulls(w);
 

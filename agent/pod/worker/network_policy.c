@@ -5,6 +5,7 @@
 #include "base/str.h"
 #include "decide/network_pods.h"
 #include "decide/update.h"
+#include "pod/foreign_policies.h"
 #include "pod/network_policy.h"
 #include "worker/events.h"
 #include "worker/observe.h"
@@ -12,7 +13,10 @@
 void worker_report_network(const struct pod_worker *w)
 {
     struct pod_network_policy *policy = w->pods->providers->network_policy;
+    struct pod_foreign_policies *foreign = w->pods->providers->foreign_policies;
 
+    if (foreign && w->has_ended)
+        foreign->forget(foreign, w->record->uid);
     if (policy && !(w->object && worker_pod(w)->spec.host_network))
         policy->set_pod(policy, w->record->uid, w->desired ? w->desired : w->object, worker_newest_sandbox(w));
 }
@@ -36,10 +40,15 @@ void worker_report_network_add_on(const struct pod_worker *w)
 
 void worker_forget_network(const struct pod_worker *w)
 {
-    struct pod_network_policy *policy = w->pods->is_stopped ? NULL : w->pods->providers->network_policy;
+    if (w->pods->is_stopped)
+        return;
+    struct pod_network_policy *policy = w->pods->providers->network_policy;
+    struct pod_foreign_policies *foreign = w->pods->providers->foreign_policies;
 
     if (policy)
         policy->set_pod(policy, w->record->uid, NULL, NULL);
+    if (foreign)
+        foreign->forget(foreign, w->record->uid);
 }
 
 static bool has_started_in(const struct rt_container *run, const char *sandbox_id)
@@ -69,17 +78,63 @@ static bool is_before_first_start(const struct pod_record *r, const char *sandbo
     return false;
 }
 
+static int64_t policy_arrival_boot_ns(const struct pod_worker *w)
+{
+    return pod_is_static(worker_pod(w)) ? 0 : w->admission.arrival_boot_ns;
+}
+
+static struct foreign_check check_foreign_policies(const struct pod_worker *w)
+{
+    struct pod_foreign_policies *foreign = w->pods->providers->foreign_policies;
+
+    if (!foreign || !w->object || worker_pod(w)->spec.host_network)
+        return (struct foreign_check){ .verdict = FOREIGN_CLEAR };
+    return foreign->check(foreign, w->desired ? w->desired : w->object, policy_arrival_boot_ns(w));
+}
+
+/* A container counts as created until its postStart hook has ended. */
+static bool may_have_process(const struct pod_record *r, const char *sandbox_id)
+{
+    for (size_t i = 0; i < r->containers_len; i++)
+        if (r->containers[i].live.in_flight == ACT_CONTAINER_START)
+            return true;
+    return has_had_process(r, sandbox_id);
+}
+
+bool worker_revokes_sandbox(struct pod_worker *w, const struct rt_sandbox *sandbox)
+{
+    if (sandbox->state != RT_SANDBOX_READY)
+        return false;
+    const struct foreign_check check = check_foreign_policies(w);
+
+    if (check.verdict == FOREIGN_CLEAR)
+        w->warnings.foreign_policy_stops = w->warnings.foreign_policy_waits = 0;
+    if (check.verdict != FOREIGN_SELECTED || !may_have_process(w->record, sandbox->id))
+        return false;
+    if (worker_warning_is_new(&w->warnings.foreign_policy_stops, check.message))
+        worker_event(w, REASON_FOREIGN_POLICY_STOPS, check.message);
+    return true;
+}
+
+static bool awaits_foreign_policies(struct pod_worker *w)
+{
+    const struct foreign_check check = check_foreign_policies(w);
+
+    if (worker_warning_is_new(&w->warnings.foreign_policy_waits, check.message))
+        worker_event(w, REASON_FOREIGN_POLICY_WAITS, check.message);
+    return check.verdict != FOREIGN_CLEAR;
+}
+
 bool worker_awaits_network_policy(struct pod_worker *w, const struct pod_observed *observed)
 {
     struct pod_network_policy *policy = w->pods->providers->network_policy;
     const char *warning = NULL;
 
-    if (!policy || !w->object || !observed->sandboxes_len ||
-        !is_before_first_start(w->record, observed->sandboxes[0].id))
+    if (!w->object || !observed->sandboxes_len || !is_before_first_start(w->record, observed->sandboxes[0].id))
         return false;
-    const int64_t arrival_boot_ns = pod_is_static(worker_pod(w)) ? 0 : w->admission.arrival_boot_ns;
-
-    if (policy->may_start(policy, w->record->uid, arrival_boot_ns, &warning))
+    if (awaits_foreign_policies(w))
+        return true;
+    if (!policy || policy->may_start(policy, w->record->uid, policy_arrival_boot_ns(w), &warning))
         return false;
     if (worker_warning_is_new(&w->warnings.network_policy, warning))
         worker_event(w, REASON_NETWORK_POLICY_FAILED, warning);

@@ -12,6 +12,7 @@
 #include "decide/plan.h"
 #include "decide/status.h"
 #include "decide/storage.h"
+#include "worker/network_policy.h"
 
 /* ---- Containers ---- */
 
@@ -97,7 +98,7 @@ size_t worker_addresses(const struct pod_worker *w, const struct rt_sandbox *s, 
 }
 
 /* Returns false if the arena is full. */
-static bool observe_sandboxes(const struct pod_worker *w, struct pod_observed *observed, struct arena *arena)
+static bool observe_sandboxes(struct pod_worker *w, struct pod_observed *observed, struct arena *arena)
 {
     const struct rt_sandbox_list list = list_sandboxes(w);
     const bool is_creating = w->record->live.in_flight[LANE_SANDBOX] == ACT_SANDBOX_CREATE;
@@ -115,6 +116,7 @@ static bool observe_sandboxes(const struct pod_worker *w, struct pod_observed *o
         *item = (struct observed_sandbox){ .id = s->id,
                                            .attempt = s->attempt,
                                            .ready = s->state == RT_SANDBOX_READY,
+                                           .is_revoked = worker_revokes_sandbox(w, s),
                                            .resources = arena_copy(arena, &s->resources, sizeof(s->resources)) };
         item->ips_len = worker_addresses(w, s, arena, &item->ips);
     }

@@ -47,6 +47,8 @@ typedef void (*k8s_watch_restored_fn)(struct k8s_watch *w, bool listed_this_boot
 /* Borrowed during k8s_watch_start(). */
 struct k8s_watch_opts {
     enum k8s_kind_id kind;
+    /* Replaces kind, for one that is not in the table. Borrowed until the watch stops, which can have no snapshot. */
+    const struct k8s_kind *custom_kind;
     const char *api_version; /* A static string, or NULL for the version in the table of kinds. */
     /* NULL: the kind's. Else a table with only some of its fields, so that 100,000 pods fit into memory. It must have
      * "metadata" with "name", "namespace" and "resourceVersion". */

@@ -175,7 +175,7 @@ struct config {
     bool guest;         /* no setting: the machine also has other uses (struct rt_network_config) */
     char **bridge_non_masquerade_cidrs;
     char *bridge_forward_rules;
-    bool enforce_policies, log_policy_drops;
+    bool enforce_policies, ignore_foreign_policies, log_policy_drops;
     bool cni_prepare_kernel;
     char *overlay_mode;
     int64_t overlay_port;

@@ -20,6 +20,8 @@ void plan_stop_container(struct planner *p, const struct container_record *c, co
     bool stopping = live->in_flight == ACT_CONTAINER_STOP || live->in_flight == ACT_CONTAINER_PRE_STOP;
     if (live->in_flight != ACT_NONE && !stopping)
         return;
+    if (sandbox_is_revoked(p->observed) && grace_ms > REVOKED_GRACE_MS)
+        grace_ms = REVOKED_GRACE_MS;
     if (stopping) {
         /* A second request is needed only if it shortens the grace period. */
         int64_t promised_ms = live->in_flight_stop_ms - (p->now->boot_ns - live->began_boot_ns) / NS_PER_MS;

@@ -296,7 +296,7 @@ static struct verdict_of_condition conditions_ready(const struct conditions_in *
     /* Only a deletion takes a pod out of its Services by itself. */
     if (in->observed->dependencies.leaves_services && in->r->stop != STOP_DELETED)
         return no(REASON_TERMINATING, NULL);
-    if (has_lost_borrowed_address(in))
+    if (has_lost_borrowed_address(in) || sandbox_is_revoked(in->observed))
         return no(REASON_SANDBOX_NOT_READY, NULL);
     return readiness_gates(in);
 }

@@ -44,9 +44,10 @@ struct pod_providers {
     struct pod_store *store;
     struct probes *probes;
     struct hooks *hooks;
-    struct devices *devices;                   /* may be NULL */
-    struct pod_pinning *pinning;               /* NULL: no CPU, memory or topology policy is in force. */
-    struct pod_network_policy *network_policy; /* may be NULL */
-    struct pod_services *services;             /* NULL: no stop is held. */
-    struct pod_sockets *sockets;               /* NULL: no sandbox is drained, and services is NULL too. */
+    struct devices *devices;                       /* may be NULL */
+    struct pod_pinning *pinning;                   /* NULL: no CPU, memory or topology policy is in force. */
+    struct pod_network_policy *network_policy;     /* may be NULL */
+    struct pod_foreign_policies *foreign_policies; /* may be NULL */
+    struct pod_services *services;                 /* NULL: no stop is held. */
+    struct pod_sockets *sockets;                   /* NULL: no sandbox is drained, and services is NULL too. */
 };

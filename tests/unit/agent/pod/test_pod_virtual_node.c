@@ -135,3 +135,24 @@ FACT(a_pod_that_loses_its_address_during_its_grace_period_gives_it_up)
     assert_null(reported_address("s0! a=run"));
     assert_non_null(reported_address("s0! a=exit:0"));
 }
+
+FACT(a_pod_in_a_revoked_sandbox_is_not_ready_and_gets_a_short_grace_period)
+{
+    const struct now now = fixture_now(1000);
+    struct pod_plan plan;
+
+    scene_use("{'spec':{'terminationGracePeriodSeconds':86400,'containers':[{'name':'a','image':'i'}]}}");
+    scene_see("s0 a=run +saved", 0);
+    scene_tells(0, "'type':'Ready','status':'True'");
+
+    scene.sandbox.is_revoked = true;
+    record_observed_state(scene.record, scene.pod, &scene.seen, &fixture_policy, &now,
+                          &(struct pod_events){ .arena = scene.arena });
+    scene_tells(1000, "'type':'Ready','status':'False'");
+    scene.record->live.saved = true;
+    pod_plan(scene.pod, scene.record, &scene.seen, &fixture_policy, &now, &plan);
+    assert_int_equal(plan.len, 1);
+    assert_int_equal(plan.actions[0].act, ACT_CONTAINER_STOP);
+    assert_int_equal(plan.actions[0].grace_ms, 30000);
+    pod_plan_done(&plan);
+}

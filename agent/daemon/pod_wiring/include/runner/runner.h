@@ -41,11 +41,12 @@ struct runner_opts {
     struct pod_cluster *cluster;
     struct pod_cluster *mirrors; /* as in struct pod_providers */
     struct pod_refs *refs;
-    struct csi *csi;                           /* NULL: there are no storage drivers */
-    struct devices *devices;                   /* NULL: none */
-    struct pod_pinning *pinning;               /* likewise */
-    struct pod_network_policy *network_policy; /* likewise */
-    struct pod_services *services;             /* likewise */
+    struct csi *csi;                               /* NULL: there are no storage drivers */
+    struct devices *devices;                       /* NULL: none */
+    struct pod_pinning *pinning;                   /* likewise */
+    struct pod_network_policy *network_policy;     /* likewise */
+    struct pod_foreign_policies *foreign_policies; /* likewise */
+    struct pod_services *services;                 /* likewise */
     const char *node_name;
     const char *const *host_ips; /* NULL-terminated, the primary one first */
     const char *record_dir;      /* what must survive a reboot; play puts it where the boot takes it */

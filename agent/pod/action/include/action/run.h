@@ -9,6 +9,8 @@
 void action_start(struct pod_worker *w, const struct pod_action *planned);
 /* The pod will start no more containers. Cancels the pulls, mounts and hooks that only serve a start. */
 void actions_cancel(struct pod_worker *w);
+/* Cancels only the postStart hooks. A container that is being stopped for a failed one gets at most grace_ms more. */
+void actions_end_starts(struct pod_worker *w, int64_t grace_ms);
 /* Cancels the pulls and prefetches of images that no container waits for any more. */
 void actions_cancel_outdated_pulls(struct pod_worker *w);
 /* Creates the log links that are missing because an agent was killed right after a container's start. */

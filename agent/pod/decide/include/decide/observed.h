@@ -13,6 +13,7 @@ struct observed_sandbox {
     const char *id;
     uint32_t attempt;
     bool ready;
+    bool is_revoked; /* A network policy forbids its processes to run. It is replaced like one that is not ready. */
     const char *const *ips;
     size_t ips_len;
     const struct rt_resources *resources; /* of its group; NULL: not known */
@@ -71,6 +72,13 @@ struct pod_observed {
 
     struct pod_dependencies dependencies;
 };
+
+enum { REVOKED_GRACE_MS = 30000 }; /* A pod must not choose for how long it runs without its network policies. */
+
+static inline bool sandbox_is_revoked(const struct pod_observed *observed)
+{
+    return observed->sandboxes_len > 0 && observed->sandboxes[0].is_revoked;
+}
 
 /* What is the same for all pods. */
 struct pod_policy {

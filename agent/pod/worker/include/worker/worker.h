@@ -77,7 +77,7 @@ struct worker_traffic { /* traffic.c */
 };
 
 struct worker_warnings { /* the hash of the last event of each subject; see worker_warning_is_new() */
-    uint64_t confirmation, devices, network_policy, pinning, unknown_fields;
+    uint64_t confirmation, devices, foreign_policy_stops, foreign_policy_waits, network_policy, pinning, unknown_fields;
 };
 
 struct pod_worker {
