@@ -27,6 +27,7 @@
 #include "k8s/persistent_volume.h"
 #include "k8s/pod_index.h"
 #include "kind.h"
+#include "outer_claim.h"
 #include "volume/mount_point.h"
 
 const struct k8s_persistent_volume *volume_claimed(const struct volume_request *req, const struct k8s_volume *v)
@@ -501,6 +502,8 @@ static int claim_fill(const struct volume_request *req, const struct k8s_volume 
         return acquire_claim(req, v, target, NULL, err) < 0 ? err->code : nfs_fill(req, v, dir, err);
     }
     if (path_of_claimed(pv, &path, err) < 0)
+        return err->code;
+    if (req->is_virtual_node && outer_claim_check(path, err) < 0)
         return err->code;
     if (pv->spec.local)
         return local_fill(req, v, dir, err);

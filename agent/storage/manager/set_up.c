@@ -154,6 +154,7 @@ static struct volume_request step_request(const struct step *s)
                                     .facts = &s->facts,
                                     .fetched = &s->objects,
                                     .tokens_follow = s->tokens_follow,
+                                    .is_virtual_node = s->port->settings->policy.is_virtual_node,
                                     .brought = s->brought,
                                     .brought_len = s->brought_len,
                                     .memory_limit_bytes = s->memory_limit_bytes,

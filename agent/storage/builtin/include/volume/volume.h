@@ -50,6 +50,7 @@ struct volume_request {
     const struct pod_facts *facts;
     const struct fetched_set *fetched;
     bool tokens_follow; /* a volume that shows nothing yet gets all but its tokens, one that does stays as it is */
+    bool is_virtual_node;
     int64_t memory_limit_bytes;           /* of the pod, else of the node: bounds volumes in memory; 0: none */
     const struct volume_brought *brought; /* by drivers */
     size_t brought_len;
