@@ -71,6 +71,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
     static const char *const features[] = { RUNNER_FEATURES, NULL };
     const struct config *c = o->config;
     const bool has_private_bridge = c->virtual_node && c->virtual_node->network == VIRTUAL_NETWORK_BRIDGE;
+    const int64_t machine_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE);
     struct pod_settings *s = &r->settings;
 
     AUTO(free) char *app_armor = files_of_node("/sys/module/apparmor/parameters/enabled", KIB, err);
@@ -100,7 +101,8 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .overcommit_factor = c->pod_sleep_overcommit,
         .image_access = { .mode = rt_access_mode_from_name(config_image_verification_policy(c)),
                           .allowlist = (const char *const *)c->image_verification_allowlist },
-        .compute = { .memory_capacity_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE),
+        .compute = { .memory_capacity_bytes = machine_bytes,
+                     .host_memory_bytes = c->virtual_node ? machine_bytes : 0,
                      .cpu_period_us = c->cpu_cfs_quota_period_ms * 1000,
                      .no_cpu_quota = !c->cpu_cfs_quota,
                      .memory = find_memory_policy(c, o->cgroups) },

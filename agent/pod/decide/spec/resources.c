@@ -323,7 +323,9 @@ static int oom_score_adj(const struct k8s_pod *pod, const struct container_ref *
     /* A sidecar is never killed before the containers it serves. */
     if (c->kind == CONTAINER_SIDECAR && least_main_memory(pod) > memory)
         memory = least_main_memory(pod);
-    int64_t adj = oom_for_request(sum(memory, spare_memory(pod)), facts->memory_capacity_bytes);
+    /* The kernel compares the pods of a virtual node with those of its host, so their scores need the same scale. */
+    const int64_t machine_bytes = facts->host_memory_bytes ? facts->host_memory_bytes : facts->memory_capacity_bytes;
+    int64_t adj = oom_for_request(sum(memory, spare_memory(pod)), machine_bytes);
     if (adj < 1000 + OOM_GUARANTEED)
         return 1000 + OOM_GUARANTEED;
     return adj >= OOM_BEST_EFFORT ? OOM_BEST_EFFORT - 1 : (int)adj;

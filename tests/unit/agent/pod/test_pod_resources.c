@@ -106,6 +106,15 @@ FACT(oom_scores)
     }
 }
 
+FACT(the_oom_scores_of_a_virtual_node_are_relative_to_its_host)
+{
+    const struct compute_facts facts = { .memory_capacity_bytes = 1ll << 30, .host_memory_bytes = 10ll << 30 };
+
+    scene_use("{'spec':{'containers':[{'name':'a','resources':{'requests':{'memory':'512Mi'}}}]}}");
+    const struct container_ref c = containers_at(scene.pod, 0);
+    assert_int_equal(container_compute(scene.pod, &c, &facts).oom_score_adj, 950);
+}
+
 FACT(a_container_without_a_limit_has_that_of_the_pod)
 {
     static const struct {

@@ -28,6 +28,7 @@ struct compute {
 };
 struct compute_facts {
     int64_t memory_capacity_bytes; /* of the node */
+    int64_t host_memory_bytes;     /* of a virtual node's host; 0 on other nodes */
     int64_t cpu_period_us;         /* 0: 100 ms */
     bool no_cpu_quota;             /* cpuCFSQuota is off */
     bool exclusive_cpus;           /* The pod has been assigned its exclusive CPUs, which need no quota. */
