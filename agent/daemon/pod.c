@@ -32,6 +32,11 @@ void daemon_open_pod_reporting(struct daemon *d)
     d->pod.cluster_api = cluster_api_new(d->cluster.client, d->cluster.events, on_status_reported, d);
 }
 
+static bool services_are_known(struct pod_services *services)
+{
+    return refs_api_has_services(container_of(services, struct daemon, pod.services)->sources.refs);
+}
+
 static bool services_select_pod(struct pod_services *services, const struct k8s_pod *pod)
 {
     const struct daemon *d = container_of(services, struct daemon, pod.services);
@@ -47,7 +52,8 @@ static enum service_rules services_rules_for(struct pod_services *services, cons
         return SERVICE_RULES_UNKNOWN;
     if (proxy_may_forward_to(d->network.proxy, namespace_, address))
         return SERVICE_RULES_HAVE_POD;
-    return SERVICE_RULES_LACK_POD;
+    /* The rules of a virtual node serve only its own pods. All other clients use the proxy of the cluster. */
+    return d->config->virtual_node ? SERVICE_RULES_UNKNOWN : SERVICE_RULES_LACK_POD;
 }
 
 int daemon_open_pods(struct daemon *d, struct err *err)
@@ -75,7 +81,9 @@ int daemon_open_pods(struct daemon *d, struct err *err)
         .crash_log_path = crashes,
     };
 
-    d->pod.services = (struct pod_services){ .select_pod = services_select_pod, .rules_for = services_rules_for };
+    d->pod.services = (struct pod_services){ .are_known = services_are_known,
+                                             .select_pod = services_select_pod,
+                                             .rules_for = services_rules_for };
     if (runner_new(d->loop, &opts, &d->pod.runner, err) < 0)
         return err->code;
     refs_api_keep(d->sources.refs, d->pod.runner->providers.store, d->config->keep_secrets);

@@ -42,10 +42,20 @@ static const char *daemon_node_uid(void *user)
     return node ? node->metadata.uid : NULL;
 }
 
+/* On a private bridge, the readiness of a pod depends on whether a Service selects it. */
+static void on_selectors_changed(void *user)
+{
+    const struct daemon *d = user;
+
+    if (d->pod.runner && d->pod.runner->settings.private_bridge_reason)
+        pods_settings_changed(d->pod.runner->pods);
+}
+
 int daemon_open_sources(struct daemon *d, struct err *err)
 {
     struct daemon_sources *sources = &d->sources;
     const struct refs_events refs_events = { .changed = daemon_on_refs_changed,
+                                             .selectors_changed = on_selectors_changed,
                                              .warning = on_refs_warning,
                                              .node_uid = daemon_node_uid,
                                              .node_name = d->machine.facts.name,

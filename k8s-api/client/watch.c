@@ -141,6 +141,8 @@ static bool watch_report_change(struct watch *w, struct k8s_object *before, stru
 {
     snapshot_changed(w->snapshot, before, after);
     w->busy++;
+    if (w->reader)
+        w->reader->on_change(w->reader, before, after, last);
     w->owner->on_change(w->owner, before, after, last);
     w->busy--;
     return w->owner != NULL;

@@ -113,7 +113,7 @@ static struct k8s_node_condition virtual_network_condition(const struct config_v
             .reason = "Placeholders",
             .message = arena_printf(arena,
                                     "Pods get the addresses of placeholder pods, because %s. Host ports and Services "
-                                    "with a Local traffic policy do not work. NetworkPolicies do not cover the pods.",
+                                    "with a Local traffic policy do not work.",
                                     node->network_reason),
         };
     if (node->network == VIRTUAL_NETWORK_HOST_CNI)
@@ -122,7 +122,7 @@ static struct k8s_node_condition virtual_network_condition(const struct config_v
             .status = "False",
             .reason = "HostCNI",
             .message = "Pods get their addresses from the host's CNI plugins. Host ports and Services with a Local "
-                       "traffic policy do not work. NetworkPolicies do not cover the pods.",
+                       "traffic policy do not work.",
         };
     return (struct k8s_node_condition){
         .type = POD_NETWORK_ISOLATED,
@@ -130,8 +130,8 @@ static struct k8s_node_condition virtual_network_condition(const struct config_v
         .reason = "PrivateBridge",
         .message = arena_printf(arena,
                                 "Pods are on a private bridge, because %s. Services and other nodes cannot reach them, "
-                                "unless they use hostNetwork. NetworkPolicies do not cover the pods. To connect them, "
-                                "install the node with the Helm chart and placeholders.enabled=true.",
+                                "unless they use hostNetwork. To connect them, give the node placeholder pods: "
+                                "placeholders.enabled=true in its Helm chart.",
                                 node->network_reason),
     };
 }

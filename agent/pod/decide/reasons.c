@@ -187,10 +187,10 @@ static const struct reason_info reasons[REASON_NR] = {
             "This version of oarsman does not know these fields, and ignores them: %s"),
     WARNING(REASON_PRIVATE_BRIDGE, "PodNetworkIsolated",
             "Services and other nodes cannot reach this pod. Its virtual node uses a private bridge, because %s. To "
-            "connect it, install the node with the Helm chart and placeholders.enabled=true."),
-    NORMAL(REASON_POLICY_UNENFORCED, "VirtualNode",
-           "NetworkPolicies that select this pod are not enforced on a virtual node. The policies of other pods may "
-           "treat it as a pod of the virtual node's own namespace, or may not recognize it."),
+            "connect it, give the node placeholder pods: placeholders.enabled=true in its Helm chart."),
+    WARNING(REASON_UNREACHABLE, "UnreachableEndpoint",
+            "This pod stays unready, because a Service selects it but cannot reach the private bridge of its virtual "
+            "node. Use hostNetwork, or give the node placeholder pods: placeholders.enabled=true in its Helm chart."),
     WARNING(REASON_FEATURE, "PodFeatureUnsupported", "Pod requires node features that are not available: %s"),
     WARNING(REASON_SYSCTL, "SysctlForbidden", "forbidden sysctl: %s"),
 };

@@ -173,6 +173,13 @@ struct condition_record *pod_record_condition(const struct pod_record *r, const 
     return NULL;
 }
 
+bool pod_record_is_ready(const struct pod_record *r)
+{
+    const struct condition_record *ready = pod_record_condition(r, "Ready");
+
+    return ready && str_eq(ready->status, "True");
+}
+
 struct condition_record *pod_record_add_condition(struct pod_record *r, const char *type)
 {
     struct condition_record *c = pod_record_condition(r, type);

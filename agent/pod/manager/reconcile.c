@@ -140,13 +140,16 @@ static void request_dependencies(struct pod_worker *w, struct pod_pass *pass)
         dependencies->awaits_address = worker_awaits_address(w, observed, &pass->now);
         dependencies->awaits_devices = !worker_has_devices(w, pass->arena);
         dependencies->awaits_memory = worker_awaits_turn_to_start(w, observed, &pass->now);
+        dependencies->is_unreachable = worker_is_unreachable(w);
+        worker_follow_stop_hold(w, observed, &pass->now);
         break;
     case STAGE_STOPPING:
         /* The pod starts nothing, so it needs no devices. It needs its tokens until its containers have stopped. */
         if (w->object && observed->in_source)
             dependencies->refs = refs->ops->known(refs, w->object);
         dependencies->awaits_memory = worker_awaits_turn_to_stop(w, observed, &pass->now);
-        worker_follow_stop_hold(w, dependencies, &pass->now);
+        dependencies->is_unreachable = worker_is_unreachable(w);
+        worker_follow_stop_hold(w, observed, &pass->now);
         break;
     case STAGE_HALTED:
     case STAGE_CLEANING:

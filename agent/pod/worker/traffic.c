@@ -5,6 +5,7 @@
 #include "decide/health.h"
 #include "pod/network_policy.h"
 #include "pod/traffic.h"
+#include "worker/events.h"
 #include "worker/observe.h"
 #include "worker/task.h"
 
@@ -30,6 +31,26 @@ static struct pod_worker *end_sample(struct pod_task *task)
     w->traffic.is_sampling = false;
     worker_dirty(w);
     return w;
+}
+
+/* ---- While the pod runs ---- */
+
+bool worker_is_unreachable(struct pod_worker *w)
+{
+    struct pod_services *services = w->pods->providers->services;
+
+    if (!w->pods->settings->private_bridge_reason || !services || !w->object)
+        return false;
+    if (worker_pod(w)->spec.host_network || w->record->live.replaced)
+        return false;
+    if (!services->are_known(services))
+        return !pod_record_is_ready(w->record); /* A restart of the agent changes nothing. */
+
+    const bool is_selected = services->select_pod(services, worker_pod(w));
+    const char *warning = is_selected ? reason_name(REASON_UNREACHABLE) : NULL;
+    if (worker_warning_is_new(&w->warnings.unreachable, warning))
+        worker_event(w, REASON_UNREACHABLE, NULL);
+    return is_selected;
 }
 
 /* ---- Before the signal ---- */
@@ -75,20 +96,42 @@ static void hold_stop(struct pod_worker *w, const struct now *now)
         start_sample(w, sandbox->id, false, on_hold_sample);
 }
 
-void worker_follow_stop_hold(struct pod_worker *w, struct pod_dependencies *dependencies, const struct now *now)
+static void begin_hold(struct pod_worker *w, const struct now *now)
+{
+    w->traffic.hold = stop_hold_begin(w->record, now);
+    w->traffic.is_holding = true;
+}
+
+static bool lost_address_needs_hold(const struct pod_worker *w, const struct pod_observed *observed)
+{
+    struct pod_services *services = w->pods->providers->services;
+
+    if (!w->pods->settings->policy.is_virtual_node || !services || !w->object)
+        return false;
+    if (!stop_hold_applies_to_lost_address(w->record, observed))
+        return false;
+    if (observed->sandboxes[0].attempt < w->traffic.next_attempt)
+        return false;
+    return services->select_pod(services, worker_pod(w));
+}
+
+void worker_follow_stop_hold(struct pod_worker *w, struct pod_observed *observed, const struct now *now)
 {
     struct worker_traffic *t = &w->traffic;
+    const bool ends = w->record->stop != STOP_NONE;
 
-    if (!t->has_seen_stop && stop_needs_hold(w, now)) {
-        t->hold = stop_hold_begin(w->record, now);
-        t->is_holding = true;
+    if (lost_address_needs_hold(w, observed)) {
+        t->next_attempt = observed->sandboxes[0].attempt + 1;
+        begin_hold(w, now);
     }
-    t->has_seen_stop = true;
+    if (!t->has_seen_stop && !t->is_holding && stop_needs_hold(w, now))
+        begin_hold(w, now);
+    t->has_seen_stop = ends;
     if (t->is_holding)
         hold_stop(w, now);
 
-    dependencies->holds_stop = t->is_holding;
-    dependencies->leaves_services = t->hold.since_boot_ns != 0;
+    observed->dependencies.holds_stop = t->is_holding;
+    observed->dependencies.leaves_services = ends && t->hold.since_boot_ns != 0;
 }
 
 /* ---- After the exit ---- */

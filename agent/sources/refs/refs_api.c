@@ -575,13 +575,24 @@ static const struct pod_refs_ops ops = { .known = refs_api_known,
                                          .requests_token = refs_api_requests_token,
                                          .auths = refs_api_find_auths };
 
+static const struct json_map *service_selector(struct k8s_object *service)
+{
+    static const struct json_map none = { .len = 0 };
+
+    return service ? &K8S_OBJECT_AS(service, k8s_service_brief)->spec.selector : &none;
+}
+
+/* Containers see Services as they were at their start, so only the selectors matter. */
 static void on_service(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
                        struct k8s_object *last)
 {
-    (void)w; /* containers see services as they were at their start */
-    (void)before;
-    (void)after;
+    const struct refs_api *r = container_of(w, struct refs_api, services);
+
     (void)last;
+    if (!r->events.selectors_changed)
+        return;
+    if (!json_equal(&json_map_type, service_selector(before), service_selector(after)))
+        r->events.selectors_changed(r->events.user);
 }
 
 static void all_changed(struct refs_api *r)
@@ -619,6 +630,11 @@ void refs_api_share_services(struct refs_api *r, struct k8s_watch *services)
 {
     k8s_watch_stop(&r->services);
     k8s_watch_share(&r->services, services);
+}
+
+bool refs_api_has_services(const struct refs_api *r)
+{
+    return k8s_watch_listed(&r->services);
 }
 
 bool refs_api_service_may_select(const struct refs_api *r, const struct k8s_pod *pod)

@@ -80,8 +80,8 @@ struct k8s_watch {
 void k8s_watch_init(struct k8s_watch *w, k8s_watch_change_fn on_change, k8s_watch_listed_fn on_listed,
                     k8s_watch_trouble_fn on_trouble);
 void k8s_watch_start(struct k8s_watch *w, struct k8s_client *client, const struct k8s_watch_opts *opts);
-/* Starts w as a second reader of a running watch, until either is stopped. It gets only on_listed and on_trouble, which
- * must not stop the source. */
+/* Starts w as a second reader of a running watch, until either is stopped. It gets only on_change, on_listed and
+ * on_trouble, which must not stop the source. */
 void k8s_watch_share(struct k8s_watch *w, struct k8s_watch *source);
 /* Ends a delay that only spares the server. True: the objects may be stale, and on_listed or on_trouble follows. */
 bool k8s_watch_hurry(struct k8s_watch *w);

@@ -334,6 +334,7 @@ FACT(a_shared_watch_serves_both_readers_until_it_stops)
     k8s_watch_share(&reader.watch, &source.watch);
     wait_told(&source, "+a ");
     assert_int_equal(reader.lists, 1);
+    assert_non_null(strstr(reader.told, "+a "));
     assert_non_null(k8s_watch_get(&reader.watch, "later", "a"));
     k8s_watch_stop(&reader.watch);
     assert_true(k8s_watch_listed(&source.watch));

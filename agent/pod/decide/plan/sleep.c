@@ -41,9 +41,7 @@ enum { SETTLE_MS = 60000, TRIM_PERIOD_MS = 600000, GROWTH_DIVISOR = 4 };
 
 bool sleep_pod_is_settled(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_observed *observed)
 {
-    const struct condition_record *ready = pod_record_condition(r, "Ready");
-
-    if (!pod || pod_stage(pod, r, observed) != STAGE_ACTIVE || !ready || !str_eq(ready->status, "True"))
+    if (!pod || pod_stage(pod, r, observed) != STAGE_ACTIVE || !pod_record_is_ready(r))
         return false;
     if (r->restarting_all)
         return false;

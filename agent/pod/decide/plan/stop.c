@@ -46,6 +46,13 @@ static bool awaits_saved_reason(struct planner *p, const struct container_record
     return true;
 }
 
+static bool awaits_stop_hold(struct planner *p)
+{
+    if (p->observed->dependencies.holds_stop)
+        planner_wait(p, NULL, "its Services to stop sending it connections");
+    return p->observed->dependencies.holds_stop;
+}
+
 /* ---- Stopping all containers in order ---- */
 
 /* A container that is being started counts as running. */
@@ -100,10 +107,8 @@ void plan_stopping(struct planner *p)
     const int64_t grace_ms = r->stop == STOP_NONE ? spec_grace_ms(p->pod) : r->stop_grace_ms;
     const int64_t end_boot_ns = grace_period_end_ns(r->live.ending_boot_ns, grace_ms > min_ms ? grace_ms : min_ms);
 
-    if (p->observed->dependencies.holds_stop) {
-        planner_wait(p, NULL, "its Services to stop sending it connections");
+    if (awaits_stop_hold(p))
         return;
-    }
     if (fails_pod && awaits_saved_reason(p, NULL, r->live.ending_boot_ns))
         return;
     for (size_t i = 0; i < p->observed->containers_len; i++) {
@@ -126,7 +131,7 @@ void plan_stop_current(struct planner *p, const struct container_ref *c, const s
     const int64_t grace_ms = has_own_grace ? grace_period_ms(probe->termination_grace_period_seconds.value)
                                            : spec_grace_ms(p->pod);
 
-    if (awaits_saved_reason(p, rec, rec->live.stop_boot_ns))
+    if (awaits_stop_hold(p) || awaits_saved_reason(p, rec, rec->live.stop_boot_ns))
         return;
     if (rec->stop == RUN_STOP_SANDBOX && container_traits(c->kind)->stops_last)
         plan_stop_in_turn(p, rec, run, grace_period_end_ns(rec->live.stop_boot_ns, grace_ms), 0);

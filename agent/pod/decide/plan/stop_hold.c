@@ -2,7 +2,6 @@
 #include "decide/stop_hold.h"
 
 #include "base/minmax.h"
-#include "base/str.h"
 
 enum {
     QUIET_MS = 500,
@@ -21,13 +20,14 @@ static void hold_extend(struct stop_hold *hold, int64_t until_boot_ns)
     hold->until_boot_ns = min_i64(hold->until_boot_ns, hold_limit_boot_ns(hold));
 }
 
+static bool end_is_requested(const struct pod_record *r)
+{
+    return r->stop != STOP_NONE && r->stop != STOP_SANDBOX_LOST;
+}
+
 bool stop_hold_applies(const struct pod_record *r, const struct now *now)
 {
-    const struct condition_record *ready = pod_record_condition(r, "Ready");
-
-    if (!ready || !str_eq(ready->status, "True"))
-        return false;
-    if (r->stop == STOP_NONE || r->stop == STOP_SANDBOX_LOST)
+    if (!pod_record_is_ready(r) || !end_is_requested(r))
         return false;
     if (!r->live.stop_is_own)
         return false; /* An earlier agent may have sent the signal. */
@@ -38,12 +38,19 @@ bool stop_hold_applies(const struct pod_record *r, const struct now *now)
     return r->stop_grace_ms > URGENT_GRACE_MS;
 }
 
+bool stop_hold_applies_to_lost_address(const struct pod_record *r, const struct pod_observed *observed)
+{
+    if (!pod_record_is_ready(r) || end_is_requested(r))
+        return false;
+    return observed->sandboxes_len > 0 && !observed->sandboxes[0].ready;
+}
+
 struct stop_hold stop_hold_begin(const struct pod_record *r, const struct now *now)
 {
     return (struct stop_hold){
         .since_boot_ns = now->boot_ns,
         .until_boot_ns = now->boot_ns + QUIET_MS * NS_PER_MS,
-        .grace_ms = r->stop_grace_ms,
+        .grace_ms = end_is_requested(r) ? r->stop_grace_ms : URGENT_GRACE_MS + 1,
     };
 }
 
@@ -69,11 +76,12 @@ void stop_hold_record_connections(struct stop_hold *hold, uint64_t connections, 
 
 bool stop_hold_continues(const struct stop_hold *hold, struct pod_record *r, const struct now *now)
 {
-    if (r->stop_grace_ms < hold->grace_ms)
+    if (end_is_requested(r) && r->stop_grace_ms < hold->grace_ms)
         return false; /* A second request has demanded a faster end, and counts from its own time. */
     /* Only a count shows that it has been quiet: the agent itself may have been held up. */
     if (hold->counted_boot_ns < hold->until_boot_ns && now->boot_ns < hold_limit_boot_ns(hold))
         return true;
-    r->live.ending_boot_ns += now->boot_ns - hold->since_boot_ns;
+    if (r->live.ending_boot_ns) /* The pod's end may have begun during the hold. */
+        r->live.ending_boot_ns = min_i64(r->live.ending_boot_ns + now->boot_ns - hold->since_boot_ns, now->boot_ns);
     return false;
 }

@@ -298,6 +298,8 @@ static struct verdict_of_condition conditions_ready(const struct conditions_in *
         return no(REASON_TERMINATING, NULL);
     if (has_lost_borrowed_address(in) || sandbox_is_revoked(in->observed))
         return no(REASON_SANDBOX_NOT_READY, NULL);
+    if (in->observed->dependencies.is_unreachable)
+        return no(REASON_UNREACHABLE, NULL);
     return readiness_gates(in);
 }
 
@@ -312,7 +314,7 @@ static const struct {
 /* These are there only as long as they hold. */
 static const char disruption_target[] = "DisruptionTarget", resize_pending[] = "PodResizePending",
                   resize_in_progress[] = "PodResizeInProgress", restarting_all[] = "AllContainersRestarting";
-static const char policy_enforced[] = "oarsman.dev/NetworkPolicyEnforced";
+static const char policy_enforced[] = "oarsman.dev/NetworkPolicyEnforced"; /* of release 0.4.0; it is only removed */
 
 bool condition_is_ours(const char *type)
 {
@@ -427,7 +429,7 @@ static size_t add_sleep_condition(const struct conditions_in *in, struct k8s_pod
 static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_status *status)
 {
     const size_t foreign = in->pod->status.conditions.len;
-    struct k8s_pod_condition *list = arena_alloc(in->arena, (foreign + ARRAY_LEN(always) + 6) * sizeof(*list));
+    struct k8s_pod_condition *list = arena_alloc(in->arena, (foreign + ARRAY_LEN(always) + 5) * sizeof(*list));
     if (!list)
         return false;
     /* Others disrupt a pod; one that outgrows its own storage is "Evicted" for what it did itself. */
@@ -449,9 +451,6 @@ static bool conditions_compute(const struct conditions_in *in, struct k8s_pod_st
         list[len++] = conditions_condition(in, restarting_all, all_restarting(in));
     len += add_resize(in, &list[len]);
     len += add_sleep_condition(in, &list[len]);
-    /* A node may not read NetworkPolicies, so it cannot know which pods they concern. */
-    if (in->is_on_virtual_node && in->r->verdict != VERDICT_REJECTED && !in->r->live.replaced)
-        list[len++] = conditions_condition(in, policy_enforced, no(REASON_POLICY_UNENFORCED, NULL));
     status->conditions.items = list;
     status->conditions.len = len;
     return true;

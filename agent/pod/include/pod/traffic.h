@@ -6,6 +6,7 @@
 #include "decide/stop_hold.h"
 
 struct pod_services {
+    bool (*are_known)(struct pod_services *s);
     /* Returns true if a Service selects the pod, or if the Services are not known. */
     bool (*select_pod)(struct pod_services *s, const struct k8s_pod *pod);
     enum service_rules (*rules_for)(struct pod_services *s, const char *namespace_, const char *address);

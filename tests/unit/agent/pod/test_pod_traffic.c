@@ -127,6 +127,57 @@ FACT(an_evicted_pod_leaves_its_services_by_its_status)
     scene_tells(0, "'reason':'PodTerminating'");
 }
 
+static void lose_address(void)
+{
+    scene_use("{" SERVER "}");
+    scene_see("s0 a=run +saved", 0);
+    record_string(&pod_record_add_condition(scene.record, "Ready")->status, "True");
+    assert_false(stop_hold_applies_to_lost_address(scene.record, &scene.seen));
+    scene_see("s0! a=run +saved", 0);
+}
+
+FACT(a_ready_pod_that_loses_its_address_is_held_before_its_restart)
+{
+    lose_address();
+    assert_true(stop_hold_applies_to_lost_address(scene.record, &scene.seen));
+    scene.seen.dependencies.holds_stop = true;
+    assert_null(strstr(scene_plan(2000), "stop"));
+    scene.seen.dependencies.holds_stop = false;
+    assert_non_null(strstr(scene_plan(2000), "stop"));
+
+    assert_int_equal(hold_ms(-1, 1200), 1700);
+    assert_int_equal(scene.record->live.ending_boot_ns, 0);
+    record_string(&pod_record_condition(scene.record, "Ready")->status, "False");
+    assert_false(stop_hold_applies_to_lost_address(scene.record, &scene.seen));
+}
+
+FACT(that_hold_outlasts_the_start_of_a_shutdown_but_not_an_urgent_end)
+{
+    struct now now = fixture_now(0);
+
+    lose_address();
+    const struct stop_hold hold = stop_hold_begin(scene.record, &now);
+    now = fixture_now(100);
+    record_stop(scene.record, STOP_EVICTED, 30000, &now);
+    assert_true(stop_hold_continues(&hold, scene.record, &now));
+
+    now = fixture_now(STOP_HOLD_MAX_MS);
+    assert_false(stop_hold_continues(&hold, scene.record, &now));
+    assert_int_equal(scene.record->live.ending_boot_ns, now.boot_ns);
+
+    lose_address();
+    now = fixture_now(100);
+    record_stop(scene.record, STOP_EVICTED, 1000, &now);
+    assert_false(stop_hold_continues(&hold, scene.record, &now));
+}
+
+FACT(a_pod_that_its_service_cannot_reach_is_not_ready)
+{
+    stop_ready_pod(STOP_DELETED, 30000);
+    scene.seen.dependencies.is_unreachable = true;
+    scene_tells(0, "'reason':'UnreachableEndpoint'");
+}
+
 /* ---- The drain ---- */
 
 static struct drain drain;

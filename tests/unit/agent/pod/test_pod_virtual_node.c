@@ -82,24 +82,19 @@ FACT(a_skipped_pod_has_no_address_that_a_service_could_use)
     assert_null(pod_status(scene.pod, scene.record, &seen, &policy, &now, scene.arena)->pod_ip);
 }
 
-FACT(a_pod_of_a_virtual_node_says_that_network_policies_are_not_enforced)
+FACT(the_condition_that_denied_network_policies_is_removed)
 {
-    static const char type[] = "oarsman.dev/NetworkPolicyEnforced";
-    struct pod_policy policy = { .is_virtual_node = false };
+    const struct pod_policy policy = { .is_virtual_node = true };
     const struct pod_observed observed = { .listed = true };
     const struct now now = { .wall_ns = 1 };
 
-    scene_use("{'spec':{'containers':[{'name':'a'}]}}");
-    const struct k8s_pod_status *ordinary = pod_status(scene.pod, scene.record, &observed, &policy, &now, scene.arena);
-    policy.is_virtual_node = true;
+    scene_use("{'spec':{'containers':[{'name':'a'}]},"
+              "'status':{'conditions':[{'type':'oarsman.dev/NetworkPolicyEnforced','status':'False'}]}}");
     const struct k8s_pod_status *status = pod_status(scene.pod, scene.record, &observed, &policy, &now, scene.arena);
 
-    assert_int_equal(status->conditions.len, ordinary->conditions.len + 1);
-    const struct k8s_pod_condition *condition = &status->conditions.items[ordinary->conditions.len];
-    assert_string_equal(condition->type, type);
-    assert_string_equal(condition->status, "False");
-    assert_string_equal(condition->reason, "VirtualNode");
-    assert_true(condition_is_ours(type));
+    assert_true(status->conditions.len > 0);
+    for (size_t i = 0; i < status->conditions.len; i++)
+        assert_string_not_equal(status->conditions.items[i].type, "oarsman.dev/NetworkPolicyEnforced");
 }
 
 FACT(a_pod_of_a_virtual_node_gives_up_its_address_with_its_sandbox)

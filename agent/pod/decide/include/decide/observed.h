@@ -45,6 +45,7 @@ struct pod_dependencies {
     bool awaits_memory;         /* No container may be created or stopped yet; see wake_budget.h. */
     bool holds_stop;            /* No container may be stopped yet; see stop_hold.h. */
     bool leaves_services;       /* Its stop is held, or has been. */
+    bool is_unreachable;        /* A Service may select it, but it is on a virtual node's private bridge. */
     enum drain_state drain;     /* of the sandbox, once no container runs */
     bool has_claims;            /* A resource claim may be prepared, so the pod's phase must not become terminal. */
 };

@@ -154,7 +154,7 @@ enum pod_reason {
     REASON_UNSUPPORTED_IMPORT, /* the runtime's message */
     REASON_UNKNOWN_FIELDS,     /* their names */
     REASON_PRIVATE_BRIDGE,     /* why the node uses it */
-    REASON_POLICY_UNENFORCED,  /* of a condition */
+    REASON_UNREACHABLE,        /* also of a condition */
     REASON_FEATURE,            /* missing features */
     REASON_SYSCTL,             /* sysctl */
     REASON_NR,

@@ -234,6 +234,7 @@ struct container_record *pod_record_container(const struct pod_record *r, const 
 struct container_record *pod_record_add_container(struct pod_record *r, const char *name, enum container_kind kind);
 struct condition_record *pod_record_condition(const struct pod_record *r, const char *type);
 struct condition_record *pod_record_add_condition(struct pod_record *r, const char *type);
+bool pod_record_is_ready(const struct pod_record *r); /* as last reported */
 
 void record_run(const struct rt_container **dst, const struct rt_container *taken); /* replaces *dst */
 void record_string(char **dst, const char *src); /* replaces *dst with a copy; NULL and "" store NULL */

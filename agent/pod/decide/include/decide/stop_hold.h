@@ -8,13 +8,16 @@
  * No proxy acknowledges a change. The hold therefore lasts until this node's rules have dropped the pod, and then until
  * no connection has arrived for half a second, which covers other nodes and ingress controllers. The grace period
  * begins afterwards.
+ *
+ * On a virtual node, a hold also precedes the restart of a pod whose placeholder ends. An upgrade or a drain ends the
+ * placeholders together with the node, and they keep their addresses until their pods have stopped.
  */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "decide/record.h"
+#include "decide/observed.h"
 
 enum { STOP_HOLD_MAX_MS = 3000 };
 
@@ -27,7 +30,7 @@ enum service_rules {
 struct stop_hold { /* All zero: the stop is not held. */
     int64_t since_boot_ns;
     int64_t until_boot_ns;
-    int64_t grace_ms;        /* of the stop, when the hold began */
+    int64_t grace_ms;        /* A request to end with less than this ends the hold. */
     bool is_withdrawn;       /* This node's rules have dropped the pod. */
     int64_t counted_boot_ns; /* the time of the last count; 0 before the first one */
     uint64_t connections;    /* that the pod had accepted by then */
@@ -35,6 +38,8 @@ struct stop_hold { /* All zero: the stop is not held. */
 
 /* Returns true if the stop of this pod must be held, provided that a Service selects it. */
 bool stop_hold_applies(const struct pod_record *r, const struct now *now);
+/* The same for a pod of a virtual node that has not been asked to end, but loses its address. */
+bool stop_hold_applies_to_lost_address(const struct pod_record *r, const struct pod_observed *observed);
 struct stop_hold stop_hold_begin(const struct pod_record *r, const struct now *now);
 
 /* Both are called repeatedly during the hold. connections is the pod's total, or 0 if that is unknown. */

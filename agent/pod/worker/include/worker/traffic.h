@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* traffic.h - the two waits of a pod's end: before its signal (stop_hold.h), and after its exit (drain.h). */
+/* traffic.h - whether Services reach a pod, and the waits before its signal (stop_hold.h) and its removal (drain.h). */
 #pragma once
 
 #include "worker/worker.h"
 
-/* Each pass of STAGE_STOPPING calls the first, and each pass of the two stages after it the second. */
-void worker_follow_stop_hold(struct pod_worker *w, struct pod_dependencies *dependencies, const struct now *now);
+/* See pod_dependencies. It also sends the event. */
+bool worker_is_unreachable(struct pod_worker *w);
+
+/* Each pass of an active or stopping pod calls the first, and each pass of the two later stages the second. */
+void worker_follow_stop_hold(struct pod_worker *w, struct pod_observed *observed, const struct now *now);
 void worker_follow_drain(struct pod_worker *w, struct pod_dependencies *dependencies, const struct now *now);

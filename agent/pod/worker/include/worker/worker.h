@@ -71,13 +71,15 @@ struct worker_traffic { /* traffic.c */
     bool is_holding;
     bool has_drained;
     bool is_sampling;
-    int64_t wake_boot_ns; /* the time of the next sample */
+    int64_t wake_boot_ns;  /* the time of the next sample */
+    uint32_t next_attempt; /* The loss of an earlier sandbox has had its hold. */
     struct stop_hold hold;
     struct drain drain;
 };
 
 struct worker_warnings { /* the hash of the last event of each subject; see worker_warning_is_new() */
     uint64_t confirmation, devices, foreign_policy_stops, foreign_policy_waits, network_policy, pinning, unknown_fields;
+    uint64_t unreachable;
 };
 
 struct pod_worker {

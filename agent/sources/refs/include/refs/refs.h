@@ -21,6 +21,8 @@ struct refs_static;
 struct refs_events {
     /* An object that this pod refers to has come, gone or changed. On the loop, never from within a call. */
     void (*changed)(void *user, const char *uid);
+    /* A Service has come, gone or got another selector. It may be NULL. */
+    void (*selectors_changed)(void *user);
     /* Records a Warning event for the pod. */
     void (*warning)(void *user, const struct k8s_pod *pod, const char *reason, const char *message);
     /* Returns the UID of the Node object, or NULL before the node has registered. */
@@ -37,9 +39,10 @@ struct refs_api *refs_api_new(struct k8s_client *client, const struct refs_event
 void refs_api_keep(struct refs_api *r, struct pod_store *store, bool secrets);
 /* Reads Services from a watch of k8s_service_brief that has just been started, instead of its own. */
 void refs_api_share_services(struct refs_api *r, struct k8s_watch *services);
-/* Fetches under way are dropped without an answer. */
+bool refs_api_has_services(const struct refs_api *r); /* They have been listed. */
 /* Returns true if a Service selects the pod, or if the Services have not been listed. */
 bool refs_api_service_may_select(const struct refs_api *r, const struct k8s_pod *pod);
+/* Fetches under way are dropped without an answer. */
 struct refs_api *refs_api_free(struct refs_api *r); /* NULL */
 DEFINE_CLEANUP(struct refs_api *, refs_api_free)
 struct pod_refs *refs_api_port(struct refs_api *r); /* borrowed */

@@ -83,7 +83,7 @@ FACT(a_virtual_node_has_no_internal_ip_and_describes_its_network)
     assert_string_equal(first.addresses.items[0].type, "Hostname");
     assert_string_equal(first.addresses.items[0].address, ip);
     assert_string_equal(condition(&first, "PodNetworkIsolated")->status, "False");
-    assert_non_null(strstr(condition(&first, "PodNetworkIsolated")->message, "NetworkPolicies"));
+    assert_non_null(strstr(condition(&first, "PodNetworkIsolated")->message, "Host ports"));
     node = (struct config_virtual_node){ .network = VIRTUAL_NETWORK_PLACEHOLDERS, .network_reason = "of Calico" };
     node_status_build(&in, &first, arena, &second);
     assert_string_equal(condition(&second, "PodNetworkIsolated")->status, "False");
