@@ -39,9 +39,12 @@ ignoreForeignPolicies: false
 priorityClassName: ""
 podAnnotations: {}
 
-# With a claim, a node's images and local volumes outlive its outer pod. Helm never deletes the claims.
+# With a claim, a node's images and local volumes outlive its outer pod. Without one, it refuses local PersistentVolumes.
+# Helm never deletes the claims.
 persistence:
-  enabled: false # Creates a claim for each node, with the node's name.
+  # Whether each node gets a claim with its name. By default it does if it already has one, if storageClass is set, or if the
+  # cluster has a default StorageClass that is not a network file system. "helm template" cannot look at the cluster.
+  enabled: null
   size: 20Gi
   storageClass: "" # The default is the cluster's.
   existingClaim: "" # Uses this claim instead. It needs nodes: 1.

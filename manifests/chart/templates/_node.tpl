@@ -12,14 +12,16 @@ spec:
   taints: {{ toJson .Values.taints }}
 {{- end }}
 
-{{- /* Helm adds this to the objects that it creates, and uninstalls only those that have it. */}}
+{{- /* Helm adds this to the objects that it creates, and uninstalls only those that have it. "helm template" creates none. */}}
 {{- define "oarsman.ownership" }}
+{{- if lookup "v1" "Namespace" "" "default" }}
 metadata:
   labels:
     app.kubernetes.io/managed-by: "{{ .Release.Service }}"
   annotations:
     meta.helm.sh/release-name: "{{ .Release.Name }}"
     meta.helm.sh/release-namespace: "{{ .Release.Namespace }}"
+{{- end }}
 {{- end }}
 
 {{- /* Evicting the outer pod would end all pods of the node, and evicting a placeholder would restart one. */}}

@@ -20,6 +20,7 @@
 {{- $placeholders := include "oarsman.placeholders" . }}
 {{- range $index := until (int .Values.nodes) }}
 {{- $name := printf "%s-%d" $.Release.Name $index }}
+{{- $claim := include "oarsman.claim" (list $ $name) }}
 {{- if gt (len $name) 52 }}
 {{- fail (printf "the StatefulSet name %q has more than 52 characters: use a shorter release name" $name) }}
 {{- end }}
@@ -102,11 +103,12 @@ metadata:
   name: "{{ $name }}"
   namespace: "{{ $.Release.Namespace }}"
 data:
-  node.json: {{ include "oarsman.ownership" $ | fromYaml | merge $node | toJson | quote }}
+  node.json: |
+    {{- include "oarsman.ownership" $ | fromYaml | merge $node | toPrettyJson | nindent 4 }}
   {{- with $credentials.providers }}
   credential-providers.json: {{ dict "apiVersion" "kubelet.config.k8s.io/v1" "kind" "CredentialProviderConfig" "providers" . | toJson | quote }}
   {{- end }}
-{{- if and $persistence.enabled (not $persistence.existingClaim) }}
+{{- if and $claim (not $persistence.existingClaim) }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -212,7 +214,9 @@ spec:
             {{- range $.Values.extraArgs }}
             - {{ toJson . }}
             {{- end }}
-          env: # Since Kubernetes 1.35, a pod gets these labels from its node.
+          env:
+            - { name: HOST_NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+            # Since Kubernetes 1.35, a pod gets these labels from its node.
             {{- range $part := list "zone" "region" }}
             {{- $key := printf "topology.kubernetes.io/%s" $part }}
             {{- if not (hasKey $labels $key) }}
@@ -239,10 +243,10 @@ spec:
             - {{ toJson . }}
             {{- end }}
       volumes:
-        {{- if or $persistence.enabled $persistence.existingClaim }}
-        - { name: state, persistentVolumeClaim: { claimName: {{ $persistence.existingClaim | default $name | toJson }} } }
+        {{- if $claim }}
+        - { name: state, persistentVolumeClaim: { claimName: {{ toJson $claim }} } }
         {{- else }}
-        - { name: state, emptyDir: {} }
+        - { name: state, emptyDir: {} } # Unless this is a claim, the node refuses local PersistentVolumes.
         {{- end }}
         - { name: logs, emptyDir: {} }
         - { name: config, configMap: { name: "{{ $name }}" } }
