@@ -180,7 +180,6 @@ static int add_pair(const struct transit *t, const char *name, const char *peer_
     return netlink_set_mac(t->node, index, veth.peer_mac, err);
 }
 
-/* A veth pair forgets its neighbours when it gets a carrier, so both ends are up before either is configured. */
 static int raise_end(struct netlink *nl, const char *name, struct err *err)
 {
     int index = 0;
@@ -343,10 +342,18 @@ static int add_routes(const struct transit *t, struct err *err)
 
 /* ---- the whole ---- */
 
+static int raise_loopback(struct netlink *nl, struct err *err)
+{
+    int index = 0;
+
+    if (netlink_index(nl, "lo", &index, err) < 0)
+        return err->code;
+    return netlink_set_up(nl, index, err);
+}
+
 int transit_link_create(const struct transit_link *link, struct netlink_addresses *ret, struct err *err)
 {
     AUTO(transit_done) struct transit t = { .link = link };
-    int loopback = 0;
 
     uplink_name_of(link->name, t.uplink_name);
     if (netlink_open_in(link->lender_netns_fd, &t.lender, err) < 0)
@@ -355,9 +362,9 @@ int transit_link_create(const struct transit_link *link, struct netlink_addresse
         return err->code;
     if (netlink_open(&t.node, err) < 0)
         return err->code;
-    if (netlink_index(t.pod, "lo", &loopback, err) < 0)
+    if (raise_loopback(t.pod, err) < 0)
         return err->code;
-    if (netlink_set_up(t.pod, loopback, err) < 0)
+    if (raise_loopback(t.lender, err) < 0)
         return err->code;
     if (read_lender(&t, ret, err) < 0)
         return err->code;
