@@ -83,7 +83,7 @@ static struct ip_address host_address(const struct peer_pod *pod, const struct k
     return (struct ip_address){ .len = 0 };
 }
 
-static enum rt_protocol protocol_of(const struct k8s_container_port *port)
+static enum rt_protocol host_port_protocol(const struct k8s_container_port *port)
 {
     if (str_eq(port->protocol, "UDP"))
         return RT_UDP;
@@ -98,7 +98,7 @@ static void count_container(struct port_counter *c, const struct peer_pod *pod, 
         if (!spec->host_port)
             continue;
         const struct rt_policy_host_port port = {
-            .protocol = protocol_of(spec),
+            .protocol = host_port_protocol(spec),
             .host = { host_address(pod, spec, c->address->len), (uint16_t)spec->host_port },
             .pod = { *c->address, (uint16_t)spec->container_port },
         };

@@ -296,8 +296,8 @@ static void remove_subject(struct policy_plan *plan, struct policy_namespace *ns
     set_needed_peers(plan, pod, 0);
 }
 
-static void add_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod,
-                    struct policy_pod *old)
+static void plan_add_pod(struct policy_plan *plan, struct policy_namespace *ns, struct policy_pod *pod,
+                         struct policy_pod *old)
 {
     plan->changed_classes = old ? old->changed_classes : 0;
     pod->ns = ns;
@@ -329,7 +329,7 @@ void policy_plan_set_pod(struct policy_plan *plan, const char *namespace_, const
     if (old && plan->covers_cluster)
         policy_owners_remove(&plan->owners, old);
     if (pod)
-        add_pod(plan, ns, pod, old);
+        plan_add_pod(plan, ns, pod, old);
     if (old)
         remove_pod(plan, ns, old);
     if (pod)

@@ -32,6 +32,7 @@ struct sources {
 };
 
 struct planner {
+    bool is_left_to_host;
     const struct k8s_service_brief *service;
     const struct proxy_slices *slices;
     const struct proxy_node *node;
@@ -312,6 +313,12 @@ static void plan_family(struct planner *p, const char *cluster_ip)
     p->cluster_ip = ip_address_parse(cluster_ip);
     if (!p->cluster_ip.len || plan_is_full(p))
         return;
+    if (p->is_left_to_host) {
+        const struct rt_frontend untranslated = { .protocol = RT_TCP, .is_left_to_host = true };
+
+        add_frontend(p, untranslated, RT_FRONTEND_CLUSTER_IP, p->cluster_ip, 0);
+        return;
+    }
     const struct endpoints_query query = { .spec = spec,
                                            .slices = p->slices,
                                            .node = p->node,
@@ -333,13 +340,28 @@ static void plan_family(struct planner *p, const char *cluster_ip)
     plan_health(p, endpoints.ready_local);
 }
 
+/* Cilium gives the Services of its Ingresses and Gateways this endpoint, and sends their packets to its own proxy. */
+static bool has_only_dummy_endpoint(const struct proxy_slices *slices)
+{
+    if (!slices || slices->len != 1 || slices->items[0]->endpoints.len != 1)
+        return false;
+    const struct k8s_endpoint_brief *endpoint = &slices->items[0]->endpoints.items[0];
+
+    return endpoint->addresses.len == 1 && str_eq(endpoint->addresses.items[0], "192.192.192.192");
+}
+
 struct proxy_plan proxy_plan(const struct k8s_service_brief *service, const struct proxy_slices *slices,
                              const struct proxy_node *node, const struct proxy_cost *budget, struct arena *arena)
 {
     struct planner p = { .service = service, .slices = slices, .node = node, .budget = budget, .arena = arena };
 
-    if (!service || service->metadata.labels.proxy_name || str_eq(service->spec.type, "ExternalName"))
+    if (!service || str_eq(service->spec.type, "ExternalName"))
         return p.plan;
+    const bool has_other_proxy = service->metadata.labels.proxy_name;
+
+    if (has_other_proxy && !node->is_virtual)
+        return p.plan;
+    p.is_left_to_host = node->is_virtual && (has_other_proxy || has_only_dummy_endpoint(slices));
     plan_family(&p, service->spec.cluster_ip);
     if (service->spec.cluster_ips.len > 1)
         plan_family(&p, service->spec.cluster_ips.items[1]);

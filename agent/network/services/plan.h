@@ -9,6 +9,7 @@ struct proxy_node {
     const char *name;
     const char *zone;         /* may be NULL */
     struct ip_address ips[2]; /* the first of each family */
+    bool is_virtual;          /* Its host can serve what it cannot. */
 };
 
 struct proxy_slices {

@@ -456,6 +456,7 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
     p->events = opts->events;
     p->network = opts->network;
     p->node_name = xstrdup(opts->node_name);
+    p->node.is_virtual = opts->host_addresses;
     p->node.name = str_or(opts->host_name, p->node_name);
     p->dns_config = opts->dns;
     p->dns_config.node_name = p->node_name;

@@ -209,6 +209,15 @@ FACT(a_pod_sends_no_packet_that_is_too_large_for_the_routes_of_its_placeholder)
     RUN(IN("pod") "ip route show default | grep -q 'mtu 1300'");
 }
 
+FACT(a_packet_that_would_just_reach_the_placeholder_reaches_its_pod)
+{
+    add_placeholder(1, LIKE_CALICO);
+    must_attach("pod", "10.50.0.1");
+    RUN(IN("outside") "sysctl -q net.ipv4.ip_default_ttl=2");
+    must_be_connected("pod", "10.50.0.1");
+    RUN(IN("outside") "sysctl -q net.ipv4.ip_default_ttl=64");
+}
+
 FACT(the_host_finds_a_pod_without_a_permanent_neighbour)
 {
     add_placeholder(1, LIKE_CALICO);

@@ -235,7 +235,7 @@ static void ingest_end(struct ingest *in)
     loop_fd_stop(&in->pipe);
     const bool has_files = in->path || in->partial;
 
-    /* The unpacker would report the early end of its input before the owner has heard of the cause. */
+    /* The unpacker would report the early end of its input before the owner knows the cause. */
     if (!err.code || !has_files)
         cleanup_close(&in->pipe_fd);
     if (has_files)

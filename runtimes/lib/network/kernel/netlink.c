@@ -339,6 +339,16 @@ struct global_address_search {
     struct netlink_addresses *found;
 };
 
+static void add_address_once(struct netlink_addresses *list, struct netlink_address address)
+{
+    for (size_t i = 0; i < list->len; i++)
+        if (ip_address_compare(&list->items[i].address, &address.address) == 0 &&
+            list->items[i].prefix_len == address.prefix_len)
+            return;
+    if (list->len < ARRAY_LEN(list->items))
+        list->items[list->len++] = address;
+}
+
 static int take_global_address(const struct nlmsghdr *h, void *user)
 {
     const struct ifaddrmsg *m = mnl_nlmsg_get_payload(h);
@@ -346,10 +356,10 @@ static int take_global_address(const struct nlmsghdr *h, void *user)
     const struct nlattr *own = NULL;
     const int r = mnl_attr_parse(h, sizeof(*m), take_address_part, (void *)&own);
     if (own && ((int)m->ifa_index == s->index) != s->is_inverse && m->ifa_scope < RT_SCOPE_LINK &&
-        (m->ifa_family == AF_INET || m->ifa_family == AF_INET6) && s->found->len < ARRAY_LEN(s->found->items))
-        s->found->items[s->found->len++] =
-            (struct netlink_address){ ip_address_from_bytes(mnl_attr_get_payload(own), mnl_attr_get_payload_len(own)),
-                                      m->ifa_prefixlen };
+        (m->ifa_family == AF_INET || m->ifa_family == AF_INET6))
+        add_address_once(s->found, (struct netlink_address){
+                                       ip_address_from_bytes(mnl_attr_get_payload(own), mnl_attr_get_payload_len(own)),
+                                       m->ifa_prefixlen });
     return r;
 }
 

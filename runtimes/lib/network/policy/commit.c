@@ -124,10 +124,11 @@ static void write_set(const struct rt_policy_set *set, size_t max_len, struct bu
 /* ---- Whole tables ---- */
 
 /* Deleting a missing table fails, so it is created first. */
-void policy_write_deletion(const char *name, struct buf *out)
+void policy_write_deletion(const struct rt_policy_table *t, const char *name, struct buf *out)
 {
     buf_printf(out, "table inet %s\ndelete table inet %s\n", name, name);
-    buf_printf(out, "table bridge %s\ndelete table bridge %s\n", name, name);
+    if (!t->is_routed)
+        buf_printf(out, "table bridge %s\ndelete table bridge %s\n", name, name);
 }
 
 static void declare_fixed_sets(const struct rt_policy_table *t, bool in_bridge_table, struct buf *out)
@@ -142,13 +143,16 @@ static void declare_fixed_sets(const struct rt_policy_table *t, bool in_bridge_t
 
 void policy_write_base(const struct rt_policy_table *t, const char *name, const char *bridge, struct buf *out)
 {
-    policy_write_deletion(name, out);
+    policy_write_deletion(t, name, out);
     buf_printf(out, "table inet %s {\n", name);
     declare_fixed_sets(t, false, out);
     policy_rules_write_inet(bridge, t->log_group, out);
     if (t->partitions[RT_POLICY_SMALL].host_ports)
         policy_rules_write_translation(bridge, out);
-    buf_printf(out, "}\ntable bridge %s {\n", name);
+    buf_puts(out, "}\n");
+    if (t->is_routed)
+        return;
+    buf_printf(out, "table bridge %s {\n", name);
     declare_fixed_sets(t, true, out);
     policy_rules_write_bridge(out);
     buf_puts(out, "}\n");
@@ -180,7 +184,10 @@ void policy_write_partition(const struct rt_policy_partition *p, const char *nam
         if (rules->wanted)
             map_each(object, &rules->wanted->objects)
                 buf_puts(out, object->text);
-    buf_printf(out, "}\ntable bridge %s {\n", name);
+    buf_puts(out, "}\n");
+    if (p->table->is_routed)
+        return;
+    buf_printf(out, "table bridge %s {\n", name);
     write_sets_of_table(p, true, out);
     buf_puts(out, "}\n");
 }

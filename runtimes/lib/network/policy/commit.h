@@ -6,7 +6,7 @@
 #include "policy/steps.h"
 
 /* These write input for nft about the inet and bridge tables with this name. */
-void policy_write_deletion(const char *name, struct buf *out);
+void policy_write_deletion(const struct rt_policy_table *t, const char *name, struct buf *out);
 /* Replaces the tables with ones whose partitions are empty. */
 void policy_write_base(const struct rt_policy_table *t, const char *name, const char *bridge, struct buf *out);
 /* Fills an empty partition. */

@@ -76,6 +76,7 @@ struct rt_policy_table {
     struct rt_policy_partition partitions[RT_POLICY_CLASS_NR];
     uint64_t last_set_id;
     size_t sets_len;
+    bool is_routed;     /* The pods have no bridge, and the kernel may have no bridge tables. */
     uint16_t log_group; /* 0 if dropped packets are not logged */
 };
 

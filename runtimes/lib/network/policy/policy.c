@@ -227,7 +227,7 @@ static void plan_replacement(const struct rt_policy *p, struct policy_steps *ste
         write_partitions(p, names[i], RT_POLICY_SMALL, RT_POLICY_LARGE, &text);
         policy_steps_add_text(steps, &text, 1);
     }
-    policy_write_deletion(p->standby_name, &text);
+    policy_write_deletion(p->table, p->standby_name, &text);
     policy_steps_add_text(steps, &text, 1);
 }
 
@@ -247,7 +247,7 @@ static void plan_creation(const struct rt_policy *p, struct policy_steps *steps)
             policy_steps_add_text(steps, &text, 1);
         buf_puts(&text, buf_str(&rest));
     }
-    policy_write_deletion(p->standby_name, &text);
+    policy_write_deletion(p->table, p->standby_name, &text);
     policy_steps_add_text(steps, &text, 1);
 }
 
@@ -255,8 +255,8 @@ static void plan_deletion(const struct rt_policy *p, struct policy_steps *steps)
 {
     struct buf text = BUF_TEXT;
 
-    policy_write_deletion(p->standby_name, &text);
-    policy_write_deletion(p->name, &text);
+    policy_write_deletion(p->table, p->standby_name, &text);
+    policy_write_deletion(p->table, p->name, &text);
     policy_steps_add_text(steps, &text, 1);
 }
 
@@ -415,6 +415,7 @@ int rt_policy_new(struct rt_network *n, struct rt_policy_table *table, rt_networ
                              .user = user,
                              .dropped.socket = -1,
                              .backoff = { .first_ms = 50, .max_ms = 10000 } };
+    table->is_routed = network_has_transit(n);
     p->standby_name = xasprintf("%s" STANDBY_SUFFIX, p->name);
     loop_timer_init(&p->retry, n->loop, "policy rules", policy_on_retry);
     const struct policy_queue_opts queue_opts = { .loop = n->loop,

@@ -190,7 +190,7 @@ void rt_policy_partition_isolate(struct rt_policy_partition *p, const struct rt_
     element_add_address(&b, &isolation->address);
     element_add_address(&b, &isolation->address);
     element_count(&b, p->hairpin, delta);
-    if (isolation->direction != RT_INGRESS)
+    if (isolation->direction != RT_INGRESS || p->table->is_routed)
         return;
 
     element_add_link(&b, isolation->link);

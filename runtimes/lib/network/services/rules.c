@@ -302,14 +302,14 @@ void service_rules_frontend(const struct service_rules *r, const struct rt_front
 {
     struct service_element dispatch = { .role = ROLE_DISPATCH };
     AUTO(buf_done) struct buf rules = BUF_TEXT;
+    const bool is_bypassed = f->kind == RT_FRONTEND_BYPASS || f->is_left_to_host;
 
     if (f->sources_len)
         put_source_check(r, f, &rules);
     if (f->cluster.len || f->local.len)
         put_traffic_policy(r, f, &rules, ret);
     else
-        service_elements_add(
-            ret, &(struct service_element){ .role = f->kind == RT_FRONTEND_BYPASS ? ROLE_BYPASS : ROLE_UNSERVED });
+        service_elements_add(ret, &(struct service_element){ .role = is_bypassed ? ROLE_BYPASS : ROLE_UNSERVED });
     if (!rules.len)
         return;
     /* A common chain must refer only to common objects. */
@@ -411,6 +411,8 @@ static void need_refusal(const struct service_rules *r)
     buf_puts(&rules, "ct status dnat accept\n"); /* An endpoint may be the external address of another Service. */
     put_lookups(r, MATCH_PORT, ROLE_UNSERVED, "goto " SERVICE_CHAIN_REFUSE, &rules);
     put_lookups(r, MATCH_NODE_PORT, ROLE_UNSERVED, "goto " SERVICE_CHAIN_REFUSE, &rules);
+    if (r->config->host_addresses)
+        put_lookups(r, MATCH_ADDRESS, ROLE_BYPASS, "accept", &rules);
     need_base_chain(r, "unallocated", "", NULL);
     buf_puts(&rules, "goto unallocated\n");
     need_base_chain(r, "no_endpoints", "", buf_str(&rules));

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/effect.h"
 #include "base/mem.h"
 #include "base/proc.h"
@@ -132,6 +133,30 @@ static int enable_forwarding(const struct transit *t, struct err *err)
     return 0;
 }
 
+/* ---- hop limits ---- */
+
+/* A packet that would just reach an ordinary pod must survive two more hops. AWS sends its metadata tokens so. */
+static int refund_hops(const struct transit_link *link, struct err *err)
+{
+    enum { DEADLINE_MS = 60000, MESSAGE_BYTES = 512 };
+    static const char rules[] =
+        "table inet oarsman { chain refund-hops { type filter hook prerouting priority raw; }; };"
+        "flush chain inet oarsman refund-hops;"
+        "table inet oarsman { chain refund-hops {"
+        " iifname != " POD_INTERFACE " accept;"
+        " ip ttl < 3 ip ttl set 3;"
+        " ip6 hoplimit < 3 ip6 daddr != ff00::/8 ip6 hoplimit set 3; }; }";
+    const char *const argv[] = { link->nft, rules, NULL };
+    const struct proc_spec spec = { .path = link->nft, .argv = argv, .net_ns_fd = link->lender_netns_fd };
+    AUTO(buf_done) struct buf message = BUF_INIT(MESSAGE_BYTES);
+    struct proc_exit result;
+
+    effect("hop limit rules");
+    if (proc_run(&spec, DEADLINE_MS, NULL, &message, &result, err) < 0)
+        return err->code;
+    return result.code == 0 ? 0 : err_set(err, -EIO, "nft: %s", buf_str(&message));
+}
+
 /* ---- veth pairs ---- */
 
 static int read_lender(struct transit *t, struct netlink_addresses *ret, struct err *err)
@@ -162,8 +187,8 @@ static int read_lender(struct transit *t, struct netlink_addresses *ret, struct 
     return netlink_lower_to_route_mtu(t->lender, &t->route_mtu, err);
 }
 
-static int add_pair(const struct transit *t, const char *name, const char *peer_name, int peer_netns_fd,
-                    struct err *err)
+static int add_veth_pair(const struct transit *t, const char *name, const char *peer_name, int peer_netns_fd,
+                         struct err *err)
 {
     const struct netlink_veth veth = { .name = name,
                                        .peer_name = peer_name,
@@ -191,13 +216,13 @@ static int raise_end(struct netlink *nl, const char *name, struct err *err)
     return netlink_set_up(nl, index, err);
 }
 
-static int add_pairs(const struct transit *t, struct err *err)
+static int add_veth_pairs(const struct transit *t, struct err *err)
 {
     if (netlink_delete_link(t->lender, TO_NODE, err) < 0)
         return err->code;
-    if (add_pair(t, t->uplink_name, TO_NODE, t->link->lender_netns_fd, err) < 0)
+    if (add_veth_pair(t, t->uplink_name, TO_NODE, t->link->lender_netns_fd, err) < 0)
         return err->code;
-    if (add_pair(t, t->link->name, POD_INTERFACE, t->link->pod_netns_fd, err) < 0)
+    if (add_veth_pair(t, t->link->name, POD_INTERFACE, t->link->pod_netns_fd, err) < 0)
         return err->code;
     if (raise_end(t->lender, TO_NODE, err) < 0)
         return err->code;
@@ -368,9 +393,11 @@ int transit_link_create(const struct transit_link *link, struct netlink_addresse
         return err->code;
     if (read_lender(&t, ret, err) < 0)
         return err->code;
-    if (add_pairs(&t, err) < 0)
+    if (add_veth_pairs(&t, err) < 0)
         return err->code;
     if (enable_forwarding(&t, err) < 0)
+        return err->code;
+    if (refund_hops(link, err) < 0)
         return err->code;
     return add_routes(&t, err);
 }

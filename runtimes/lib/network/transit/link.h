@@ -8,9 +8,9 @@
  * The lender is a placeholder pod, or an empty namespace that the host's CNI plugins have configured. It keeps its
  * routes and answers for its address, so the host cannot tell it from an ordinary pod. But it forwards the packets.
  *
- * They all pass the outer pod, where NetworkPolicies apply and no capability of the pod reaches. The node's own pods and
- * its probes reach the pod from there, without the host. A rule for each pod selects a routing table that leads to its
- * lender, because the host accepts its address only from there.
+ * They all pass the outer pod, where NetworkPolicies apply and no capability of the pod reaches. The node's own pods
+ * and its probes reach the pod from there, without the host. A rule for each pod selects a routing table that leads to
+ * its lender, because the host accepts its address only from there.
  */
 #pragma once
 
@@ -24,6 +24,7 @@ void transit_link_name(const char *sandbox_id, char out[IFNAMSIZ]); /* of the ou
 
 struct transit_link {
     const char *name;
+    const char *nft; /* the program */
     int lender_netns_fd, pod_netns_fd;
     uint64_t ingress_bits, egress_bits; /* as in struct rt_network_pod */
 };

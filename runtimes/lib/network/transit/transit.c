@@ -77,6 +77,7 @@ static void create_transit_link(struct net_op *op)
     w->op = op;
     w->pod_netns_path = arena_strdup(w->work.arena, record->netns_path);
     w->link = (struct transit_link){ .name = arena_strdup(w->work.arena, record->link),
+                                     .nft = arena_strdup(w->work.arena, op->n->bridge.nft.program),
                                      .lender_netns_fd = op->lender_netns_fd,
                                      .ingress_bits = record->ingress_bits,
                                      .egress_bits = record->egress_bits };

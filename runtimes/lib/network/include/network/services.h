@@ -46,6 +46,7 @@ struct rt_frontend {
     enum rt_protocol protocol;
     struct ip_endpoint at; /* Port 0 stands for all other traffic to a cluster IP, which keeps its port. */
     bool local_policy;     /* The traffic policy for this kind is Local. */
+    bool is_left_to_host;  /* for port 0 on a virtual node: its packets pass untranslated */
     /* Selects the map that holds its endpoints: 0 to RT_SERVICE_SHARDS. The kernel's time for listing a map grows with
      * the square of its size, but each further map needs its own chains. */
     uint8_t shard;
