@@ -175,8 +175,8 @@ static bool subject_admits_stand_in(struct survey *s, const struct policy_pod *s
 {
     const struct policy_pod *server = s->direction == RT_INGRESS ? subject : s->stand_in;
 
-    for (const struct rule_ref *open = s->open; open < s->open + s->open_len; open++)
-        if (entry_selects(s, open->entry, subject) && rule_covers_range(s, open->spec, server, wanted))
+    for (size_t i = 0; i < s->open_len; i++)
+        if (entry_selects(s, s->open[i].entry, subject) && rule_covers_range(s, s->open[i].spec, server, wanted))
             return true;
     return false;
 }
