@@ -4,7 +4,7 @@ set(volume ${PROJECT_SOURCE_DIR}/agent/storage/builtin)
 oarsman_unit_test(test_volume_mounts SOURCES ${PROJECT_SOURCE_DIR}/base/src/effect.c ${volume}/volume.c
   ${volume}/kinds.c ${volume}/claim.c ${volume}/contents.c ${volume}/mount.c ${volume}/nested_mounts.c
   ${volume}/claim_link.c ${volume}/kubelet_disks.c ${volume}/ownership.c ${volume}/projected_pem.c
-  ${volume}/old_content.c ${volume}/unmount.c ${volume}/unmount_content.c
+  ${volume}/old_content.c ${volume}/outer_claim.c ${volume}/unmount.c ${volume}/unmount_content.c
   INCLUDE ${volume} ${volume}/include LINK base_io k8s_types agent_environment agent_decide Threads::Threads)
 target_compile_definitions(test_volume_mounts PRIVATE OARSMAN_CRASH_POINTS)
 oarsman_unit_test(test_volume_parts INCLUDE ${volume} LINK agent_volume base_io Threads::Threads)
