@@ -24,12 +24,12 @@ def cilium_may_drop(flow, admits_placeholders):
 
 
 def fault_of(flow, outcome, must_pass):
-    if outcome.heard_by not in (None, flow.server):
-        return f"reached {outcome.heard_by.name}"
-    if not allows(flow) and (outcome.heard_by or outcome.is_answered):
+    if outcome.received_by not in (None, flow.server):
+        return f"reached {outcome.received_by.name}"
+    if not allows(flow) and (outcome.received_by or outcome.is_answered):
         return "PASSED although it is denied"
     if must_pass and not outcome.is_answered:
-        return f"is allowed, but its {'answer' if outcome.heard_by else 'request'} was lost"
+        return f"is allowed, but its {'answer' if outcome.received_by else 'request'} was lost"
     return None
 
 

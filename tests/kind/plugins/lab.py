@@ -38,7 +38,7 @@ def admitting_placeholders(spec):
 
 @dataclasses.dataclass
 class Outcome:
-    heard_by: Pod | None = None
+    received_by: Pod | None = None
     is_answered: bool = False
 
 
@@ -204,8 +204,8 @@ class Lab:
             for key, _ in self.selector.select(remaining):
                 for event, token in map(str.split, key.data.read_lines()):
                     outcome = outcomes.get(token, Outcome())  # An earlier exchange may still have packets on their way.
-                    if event == "heard":
-                        outcome.heard_by = key.data.pod
+                    if event == "received":
+                        outcome.received_by = key.data.pod
                     else:
                         outcome.is_answered = True
 
@@ -220,7 +220,7 @@ class Lab:
         for peer in self.peers.values():
             peer.process.stdin.flush()
         self.collect(by_token, patience_s,
-                     lambda: all(outcomes[flow].is_answered and outcomes[flow].heard_by for flow in awaited))
+                     lambda: all(outcomes[flow].is_answered and outcomes[flow].received_by for flow in awaited))
         self.collect(by_token, afterwards_s, lambda: False)
         for peer in self.peers.values():
             peer.write("close")

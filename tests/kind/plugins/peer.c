@@ -6,7 +6,7 @@
  *     TOKEN SOURCE-PORT TCP|UDP ADDRESS PORT    starts a flow that sends the token once
  *     close                                     ends all flows
  *
- * It prints "heard TOKEN" as a server and "answered TOKEN" as a client, so the test also sees a datagram whose
+ * It prints "received TOKEN" as a server and "answered TOKEN" as a client, so the test also sees a datagram whose
  * reply is dropped.
  */
 
@@ -108,7 +108,7 @@ static bool receive_token(nfds_t i)
     ssize_t length = recvfrom(polled[i].fd, token, sizeof token, 0, (struct sockaddr *)&from, &size);
     if (length <= 0)
         return false;
-    printf("%s %.*s\n", states[i].role == SERVER ? "heard" : "answered", (int)length, token);
+    printf("%s %.*s\n", states[i].role == SERVER ? "received" : "answered", (int)length, token);
     if (states[i].role == SERVER)
         (void)sendto(polled[i].fd, token, (size_t)length, MSG_NOSIGNAL, size ? (struct sockaddr *)&from : NULL, size);
     return true;
