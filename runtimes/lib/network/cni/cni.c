@@ -18,6 +18,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/presence.h"
 #include "base/program.h"
 #include "base/str.h"
 #include "base/transient.h"
@@ -208,6 +209,7 @@ void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command 
         .bin_dirs = (const char *const *)n->cni.bin_dirs,
         .inherited = (const char *const *)environ,
         .pod = pod,
+        .may_await_calico = command == CNI_ADD && path_presence("/run/calico/endpoint-status", NULL) == PATH_PRESENT,
     };
     if (command == CNI_DEL && cni_version_compare(config->version, "0.4.0") >= 0)
         c->request.prev_result = pod->cni_result;

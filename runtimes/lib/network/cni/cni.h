@@ -59,6 +59,7 @@ struct cni_request {
     const char *const *bin_dirs;  /* This array and inherited are NULL-terminated. */
     const char *const *inherited; /* Plugins inherit this process's whole environment. */
     struct json_raw prev_result;  /* Its text is NULL if there is no previous result. */
+    bool may_await_calico;        /* Calico's agent reports when it has installed a pod's rules. */
 };
 
 /* Writes the configuration of plugin i, adding name, cniVersion, prevResult and runtimeConfig. Fails with -EINVAL or

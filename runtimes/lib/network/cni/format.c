@@ -225,6 +225,18 @@ static bool write_runtime_config(struct json_writer *w, const struct cni_plugin 
     return begun;
 }
 
+/* By default Calico's ADD returns before the pod has its rules. Only a kubelet's slowness saves the first packets. */
+static void write_calico_wait(struct json_writer *w, const struct cni_object *config)
+{
+    enum { WAIT_S = 10 }; /* After that, the plugin goes on without the rules. */
+    static const char key[] = "policy_setup_timeout_seconds";
+
+    for (size_t i = 0; i < config->len; i++)
+        if (str_eq(config->items[i].key, key))
+            return;
+    json_write_key_int(w, key, WAIT_S);
+}
+
 int cni_request_config(const struct cni_request *q, size_t i, struct arena *arena, struct buf *ret, struct err *err)
 {
     const struct cni_plugin *plugin = &q->config->plugins[i];
@@ -248,6 +260,8 @@ int cni_request_config(const struct cni_request *q, size_t i, struct arena *aren
         json_write_key(&w, key);
         json_write_raw(&w, map.items[k].value.text, map.items[k].value.len);
     }
+    if (q->may_await_calico && str_eq(plugin->type, "calico"))
+        write_calico_wait(&w, &map);
     json_write_key_string(&w, "name", q->config->name);
     json_write_key_string(&w, "cniVersion", q->config->version);
     if (q->prev_result.text)

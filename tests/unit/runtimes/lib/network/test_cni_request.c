@@ -135,3 +135,37 @@ FACT(a_runtime_config_in_the_file_stays_unless_the_pod_has_capability_arguments)
         assert_int_equal(strstr(buf_str(&text), "\"hostPort\"") != NULL, len == 1);
     }
 }
+
+FACT(calico_is_asked_to_wait_for_the_rules_unless_its_configuration_decides_that)
+{
+    static const struct {
+        const char *file;
+        bool may_await_calico;
+        const char *value; /* NULL: the key is absent */
+    } files[] = {
+        { "{'name':'n','type':'calico'}", true, "10," },
+        { "{'name':'n','type':'calico'}", false, NULL },
+        { "{'name':'n','type':'calico','policy_setup_timeout_seconds':0}", true, "0," },
+        { "{'name':'n','type':'bridge'}", true, NULL },
+    };
+    static const char key[] = "\"policy_setup_timeout_seconds\":";
+    static const struct network_record bare = { .sandbox_id = "s" };
+
+    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+        const char *file = fact_json(files[i].file);
+        AUTO(arena_unref) struct arena *arena = arena_new(1 << 20);
+        AUTO(buf_done) struct buf text = BUF_INIT(4096);
+        struct cni_config config;
+        const struct cni_request q = { .config = &config, .pod = &bare, .may_await_calico = files[i].may_await_calico };
+
+        assert_int_equal(cni_config_parse(file, strlen(file), arena, &config, NULL), 0);
+        assert_int_equal(cni_request_config(&q, 0, arena, &text, NULL), 0);
+        const char *found = strstr(buf_str(&text), key);
+
+        assert_int_equal(found != NULL, files[i].value != NULL);
+        if (!found)
+            continue;
+        assert_true(str_has_prefix(found + strlen(key), files[i].value));
+        assert_null(strstr(found + 1, key));
+    }
+}
