@@ -114,7 +114,9 @@ static void read_slice(struct finder *f, const struct k8s_slice_brief *slice)
     for (size_t i = 0; i < slice->endpoints.len; i++) {
         const struct k8s_endpoint_brief *e = &slice->endpoints.items[i];
         const struct ip_address address = ip_address_parse(e->addresses.len ? e->addresses.items[0] : NULL);
-        const struct candidate candidate = { .at.address = address, .flags = endpoint_flags(e, f->query->node) };
+        const struct candidate candidate = { .at.address = address,
+                                             .flags = endpoint_flags(e, f->query->node),
+                                             .node_name = e->node_name };
 
         if (address.len == f->query->address_len)
             f->endpoints[f->endpoints_len++] = (struct slice_endpoint){ candidate, bindings };

@@ -18,6 +18,7 @@ enum endpoint_flag {
 struct candidate {
     struct ip_endpoint at;
     unsigned flags;
+    const char *node_name; /* may be NULL */
 };
 
 struct candidates { /* They are sorted, and each occurs once. */

@@ -21,11 +21,6 @@ const struct proxy_cost proxy_service_max = {
 
 enum { AFFINITY_DEFAULT_S = 10800, WORK_PER_FRONTEND = 16 };
 
-struct addresses {
-    struct ip_address *items;
-    size_t len;
-};
-
 struct sources {
     struct cidr *items;
     size_t len;
@@ -42,7 +37,7 @@ struct planner {
     size_t cap;
     /* of the current family */
     struct ip_address cluster_ip;
-    struct addresses externals, balancers;
+    struct proxy_addresses externals, balancers;
     struct sources sources;
 };
 
@@ -141,7 +136,7 @@ static struct rt_endpoints select_targets(struct planner *p, const struct candid
 /* ---- addresses ---- */
 
 /* Ignores an address of the other family, and 0.0.0.0 and ::. */
-static void add_external_address(const struct planner *p, struct addresses *to, const char *text)
+static void add_external_address(const struct planner *p, struct proxy_addresses *to, const char *text)
 {
     const struct ip_address address = ip_address_parse(text);
     const struct ip_address any = { .len = address.len };
@@ -150,20 +145,20 @@ static void add_external_address(const struct planner *p, struct addresses *to, 
         to->items[to->len++] = address;
 }
 
-static struct addresses find_externals(const struct planner *p)
+static struct proxy_addresses find_externals(const struct planner *p)
 {
     const struct k8s_service_spec *spec = &p->service->spec;
-    struct addresses all = { .items = arena_alloc(p->arena, (spec->external_ips.len + 1) * sizeof(*all.items)) };
+    struct proxy_addresses all = { .items = arena_alloc(p->arena, (spec->external_ips.len + 1) * sizeof(*all.items)) };
 
     for (size_t i = 0; i < spec->external_ips.len; i++)
         add_external_address(p, &all, spec->external_ips.items[i]);
     return all;
 }
 
-static struct addresses find_balancers(const struct planner *p)
+static struct proxy_addresses find_balancers(const struct planner *p)
 {
     const struct k8s_load_balancer_status *status = &p->service->status.load_balancer;
-    struct addresses all = { .items = arena_alloc(p->arena, (status->ingress.len + 1) * sizeof(*all.items)) };
+    struct proxy_addresses all = { .items = arena_alloc(p->arena, (status->ingress.len + 1) * sizeof(*all.items)) };
 
     for (size_t i = 0; i < status->ingress.len; i++)
         if (!str_eq(status->ingress.items[i].ip_mode, "Proxy"))
@@ -222,6 +217,16 @@ static void plan_addresses(struct planner *p)
 
 /* ---- frontends ---- */
 
+static void append_frontend(struct planner *p, const struct rt_frontend *f)
+{
+    if (plan_is_full(p) || !spend(p, COST_FRONTENDS, 1, OMITTED_PORTS))
+        return;
+    if (!spend(p, COST_ELEMENTS, f->cluster.len + f->local.len + f->serving.len + f->sources_len, OMITTED_PORTS))
+        return;
+    p->plan.frontends = xgrow(p->plan.frontends, &p->cap, p->plan.len + 1, sizeof(*f));
+    p->plan.frontends[p->plan.len++] = *f;
+}
+
 static void add_frontend(struct planner *p, struct rt_frontend f, enum rt_frontend_kind kind, struct ip_address address,
                          int32_t port)
 {
@@ -232,13 +237,64 @@ static void add_frontend(struct planner *p, struct rt_frontend f, enum rt_fronte
     f.local_policy =
         str_eq(kind == RT_FRONTEND_CLUSTER_IP ? spec->internal_traffic_policy : spec->external_traffic_policy, "Local");
     f.local.len = f.local_policy ? f.local.len : 0;
-    if (plan_is_full(p) || !spend(p, COST_FRONTENDS, 1, OMITTED_PORTS))
-        return;
-    if (!spend(p, COST_ELEMENTS, f.cluster.len + f.local.len + f.serving.len + f.sources_len, OMITTED_PORTS))
-        return;
-    p->plan.frontends = xgrow(p->plan.frontends, &p->cap, p->plan.len + 1, sizeof(f));
-    p->plan.frontends[p->plan.len++] = f;
+    append_frontend(p, &f);
 }
+
+/* ---- the node ports of other nodes ---- */
+
+static int compare_by_node(const void *a, const void *b)
+{
+    const struct candidate *x = a, *y = b;
+    const int r = strcmp(str_or(x->node_name, ""), str_or(y->node_name, ""));
+
+    return r ? r : ip_endpoint_compare(&x->at, &y->at);
+}
+
+static void plan_port_of_node(struct planner *p, struct rt_frontend f, const struct candidates *on_node)
+{
+    const char *node_name = str_or(on_node->items[0].node_name, "");
+    const struct proxy_addresses *addresses = map_get(p->node->other_nodes, node_name);
+    const bool has_ready = count_with(on_node, ENDPOINT_READY);
+
+    if (!addresses || str_eq(node_name, p->node->name))
+        return;
+    f.cluster = select_targets(p, on_node, has_ready ? ENDPOINT_READY : ENDPOINT_SERVING | ENDPOINT_TERMINATING);
+    if (f.protocol == RT_UDP)
+        f.serving = select_with(on_node, ENDPOINT_SERVING, p->arena);
+    for (size_t i = 0; f.cluster.len && i < addresses->len; i++) {
+        f.at.address = addresses->items[i];
+        if (f.at.address.len == p->cluster_ip.len)
+            append_frontend(p, &f);
+    }
+}
+
+/* With the policy Local, another node would lead a virtual node's pod to a server whose NetworkPolicies nobody has
+ * checked with the pod's real identity. With Cluster, it masquerades the pod, as it does any other. */
+static void plan_other_nodes(struct planner *p, const struct rt_frontend *model, int32_t node_port,
+                             const struct candidates *all)
+{
+    const struct rt_frontend f = { .kind = RT_FRONTEND_EXTERNAL_IP,
+                                   .protocol = model->protocol,
+                                   .at.port = (uint16_t)node_port,
+                                   .affinity_s = model->affinity_s,
+                                   .affinity_by_hash = true };
+
+    if (!all->len)
+        return;
+    struct candidate *sorted = arena_copy(p->arena, all->items, all->len * sizeof(*sorted));
+    struct candidates on_node = { sorted, 0 };
+
+    qsort(sorted, all->len, sizeof(*sorted), compare_by_node);
+    for (size_t i = 0; i < all->len && !plan_is_full(p); i++) {
+        on_node.len++;
+        if (i + 1 < all->len && str_eq(sorted[i].node_name, sorted[i + 1].node_name))
+            continue;
+        plan_port_of_node(p, f, &on_node);
+        on_node = (struct candidates){ sorted + i + 1, 0 };
+    }
+}
+
+/* ---- ports ---- */
 
 static void set_affinity(const struct k8s_service_brief *s, const struct k8s_service_port *port, struct rt_frontend *f)
 {
@@ -284,6 +340,8 @@ static void plan_port(struct planner *p, const struct k8s_service_port *port, co
     add_frontend(p, f, RT_FRONTEND_CLUSTER_IP, p->cluster_ip, port->port);
     if (is_port_number(port->node_port))
         add_frontend(p, f, RT_FRONTEND_NODE_PORT, (struct ip_address){ .len = p->cluster_ip.len }, port->node_port);
+    if (is_port_number(port->node_port) && p->node->other_nodes && str_eq(spec->external_traffic_policy, "Local"))
+        plan_other_nodes(p, &f, port->node_port, all);
     for (size_t i = 0; i < p->externals.len && !plan_is_full(p); i++)
         add_frontend(p, f, RT_FRONTEND_EXTERNAL_IP, p->externals.items[i], port->port);
     f.sources = p->sources.items;
@@ -350,6 +408,14 @@ static bool has_only_dummy_endpoint(const struct proxy_slices *slices)
     return endpoint->addresses.len == 1 && str_eq(endpoint->addresses.items[0], "192.192.192.192");
 }
 
+static bool slices_have_endpoints(const struct proxy_slices *slices)
+{
+    for (size_t i = 0; slices && i < slices->len; i++)
+        if (slices->items[i]->endpoints.len)
+            return true;
+    return false;
+}
+
 struct proxy_plan proxy_plan(const struct k8s_service_brief *service, const struct proxy_slices *slices,
                              const struct proxy_node *node, const struct proxy_cost *budget, struct arena *arena)
 {
@@ -361,7 +427,11 @@ struct proxy_plan proxy_plan(const struct k8s_service_brief *service, const stru
 
     if (has_other_proxy && !node->is_virtual)
         return p.plan;
-    p.is_left_to_host = node->is_virtual && (has_other_proxy || has_only_dummy_endpoint(slices));
+    /* A virtual node must know the pod behind a Service, to check its NetworkPolicies. */
+    const bool has_hidden_servers = (has_other_proxy && !slices_have_endpoints(slices)) ||
+                                    has_only_dummy_endpoint(slices);
+
+    p.is_left_to_host = node->is_virtual && has_hidden_servers;
     plan_family(&p, service->spec.cluster_ip);
     if (service->spec.cluster_ips.len > 1)
         plan_family(&p, service->spec.cluster_ips.items[1]);

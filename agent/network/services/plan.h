@@ -2,14 +2,21 @@
 /* plan.h - what one Service and its EndpointSlices mean for this node. Pure. */
 #pragma once
 
+#include "base/map.h"
 #include "k8s/service_brief.h"
 #include "network/services.h"
 
+struct proxy_addresses {
+    struct ip_address *items;
+    size_t len;
+};
+
 struct proxy_node {
     const char *name;
-    const char *zone;         /* may be NULL */
-    struct ip_address ips[2]; /* the first of each family */
-    bool is_virtual;          /* Its host can serve what it cannot. */
+    const char *zone;              /* may be NULL */
+    struct ip_address ips[2];      /* the first of each family */
+    bool is_virtual;               /* Its host can serve what it cannot. */
+    const struct map *other_nodes; /* On a virtual node: name → struct proxy_addresses. It may be NULL. */
 };
 
 struct proxy_slices {

@@ -18,6 +18,7 @@
 #include "k8s/watch.h"
 #include "local_endpoints.h"
 #include "metrics.h"
+#include "node_addresses.h"
 #include "queue.h"
 
 #define NO_PERMISSION "nodes lack permission to watch Services"
@@ -42,6 +43,7 @@ struct proxy {
         bool complete; /* Its objects are at least as new as the kernel's rules. */
     } kinds[WATCHED_NR];
     struct k8s_watch ranges;
+    struct node_addresses other_nodes; /* only on a virtual node */
     struct proxy_queue queue;
     struct local_endpoints local_endpoints;
     bool has_unplanned_change;
@@ -149,6 +151,8 @@ static void proxy_on_pass(struct pass *pass)
     struct proxy *p = container_of(pass, struct proxy, pass);
 
     if (!p->kinds[SERVICES].complete || !p->kinds[SLICES].complete)
+        return;
+    if (p->node.is_virtual && !node_addresses_have_settled(&p->other_nodes))
         return;
     if (pass_is_before(pass, p->pause_end_boot_ms))
         return;
@@ -264,6 +268,14 @@ static void proxy_on_slice(struct k8s_watch *w, struct k8s_object *before, struc
     local_endpoints_change(&p->local_endpoints, p->node_name, K8S_OBJECT_AS(before, k8s_slice_brief),
                            K8S_OBJECT_AS(after, k8s_slice_brief));
     p->has_unplanned_change = true;
+    pass_schedule(&p->pass);
+}
+
+static void proxy_on_other_nodes(struct node_addresses *nodes)
+{
+    struct proxy *p = container_of(nodes, struct proxy, other_nodes);
+
+    proxy_queue_change_all(&p->queue);
     pass_schedule(&p->pass);
 }
 
@@ -479,8 +491,11 @@ struct proxy *proxy_new(const struct proxy_opts *opts)
                                                                    .user = p });
     k8s_watch_init(&p->ranges, proxy_on_range, NULL, proxy_on_ranges_trouble);
     rt_services_enable_forwarding(opts->network);
-    if (opts->host_addresses)
+    if (opts->host_addresses) {
         rt_services_await(opts->network);
+        node_addresses_start(&p->other_nodes, opts->client, proxy_on_other_nodes);
+        p->node.other_nodes = &p->other_nodes.by_name;
+    }
     for (size_t i = 0; i < WATCHED_NR; i++) {
         p->kinds[i].proxy = p;
         k8s_watch_init(&p->kinds[i].watch, i == SERVICES ? proxy_on_service : proxy_on_slice, proxy_on_listed,

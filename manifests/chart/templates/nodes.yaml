@@ -58,7 +58,11 @@ rules:
   - { apiGroups: [networking.k8s.io], resources: [networkpolicies, servicecidrs], verbs: [list, watch] }
   - { apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [list, watch] }
   - { apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies], verbs: [list, watch] }
+  - { apiGroups: [cilium.io], resources: [ciliumendpoints, ciliumnodes], verbs: [list, watch] }
   - { apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [networkpolicies, globalnetworkpolicies], verbs: [list, watch] }
+  - { apiGroups: [crd.antrea.io], resources: [networkpolicies, clusternetworkpolicies], verbs: [list, watch] }
+  - { apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list, watch] }
+  - { apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list, watch] }
   - apiGroups: [policy.networking.k8s.io]
     resources: [adminnetworkpolicies, baselineadminnetworkpolicies, clusternetworkpolicies]
     verbs: [list, watch]

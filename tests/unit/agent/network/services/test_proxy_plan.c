@@ -20,13 +20,19 @@ static struct k8s_object *object(const struct json_type *type, const char *yaml)
     return o;
 }
 
-static struct proxy_plan plan_of(const char *service_yaml, const char *slice_yaml, struct arena *arena)
+static struct proxy_plan plan_on(const struct proxy_node *on, const char *service_yaml, const char *slice_yaml,
+                                 struct arena *arena)
 {
     AUTO(k8s_object_unref) struct k8s_object *service = object(&k8s_service_brief_type, service_yaml);
     AUTO(k8s_object_unref) struct k8s_object *slice = object(&k8s_slice_brief_type, slice_yaml);
     const struct k8s_slice_brief *twice[] = { k8s_object_get(slice), k8s_object_get(slice) };
 
-    return proxy_plan(k8s_object_get(service), &(struct proxy_slices){ twice, 2, 2 }, &node, &proxy_service_max, arena);
+    return proxy_plan(k8s_object_get(service), &(struct proxy_slices){ twice, 2, 2 }, on, &proxy_service_max, arena);
+}
+
+static struct proxy_plan plan_of(const char *service_yaml, const char *slice_yaml, struct arena *arena)
+{
+    return plan_on(&node, service_yaml, slice_yaml, arena);
 }
 
 /* Only the last byte of each address is shown. */
@@ -38,12 +44,12 @@ static void describe_endpoints(const char *name, struct rt_endpoints e, struct b
     }
 }
 
-static void assert_plan(const char *service, const char *slice, const char *expected)
+static void assert_plan_on(const struct proxy_node *on, const char *service, const char *slice, const char *expected)
 {
     static const char *const kinds[] = { "", "", "; node ", "; balancer ", "; external " };
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     AUTO(buf_done) struct buf out = BUF_TEXT;
-    const struct proxy_plan plan = plan_of(service, slice, arena);
+    const struct proxy_plan plan = plan_on(on, service, slice, arena);
 
     for (size_t i = 0; i < plan.len; i++) {
         const struct rt_frontend *f = &plan.frontends[i];
@@ -65,6 +71,11 @@ static void assert_plan(const char *service, const char *slice, const char *expe
     if (plan.health_port)
         buf_printf(&out, " %zu at %u", plan.healthy_local, plan.health_port);
     assert_string_equal(buf_str(&out), expected);
+}
+
+static void assert_plan(const char *service, const char *slice, const char *expected)
+{
+    assert_plan_on(&node, service, slice, expected);
 }
 
 #define SERVICE(spec)    "spec: {clusterIP: 10.96.0.9, ports: [{port: 80, name: http}], " spec "}\n"
@@ -131,6 +142,42 @@ FACT(some_services_are_not_for_the_proxy)
     assert_plan(SERVICE("type: ExternalName"), USUAL, "");
     assert_plan(SERVICE("") "metadata: {labels: {service.kubernetes.io/service-proxy-name: ''}}", USUAL, "");
     assert_plan(SERVICE(""), USUAL "metadata: {labels: {service.kubernetes.io/headless: ''}}", "10.96.0.9:80.");
+}
+
+#define NODE_PORT(policy) \
+    "spec: {clusterIP: 10.96.0.9, externalTrafficPolicy: " policy ", ports: [{port: 80, name: http, nodePort: 30000}]}"
+#define ON(name) "nodeName: " name ", "
+
+FACT(a_virtual_node_serves_the_local_node_ports_of_other_nodes)
+{
+    struct ip_address items[] = {
+        { 4, { 192, 0, 2, 2 } }, { 16, { 0xfd } }, { 4, { 10, 1, 0, 1 } }, { 4, { 192, 0, 2, 3 } }
+    };
+    struct proxy_addresses of_a = { items, 3 };
+    struct proxy_addresses of_b = { items + 3, 1 };
+    AUTO(map_done) struct map others = { 0 };
+    const struct proxy_node virtual_node = { .name = "here", .is_virtual = true, .other_nodes = &others };
+    const char *slice = SLICE(POD(2, ON("a")) POD(3, ON("b") ENDING) POD(4, ON("a")) POD(5, HERE) POD(6, ON("a") ENDING)
+                                  POD(7, "") POD(8, ON("gone")));
+
+    (void)map_put(&others, "a", &of_a);
+    (void)map_put(&others, "b", &of_b);
+    (void)map_put(&others, "here", &of_b);
+    assert_plan_on(
+        &virtual_node, NODE_PORT("Local"), slice,
+        "10.96.0.9:80 to 2,4,5,7,8; node 0.0.0.0:30000 to 2,4,5,7,8 local 5; external 192.0.2.2:30000 to 2,4; "
+        "external 10.1.0.1:30000 to 2,4; external 192.0.2.3:30000 to 3.");
+    assert_plan_on(&virtual_node, NODE_PORT("Cluster"), slice,
+                   "10.96.0.9:80 to 2,4,5,7,8; node 0.0.0.0:30000 to 2,4,5,7,8.");
+}
+
+FACT(a_virtual_node_serves_the_service_of_another_proxy_if_it_has_endpoints)
+{
+    const struct proxy_node virtual_node = { .name = "here", .is_virtual = true };
+    const char *service = SERVICE("") "metadata: {labels: {service.kubernetes.io/service-proxy-name: other}}";
+
+    assert_plan_on(&virtual_node, service, USUAL, "10.96.0.9:80 to 2,3.");
+    assert_plan_on(&virtual_node, service, SLICE(""), ".");
 }
 
 FACT(a_service_has_a_limited_size)
