@@ -51,7 +51,6 @@ static void daemon_on_blocker(void *user, const char *message)
 int daemon_open_policy(struct daemon *d, struct err *err)
 {
     const struct config_virtual_node *virtual_node = d->config->virtual_node;
-    const bool has_placeholders = virtual_node && virtual_node->network == VIRTUAL_NETWORK_PLACEHOLDERS;
     const bool has_private_bridge = virtual_node && virtual_node->network == VIRTUAL_NETWORK_BRIDGE;
     char *const *ips = d->machine.facts.ips;
     const struct policy_agent_opts opts = { .client = d->cluster.policy_client,
@@ -59,7 +58,7 @@ int daemon_open_policy(struct daemon *d, struct err *err)
                                             .network = runtime_stack_network(d->machine.runtime),
                                             .node_name = d->machine.facts.name,
                                             .state_dir = d->config->state_dir,
-                                            .host_process = has_placeholders ? virtual_node->host_process : NULL,
+                                            .host_process = virtual_node ? virtual_node->host_process : NULL,
                                             .outer_address = has_private_bridge && ips ? ips[0] : NULL,
                                             .logs_drops = d->config->log_policy_drops,
                                             .is_virtual_node = d->config->virtual_node,

@@ -8,6 +8,8 @@ static bool pod_precedes(const struct policy_pod *a, const struct policy_pod *b)
 {
     if (a->is_local != b->is_local)
         return a->is_local;
+    if (a->is_early != b->is_early)
+        return b->is_early;
     if (a->is_placeholder != b->is_placeholder)
         return b->is_placeholder;
     if (a->is_terminating != b->is_terminating)

@@ -4,6 +4,7 @@
  *
  * A placeholder reports the address that it has lent to a pod of a virtual node, and a status can be out of date. A
  * local pod comes first, and a placeholder last. Anyone can use the label of placeholders, so it only lowers the rank.
+ * For the same reason, an address that is not from a status counts only if no status has it.
  */
 #pragma once
 

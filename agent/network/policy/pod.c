@@ -7,11 +7,17 @@
 #include "base/mem.h"
 #include "base/str.h"
 
+JSON_TYPE(peer_annotations, PEER_ANNOTATIONS_FIELDS);
 JSON_TYPE(peer_metadata, PEER_METADATA_FIELDS);
 JSON_TYPE(peer_container, PEER_CONTAINER_FIELDS);
 JSON_TYPE(peer_spec, PEER_SPEC_FIELDS);
 JSON_TYPE(peer_status, PEER_STATUS_FIELDS);
 JSON_TYPE(peer_pod, PEER_POD_FIELDS);
+JSON_TYPE(cilium_address, CILIUM_ADDRESS_FIELDS);
+JSON_TYPE(cilium_networking, CILIUM_NETWORKING_FIELDS);
+JSON_TYPE(cilium_status, CILIUM_STATUS_FIELDS);
+JSON_TYPE(cilium_metadata, CILIUM_METADATA_FIELDS);
+JSON_TYPE(cilium_endpoint, CILIUM_ENDPOINT_FIELDS);
 JSON_TYPE(peer_namespace, PEER_NAMESPACE_FIELDS);
 
 static int label_compare(const void *a, const void *b)
@@ -100,12 +106,9 @@ bool peer_pod_is_placeholder(const struct peer_pod *pod)
     return str_eq(json_sorted_map_get(&pod->metadata.labels, POLICY_NAME_LABEL), "oarsman-placeholder");
 }
 
-struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
+static struct policy_pod *policy_pod_new_peer(struct k8s_object *object)
 {
     const struct peer_pod *peer = K8S_OBJECT_AS(object, peer_pod);
-
-    if (!peer || peer->spec.host_network || !peer->status.pod_ips.len)
-        return NULL;
     struct policy_pod *pod =
         policy_pod_new(object, peer->metadata.namespace, peer->metadata.name, &peer->metadata.labels);
     const struct peer_container *containers = peer->spec.containers.items, *init = peer->spec.init_containers.items;
@@ -121,6 +124,59 @@ struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
             policy_pod_add_ports(pod, init[i].ports.items, init[i].ports.len);
     policy_pod_sort_ports(pod);
     return pod;
+}
+
+struct policy_pod *policy_pod_new_remote(struct k8s_object *object)
+{
+    const struct peer_pod *peer = K8S_OBJECT_AS(object, peer_pod);
+
+    if (!peer || peer->spec.host_network || !peer->status.pod_ips.len)
+        return NULL;
+    return policy_pod_new_peer(object);
+}
+
+static bool peer_pod_awaits_address(const struct peer_pod *peer)
+{
+    return peer && !peer->spec.host_network && !peer->status.pod_ips.len;
+}
+
+static struct policy_pod *policy_pod_finish_early(struct policy_pod *pod)
+{
+    pod->is_early = true;
+    return pod->addresses_len ? pod : policy_pod_free(pod);
+}
+
+struct policy_pod *policy_pod_new_with_calico(struct k8s_object *object)
+{
+    const struct peer_pod *peer = K8S_OBJECT_AS(object, peer_pod);
+
+    if (!peer_pod_awaits_address(peer))
+        return policy_pod_new_remote(object);
+    struct policy_pod *pod = policy_pod_new_peer(object);
+    const char *rest = peer->metadata.annotations.calico_addresses; /* "10.0.0.1/32,fd00::1/128" */
+
+    for (size_t i = 0; rest && i < ARRAY_LEN(pod->addresses); i++) {
+        AUTO(free) char *address = xstrndup(rest, strcspn(rest, "/,"));
+        const char *comma = strchr(rest, ',');
+
+        policy_pod_add_address(pod, address);
+        rest = comma ? comma + 1 : NULL;
+    }
+    return policy_pod_finish_early(pod);
+}
+
+struct policy_pod *policy_pod_new_with_cilium(struct k8s_object *object, const struct cilium_endpoint *endpoint)
+{
+    if (!endpoint || !peer_pod_awaits_address(K8S_OBJECT_AS(object, peer_pod)))
+        return policy_pod_new_remote(object);
+    struct policy_pod *pod = policy_pod_new_peer(object);
+    const struct cilium_networking *networking = &endpoint->status.networking;
+
+    for (size_t i = 0; i < networking->addressing.len; i++) {
+        policy_pod_add_address(pod, networking->addressing.items[i].ipv4);
+        policy_pod_add_address(pod, networking->addressing.items[i].ipv6);
+    }
+    return policy_pod_finish_early(pod);
 }
 
 struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_strings addresses, const char *link)

@@ -7,12 +7,16 @@
 #include "network/policy_table.h"
 
 /* The watch of other nodes' pods keeps only these fields. */
+#define PEER_ANNOTATIONS_FIELDS(F) F(value, const char *, calico_addresses, "cni.projectcalico.org/podIPs", 0)
+JSON_STRUCT(peer_annotations, PEER_ANNOTATIONS_FIELDS);
+
 #define PEER_METADATA_FIELDS(F)                                        \
     F(value, const char *, name, "name", 0)                            \
     F(value, const char *, namespace, "namespace", 0)                  \
     F(value, const char *, resource_version, "resourceVersion", 0)     \
     F(value, const char *, deletion_timestamp, "deletionTimestamp", 0) \
-    F(value, struct json_map, labels, "labels", 0)
+    F(value, struct json_map, labels, "labels", 0)                     \
+    F(embed, peer_annotations, annotations, "annotations", 0)
 JSON_STRUCT(peer_metadata, PEER_METADATA_FIELDS);
 
 #define PEER_CONTAINER_FIELDS(F)                      \
@@ -36,6 +40,25 @@ JSON_STRUCT(peer_status, PEER_STATUS_FIELDS);
     F(embed, peer_spec, spec, "spec", 0)             \
     F(embed, peer_status, status, "status", 0)
 JSON_STRUCT(peer_pod, PEER_POD_FIELDS);
+
+#define CILIUM_ADDRESS_FIELDS(F)            \
+    F(value, const char *, ipv4, "ipv4", 0) \
+    F(value, const char *, ipv6, "ipv6", 0)
+JSON_STRUCT(cilium_address, CILIUM_ADDRESS_FIELDS);
+#define CILIUM_NETWORKING_FIELDS(F) F(objects, cilium_address, addressing, "addressing", 0)
+JSON_STRUCT(cilium_networking, CILIUM_NETWORKING_FIELDS);
+#define CILIUM_STATUS_FIELDS(F) F(embed, cilium_networking, networking, "networking", 0)
+JSON_STRUCT(cilium_status, CILIUM_STATUS_FIELDS);
+#define CILIUM_METADATA_FIELDS(F)                     \
+    F(value, const char *, name, "name", 0)           \
+    F(value, const char *, namespace, "namespace", 0) \
+    F(value, const char *, resource_version, "resourceVersion", 0)
+JSON_STRUCT(cilium_metadata, CILIUM_METADATA_FIELDS);
+/* It has the name of its pod. */
+#define CILIUM_ENDPOINT_FIELDS(F)                      \
+    F(embed, cilium_metadata, metadata, "metadata", 0) \
+    F(embed, cilium_status, status, "status", 0)
+JSON_STRUCT(cilium_endpoint, CILIUM_ENDPOINT_FIELDS);
 
 #define PEER_NAMESPACE_FIELDS(F) F(embed, peer_metadata, metadata, "metadata", 0)
 JSON_STRUCT(peer_namespace, PEER_NAMESPACE_FIELDS);
@@ -66,6 +89,7 @@ struct policy_pod {
     size_t addresses_len;
     char *link; /* NULL unless the pod is on this node's bridge */
     bool is_local, is_placeholder, is_terminating;
+    bool is_early; /* Its addresses are not in its status yet. */
     /* The plan sets the rest. */
     struct policy_namespace *ns;
     struct policy_address_claim claims[2]; /* for each address; only a plan for the whole cluster uses them */
@@ -82,6 +106,10 @@ struct policy_pod {
 
 /* object is a peer_pod or NULL. Returns NULL if the pod has no address of its own. */
 struct policy_pod *policy_pod_new_remote(struct k8s_object *object);
+/* A kubelet reports an address only after it has started the containers. Calico and Cilium publish it before. These are
+ * like the call above, but fall back on that. endpoint may be NULL. */
+struct policy_pod *policy_pod_new_with_calico(struct k8s_object *object);
+struct policy_pod *policy_pod_new_with_cilium(struct k8s_object *object, const struct cilium_endpoint *endpoint);
 /* object is a k8s_pod. The addresses are those of its sandbox, which are known before its status has them. */
 struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_strings addresses, const char *link);
 /* Returns the pod as other nodes see it: without its link, and without what the plan has set. The copy must

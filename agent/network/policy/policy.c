@@ -510,24 +510,34 @@ void policy_agent_write_metrics(struct policy_agent *a, struct buf *out)
 
 /* ---- Lifetime ---- */
 
-/* Cilium's agent has this directory on each host, also where its plugin is chained to another. */
-static bool host_runs_cilium(const char *host_process)
+static bool host_has_run_directory(const char *host_process, const char *name)
 {
-    AUTO(free) char *path = xasprintf("%s/root/run/cilium", host_process);
+    AUTO(free) char *path = xasprintf("%s/root/run/%s", host_process, name);
 
     return path_presence(path, NULL) == PATH_PRESENT;
 }
 
-static struct policy_stand_ins choose_stand_ins(const struct policy_agent_opts *opts)
+/* Their agents have these directories on each host, also where the plugin is chained to another. */
+static enum policy_host_plugin find_host_plugin(const char *host_process)
 {
-    if (opts->outer_address)
-        return (struct policy_stand_ins){ .outer_address = ip_address_parse(opts->outer_address) };
-    return (struct policy_stand_ins){ .are_placeholders = opts->host_process && host_runs_cilium(opts->host_process) };
+    if (host_process && host_has_run_directory(host_process, "cilium"))
+        return HOST_PLUGIN_CILIUM;
+    if (host_process && host_has_run_directory(host_process, "calico"))
+        return HOST_PLUGIN_CALICO;
+    return HOST_PLUGIN_OTHER;
+}
+
+static struct policy_stand_ins choose_stand_ins(const char *outer_address, enum policy_host_plugin host_plugin)
+{
+    if (outer_address)
+        return (struct policy_stand_ins){ .outer_address = ip_address_parse(outer_address) };
+    return (struct policy_stand_ins){ .are_placeholders = host_plugin == HOST_PLUGIN_CILIUM };
 }
 
 int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent **ret, struct err *err)
 {
     struct policy_agent *a = NEW(struct policy_agent);
+    const enum policy_host_plugin host_plugin = find_host_plugin(opts->host_process);
 
     a->opts = *opts;
     a->port = (struct pod_network_policy){
@@ -543,14 +553,20 @@ int policy_agent_new(const struct policy_agent_opts *opts, struct policy_agent *
     a->node_name = xstrdup(opts->node_name);
     a->marker_path = policy_marker_path(opts->state_dir);
     a->suspension = (struct backoff){ .first_ms = SUSPENSION_FIRST_MS, .max_ms = SUSPENSION_MAX_MS };
-    a->remedies =
-        (struct policy_remedy_events){ .plan = a->plan, .events = opts->events, .stand_ins = choose_stand_ins(opts) };
+    a->remedies = (struct policy_remedy_events){ .plan = a->plan,
+                                                 .events = opts->events,
+                                                 .stand_ins = choose_stand_ins(opts->outer_address, host_plugin) };
     policy_remedy_events_init(&a->remedies, k8s_client_loop(opts->client));
     list_init(&a->waiting);
     pass_init(&a->pass, k8s_client_loop(opts->client), "network policies", policy_agent_on_pass);
     for (enum policy_source_id id = 0; id < POLICY_SOURCE_NR; id++)
         a->sources[id] = (struct policy_source){
-            .id = id, .client = opts->client, .node_name = a->node_name, .plan = a->plan, .pass = &a->pass
+            .id = id,
+            .client = opts->client,
+            .node_name = a->node_name,
+            .plan = a->plan,
+            .host_plugin = host_plugin,
+            .pass = &a->pass,
         };
     const int marker = path_presence(a->marker_path, err);
     int r = marker;

@@ -54,6 +54,16 @@ static const struct k8s_watch_opts source_opts[POLICY_SOURCE_NR] = {
                            .snapshot_is_urgent = peer_change_is_urgent },
 };
 
+static struct policy_pod *source_read_pod(const struct policy_source *s, struct k8s_object_id id,
+                                          struct k8s_object *object)
+{
+    const struct k8s_object *endpoint = k8s_watch_get(&s->cilium_endpoints, id.namespace, str_or(id.name, ""));
+
+    if (s->host_plugin == HOST_PLUGIN_CALICO)
+        return policy_pod_new_with_calico(object);
+    return policy_pod_new_with_cilium(object, K8S_OBJECT_AS(endpoint, cilium_endpoint));
+}
+
 static void source_feed_plan(struct policy_source *s, struct k8s_object_id id, struct k8s_object *object)
 {
     const char *namespace_ = str_or(id.namespace, "default"), *name = str_or(id.name, "");
@@ -61,7 +71,7 @@ static void source_feed_plan(struct policy_source *s, struct k8s_object_id id, s
     if (s->id == WATCH_POLICIES)
         policy_plan_set_policy(s->plan, namespace_, name, object);
     else if (s->id == WATCH_PEER_PODS)
-        policy_plan_set_pod(s->plan, namespace_, name, policy_pod_new_remote(object));
+        policy_plan_set_pod(s->plan, namespace_, name, source_read_pod(s, id, object));
     else
         policy_plan_set_namespace(s->plan, name, object);
 }
@@ -92,6 +102,32 @@ static void source_on_change(struct k8s_watch *w, struct k8s_object *before, str
     if (after)
         log_unknown_field(s, id);
     pass_schedule(s->pass);
+}
+
+static void source_on_cilium_endpoint(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                                      struct k8s_object *last)
+{
+    struct policy_source *s = container_of(w, struct policy_source, cilium_endpoints);
+    const struct k8s_object_id id = k8s_object_id(after ? after : before);
+    struct k8s_object *pod = k8s_watch_get(&s->watch, id.namespace, str_or(id.name, ""));
+
+    (void)last;
+    if (!pod || K8S_OBJECT_AS(pod, peer_pod)->status.pod_ips.len)
+        return;
+    source_feed_plan(s, id, pod);
+    pass_schedule(s->pass);
+}
+
+static void source_watch_cilium_endpoints(struct policy_source *s)
+{
+    static const struct k8s_kind kind = { .api_version = "cilium.io/v2",
+                                          .kind = "CiliumEndpoint",
+                                          .plural = "ciliumendpoints",
+                                          .namespaced = true,
+                                          .type = &cilium_endpoint_type };
+
+    k8s_watch_init(&s->cilium_endpoints, source_on_cilium_endpoint, NULL, NULL);
+    k8s_watch_start(&s->cilium_endpoints, s->client, &(struct k8s_watch_opts){ .custom_kind = &kind });
 }
 
 static void source_on_resumed(struct k8s_watch *w)
@@ -161,6 +197,8 @@ static void source_start(struct policy_source *s)
     opts.on_resumed = source_on_resumed;
     k8s_watch_init(&s->watch, source_on_change, source_on_listed, source_on_trouble);
     k8s_watch_start(&s->watch, s->client, &opts);
+    if (s->id == WATCH_PEER_PODS && s->host_plugin == HOST_PLUGIN_CILIUM)
+        source_watch_cilium_endpoints(s);
 }
 
 void policy_source_set_needed(struct policy_source *s, bool is_needed)
@@ -177,6 +215,7 @@ void policy_source_set_needed(struct policy_source *s, bool is_needed)
     for (size_t i = 0; k8s_watch_next(&s->watch, &i, &object);)
         source_feed_plan(s, k8s_object_id(object), NULL);
     k8s_watch_discard(&s->watch);
+    k8s_watch_stop(&s->cilium_endpoints);
 }
 
 void policy_source_set_empty(struct policy_source *s)
@@ -256,5 +295,6 @@ void policy_source_stop(struct policy_source *s)
 {
     loop_timer_stop(&s->peek_end);
     k8s_watch_stop(&s->peek);
+    k8s_watch_stop(&s->cilium_endpoints);
     k8s_watch_stop(&s->watch);
 }

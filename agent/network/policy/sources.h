@@ -7,19 +7,24 @@
 #include "k8s/watch.h"
 #include "plan.h"
 
+/* The plugin that publishes the addresses of new pods. No other may be trusted: a pod can set any annotation. */
+enum policy_host_plugin { HOST_PLUGIN_OTHER, HOST_PLUGIN_CALICO, HOST_PLUGIN_CILIUM };
+
 struct policy_source {
     /* The owner sets these. All are borrowed. */
     enum policy_source_id id;
     struct k8s_client *client;
     const char *node_name;
     struct policy_plan *plan;
-    struct pass *pass; /* scheduled after each change */
+    enum policy_host_plugin host_plugin; /* only for WATCH_PEER_PODS on a virtual node */
+    struct pass *pass;                   /* scheduled after each change */
 
     struct policy_source_state state;
     int64_t forbidden_boot_ms;
     bool is_idle;
     int64_t idle_end_boot_ms; /* a deadline of the pass */
     struct k8s_watch watch;
+    struct k8s_watch cilium_endpoints; /* Nothing waits for it, because the statuses follow. */
 
     struct k8s_watch peek; /* It runs for a diagnosis while the other watch has no objects, and feeds nothing. */
     struct loop_timer peek_end;

@@ -111,6 +111,20 @@ class Lab:
         self.api.call("DELETE", path)
         wait_for(lambda: not self.api.find(path), f"{pod.name} to disappear", 120, 0.2)
 
+    def early_address(self, pod, plugin):
+        """Returns the address that the plugin has published, or None."""
+        if plugin == "calico":
+            metadata = self.api.call("GET", f"{objects_in(pod.namespace, 'pods')}/{pod.name}")["metadata"]
+            return metadata.get("annotations", {}).get("cni.projectcalico.org/podIP", "").split("/")[0] or None
+        endpoint = self.api.find(f"/apis/cilium.io/v2/namespaces/{pod.namespace.name}/ciliumendpoints/{pod.name}")
+        return endpoint and endpoint["status"]["networking"]["addressing"][0]["ipv4"]
+
+    def set_traffic_policy(self, pod, policy):
+        path = f"{objects_in(pod.namespace, 'services')}/{pod.name}"
+        service = self.api.call("GET", path)
+        service["spec"]["externalTrafficPolicy"] = policy
+        self.services[pod] = self.api.call("PUT", path, service)
+
     def create_service(self, pod):
         ports = [{"name": f"{protocol.lower()}-{port}", "protocol": protocol, "port": SERVICE_PORT_OFFSET + port,
                   "targetPort": port} for protocol in PROTOCOLS for port in PORTS]
@@ -196,6 +210,8 @@ class Lab:
                     if (each["protocol"], each["targetPort"]) == (flow.protocol, flow.port))
         if flow.path == "cluster IP":
             return spec["clusterIP"], port["port"]
+        if spec["externalTrafficPolicy"] == "Local":
+            return self.node_addresses[flow.server.node], port["nodePort"]
         return self.node_addresses["machine" if flow.client.node == "host" else "host"], port["nodePort"]
 
     def collect(self, outcomes, seconds, is_done):
@@ -208,6 +224,17 @@ class Lab:
                         outcome.received_by = key.data.pod
                     else:
                         outcome.is_answered = True
+
+    def first_datagram_arrives(self, pod, server):
+        """Starts the pod, which sends one datagram at once. A second one shows when the first can no longer come."""
+        first, second = f"{pod.name}-1", f"{pod.name}-2"
+        outcomes = {first: Outcome(), second: Outcome()}
+        target = f"UDP {server.address} {PORTS[0]}"
+        script = f"(echo {first} 10001 {target}; sleep 3; echo {second} 10002 {target}; sleep 600) | peer"
+        self.create_pod(pod, command=["sh", "-c", script])
+        self.collect(outcomes, 30, lambda: any(outcome.received_by for outcome in outcomes.values()))
+        self.delete_pod(pod)
+        return outcomes[first].received_by is server
 
     def exchange(self, flows, awaited, patience_s=1, afterwards_s=0.15):
         """Starts all flows at once. Returns their outcomes a moment after the awaited ones have their answers."""

@@ -16,7 +16,7 @@ struct policy_agent_opts { /* The strings are copied, and the rest is borrowed. 
     struct events *events;
     struct rt_network *network;
     const char *node_name, *state_dir;
-    const char *host_process;  /* of a virtual node with placeholders, as in struct config_virtual_node; or NULL */
+    const char *host_process;  /* of a virtual node, as in struct config_virtual_node; or NULL */
     const char *outer_address; /* of a virtual node with the private bridge, or NULL */
     bool logs_drops;
     bool is_virtual_node;                          /* The cluster's plugin does not know who the node's pods are. */

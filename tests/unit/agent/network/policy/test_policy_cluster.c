@@ -118,6 +118,31 @@ FACT(a_rule_for_the_placeholders_admits_no_pod_that_has_borrowed_an_address)
     assert_string_equal(commit(), "add element inet t pods-2-v4 { 10.0.0.2 }\n");
 }
 
+FACT(a_starting_pod_is_isolated_at_the_address_that_its_plugin_has_published)
+{
+    AUTO(k8s_object_unref)
+    struct k8s_object *starting = fact_object(
+        &peer_pod_type,
+        "{'metadata':{'namespace':'shop','annotations':{'cni.projectcalico.org/podIPs':'fd00::1/128,10.0.0.1/32'}}}");
+    AUTO(k8s_object_unref)
+    struct k8s_object *endpoint =
+        fact_object(&cilium_endpoint_type, "{'status':{'networking':{'addressing':[{'ipv4':'10.0.0.2'}]}}}");
+
+    set_policy("shop", "p", "");
+    (void)commit();
+    assert_null(policy_pod_new_with_cilium(starting, NULL));
+    policy_plan_set_pod(plan, "shop", "a", policy_pod_new_with_calico(starting));
+    policy_plan_set_pod(plan, "shop", "b",
+                        policy_pod_new_with_cilium(starting, K8S_OBJECT_AS(endpoint, cilium_endpoint)));
+    (void)commit();
+    assert_false(allows(RT_INGRESS, 9, 1, 80));
+    assert_false(allows(RT_INGRESS, 9, 2, 80));
+
+    set_pod("zoo", "owner", "owner", 1, TERMINATING);
+    (void)commit();
+    assert_true(allows(RT_INGRESS, 9, 1, 80));
+}
+
 /* The pod has the address 10.0.0.HOST, and the host port 81 of 10.9.0.1. */
 static void set_pod_with_host_port(const char *ns, const char *name, int host)
 {
