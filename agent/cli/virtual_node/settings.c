@@ -11,8 +11,6 @@
 #include "base/str.h"
 #include "translate/translate.h"
 
-#define SERVICE_ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount"
-
 enum { MEMORY_MIN_MIB = 128, SHUTDOWN_GRACE_MS = 30000 };
 
 /* This node must evict a pod that fills the disk before the host evicts the whole node, by default at 15%. A disk that

@@ -4,6 +4,7 @@
 
 #include "config/config.h"
 
+#define SERVICE_ACCOUNT          "/var/run/secrets/kubernetes.io/serviceaccount"
 #define VIRTUAL_NODE_KUBECONFIG  "/run/virtual-node/kubeconfig"
 #define VIRTUAL_NODE_RESOLV_CONF "/run/virtual-node/resolv.conf"
 

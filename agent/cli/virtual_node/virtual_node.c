@@ -120,11 +120,15 @@ static int run_with_host_records(struct config *config, const char *host_process
     AUTO(free) char *attachments = xasprintf("%s/attachments", dir);
     AUTO(free) char *sockets = xasprintf("%s/root" HOST_SOCKETS "/%s", host_process, config->hostname_override);
     AUTO(strv_free) char **host_addresses = NULL;
+    AUTO(buf_done) struct buf outer_namespace = BUF_TEXT;
 
+    if (file_read(AT_FDCWD, SERVICE_ACCOUNT "/namespace", &outer_namespace, err) < 0)
+        return err->code;
     if (rt_services_host_addresses(host_process, &host_addresses, err) < 0)
         return err->code;
     const struct config_virtual_node node = { .host_process = host_process,
                                               .host_name = getenv("HOST_NODE_NAME"),
+                                              .outer_namespace = buf_str(&outer_namespace),
                                               .host_addresses = (const char *const *)host_addresses,
                                               .attachments_dir = attachments,
                                               .placeholder_dir = sockets,

@@ -4,7 +4,7 @@
  *
  *   any_of     = all_of { "||" all_of }
  *   all_of     = term { "&&" term }
- *   term       = { "!" } ( "(" any_of ")" | "all()" | "has(" KEY ")" | KEY comparison )
+ *   term       = { "!" } ( "(" any_of ")" | "all()" | "global()" | "has(" KEY ")" | KEY comparison )
  *   comparison = ( "==" | "!=" | "contains" | "starts with" | "ends with" ) STRING | [ "not" ] "in" "{" STRINGS "}"
  *
  * A selector that does not follow this grammar may match.
@@ -16,8 +16,6 @@
 #define KEY_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-"
 
 enum { DEPTH_MAX = 32, KEY_BYTES_MAX = 512 };
-
-enum truth { TRUTH_NO, TRUTH_MAYBE, TRUTH_YES }; /* In this order, "and" is the minimum and "or" the maximum. */
 
 struct selector_parser {
     const char *rest;
@@ -31,18 +29,6 @@ struct literal {
     const char *text; /* not terminated */
     size_t len;
 };
-
-static enum truth truth_not(enum truth t)
-{
-    return (enum truth)(TRUTH_YES - t);
-}
-
-static enum truth truth_about(struct foreign_label label, bool holds)
-{
-    if (label.is_unknown)
-        return TRUTH_MAYBE;
-    return holds ? TRUTH_YES : TRUTH_NO;
-}
 
 /* ---- Tokens ---- */
 
@@ -190,6 +176,10 @@ static enum truth evaluate_operand(struct selector_parser *p)
         expect_token(p, ")");
         return TRUTH_YES;
     }
+    if (take_token(p, "global(")) { /* It selects only what has no namespace, such as hosts. */
+        expect_token(p, ")");
+        return TRUTH_NO;
+    }
     if (take_token(p, "has(")) {
         const struct foreign_label label = take_label(p);
 
@@ -213,12 +203,8 @@ static enum truth evaluate_all_of(struct selector_parser *p)
 {
     enum truth result = evaluate_term(p);
 
-    while (take_token(p, "&&")) {
-        const enum truth next = evaluate_term(p);
-
-        if (next < result)
-            result = next;
-    }
+    while (take_token(p, "&&"))
+        result = truth_and(result, evaluate_term(p));
     return result;
 }
 
@@ -226,22 +212,18 @@ static enum truth evaluate_any_of(struct selector_parser *p)
 {
     enum truth result = evaluate_all_of(p);
 
-    while (take_token(p, "||")) {
-        const enum truth next = evaluate_all_of(p);
-
-        if (next > result)
-            result = next;
-    }
+    while (take_token(p, "||"))
+        result = truth_or(result, evaluate_all_of(p));
     return result;
 }
 
-bool calico_selector_may_match(const char *selector, const struct foreign_pod *pod, foreign_label_fn label_of)
+enum truth calico_selector_matches(const char *selector, const struct foreign_pod *pod, foreign_label_fn label_of)
 {
     struct selector_parser p = { .rest = selector, .pod = pod, .label_of = label_of };
 
     if (str_empty(selector))
-        return true;
+        return TRUTH_YES;
     const enum truth result = evaluate_any_of(&p);
     skip_blanks(&p);
-    return p.has_failed || *p.rest || result != TRUTH_NO;
+    return p.has_failed || *p.rest ? TRUTH_MAYBE : result;
 }

@@ -4,5 +4,5 @@
 
 #include "labels.h"
 
-/* Returns false only if the selector certainly does not match. NULL and "" match everything. */
-bool calico_selector_may_match(const char *selector, const struct foreign_pod *pod, foreign_label_fn label_of);
+/* NULL and "" match everything. */
+enum truth calico_selector_matches(const char *selector, const struct foreign_pod *pod, foreign_label_fn label_of);

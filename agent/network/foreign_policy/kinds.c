@@ -5,10 +5,12 @@
 #include "base/str.h"
 
 JSON_TYPE(foreign_metadata, FOREIGN_METADATA_FIELDS);
-JSON_TYPE(cilium_rule, CILIUM_RULE_FIELDS);
+JSON_TYPE(calico_accounts, CALICO_ACCOUNTS_FIELDS);
+JSON_TYPE(calico_peer, CALICO_PEER_FIELDS);
+JSON_TYPE(selector_pair, SELECTOR_PAIR_FIELDS);
+JSON_TYPE(pod_choice, POD_CHOICE_FIELDS);
+JSON_TYPE(foreign_rule, FOREIGN_RULE_FIELDS);
 JSON_TYPE(calico_spec, CALICO_SPEC_FIELDS);
-JSON_TYPE(subject_pods, SUBJECT_PODS_FIELDS);
-JSON_TYPE(policy_subject, POLICY_SUBJECT_FIELDS);
 JSON_TYPE(foreign_spec, FOREIGN_SPEC_FIELDS);
 JSON_TYPE(foreign_policy, FOREIGN_POLICY_FIELDS);
 JSON_TYPE(api_service_backend, API_SERVICE_BACKEND_FIELDS);
@@ -35,6 +37,11 @@ const struct foreign_kind foreign_kinds[FOREIGN_KIND_NR] = {
       DIALECT_SUBJECT,
       { "v1alpha2", "v1beta1" } },
     { UPSTREAM, "ClusterNetworkPolicy", "clusternetworkpolicies", DIALECT_SUBJECT, { "v1alpha1" } },
+    { "crd.antrea.io", "NetworkPolicy", "networkpolicies", DIALECT_SUBJECT, { "v1alpha1", "v1alpha2" } },
+    { "crd.antrea.io", "ClusterNetworkPolicy", "clusternetworkpolicies", DIALECT_SUBJECT, { "v1alpha1", "v1alpha2" } },
+    { "networking.k8s.aws", "ApplicationNetworkPolicy", "applicationnetworkpolicies", DIALECT_SUBJECT, { NULL } },
+    { "networking.k8s.aws", "ClusterNetworkPolicy", "clusternetworkpolicies", DIALECT_SUBJECT, { NULL } },
+    { "networking.gke.io", "FQDNNetworkPolicy", "fqdnnetworkpolicies", DIALECT_SUBJECT, { "v1beta1", "v1beta2" } },
 };
 
 bool api_service_may_have(const struct api_service_spec *service, const struct foreign_kind *kind)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* kinds.h - the foreign kinds of policy, and the fields that decide which pods they select. Pure. */
+/* kinds.h - the foreign kinds of policy, and the fields that select their subjects and their peers. Pure. */
 #pragma once
 
 #include "k8s/meta.h"
@@ -11,12 +11,44 @@
     F(value, const char *, resource_version, "resourceVersion", 0)
 JSON_STRUCT(foreign_metadata, FOREIGN_METADATA_FIELDS);
 
-/* ---- Policies ---- */
+/* ---- Peers. One type has the fields of all dialects. ---- */
 
-#define CILIUM_RULE_FIELDS(F)                                               \
-    F(object, k8s_label_selector, endpoint_selector, "endpointSelector", 0) \
+#define CALICO_ACCOUNTS_FIELDS(F)              \
+    F(values, const char *, names, "names", 0) \
+    F(value, const char *, selector, "selector", 0)
+JSON_STRUCT(calico_accounts, CALICO_ACCOUNTS_FIELDS);
+
+#define CALICO_PEER_FIELDS(F)                                          \
+    F(value, const char *, selector, "selector", 0)                    \
+    F(value, const char *, not_selector, "notSelector", 0)             \
+    F(value, const char *, namespace_selector, "namespaceSelector", 0) \
+    F(object, calico_accounts, accounts, "serviceAccounts", 0)
+JSON_STRUCT(calico_peer, CALICO_PEER_FIELDS);
+
+#define SELECTOR_PAIR_FIELDS(F)                                               \
+    F(object, k8s_label_selector, namespace_selector, "namespaceSelector", 0) \
+    F(object, k8s_label_selector, pod_selector, "podSelector", 0)
+JSON_STRUCT(selector_pair, SELECTOR_PAIR_FIELDS);
+
+/* It is also a subject. Antrea has the pair of selectors inline. */
+#define POD_CHOICE_FIELDS(F)                                   \
+    F(object, k8s_label_selector, namespaces, "namespaces", 0) \
+    F(object, selector_pair, pods, "pods", 0)                  \
+    F(inline, selector_pair, antrea, "", 0)                    \
     F(object, k8s_label_selector, node_selector, "nodeSelector", 0)
-JSON_STRUCT(cilium_rule, CILIUM_RULE_FIELDS);
+JSON_STRUCT(pod_choice, POD_CHOICE_FIELDS);
+
+#define FOREIGN_RULE_FIELDS(F)                                         \
+    F(value, const char *, action, "action", 0)                        \
+    F(objects, k8s_label_selector, from_endpoints, "fromEndpoints", 0) \
+    F(objects, k8s_label_selector, to_endpoints, "toEndpoints", 0)     \
+    F(object, calico_peer, source, "source", 0)                        \
+    F(object, calico_peer, destination, "destination", 0)              \
+    F(objects, pod_choice, from, "from", 0)                            \
+    F(objects, pod_choice, to, "to", 0)
+JSON_STRUCT(foreign_rule, FOREIGN_RULE_FIELDS);
+
+/* ---- Policies ---- */
 
 #define CALICO_SPEC_FIELDS(F)                                                     \
     F(value, const char *, selector, "selector", 0)                               \
@@ -26,26 +58,23 @@ JSON_STRUCT(cilium_rule, CILIUM_RULE_FIELDS);
     F(value, bool, pre_dnat, "preDNAT", 0)
 JSON_STRUCT(calico_spec, CALICO_SPEC_FIELDS);
 
-#define SUBJECT_PODS_FIELDS(F)                                                \
-    F(object, k8s_label_selector, namespace_selector, "namespaceSelector", 0) \
-    F(object, k8s_label_selector, pod_selector, "podSelector", 0)
-JSON_STRUCT(subject_pods, SUBJECT_PODS_FIELDS);
-
-#define POLICY_SUBJECT_FIELDS(F)                               \
-    F(object, k8s_label_selector, namespaces, "namespaces", 0) \
-    F(embed, subject_pods, pods, "pods", 0)
-JSON_STRUCT(policy_subject, POLICY_SUBJECT_FIELDS);
-
-#define FOREIGN_SPEC_FIELDS(F)            \
-    F(inline, cilium_rule, cilium, "", 0) \
-    F(inline, calico_spec, calico, "", 0) \
-    F(embed, policy_subject, subject, "subject", 0)
+#define FOREIGN_SPEC_FIELDS(F)                                              \
+    F(object, k8s_label_selector, endpoint_selector, "endpointSelector", 0) \
+    F(object, k8s_label_selector, node_selector, "nodeSelector", 0)         \
+    F(inline, calico_spec, calico, "", 0)                                   \
+    F(embed, pod_choice, subject, "subject", 0)                             \
+    F(objects, pod_choice, applied_to, "appliedTo", 0)                      \
+    F(object, k8s_label_selector, pod_selector, "podSelector", 0)           \
+    F(objects, foreign_rule, ingress, "ingress", 0)                         \
+    F(objects, foreign_rule, egress, "egress", 0)                           \
+    F(objects, foreign_rule, ingress_deny, "ingressDeny", 0)                \
+    F(objects, foreign_rule, egress_deny, "egressDeny", 0)
 JSON_STRUCT(foreign_spec, FOREIGN_SPEC_FIELDS);
 
 #define FOREIGN_POLICY_FIELDS(F)                        \
     F(embed, foreign_metadata, metadata, "metadata", 0) \
     F(object, foreign_spec, spec, "spec", 0)            \
-    F(objects, cilium_rule, specs, "specs", 0)
+    F(objects, foreign_spec, specs, "specs", 0)
 JSON_STRUCT(foreign_policy, FOREIGN_POLICY_FIELDS);
 
 enum foreign_dialect { DIALECT_CILIUM, DIALECT_CALICO, DIALECT_SUBJECT };
@@ -56,7 +85,7 @@ struct foreign_kind {
     const char *lacking_versions[2]; /* Those are known not to have the kind. Any other version may have it. */
 };
 
-enum { FOREIGN_KIND_NR = 9 };
+enum { FOREIGN_KIND_NR = 14 };
 extern const struct foreign_kind foreign_kinds[FOREIGN_KIND_NR];
 
 /* ---- APIServices. The API server has one for each group and version, including those of CRDs. ---- */

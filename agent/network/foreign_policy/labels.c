@@ -4,10 +4,33 @@
 
 #include "base/str.h"
 
-#define CILIUM_NAMESPACE "io.kubernetes.pod.namespace"
-#define CALICO_NAME      "projectcalico.org/name"
+#define CILIUM_NAMESPACE        "io.kubernetes.pod.namespace"
+#define CILIUM_NAMESPACE_LABELS "io.cilium.k8s.namespace.labels."
+#define CALICO_NAME             "projectcalico.org/name"
 
 static const struct foreign_label unknown_label = { .is_unknown = true };
+
+enum truth truth_not(enum truth t)
+{
+    return (enum truth)(TRUTH_YES - t);
+}
+
+enum truth truth_and(enum truth a, enum truth b)
+{
+    return a < b ? a : b;
+}
+
+enum truth truth_or(enum truth a, enum truth b)
+{
+    return a > b ? a : b;
+}
+
+enum truth truth_about(struct foreign_label label, bool holds)
+{
+    if (label.is_unknown)
+        return TRUTH_MAYBE;
+    return holds || label.is_common ? TRUTH_YES : TRUTH_NO;
+}
 
 static struct foreign_label known_label(const char *value)
 {
@@ -47,7 +70,7 @@ static const char *cilium_key_without_source(const char *key)
 struct foreign_label cilium_label(const struct foreign_pod *pod, const char *key)
 {
     const char *name = cilium_key_without_source(key);
-    const char *namespace_key = key_after(name, "io.cilium.k8s.namespace.labels.");
+    const char *namespace_key = key_after(name, CILIUM_NAMESPACE_LABELS);
 
     if (str_has_prefix(key, "reserved:"))
         return known_label(NULL);
@@ -59,6 +82,8 @@ struct foreign_label cilium_label(const struct foreign_pod *pod, const char *key
         return known_label(pod->namespace);
     if (str_eq(name, "io.cilium.k8s.policy.serviceaccount"))
         return account_name(pod);
+    if (str_eq(name, "io.cilium.k8s.policy.cluster"))
+        return (struct foreign_label){ .is_common = true };
     if (str_has_prefix(name, "io.cilium.k8s"))
         return unknown_label;
     return label_of_pod(pod, name);
@@ -69,6 +94,13 @@ struct foreign_label cilium_namespaced_label(const struct foreign_pod *pod, cons
     if (str_eq(cilium_key_without_source(key), CILIUM_NAMESPACE))
         return unknown_label;
     return cilium_label(pod, key);
+}
+
+bool cilium_key_is_about_namespace(const char *key)
+{
+    const char *name = cilium_key_without_source(key);
+
+    return str_eq(name, CILIUM_NAMESPACE) || str_has_prefix(name, CILIUM_NAMESPACE_LABELS);
 }
 
 /* ---- Calico ---- */

@@ -4,51 +4,66 @@
 #include "base/str.h"
 #include "calico_selector.h"
 
-static bool requirement_may_hold(const struct k8s_label_selector_requirement *r, struct foreign_label label)
+static enum truth requirement_holds(const struct k8s_label_selector_requirement *r, struct foreign_label label)
 {
-    if (label.is_unknown)
-        return true;
     const bool is_listed = label.value && STRINGS_HAVE(r->values, label.value);
 
     if (str_eq(r->operator, "In"))
-        return is_listed;
+        return truth_about(label, is_listed);
     if (str_eq(r->operator, "NotIn"))
-        return !is_listed;
+        return truth_about(label, !is_listed);
     if (str_eq(r->operator, "Exists"))
-        return label.value;
+        return truth_about(label, label.value);
     if (str_eq(r->operator, "DoesNotExist"))
-        return !label.value;
-    return true;
+        return truth_about(label, !label.value);
+    return TRUTH_MAYBE;
 }
 
-/* A missing selector may match. */
-static bool label_selector_may_match(const struct k8s_label_selector *selector, const struct foreign_pod *pod,
-                                     foreign_label_fn label_of)
+enum truth label_selector_matches(const struct k8s_label_selector *selector, const struct foreign_pod *pod,
+                                  foreign_label_fn label_of)
 {
+    enum truth result = TRUTH_YES;
+
     if (!selector)
-        return true;
+        return result;
     for (size_t i = 0; i < selector->match_labels.len; i++) {
         const struct json_pair *wanted = &selector->match_labels.items[i];
         const struct foreign_label label = label_of(pod, wanted->key);
 
-        if (!label.is_unknown && !str_eq(label.value, wanted->value))
-            return false;
+        result = truth_and(result, truth_about(label, str_eq(label.value, wanted->value)));
     }
     for (size_t i = 0; i < selector->match_expressions.len; i++) {
         const struct k8s_label_selector_requirement *r = &selector->match_expressions.items[i];
 
-        if (!requirement_may_hold(r, label_of(pod, str_or(r->key, ""))))
-            return false;
+        result = truth_and(result, requirement_holds(r, label_of(pod, str_or(r->key, ""))));
     }
-    return true;
+    return result;
 }
 
-static bool cilium_rule_may_select(const struct cilium_rule *rule, const struct foreign_pod *pod,
+static enum truth selector_pair_matches(const struct selector_pair *pair, const struct foreign_pod *pod)
+{
+    if (!pair)
+        return TRUTH_YES;
+    return truth_and(label_selector_matches(pair->namespace_selector, pod, label_of_namespace),
+                     label_selector_matches(pair->pod_selector, pod, label_of_pod));
+}
+
+enum truth pod_choice_matches(const struct pod_choice *choice, const struct foreign_pod *pod)
+{
+    if (choice->node_selector)
+        return TRUTH_NO;
+    enum truth result = label_selector_matches(choice->namespaces, pod, label_of_namespace);
+
+    result = truth_and(result, selector_pair_matches(choice->pods, pod));
+    return truth_and(result, selector_pair_matches(&choice->antrea, pod));
+}
+
+static bool cilium_spec_may_select(const struct foreign_spec *spec, const struct foreign_pod *pod,
                                    foreign_label_fn label_of)
 {
-    if (rule->node_selector && !rule->endpoint_selector)
+    if (spec->node_selector && !spec->endpoint_selector)
         return false;
-    return label_selector_may_match(rule->endpoint_selector, pod, label_of);
+    return label_selector_matches(spec->endpoint_selector, pod, label_of) != TRUTH_NO;
 }
 
 static bool cilium_may_select(const struct foreign_policy *policy, const struct foreign_pod *pod)
@@ -56,25 +71,30 @@ static bool cilium_may_select(const struct foreign_policy *policy, const struct 
     const foreign_label_fn label_of = str_empty(policy->metadata.namespace) ? cilium_label : cilium_namespaced_label;
 
     for (size_t i = 0; i < policy->specs.len; i++)
-        if (cilium_rule_may_select(&policy->specs.items[i], pod, label_of))
+        if (cilium_spec_may_select(&policy->specs.items[i], pod, label_of))
             return true;
-    return policy->spec && cilium_rule_may_select(&policy->spec->cilium, pod, label_of);
+    return policy->spec && cilium_spec_may_select(policy->spec, pod, label_of);
 }
 
 static bool calico_may_select(const struct calico_spec *spec, const struct foreign_pod *pod)
 {
     if (spec->do_not_track || spec->pre_dnat)
         return false; /* Such a policy applies only to the interfaces of hosts. */
-    return calico_selector_may_match(spec->selector, pod, calico_label) &&
-           calico_selector_may_match(spec->namespace_selector, pod, calico_namespace_label) &&
-           calico_selector_may_match(spec->service_account_selector, pod, calico_account_label);
+    return calico_selector_matches(spec->selector, pod, calico_label) != TRUTH_NO &&
+           calico_selector_matches(spec->namespace_selector, pod, calico_namespace_label) != TRUTH_NO &&
+           calico_selector_matches(spec->service_account_selector, pod, calico_account_label) != TRUTH_NO;
 }
 
-static bool subject_may_select(const struct policy_subject *subject, const struct foreign_pod *pod)
+/* Each kind has one of these three fields. Antrea can also name the subjects in each rule, which counts as all pods. */
+static bool subject_may_select(const struct foreign_spec *spec, const struct foreign_pod *pod)
 {
-    return label_selector_may_match(subject->namespaces, pod, label_of_namespace) &&
-           label_selector_may_match(subject->pods.namespace_selector, pod, label_of_namespace) &&
-           label_selector_may_match(subject->pods.pod_selector, pod, label_of_pod);
+    for (size_t i = 0; i < spec->applied_to.len; i++)
+        if (pod_choice_matches(&spec->applied_to.items[i], pod) != TRUTH_NO)
+            return true;
+    if (spec->applied_to.len)
+        return false;
+    return pod_choice_matches(&spec->subject, pod) != TRUTH_NO &&
+           label_selector_matches(spec->pod_selector, pod, label_of_pod) != TRUTH_NO;
 }
 
 bool foreign_policy_covers(const struct foreign_policy *policy, const char *namespace_)
@@ -93,5 +113,12 @@ bool foreign_policy_may_select(const struct foreign_policy *policy, enum foreign
         return true;
     if (dialect == DIALECT_CALICO)
         return calico_may_select(&policy->spec->calico, pod);
-    return subject_may_select(&policy->spec->subject, pod);
+    return subject_may_select(policy->spec, pod);
+}
+
+bool pod_joins_ambient_mesh(const struct foreign_pod *pod)
+{
+    static const char key[] = "istio.io/dataplane-mode";
+
+    return str_eq(str_or(label_of_pod(pod, key).value, label_of_namespace(pod, key).value), "ambient");
 }

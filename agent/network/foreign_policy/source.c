@@ -59,7 +59,10 @@ static void foreign_source_on_trouble(struct k8s_watch *w, enum k8s_outcome outc
 
 void foreign_source_start(struct foreign_source *s)
 {
-    const struct k8s_watch_opts opts = { .custom_kind = &s->kind, .relist_after_trouble = true };
+    const struct k8s_watch_opts opts = { .custom_kind = &s->kind,
+                                         .namespace = s->namespace_,
+                                         .label_selector = s->label_selector,
+                                         .relist_after_trouble = true };
 
     s->started_boot_ns = clock_boot_ns();
     s->is_absent = false;

@@ -12,7 +12,8 @@ struct foreign_source {
     /* The owner sets these. All are borrowed. */
     struct k8s_client *client;
     struct k8s_kind kind;
-    bool may_be_absent; /* A 404 means that there are no objects. */
+    const char *namespace_, *label_selector; /* Both may be NULL. */
+    bool may_be_absent;                      /* A 404 means that there are no objects. */
     foreign_source_fn on_change;
     void *user;
 

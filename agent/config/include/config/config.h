@@ -51,6 +51,7 @@ struct config_virtual_node {
     const char *attachments_dir; /* on the host, so that the CNI attachment records outlive the pod */
     const char *placeholder_dir; /* on the host, with the sockets of the placeholder pods */
     const char *host_name;       /* of its Node; NULL: not known */
+    const char *outer_namespace;
     const char *const *host_addresses;
     enum virtual_network network;
     const char *network_reason; /* why the host's CNI plugins are not used; NULL: they are */
