@@ -14,7 +14,7 @@ oarsman_program(oarsman
     join/join.c join/input.c join/requests.c join/kubeadm.c join/k0s.c join/k3s.c join/preflight.c join/files.c
     join/advice.c join/former_files.c join/former_service.c join/network.c join/probe.c join/renewal.c join/service.c join/verify.c
     join/replace.c join/replace_containers.c join/replace_network.c
-    deleted_pods.c diagnose_connection.c agent_service.c manual.c placeholder.c service_flags.c status.c virtual_node.c
+    deleted_pods.c diagnose_connection.c agent_service.c manual.c names.c placeholder.c service_flags.c status.c virtual_node.c
   LINK agent_join_parsers agent_daemon agent_config agent_credentials agent_cri agent_csi agent_instance agent_machine agent_runtime agent_node agent_policy agent_routes agent_pinning agent_pki agent_pod_io agent_translate agent_runner agent_refs agent_sources agent_logs agent_server agent_streams rt_cgroup rt_image rt_network rt_wasm_cache agent_leftovers agent_virtual_node base_state_file)
 target_link_libraries(oarsman PRIVATE agent_prober)
 target_include_directories(oarsman PRIVATE play)

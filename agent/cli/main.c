@@ -23,6 +23,7 @@
 #include "k8s/version.h"
 #include "kubelet_version.h"
 #include "manual.h"
+#include "names.h"
 #include "probe/prober.h"
 
 const struct command *const commands[] = {
@@ -146,6 +147,7 @@ static int run_help(int argc, char **argv)
         const char *name;
         void (*print)(struct buf *out);
     } texts[] = { { "settings", config_print_markdown },
+                  { "names", names_print },
                   { "manual", manual_print },
                   { "completion", print_completion } };
 
@@ -172,9 +174,10 @@ static int run_help(int argc, char **argv)
 
 const struct command command_help = {
     .name = "help",
-    .arguments = "[COMMAND | settings | manual | completion]",
+    .arguments = "[COMMAND | settings | names | manual | completion]",
     .summary = "list the commands, explain one, or list the settings",
     .about = "  settings    print all flags and configuration fields as a Markdown table\n"
+             "  names       print oarsman's annotations, labels and taint\n"
              "  manual      print the manual page\n"
              "  completion  print the completion script for bash",
     .run = run_help,

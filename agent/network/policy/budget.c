@@ -6,16 +6,25 @@
 
 #include "base/limits.h"
 
+/* The limits of one namespace, and of all namespaces of a node. */
+#define LIMIT_POLICY_RULES      24576
+#define LIMIT_POLICY_CIDRS      32768
+#define LIMIT_POLICY_MEMBERS    100000
+#define LIMIT_POLICY_NODE_RULES 65536
+#define LIMIT_POLICY_NODE_CIDRS 163840
+
 /* The rules of a small namespace fit into one short transaction. */
 const struct policy_size policy_class_limits[] = {
     /*                       rules  CIDRs  sets  selectors terms  bytes    members */
     [RT_POLICY_SMALL] = { { 256, 512, 8, 64, 1024, 128 * KIB, 4096 } },
     [RT_POLICY_MEDIUM] = { { 4096, 4096, 128, 1024, 8192, 2 * MIB, 32768 } },
-    [RT_POLICY_LARGE] = { { 24576, 32768, 1024, 4096, 65536, 10 * MIB, 100000 } },
+    [RT_POLICY_LARGE] = { { LIMIT_POLICY_RULES, LIMIT_POLICY_CIDRS, 1024, 4096, 65536, 10 * MIB,
+                            LIMIT_POLICY_MEMBERS } },
 };
 
 /* With the members, the bytes stay below LIMIT_NFT_BYTES. */
-const struct policy_size policy_node_limit = { { 65536, 163840, 2048, SIZE_MAX, 262144, 18 * MIB, SIZE_MAX } };
+const struct policy_size policy_node_limit = { { LIMIT_POLICY_NODE_RULES, LIMIT_POLICY_NODE_CIDRS, 2048, SIZE_MAX,
+                                                 262144, 18 * MIB, SIZE_MAX } };
 
 /* Every pod's change is committed to the sets of all small namespaces together, so their sum is limited too. */
 static const struct policy_size small_partition_limit = { { 2048, 4096, 32, 256, 8192, 2 * MIB, 32768 } };

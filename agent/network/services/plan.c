@@ -15,9 +15,15 @@
 /* A frontend changes in one transaction, for which the kernel needs up to two pages per endpoint. */
 #define LIMIT_FRONTEND_ENDPOINTS 16384
 
-const struct proxy_cost proxy_service_max = {
-    { [COST_FRONTENDS] = 40000, [COST_ELEMENTS] = 1000000, [COST_SOURCE_RULES] = 10000, [COST_AFFINITY_SETS] = 4000 }
-};
+#define LIMIT_SERVICE_FRONTENDS     40000
+#define LIMIT_SERVICE_ELEMENTS      1000000
+#define LIMIT_SERVICE_SOURCE_RULES  10000
+#define LIMIT_SERVICE_AFFINITY_SETS 4000
+
+const struct proxy_cost proxy_service_max = { { [COST_FRONTENDS] = LIMIT_SERVICE_FRONTENDS,
+                                                [COST_ELEMENTS] = LIMIT_SERVICE_ELEMENTS,
+                                                [COST_SOURCE_RULES] = LIMIT_SERVICE_SOURCE_RULES,
+                                                [COST_AFFINITY_SETS] = LIMIT_SERVICE_AFFINITY_SETS } };
 
 enum { AFFINITY_DEFAULT_S = 10800, WORK_PER_FRONTEND = 16 };
 
