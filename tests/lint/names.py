@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that the list of annotations and labels has exactly the product's names in the domain oarsman.dev."""
+"""Checks that the table of annotations and labels has exactly the product's names in the domain oarsman.dev."""
 
 import re
 
 from jobs import Job, LintError
 from tree import Tree, text_of
 
-PAGE = "docs/reference/annotations.md"
+TABLE = "agent/cli/names.c"
 NAME = re.compile(r"(?:[a-z0-9-]+\.)*oarsman\.dev(?:/[\w-]*)?")
-# On the page, a final word in capitals stands for any name. The source may have only the prefix before it.
+# In the table, a final word in capitals stands for any name. The source may have only the prefix before it.
 PLACEHOLDER = re.compile(r"[A-Z]{2,}$")
 
 
@@ -28,22 +28,22 @@ def describes(listed: str, used: str) -> bool:
     return listed == used
 
 
-def findings_in(page: str, sources: dict[str, str]) -> list[str]:
-    """Compares the text of the page with the sources, which are texts by their paths."""
-    listed = names_in(page)
+def findings_in(table: str, sources: dict[str, str]) -> list[str]:
+    """Compares the text of the table with the sources, which are texts by their paths."""
+    listed = names_in(table)
     used = {name: f"{path}:{number}" for path, text in sources.items() for name, number in names_in(text).items()}
-    missing = [f"{location}: add {name} to {PAGE}" for name, location in used.items()
+    missing = [f"{location}: add {name} to {TABLE}" for name, location in used.items()
                if not any(describes(entry, name) for entry in listed)]
     prefixes = tuple(name for name in used if name.endswith(("-", "/")))
-    outdated = [f"{PAGE}:{number}: the product does not use {entry}" for entry, number in listed.items()
+    outdated = [f"{TABLE}:{number}: the product does not use {entry}" for entry, number in listed.items()
                 if entry not in used and not entry.startswith(prefixes)]
     return missing + outdated
 
 
 def check(tree: Tree) -> None:
     sources = {path: text_of(path) for path in tree.files
-               if not path.startswith(("docs/", "tests/")) and not path.endswith(".md")}
-    if findings := findings_in(text_of(PAGE), sources):
+               if not path.startswith(("docs/", "tests/")) and not path.endswith(".md") and path != TABLE}
+    if findings := findings_in(text_of(TABLE), sources):
         raise LintError("\n".join(findings))
 
 

@@ -161,21 +161,21 @@ class Links(unittest.TestCase):
 
 
 class Names(unittest.TestCase):
-    PAGE = "`oarsman.dev/node`\n`node.oarsman.dev/runtime-HANDLER`, such as `node.oarsman.dev/runtime-crun`"
+    TABLE = "`oarsman.dev/node`\n`node.oarsman.dev/runtime-HANDLER`, such as `node.oarsman.dev/runtime-crun`"
     SOURCE = '"tolerate oarsman.dev/node."\n"node.oarsman.dev/runtime-"\nnode.oarsman.dev/runtime-wasm: "true"'
 
     def test_placeholder_covers_the_prefix_and_each_name(self):
-        self.assertEqual(names.findings_in(self.PAGE, {"a.c": self.SOURCE}), [])
+        self.assertEqual(names.findings_in(self.TABLE, {"a.c": self.SOURCE}), [])
 
-    def test_name_that_the_page_lacks(self):
+    def test_name_that_the_table_lacks(self):
         for name in ["oarsman.dev/node-pool", "wasm.oarsman.dev/node", "node.oarsman.dev/runtime"]:
             with self.subTest(name):
-                self.assertEqual(names.findings_in(self.PAGE, {"a.c": self.SOURCE, "b.c": f'\n"{name}"'}),
-                                 [f"b.c:2: add {name} to {names.PAGE}"])
+                self.assertEqual(names.findings_in(self.TABLE, {"a.c": self.SOURCE, "b.c": f'\n"{name}"'}),
+                                 [f"b.c:2: add {name} to {names.TABLE}"])
 
     def test_name_that_the_product_lacks(self):
-        self.assertEqual(names.findings_in(self.PAGE + "\n`oarsman.dev/old`", {"a.c": self.SOURCE}),
-                         [f"{names.PAGE}:3: the product does not use oarsman.dev/old"])
+        self.assertEqual(names.findings_in(self.TABLE + "\n`oarsman.dev/old`", {"a.c": self.SOURCE}),
+                         [f"{names.TABLE}:3: the product does not use oarsman.dev/old"])
 
 
 class Groups(unittest.TestCase):

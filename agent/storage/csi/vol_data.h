@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * vol_data.h - the paths and records of CSI volumes, in the kubelet's layout (docs/node/storage.md).
+ * vol_data.h - the paths and records of CSI volumes, in the kubelet's layout, where drivers and backup tools look.
  *
  * A record is written before a driver gets its path, and is removed only after that path could be removed.
  */

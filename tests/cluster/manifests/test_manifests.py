@@ -17,7 +17,7 @@ from pathlib import Path
 
 from mutations import Mutator, block
 
-# kubectl's messages for the rows of "Differences from Kubernetes" in docs/reference/commands.md.
+# kubectl's messages for the manifests that oarsman accepts on purpose: they depend on a cluster's state, or on unused fields.
 DIFFERENCES = {
     "state of the cluster": r'namespaces ".*" not found|invalid namespace|error looking up service account'
     r"|no PriorityClass|pod rejected: RuntimeClass|must not be provided in pod spec|failed to allocate IP"

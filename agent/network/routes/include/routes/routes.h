@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* routes.h - connects the bridge to the pods of other nodes, as flanneld does. See docs/network/routing.md. */
+/* routes.h - connects the bridge to the pods of other nodes, as flanneld does. See docs/network/networking.md. */
 #pragma once
 
 #include <stdbool.h>
