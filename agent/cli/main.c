@@ -19,6 +19,7 @@
 #include "base/version.h"
 #include "command.h"
 #include "config/config.h"
+#include "config/sizing.h"
 #include "daemon/daemon.h"
 #include "k8s/version.h"
 #include "kubelet_version.h"
@@ -73,6 +74,7 @@ static int run_agent_on(struct config *config, int argc, char **argv)
         return line.code;
     if (*line.names)
         return command_fail("agent", "unexpected argument \"%s\": flags begin with --", *line.names);
+    config_size_defaults(config, (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));
     const int r = config_parse(config, (int)strv_len(line.settings), line.settings, &warn, &err);
     const bool json = daemon_select_log_format(config);
     if (r >= 0)

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "config/sizing.h"
 #include "translate/translate.h"
 
 enum { MEMORY_MIN_MIB = 128, SHUTDOWN_GRACE_MS = 30000 };
@@ -139,8 +140,7 @@ int virtual_node_configure(struct config *c, const struct outer_pod *pod, char *
         free(c->client_ca_file);
         c->client_ca_file = xstrdup(pod->host_client_ca);
     }
-    if (c->wasm_compile_bytes > pod->memory_bytes / 2)
-        c->wasm_compile_bytes = pod->memory_bytes / 2;
+    config_size_defaults(c, pod->memory_bytes);
     free(TAKE_PTR(c->network_mode));
     if (config_parse(c, (int)strv_len(flags), flags, warn, err) < 0)
         return err->code;
