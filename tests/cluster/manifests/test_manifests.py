@@ -17,7 +17,7 @@ from pathlib import Path
 
 from mutations import Mutator, block
 
-# kubectl's messages for the manifests that oarsman accepts on purpose: they depend on a cluster's state, or on unused fields.
+# kubectl's messages for the manifests that oarsman accepts on purpose, because only a cluster could refuse them.
 DIFFERENCES = {
     "state of the cluster": r'namespaces ".*" not found|invalid namespace|error looking up service account'
     r"|no PriorityClass|pod rejected: RuntimeClass|must not be provided in pod spec|failed to allocate IP"
