@@ -11,6 +11,15 @@ foreach(suite network-policies volumes node containerd systemd drivers virtual-n
 endforeach()
 set_tests_properties(conformance_all conformance_systemd conformance_virtual-node PROPERTIES TIMEOUT 10800)
 set_property(TEST conformance_virtual-node PROPERTY RESOURCE_LOCK kind)
+test_settings(conformance_all NEEDS conformance-extras)
+test_settings(conformance_containerd NEEDS kubelet runc)
+test_settings(conformance_drivers NEEDS drivers device-plugin)
+test_settings(conformance_e2e-node NEEDS e2e-node)
+test_settings(conformance_oci NEEDS oci-validation)
+test_settings(conformance_virtual-node NEEDS helm kind)
+# Upstream's timeouts are fixed, and User-Mode Linux misses them on a busy host. The runner overcommits two cores to five, so only one
+# test that mostly waits fits beside this one.
+test_settings(conformance_systemd NEEDS uml-kernel uml-root CORES 4.5)
 
 add_test(NAME test_conformance_results COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test-results)
 set_tests_properties(test_conformance_results PROPERTIES LABELS unit)

@@ -17,9 +17,13 @@ foreach(script virtual-node getting-started helm placeholders)
   set_tests_properties(${name} PROPERTIES LABELS kind RESOURCE_LOCK kind TIMEOUT 1200 SKIP_RETURN_CODE 77
     ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 endforeach()
+test_settings(kind_quick_start NEEDS release)
+test_settings(kind_getting_started TIER ci)
+test_settings(kind_helm kind_placeholders NEEDS helm)
 foreach(plugin calico cilium)
   add_test(NAME kind_plugin_${plugin} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/plugins/run ${CMAKE_BINARY_DIR} ${plugin})
   set_tests_properties(kind_plugin_${plugin} PROPERTIES LABELS kind RESOURCE_LOCK kind TIMEOUT 3600 SKIP_RETURN_CODE 77)
+  test_settings(kind_plugin_${plugin} NEEDS helm)
 endforeach()
 
 # plugins/run links peer.c statically by itself. This target gives it the project's warnings and linters.

@@ -65,3 +65,5 @@ set_target_properties(test_linear PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BI
 add_test(NAME test_linear COMMAND test_linear --quick)
 add_test(NAME test_linear_all COMMAND test_linear)
 set_tests_properties(test_linear test_linear_all PROPERTIES LABELS integration TIMEOUT 1800 SKIP_RETURN_CODE 77)
+test_settings(test_linear TIER ci NEEDS linear CORES 1.5)
+test_settings(test_linear_all TIER release NEEDS linear CORES 1.5)

@@ -17,6 +17,16 @@ foreach(manager systemd openrc)
   machine_test(tarball_${manager} tarball ${CMAKE_BINARY_DIR}-release/dist ${manager})
 endforeach()
 
+test_settings(machine_containers machine_kubeadm_init NEEDS kind)
+test_settings(machine_cri NEEDS integration kubelet)
+test_settings(machine_kubeadm NEEDS crictl)
+test_settings(machine_numa NEEDS device-plugin)
+test_settings(machine_selinux NEEDS guests csi-driver selinux-image)
+test_settings(machine_tarball_openrc NEEDS release openrc)
+test_settings(machine_tarball_systemd NEEDS release)
+test_settings(machine_virtual_node NEEDS kubelet)
+test_settings(machine_wireguard NEEDS flannel)
+
 # The tests compile their own static copies. This target is for the compiler's warnings and the linters.
 add_library(machine_programs OBJECT huge_mmap.c socketcall.c)
 target_link_libraries(machine_programs PRIVATE oarsman_flags)

@@ -63,15 +63,14 @@ class Kind:
 
 
 @dataclasses.dataclass(frozen=True)
-class Rule:
-    """What holds for the tests whose names match one of the patterns."""
+class Settings:
+    """What a test declares in addition to its kind, with labels such as "tier=ci"."""
 
-    names: list[str]
-    tier: str = ""
-    needs: list[str] = dataclasses.field(default_factory=list)
-    requires: list[str] = dataclasses.field(default_factory=list)
-    cores: float = 0
-    crashes: list[str] = dataclasses.field(default_factory=list)
+    tier: str
+    needs: list[str]
+    requires: list[str]
+    cores: float
+    crashes: list[str]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -114,21 +113,23 @@ def matches(name: str, patterns: Iterable[str]) -> bool:
     return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
 
 
-def rule_from_labels(name: str, labels: Iterable[str]) -> Rule:
-    """A label such as "tier=ci" or "needs=guests" lets a test declare what a rule of the plan would."""
-    values = collections.defaultdict(list)
+def settings_from_labels(name: str, labels: Iterable[str]) -> Settings:
+    values: dict[str, list[str]] = {field.name: [] for field in dataclasses.fields(Settings)}
     for label in labels:
         key, is_setting, value = label.partition("=")
         if not is_setting:
             continue
-        if key not in ("tier", "needs", "cores", "crashes"):
+        if key not in values:
             raise PlanError(f'the test {name} has the unknown label "{label}"')
         values[key].append(value)
+    for key in ("tier", "cores"):
+        if len(values[key]) > 1:
+            raise PlanError(f"the test {name} has several values for {key}")
     try:
         cores = float(values["cores"][0]) if values["cores"] else 0
     except ValueError as error:
         raise PlanError(f"the cores of the test {name} are not a number") from error
-    return Rule([name], tier="".join(values["tier"]), needs=values["needs"], cores=cores, crashes=values["crashes"])
+    return Settings("".join(values["tier"]), values["needs"], values["requires"], cores, values["crashes"])
 
 
 def narrow_step(step: Step, users: Sequence[Test]) -> Step:
@@ -144,15 +145,15 @@ class Plan:
         try:
             self.steps = [Step(name, **fields) for name, fields in document["step"].items()]
             self.kinds = [Kind(name, **fields) for name, fields in document["kind"].items()]
-            self.rules = [Rule(**fields) for fields in document.get("tests", [])]
             self.scopes = [Scope(**fields) for fields in document.get("sources", {}).get("scopes", [])]
         except (KeyError, TypeError) as error:
             raise PlanError(f"the test plan is malformed: {error}") from error
-        users: list[Kind | Rule] = [*self.kinds, *self.rules]
-        for user in users:
-            self._check_references(user, "the test plan")
+        for section in document.keys() - {"step", "kind", "sources"}:
+            raise PlanError(f'the test plan has the unknown section "{section}"')
+        for kind in self.kinds:
+            self._check_references(kind, "the test plan")
 
-    def _check_references(self, user: Kind | Rule, source: str) -> None:
+    def _check_references(self, user: Kind | Settings, source: str) -> None:
         if user.tier and user.tier not in TIERS:
             raise PlanError(f'{source} names the unknown tier "{user.tier}"')
         for need in {*user.needs, *getattr(user, "slow_needs", [])} - {step.name for step in self.steps}:
@@ -198,19 +199,18 @@ class Plan:
 
     def _test(self, entry: Mapping[str, Any], properties: Mapping[str, Any], kind: Kind) -> Test:
         name = entry["name"] + kind.suffix
-        declared = rule_from_labels(name, properties["LABELS"])
+        declared = settings_from_labels(name, properties["LABELS"])
         self._check_references(declared, f"the test {name}")
-        rules = [declared, *(rule for rule in self.rules if matches(name, rule.names))]
-        tier = next((rule.tier for rule in rules if rule.tier), kind.tier)
+        tier = declared.tier or kind.tier
         slow_needs = [] if tier == "quick" else kind.slow_needs
         return Test(
             name=name,
             kind=kind,
             tier=tier,
-            needs=[*kind.needs, *slow_needs, *(need for rule in rules for need in rule.needs)],
-            requires=[*kind.requires, *(requirement for rule in rules for requirement in rule.requires)],
-            cores=next((rule.cores for rule in rules if rule.cores), kind.cores),
-            crashes=[crash for rule in rules for crash in rule.crashes],
+            needs=[*kind.needs, *slow_needs, *declared.needs],
+            requires=[*kind.requires, *declared.requires],
+            cores=declared.cores or kind.cores,
+            crashes=declared.crashes,
             command=entry.get("command", []),
             directory=properties["WORKING_DIRECTORY"],
             environment=dict(each.split("=", 1) for each in properties.get("ENVIRONMENT", [])),
@@ -222,13 +222,7 @@ class Plan:
         )
 
     def unused_patterns(self, tests: Sequence[Test]) -> list[str]:
-        """Returns the patterns that match no test. After a rename they would move a test to another tier unnoticed."""
-        return [
-            pattern
-            for rule in self.rules
-            for pattern in rule.names
-            if not any(matches(test.name, [pattern]) for test in tests)
-        ] + [word for scope in self.scopes for word in scope.tests if not any(test.is_named(word) for test in tests)]
+        return [word for scope in self.scopes for word in scope.tests if not any(test.is_named(word) for test in tests)]
 
     def steps_for(self, tests: Sequence[Test]) -> list[Step]:
         steps = []

@@ -62,23 +62,6 @@ scopes = [
   { files = ["*.md"], tests = [] },
   { files = ["scripts/*"], tests = ["a", "b"], scripts = true },
 ]
-
-[[tests]]
-names = ["light*"]
-cores = 0.5
-
-[[tests]]
-names = ["unbuilt"]
-needs = ["broken"]
-
-[[tests]]
-names = ["emulated"]
-needs = ["packaged"]
-requires = ["emulators"]
-
-[[tests]]
-names = ["traps"]
-crashes = ["oarsman-probe SIGSEGV"]
 """
 EXPECTED_SKIPS = """
 [[skip]]
@@ -115,7 +98,7 @@ class Runner(unittest.TestCase):
         with (self.work / "CTestTestfile.cmake").open("a") as file:
             file.write(
                 f"add_test({name} sh -c [=[{script}]=])\n"
-                f"set_tests_properties({name} PROPERTIES LABELS {label} SKIP_RETURN_CODE 77 {properties})\n"
+                f'set_tests_properties({name} PROPERTIES LABELS "{label}" SKIP_RETURN_CODE 77 {properties})\n'
             )
 
     def start(self, *words, ci="false"):
@@ -149,7 +132,7 @@ class Runner(unittest.TestCase):
 
     def test_a_crash_fails_a_test_that_does_not_notice(self):
         self.register("blind", "long", CRASH + "true")
-        self.register("traps", "long", CRASH + "true")
+        self.register("traps", "long;crashes=oarsman-probe SIGSEGV", CRASH + "true")
         self.expect(1, "long", "failed: blind (crashed while it ran", "1 passed, 1 failed")
 
     def test_a_skip_fails_only_in_ci(self):
@@ -235,7 +218,7 @@ class Runner(unittest.TestCase):
         (self.root / "tool-built").unlink()
         self.register("small", "unit", "test ! -e ../tool-built")
         self.register("large", "long", "test -e ../tool-built")
-        self.register("unbuilt", "long", "true")
+        self.register("unbuilt", "long;needs=broken", "true")
         self.expect(0, "", "1 passed")
         self.expect(
             1, "long", "7 min  the tool", "did not run: unbuilt (the build of broken failed)", "1 passed, 1 failed"
@@ -244,7 +227,7 @@ class Runner(unittest.TestCase):
     def test_only_what_the_selected_tests_require_is_installed(self):
         write_program(self.root / "dev", 'echo "$@" >>required')
         self.register("small", "unit", "true")
-        self.register("emulated", "long", "true")
+        self.register("emulated", "long;needs=packaged;requires=emulators", "true")
         self.expect(0, "small", "1 passed")
         self.expect(0, "--list emulated", "emulated")
         self.expect(0, "--help", "usage:")
@@ -314,7 +297,7 @@ class Runner(unittest.TestCase):
 
     def test_build_only_runs_no_test(self):
         self.register("marks", "long", "touch ran")
-        self.register("unbuilt", "unit", "true")
+        self.register("unbuilt", "unit;needs=broken", "true")
         (self.root / "tool-built").unlink()
         self.expect(0, "--build-only marks", "the tool")
         self.assertTrue((self.root / "tool-built").exists())
@@ -322,8 +305,8 @@ class Runner(unittest.TestCase):
         self.expect(1, "--build-only unbuilt", "FAILED to build the broken tool")
 
     def test_a_release_run_mixes_the_kinds(self):
-        self.register("light-a", "unit", "touch a; until test -e b; do sleep 0.1; done", "TIMEOUT 15")
-        self.register("light-b", "long", "touch b; until test -e a; do sleep 0.1; done", "TIMEOUT 15")
+        self.register("light-a", "unit;cores=0.5", "touch a; until test -e b; do sleep 0.1; done", "TIMEOUT 15")
+        self.register("light-b", "long;cores=0.5", "touch b; until test -e a; do sleep 0.1; done", "TIMEOUT 15")
         self.expect(0, "quick release", "2 passed")
 
     def test_a_kind_can_run_with_another(self):

@@ -73,3 +73,4 @@ add_subdirectory(devices)
 
 add_test(NAME sim_planted_bugs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted/check)
 set_tests_properties(sim_planted_bugs PROPERTIES LABELS planted TIMEOUT 3000 ENVIRONMENT OARSMAN_BUILD=${CMAKE_BINARY_DIR})
+test_settings(sim_planted_bugs CORES 1.5)

@@ -25,6 +25,13 @@ foreach(test cycles waking)
   systemd_test(sleep_${test} ../cluster/sleep/${test})
 endforeach()
 
+test_settings(systemd_backends systemd_backends_cgroupfs NEEDS engine-compiler engine-host programs guests kubelet)
+test_settings(systemd_shutdown NEEDS kubelet)
+test_settings(systemd_upgrade NEEDS release-0-2)
+test_settings(systemd_writable-cgroups NEEDS docker)
+test_settings(systemd_add-on_calico systemd_add-on_fluent-bit NEEDS addons)
+test_settings(systemd_add-on_istio NEEDS addons helm istio)
+
 # run-kernel compiles its own copy. This target is for the compiler's warnings and the linters.
 add_library(uml_one_cpu OBJECT one_cpu.c)
 target_link_libraries(uml_one_cpu PRIVATE oarsman_flags)

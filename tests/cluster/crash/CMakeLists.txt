@@ -5,17 +5,45 @@ foreach(library inject planted_crash)
   set_target_properties(${library} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 endforeach()
 
-# errors_test(NAME OPTION...): the sweep of errors.py, which runs the ordinary build of the agent.
-function(errors_test name)
-  add_test(NAME cluster_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash --program ${CMAKE_BINARY_DIR}/bin/oarsman
-    --errors $<TARGET_FILE:inject> ${ARGN})
-  set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 7200 SKIP_RETURN_CODE 77)
+# crash_test(NAME TIER [OPTIONS option...] [NEEDS step...]): a sweep of the agent that has crash points.
+function(crash_test name tier)
+  cmake_parse_arguments(A "" "" "OPTIONS;NEEDS" ${ARGN})
+  add_test(NAME cluster_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash ${A_OPTIONS})
+  set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 3000 SKIP_RETURN_CODE 77
+    ENVIRONMENT OARSMAN_CRASH=${CMAKE_BINARY_DIR}-crash/bin/oarsman)
+  test_settings(cluster_${name} TIER ${tier} CORES 1 NEEDS crash-points ${A_NEEDS})
 endfunction()
-errors_test(errors)
-errors_test(errors-oci --oci --passes 1)
-errors_test(errors-drivers --drivers --passes 1)
-errors_test(errors-start --site "boot_id|add_runtimes|cgroup_library_find|app_armor|nri_listener")
-errors_test(errors-start-oci --oci --site "add_runtimes|probe_runtime|pin_is_lost")
-errors_test(errors-start-drivers --drivers --batch 2 --site "load_pod_dir|store_read_text")
-errors_test(errors_sample --rounds 1 --batch 30)
+
+# errors_test(NAME TIER [OPTIONS option...] [NEEDS step...]): the sweep of errors.py, which runs the ordinary agent.
+function(errors_test name tier)
+  cmake_parse_arguments(A "" "" "OPTIONS;NEEDS" ${ARGN})
+  add_test(NAME cluster_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/crash --program ${CMAKE_BINARY_DIR}/bin/oarsman
+    --errors $<TARGET_FILE:inject> ${A_OPTIONS})
+  set_tests_properties(cluster_${name} PROPERTIES LABELS cluster TIMEOUT 7200 SKIP_RETURN_CODE 77)
+  test_settings(cluster_${name} TIER ${tier} CORES 1 NEEDS error-injector ${A_NEEDS})
+endfunction()
+
+set(drivers csi-driver device-plugin)
+
+crash_test(crash release)
+crash_test(crash-wasm release OPTIONS --wasm NEEDS guests)
+crash_test(crash-oci release OPTIONS --oci)
+crash_test(crash-containerd release OPTIONS --containerd NEEDS kubelet runc)
+crash_test(crash-drivers release OPTIONS --drivers NEEDS ${drivers})
+crash_test(crash-users release OPTIONS --users)
+crash_test(crash-gvisor release OPTIONS --gvisor NEEDS runsc)
+crash_test(crash-shared release OPTIONS --shared)
+crash_test(crash-layers-loop release OPTIONS --layers erofs-loop)
+crash_test(crash-layers-auto release OPTIONS --layers auto)
+crash_test(crash_sample ci OPTIONS --step 20 --doubles 2 --kills 2)
+crash_test(crash-drivers_sample ci OPTIONS --drivers --step 30 --doubles 2 --kills 2 NEEDS ${drivers})
+set_tests_properties(cluster_crash_sample cluster_crash-drivers_sample PROPERTIES TIMEOUT 900)
+
+errors_test(errors release)
+errors_test(errors-oci release OPTIONS --oci --passes 1)
+errors_test(errors-drivers release OPTIONS --drivers --passes 1 NEEDS ${drivers})
+errors_test(errors-start release OPTIONS --site "boot_id|add_runtimes|cgroup_library_find|app_armor|nri_listener")
+errors_test(errors-start-oci release OPTIONS --oci --site "add_runtimes|probe_runtime|pin_is_lost")
+errors_test(errors-start-drivers release OPTIONS --drivers --batch 2 --site "load_pod_dir|store_read_text" NEEDS ${drivers})
+errors_test(errors_sample ci OPTIONS --rounds 1 --batch 30)
 set_tests_properties(cluster_errors_sample PROPERTIES TIMEOUT 600)

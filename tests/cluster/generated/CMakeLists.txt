@@ -19,3 +19,5 @@ add_test(NAME parity_generated_reboots COMMAND ${run} --seed 62 127 133 49 149 1
 add_test(NAME parity_generated_fast COMMAND ${run} --fast --first 0 500)
 set_tests_properties(parity_generated parity_generated_reboots parity_generated_fast PROPERTIES
   LABELS parity RUN_SERIAL ON TIMEOUT 1200 SKIP_RETURN_CODE 77)
+test_settings(parity_generated parity_generated_reboots parity_generated_fast NEEDS sanitized-agent csi-driver)
+test_settings(parity_generated TIER ci)

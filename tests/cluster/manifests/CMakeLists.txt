@@ -4,3 +4,4 @@ add_test(NAME cluster_manifests
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../client/run python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manifests.py
     $<TARGET_FILE:oarsman>)
 set_tests_properties(cluster_manifests PROPERTIES LABELS cluster TIMEOUT 600)
+test_settings(cluster_manifests TIER ci)

@@ -6,3 +6,4 @@ target_link_libraries(test_node PRIVATE agent_node agent_events agent_config rt_
 set_target_properties(test_node PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_test(NAME cluster_node COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/../client/run $<TARGET_FILE:test_node>)
 set_tests_properties(cluster_node PROPERTIES LABELS cluster TIMEOUT 600)
+test_settings(cluster_node NEEDS cluster-programs)

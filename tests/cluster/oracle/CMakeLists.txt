@@ -5,6 +5,7 @@ set(agent OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 
 add_test(NAME cluster_checks COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test-checks)
 set_tests_properties(cluster_checks PROPERTIES LABELS cluster TIMEOUT 400 SKIP_RETURN_CODE 77 ENVIRONMENT ${agent})
+test_settings(cluster_checks TIER release)
 
 add_test(NAME cluster_oracle-record COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run --check)
 set_tests_properties(cluster_oracle-record PROPERTIES LABELS cluster TIMEOUT 60)

@@ -10,4 +10,5 @@ if(OARSMAN_SANITIZE AND NOT OARSMAN_FUZZ)
   add_test(NAME fuzz_network_policy_with_nft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check-with-nft $<TARGET_FILE:fuzz_network_policy>
            ${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/network_policy)
   set_tests_properties(fuzz_network_policy_with_nft PROPERTIES LABELS fuzz TIMEOUT 240 SKIP_RETURN_CODE 77)
+  test_settings(fuzz_network_policy_with_nft REQUIRES nftables)
 endif()

@@ -17,3 +17,4 @@ endforeach()
 # The other cases wait for the watchdog, so only this one is in the quick tier.
 add_test(NAME test_prober_taken_over COMMAND test_prober "*taken_over*")
 set_tests_properties(test_prober_taken_over PROPERTIES LABELS integration TIMEOUT 120)
+test_settings(test_prober TIER release CRASHES "oarsman-prober SIGSEGV")

@@ -4,6 +4,7 @@ find_package(Python3 COMPONENTS Interpreter REQUIRED)
 add_test(NAME test_layer_formats
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_layer_formats.py $<TARGET_FILE:oarsman-unpack>)
 set_tests_properties(test_layer_formats PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+test_settings(test_layer_formats TIER ci)
 
 oarsman_unit_test(test_layer_steps LINK rt_image rt_digest base_io INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
 target_compile_definitions(test_layer_steps PRIVATE UNPACK_PATH="$<TARGET_FILE:oarsman-unpack>")

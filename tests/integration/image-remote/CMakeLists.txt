@@ -16,6 +16,7 @@ foreach(part Mirrors Secrets Tokens Tls Downloads ContentStore)
       $<TARGET_FILE:image_tool> $<TARGET_FILE:oarsman-unpack> $<TARGET_FILE:fetch_tool> ${part})
   set_tests_properties(test_remote_${name} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 endforeach()
+test_settings(test_remote_downloads TIER ci)
 
 # oarsman-pull and oarsman-manifest, as they might behave after an attack.
 oarsman_program(taken_over_puller
@@ -33,3 +34,5 @@ foreach(part TakenOver Process Watchdog Memory Fields Resume ResumeFaults Retrie
       $<TARGET_FILE:oarsman-unpack> $<TARGET_FILE:taken_over_puller> $<TARGET_FILE:taken_over_reader> ${part})
   set_tests_properties(test_puller_${name} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 endforeach()
+test_settings(test_puller_takenover CRASHES "oarsman-manifes SIGABRT")
+test_settings(test_puller_badlink test_puller_resumefaults test_puller_watchdog TIER release)

@@ -38,8 +38,9 @@ foreach(part Formats Fallback Streaming)
   image_test(test_layers_${name} test_layers.py image_tool auto ${part})
 endforeach()
 image_test(test_layers_power_cut test_layers.py image_tool_crash directory PowerCut)
+test_settings(test_images_refused test_images_network test_images_killed test_layers_formats test_layers_power_cut TIER ci)
 
-# The other formats get a sample here. The test plan runs the tests named "all" only before a release.
+# The other formats get a sample in the quick tier.
 foreach(format erofs-loop auto)
   string(REPLACE - _ name ${format})
   image_test(test_images_sample_${name} test_images.py image_tool ${format}
@@ -47,4 +48,5 @@ foreach(format erofs-loop auto)
   image_test(test_images_all_${name} test_images.py image_tool ${format} ${parts})
   image_test(test_images_all_killed_${name} test_images.py image_tool_crash ${format} Killed)
   image_test(test_layers_all_power_cut_${name} test_layers.py image_tool_crash ${format} PowerCut)
+  test_settings(test_images_all_${name} test_images_all_killed_${name} test_layers_all_power_cut_${name} TIER release)
 endforeach()

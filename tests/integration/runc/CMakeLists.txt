@@ -9,4 +9,5 @@ if(OARSMAN_LINK_STATIC)
   add_test(NAME test_runc_differences
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run $<TARGET_FILE:oarsman> $<TARGET_FILE:container_dump>)
   set_tests_properties(test_runc_differences PROPERTIES LABELS integration TIMEOUT 400 SKIP_RETURN_CODE 77)
+  test_settings(test_runc_differences TIER ci)
 endif()

@@ -10,3 +10,4 @@ add_test(NAME test_wasm_artifacts
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_wasm_artifacts.py $<TARGET_FILE:image_tool>
     $<TARGET_FILE:oarsman-unpack> $<TARGET_FILE:wasm_artifact_tool>)
 set_tests_properties(test_wasm_artifacts PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+test_settings(test_wasm_artifacts TIER ci NEEDS guests)

@@ -28,4 +28,7 @@ target_compile_definitions(test_wasm_cache_crash PRIVATE OARSMAN_CRASH_POINTS)
 
 foreach(part ${parts} cache_crash)
   set_tests_properties(test_wasm_${part} PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
+  test_settings(test_wasm_${part} TIER ci NEEDS guests)
 endforeach()
+# Rust aborts when the compiler reaches its memory limit, which this test provokes.
+test_settings(test_wasm_refused CRASHES "oarsman-wasm-co SIGABRT")

@@ -17,9 +17,11 @@ foreach(part confinement ends files life network serving sleeping standalone sto
     COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_wasm_host.py $<TARGET_FILE:oarsman-wasm>
       $<TARGET_FILE:oarsman> $<TARGET_FILE:wasm_serve_tool> ${part})
   set_tests_properties(test_wasm_host_${part} PROPERTIES LABELS integration TIMEOUT 600 SKIP_RETURN_CODE 77)
+  test_settings(test_wasm_host_${part} TIER ci NEEDS guests REQUIRES wasm)
 endforeach()
 add_test(NAME test_wasm_host_launcher
   COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_wasm_host.py $<TARGET_FILE:oarsman-wasm>
     $<TARGET_FILE:oarsman> $<TARGET_FILE:wasm_serve_tool> supervised)
 set_tests_properties(test_wasm_host_launcher PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77
   ENVIRONMENT SUPERVISOR=${CMAKE_BINARY_DIR}/bin/oarsman-run)
+test_settings(test_wasm_host_launcher TIER ci NEEDS guests REQUIRES wasm)
