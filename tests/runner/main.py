@@ -21,9 +21,7 @@ from typing import Any
 import crashes
 import results
 import skips
-import sources
 from execute import Executor
-from journal import Journal
 from plan import Plan, PlanError, Step, Test, group_by_kind, select
 from prerequisites import Builder, say
 from results import FAILED, NOT_RUN, PASSED, Result
@@ -32,7 +30,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 LOG_TAIL_LINES = 300
 EXCERPTS_MAX = 5
-RELEASE_TIME_SCALE = 3  # A release run keeps the machine busy, so its tests get more time.
+LONG_TIERS = {"release"}  # A run of these mixes all kinds and keeps the machine busy, so its tests get more time.
+LONG_TIME_SCALE = 3
 
 
 def parse_arguments() -> argparse.Namespace:
@@ -45,25 +44,12 @@ def parse_arguments() -> argparse.Namespace:
         help="a tier (quick, the default; ci; release), a kind such as unit, or a pattern for names",
     )
     parser.add_argument("--only", nargs="+", metavar="KIND|NAME", help="leave out all other selected tests")
-    parser.add_argument("--status", action="store_true", help="print the results of a release run so far")
     parser.add_argument("--list", action="store_true", help="print the selected tests instead of running them")
     parser.add_argument("--build-only", action="store_true", help="build what the selected tests need, and run none")
-    parser.add_argument("--restart", action="store_true", help="forget the results of an earlier release run")
-    parser.add_argument("--failed", action="store_true", help="repeat the failed tests of an earlier release run")
-    parser.add_argument("--export", type=pathlib.Path, metavar="FILE", help="write all results of a release run")
-    parser.add_argument("--import", dest="source", type=pathlib.Path, metavar="FILE", help="add exported results")
     parser.add_argument("--build", default="build", help=argparse.SUPPRESS)
     parser.add_argument("--root", type=pathlib.Path, default=ROOT, help=argparse.SUPPRESS)
     parser.add_argument("--plan", type=pathlib.Path, default=HERE / "plan.toml", help=argparse.SUPPRESS)
-    arguments = parser.parse_intermixed_args()
-    resumes, transfers = arguments.restart or arguments.failed or arguments.status, arguments.export or arguments.source
-    if (resumes or transfers) and "release" not in arguments.words:
-        parser.error("--restart, --failed, --status, --export and --import apply only to the tier release")
-    if transfers and (resumes or arguments.only or arguments.list or arguments.build_only):
-        parser.error("--export and --import cannot be combined with other options")
-    if arguments.export and not arguments.export.name.endswith(sources.EXPORT_SUFFIX):
-        parser.error(f"the name of an export must end in {sources.EXPORT_SUFFIX}, so that it is not taken for a source")
-    return arguments
+    return parser.parse_intermixed_args()
 
 
 def list_build(directory: str) -> list[dict[str, Any]]:
@@ -140,15 +126,9 @@ def crash_monitor(tests: Sequence[Test]) -> crashes.Monitor | None:
 class Run:
     """The results so far, and the tests that add to them."""
 
-    def __init__(
-        self,
-        executor: Executor,
-        journal: Journal | None,
-        earlier: dict[str, Result],
-        expected_skips: Sequence[skips.ExpectedSkip],
-    ) -> None:
-        self.executor, self.journal, self.results = executor, journal, earlier
-        self.expected_skips = expected_skips
+    def __init__(self, executor: Executor, expected_skips: Sequence[skips.ExpectedSkip]) -> None:
+        self.executor, self.expected_skips = executor, expected_skips
+        self.results: dict[str, Result] = {}
         self.in_ci = os.environ.get("CI") == "true"
 
     def run_group(self, tests: Sequence[Test]) -> None:
@@ -160,8 +140,7 @@ class Run:
     def repeat_failures(self, tests: Sequence[Test]) -> None:
         """CI services often keep only the end of the output, so the cause of each failure must be there too."""
         failed = [test for test in tests if self.results.get(test.name, Result(NOT_RUN)).status == FAILED]
-        logged = [test for test in failed if self.executor.log_of(test).exists()]  # An imported result has no log.
-        for test in logged[:EXCERPTS_MAX]:
+        for test in failed[:EXCERPTS_MAX]:
             say(f"from the output of {test.name}:")
             lines = results.excerpt(self.executor.log_of(test).read_text(errors="replace"))
             print("".join(f"    {line}\n" for line in lines), end="", flush=True)
@@ -170,10 +149,7 @@ class Run:
         log = self.executor.log_of(test)
         output = log.read_text(errors="replace")
         result = results.evaluate(test, attempt, output, self.in_ci, self.expected_skips)
-        result = result.merge(self.results.get(test.name))
         self.results[test.name] = result
-        if self.journal:
-            self.journal.save(test.name, result)
         print(
             f"{result.status:<8}{test.name:<44}{results.duration(result.seconds):>9}  {result.remark}".rstrip(),
             flush=True,
@@ -206,19 +182,18 @@ def build_only(plan: Plan, tests: Sequence[Test], arguments: argparse.Namespace)
     return 1 if builder.failed else 0
 
 
-def for_release(test: Test, journal: Journal) -> Test:
-    environment = {
-        "OARSMAN_TIME_SCALE": os.environ.get("OARSMAN_TIME_SCALE", str(RELEASE_TIME_SCALE)),
-        "OARSMAN_PROGRESS": str(journal.progress_directory(test.name)),
-    }
+def with_more_time(test: Test) -> Test:
+    environment = {"OARSMAN_TIME_SCALE": os.environ.get("OARSMAN_TIME_SCALE", str(LONG_TIME_SCALE))}
     return dataclasses.replace(
-        test, timeout_s=test.timeout_s * RELEASE_TIME_SCALE, environment=environment | test.environment
+        test, timeout_s=test.timeout_s * LONG_TIME_SCALE, environment=environment | test.environment
     )
 
 
-def build_and_run(
-    plan: Plan, pending: Sequence[Test], run: Run, files: dict[str, str], arguments: argparse.Namespace
-) -> None:
+def is_long_run(arguments: argparse.Namespace) -> bool:
+    return bool(LONG_TIERS.intersection(arguments.words))
+
+
+def build_and_run(plan: Plan, pending: Sequence[Test], run: Run, arguments: argparse.Namespace) -> None:
     root, executor = arguments.root, run.executor
     steps = possible_steps(plan, pending, root)
     builder = Builder(root, arguments.build, lambda: executor.interrupted)
@@ -227,20 +202,16 @@ def build_and_run(
     if executor.interrupted:
         return
 
-    # The hashes of a release run depend on the scripts of all tests.
-    suffixes = plan.builds() if run.journal else {test.kind.build for test in pending}
-    registered = registered_tests(plan, root / arguments.build, suffixes)
+    registered = registered_tests(plan, root / arguments.build, {test.kind.build for test in pending})
     names, runnable = {test.name for test in pending}, []
     for test in (test for test in registered if test.name in names):
         if missing := sorted(builder.failed.intersection(test.needs)):
-            run.results.setdefault(test.name, Result(NOT_RUN, f"the build of {', '.join(missing)} failed"))
+            run.results[test.name] = Result(NOT_RUN, f"the build of {', '.join(missing)} failed")
         else:
             runnable.append(test)
     groups = group_by_kind(runnable)
-    if run.journal and runnable:  # In a release run, the tests of one kind use the time in which others wait.
-        run.journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, root)
-        run.results |= run.journal.verdicts()  # The results of compiled tests can be found only now.
-        groups = [[for_release(test, run.journal) for test in runnable]]
+    if is_long_run(arguments) and runnable:  # The tests of one kind use the time in which others wait.
+        groups = [[with_more_time(test) for test in runnable]]
     for tests in groups:
         if not executor.interrupted:
             run.run_group(tests)
@@ -250,19 +221,6 @@ def print_table(tests: Sequence[Test], outcome: dict[str, Result]) -> int:
     say("results for " + subprocess.check_output([ROOT / "cmake/version"], text=True).strip())
     print("\n".join(results.table(tests, outcome)))
     return 0 if results.succeeded(tests, outcome) else 1
-
-
-def transfer(journal: Journal, source: pathlib.Path | None, destination: pathlib.Path | None) -> int:
-    try:
-        if source:
-            current, total = journal.import_from(source)
-            reason = "; the others are for other sources, or their programs are not built" if current < total else ""
-            say(f"imported {current} of {total} results{reason}")
-        if destination:
-            say(f"exported {journal.export_to(destination)} results")
-    except OSError as error:
-        raise PlanError(f"cannot transfer the results: {error}") from error
-    return 0
 
 
 def main() -> int:
@@ -277,38 +235,19 @@ def main() -> int:
     if arguments.build_only:
         return build_only(plan, tests, arguments)
 
-    journal = Journal(build / "release-results") if "release" in arguments.words else None
-    files = sources.hash_files(arguments.root) if journal else {}  # A later change may not be in the build.
-    if journal:
-        journal.fingerprints = sources.fingerprints(registered, plan.scopes, files, arguments.root)
-        if arguments.source or arguments.export:
-            return transfer(journal, arguments.source, arguments.export)
-        if arguments.status:
-            return print_table(tests, journal.load())
     if os.geteuid() != 0 and any(test.kind.root for test in tests):
         raise PlanError('these tests need root for namespaces, mounts and cgroups; "./dev test unit sim fuzz" does not')
-    if journal and arguments.restart:
-        journal.remove(test.name for test in tests)
-    earlier = journal.verdicts() if journal else {}
-    finished = (PASSED,) if arguments.failed else (PASSED, FAILED)
-    pending = [test for test in tests if test.name not in earlier or earlier[test.name].status not in finished]
-    if len(pending) < len(tests):
-        say(f"resuming: {len(tests) - len(pending)} of {len(tests)} tests have a result for these sources")
 
-    install_requirements(plan, pending, arguments.root)
+    install_requirements(plan, tests, arguments.root)
     with control_plane_pool() as pool:
-        executor = Executor(build / "test-logs", crash_monitor(pending), pool, fill=journal is not None)
+        executor = Executor(build / "test-logs", crash_monitor(tests), pool, fill=is_long_run(arguments))
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             signal.signal(number, lambda *_: setattr(executor, "interrupted", True))
-        run = Run(executor, journal, earlier, read_expected_skips(arguments.root))
-        build_and_run(plan, pending, run, files, arguments)
-        run.repeat_failures(pending)
+        run = Run(executor, read_expected_skips(arguments.root))
+        build_and_run(plan, tests, run, arguments)
+        run.repeat_failures(tests)
 
-    resume = "; the same command resumes" if journal else ""
-    say(
-        f"{'interrupted' if executor.interrupted else 'finished'} after {results.duration(time.monotonic() - started)}"
-        f"{resume if executor.interrupted else ''}"
-    )
+    say(f"{'interrupted' if executor.interrupted else 'finished'} after {results.duration(time.monotonic() - started)}")
     status = print_table(tests, run.results)
     return 130 if executor.interrupted else status
 

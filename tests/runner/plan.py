@@ -74,15 +74,6 @@ class Settings:
 
 
 @dataclasses.dataclass(frozen=True)
-class Scope:
-    """Source files that only some tests depend on."""
-
-    files: list[str]
-    tests: list[str]
-    scripts: bool = False
-
-
-@dataclasses.dataclass(frozen=True)
 class Test:
     name: str
     kind: Kind
@@ -145,10 +136,9 @@ class Plan:
         try:
             self.steps = [Step(name, **fields) for name, fields in document["step"].items()]
             self.kinds = [Kind(name, **fields) for name, fields in document["kind"].items()]
-            self.scopes = [Scope(**fields) for fields in document.get("sources", {}).get("scopes", [])]
         except (KeyError, TypeError) as error:
             raise PlanError(f"the test plan is malformed: {error}") from error
-        for section in document.keys() - {"step", "kind", "sources"}:
+        for section in document.keys() - {"step", "kind"}:
             raise PlanError(f'the test plan has the unknown section "{section}"')
         for kind in self.kinds:
             self._check_references(kind, "the test plan")
@@ -220,9 +210,6 @@ class Plan:
             locks=frozenset(properties.get("RESOURCE_LOCK", [])),
             files=[*entry.get("command", []), *properties.get("REQUIRED_FILES", [])],
         )
-
-    def unused_patterns(self, tests: Sequence[Test]) -> list[str]:
-        return [word for scope in self.scopes for word in scope.tests if not any(test.is_named(word) for test in tests)]
 
     def steps_for(self, tests: Sequence[Test]) -> list[Step]:
         steps = []

@@ -13,7 +13,6 @@ import skips
 from plan import Test
 
 PASSED, FAILED, SKIPPED, NOT_RUN = "passed", "failed", "skipped", "did not run"
-AFTER_FAILURE = "only after it had failed"
 # cmocka 1.1.5 exits with 0 after a failed group teardown. A shell test loses the status of "fail" in some subshells.
 FAILURE_LINE = re.compile(r"^(\[  FAILED  \] GROUP TEARDOWN|BROKEN: ).*", re.MULTILINE)
 # With these lines the shell tests, cmocka, unittest, ginkgo and the sanitizers begin the report of a failure.
@@ -39,16 +38,6 @@ class Result:
     remark: str = ""
     seconds: float = 0
     ended: float = 0
-
-    def merge(self, other: Result | None) -> Result:
-        """Of two results for the same sources the later one counts, but it must not hide a failure."""
-        earlier, later = sorted((other or self, self), key=lambda result: result.ended)
-        if later.status == SKIPPED:
-            return earlier
-        has_failed = earlier.status == FAILED or AFTER_FAILURE in earlier.remark
-        if later.status == PASSED and has_failed and AFTER_FAILURE not in later.remark:
-            return dataclasses.replace(later, remark="; ".join(filter(None, (AFTER_FAILURE, later.remark))))
-        return later
 
 
 def evaluate(
@@ -98,7 +87,7 @@ def duration(seconds: float) -> str:
 
 
 def elapsed(results: Iterable[Result]) -> float:
-    """Returns the time in which any of these tests was running, without the pauses of a resumed run."""
+    """Returns the time in which any of these tests was running."""
     total = covered = 0.0
     for start, end in sorted((result.ended - result.seconds, result.ended) for result in results):
         total += max(end - max(start, covered), 0)

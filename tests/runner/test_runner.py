@@ -55,13 +55,6 @@ tier = "release"
 needs = ["tool"]
 cores = 1000
 root = false
-
-[sources]
-scopes = [
-  { files = ["read.md"], tests = ["a"] },
-  { files = ["*.md"], tests = [] },
-  { files = ["scripts/*"], tests = ["a", "b"], scripts = true },
-]
 """
 EXPECTED_SKIPS = """
 [[skip]]
@@ -330,19 +323,6 @@ class Runner(unittest.TestCase):
             (self.work / "started").unlink()
             tests[0] = dataclasses.replace(tests[0], timeout_s=60)
 
-    def test_a_change_repeats_only_the_tests_that_depend_on_it(self):
-        (self.root / "scripts").mkdir()
-        for name in "abc":
-            self.register(name, "long", f"printf {name} >>runs", f"REQUIRED_FILES {self.root}/scripts/{name}")
-        self.expect(0, "release --only a", "1 passed")
-        self.expect(1, "release --status", "did not run: b, c")
-        for path, expected in (("other.md", "bc"), ("third.md", ""), ("read.md", "a"), ("scripts/b", "b"),
-                               ("scripts/lib.sh", "ab"), ("source.c", "abc")):
-            (self.work / "runs").write_text("")
-            (self.root / path).touch()
-            self.expect(0, "release", "3 passed")
-            self.assertEqual((self.work / "runs").read_text(), expected, path)
-
     def test_the_elapsed_time_counts_no_overlap_and_no_pause(self):
         spans = [results.Result(results.PASSED, "", *span) for span in ((10, 110), (2, 105), (10, 115), (5, 900))]
         self.assertEqual(results.elapsed(spans), 20)
@@ -355,81 +335,16 @@ class Runner(unittest.TestCase):
         self.register("lost", "other", "true")
         self.expect(1, "", "the test lost has no label that the test plan knows")
 
-    def test_a_release_run_resumes(self):
-        self.register("first", "long", "echo >>runs")
-        self.register("second", "long", FAILS_ONCE)
-        self.register("third", "long", "test -e waiting || { touch waiting; sleep 1000; }")
+    def test_an_interrupted_run_names_the_tests_without_a_result(self):
+        self.register("first", "long", "true")
+        self.register("second", "long", "touch waiting; sleep 1000")
         process = self.start("release")
         while not (self.work / "waiting").exists():
             self.assertIsNone(process.poll())
             time.sleep(0.05)
         process.send_signal(signal.SIGINT)
-        self.assertIn("did not run: third", process.communicate()[0])
-        self.expect(1, "release", "resuming: 2 of 3", "failed: second", "2 passed, 1 failed")
-        self.expect(0, "release --failed", "passed: second (only after it had failed)")
-        self.assertEqual((self.work / "runs").read_text(), "\n")
-        self.expect(0, "release --restart", "3 passed")
-        self.assertEqual((self.work / "runs").read_text(), "\n\n")
-
-    def checkout_with(self, scripts):
-        self.setUp()
-        for name, script in scripts.items():
-            self.register(name, "long", f"printf {name} >>runs; {script}", f"ENVIRONMENT PROGRAM={self.work}/program")
-        return self.root / "results.tsv"
-
-    def test_a_release_run_continues_in_another_checkout(self):
-        scripts = {"a": "true", "b": "true", "c": "false", "d": "exit 77", "e": "true"}
-        exported = self.checkout_with(scripts)
-        self.expect(1, "release --only a b c d")
-        self.expect(0, f"release --export {exported}", "exported 3 results")
-        self.expect(1, "release --status", "2 passed")
-        self.expect(2, f"release --export {self.root}/source.c", "must end in results.tsv")
-        self.checkout_with(scripts)
-        (self.root / "read.md").touch()
-        self.expect(0, f"release --import {exported}", "imported 2 of 3 results")
-        self.expect(1, "release", "failed: c (exit code 1)", "3 passed, 1 failed, 1 skipped")
-        self.assertEqual((self.work / "runs").read_text(), "ade")
-
-    def test_an_import_hides_no_failure(self):
-        scripts = {"a": "test -e ready", "b": "test ! -e ready"}
-        exported = self.checkout_with(scripts)
-        self.expect(1, "release", "failed: a")
-        self.expect(0, f"release --export {exported}")
-        self.checkout_with(scripts)
-        (self.work / "ready").touch()
-        self.expect(1, "release", "failed: b")
-        self.expect(0, f"release --import {exported}", "imported 2 of 2 results")
-        self.expect(1, "release --status", "passed: a (only after it had failed)", "failed: b")
-
-    def test_an_export_keeps_the_results_of_the_file(self):
-        scripts = {"a": "test -e ready", "b": "true"}
-        exported = self.checkout_with(scripts)
-        self.expect(1, "release")
-        self.expect(0, f"release --export {exported}")
-        self.checkout_with(scripts)
-        (self.work / "ready").touch()
-        self.expect(0, "release --only a")
-        self.expect(0, f"release --export {exported}", "exported 1 results")
-        self.checkout_with(scripts)
-        self.expect(0, f"release --import {exported}")
-        self.expect(0, "release --status", "passed: a (only after it had failed)", "2 passed")
-
-    def test_a_skip_hides_no_failure(self):
-        self.register("whole", "long", FAILS_ONCE + "; exit 77")
-        self.register("part", "long", "test -e ready && echo 'SKIP: a_case: a reason'")
-        self.expect(1, "release")
-        (self.work / "ready").touch()
-        self.expect(1, "release --failed", "failed: whole", "(only after it had failed; without some of its cases)")
-
-    def test_nothing_is_imported_from_a_damaged_file(self):
-        exported = self.checkout_with({"a": "true"})
-        self.expect(1, f"release --import {exported}", "cannot transfer the results", str(exported))
-        self.expect(0, "release")
-        self.expect(0, f"release --export {exported}")
-        exported.write_text(exported.read_text() + "b\t0123\tpassed\t1.0\t2.0")
-        self.checkout_with({"a": "true"})
-        self.expect(1, f"release --import {exported}", f"{exported}:3: not a complete test result")
-        self.expect(1, "release --status", "did not run: a")
+        self.assertIn("did not run: second", process.communicate()[0])
+        self.assertEqual(process.returncode, 130)
 
 
 class RealPlan(unittest.TestCase):
@@ -465,12 +380,6 @@ class RealPlan(unittest.TestCase):
         done = self.require(self.requirements(word) - {"go", "rust"})
         self.assertEqual(done.returncode, 0, done.stderr)
         return set((self.bin / "installed").read_text().split())
-
-    def test_every_pattern_matches_a_test(self):
-        unused = self.plan.unused_patterns(self.tests)
-        if not (BUILD / "bin/oarsman-wasm").exists():
-            unused = [pattern for pattern in unused if "wasm" not in pattern]
-        self.assertEqual(unused, [])
 
     def test_every_expected_skip_is_for_a_test_that_exists(self):
         names = [test.name for test in self.tests]
