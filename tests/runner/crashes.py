@@ -8,6 +8,8 @@ namespaces, and needs no machine-wide setting. It needs root in the initial user
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
 import errno
 import pathlib
 import signal
@@ -15,18 +17,25 @@ import socket
 import struct
 from collections.abc import Iterator
 
+from lineage import RECEIVE_BUFFER_BYTES, SO_RCVBUFFORCE, ForkEvents
+
 PROGRAM_PREFIXES = (b"oarsman", b"kubelet")  # The package oarsman-kubelet starts the agent through a link of that name.
 SIGNALS = {signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT, signal.SIGTRAP, signal.SIGSYS}
 
 # These constants are from <linux/netlink.h>, <linux/genetlink.h> and <linux/taskstats.h>.
-NETLINK_GENERIC, SO_RCVBUFFORCE = 16, 33
+NETLINK_GENERIC = 16
 NLM_F_REQUEST, NLM_F_ACK, NLMSG_ERROR = 1, 4, 2
 GENL_ID_CTRL, CTRL_CMD_GETFAMILY, CTRL_ATTR_FAMILY_ID, CTRL_ATTR_FAMILY_NAME = 16, 3, 1, 2
 TASKSTATS_CMD_GET, TASKSTATS_CMD_ATTR_REGISTER_CPUMASK = 1, 3
 TASKSTATS_TYPE_STATS, TASKSTATS_TYPE_AGGR_PID = 3, 4
-AC_EXITCODE, AC_COMM, TS_COMM_LEN = 4, 80, 32
+AC_EXITCODE, AC_COMM, AC_PID, TS_COMM_LEN = 4, 80, 128, 32
 HEADERS = struct.Struct("IHHIIBBH")  # This is a struct nlmsghdr followed by a struct genlmsghdr.
-RECEIVE_BUFFER_BYTES = 64 << 20
+
+
+@dataclasses.dataclass(frozen=True)
+class Crash:
+    name: str  # This is "PROGRAM SIGNAL".
+    thread: int
 
 
 def attributes(data: bytes) -> Iterator[tuple[int, bytes]]:
@@ -36,8 +45,8 @@ def attributes(data: bytes) -> Iterator[tuple[int, bytes]]:
         data = data[max(4, (length + 3) & ~3) :]
 
 
-def crash_in(message: bytes) -> str | None:
-    """Returns "PROGRAM SIGNAL" if this exit notification is that of a crash."""
+def crash_in(message: bytes) -> Crash | None:
+    """Returns None unless this exit notification is that of a crash."""
     aggregate = dict(attributes(message[HEADERS.size :])).get(TASKSTATS_TYPE_AGGR_PID, b"")
     stats = dict(attributes(aggregate)).get(TASKSTATS_TYPE_STATS)
     if not stats:
@@ -46,7 +55,8 @@ def crash_in(message: bytes) -> str | None:
     program = stats[AC_COMM : AC_COMM + TS_COMM_LEN].split(b"\0")[0]
     if number not in SIGNALS or not program.startswith(PROGRAM_PREFIXES):
         return None
-    return f"{program.decode(errors='replace')} {signal.Signals(number).name}"
+    name = f"{program.decode(errors='replace')} {signal.Signals(number).name}"
+    return Crash(name, struct.unpack_from("I", stats, AC_PID)[0])
 
 
 class Monitor:
@@ -63,6 +73,9 @@ class Monitor:
             self.socket.close()
             raise
         self.socket.setblocking(False)
+        self.forks: ForkEvents | None = None
+        with contextlib.suppress(OSError):
+            self.forks = ForkEvents()
 
     def _request(self, family: int, command: int, attribute: int, text: bytes, flags: int) -> bytes:
         body = struct.pack("HH", 5 + len(text), attribute) + text + bytes(4 - len(text) % 4)
@@ -74,7 +87,7 @@ class Monitor:
             raise OSError(code, f"taskstats: {errno.errorcode[code]}")
         return response
 
-    def drain(self) -> tuple[set[str], bool]:
+    def drain(self) -> tuple[set[Crash], bool]:
         """Returns the crashes since the last call, and whether every exit was seen."""
         crashes, complete = set(), True
         while True:
@@ -87,3 +100,11 @@ class Monitor:
                 if error.errno != errno.ENOBUFS:
                     raise
                 complete = False
+
+    def update_lineage(self) -> bool:
+        """Returns whether every fork since the last call was seen."""
+        return self.forks is not None and self.forks.drain()
+
+    def ancestor_of(self, thread: int) -> int | None:
+        """Returns the runner's child from which the thread descends. Such a child is its own ancestor."""
+        return self.forks.lineage.ancestors.get(thread) if self.forks else None

@@ -2,7 +2,7 @@
 """Runs test processes side by side, each with a log file and a deadline.
 
 ctest registers the tests but does not run them here. It ends a test with SIGKILL, which leaves the test's clusters and
-containers behind, and it cannot say which tests were running when a program crashed.
+containers behind, and it does not notice when a program that a test has started crashes.
 """
 
 from __future__ import annotations
@@ -72,6 +72,7 @@ class Process:
     def __init__(self, test: Test, log: pathlib.Path, environment: Mapping[str, str], watched: bool) -> None:
         self.test, self.watched = test, watched
         self.crashes: set[str] = set()
+        self.is_traced = True  # All of its descendants are known.
         self.terminated_at: float | None = None
         self.exited_at: float | None = None
         self.timed_out = self.killed = False
@@ -131,6 +132,14 @@ class Process:
         )
 
 
+def suspects_of(ancestor: int | None, running: Sequence[Process]) -> list[Process]:
+    """Returns the tests that a crash counts against, given the runner's child from which the program descends."""
+    if ancestor is None:  # Unless forks were missed, someone else has started the program.
+        return [process for process in running if not process.is_traced]
+    owners = [process for process in running if process.child.pid == ancestor]
+    return owners or list(running)  # Any test may be using what an earlier one has left.
+
+
 class Executor:
     def __init__(self, logs: pathlib.Path, monitor: crashes.Monitor | None, pool: pathlib.Path, fill: bool) -> None:
         """With `fill`, further tests start while the running ones only wait."""
@@ -176,11 +185,15 @@ class Executor:
         return Process(test, self.log_of(test), environment, self.monitor is not None)
 
     def _attribute_crashes(self, running: Sequence[Process]) -> None:
-        """The kernel does not say whose process it was, so a crash counts against every running test."""
         if not self.monitor:
             return
-        seen, complete = self.monitor.drain()
-        expected = [pattern for process in running for pattern in process.test.crashes]
+        seen, saw_all_exits = self.monitor.drain()
+        saw_all_forks = self.monitor.update_lineage()  # This comes second, so that it has the forks before those exits.
         for process in running:
-            process.crashes |= {crash for crash in seen if not matches(crash, expected)}
-            process.watched &= complete
+            process.watched &= saw_all_exits
+            process.is_traced &= saw_all_forks and self.monitor.ancestor_of(process.child.pid) is not None
+        for crash in seen:
+            suspects = suspects_of(self.monitor.ancestor_of(crash.thread), running)
+            if not any(matches(crash.name, process.test.crashes) for process in suspects):
+                for process in suspects:
+                    process.crashes.add(crash.name)

@@ -27,7 +27,7 @@ class Attempt:
     code: int  # This is the exit code, or minus the number of the signal that ended the test.
     seconds: float
     timed_out: bool
-    crashes: list[str]  # These programs died by a signal meanwhile, each as "PROGRAM SIGNAL".
+    crashes: list[str]  # These programs of the test died by a signal, each as "PROGRAM SIGNAL".
     watched: bool  # The crash monitor has seen every process exit.
     ended: float  # This is a Unix time.
 

@@ -15,7 +15,9 @@ import tomllib
 import unittest
 from unittest import mock
 
+import crashes
 import execute
+import lineage
 import main
 import plan
 import results
@@ -63,8 +65,13 @@ case = "gpu_*"
 reason = "needs a *"
 why = "Few machines have one."
 """
+PAIR = '[kind.pair]\nlabels = ["pair"]\ntier = "quick"\nneeds = []\nroot = false\ncores = 0.5\n'
 FAILS_ONCE = "test -e once || { touch once; exit 1; }"
 CRASH = "(ulimit -c 0; ./oarsman-probe -c 'kill -SEGV $$'); "
+
+
+def wait_for(name):
+    return f"until test -e {name}; do sleep 0.1; done"
 
 
 def write_program(path, text):
@@ -128,6 +135,51 @@ class Runner(unittest.TestCase):
         self.register("traps", "long;crashes=oarsman-probe SIGSEGV", CRASH + "true")
         self.expect(1, "long", "failed: blind (crashed while it ran", "1 passed, 1 failed")
 
+    def register_beside_crash(self, crash, label="pair"):
+        """The tests "guilty" and "bystander" both run from before the crash until after it."""
+        with (self.root / "plan.toml").open("a") as file:
+            file.write(PAIR)
+        self.register("guilty", "pair", f"{wait_for('ready')}; {crash}; {wait_for('crashed')}", "TIMEOUT 60")
+        self.register("bystander", label, f"touch ready; {wait_for('crashed')}", "TIMEOUT 60")
+
+    def test_a_crash_fails_only_its_own_test(self):
+        write_program(self.work / "daemon", f"{wait_for('orphaned')}; {CRASH} touch crashed")
+        self.register_beside_crash("setsid -f ./daemon; touch orphaned")
+        self.expect(1, "pair", "failed: guilty (crashed while it ran: oarsman-probe SIGSEGV)", "1 passed, 1 failed")
+
+    def test_a_test_that_expects_a_crash_does_not_hide_that_of_another(self):
+        self.register_beside_crash(CRASH + "touch crashed", "pair;crashes=oarsman-probe SIGSEGV")
+        self.expect(1, "pair", "failed: guilty (crashed while it ran", "1 passed, 1 failed")
+
+    def test_a_crash_outside_the_run_fails_no_test(self):
+        self.register_beside_crash("true")
+        with subprocess.Popen(["timeout", "60", "sh", "-c", f"{wait_for('ready')}; {CRASH} touch crashed"],
+                              cwd=self.work, stderr=subprocess.DEVNULL):
+            self.expect(0, "pair", "2 passed")
+
+    def test_a_crash_of_what_an_earlier_test_has_left_is_not_lost(self):
+        write_program(self.work / "daemon", f"touch detached; {wait_for('next')}; {CRASH} touch crashed")
+        self.register("earlier", "unit", f"setsid -f timeout 60 ./daemon; {wait_for('detached')}")
+        self.register("later", "long", f"touch next; {wait_for('crashed')}", "TIMEOUT 60")
+        self.expect(1, "unit long", "failed: later (crashed while it ran", "1 passed, 1 failed")
+
+    def test_without_the_forks_a_crash_fails_all_running_tests(self):
+        self.register_beside_crash(CRASH + "touch crashed")
+        tests = main.registered_tests(plan.Plan(tomllib.loads(PLAN + PAIR)), self.work)
+        found = {}
+        with mock.patch.object(crashes, "ForkEvents", side_effect=OSError):
+            monitor = crashes.Monitor()
+        self.addCleanup(monitor.socket.close)
+        execute.Executor(self.work, monitor, self.work, fill=False).run(
+            tests, lambda test, attempt: found.update({test.name: "oarsman-probe SIGSEGV" in attempt.crashes}))
+        self.assertEqual(found, {"guilty": True, "bystander": True})
+
+    def test_the_lineage_follows_threads_and_reused_numbers(self):
+        known = lineage.Lineage(runner=10)
+        for parent, thread, process in ((10, 11, 11), (11, 12, 12), (1, 13, 12), (12, 14, 14), (7, 14, 14)):
+            known.add_fork(parent, thread, process)
+        self.assertEqual(known.ancestors, {11: 11, 12: 11, 13: 11})
+
     def test_a_skip_fails_only_in_ci(self):
         self.register("skips", "unit", "echo needs a GPU; exit 77")
         self.expect(0, "", "needs a GPU", "0 passed, 0 failed, 1 skipped")
@@ -152,7 +204,7 @@ class Runner(unittest.TestCase):
 
     def test_running_tests_are_ended_when_the_runner_fails(self):
         with (self.root / "plan.toml").open("a") as file:
-            file.write('[kind.pair]\nlabels = ["pair"]\ntier = "quick"\nneeds = []\nroot = false\ncores = 0.5\n')
+            file.write(PAIR)
         self.register("short", "pair", "until test -e ready && test -e closed; do sleep 0.1; done")
         self.register("slow", "pair", "trap 'touch cleaned; exit' TERM; touch ready; sleep 30 & wait")
         process = self.start("pair")
