@@ -17,4 +17,4 @@ jobs:
         with:
           fetch-depth: 0 # The linters and the upgrade tests read older commits.
           persist-credentials: false
-      - run: .ci/run
+      - run: .ci/run ${{ github.ref_type == 'tag' && '--all' || '' }}

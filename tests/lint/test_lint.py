@@ -16,6 +16,7 @@ import jobs
 import links
 import names
 import script_linters
+import subsystems
 import tree
 import words
 
@@ -210,6 +211,15 @@ class Groups(unittest.TestCase):
     def test_missing_list(self):
         self.assertEqual(groups.findings_in({**self.files, "agent/CMakeLists.txt": "add_subdirectory(pod)\n"}),
                          ["agent/CMakeLists.txt:1: expected the order of the groups, as foreach(group ...)"])
+
+
+class Subsystems(unittest.TestCase):
+    def test_a_directory_without_a_subsystem_and_a_pattern_without_files(self):
+        paths = ["agent/pod/a.c", "agent/pod/io/b.c", "agent/new/c.c", "agent/new/d.c"]
+        self.assertEqual(subsystems.findings_in(paths[:2], ["agent/pod/*"]), [])
+        self.assertEqual(subsystems.findings_in(paths, ["agent/pod/*", "agent/old/*"]),
+                         [f"{subsystems.TABLE}: no subsystem has the files of agent/new",
+                          f"{subsystems.TABLE}: agent/old/* matches no file"])
 
 
 if __name__ == "__main__":

@@ -18,6 +18,8 @@ import tomllib
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
+import affected
+import changes
 import crashes
 import results
 import skips
@@ -30,7 +32,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 LOG_TAIL_LINES = 300
 EXCERPTS_MAX = 5
-LONG_TIERS = {"release"}  # A run of these mixes all kinds and keeps the machine busy, so its tests get more time.
+# A run of these tiers mixes all kinds and keeps the machine busy, so its tests get more time.
+LONG_TIERS = {"release", "weekly"}
 LONG_TIME_SCALE = 3
 
 
@@ -41,9 +44,10 @@ def parse_arguments() -> argparse.Namespace:
         nargs="*",
         default=["quick"],
         metavar="TIER|KIND|NAME",
-        help="a tier (quick, the default; ci; release), a kind such as unit, or a pattern for names",
+        help="a tier (quick, the default; ci; release; weekly), a kind such as unit, or a pattern for names",
     )
     parser.add_argument("--only", nargs="+", metavar="KIND|NAME", help="leave out all other selected tests")
+    parser.add_argument("--since", metavar="COMMIT", help="leave out the tests that no change since then can affect")
     parser.add_argument("--list", action="store_true", help="print the selected tests instead of running them")
     parser.add_argument("--build-only", action="store_true", help="build what the selected tests need, and run none")
     parser.add_argument("--build", default="build", help=argparse.SUPPRESS)
@@ -106,12 +110,47 @@ def drain_pool(pool: pathlib.Path) -> None:
         subprocess.run([ROOT / "tests/cluster/cluster", "drain", pool], check=False, start_new_session=True)
 
 
-def read_expected_skips(root: pathlib.Path) -> list[skips.ExpectedSkip]:
-    path = root / "tests/expected-skips.toml"
+def read_table(path: pathlib.Path) -> dict[str, Any]:
     try:
-        return skips.parse_expected(tomllib.loads(path.read_text()))
+        return tomllib.loads(path.read_text())
     except (OSError, tomllib.TOMLDecodeError) as error:
         raise PlanError(f"cannot read {path}: {error}") from error
+
+
+def read_expected_skips(root: pathlib.Path) -> list[skips.ExpectedSkip]:
+    return skips.parse_expected(read_table(root / "tests/expected-skips.toml"))
+
+
+def read_scopes(root: pathlib.Path) -> affected.Scopes:
+    return affected.Scopes(read_table(root / "tests/runner/affected.toml"))
+
+
+def only_affected(tests: list[Test], registered: Sequence[Test], arguments: argparse.Namespace) -> list[Test]:
+    root = arguments.root
+    # The other tests count only for their scripts, so Ninja is not called for them.
+    inputs = {test.name: affected.Inputs(changes.relative_to(root, test.files)) for test in registered}
+    try:
+        changed = changes.changed_since(root, arguments.since)
+        for test in tests:
+            inputs[test.name] = changes.inputs_of(test, root, root / f"{arguments.build}{test.kind.build}")
+    except changes.UnknownError as error:
+        print(f"dev: no test is left out, because the changes are unknown: {error}", file=sys.stderr)
+        return tests
+    names = read_scopes(root).affected(changed, registered, inputs)
+    kept = [test for test in tests if test.name in names]
+    counts = f"{len(changed)}; affected tests: {len(kept)} of {len(tests)}"
+    print(f"dev: changed files since {arguments.since[:12]}: {counts}", file=sys.stderr)
+    return kept
+
+
+def with_due_tests_in_release(tests: Sequence[Test], root: pathlib.Path) -> list[Test]:
+    changed = changes.changed_since_release(root)
+    return [
+        dataclasses.replace(test, tier="release")
+        if affected.is_due_for_release(test, changes.relative_to(root, test.files), changed)
+        else test
+        for test in tests
+    ]
 
 
 def crash_monitor(tests: Sequence[Test]) -> crashes.Monitor | None:
@@ -228,7 +267,11 @@ def main() -> int:
     build = arguments.root / arguments.build
     plan = Plan(tomllib.loads(arguments.plan.read_text()))
     registered = configure_and_list(plan, arguments)
+    if "release" in arguments.words:
+        registered = with_due_tests_in_release(registered, arguments.root)
     tests = select(select(registered, arguments.words), arguments.only or ["*"])
+    if arguments.since:
+        tests = only_affected(tests, registered, arguments)
     if arguments.list:
         print("".join(f"{test.tier:<9}{test.kind.name:<17}{test.name}\n" for test in tests), end="")
         return 0

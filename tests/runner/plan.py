@@ -9,7 +9,7 @@ import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-TIERS = ("quick", "ci", "release")
+TIERS = ("quick", "ci", "release", "weekly")
 # The runner applies these ctest properties. Any other one is an error, so that none is ignored.
 PROPERTIES = {
     "LABELS",
@@ -60,6 +60,7 @@ class Kind:
     runs_with: str = ""
     cores: float = 1
     root: bool = True
+    release_if_changed: list[str] = dataclasses.field(default_factory=list)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -15,6 +15,7 @@ import tomllib
 import unittest
 from unittest import mock
 
+import changes
 import crashes
 import execute
 import lineage
@@ -375,6 +376,45 @@ class Runner(unittest.TestCase):
             (self.work / "started").unlink()
             tests[0] = dataclasses.replace(tests[0], timeout_s=60)
 
+    def commit_all(self):
+        (self.root / ".gitignore").write_text("/build/\n")
+        git = "git -c user.name=test -c user.email=test@localhost"
+        subprocess.run(f"git init -q && git add -A && {git} commit -qm test", shell=True, cwd=self.root, check=True)
+
+    def test_since_leaves_out_the_tests_that_are_not_affected(self):
+        (self.root / "tests/runner").mkdir()
+        (self.root / "tests/runner/affected.toml").write_text(
+            'always = []\nscope = []\n[subsystem]\n'
+            'a = { files = ["a*"], tests = ["a"] }\nb = { files = ["b*"], tests = ["b"] }\n')
+        (self.work / "build.ninja").touch()
+        (self.root / "a.c").write_text("int a;\n")
+        self.register("a", "unit", "true")
+        self.register("b", "unit", "false")
+        self.commit_all()
+        self.expect(0, "--since HEAD", "affected tests: 0 of 2")
+        (self.root / "a-untracked.c").touch()
+        self.expect(0, "--since HEAD", "1 passed, 0 failed")
+        self.expect(1, "--since no-commit", "the changes are unknown", "1 passed, 1 failed")
+        (self.root / "a-untracked.c").unlink()
+        (self.root / "a.c").rename(self.root / "b.c")
+        self.commit_all()
+        self.expect(1, "--since HEAD^", "1 passed, 1 failed")
+
+    def test_a_weekly_test_joins_the_release_tier_if_it_has_changed(self):
+        with (self.root / "plan.toml").open("a") as file:
+            file.write('[kind.rare]\nlabels = ["rare"]\ntier = "weekly"\nneeds = []\nrelease_if_changed = ["go.mod"]\n')
+        self.register("usual", "long", "true")
+        for name in "ab":
+            self.register(name, "rare", "true", f"REQUIRED_FILES {self.root}/{name}")
+        self.expect(0, "release", "3 passed")  # Without the history, nothing is known.
+        (self.root / "tests/upgrade").mkdir()
+        (self.root / "tests/upgrade/releases").write_text("# The releases.\nfadef628\nHEAD feature\n")
+        self.commit_all()
+        for path, expected in (("product.c", "1 passed"), ("a", "2 passed"), ("go.mod", "3 passed")):
+            (self.root / path).touch()
+            self.expect(0, "release", expected)
+        self.expect(0, "weekly", "2 passed")
+
     def test_the_elapsed_time_counts_no_overlap_and_no_pause(self):
         spans = [results.Result(results.PASSED, "", *span) for span in ((10, 110), (2, 105), (10, 115), (5, 900))]
         self.assertEqual(results.elapsed(spans), 20)
@@ -432,6 +472,20 @@ class RealPlan(unittest.TestCase):
         done = self.require(self.requirements(word) - {"go", "rust"})
         self.assertEqual(done.returncode, 0, done.stderr)
         return set((self.bin / "installed").read_text().split())
+
+    def test_every_pattern_for_affected_tests_matches_one(self):
+        unused = main.read_scopes(main.ROOT).unused_words(self.tests)
+        if not (BUILD / "bin/oarsman-wasm").exists():
+            unused = [pattern for pattern in unused if "wasm" not in pattern]
+        self.assertEqual(unused, [])
+
+    def test_the_build_graph_names_the_sources_of_a_tool_but_not_those_of_the_agent(self):
+        inputs = {test.name: changes.inputs_of(test, main.ROOT, BUILD)
+                  for test in plan.select(self.tests, ["cluster_prober", "golden"])}
+        self.assertTrue(inputs["cluster_prober"].depend_on("agent/pod/probe/check_http.c"))
+        self.assertFalse(inputs["cluster_prober"].depend_on("agent/storage/csi/plan.c"))
+        self.assertEqual(inputs["golden"].compiled, set())
+        self.assertTrue(inputs["golden"].depend_on("tests/golden/run"))
 
     def test_every_expected_skip_is_for_a_test_that_exists(self):
         names = [test.name for test in self.tests]
