@@ -23,7 +23,7 @@ test_settings(kind_helm kind_placeholders NEEDS helm)
 foreach(plugin calico cilium)
   add_test(NAME kind_plugin_${plugin} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/plugins/run ${CMAKE_BINARY_DIR} ${plugin})
   set_tests_properties(kind_plugin_${plugin} PROPERTIES LABELS kind RESOURCE_LOCK kind TIMEOUT 3600 SKIP_RETURN_CODE 77)
-  test_settings(kind_plugin_${plugin} NEEDS helm)
+  test_settings(kind_plugin_${plugin} TIER weekly NEEDS helm)
 endforeach()
 
 # plugins/run links peer.c statically by itself. This target gives it the project's warnings and linters.

@@ -328,7 +328,7 @@ class Runner(unittest.TestCase):
         self.assertEqual(short.environment, {"OARSMAN": "agent", "PODS": "3"})
         oracle = tests["oracle_full"]
         self.assertLessEqual({"nri", "k3s", "runc"}, set(oracle.needs))
-        self.assertEqual((oracle.tier, oracle.serial), ("release", True))
+        self.assertEqual((oracle.tier, oracle.serial), ("weekly", True))
 
     def test_a_mistake_in_the_header_of_a_behaviour_test_is_an_error(self):
         for header, message in (

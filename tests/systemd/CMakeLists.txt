@@ -26,6 +26,7 @@ foreach(test cycles waking)
 endforeach()
 
 test_settings(systemd_backends systemd_backends_cgroupfs NEEDS engine-compiler engine-host programs guests kubelet)
+test_settings(systemd_backends_cgroupfs systemd_sleep_cycles TIER weekly)
 test_settings(systemd_shutdown NEEDS kubelet)
 test_settings(systemd_upgrade NEEDS release-0-2)
 test_settings(systemd_writable-cgroups NEEDS docker)

@@ -10,4 +10,4 @@ set_tests_properties(parity_clients PROPERTIES LABELS parity TIMEOUT 3600)
 set_tests_properties(cluster_clients parity_clients PROPERTIES SKIP_RETURN_CODE 77
   ENVIRONMENT OARSMAN=${CMAKE_BINARY_DIR}/bin/oarsman)
 test_settings(cluster_clients TIER ci REQUIRES postgresql CORES 1)
-test_settings(parity_clients NEEDS addons REQUIRES postgresql CORES 1)
+test_settings(parity_clients TIER weekly NEEDS addons REQUIRES postgresql CORES 1)

@@ -21,3 +21,4 @@ set_tests_properties(parity_generated parity_generated_reboots parity_generated_
   LABELS parity RUN_SERIAL ON TIMEOUT 1200 SKIP_RETURN_CODE 77)
 test_settings(parity_generated parity_generated_reboots parity_generated_fast NEEDS sanitized-agent csi-driver)
 test_settings(parity_generated TIER ci)
+test_settings(parity_generated_fast TIER weekly)
