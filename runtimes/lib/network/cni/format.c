@@ -225,16 +225,20 @@ static bool write_runtime_config(struct json_writer *w, const struct cni_plugin 
     return begun;
 }
 
-/* By default Calico's ADD returns before the pod has its rules. Only a kubelet's slowness saves the first packets. */
-static void write_calico_wait(struct json_writer *w, const struct cni_object *config)
-{
-    enum { WAIT_S = 10 }; /* After that, the plugin goes on without the rules. */
-    static const char key[] = "policy_setup_timeout_seconds";
+#define CALICO_WAIT_KEY "policy_setup_timeout_seconds"
+enum { CALICO_WAIT_S = 10 }; /* After that, the plugin goes on without the rules. */
 
+/* By default Calico's ADD returns before the pod has its rules, and only a kubelet's slowness saves the first packets.
+ * Calico's operator writes that default as 0. */
+static bool calico_needs_wait(const struct cni_request *q, const struct cni_plugin *plugin,
+                              const struct cni_object *config)
+{
+    if (!q->may_await_calico || !str_eq(plugin->type, "calico"))
+        return false;
     for (size_t i = 0; i < config->len; i++)
-        if (str_eq(config->items[i].key, key))
-            return;
-    json_write_key_int(w, key, WAIT_S);
+        if (str_eq(config->items[i].key, CALICO_WAIT_KEY) && config->items[i].value.text)
+            return str_eq(config->items[i].value.text, "0");
+    return true;
 }
 
 int cni_request_config(const struct cni_request *q, size_t i, struct arena *arena, struct buf *ret, struct err *err)
@@ -249,9 +253,12 @@ int cni_request_config(const struct cni_request *q, size_t i, struct arena *aren
         r = json_decode(&json_raw_dict_type, capabilities->text, capabilities->len, NULL, arena, &values, err);
     if (r < 0)
         return r;
+    const bool sets_calico_wait = calico_needs_wait(q, plugin, &map);
     json_write_object(&w);
     for (size_t k = 0; k < map.len; k++) {
         const char *key = map.items[k].key;
+        if (sets_calico_wait && str_eq(key, CALICO_WAIT_KEY))
+            continue;
         if (str_eq(key, "runtimeConfig") && map.items[k].value.text)
             static_config = &map.items[k].value;
         if (str_eq(key, "name") || str_eq(key, "cniVersion") || str_eq(key, "prevResult") ||
@@ -260,8 +267,8 @@ int cni_request_config(const struct cni_request *q, size_t i, struct arena *aren
         json_write_key(&w, key);
         json_write_raw(&w, map.items[k].value.text, map.items[k].value.len);
     }
-    if (q->may_await_calico && str_eq(plugin->type, "calico"))
-        write_calico_wait(&w, &map);
+    if (sets_calico_wait)
+        json_write_key_int(&w, CALICO_WAIT_KEY, CALICO_WAIT_S);
     json_write_key_string(&w, "name", q->config->name);
     json_write_key_string(&w, "cniVersion", q->config->version);
     if (q->prev_result.text)

@@ -136,7 +136,7 @@ FACT(a_runtime_config_in_the_file_stays_unless_the_pod_has_capability_arguments)
     }
 }
 
-FACT(calico_is_asked_to_wait_for_the_rules_unless_its_configuration_decides_that)
+FACT(calico_is_asked_to_wait_for_the_rules_unless_its_configuration_does_that)
 {
     static const struct {
         const char *file;
@@ -145,7 +145,8 @@ FACT(calico_is_asked_to_wait_for_the_rules_unless_its_configuration_decides_that
     } files[] = {
         { "{'name':'n','type':'calico'}", true, "10," },
         { "{'name':'n','type':'calico'}", false, NULL },
-        { "{'name':'n','type':'calico','policy_setup_timeout_seconds':0}", true, "0," },
+        { "{'name':'n','type':'calico','policy_setup_timeout_seconds':0}", true, "10," },
+        { "{'name':'n','type':'calico','policy_setup_timeout_seconds':3}", true, "3," },
         { "{'name':'n','type':'bridge'}", true, NULL },
     };
     static const char key[] = "\"policy_setup_timeout_seconds\":";
