@@ -246,10 +246,11 @@ static char *describe_mistake(const struct evaluation *e, const struct foreign_p
 {
     const char *namespace_ = str_or(policy->metadata.namespace, "");
 
-    return xasprintf("the %s \"%s%s%s\" (%s) may deny it a connection, but other nodes take it for a pod of the "
-                     "namespace \"%s\", which they would let pass. " REMEDY,
-                     e->kind->kind, namespace_, *namespace_ ? "/" : "", str_or(policy->metadata.name, ""),
-                     e->kind->group, e->stand_in.namespace);
+    return xasprintf(
+        "the %s \"%s%s%s\" (%s) may deny it a connection, but other nodes take it for a pod of the "
+        "namespace \"%s\", which they would let pass. If a rule admits that namespace, make it a NetworkPolicy. " REMEDY,
+        e->kind->kind, namespace_, *namespace_ ? "/" : "", str_or(policy->metadata.name, ""), e->kind->group,
+        e->stand_in.namespace);
 }
 
 static void evaluate_peers(struct evaluation *e, const struct k8s_object *object)
@@ -352,7 +353,7 @@ static struct foreign_check foreign_policies_check(struct pod_foreign_policies *
     require_source(&f->namespaces, arrival_boot_ns, &check);
     if (f->opts.stand_in_name)
         require_source(&f->stand_ins, arrival_boot_ns, &check);
-    if (f->opts.stand_in_name && k8s_watch_listed(&f->stand_ins.watch) && !k8s_watch_len(&f->stand_ins.watch))
+    if (pod->lacks_labels && k8s_watch_listed(&f->stand_ins.watch) && !k8s_watch_len(&f->stand_ins.watch))
         check.message = NO_STAND_IN;
     if (pod->lacks_labels)
         check.verdict = FOREIGN_UNKNOWN;

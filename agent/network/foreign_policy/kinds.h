@@ -30,10 +30,17 @@ JSON_STRUCT(calico_peer, CALICO_PEER_FIELDS);
     F(object, k8s_label_selector, pod_selector, "podSelector", 0)
 JSON_STRUCT(selector_pair, SELECTOR_PAIR_FIELDS);
 
+#define ANTREA_REFERENCE_FIELDS(F)          \
+    F(value, const char *, name, "name", 0) \
+    F(value, const char *, namespace, "namespace", 0)
+JSON_STRUCT(antrea_reference, ANTREA_REFERENCE_FIELDS);
+
 /* It is also a subject. Antrea has the pair of selectors inline. */
 #define POD_CHOICE_FIELDS(F)                                   \
     F(object, k8s_label_selector, namespaces, "namespaces", 0) \
     F(object, selector_pair, pods, "pods", 0)                  \
+    F(object, antrea_reference, account, "serviceAccount", 0)  \
+    F(object, antrea_reference, service, "service", 0)         \
     F(inline, selector_pair, antrea, "", 0)                    \
     F(object, k8s_label_selector, node_selector, "nodeSelector", 0)
 JSON_STRUCT(pod_choice, POD_CHOICE_FIELDS);
@@ -44,6 +51,7 @@ JSON_STRUCT(pod_choice, POD_CHOICE_FIELDS);
     F(objects, k8s_label_selector, to_endpoints, "toEndpoints", 0)     \
     F(object, calico_peer, source, "source", 0)                        \
     F(object, calico_peer, destination, "destination", 0)              \
+    F(objects, pod_choice, applied_to, "appliedTo", 0)                 \
     F(objects, pod_choice, from, "from", 0)                            \
     F(objects, pod_choice, to, "to", 0)
 JSON_STRUCT(foreign_rule, FOREIGN_RULE_FIELDS);

@@ -67,6 +67,11 @@ static const char *cilium_key_without_source(const char *key)
     return has_pod_source ? strchr(key, ':') + 1 : key;
 }
 
+bool cilium_key_is_about_cluster(const char *key)
+{
+    return str_eq(cilium_key_without_source(key), "io.cilium.k8s.policy.cluster");
+}
+
 struct foreign_label cilium_label(const struct foreign_pod *pod, const char *key)
 {
     const char *name = cilium_key_without_source(key);
@@ -82,7 +87,7 @@ struct foreign_label cilium_label(const struct foreign_pod *pod, const char *key
         return known_label(pod->namespace);
     if (str_eq(name, "io.cilium.k8s.policy.serviceaccount"))
         return account_name(pod);
-    if (str_eq(name, "io.cilium.k8s.policy.cluster"))
+    if (cilium_key_is_about_cluster(key))
         return (struct foreign_label){ .is_common = true };
     if (str_has_prefix(name, "io.cilium.k8s"))
         return unknown_label;
@@ -131,7 +136,7 @@ struct foreign_label calico_label(const struct foreign_pod *pod, const char *key
         return account_name(pod);
     if (str_eq(key, "projectcalico.org/orchestrator"))
         return known_label("k8s");
-    if (str_has_prefix(key, "projectcalico.org/"))
+    if (str_eq(key, "projectcalico.org/network"))
         return unknown_label;
     return label_of_pod(pod, key);
 }

@@ -34,6 +34,7 @@ struct foreign_label cilium_label(const struct foreign_pod *pod, const char *key
 /* For a policy in the pod's namespace, where Cilium may overwrite a requirement on the namespace's name. */
 struct foreign_label cilium_namespaced_label(const struct foreign_pod *pod, const char *key);
 bool cilium_key_is_about_namespace(const char *key);
+bool cilium_key_is_about_cluster(const char *key);
 
 struct foreign_label calico_label(const struct foreign_pod *pod, const char *key);
 struct foreign_label calico_namespace_label(const struct foreign_pod *pod, const char *key);

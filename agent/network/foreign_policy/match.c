@@ -48,10 +48,21 @@ static enum truth selector_pair_matches(const struct selector_pair *pair, const 
                      label_selector_matches(pair->pod_selector, pod, label_of_pod));
 }
 
+static enum truth account_matches(const struct antrea_reference *account, const struct foreign_pod *pod)
+{
+    if (!str_eq(account->namespace, pod->namespace))
+        return TRUTH_NO;
+    if (str_empty(pod->service_account))
+        return TRUTH_MAYBE;
+    return str_eq(account->name, pod->service_account) ? TRUTH_YES : TRUTH_NO;
+}
+
 enum truth pod_choice_matches(const struct pod_choice *choice, const struct foreign_pod *pod)
 {
-    if (choice->node_selector)
+    if (choice->node_selector || choice->service)
         return TRUTH_NO;
+    if (choice->account)
+        return account_matches(choice->account, pod);
     enum truth result = label_selector_matches(choice->namespaces, pod, label_of_namespace);
 
     result = truth_and(result, selector_pair_matches(choice->pods, pod));
@@ -85,14 +96,34 @@ static bool calico_may_select(const struct calico_spec *spec, const struct forei
            calico_selector_matches(spec->service_account_selector, pod, calico_account_label) != TRUTH_NO;
 }
 
-/* Each kind has one of these three fields. Antrea can also name the subjects in each rule, which counts as all pods. */
+struct antrea_subjects {
+    bool are_named;
+    bool may_have_pod;
+};
+
+static void add_antrea_subjects(struct antrea_subjects *all, const struct pod_choice *choices, size_t len,
+                                const struct foreign_pod *pod)
+{
+    for (size_t i = 0; i < len; i++) {
+        all->are_named = true;
+        if (pod_choice_matches(&choices[i], pod) != TRUTH_NO)
+            all->may_have_pod = true;
+    }
+}
+
+/* Each kind has one of "appliedTo", "subject" and "podSelector". The first can also be in each rule. */
 static bool subject_may_select(const struct foreign_spec *spec, const struct foreign_pod *pod)
 {
-    for (size_t i = 0; i < spec->applied_to.len; i++)
-        if (pod_choice_matches(&spec->applied_to.items[i], pod) != TRUTH_NO)
-            return true;
-    if (spec->applied_to.len)
-        return false;
+    struct antrea_subjects antrea = { .are_named = false };
+
+    add_antrea_subjects(&antrea, spec->applied_to.items, spec->applied_to.len, pod);
+    for (size_t i = 0; i < spec->ingress.len; i++)
+        add_antrea_subjects(&antrea, spec->ingress.items[i].applied_to.items, spec->ingress.items[i].applied_to.len,
+                            pod);
+    for (size_t i = 0; i < spec->egress.len; i++)
+        add_antrea_subjects(&antrea, spec->egress.items[i].applied_to.items, spec->egress.items[i].applied_to.len, pod);
+    if (antrea.are_named)
+        return antrea.may_have_pod;
     return pod_choice_matches(&spec->subject, pod) != TRUTH_NO &&
            label_selector_matches(spec->pod_selector, pod, label_of_pod) != TRUTH_NO;
 }

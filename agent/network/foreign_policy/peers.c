@@ -15,15 +15,30 @@ struct rule_context {
     bool is_deny_list; /* Cilium's rules have no action. */
 };
 
-static bool cilium_selects_namespaces(const struct k8s_label_selector *selector)
+static bool selector_has_key(const struct k8s_label_selector *selector, bool (*is_wanted)(const char *key))
 {
     for (size_t i = 0; i < selector->match_labels.len; i++)
-        if (cilium_key_is_about_namespace(selector->match_labels.items[i].key))
+        if (is_wanted(selector->match_labels.items[i].key))
             return true;
     for (size_t i = 0; i < selector->match_expressions.len; i++)
-        if (cilium_key_is_about_namespace(str_or(selector->match_expressions.items[i].key, "")))
+        if (is_wanted(str_or(selector->match_expressions.items[i].key, "")))
             return true;
     return false;
+}
+
+static enum truth cilium_peer_matches(const struct rule_context *c, const struct k8s_label_selector *peer,
+                                      const struct foreign_pod *pod)
+{
+    if (!foreign_policy_covers(c->policy, pod->namespace) && !selector_has_key(peer, cilium_key_is_about_namespace))
+        return TRUTH_NO;
+    return label_selector_matches(peer, pod, cilium_label);
+}
+
+/* Such a peer matches either both pods or neither, so it must not hide what the other peers say. */
+static bool cilium_peer_depends_on_cluster(const struct rule_context *c, const struct k8s_label_selector *peer)
+{
+    return selector_has_key(peer, cilium_key_is_about_cluster) && cilium_peer_matches(c, peer, c->pod) == TRUTH_YES &&
+           cilium_peer_matches(c, peer, c->stand_in) == TRUTH_YES;
 }
 
 static enum truth cilium_rule_matches(const struct rule_context *c, const struct foreign_rule *rule,
@@ -34,8 +49,8 @@ static enum truth cilium_rule_matches(const struct rule_context *c, const struct
     enum truth result = TRUTH_NO;
 
     for (size_t i = 0; i < len; i++)
-        if (foreign_policy_covers(c->policy, pod->namespace) || cilium_selects_namespaces(&peers[i]))
-            result = truth_or(result, label_selector_matches(&peers[i], pod, cilium_label));
+        if (!cilium_peer_depends_on_cluster(c, &peers[i]))
+            result = truth_or(result, cilium_peer_matches(c, &peers[i], pod));
     return result;
 }
 
@@ -82,7 +97,8 @@ static enum truth subject_rule_matches(const struct rule_context *c, const struc
 
     for (size_t i = 0; i < len; i++) {
         const struct pod_choice *peer = &peers[i];
-        const bool selects_namespaces = peer->namespaces || peer->pods || peer->antrea.namespace_selector;
+        const bool selects_namespaces = peer->namespaces || peer->pods || peer->antrea.namespace_selector ||
+                                        peer->account;
 
         if (selects_namespaces || (peer->antrea.pod_selector && foreign_policy_covers(c->policy, pod->namespace)))
             result = truth_or(result, pod_choice_matches(peer, pod));

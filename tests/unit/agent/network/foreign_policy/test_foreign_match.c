@@ -252,6 +252,9 @@ FACT(other_plugins_name_their_subjects_with_label_selectors)
         { "'appliedTo':[{'nodeSelector':{}}]", false },
         { "'appliedTo':[{'group':'unknown'}]", true },
         { "'ingress':[{'appliedTo':[{'podSelector':{}}]}]", true },
+        { "'egress':[{'appliedTo':[{'podSelector':{'matchLabels':{'app':'db'}}}]}]", false },
+        { "'appliedTo':[{'serviceAccount':{'namespace':'shop','name':'front'}}]", true },
+        { "'appliedTo':[{'serviceAccount':{'namespace':'db','name':'front'}},{'service':{'name':'a'}}]", false },
         { "'podSelector':{'matchLabels':{'app':'web'}}", true },
         { "'podSelector':{'matchLabels':{'app':'db'}}", false },
     };
@@ -278,6 +281,10 @@ FACT(a_cilium_rule_of_another_namespace_favours_the_stand_in_only_if_it_looks_be
         { "'egress':[{'toEndpoints':[{'matchExpressions':[{'key':'io.kubernetes.pod.namespace','operator':'Exists'},"
           "{'key':'io.cilium.k8s.policy.cluster','operator':'In','values':['one']}]}]}]",
           false },
+        { "'ingressDeny':[{'fromEndpoints':[{'matchLabels':{'io.kubernetes.pod.namespace':'shop'}},"
+          "{'matchLabels':{'io.cilium.k8s.policy.cluster':'two'},"
+          "'matchExpressions':[{'key':'io.kubernetes.pod.namespace','operator':'Exists'}]}]}]",
+          true },
         { "'ingress':[{'fromEntities':['cluster']}],'egressDeny':[{'toEntities':['all']}]", false },
     };
 
@@ -297,6 +304,7 @@ FACT(a_calico_rule_favours_the_stand_in_according_to_its_action)
         { "'action':'Log','source':{'selector':'app == `web`'}", false },
         { "'action':'Pass','source':{'selector':'app == `web`'}", true },
         { "'action':'Allow','source':{'selector':'app == `web`'}", false },
+        { "'action':'Allow','source':{'selector':'has(projectcalico.org/created-by)'}", false },
         { "'action':'Allow','source':{'notSelector':'app == `web`'}", true },
         { "'action':'Allow','source':{'namespaceSelector':'team != `a`'}", true },
         { "'action':'Allow','source':{'namespaceSelector':'global()'}", false },
@@ -324,6 +332,7 @@ FACT(a_cluster_wide_rule_favours_the_stand_in_by_its_selectors)
         { "'action':'Accept','to':[{'namespaces':{'matchLabels':{'team':'a'}}}]", false },
         { "'action':'Allow','to':[{'pods':{'podSelector':{'matchExpressions':[{'key':'app','operator':'DoesNotExist'}]}}}]",
           true },
+        { "'action':'Reject','to':[{'serviceAccount':{'namespace':'shop','name':'front'}}]", true },
         { "'action':'Drop','to':[{'podSelector':{'matchLabels':{'app':'web'}}}]", true },
     };
 
