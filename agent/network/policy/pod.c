@@ -18,6 +18,8 @@ JSON_TYPE(cilium_networking, CILIUM_NETWORKING_FIELDS);
 JSON_TYPE(cilium_status, CILIUM_STATUS_FIELDS);
 JSON_TYPE(cilium_metadata, CILIUM_METADATA_FIELDS);
 JSON_TYPE(cilium_endpoint, CILIUM_ENDPOINT_FIELDS);
+JSON_TYPE(calico_pool_spec, CALICO_POOL_SPEC_FIELDS);
+JSON_TYPE(calico_pool, CALICO_POOL_FIELDS);
 JSON_TYPE(peer_namespace, PEER_NAMESPACE_FIELDS);
 
 static int label_compare(const void *a, const void *b)
@@ -146,7 +148,17 @@ static struct policy_pod *policy_pod_finish_early(struct policy_pod *pod)
     return pod->addresses_len ? pod : policy_pod_free(pod);
 }
 
-struct policy_pod *policy_pod_new_with_calico(struct k8s_object *object)
+static bool pools_contain(const struct cidr *pools, size_t len, const char *text)
+{
+    const struct ip_address address = ip_address_parse(text);
+
+    for (size_t i = 0; i < len; i++)
+        if (cidr_contains(&pools[i], address.bytes, address.len))
+            return true;
+    return false;
+}
+
+struct policy_pod *policy_pod_new_with_calico(struct k8s_object *object, const struct cidr *pools, size_t pools_len)
 {
     const struct peer_pod *peer = K8S_OBJECT_AS(object, peer_pod);
 
@@ -159,7 +171,8 @@ struct policy_pod *policy_pod_new_with_calico(struct k8s_object *object)
         AUTO(free) char *address = xstrndup(rest, strcspn(rest, "/,"));
         const char *comma = strchr(rest, ',');
 
-        policy_pod_add_address(pod, address);
+        if (pools_contain(pools, pools_len, address))
+            policy_pod_add_address(pod, address);
         rest = comma ? comma + 1 : NULL;
     }
     return policy_pod_finish_early(pod);

@@ -60,6 +60,13 @@ JSON_STRUCT(cilium_metadata, CILIUM_METADATA_FIELDS);
     F(embed, cilium_status, status, "status", 0)
 JSON_STRUCT(cilium_endpoint, CILIUM_ENDPOINT_FIELDS);
 
+#define CALICO_POOL_SPEC_FIELDS(F) F(value, const char *, cidr, "cidr", 0)
+JSON_STRUCT(calico_pool_spec, CALICO_POOL_SPEC_FIELDS);
+#define CALICO_POOL_FIELDS(F)                        \
+    F(embed, peer_metadata, metadata, "metadata", 0) \
+    F(embed, calico_pool_spec, spec, "spec", 0)
+JSON_STRUCT(calico_pool, CALICO_POOL_FIELDS);
+
 #define PEER_NAMESPACE_FIELDS(F) F(embed, peer_metadata, metadata, "metadata", 0)
 JSON_STRUCT(peer_namespace, PEER_NAMESPACE_FIELDS);
 
@@ -107,8 +114,9 @@ struct policy_pod {
 /* object is a peer_pod or NULL. Returns NULL if the pod has no address of its own. */
 struct policy_pod *policy_pod_new_remote(struct k8s_object *object);
 /* A kubelet reports an address only after it has started the containers. Calico and Cilium publish it before. These are
- * like the call above, but fall back on that. endpoint may be NULL. */
-struct policy_pod *policy_pod_new_with_calico(struct k8s_object *object);
+ * like the call above, but fall back on that. endpoint may be NULL. A pod can forge Calico's annotation, so only
+ * addresses in the pools count. */
+struct policy_pod *policy_pod_new_with_calico(struct k8s_object *object, const struct cidr *pools, size_t pools_len);
 struct policy_pod *policy_pod_new_with_cilium(struct k8s_object *object, const struct cilium_endpoint *endpoint);
 /* object is a k8s_pod. The addresses are those of its sandbox, which are known before its status has them. */
 struct policy_pod *policy_pod_new_local(struct k8s_object *object, struct rt_strings addresses, const char *link);

@@ -520,7 +520,7 @@ static bool host_has_run_directory(const char *host_process, const char *name)
 /* Their agents have these directories on each host, also where the plugin is chained to another. */
 static enum policy_host_plugin find_host_plugin(const char *host_process)
 {
-    if (host_process && host_has_run_directory(host_process, "cilium"))
+    if (host_process && host_has_run_directory(host_process, "cilium/state"))
         return HOST_PLUGIN_CILIUM;
     if (host_process && host_has_run_directory(host_process, "calico"))
         return HOST_PLUGIN_CALICO;

@@ -54,13 +54,29 @@ static const struct k8s_watch_opts source_opts[POLICY_SOURCE_NR] = {
                            .snapshot_is_urgent = peer_change_is_urgent },
 };
 
+static struct policy_pod *source_read_calico_pod(const struct policy_source *s, struct k8s_object *object)
+{
+    const struct peer_pod *peer = K8S_OBJECT_AS(object, peer_pod);
+
+    if (!peer || peer->status.pod_ips.len)
+        return policy_pod_new_remote(object);
+    AUTO(free) struct cidr *pools = xcalloc(k8s_watch_len(&s->plugin_watch) + 1, sizeof(*pools));
+    struct k8s_object *pool;
+    size_t len = 0;
+
+    for (size_t i = 0; k8s_watch_next(&s->plugin_watch, &i, &pool);)
+        if (cidr_parse_network(str_or(K8S_OBJECT_AS(pool, calico_pool)->spec.cidr, ""), &pools[len]) == 0)
+            len++;
+    return policy_pod_new_with_calico(object, pools, len);
+}
+
 static struct policy_pod *source_read_pod(const struct policy_source *s, struct k8s_object_id id,
                                           struct k8s_object *object)
 {
-    const struct k8s_object *endpoint = k8s_watch_get(&s->cilium_endpoints, id.namespace, str_or(id.name, ""));
-
     if (s->host_plugin == HOST_PLUGIN_CALICO)
-        return policy_pod_new_with_calico(object);
+        return source_read_calico_pod(s, object);
+    const struct k8s_object *endpoint = k8s_watch_get(&s->plugin_watch, id.namespace, str_or(id.name, ""));
+
     return policy_pod_new_with_cilium(object, K8S_OBJECT_AS(endpoint, cilium_endpoint));
 }
 
@@ -104,30 +120,50 @@ static void source_on_change(struct k8s_watch *w, struct k8s_object *before, str
     pass_schedule(s->pass);
 }
 
-static void source_on_cilium_endpoint(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
-                                      struct k8s_object *last)
+static void source_feed_if_starting(struct policy_source *s, struct k8s_object *pod)
 {
-    struct policy_source *s = container_of(w, struct policy_source, cilium_endpoints);
-    const struct k8s_object_id id = k8s_object_id(after ? after : before);
-    struct k8s_object *pod = k8s_watch_get(&s->watch, id.namespace, str_or(id.name, ""));
-
-    (void)last;
     if (!pod || K8S_OBJECT_AS(pod, peer_pod)->status.pod_ips.len)
         return;
-    source_feed_plan(s, id, pod);
+    source_feed_plan(s, k8s_object_id(pod), pod);
     pass_schedule(s->pass);
 }
 
-static void source_watch_cilium_endpoints(struct policy_source *s)
+static void plugin_watch_on_change(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
+                                   struct k8s_object *last)
 {
-    static const struct k8s_kind kind = { .api_version = "cilium.io/v2",
-                                          .kind = "CiliumEndpoint",
-                                          .plural = "ciliumendpoints",
-                                          .namespaced = true,
-                                          .type = &cilium_endpoint_type };
+    struct policy_source *s = container_of(w, struct policy_source, plugin_watch);
+    const struct k8s_object_id id = k8s_object_id(after ? after : before);
+    struct k8s_object *pod;
 
-    k8s_watch_init(&s->cilium_endpoints, source_on_cilium_endpoint, NULL, NULL);
-    k8s_watch_start(&s->cilium_endpoints, s->client, &(struct k8s_watch_opts){ .custom_kind = &kind });
+    (void)last;
+    if (s->host_plugin == HOST_PLUGIN_CILIUM) {
+        source_feed_if_starting(s, k8s_watch_get(&s->watch, id.namespace, str_or(id.name, "")));
+        return;
+    }
+    for (size_t i = 0; k8s_watch_next(&s->watch, &i, &pod);)
+        source_feed_if_starting(s, pod);
+}
+
+static void plugin_watch_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err,
+                                    int64_t retry_ms)
+{
+    (void)outcome;
+    (void)retry_ms;
+    if (k8s_watch_lacks_permission(w) && log_is_news(clock_boot_ms(), "policy plugin watch"))
+        log_warn("policy", "cannot watch the addresses of starting pods: upgrade the chart or the manifest",
+                 "error=" LOG_Q, LOG_QUOTE(err->msg));
+}
+
+static void plugin_watch_start(struct policy_source *s)
+{
+    static const struct k8s_kind kinds[] = {
+        [HOST_PLUGIN_CALICO] = { "crd.projectcalico.org/v1", "IPPool", "ippools", .type = &calico_pool_type },
+        [HOST_PLUGIN_CILIUM] = { "cilium.io/v2", "CiliumEndpoint", "ciliumendpoints", .namespaced = true,
+                                 .type = &cilium_endpoint_type },
+    };
+
+    k8s_watch_init(&s->plugin_watch, plugin_watch_on_change, NULL, plugin_watch_on_trouble);
+    k8s_watch_start(&s->plugin_watch, s->client, &(struct k8s_watch_opts){ .custom_kind = &kinds[s->host_plugin] });
 }
 
 static void source_on_resumed(struct k8s_watch *w)
@@ -197,8 +233,8 @@ static void source_start(struct policy_source *s)
     opts.on_resumed = source_on_resumed;
     k8s_watch_init(&s->watch, source_on_change, source_on_listed, source_on_trouble);
     k8s_watch_start(&s->watch, s->client, &opts);
-    if (s->id == WATCH_PEER_PODS && s->host_plugin == HOST_PLUGIN_CILIUM)
-        source_watch_cilium_endpoints(s);
+    if (s->id == WATCH_PEER_PODS && s->host_plugin != HOST_PLUGIN_OTHER)
+        plugin_watch_start(s);
 }
 
 void policy_source_set_needed(struct policy_source *s, bool is_needed)
@@ -215,7 +251,7 @@ void policy_source_set_needed(struct policy_source *s, bool is_needed)
     for (size_t i = 0; k8s_watch_next(&s->watch, &i, &object);)
         source_feed_plan(s, k8s_object_id(object), NULL);
     k8s_watch_discard(&s->watch);
-    k8s_watch_stop(&s->cilium_endpoints);
+    k8s_watch_stop(&s->plugin_watch);
 }
 
 void policy_source_set_empty(struct policy_source *s)
@@ -295,6 +331,6 @@ void policy_source_stop(struct policy_source *s)
 {
     loop_timer_stop(&s->peek_end);
     k8s_watch_stop(&s->peek);
-    k8s_watch_stop(&s->cilium_endpoints);
+    k8s_watch_stop(&s->plugin_watch);
     k8s_watch_stop(&s->watch);
 }

@@ -7,7 +7,7 @@
 #include "k8s/watch.h"
 #include "plan.h"
 
-/* The plugin that publishes the addresses of new pods. No other may be trusted: a pod can set any annotation. */
+/* The plugin that publishes the addresses of new pods. */
 enum policy_host_plugin { HOST_PLUGIN_OTHER, HOST_PLUGIN_CALICO, HOST_PLUGIN_CILIUM };
 
 struct policy_source {
@@ -24,7 +24,8 @@ struct policy_source {
     bool is_idle;
     int64_t idle_end_boot_ms; /* a deadline of the pass */
     struct k8s_watch watch;
-    struct k8s_watch cilium_endpoints; /* Nothing waits for it, because the statuses follow. */
+    struct k8s_watch
+        plugin_watch; /* Cilium's endpoints or Calico's pools. Nothing waits for it: the statuses follow. */
 
     struct k8s_watch peek; /* It runs for a diagnosis while the other watch has no objects, and feeds nothing. */
     struct loop_timer peek_end;

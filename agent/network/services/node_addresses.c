@@ -2,6 +2,8 @@
 /* node_addresses.c - a CiliumNode has the name of its Node, and adds that node's address in the pod network. */
 #include "node_addresses.h"
 
+#include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
 
@@ -109,8 +111,10 @@ static void address_source_on_listed(struct k8s_watch *w, bool first)
 static void address_source_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const struct err *err,
                                       int64_t retry_ms)
 {
-    (void)err;
     (void)retry_ms;
+    if (k8s_watch_lacks_permission(w) && log_is_news(clock_boot_ms(), "watch node addresses"))
+        log_warn("proxy", "cannot watch the addresses of nodes: upgrade the chart or the manifest", "error=" LOG_Q,
+                 LOG_QUOTE(err->msg));
     if (outcome == K8S_NOT_FOUND && !k8s_watch_listed(w))
         k8s_watch_stop(w); /* The cluster has no Cilium. */
     address_source_on_listed(w, true);

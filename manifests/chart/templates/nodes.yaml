@@ -60,6 +60,7 @@ rules:
   - { apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies], verbs: [list, watch] }
   - { apiGroups: [cilium.io], resources: [ciliumendpoints, ciliumnodes], verbs: [list, watch] }
   - { apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [networkpolicies, globalnetworkpolicies], verbs: [list, watch] }
+  - { apiGroups: [crd.projectcalico.org], resources: [ippools], verbs: [list, watch] }
   - { apiGroups: [crd.antrea.io], resources: [networkpolicies, clusternetworkpolicies], verbs: [list, watch] }
   - { apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list, watch] }
   - { apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list, watch] }

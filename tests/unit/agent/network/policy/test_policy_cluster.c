@@ -120,6 +120,8 @@ FACT(a_rule_for_the_placeholders_admits_no_pod_that_has_borrowed_an_address)
 
 FACT(a_starting_pod_is_isolated_at_the_address_that_its_plugin_has_published)
 {
+    static const struct cidr pool = { { 10, 0, 0, 0 }, 4, 16 };
+    static const struct cidr other_pool = { { 10, 1, 0, 0 }, 4, 16 };
     AUTO(k8s_object_unref)
     struct k8s_object *starting = fact_object(
         &peer_pod_type,
@@ -131,7 +133,8 @@ FACT(a_starting_pod_is_isolated_at_the_address_that_its_plugin_has_published)
     set_policy("shop", "p", "");
     (void)commit();
     assert_null(policy_pod_new_with_cilium(starting, NULL));
-    policy_plan_set_pod(plan, "shop", "a", policy_pod_new_with_calico(starting));
+    assert_null(policy_pod_new_with_calico(starting, &other_pool, 1));
+    policy_plan_set_pod(plan, "shop", "a", policy_pod_new_with_calico(starting, &pool, 1));
     policy_plan_set_pod(plan, "shop", "b",
                         policy_pod_new_with_cilium(starting, K8S_OBJECT_AS(endpoint, cilium_endpoint)));
     (void)commit();
