@@ -9,11 +9,17 @@ set(OARSMAN_SANITIZE "" CACHE STRING "sanitizers: empty, 'address' (ASan + UBSan
 option(OARSMAN_SANITIZE_OPTIMIZED "optimize a sanitized build, for long runs" OFF)
 option(OARSMAN_FUZZ "build the fuzzers (clang)" OFF)
 option(OARSMAN_COVERAGE "instrument for coverage" OFF)
-option(OARSMAN_WERROR "warnings are errors" ON)
+# A compiler that is newer than CI's has new warnings, which must not stop a user's build.
+set(is_tested_compiler OFF)
+if("${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
+  set(is_tested_compiler ON)
+endif()
+option(OARSMAN_WERROR "warnings are errors" ${is_tested_compiler})
 option(OARSMAN_CRASH_POINTS "die before the n-th effect when CRASH_AT=n (tests only)" OFF)
 option(OARSMAN_TESTS "build the tests" ON)
 
 include(oarsman)
+include(libcgroup)
 
 enable_testing()
 add_subdirectory(base)

@@ -1,7 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# Linked into the programs: every release of Debian has it under another package name.
-find_library(CGROUP_STATIC libcgroup.a REQUIRED)
-
 oarsman_component(rt_cgroup
   SOURCES cgroup.c cgroup_alarm.c cgroup_cpuset.c cgroup_delegate.c cgroup_devices.c cgroup_limits.c cgroup_name.c cgroup_remove.c
           cgroup_files.c cgroup_usage.c slice.c
