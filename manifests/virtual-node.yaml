@@ -223,6 +223,17 @@ spec: {"taints":[{"effect":"NoSchedule","key":"oarsman.dev/node"}]}
 apiVersion: node.k8s.io/v1
 kind: RuntimeClass
 metadata:
+  name: oarsman
+handler: oarsman
+scheduling:
+  nodeSelector:
+    node.oarsman.dev/runtime-oarsman: "true"
+  tolerations:
+    - { key: oarsman.dev/node, operator: Exists }
+---
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata:
   name: oarsman-spin
 handler: spin
 scheduling:

@@ -65,7 +65,7 @@ extraArgs: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# Whether to install the RuntimeClasses oarsman-wasm and oarsman-spin. Set it to false if the cluster has them.
+# Whether to install the RuntimeClasses oarsman, oarsman-wasm and oarsman-spin. Set it to false if the cluster has them.
 runtimeClasses: true
 # Whether to install them also as wasm, wasmtime and wasmtime-spin-v2, the names that runwasi and SpinKube use. By default,
 # the release keeps those that it already has and adds none.

@@ -1,9 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-# A pod with one of these classes runs as WebAssembly on an oarsman node. The names differ from those of runwasi and
-# SpinKube, so the classes can be added to any cluster.
+# A pod with one of these classes runs on an oarsman node: with "oarsman" as containers, and with the others as WebAssembly.
+# The names differ from those of runwasi and SpinKube, so the classes can be added to any cluster.
 #
-# "handler" is an entry of the node's setting wasm.handlers. The API server adds "scheduling" to each pod of the class: the
-# selector matches the label that a node has for each handler, and the tolerations match the taints of oarsman nodes.
+# The API server adds "scheduling" to each pod of the class: the selector matches the label that a node has for each handler,
+# and the tolerations match the taints of oarsman nodes. The node's setting wasm.handlers lists the handlers for WebAssembly.
+apiVersion: node.k8s.io/v1
+kind: RuntimeClass
+metadata:
+  name: oarsman
+handler: oarsman
+scheduling:
+  nodeSelector:
+    node.oarsman.dev/runtime-oarsman: "true"
+  tolerations:
+    - { key: oarsman.dev/node, operator: Exists }
+---
 apiVersion: node.k8s.io/v1
 kind: RuntimeClass
 metadata:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The classes of cluster/runtimeclass.yaml under the names that manifests for runwasi and SpinKube use.
+# The WebAssembly classes of cluster/runtimeclass.yaml under the names that manifests for runwasi and SpinKube use.
 #
 # Use "kubectl create", which leaves an existing class alone. "kubectl apply" would send all its new pods to oarsman nodes.
 apiVersion: node.k8s.io/v1

@@ -1,6 +1,6 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */}}
 {{- if .Values.runtimeClasses }}
-{{- $classes := dict "oarsman-wasm" "wasm" "oarsman-spin" "spin" }}
+{{- $classes := dict "oarsman" "oarsman" "oarsman-wasm" "wasm" "oarsman-spin" "spin" }}
 {{- range $name, $handler := dict "wasm" "wasm" "wasmtime" "wasm" "wasmtime-spin-v2" "spin" }}
 {{- $wanted := $.Values.shimClasses }}
 {{- if not (kindIs "bool" $wanted) }}
