@@ -13,8 +13,10 @@ execute_process(COMMAND ${engine_folder}/build check
   RESULT_VARIABLE engine_refused OUTPUT_VARIABLE engine_words OUTPUT_STRIP_TRAILING_WHITESPACE)
 if(NOT engine_refused EQUAL 0)
   message(STATUS "${engine_words}")
+  set(OARSMAN_FOUND_RUST OFF CACHE INTERNAL "./dev configures again once there is Rust")
   return()
 endif()
+unset(OARSMAN_FOUND_RUST CACHE)
 
 foreach(name compiler host)
   set(out ${CMAKE_BINARY_DIR}/wasm-engine/${name})
