@@ -113,7 +113,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60 # A placeholder waits until the pod with its address has stopped.
+      terminationGracePeriodSeconds: 150 # A placeholder waits until the pod with its address has stopped.
       nodeSelector: {"kubernetes.io/os":"linux"}
       affinity:
         podAffinity:
@@ -159,7 +159,8 @@ spec:
     spec:
       serviceAccountName: "oarsman-0"
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60 # The node's pods get 30 s, and then their addresses are released.
+      # The node's pods get 30 s, and then their addresses are released. When the node is removed, they may first serve for 80 s.
+      terminationGracePeriodSeconds: 150
       nodeSelector: {"kubernetes.io/os":"linux"}
       affinity:
         nodeAffinity:

@@ -27,6 +27,7 @@ struct group_progress {
     bool has_stopped; /* No pod has containers, volumes or devices any more. */
     bool needs_drivers;
     bool is_reported;
+    bool awaits_collector; /* A pod still serves, and its grace period has not begun; see stop_hold.h. */
 };
 
 static size_t group_of(const struct pods *p, const struct k8s_pod *pod)
@@ -111,6 +112,8 @@ static struct group_progress group_progress_of(const struct pods *p)
             progress.needs_drivers = true;
         if (!end_is_reported(w))
             progress.is_reported = false;
+        if (w->traffic.is_holding && w->record->live.awaits_collector)
+            progress.awaits_collector = true;
     }
     return progress;
 }
@@ -125,6 +128,8 @@ static bool poll_group(struct pods *p)
 
     if (progress.has_stopped && progress.is_reported)
         return true;
+    if (progress.awaits_collector && !is_final_wait)
+        s->deadline_boot_ms = now_ms + s->groups[s->group].grace_ms;
     if (progress.has_stopped && s->deadline_boot_ms > now_ms + GROUP_STATUS_MS)
         s->deadline_boot_ms = now_ms + GROUP_STATUS_MS;
     if (now_ms < s->deadline_boot_ms)

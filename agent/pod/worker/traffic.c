@@ -81,12 +81,14 @@ static void on_hold_sample(void *user, const struct socket_sample *sample)
         stop_hold_record_connections(&w->traffic.hold, sample ? sample->connections : 0, &now);
 }
 
-static void hold_stop(struct pod_worker *w, const struct now *now)
+static void hold_stop(struct pod_worker *w, const struct pod_observed *observed, const struct now *now)
 {
     struct worker_traffic *t = &w->traffic;
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
 
     stop_hold_record_rules(&t->hold, rules_for_pod(w), now);
+    if (w->pods->settings->policy.is_virtual_node)
+        stop_hold_record_report(&t->hold, worker_pod(w), w->record, observed, w->status_is_denied, now);
     t->is_holding = stop_hold_continues(&t->hold, w->record, now);
     if (!t->is_holding || now->boot_ns < t->wake_boot_ns)
         return;
@@ -128,7 +130,7 @@ void worker_follow_stop_hold(struct pod_worker *w, struct pod_observed *observed
         begin_hold(w, now);
     t->has_seen_stop = ends;
     if (t->is_holding)
-        hold_stop(w, now);
+        hold_stop(w, observed, now);
 
     observed->dependencies.holds_stop = t->is_holding;
     observed->dependencies.leaves_services = ends && t->hold.since_boot_ns != 0;

@@ -154,7 +154,8 @@ spec:
       priorityClassName: {{ toJson . }}
       {{- end }}
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60 # The node's pods get 30 s, and then their addresses are released.
+      # The node's pods get 30 s, and then their addresses are released. When the node is removed, they may first serve for 80 s.
+      terminationGracePeriodSeconds: 150
       {{- with $.Values.imagePullSecrets }}
       imagePullSecrets: {{ toJson . }}
       {{- end }}

@@ -28,7 +28,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60 # A placeholder waits until the pod with its address has stopped.
+      terminationGracePeriodSeconds: 150 # A placeholder waits until the pod with its address has stopped.
       {{- with $.Values.priorityClassName }}
       priorityClassName: {{ toJson . }}
       {{- end }}

@@ -145,3 +145,10 @@ const char *pod_confirmation_reason(const struct k8s_pod *pod, const struct volu
     }
     return has_stateful_identity(pod) ? "it belongs to a StatefulSet" : NULL;
 }
+
+bool pod_tolerates_second_instance(const struct k8s_pod *pod)
+{
+    AUTO(free) struct volume_origin *unknown = xcalloc(pod->spec.volumes.len + 1, sizeof(*unknown));
+
+    return !has_stateful_identity(pod) && !find_written_shared_volume(pod, unknown);
+}

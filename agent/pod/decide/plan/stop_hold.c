@@ -2,6 +2,7 @@
 #include "decide/stop_hold.h"
 
 #include "base/minmax.h"
+#include "decide/confirmation.h"
 
 enum {
     QUIET_MS = 500,
@@ -9,15 +10,10 @@ enum {
     URGENT_GRACE_MS = 1000,  /* An eviction for a hard threshold has at most this much. */
 };
 
-static int64_t hold_limit_boot_ns(const struct stop_hold *hold)
-{
-    return hold->since_boot_ns + STOP_HOLD_MAX_MS * NS_PER_MS;
-}
-
 static void hold_extend(struct stop_hold *hold, int64_t until_boot_ns)
 {
     hold->until_boot_ns = max_i64(hold->until_boot_ns, until_boot_ns);
-    hold->until_boot_ns = min_i64(hold->until_boot_ns, hold_limit_boot_ns(hold));
+    hold->until_boot_ns = min_i64(hold->until_boot_ns, hold->limit_boot_ns);
 }
 
 static bool end_is_requested(const struct pod_record *r)
@@ -50,6 +46,7 @@ struct stop_hold stop_hold_begin(const struct pod_record *r, const struct now *n
     return (struct stop_hold){
         .since_boot_ns = now->boot_ns,
         .until_boot_ns = now->boot_ns + QUIET_MS * NS_PER_MS,
+        .limit_boot_ns = now->boot_ns + STOP_HOLD_MAX_MS * NS_PER_MS,
         .grace_ms = end_is_requested(r) ? r->stop_grace_ms : URGENT_GRACE_MS + 1,
     };
 }
@@ -74,12 +71,38 @@ void stop_hold_record_connections(struct stop_hold *hold, uint64_t connections, 
     hold->connections = connections;
 }
 
+/* Returns for how long a hold waits for the cluster to learn of the pod's end. */
+static int64_t report_wait_ms(const struct k8s_pod *pod, const struct pod_record *r, bool is_denied)
+{
+    if (!is_denied)
+        return r->live.status_delivered ? 0 : STOP_HOLD_REPORT_MS;
+    /* Any other pod must have stopped before the collector lets its replacement start. */
+    return pod_tolerates_second_instance(pod) ? STOP_HOLD_DENIED_MS : 0;
+}
+
+void stop_hold_record_report(struct stop_hold *hold, const struct k8s_pod *pod, struct pod_record *r,
+                             const struct pod_observed *observed, bool is_denied, const struct now *now)
+{
+    if (!observed->in_source || pod->metadata.deletion_timestamp.has)
+        return; /* The cluster knows that the pod ends. */
+
+    const int64_t wait_ms = report_wait_ms(pod, r, is_denied);
+    r->live.awaits_collector = wait_ms == STOP_HOLD_DENIED_MS;
+    if (now->boot_ns - hold->since_boot_ns >= wait_ms * NS_PER_MS)
+        return;
+    hold->limit_boot_ns = now->boot_ns + STOP_HOLD_MAX_MS * NS_PER_MS;
+    if (is_denied) /* The collector deletes all of the node's pods at once, which delays the proxies. */
+        hold_extend(hold, hold->limit_boot_ns);
+    else
+        hold_extend(hold, now->boot_ns + (FOREIGN_RULES_MS + QUIET_MS) * NS_PER_MS);
+}
+
 bool stop_hold_continues(const struct stop_hold *hold, struct pod_record *r, const struct now *now)
 {
     if (end_is_requested(r) && r->stop_grace_ms < hold->grace_ms)
         return false; /* A second request has demanded a faster end, and counts from its own time. */
     /* Only a count shows that it has been quiet: the agent itself may have been held up. */
-    if (hold->counted_boot_ns < hold->until_boot_ns && now->boot_ns < hold_limit_boot_ns(hold))
+    if (hold->counted_boot_ns < hold->until_boot_ns && now->boot_ns < hold->limit_boot_ns)
         return true;
     if (r->live.ending_boot_ns) /* The pod's end may have begun during the hold. */
         r->live.ending_boot_ns = min_i64(r->live.ending_boot_ns + now->boot_ns - hold->since_boot_ns, now->boot_ns);

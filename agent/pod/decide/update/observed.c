@@ -257,8 +257,11 @@ int64_t deletion_grace_ms(const struct k8s_pod *pod)
 static void detect_deletion(struct pod_record *r, const struct k8s_pod *pod, const struct pod_observed *observed,
                             const struct now *now)
 {
+    /* The collector deletes by force, but the pod has only put off its graceful stop for that. */
+    const int64_t grace_ms = r->live.awaits_collector ? spec_grace_ms(pod) : deletion_grace_ms(pod);
+
     if (pod && pod->metadata.deletion_timestamp.has)
-        record_stop(r, STOP_DELETED, deletion_grace_ms(pod), now);
+        record_stop(r, STOP_DELETED, grace_ms, now);
     if (!observed->sources_ready || observed->in_source)
         return;
     if (r->stop != STOP_NONE && !r->live.stop_is_own) {
@@ -269,8 +272,7 @@ static void detect_deletion(struct pod_record *r, const struct k8s_pod *pod, con
         if (begin_ns < (r->live.ending_boot_ns ? r->live.ending_boot_ns : now->boot_ns))
             r->live.ending_boot_ns = begin_ns > 0 ? begin_ns : 1;
     }
-    record_stop(r, STOP_REMOVED,
-                observed->orphan_grace_ms.has ? observed->orphan_grace_ms.value : deletion_grace_ms(pod), now);
+    record_stop(r, STOP_REMOVED, observed->orphan_grace_ms.has ? observed->orphan_grace_ms.value : grace_ms, now);
 }
 
 /* A pod with the policy Never gets another sandbox only if it has no containers yet, or if a rule restarts them all. */

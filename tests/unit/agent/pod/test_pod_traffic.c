@@ -11,14 +11,19 @@ EACH_FACT(scene_setup, scene_done);
 #define SERVER      "'spec':{'containers':[{'name':'a','image':'i'}]}"
 #define HOST_SERVER "'spec':{'containers':[{'name':'a','image':'i','ports':[{'containerPort':80,'hostPort':80}]}]}"
 
-static void stop_ready_pod(enum stop_reason why, int64_t grace_ms)
+static void stop_ready(const char *pod, enum stop_reason why, int64_t grace_ms)
 {
     const struct now now = fixture_now(0);
 
-    scene_use("{" SERVER "}");
+    scene_use("%s", pod);
     scene_see("s0 a=run +saved", 0);
     record_string(&pod_record_add_condition(scene.record, "Ready")->status, "True");
     record_stop(scene.record, why, grace_ms, &now);
+}
+
+static void stop_ready_pod(enum stop_reason why, int64_t grace_ms)
+{
+    stop_ready("{" SERVER "}", why, grace_ms);
 }
 
 static bool is_held_at(int64_t ms)
@@ -118,6 +123,67 @@ FACT(a_shorter_grace_period_ends_the_hold)
     assert_true(stop_hold_continues(&hold, scene.record, &now));
     record_stop(scene.record, STOP_DELETED, 0, &now);
     assert_false(stop_hold_continues(&hold, scene.record, &now));
+}
+
+/* Returns the duration of a hold whose status is refused at denied_ms. The collector deletes the pod at gone_ms. */
+static int64_t denied_hold_ms(int64_t denied_ms, int64_t gone_ms)
+{
+    struct now now = fixture_now(0);
+    struct stop_hold hold = stop_hold_begin(scene.record, &now);
+
+    for (int64_t ms = 0;; ms += STEP_MS) {
+        now = fixture_now(ms);
+        scene.seen.in_source = ms < gone_ms;
+        stop_hold_record_connections(&hold, 0, &now);
+        stop_hold_record_rules(&hold, SERVICE_RULES_UNKNOWN, &now);
+        stop_hold_record_report(&hold, scene.pod, scene.record, &scene.seen, ms >= denied_ms, &now);
+        if (!stop_hold_continues(&hold, scene.record, &now))
+            return ms;
+    }
+}
+
+FACT(a_pod_whose_end_cannot_be_reported_serves_until_it_is_collected)
+{
+    stop_ready_pod(STOP_EVICTED, 30000);
+    assert_int_equal(denied_hold_ms(4000, 50000), 50000 - STEP_MS + STOP_HOLD_MAX_MS);
+    stop_ready_pod(STOP_EVICTED, 30000);
+    assert_int_equal(denied_hold_ms(0, NEVER), STOP_HOLD_DENIED_MS - STEP_MS + STOP_HOLD_MAX_MS);
+}
+
+FACT(a_status_without_a_response_is_awaited_only_briefly)
+{
+    stop_ready_pod(STOP_EVICTED, 30000);
+    assert_int_equal(denied_hold_ms(NEVER, NEVER), STOP_HOLD_REPORT_MS - STEP_MS + 1500);
+    stop_ready_pod(STOP_EVICTED, 30000);
+    scene.record->live.status_delivered = true;
+    assert_int_equal(denied_hold_ms(NEVER, NEVER), 1500);
+}
+
+FACT(the_collector_does_not_shorten_its_grace_period)
+{
+    AUTO(k8s_object_unref)
+    struct k8s_object *collected = fixture_pod(
+        "{'metadata':{'deletionTimestamp':'2020-01-01T00:00:00Z','deletionGracePeriodSeconds':0}," SERVER "}");
+
+    stop_ready_pod(STOP_EVICTED, 30000);
+    const int64_t end_ms = denied_hold_ms(0, 50000);
+    scene.pod = POD(collected);
+    scene_see("s0 a=run +saved -source", end_ms);
+    assert_int_equal(scene.record->stop_grace_ms, 30000);
+}
+
+FACT(a_pod_that_must_not_run_twice_does_not_wait_for_the_collector)
+{
+    static const char *const pods[] = {
+        "{'metadata':{'labels':{'statefulset.kubernetes.io/pod-name':'p'}}," SERVER "}",
+        "{'spec':{'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'c'}}],"
+        "'containers':[{'name':'a','image':'i','volumeMounts':[{'name':'v','mountPath':'/v'}]}]}}",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
+        stop_ready(pods[i], STOP_EVICTED, 30000);
+        assert_int_equal(denied_hold_ms(0, NEVER), 1500);
+    }
 }
 
 FACT(an_evicted_pod_leaves_its_services_by_its_status)

@@ -25,3 +25,5 @@ bool pod_start_is_unconfirmed(const struct k8s_pod *pod, const struct pod_observ
  * NULL if it would not, or if there cannot be one. origins has an element for each of spec.volumes. */
 const char *pod_confirmation_reason(const struct k8s_pod *pod, const struct volume_origin *origins,
                                     struct arena *arena);
+/* The same decision without the origins. Every claim that the pod can write to counts as shared. */
+bool pod_tolerates_second_instance(const struct k8s_pod *pod);

@@ -11,6 +11,10 @@
  *
  * On a virtual node, a hold also precedes the restart of a pod whose placeholder ends. An upgrade or a drain ends the
  * placeholders together with the node, and they keep their addresses until their pods have stopped.
+ *
+ * The removal of a virtual node deletes its permissions together with its outer pod. The node cannot report that its
+ * pods end, so they stay in their Services until the control plane collects the pods of the missing Node. They serve
+ * until then.
  */
 #pragma once
 
@@ -19,7 +23,11 @@
 
 #include "decide/observed.h"
 
-enum { STOP_HOLD_MAX_MS = 3000 };
+enum {
+    STOP_HOLD_MAX_MS = 3000,
+    STOP_HOLD_REPORT_MS = 5000,  /* On a virtual node, it may first wait this long for the response to its status. */
+    STOP_HOLD_DENIED_MS = 80000, /* The pod collector runs every 20 s, and waits 40 s for a missing Node. */
+};
 
 enum service_rules {
     SERVICE_RULES_UNKNOWN, /* Another program implements Services. */
@@ -30,6 +38,7 @@ enum service_rules {
 struct stop_hold { /* All zero: the stop is not held. */
     int64_t since_boot_ns;
     int64_t until_boot_ns;
+    int64_t limit_boot_ns;
     int64_t grace_ms;        /* A request to end with less than this ends the hold. */
     bool is_withdrawn;       /* This node's rules have dropped the pod. */
     int64_t counted_boot_ns; /* the time of the last count; 0 before the first one */
@@ -45,6 +54,9 @@ struct stop_hold stop_hold_begin(const struct pod_record *r, const struct now *n
 /* Both are called repeatedly during the hold. connections is the pod's total, or 0 if that is unknown. */
 void stop_hold_record_rules(struct stop_hold *hold, enum service_rules rules, const struct now *now);
 void stop_hold_record_connections(struct stop_hold *hold, uint64_t connections, const struct now *now);
+/* Is called during a hold on a virtual node. is_denied: the API server has refused the pod's last status. */
+void stop_hold_record_report(struct stop_hold *hold, const struct k8s_pod *pod, struct pod_record *r,
+                             const struct pod_observed *observed, bool is_denied, const struct now *now);
 
 /* Returns false once the hold is over. Its duration is then added to the pod's grace period, so stop calling. */
 bool stop_hold_continues(const struct stop_hold *hold, struct pod_record *r, const struct now *now);
