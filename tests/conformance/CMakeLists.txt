@@ -22,7 +22,7 @@ test_settings(conformance_virtual-node conformance_virtual-node-policies NEEDS h
 # test that mostly waits fits beside this one.
 test_settings(conformance_systemd NEEDS uml-kernel uml-root CORES 4.5)
 # These repeat the specs of the other runs on another kind of node.
-test_settings(conformance_containerd conformance_systemd conformance_virtual-node TIER weekly)
+test_settings(conformance_containerd conformance_systemd conformance_virtual-node conformance_virtual-node-policies TIER weekly)
 
 add_test(NAME test_conformance_results COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test-results)
 set_tests_properties(test_conformance_results PROPERTIES LABELS unit)
