@@ -19,3 +19,6 @@ foreach(part ${parts})
   get_filename_component(folder ${part} DIRECTORY)
   add_subdirectory(${folder})
 endforeach()
+
+# The benchmarks write their results to bench/ in the build directory, so they are built below tests/.
+add_subdirectory(${PROJECT_SOURCE_DIR}/bench bench)

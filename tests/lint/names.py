@@ -42,7 +42,7 @@ def findings_in(table: str, sources: dict[str, str]) -> list[str]:
 
 def check(tree: Tree) -> None:
     sources = {path: text_of(path) for path in tree.files
-               if not path.startswith(("docs/", "tests/")) and not path.endswith(".md") and path != TABLE}
+               if not path.startswith(("bench/", "docs/", "tests/")) and not path.endswith(".md") and path != TABLE}
     if findings := findings_in(text_of(TABLE), sources):
         raise LintError("\n".join(findings))
 

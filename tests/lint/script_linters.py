@@ -10,7 +10,7 @@ from tree import Tree, scripts, text_of
 
 PYTHON_LINTERS = ["ruff==0.17.8", "mypy==2.4.1"]
 # These directories below tests/ hold tools. Python in all others is a test and needs no annotations.
-TOOLS = ("tests/bench/", "tests/lint/", "tests/runner/", "tests/support/")
+TOOLS = ("tests/lint/", "tests/runner/", "tests/support/")
 SOURCE_LINE = re.compile(r".*(?:\bsource[ =]|(?:^|[;&|])\s*\. ).*", re.MULTILINE)
 
 

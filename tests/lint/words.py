@@ -41,7 +41,7 @@ def findings_in(path: str, line: str, exempt: Exemptions) -> list[str]:
     if not ANY_BANNED.search(line.lower().replace("_", " ")) or normalized(line) in exempt.lines:
         return []
     line = IDENTIFIER.sub(lambda name: " " if name[0] in exempt.identifiers else name[0], line)
-    line = (GUEST_IN_TESTS if path.startswith("tests/") else GUEST_QUOTED).sub(" ", line)
+    line = (GUEST_IN_TESTS if path.startswith(("bench/", "tests/")) else GUEST_QUOTED).sub(" ", line)
     line = line.replace("update-ldcache, --folder", " ")  # This option is NVIDIA's.
     prose = re.sub(r"_|(?<=[a-z])(?=[A-Z])", " ", line).lower()
     return [f'instead of "{found[0]}", write: {better}'
