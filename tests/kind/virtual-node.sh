@@ -81,6 +81,24 @@ start_registry() {
 	inside ip route add 10.244.0.0/16 via "$(inside docker inspect -f '{{.NetworkSettings.Networks.kind.IPAddress}}' kind-control-plane)"
 }
 
+start_requests() { # start_requests POD SERVICE : the pod sends requests to the Service until stop_requests
+	requester=$1
+	k exec "$requester" -- rm -f /tmp/stop
+	# shellcheck disable=SC2016 # for the pod's shell
+	process_start "$S" requests "$kind" exec "$S" kubectl exec "$requester" -- sh -c \
+		'for i in $(seq 10000); do [ ! -e /tmp/stop ] || break; timeout 20 wget -qO- "http://$0/" || echo lost; sleep 0.05; done; echo done' \
+		"$(field service "$2" '{.spec.clusterIP}')"
+}
+has_response() { grep -qx -- "$1" "$S/requests.log"; }
+stop_requests() { # stop_requests RESPONSE... : no request has failed, and these were the responses
+	k exec "$requester" -- touch /tmp/stop
+	eventually 60 has_response 'done'
+	must prints "$(printf '%s\n' 'done' "$@" | sort)" sort -u "$S/requests.log"
+	echo "$(($(wc -l <"$S/requests.log") - 1)) requests"
+	process_kill "$S" requests
+	rm -- "$S/requests.log"
+}
+
 host_inventory() {
 	local host
 	for host in "${hosts[@]}"; do

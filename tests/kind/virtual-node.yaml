@@ -26,6 +26,7 @@ spec:
       - name: web
         image: busybox:1
         command: [sh, -c, "echo web >/data/index.html; echo started; exec httpd -f -p 8080 -h /data"]
+        ports: [{name: http, containerPort: 8080}]
         readinessProbe: {httpGet: {port: 8080}, periodSeconds: 2, timeoutSeconds: 5}
         resources: {requests: {cpu: 10m}, limits: {cpu: 4}} # cgroup v1 rejects a quota above that of the outer pod.
         volumeMounts: [{name: config, mountPath: /config}, {name: secret, mountPath: /secret}, {name: data, mountPath: /data}]
