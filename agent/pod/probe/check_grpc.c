@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* check_grpc.c - gRPC checks: connects until the timeout, and leaves the call to a prober. */
+/*
+ * check_grpc.c - gRPC checks: connects, and leaves the call to a prober.
+ *
+ * Kubelets before 1.38 retry a failed connection until the timeout, and programs may rely on that. A check with TLS is
+ * newer, so it fails at once and names the cause, as in 1.38.
+ */
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/minmax.h"
@@ -20,6 +25,7 @@ struct grpc_check {
     int64_t end_ms;
     int64_t response_wait_ms;
     bool fails_fast;
+    bool uses_tls;
 };
 
 static void grpc_check_free(struct check *c)
@@ -36,22 +42,25 @@ static void grpc_check_free(struct check *c)
     free(g);
 }
 
-static void grpc_check_end_unconnected(struct grpc_check *g, enum check_answer answer)
+static void grpc_check_end_unconnected(struct grpc_check *g, enum check_answer answer, const char *cause)
 {
-    AUTO(free)
-    char *text = xasprintf("timeout: failed to connect service \"%s\" within %llds: context deadline exceeded",
-                           g->authority, g->timeout_s);
+    AUTO(free) char *text = NULL;
 
+    if (g->uses_tls)
+        text = xasprintf("error: failed to connect service at \"%s\": %s", g->authority, cause);
+    else
+        text = xasprintf("timeout: failed to connect service \"%s\" within %llds: context deadline exceeded",
+                         g->authority, g->timeout_s);
     check_end(&g->check, answer, text);
 }
 
 /* A server that cannot be reached may be there in a second: it is tried again until the timeout. */
-static void grpc_check_retry_or_end(struct grpc_check *g, enum check_answer answer)
+static void grpc_check_retry_or_end(struct grpc_check *g, enum check_answer answer, const char *cause)
 {
     if (!g->fails_fast && clock_boot_ms() + RETRY_MS < g->end_ms)
         loop_timer_start(&g->retry, RETRY_MS);
     else
-        grpc_check_end_unconnected(g, answer);
+        grpc_check_end_unconnected(g, answer, cause);
 }
 
 static void grpc_check_on_result(struct prober_call *call, enum check_answer answer, const char *text)
@@ -59,7 +68,7 @@ static void grpc_check_on_result(struct prober_call *call, enum check_answer ans
     struct grpc_check *g = container_of(call, struct grpc_check, call);
 
     if (answer == CHECK_BROKEN)
-        grpc_check_retry_or_end(g, CHECK_BAD);
+        grpc_check_retry_or_end(g, CHECK_BAD, text);
     else
         check_end(&g->check, answer, text);
 }
@@ -72,13 +81,14 @@ static void grpc_check_on_connected(struct dial *d, int fd, const struct err *di
         .type = PROBER_GRPC,
         .timeout_ms = g->response_wait_ms ? g->response_wait_ms : max_i64(g->end_ms - clock_boot_ms(), 1),
         .authority = g->authority,
+        .scheme = g->uses_tls ? "https" : "http",
         .service = g->service,
         .timeout_s = g->timeout_s,
     };
 
     loop_timer_stop(&g->deadline);
     if (dial_err) {
-        grpc_check_retry_or_end(g, check_failure(dial_err->code));
+        grpc_check_retry_or_end(g, check_failure(dial_err->code), dial_err->msg);
         return;
     }
     if (prober_call_start(&g->call, &command, fd, &err) < 0)
@@ -99,7 +109,7 @@ static void grpc_check_on_retry(struct loop_timer *t)
 
 static void grpc_check_on_deadline(struct loop_timer *t)
 {
-    grpc_check_end_unconnected(container_of(t, struct grpc_check, deadline), CHECK_BAD);
+    grpc_check_end_unconnected(container_of(t, struct grpc_check, deadline), CHECK_BAD, "context deadline exceeded");
 }
 
 struct check *check_grpc_start(struct checks *all, const struct check_question *q)
@@ -114,7 +124,8 @@ struct check *check_grpc_start(struct checks *all, const struct check_question *
     g->authority = check_authority(q, NULL, q->grpc->port);
     g->port = q->grpc->port;
     g->timeout_s = q->timeout_ms / 1000;
-    g->fails_fast = q->fails_fast;
+    g->uses_tls = str_eq(q->grpc->mode, "TLS");
+    g->fails_fast = q->fails_fast || g->uses_tls;
     g->response_wait_ms = q->response_wait_ms;
 
     const struct prober_target target = {

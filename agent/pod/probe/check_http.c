@@ -109,6 +109,7 @@ static int http_check_prepare(struct http_check *h, const struct check_question 
         .scheme = h->request.url.scheme,
         .path = arena_strdup(h->arena, q->http_get->path),
         .headers = { headers, h->request.headers_len },
+        .protocol = arena_strdup(h->arena, q->http_get->protocol),
     };
     return 0;
 }

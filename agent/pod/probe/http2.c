@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* http2.c - one request in an HTTP/2 session, for gRPC and for HTTPS servers that select it. No I/O. */
+/* http2.c - one request in an HTTP/2 session: for gRPC, and if the probe or an HTTPS server selects it. No I/O. */
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
 #include <strings.h>
@@ -17,6 +17,7 @@ struct http2 {
     size_t sent_bytes;
     size_t head_bytes;
     int64_t body_bytes;
+    bool has_received;
     struct err err; /* the first failure */
 };
 
@@ -121,10 +122,18 @@ static void http2_flush(struct http2 *h)
         buf_add(h->out, data, (size_t)n);
 }
 
+static bool looks_like_http1(const char *data, size_t len)
+{
+    return len >= strlen("HTTP/1.") && memcmp(data, "HTTP/1.", strlen("HTTP/1.")) == 0;
+}
+
 int http2_receive(struct http2 *h, const char *data, size_t len, struct err *err)
 {
-    const ssize_t n = len ? nghttp2_session_mem_recv(h->session, (const uint8_t *)data, len) : 0;
+    if (!h->has_received && looks_like_http1(data, len))
+        return err_set(err, -EPROTO, "http2: the frame header looked like an HTTP/1.1 header");
+    h->has_received = true;
 
+    const ssize_t n = len ? nghttp2_session_mem_recv(h->session, (const uint8_t *)data, len) : 0;
     if (n > 0)
         http2_flush(h);
     if (http2_is_reading(h, h->stream) && (n <= 0 || !nghttp2_session_want_read(h->session)))

@@ -42,14 +42,15 @@ PROTOBUF_DECLARE(prober_header, PROBER_HEADER_FIELDS);
     F(3, value, uint64_t, owner)         /* the subject of its pod */                \
     F(4, value, int64_t, timeout_ms)     /* what is left of it; 0: none */           \
     F(5, value, const char *, authority) /* "10.0.0.1:80" */                         \
-    F(6, value, bool, hook)              /* This and the next three are for HTTP. */ \
-    F(7, value, const char *, scheme)                                                \
-    F(8, value, const char *, path)                                                  \
+    F(6, value, bool, hook)              /* for HTTP */                              \
+    F(7, value, const char *, scheme)    /* "https": with TLS, also for gRPC */      \
+    F(8, value, const char *, path)      /* This and the next two are for HTTP. */   \
     F(9, objects, prober_header, headers)                                            \
-    F(10, value, const char *, service) /* for gRPC */                               \
-    F(11, value, int64_t, timeout_s)    /* for gRPC's messages: the whole timeout */ \
-    F(12, value, int32_t, error)        /* PROBER_NO_CONNECTION: a negative errno */ \
-    F(13, value, const char *, message) /* and its text */
+    F(10, value, const char *, protocol)                                             \
+    F(11, value, const char *, service) /* for gRPC */                               \
+    F(12, value, int64_t, timeout_s)    /* for gRPC's messages: the whole timeout */ \
+    F(13, value, int32_t, error)        /* PROBER_NO_CONNECTION: a negative errno */ \
+    F(14, value, const char *, message) /* and its text */
 PROTOBUF_DECLARE(prober_command, PROBER_COMMAND_FIELDS);
 
 enum prober_report_type {

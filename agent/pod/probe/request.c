@@ -43,6 +43,7 @@ int probe_request_init(struct probe_request *r, struct arena *arena, const struc
         r->headers[i].value = arena_strdup(arena, str_or(action->http_headers.items[i].value, ""));
     }
     r->host = str_or(request_header(r, "Host"), "");
+    r->only_http2 = !hook && str_eq(action->protocol, "HTTP2"); /* The kubelet's hooks ignore the field. */
     return url_of_action(arena, scheme, authority, str_or(action->path, ""), &r->url, err);
 }
 
@@ -59,6 +60,9 @@ int probe_request_validate(const struct probe_request *r, struct err *err)
     }
     if (!tls && !str_eq(r->url.scheme, "http"))
         return err_set(err, -EINVAL, "unsupported protocol scheme \"%s\"", r->url.scheme);
+    /* Only a redirect leads here. The kubelet's client for HTTP/2 verifies certificates, which a pod's cannot pass. */
+    if (tls && r->only_http2)
+        return err_set(err, -EINVAL, "tls: failed to verify certificate: a probe with protocol HTTP2 trusts none");
     if (!*r->url.host)
         return err_set(err, -EINVAL, "http: no Host in request URL");
     if (str_to_i64(str_or(r->url.port, tls ? "443" : "80"), 0, UINT16_MAX, &port) < 0)

@@ -16,7 +16,8 @@ struct probe_request {
     struct http_header *headers; /* from the pod's spec, with canonical names */
     size_t headers_len;
     bool without_content_headers, without_authorization;
-    const struct buf *grpc_message; /* If set, the request is a POST with this body, in HTTP/2 without TLS. */
+    bool only_http2;                /* The connection begins with the HTTP/2 preface. */
+    const struct buf *grpc_message; /* If set, the request is a POST with this body. */
 };
 
 /* Returns 0, or -EINVAL if the action's host does not fit into a URL. */

@@ -102,7 +102,7 @@ static int tls_start(struct transport *t, struct err *err)
     if (r >= 0)
         r = gnutls_priority_set_direct(t->tls, TLS_PRIORITIES, NULL);
     if (r >= 0 && probe_request_offers_http2(t->request))
-        r = gnutls_alpn_set_protocols(t->tls, protocols, ARRAY_LEN(protocols), 0);
+        r = gnutls_alpn_set_protocols(t->tls, protocols, t->request->only_http2 ? 1 : ARRAY_LEN(protocols), 0);
     if (r >= 0 && !ip_parse(host, address)) {
         const size_t name_len = str_has_suffix(host, ".") ? strlen(host) - 1 : strlen(host);
 
@@ -188,7 +188,11 @@ static int transport_establish(struct transport *t, struct err *err)
         return r;
     if (t->tls)
         (void)gnutls_alpn_get_selected_protocol(t->tls, &protocol); /* It fails if there is none. */
-    if (t->request->grpc_message || protocol.size == strlen("h2")) {
+    const bool has_selected_http2 = protocol.size == strlen("h2");
+    if (t->tls && t->request->only_http2 && !has_selected_http2)
+        return err_set(err, -EPROTO, "credentials: cannot check peer: missing selected ALPN property");
+
+    if (t->request->only_http2 || has_selected_http2) {
         t->http2 = http2_new(t->request, &t->response, &t->out);
     } else {
         t->http1 = http1_new(&t->response);

@@ -133,9 +133,17 @@ static void check_device(const struct validation *v)
 
 /* ---- probes and hooks ---- */
 
-static void check_http_port(const struct validation *v)
+static void check_http_get(const struct validation *v)
 {
-    check_format(v, "port", ((const struct k8s_http_get_action *)v->value)->port.s, &port_name_format);
+    const struct k8s_http_get_action *get = v->value;
+
+    check_format(v, "port", get->port.s, &port_name_format);
+    if (!str_eq(get->protocol, "HTTP2"))
+        return;
+    if (str_eq(get->scheme, "HTTPS"))
+        refuse_value(v, "protocol", get->protocol, "is only supported with HTTP (H2C)");
+    else if (!str_empty(get->host))
+        refuse_value(v, "host", get->host, "must be empty when `protocol` is \"HTTP2\"");
 }
 
 static void check_tcp_port(const struct validation *v)
@@ -253,11 +261,13 @@ const struct rule container_rules[] = {
     PRESENT(k8s_exec_action, "command"),
     RANGE(k8s_http_get_action, "port", REQUIRED, 1, 65535),
     CHOICE(k8s_http_get_action, "scheme", OPTIONAL, "HTTP|HTTPS"),
-    CHECK(k8s_http_get_action, check_http_port),
+    CHOICE(k8s_http_get_action, "protocol", NULLABLE, "HTTP1|HTTP2"),
+    CHECK(k8s_http_get_action, check_http_get),
     FORMAT(k8s_http_header, "name", REQUIRED, header_name),
     RANGE(k8s_tcp_socket_action, "port", REQUIRED, 1, 65535),
     CHECK(k8s_tcp_socket_action, check_tcp_port),
     RANGE(k8s_grpc_action, "port", NULLABLE, 1, 65535),
+    CHOICE(k8s_grpc_action, "mode", NULLABLE, "Plaintext|TLS"),
     CHECK(k8s_sleep_action, check_sleep),
     { .type = NULL },
 };

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """server.py: servers on loopback that answer probes, well and badly. Prints their ports (HTTP, HTTPS, gRPC, one where
-nobody listens) and ends when its standard input does."""
+nobody listens, gRPC with TLS) and ends when its standard input does."""
 
 import collections
 import gzip
@@ -96,7 +96,7 @@ class Server(http.server.ThreadingHTTPServer):
         pass
 
 
-# ---- gRPC: as much of HTTP/2 as one health check needs ----
+# ---- gRPC: as much of HTTP/2 as one health check or GET needs ----
 
 
 def frame(kind, flags, stream, payload):
@@ -143,7 +143,27 @@ def grpc_respond(request):
     return grpc_message_frames(head, 0, b"\x08" + bytes((SERVICES[service],)))
 
 
-def grpc_serve(connection):
+def get_respond(fields: bytes) -> bytes:
+    """Returns the frames for a GET. Its path consists of characters that HPACK does not compress."""
+    if b"/$$$" in fields:
+        return frame(1, 5, 1, header(b":status", b"503"))
+    if b"/@@@" in fields:
+        return frame(1, 5, 1, header(b":status", b"302") + header(b"location", b"/"))
+    if b"/~~~" in fields:
+        return frame(1, 5, 1, header(b":status", b"302") + header(b"location", b"https://127.0.0.1:1/"))
+    if b"/+++" in fields:
+        return b""
+    return frame(1, 4, 1, header(b":status", b"200")) + frame(0, 1, 1, b"over HTTP/2")
+
+
+def grpc_serve(connection: socket.socket, context: ssl.SSLContext | None) -> None:
+    try:
+        grpc_converse(context.wrap_socket(connection, server_side=True) if context else connection)
+    except OSError:
+        connection.close()
+
+
+def grpc_converse(connection: socket.socket) -> None:
     stream = connection.makefile("rb")
     if stream.read(24) != b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n":
         connection.close()
@@ -155,18 +175,20 @@ def grpc_serve(connection):
         payload = stream.read(length)
         if kind == 4 and not flags & 1:
             connection.sendall(frame(4, 1, 0, b""))
+        elif kind == 1 and flags & 1:
+            connection.sendall(get_respond(payload))
         elif kind == 0:
             request += payload
             if flags & 1:
                 connection.sendall(grpc_respond(request))
 
 
-def grpc_listen():
+def grpc_listen(context: ssl.SSLContext | None = None) -> int:
     listener = socket.create_server(("127.0.0.1", 0))
 
     def accept():
         while True:
-            threading.Thread(target=grpc_serve, args=(listener.accept()[0],), daemon=True).start()
+            threading.Thread(target=grpc_serve, args=(listener.accept()[0], context), daemon=True).start()
 
     threading.Thread(target=accept, daemon=True).start()
     return listener.getsockname()[1]
@@ -181,12 +203,16 @@ def main():
                        check=True, stderr=subprocess.DEVNULL)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(cert, key)
+        http2_context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        http2_context.load_cert_chain(cert, key)
+        http2_context.set_alpn_protocols(["http/1.1", "h2"])
     secure.socket = context.wrap_socket(secure.socket, server_side=True, do_handshake_on_connect=False)
     for server in plain, secure:
         threading.Thread(target=server.serve_forever, daemon=True).start()
     nobody = socket.socket()
     nobody.bind(("127.0.0.1", 0))
-    print(plain.server_port, secure.server_port, grpc_listen(), nobody.getsockname()[1], flush=True)
+    print(plain.server_port, secure.server_port, grpc_listen(), nobody.getsockname()[1], grpc_listen(http2_context),
+          flush=True)
     sys.stdin.read()
 
 

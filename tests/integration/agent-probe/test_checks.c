@@ -14,7 +14,7 @@
 #include "fake/fake.h"
 #include "probe/check.h"
 
-enum { HTTP, HTTPS, GRPC, NOBODY, PORTS };
+enum { HTTP, HTTPS, GRPC, NOBODY, GRPC_TLS, PORTS };
 static int port[PORTS];
 static struct loop *loop;
 static struct rt_fake *fake;
@@ -56,7 +56,7 @@ static void on_answer(void *user, enum check_answer answer, const char *text)
     (void)snprintf(t->text, sizeof(t->text), "%s", text);
 }
 
-/* "$0" to "$3" in text become the servers' ports. */
+/* "$0" to "$4" in text become the servers' ports. */
 static char *with_ports(const char *text)
 {
     struct buf out = BUF_INIT(64 * KIB);
@@ -266,6 +266,48 @@ FACT(a_grpc_service_says_how_it_is)
     expect(cases, ARRAY_LEN(cases), false);
 }
 
+#define GRPC_OVER_TLS(rest) "{\"grpc\":{\"mode\":\"TLS\"," rest "}}"
+
+FACT(a_grpc_check_uses_tls_in_that_mode_alone)
+{
+    static const struct expected cases[] = {
+        { GRPC_OVER_TLS("\"port\":$4"), CHECK_GOOD, "service healthy" },
+        { GRPC_OVER_TLS("\"port\":$4,\"service\":\"bad\""), CHECK_BAD, "service unhealthy …" },
+        { GRPC_OVER_TLS("\"port\":$4,\"service\":\"silent\""), CHECK_BAD,
+          "timeout: health rpc did not complete within 2s" },
+        { GRPC_OVER_TLS("\"port\":$2"), CHECK_BAD, "error: failed to connect service at \"127.0.0.1:$2\": …" },
+        { GRPC_OVER_TLS("\"port\":$1"), CHECK_BAD,
+          "error: failed to connect service at \"127.0.0.1:$1\": credentials: cannot check peer: missing selected ALPN …" },
+        { GRPC_OVER_TLS("\"port\":$3"), CHECK_BAD,
+          "error: failed to connect service at \"127.0.0.1:$3\": dial tcp 127.0.0.1:$3: connect: connection refused" },
+        { "{\"grpc\":{\"port\":$2,\"mode\":\"Plaintext\"}}", CHECK_GOOD, "service healthy" },
+        { "{\"grpc\":{\"port\":$4,\"mode\":\"Plaintext\"}}", CHECK_BAD, NULL },
+    };
+
+    expect(cases, ARRAY_LEN(cases), false);
+}
+
+#define GET_HTTP2(port, path) "{\"httpGet\":{\"protocol\":\"HTTP2\",\"port\":" port ",\"path\":\"" path "\"}}"
+
+FACT(a_probe_may_begin_with_the_http2_preface)
+{
+    static const struct expected cases[] = {
+        { GET_HTTP2("$2", "/"), CHECK_GOOD, "over HTTP/2" },
+        { GET_HTTP2("$2", "/$$$"), CHECK_BAD, "HTTP probe failed with statuscode: 503" },
+        { GET_HTTP2("$2", "/@@@"), CHECK_GOOD, "over HTTP/2" }, /* after a redirect */
+        { GET_HTTP2("$2", "/~~~"), CHECK_BAD, "Get \"https://127.0.0.1:1/\": tls: failed to verify certificate…" },
+        { GET_HTTP2("$2", "/+++"), CHECK_BAD, "Get \"http://127.0.0.1:$2/+++\": context deadline exceeded …" },
+        { GET_HTTP2("$0", "/"), CHECK_BAD,
+          "Get \"http://127.0.0.1:$0/\": http2: the frame header looked like an HTTP/1.1 header" },
+        { GET("\"protocol\":\"HTTP1\",\"path\":\"/status/200\""), CHECK_GOOD, "body" },
+        { "{\"httpGet\":{\"port\":$2}}", CHECK_BAD, NULL },
+    };
+    static const struct expected hook = { GET_HTTP2("$0", "/status/200"), CHECK_GOOD, "body" };
+
+    expect(cases, ARRAY_LEN(cases), false);
+    expect(&hook, 1, true);
+}
+
 FACT(a_grpc_response_may_be_compressed)
 {
     static const char invalid[] = "error: health rpc probe failed: rpc error: code = Internal desc = the compressed …";
@@ -327,6 +369,7 @@ FACT(an_early_request_outlasts_its_timeout_and_reports_what_it_has_cost)
     } cases[] = {
         { "/late", HTTP, CHECK_GOOD, { true, false } },
         { "late", GRPC, CHECK_GOOD, { true, false } },
+        { "late", GRPC_TLS, CHECK_GOOD, { true, false } },
         { "/status/503", HTTP, CHECK_BAD, { true, false } },
         { "/silent/early", HTTP, CHECK_BAD, { true, false } },
         { "bad", GRPC, CHECK_BAD, { true, false } },
@@ -339,7 +382,12 @@ FACT(an_early_request_outlasts_its_timeout_and_reports_what_it_has_cost)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const int server = cases[i].server;
-        const struct k8s_grpc_action grpc = { .port = port[server], .service = cases[i].request };
+        const bool is_grpc = server == GRPC || server == GRPC_TLS;
+        const struct k8s_grpc_action grpc = {
+            .port = port[server],
+            .service = cases[i].request,
+            .mode = server == GRPC_TLS ? "TLS" : NULL,
+        };
         const struct k8s_http_get_action http_get = {
             .scheme = server == HTTPS ? "HTTPS" : "HTTP",
             .path = cases[i].request,
@@ -347,8 +395,8 @@ FACT(an_early_request_outlasts_its_timeout_and_reports_what_it_has_cost)
         };
         struct check_trace trace = { .has_connected = false };
         const struct check_question question = {
-            .grpc = server == GRPC ? &grpc : NULL,
-            .http_get = server == GRPC ? NULL : &http_get,
+            .grpc = is_grpc ? &grpc : NULL,
+            .http_get = is_grpc ? NULL : &http_get,
             .address = "127.0.0.1",
             .fails_fast = true,
             .timeout_ms = 1000,

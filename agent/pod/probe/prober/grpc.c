@@ -174,7 +174,9 @@ int grpc_job_new(const struct prober_command *command, struct job **ret, struct 
         { .name = "Accept", .value = "" }, /* This removes the default. */
     };
     const struct k8s_http_get_action action = {
+        .scheme = command->scheme,
         .path = "/grpc.health.v1.Health/Check",
+        .protocol = "HTTP2",
         .http_headers = { headers, ARRAY_LEN(headers) },
     };
     struct grpc_job *g = NEW(struct grpc_job);

@@ -158,6 +158,7 @@ int http_job_new(const struct prober_command *command, struct job **ret, struct 
         .scheme = command->scheme,
         .path = command->path,
         .http_headers = { headers, command->headers.len },
+        .protocol = command->protocol,
     };
     struct http_job *h = NEW(struct http_job);
 
