@@ -50,9 +50,10 @@ struct oracle_run {
     struct oracle_health probes[PROBE_KIND_NR];
     int64_t pre_stop_ms; /* when that hook began; -1: it did not */
     int64_t hook_took_ms;
-    bool pre_stopped;      /* by the agent that lives */
-    bool start_failed;     /* its postStart hook has */
-    bool end_reported;     /* The API server has shown its end. */
+    bool pre_stopped;            /* by the agent that lives */
+    bool pre_stop_was_cancelled; /* A shorter grace period may run it again. */
+    bool start_failed;           /* its postStart hook has */
+    bool end_reported;           /* The API server has shown its end. */
     bool restart_reported; /* The API server has shown that another run follows, so an agent can learn it there. */
     bool end_lost;         /* A power cut has left the agent without its exit code. */
     bool interrupted;      /* A save may have recorded a reason to stop it and to run another one. */
@@ -76,6 +77,7 @@ int64_t oracle_age_ms(const struct oracle *o, const char *id); /* since it was s
 void oracle_asks(struct oracle *o, const char *id, enum probe_kind kind, bool is_extra);
 void oracle_answers(struct oracle *o, const char *id, enum probe_kind kind, bool good, bool is_extra);
 void oracle_pre_stop(struct oracle *o, const char *id);
+void oracle_pre_stop_cancelled(struct oracle *o, const char *id);
 void oracle_post_start_failed(struct oracle *o, const char *id);
 void oracle_status(struct oracle *o, const struct k8s_pod *pod, const struct k8s_pod_status *status);
 void oracle_save_begins(struct oracle *o, const char *uid);

@@ -106,13 +106,21 @@ void oracle_pre_stop(struct oracle *o, const char *id)
     struct asked a = find_asked(o, id);
     if (!a.run)
         return;
-    if (a.run->pre_stopped)
+    if (a.run->pre_stopped && (!a.run->pre_stop_was_cancelled || a.run->stop_ms > a.run->pre_stop_ms))
         breach(a.life, a.spec ? a.spec->name : NULL, "a preStop hook runs a second time");
     if (a.spec && !hook_has_time(a.life))
         breach(a.life, a.spec->name, "a preStop hook runs without a grace");
     stop_begins(a.life, a.run, a.spec);
     a.run->pre_stopped = true;
+    a.run->pre_stop_was_cancelled = false;
     a.run->pre_stop_ms = sim_now_ms();
+}
+
+void oracle_pre_stop_cancelled(struct oracle *o, const char *id)
+{
+    struct asked a = find_asked(o, id);
+    if (a.run)
+        a.run->pre_stop_was_cancelled = true;
 }
 
 void oracle_post_start_failed(struct oracle *o, const char *id)

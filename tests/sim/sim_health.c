@@ -196,6 +196,29 @@ FACT(a_preStop_hook_runs_once_and_within_the_grace)
     assert_string_equal(world_phase(&world, uid), "gone");
 }
 
+FACT(a_shorter_grace_period_runs_a_blocked_preStop_hook_again)
+{
+    const char *uid = world_create(
+        &world, "{'metadata':{'name':'web'},'spec':{'initContainers':[{'name':'side','restartPolicy':'Always',"
+                "'image':'server:1','lifecycle':{'preStop':{'exec':{'command':['8000']}}}}],'containers':["
+                "{'name':'ended','image':'deaf:1','lifecycle':{'preStop':{'exec':{'command':['1000']}}}},"
+                "{'name':'blocked','image':'server:1','lifecycle':{'preStop':{'exec':{'command':['8000']}}}}]}}");
+    sim_run_for(world.loop, 2000);
+    const int64_t deleted_ms = sim_now_ms();
+    world_delete(&world, uid, 100);
+    sim_run_for(world.loop, 5000);
+    world_delete(&world, uid, 50);
+    sim_run_for(world.loop, 5000);
+    world_delete(&world, uid, 30);
+    sim_run_for(world.loop, 40000);
+    assert_at_ms(run(uid, "ended", 0)->pre_stop_ms - deleted_ms, 0);
+    assert_at_ms(run(uid, "side", 0)->pre_stop_ms - deleted_ms, 10000);
+    assert_at_ms(run(uid, "blocked", 0)->pre_stop_ms - deleted_ms, 10000);
+    assert_at_ms(run(uid, "blocked", 0)->ended_ms - deleted_ms, 18000);
+    assert_int_equal(world_count_events(&world, "FailedPreStopHook"), 0);
+    assert_string_equal(world_phase(&world, uid), "gone");
+}
+
 FACT(a_new_agent_restarts_the_grace_period_with_the_preStop_hook)
 {
     const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'c','image':"

@@ -625,5 +625,9 @@ struct check *check_start(struct checks *c, const struct check_question *q, chec
 
 void check_cancel(struct check *check)
 {
-    answer_free((struct answer *)(void *)check);
+    struct answer *a = (struct answer *)(void *)check;
+
+    if (a->stopping && !a->world->dying)
+        oracle_pre_stop_cancelled(a->world->oracle, a->uid);
+    answer_free(a);
 }

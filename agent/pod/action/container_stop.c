@@ -5,6 +5,7 @@
  * ACT_CONTAINER_PRE_STOP runs only the hook. It is for a sidecar, whose signal has to wait for the other containers.
  *
  * A hook that outlasts the grace period gets no more time before the signal, but runs on until the container exits.
+ * If the grace period is shortened while the hook runs, the hook is cancelled and runs again, as with a kubelet.
  */
 #include "container_stop.h"
 
@@ -61,6 +62,23 @@ void action_report_hook_failure(struct action *a, enum pod_reason reason_id, con
 
 /* ---- The graceful stop ---- */
 
+/* Reports s->err, as soon as the hooks of s and of the stops that it has replaced have ended. */
+static void graceful_stop_end(struct graceful_stop *s)
+{
+    while (s) {
+        struct graceful_stop *replaced = TAKE_PTR(s->replaced);
+
+        if (replaced)
+            err_copy(&replaced->err, &s->err);
+        s->step = STOP_STEP_ENDED;
+        if (s->hook_is_running)
+            graceful_stop_cancel_hook(s);
+        else
+            s->done(s->action, s->err.code ? &s->err : NULL);
+        s = replaced;
+    }
+}
+
 /* A container that still runs counts as a failure. Otherwise, the plan would stop it again at once. */
 static void stop_on_stopped(void *user, const struct err *err, const void *result)
 {
@@ -74,11 +92,7 @@ static void stop_on_stopped(void *user, const struct err *err, const void *resul
         err_copy(&s->err, err);
     else if (c && c->state == RT_CONTAINER_RUNNING)
         (void)err_set(&s->err, -EBUSY, "container %s is still running after it was stopped", a->planned.container);
-    s->step = STOP_STEP_ENDED;
-    if (s->hook_is_running)
-        graceful_stop_cancel_hook(s);
-    else
-        s->done(a, s->err.code ? &s->err : NULL);
+    graceful_stop_end(s);
 }
 
 static void send_stop_signal(struct graceful_stop *s, int64_t grace_ms)
@@ -96,7 +110,7 @@ static void send_stop_signal(struct graceful_stop *s, int64_t grace_ms)
 static void continue_after_hook(struct graceful_stop *s, int64_t grace_ms)
 {
     if (s->action->planned.act == ACT_CONTAINER_PRE_STOP)
-        s->done(s->action, NULL);
+        graceful_stop_end(s);
     else
         send_stop_signal(s, grace_ms);
 }
@@ -172,8 +186,9 @@ static void set_stop_count(const struct action *a, size_t count)
         map_done(stops);
 }
 
-/* A stop is repeated when its grace period is shortened. Returns true if there is an earlier one. */
-static bool shorten_earlier_stops(const struct graceful_stop *s)
+/* A stop is repeated when its grace period is shortened. Returns true if there is an earlier one. If its hook still
+ * runs and may_replace is set, it becomes s->replaced. */
+static bool shorten_earlier_stops(struct graceful_stop *s, bool may_replace)
 {
     struct pod_task *task;
     bool found = false;
@@ -192,6 +207,11 @@ static bool shorten_earlier_stops(const struct graceful_stop *s)
         struct graceful_stop *earlier = &container_of(a, struct stop_action, base)->stop;
 
         earlier->deadline_boot_ms = s->deadline_boot_ms;
+        if (may_replace && earlier->step == STOP_STEP_HOOK && earlier->hook_is_running) {
+            earlier->step = STOP_STEP_REPLACED;
+            loop_timer_stop(&earlier->hook_deadline);
+            s->replaced = earlier;
+        }
         graceful_stop_cancel_hook(earlier);
         found = true;
     }
@@ -204,9 +224,13 @@ void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms)
     const struct k8s_lifecycle *lifecycle = action_lifecycle(a);
     const struct container_record *rec = action_container(a);
     const bool hook_has_run = rec && rec->live.pre_stop_has_run && a->planned.act != ACT_CONTAINER_PRE_STOP;
+    const bool may_run_hook = lifecycle && lifecycle->pre_stop && grace_ms > 0;
 
     s->deadline_boot_ms = clock_boot_ms() + grace_ms;
-    if (shorten_earlier_stops(s) || hook_has_run || !lifecycle || !lifecycle->pre_stop || grace_ms <= 0) {
+    const bool is_repeated = shorten_earlier_stops(s, may_run_hook);
+    const bool runs_hook = is_repeated ? s->replaced != NULL : may_run_hook && !hook_has_run;
+
+    if (!runs_hook) {
         continue_after_hook(s, grace_ms);
         return;
     }

@@ -14,7 +14,8 @@ void action_report_hook_failure(struct action *a, enum pod_reason reason_id, con
 struct graceful_stop {
     struct action *action;
     void (*done)(struct action *a, const struct err *err);
-    enum { STOP_STEP_HOOK, STOP_STEP_SIGNALLED, STOP_STEP_ENDED } step;
+    enum { STOP_STEP_HOOK, STOP_STEP_REPLACED, STOP_STEP_SIGNALLED, STOP_STEP_ENDED } step;
+    struct graceful_stop *replaced; /* an earlier stop whose hook this one runs again, and which ends with this one */
     bool hook_is_running;
     int64_t deadline_boot_ms;        /* the end of the grace period */
     struct loop_timer hook_deadline; /* sends the signal at that time if the preStop hook still runs */

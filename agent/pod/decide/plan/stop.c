@@ -13,6 +13,14 @@ enum {
     SAVE_WAIT_MS = 1000,     /* A slow disk must not hold up an eviction. */
 };
 
+/* A second request is needed only if it shortens the grace period. */
+static bool shortens_stop(const struct planner *p, const struct container_live *live, int64_t grace_ms)
+{
+    const int64_t promised_ms = live->in_flight_stop_ms - (p->now->boot_ns - live->began_boot_ns) / NS_PER_MS;
+
+    return grace_ms + 500 < promised_ms;
+}
+
 void plan_stop_container(struct planner *p, const struct container_record *c, const struct rt_container *observed,
                          int64_t grace_ms)
 {
@@ -23,9 +31,7 @@ void plan_stop_container(struct planner *p, const struct container_record *c, co
     if (sandbox_is_revoked(p->observed) && grace_ms > REVOKED_GRACE_MS)
         grace_ms = REVOKED_GRACE_MS;
     if (stopping) {
-        /* A second request is needed only if it shortens the grace period. */
-        int64_t promised_ms = live->in_flight_stop_ms - (p->now->boot_ns - live->began_boot_ns) / NS_PER_MS;
-        if (grace_ms + 500 >= promised_ms)
+        if (!shortens_stop(p, live, grace_ms))
             return;
     } else if (!planner_may_try(p, &live->stop)) {
         return;
@@ -92,8 +98,12 @@ static void plan_stop_in_turn(struct planner *p, const struct container_record *
         return;
     }
     planner_wake_at(p, end_boot_ns);
-    if (containers_find(p->pod, c->name, &ref) && ref.spec->lifecycle && ref.spec->lifecycle->pre_stop &&
-        !c->live.pre_stop_has_run && c->live.in_flight == ACT_NONE)
+    if (!containers_find(p->pod, c->name, &ref) || !ref.spec->lifecycle || !ref.spec->lifecycle->pre_stop)
+        return;
+    const bool begins = c->live.in_flight == ACT_NONE && !c->live.pre_stop_has_run;
+    const bool runs_again = c->live.in_flight == ACT_CONTAINER_PRE_STOP && shortens_stop(p, &c->live, grace_ms);
+
+    if (begins || runs_again)
         planner_add(p, (struct pod_action){
                            .act = ACT_CONTAINER_PRE_STOP, .container = c->name, .id = run->id, .grace_ms = grace_ms });
 }
