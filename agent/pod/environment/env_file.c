@@ -2,8 +2,8 @@
 /*
  * env_file.c - parses the file of a fileKeyRef, which an init container has written.
  *
- * Each line is NAME='value'. A value may span lines, and a comment begins with '#'. Any other line before the requested
- * key is an error, so that half of a value is never taken for an assignment.
+ * Each line is NAME='value'. A value may span lines, and a comment begins with '#' after a blank. Any other line before
+ * the requested key is an error, so that half of a value is never taken for an assignment.
  */
 #include <errno.h>
 #include <string.h>
@@ -16,6 +16,13 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\r';
 }
 
+static const char *after_blanks(const char *s)
+{
+    while (is_blank(*s))
+        s++;
+    return s;
+}
+
 /* One assignment. Sets *value to what is within the quotes (NULL: nothing is assigned) and *rest behind it; false: it
  * is none. */
 static bool read_value(const char *s, const char **value, size_t *len, const char **rest)
@@ -23,17 +30,20 @@ static bool read_value(const char *s, const char **value, size_t *len, const cha
     *value = NULL;
     *len = 0;
     *rest = s + strcspn(s, "\n");
-    if (is_blank(*s)) /* NAME= 'x' assigns nothing, as in a shell */
-        return true;
+    if (*s == ' ' || *s == '\t') { /* A shell assigns nothing, and would run what follows as a command. */
+        s = after_blanks(s);
+        return *s == '#' || s == *rest;
+    }
     const char *end = *s == '\'' ? strchr(s + 1, '\'') : NULL;
     if (!end)
         return false;
     *value = s + 1;
     *len = (size_t)(end - *value);
-    for (end++; is_blank(*end);)
-        end++;
     *rest = end + strcspn(end, "\n");
-    return *end == '#' || end == *rest;
+
+    const char *next = after_blanks(end + 1);
+    const bool is_comment = *next == '#' && next > end + 1;
+    return is_comment || next == *rest;
 }
 
 /* The lines of a value end in LF, also in a file with CRLF. */
@@ -55,8 +65,7 @@ int env_file_get(const char *text, const char *key, struct arena *arena, const c
     for (const char *s = text, *rest; *s; s = *rest ? rest + 1 : rest) {
         const char *value;
         size_t len;
-        while (is_blank(*s))
-            s++;
+        s = after_blanks(s);
         size_t name = strcspn(s, "=\n");
         rest = s + strcspn(s, "\n");
         if (*s == '#' || s == rest)
@@ -68,6 +77,6 @@ int env_file_get(const char *text, const char *key, struct arena *arena, const c
             return *ret ? 0 : -E2BIG;
         }
     }
-    *ret = "";
+    *ret = NULL;
     return 0;
 }

@@ -247,13 +247,9 @@ static int file_key(struct build *b, const struct k8s_file_key_selector *ref, co
 {
     if (!text || env_file_get(text, ref->key, b->env->arena, ret) < 0)
         return err_set(b->err, -EINVAL, "couldn't parse env file");
-    if (!str_empty(*ret))
+    if (*ret || (ref->optional.has && ref->optional.value))
         return 0;
-    *ret = NULL;
-    return ref->optional.has && ref->optional.value
-               ? 0
-               : err_set(b->err, -ENOENT, "environment variable key \"%s\" not found in file \"%s\"", ref->key,
-                         ref->path);
+    return err_set(b->err, -ENOENT, "environment variable key \"%s\" not found in file \"%s\"", ref->key, ref->path);
 }
 
 static bool source_lacks_key(const struct k8s_env_var_source *from)

@@ -20,7 +20,7 @@ static void check_value(const char *text, const char *key, struct arena *arena)
     const int r = env_file_get(text, key, arena, &value);
 
     assert(r == 0 || r == -EINVAL);
-    if (r < 0 || !*value)
+    if (r < 0 || str_empty(value))
         return;
     assert(strstr(text, assignment) && !strchr(value, '\'') && strlen(value) < strlen(text));
 }
@@ -32,7 +32,7 @@ static void check_appended_assignment(const char *text, struct arena *arena)
 
     if (strstr(text, "APPENDED") || env_file_get(text, "APPENDED", arena, &value) < 0)
         return;
-    assert(str_eq(value, ""));
+    assert(!value);
     const int r = env_file_get(longer, "APPENDED", arena, &value);
     assert(r == 0 && str_eq(value, "a\nb"));
 }

@@ -45,5 +45,5 @@ const char *env_expand(const struct env *e, const char *text, struct arena *aren
 /* The same, but each name must have a value that is not empty: `missing value for A, B`. NULL on an error. */
 const char *env_expand_all(const struct env *e, const char *text, struct arena *arena, struct err *err);
 
-/* The value of key in such a file, in the arena; "": none. -EINVAL: it is not written as it must be. */
+/* The value of key in such a file, in the arena; NULL: none. -EINVAL: it is not written as it must be. */
 int env_file_get(const char *text, const char *key, struct arena *arena, const char **ret);
