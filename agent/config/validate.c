@@ -415,17 +415,42 @@ static bool is_percentage(const char *text)
            str_to_i64(whole, 0, 100, &percent) == 0;
 }
 
+#define HUGE_PAGES "hugepages-"
+
+/* Returns 0 unless the resource is a size of huge pages, such as "hugepages-2Mi". */
+static int64_t huge_page_bytes_of(const char *resource)
+{
+    struct k8s_quantity size;
+
+    if (!str_has_prefix(resource, HUGE_PAGES))
+        return 0;
+    const char *text = resource + strlen(HUGE_PAGES);
+    return k8s_quantity_parse(text, strlen(text), &size) == 0 && size.whole > 0 ? k8s_quantity_value(&size) : 0;
+}
+
+static bool is_multiple_of(const char *amount, int64_t unit)
+{
+    struct k8s_quantity q;
+
+    return k8s_quantity_parse(amount, strlen(amount), &q) == 0 && k8s_quantity_value(&q) % unit == 0;
+}
+
 static void check_reserved(const struct check *k, const struct config_map *map)
 {
     static const char *const resources[] = { "cpu", "memory", "ephemeral-storage", "pid", NULL };
 
     for (size_t i = 0; i < map->len; i++) {
         const struct config_pair *p = &map->items[i];
-        if (!validate_is_one_of(resources, p->key))
-            findings_refuse_value(k->findings, k->c, map, "expected cpu, memory, ephemeral-storage or pid, got \"%s\"",
-                                  p->key);
+        const int64_t page_bytes = huge_page_bytes_of(p->key);
+
+        if (!page_bytes && !validate_is_one_of(resources, p->key))
+            findings_refuse_value(k->findings, k->c, map,
+                                  "expected cpu, memory, ephemeral-storage, pid or hugepages-SIZE, got \"%s\"", p->key);
         else if (!is_amount(p->value))
             findings_refuse_value(k->findings, k->c, map, "%s: expected a quantity such as 500m or 1Gi, got \"%s\"",
+                                  p->key, p->value);
+        else if (page_bytes && !is_multiple_of(p->value, page_bytes))
+            findings_refuse_value(k->findings, k->c, map, "%s: expected a multiple of the page size, got \"%s\"",
                                   p->key, p->value);
     }
 }

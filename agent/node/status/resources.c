@@ -80,19 +80,52 @@ static struct k8s_quantity reserved_of(size_t i, const struct k8s_quantity *capa
     return sum;
 }
 
+static void explain_excess(const char *name, const struct k8s_quantity *reserved, const struct k8s_quantity *capacity,
+                           struct buf *text)
+{
+    char had[K8S_QUANTITY_TEXT_BYTES], wanted[K8S_QUANTITY_TEXT_BYTES];
+
+    if (k8s_quantity_compare(reserved, capacity) > 0)
+        buf_printf(text,
+                   " Resource \"%s\" has a reservation of %s but capacity of %s. Expected capacity >= reservation.",
+                   name, k8s_quantity_print(reserved, wanted), k8s_quantity_print(capacity, had));
+}
+
+static bool has_page_size(const struct machine_facts *facts, const struct config *config, const char *name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(own); i++)
+        if (str_eq(own[i].name, name))
+            return node_resources_capacity_of(i, facts, config).whole >= 0;
+    return false;
+}
+
+static void explain_absent_page_sizes(const struct config_map *reserved, const struct machine_facts *facts,
+                                      const struct config *config, struct buf *text)
+{
+    const struct k8s_quantity none = k8s_quantity_from_value(0, K8S_DECIMAL_SI);
+
+    for (size_t i = 0; i < reserved->len; i++) {
+        const char *name = reserved->items[i].key;
+        struct k8s_quantity amount = none;
+
+        if (!str_has_prefix(name, "hugepages-") || has_page_size(facts, config, name))
+            continue;
+        add_reserved(&amount, reserved, name);
+        explain_excess(name, &amount, &none, text);
+    }
+}
+
 int node_resources_check(const struct machine_facts *facts, const struct config *config, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(ERR_MSG_MAX);
     for (size_t i = 0; i < ARRAY_LEN(own); i++) {
         struct k8s_quantity capacity = node_resources_capacity_of(i, facts, config);
         struct k8s_quantity reserved = reserved_of(i, &capacity, facts, config);
-        char had[K8S_QUANTITY_TEXT_BYTES], wanted[K8S_QUANTITY_TEXT_BYTES];
-        if (capacity.whole >= 0 && k8s_quantity_compare(&reserved, &capacity) > 0)
-            buf_printf(&text,
-                       " Resource \"%s\" has a reservation of %s but capacity of %s. Expected capacity >= "
-                       "reservation.",
-                       own[i].name, k8s_quantity_print(&reserved, wanted), k8s_quantity_print(&capacity, had));
+        if (capacity.whole >= 0)
+            explain_excess(own[i].name, &reserved, &capacity, &text);
     }
+    explain_absent_page_sizes(&config->system_reserved, facts, config, &text);
+    explain_absent_page_sizes(&config->kube_reserved, facts, config, &text);
     return text.len ? err_set(err, -EINVAL, "invalid Node Allocatable configuration.%s", buf_str(&text)) : 0;
 }
 
@@ -241,12 +274,43 @@ static int64_t left_for_pods(const char *name, int64_t capacity, const struct ma
     return left > 0 ? left : 0;
 }
 
+static const char *hugepages_name(size_t size)
+{
+    return own[ARRAY_LEN(own) - RT_HUGEPAGE_NR + size].name;
+}
+
+static struct rt_hugepages hugepages_left_for_pods(const struct machine_facts *f, const struct config *c)
+{
+    struct rt_hugepages left = f->hugepages;
+
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++) {
+        if (left.bytes[i] <= 0)
+            continue;
+        const int64_t bytes = left_for_pods(hugepages_name(i), left.bytes[i], f, c);
+        left.bytes[i] = bytes > 0 ? bytes : RT_HUGEPAGES_NONE;
+    }
+    return left;
+}
+
+static struct rt_hugepages reserved_hugepages(const struct config_map *reserved)
+{
+    struct rt_hugepages limits = { { 0 } };
+
+    for (size_t i = 0; i < RT_HUGEPAGE_NR; i++) {
+        struct k8s_quantity amount = k8s_quantity_from_value(0, K8S_DECIMAL_SI);
+
+        add_reserved(&amount, reserved, hugepages_name(i));
+        limits.bytes[i] = k8s_quantity_value(&amount);
+    }
+    return limits;
+}
+
 struct rt_resources node_pods_limits(const struct machine_facts *facts, const struct config *config)
 {
     return (struct rt_resources){ .cpu_shares = rt_cpu_shares(left_for_pods("cpu", facts->cpus, facts, config)),
                                   .memory_bytes = left_for_pods("memory", facts->memory_bytes, facts, config),
                                   .pids = facts->pids < 0 ? 0 : left_for_pods("pid", facts->pids, facts, config),
-                                  .hugepages = facts->hugepages };
+                                  .hugepages = hugepages_left_for_pods(facts, config) };
 }
 
 struct rt_resources node_reserved_limits(const struct config_map *reserved, bool cpu_alone)
@@ -256,7 +320,12 @@ struct rt_resources node_reserved_limits(const struct config_map *reserved, bool
     add_reserved(&memory, reserved, "memory");
     add_reserved(&pids, reserved, "pid");
     int64_t milli = k8s_quantity_milli(&cpu);
-    return (struct rt_resources){ .cpu_shares = milli > 0 ? rt_cpu_shares(milli) : 0,
-                                  .memory_bytes = cpu_alone ? 0 : k8s_quantity_value(&memory),
-                                  .pids = cpu_alone ? 0 : k8s_quantity_value(&pids) };
+    struct rt_resources limits = { .cpu_shares = milli > 0 ? rt_cpu_shares(milli) : 0 };
+
+    if (cpu_alone)
+        return limits;
+    limits.memory_bytes = k8s_quantity_value(&memory);
+    limits.pids = k8s_quantity_value(&pids);
+    limits.hugepages = reserved_hugepages(reserved);
+    return limits;
 }

@@ -107,7 +107,7 @@ FACT(each_field_of_a_kubelet_is_known)
         "featureGates: {A: true}\nfailSwapOn: true\nmemorySwap: {swapBehavior: NoSwap}\n"
         "containerLogMaxSize: \"-1\"\ncontainerLogMaxFiles: 2\ncontainerLogMaxWorkers: 9\n"
         "containerLogMonitorInterval: 9s\nconfigMapAndSecretChangeDetectionStrategy: Get\n"
-        "systemReserved: {pid: \"9\"}\nkubeReserved: {cpu: 9m}\nreservedSystemCPUs: 0-1\n"
+        "systemReserved: {pid: \"9\"}\nkubeReserved: {cpu: 9m, hugepages-2Mi: 4Mi}\nreservedSystemCPUs: 0-1\n"
         "showHiddenMetricsForVersion: \"1.36\"\nsystemReservedCgroup: /s\nkubeReservedCgroup: /k\n"
         "enforceNodeAllocatable: []\nallowedUnsafeSysctls: [\"net.*\"]\ndefaultPodSysctls: {net.core.somaxconn: \"9\"}\n"
         "volumePluginDir: /v\nproviderID: p\nkernelMemcgNotification: true\n"

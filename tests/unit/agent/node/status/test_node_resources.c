@@ -77,6 +77,39 @@ FACT(all_pods_together_get_what_is_not_reserved)
     assert_int_equal(limits.memory_bytes, 0);
 }
 
+FACT(huge_pages_can_be_reserved)
+{
+    struct config_pair kube[] = { { (char[]){ "hugepages-2Mi" }, (char[]){ "2Mi" } },
+                                  { (char[]){ "hugepages-1Gi" }, (char[]){ "0" } } };
+    struct config_pair sys[] = { { (char[]){ "hugepages-2Mi" }, (char[]){ "4Mi" } },
+                                 { (char[]){ "hugepages-1Gi" }, (char[]){ "1Gi" } } };
+    char *pods[] = { (char[]){ "pods" }, NULL };
+    struct config config = { .kube_reserved = { kube, 2 },
+                             .system_reserved = { sys, 1 },
+                             .enforce_node_allocatable = pods };
+    struct machine_facts facts = { .memory_bytes = 1 << 30,
+                                   .hugepages_bytes = 8 << 20,
+                                   .hugepages.bytes[RT_HUGEPAGE_2MB] = 8 << 20 };
+    struct k8s_resource_list capacity, allocatable;
+    AUTO(arena_unref) struct arena *arena = arena_new(100000);
+    struct err err = ERR_INIT;
+
+    assert_int_equal(node_resources_check(&facts, &config, &err), 0);
+    node_resources(&facts, &config, NULL, NULL, arena, &capacity, &allocatable);
+    AUTO(free) char *shown = text(&allocatable);
+    assert_string_equal(shown, "cpu=0 ephemeral-storage=0 hugepages-2Mi=2Mi memory=1016Mi pods=0 ");
+    assert_int_equal(node_pods_limits(&facts, &config).hugepages.bytes[RT_HUGEPAGE_2MB], 2 << 20);
+    assert_int_equal(node_reserved_limits(&config.system_reserved, false).hugepages.bytes[RT_HUGEPAGE_2MB], 4 << 20);
+    assert_int_equal(node_reserved_limits(&config.system_reserved, true).hugepages.bytes[RT_HUGEPAGE_2MB], 0);
+
+    facts.hugepages.bytes[RT_HUGEPAGE_2MB] = 6 << 20;
+    assert_int_equal(node_pods_limits(&facts, &config).hugepages.bytes[RT_HUGEPAGE_2MB], RT_HUGEPAGES_NONE);
+
+    config.system_reserved.len = 2;
+    assert_int_equal(node_resources_check(&facts, &config, &err), -EINVAL);
+    assert_non_null(strstr(err.msg, "\"hugepages-1Gi\" has a reservation of 1Gi but capacity of 0."));
+}
+
 FACT(more_reserved_than_there_is_ends_the_start)
 {
     struct config_pair kube[] = { { (char[]){ "cpu" }, (char[]){ "1500m" } },
