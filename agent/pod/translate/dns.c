@@ -88,6 +88,35 @@ static void replace_local_servers(struct lists *l, const struct pod_settings *se
         strv_push(&l->servers, settings->policy.host_ips[0]);
 }
 
+static void use_loopback(struct lists *l, const struct pod_policy *node)
+{
+    for (size_t i = 0; i < node->host_ips_len; i++)
+        strv_push(&l->servers, strchr(node->host_ips[i], ':') ? "::1" : "127.0.0.1");
+    if (!l->servers[0])
+        strv_push(&l->servers, "127.0.0.1");
+}
+
+/* The zone of an address such as fe80::1%eth0 names an interface of the node, which a pod's network lacks. */
+static void remove_unusable_servers(struct lists *l)
+{
+    AUTO(strv_free) char **all = TAKE(l->servers, strv_new());
+
+    for (size_t i = 0; all[i]; i++)
+        if (ip_address_parse(all[i]).len > 0)
+            strv_push(&l->servers, all[i]);
+}
+
+static void adapt_servers_to_pod_network(struct lists *l, const struct pod_settings *settings)
+{
+    const bool had_servers = l->servers[0];
+
+    remove_unusable_servers(l);
+    if (had_servers && !l->servers[0])
+        use_loopback(l, &settings->policy);
+    else
+        replace_local_servers(l, settings);
+}
+
 static void read_host(struct lists *l, const char *text)
 {
     AUTO(strv_free) char **lines = strv_split(str_or(text, ""), '\n');
@@ -134,10 +163,7 @@ static void use_cluster(struct lists *l, const struct pod_settings *settings, co
 /* --resolv-conf="": nobody is asked but who listens on the pod's own loopback. */
 static void use_nobody(struct lists *l, const struct pod_policy *node)
 {
-    for (size_t i = 0; i < node->host_ips_len; i++)
-        strv_push(&l->servers, strchr(node->host_ips[i], ':') ? "::1" : "127.0.0.1");
-    if (!l->servers[0])
-        strv_push(&l->servers, "127.0.0.1");
+    use_loopback(l, node);
     strv_push(&l->searches, ".");
 }
 
@@ -251,7 +277,7 @@ int translate_dns(const struct pod_settings *settings, const struct k8s_pod *pod
     struct lists l = { strv_new(), strv_new(), strv_new() };
     read_host(&l, settings->resolv_conf);
     if (!pod->spec.host_network)
-        replace_local_servers(&l, settings);
+        adapt_servers_to_pod_network(&l, settings);
     ret->no_cluster = !apply_policy(&l, settings, pod);
     apply_pod(&l, pod->spec.dns_config);
     merge_duplicates(&l.searches, "");

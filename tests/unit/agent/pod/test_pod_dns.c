@@ -121,6 +121,28 @@ FACT(a_pod_never_gets_the_machines_loopback_as_its_server)
     }
 }
 
+FACT(a_pod_inherits_no_server_with_a_zone_and_no_invalid_one)
+{
+    static const struct {
+        const char *text, *spec, *servers;
+    } cases[] = {
+        { "nameserver fe80::1%eth0\nnameserver router\nnameserver 192.0.2.1\nnameserver 2001:db8::1\n", "",
+          "192.0.2.1 2001:db8::1" },
+        { "nameserver fe80::1%eth0\n", "", "127.0.0.1" },
+        { "nameserver fe80::1%eth0\n", "'hostNetwork':true,", "fe80::1%eth0" },
+        { "nameserver 192.0.2.1\n", "'dnsConfig':{'nameservers':['fe80::2%eth0']},", "192.0.2.1 fe80::2%eth0" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free) char *json = xasprintf("{'spec':{%s'dnsPolicy':'Default','containers':[]}}", cases[i].spec);
+        struct dns_config dns;
+
+        settings.resolv_conf = cases[i].text;
+        assert_int_equal(translate_dns(&settings, use(json), arena, &dns), 0);
+        assert_string_equal(join(&dns.servers), cases[i].servers);
+        assert_string_equal(dns.warnings, "");
+    }
+}
+
 FACT(too_much_dns_is_cut_and_said)
 {
     struct dns_config dns;
