@@ -5,7 +5,7 @@ oarsman_component(agent_decide
   SOURCES backoff.c container_state.c health.c reasons.c record.c
           spec/app_armor.c spec/containers.c spec/memory.c spec/resources.c spec/sleep_request.c
           spec/storage.c
-          admission/admission.c admission/ledger.c admission/network_pods.c admission/node_selector.c
+          admission/admission.c admission/features.c admission/ledger.c admission/network_pods.c admission/node_selector.c
           admission/overcommit.c admission/preemption.c admission/unknown_fields.c admission/unsupported.c
           admission/virtual_node.c
           update/action.c update/observed.c update/oom.c update/reported_status.c update/restart_all.c

@@ -191,6 +191,9 @@ static const struct reason_info reasons[REASON_NR] = {
     WARNING(REASON_UNREACHABLE, "UnreachableEndpoint",
             "This pod stays unready, because a Service selects it but cannot reach the private bridge of its virtual "
             "node. Use hostNetwork, or give the node placeholder pods: placeholders.enabled=true in its Helm chart."),
+    WARNING(
+        REASON_PIDS_LIMIT, "PerPodPIDLimitNotSupported",
+        "pod %s specifies spec.resources.limits.pids, but the PerPodPIDLimit feature gate is disabled on this node"),
     WARNING(REASON_FEATURE, "PodFeatureUnsupported", "Pod requires node features that are not available: %s"),
     WARNING(REASON_SYSCTL, "SysctlForbidden", "forbidden sysctl: %s"),
 };

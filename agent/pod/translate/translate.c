@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/features.h"
 #include "decide/sleep_request.h"
 #include "environment/environment.h"
 #include "k8s/persistent_volume.h"
@@ -635,6 +636,13 @@ static struct rt_resources container_resources(const struct translate_container_
                  container_hugepages(in->pod, in->ref.spec, &in->settings->all_pods.hugepages), 0);
 }
 
+static int check_container_support(const struct translate_container_in *in, struct err *err)
+{
+    const char *field = container_unsupported_field(in->pod, in->ref.spec);
+
+    return field ? err_set(err, -ENOTSUP, "%s is not supported by oarsman", field) : 0;
+}
+
 int translate_container(const struct translate_container_in *in, struct arena *arena,
                         struct translate_container_out *ret, struct err *err)
 {
@@ -660,7 +668,9 @@ int translate_container(const struct translate_container_in *in, struct arena *a
                                                  .resources = container_resources(in),
                                                  .stop_signal = c->lifecycle ? c->lifecycle->stop_signal : NULL,
                                              } };
-    int r = translate_security(in, arena, &ret->config.security, &ours);
+    int r = check_container_support(in, &ours);
+    if (r == 0)
+        r = translate_security(in, arena, &ret->config.security, &ours);
     if (r == 0)
         r = translate_sleep(in, &ret->config.idle_ms, &ours);
     if (r == 0)

@@ -127,6 +127,7 @@ const struct rule pod_rules[] = {
     CHECK(k8s_pod_template, check_template),
     PRESENT(k8s_pod_spec, "containers"),
     CHOICE(k8s_pod_spec, "restartPolicy", OPTIONAL, "Always|OnFailure|Never"),
+    CHOICE(k8s_pod_spec, "podNetwork", NULLABLE, "Default|Isolated"),
     CHOICE(k8s_pod_spec, "dnsPolicy", OPTIONAL, "ClusterFirst|ClusterFirstWithHostNet|Default|None"),
     CHOICE(k8s_pod_spec, "preemptionPolicy", NULLABLE, "PreemptLowerPriority|Never"),
     RANGE(k8s_pod_spec, "activeDeadlineSeconds", NULLABLE, 1, INT32_MAX),

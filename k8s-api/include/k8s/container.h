@@ -194,15 +194,29 @@ JSON_STRUCT(k8s_se_linux_options, K8S_SE_LINUX_OPTIONS_FIELDS);
     F(value, struct opt_bool, host_process, "hostProcess", 0)
 JSON_STRUCT(k8s_windows_security_context_options, K8S_WINDOWS_SECURITY_CONTEXT_OPTIONS_FIELDS);
 
-#define K8S_SECCOMP_PROFILE_FIELDS(F)                 \
+#define K8S_SECURITY_PROFILE_OCI_BASE_FIELDS(F)       \
     F(value, const char *, type, "type", JSON_ALWAYS) \
     F(value, const char *, localhost_profile, "localhostProfile", 0)
+JSON_STRUCT(k8s_security_profile_oci_base, K8S_SECURITY_PROFILE_OCI_BASE_FIELDS);
+
+#define K8S_SECURITY_PROFILE_OCI_FIELDS(F)          \
+    F(value, const char *, ref, "ref", JSON_ALWAYS) \
+    F(object, k8s_security_profile_oci_base, base_profile, "baseProfile", 0)
+JSON_STRUCT(k8s_security_profile_oci, K8S_SECURITY_PROFILE_OCI_FIELDS);
+
+#define K8S_SECCOMP_PROFILE_FIELDS(F)                                \
+    F(value, const char *, type, "type", JSON_ALWAYS)                \
+    F(value, const char *, localhost_profile, "localhostProfile", 0) \
+    F(object, k8s_security_profile_oci, oci, "oci", 0)
 JSON_STRUCT(k8s_seccomp_profile, K8S_SECCOMP_PROFILE_FIELDS);
 
 #define K8S_APP_ARMOR_PROFILE_FIELDS(F)               \
     F(value, const char *, type, "type", JSON_ALWAYS) \
     F(value, const char *, localhost_profile, "localhostProfile", 0)
 JSON_STRUCT(k8s_app_armor_profile, K8S_APP_ARMOR_PROFILE_FIELDS);
+
+#define K8S_CGROUP_OPTIONS_FIELDS(F) F(value, const char *, mount_mode, "mountMode", 0)
+JSON_STRUCT(k8s_cgroup_options, K8S_CGROUP_OPTIONS_FIELDS);
 
 #define K8S_SECURITY_CONTEXT_FIELDS(F)                                                    \
     F(object, k8s_capabilities, capabilities, "capabilities", 0)                          \
@@ -216,7 +230,8 @@ JSON_STRUCT(k8s_app_armor_profile, K8S_APP_ARMOR_PROFILE_FIELDS);
     F(value, struct opt_bool, allow_privilege_escalation, "allowPrivilegeEscalation", 0)  \
     F(value, const char *, proc_mount, "procMount", 0)                                    \
     F(object, k8s_seccomp_profile, seccomp_profile, "seccompProfile", 0)                  \
-    F(object, k8s_app_armor_profile, app_armor_profile, "appArmorProfile", 0)
+    F(object, k8s_app_armor_profile, app_armor_profile, "appArmorProfile", 0)             \
+    F(object, k8s_cgroup_options, cgroup_options, "cgroupOptions", 0)
 JSON_STRUCT(k8s_security_context, K8S_SECURITY_CONTEXT_FIELDS);
 
 #define K8S_CONTAINER_FIELDS(F)                                                           \
@@ -242,6 +257,7 @@ JSON_STRUCT(k8s_security_context, K8S_SECURITY_CONTEXT_FIELDS);
     F(value, const char *, termination_message_policy, "terminationMessagePolicy", 0)     \
     F(value, const char *, image_pull_policy, "imagePullPolicy", 0)                       \
     F(object, k8s_security_context, security_context, "securityContext", 0)               \
+    F(value, struct opt_bool, host_cgroup_namespace, "hostCgroupNamespace", 0)            \
     F(value, bool, stdin, "stdin", 0)                                                     \
     F(value, bool, stdin_once, "stdinOnce", 0)                                            \
     F(value, bool, tty, "tty", 0)

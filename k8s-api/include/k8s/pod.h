@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * pod.h - Pod, core/v1 as of Kubernetes 1.37, every field.
+ * pod.h - Pod, core/v1 as of Kubernetes 1.38, every field.
  */
 #pragma once
 

@@ -111,5 +111,6 @@ JSON_STRUCT(k8s_eviction_responder, K8S_EVICTION_RESPONDER_FIELDS);
     F(object, k8s_resource_requirements, resources, "resources", 0)                                         \
     F(value, const char *, hostname_override, "hostnameOverride", 0)                                        \
     F(object, k8s_pod_scheduling_group, scheduling_group, "schedulingGroup", 0)                             \
-    F(objects, k8s_eviction_responder, eviction_responders, "evictionResponders", 0)
+    F(objects, k8s_eviction_responder, eviction_responders, "evictionResponders", 0)                        \
+    F(value, const char *, pod_network, "podNetwork", 0)
 JSON_STRUCT(k8s_pod_spec, K8S_POD_SPEC_FIELDS);

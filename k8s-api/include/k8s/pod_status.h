@@ -116,23 +116,11 @@ JSON_STRUCT(k8s_container_extended_resource_request, K8S_CONTAINER_EXTENDED_RESO
     F(value, const char *, resource_claim_name, "resourceClaimName", JSON_ALWAYS)
 JSON_STRUCT(k8s_pod_extended_resource_claim_status, K8S_POD_EXTENDED_RESOURCE_CLAIM_STATUS_FIELDS);
 
-#define K8S_NODE_ALLOCATABLE_MAPPED_RESOURCES_FIELDS(F) \
-    F(value, const char *, name, "name", JSON_ALWAYS)   \
-    F(embed, k8s_quantity, quantity, "quantity", JSON_ALWAYS)
-JSON_STRUCT(k8s_node_allocatable_mapped_resources, K8S_NODE_ALLOCATABLE_MAPPED_RESOURCES_FIELDS);
-
-#define K8S_NODE_ALLOCATABLE_OVERHEAD_RESOURCES_FIELDS(F) \
-    F(value, const char *, name, "name", JSON_ALWAYS)     \
-    F(embed, k8s_quantity, per_pod, "perPod", 0)          \
-    F(embed, k8s_quantity, per_container, "perContainer", 0)
-JSON_STRUCT(k8s_node_allocatable_overhead_resources, K8S_NODE_ALLOCATABLE_OVERHEAD_RESOURCES_FIELDS);
-
-#define K8S_NODE_ALLOCATABLE_RESOURCE_CLAIM_STATUS_FIELDS(F)                      \
-    F(value, const char *, resource_claim_name, "resourceClaimName", JSON_ALWAYS) \
-    F(values, const char *, containers, "containers", 0)                          \
-    F(objects, k8s_node_allocatable_mapped_resources, mapping, "mapping", 0)      \
-    F(objects, k8s_node_allocatable_overhead_resources, overhead, "overhead", 0)
-JSON_STRUCT(k8s_node_allocatable_resource_claim_status, K8S_NODE_ALLOCATABLE_RESOURCE_CLAIM_STATUS_FIELDS);
+#define K8S_EXTRA_NODE_ALLOCATABLE_RESOURCE_FIELDS(F)                    \
+    F(value, const char *, container_name, "containerName", JSON_ALWAYS) \
+    F(embed, k8s_resource_list, requests, "requests", 0)                 \
+    F(embed, k8s_resource_list, limits, "limits", 0)
+JSON_STRUCT(k8s_extra_node_allocatable_resource, K8S_EXTRA_NODE_ALLOCATABLE_RESOURCE_FIELDS);
 
 #define K8S_VOLUME_HEALTH_CONDITION_FIELDS(F)             \
     F(value, const char *, status, "status", JSON_ALWAYS) \
@@ -140,35 +128,40 @@ JSON_STRUCT(k8s_node_allocatable_resource_claim_status, K8S_NODE_ALLOCATABLE_RES
     F(value, const char *, message, "message", 0)
 JSON_STRUCT(k8s_volume_health_condition, K8S_VOLUME_HEALTH_CONDITION_FIELDS);
 
-#define K8S_POD_VOLUME_HEALTH_FIELDS(F)                                               \
-    F(value, const char *, name, "name", JSON_ALWAYS)                                 \
+#define K8S_VOLUME_HEALTH_STATUS_FIELDS(F)                                            \
     F(objects, k8s_volume_health_condition, health_conditions, "healthConditions", 0) \
     F(embed, k8s_time, last_transition_time, "lastTransitionTime", 0)
-JSON_STRUCT(k8s_pod_volume_health, K8S_POD_VOLUME_HEALTH_FIELDS);
+JSON_STRUCT(k8s_volume_health_status, K8S_VOLUME_HEALTH_STATUS_FIELDS);
 
-#define K8S_POD_STATUS_FIELDS(F)                                                                                     \
-    F(value, int64_t, observed_generation, "observedGeneration", 0)                                                  \
-    F(value, const char *, phase, "phase", 0)                                                                        \
-    F(objects, k8s_pod_condition, conditions, "conditions", 0)                                                       \
-    F(value, const char *, message, "message", 0)                                                                    \
-    F(value, const char *, reason, "reason", 0)                                                                      \
-    F(value, const char *, nominated_node_name, "nominatedNodeName", 0)                                              \
-    F(value, const char *, host_ip, "hostIP", 0)                                                                     \
-    F(objects, k8s_host_ip, host_ips, "hostIPs", 0)                                                                  \
-    F(value, const char *, pod_ip, "podIP", 0)                                                                       \
-    F(objects, k8s_pod_ip, pod_ips, "podIPs", 0)                                                                     \
-    F(embed, k8s_time, start_time, "startTime", 0)                                                                   \
-    F(objects, k8s_container_status, init_container_statuses, "initContainerStatuses", 0)                            \
-    F(objects, k8s_container_status, container_statuses, "containerStatuses", 0)                                     \
-    F(value, const char *, qos_class, "qosClass", 0)                                                                 \
-    F(objects, k8s_container_status, ephemeral_container_statuses, "ephemeralContainerStatuses", 0)                  \
-    F(value, const char *, resize, "resize", 0)                                                                      \
-    F(objects, k8s_pod_resource_claim_status, resource_claim_statuses, "resourceClaimStatuses", 0)                   \
-    F(object, k8s_pod_extended_resource_claim_status, extended_resource_claim_status, "extendedResourceClaimStatus", \
-      0)                                                                                                             \
-    F(embed, k8s_resource_list, allocated_resources, "allocatedResources", 0)                                        \
-    F(object, k8s_resource_requirements, resources, "resources", 0)                                                  \
-    F(objects, k8s_node_allocatable_resource_claim_status, node_allocatable_resource_claim_statuses,                 \
-      "nodeAllocatableResourceClaimStatuses", 0)                                                                     \
-    F(objects, k8s_pod_volume_health, volume_health, "volumeHealth", 0)
+#define K8S_POD_VOLUME_STATUS_FIELDS(F)                                   \
+    F(value, const char *, name, "name", JSON_ALWAYS)                     \
+    F(object, k8s_volume_health_status, health_status, "healthStatus", 0) \
+    F(value, const char *, host_phase, "hostPhase", 0)
+JSON_STRUCT(k8s_pod_volume_status, K8S_POD_VOLUME_STATUS_FIELDS);
+
+#define K8S_POD_STATUS_FIELDS(F)                                                                                       \
+    F(value, int64_t, observed_generation, "observedGeneration", 0)                                                    \
+    F(value, const char *, phase, "phase", 0)                                                                          \
+    F(objects, k8s_pod_condition, conditions, "conditions", 0)                                                         \
+    F(value, const char *, message, "message", 0)                                                                      \
+    F(value, const char *, reason, "reason", 0)                                                                        \
+    F(value, const char *, nominated_node_name, "nominatedNodeName", 0)                                                \
+    F(value, const char *, host_ip, "hostIP", 0)                                                                       \
+    F(objects, k8s_host_ip, host_ips, "hostIPs", 0)                                                                    \
+    F(value, const char *, pod_ip, "podIP", 0)                                                                         \
+    F(objects, k8s_pod_ip, pod_ips, "podIPs", 0)                                                                       \
+    F(embed, k8s_time, start_time, "startTime", 0)                                                                     \
+    F(objects, k8s_container_status, init_container_statuses, "initContainerStatuses", 0)                              \
+    F(objects, k8s_container_status, container_statuses, "containerStatuses", 0)                                       \
+    F(value, const char *, qos_class, "qosClass", 0)                                                                   \
+    F(objects, k8s_container_status, ephemeral_container_statuses, "ephemeralContainerStatuses", 0)                    \
+    F(value, const char *, resize, "resize", 0)                                                                        \
+    F(objects, k8s_pod_resource_claim_status, resource_claim_statuses, "resourceClaimStatuses", 0)                     \
+    F(object, k8s_pod_extended_resource_claim_status, extended_resource_claim_status, "extendedResourceClaimStatus",   \
+      0)                                                                                                               \
+    F(embed, k8s_resource_list, allocated_resources, "allocatedResources", 0)                                          \
+    F(object, k8s_resource_requirements, resources, "resources", 0)                                                    \
+    F(objects, k8s_extra_node_allocatable_resource, extra_node_allocatable_resources, "extraNodeAllocatableResources", \
+      0)                                                                                                               \
+    F(objects, k8s_pod_volume_status, volume_statuses, "volumeStatuses", 0)
 JSON_STRUCT(k8s_pod_status, K8S_POD_STATUS_FIELDS);

@@ -12,7 +12,8 @@
     F(value, const char *, pool, "pool", 0)        \
     F(value, const char *, device, "device", 0)    \
     F(value, bool, admin_access, "adminAccess", 0) \
-    F(value, const char *, share_id, "shareID", 0)
+    F(value, const char *, share_id, "shareID", 0) \
+    F(values, const char *, skip_node_operations, "skipNodeOperations", 0)
 JSON_STRUCT(k8s_allocated_device, K8S_ALLOCATED_DEVICE_FIELDS);
 
 #define K8S_DEVICE_ALLOCATION_FIELDS(F) F(objects, k8s_allocated_device, results, "results", 0)

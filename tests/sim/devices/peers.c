@@ -422,7 +422,10 @@ static struct k8s_object *claim_object(const char *name)
         for (size_t v = 0; v < DRIVERS; v++)
             if (pod->claim.devices[v] != NO_DEVICE)
                 results[allocation.devices.results.len++] = (struct k8s_allocated_device){
-                    "it", bed.drivers[v].plugin.name, "pool", device_names[pod->claim.devices[v]], false, NULL
+                    .request = "it",
+                    .driver = bed.drivers[v].plugin.name,
+                    .pool = "pool",
+                    .device = device_names[pod->claim.devices[v]],
                 };
     }
     if (claim.metadata.uid && k8s_object_new(&k8s_resource_claim_object_type, &claim, NULL, &object, NULL) < 0)

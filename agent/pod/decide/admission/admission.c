@@ -14,6 +14,7 @@
 #include "base/str.h"
 #include "base/sysctl.h"
 #include "decide/app_armor.h"
+#include "decide/features.h"
 #include "decide/node_selector.h"
 #include "decide/resources.h"
 #include "decide_private.h"
@@ -263,50 +264,19 @@ static struct admission_result rule_sysctls(const struct admission *a)
 
 /* ---- Features that the node has to declare ---- */
 
-static bool needs_host_network_users(const struct k8s_pod *pod)
+/* A kubelet gives this feature a reason of its own. */
+static struct admission_result rule_pids_limit(const struct admission *a)
 {
-    return pod->spec.host_network && pod->spec.host_users.has && !pod->spec.host_users.value;
-}
-
-static bool needs_bind_options(const struct k8s_pod *pod)
-{
-    for (size_t i = 0; i < containers_len(pod); i++) {
-        const struct k8s_container *c = containers_at(pod, i).spec;
-        for (size_t n = 0; n < c->volume_mounts.len; n++)
-            if (c->volume_mounts.items[n].bind_mount_options.len)
-                return true;
-    }
-    return false;
-}
-
-static const struct {
-    const char *feature;
-    bool (*needed)(const struct k8s_pod *pod);
-} features[] = {
-    { "RestartAllContainersOnContainerExits", pod_may_restart_all },
-    { "UserNamespacesHostNetworkSupport", needs_host_network_users },
-    { "VolumeBindMountOptions", needs_bind_options },
-};
-
-static bool is_declared(const struct admission_node *node, const char *feature)
-{
-    if (!node->features)
-        return false;
-    for (size_t i = 0; node->features[i]; i++)
-        if (str_eq(node->features[i], feature))
-            return true;
-    return false;
+    if (!pod_has_pids_limit(a->pod))
+        return admission_admitted();
+    return admission_rejected(reason_name(REASON_PIDS_LIMIT),
+                              reason_message(REASON_PIDS_LIMIT, a->arena, str_or(a->pod->metadata.name, "")));
 }
 
 static struct admission_result rule_declared_features(const struct admission *a)
 {
-    const char *missing = NULL;
+    const char *missing = features_list_missing(a->pod, a->node->features, a->arena);
 
-    for (size_t i = 0; i < ARRAY_LEN(features); i++) {
-        if (!features[i].needed(a->pod) || is_declared(a->node, features[i].feature))
-            continue;
-        missing = missing ? arena_printf(a->arena, "%s, %s", missing, features[i].feature) : features[i].feature;
-    }
     if (!missing)
         return admission_admitted();
     return admission_rejected(reason_name(REASON_FEATURE), reason_message(REASON_FEATURE, a->arena, missing));
@@ -369,6 +339,7 @@ static const struct admission_rule {
     { .check = rule_host_ports },
     { .check = rule_taints, .reads_node_object = true },
     { .check = rule_app_armor },
+    { .check = rule_pids_limit },
     { .check = rule_declared_features },
     { .check = rule_node_shutdown },
 };

@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "base/limits.h"
+#include "decide/features.h"
 #include "decide/resources.h"
 #include "decide/unknown_fields.h"
 
@@ -15,6 +16,11 @@ static const char *find_unsupported_field(const struct k8s_pod *pod)
     /* The API server rejects this combination too, unless an alpha feature is enabled. */
     if (pod_has_own_users(pod) && pod->spec.host_network)
         return "spec.hostUsers=false with hostNetwork";
+    /* Admission rejects these two, but not in a pod that was running before this agent took it over. */
+    if (pod_is_isolated(pod))
+        return "spec.podNetwork";
+    if (pod_has_pids_limit(pod))
+        return "spec.resources.limits.pids";
     if (pod->spec.init_containers.len + pod->spec.containers.len > LIMIT_POD_CONTAINERS)
         return "a pod with more than 1000 containers";
     return NULL;

@@ -79,6 +79,31 @@ FACT(rules_about_the_pod_itself)
     check(rules, ARRAY_LEN(rules), NULL, 0);
 }
 
+#define LACKS(features) "PodFeatureUnsupported", "Pod requires node features that are not available: " features
+
+FACT(a_pod_that_needs_an_undeclared_feature_is_rejected)
+{
+    static const struct rule rules[] = {
+        { "'spec':{'podNetwork':'Default'}", NULL, NULL },
+        { "'spec':{'podNetwork':'Isolated'}", LACKS("NetworkIsolatedPods") },
+        { "'spec':{'initContainers':[{'name':'a','hostCgroupNamespace':false}]}", LACKS("CgroupNamespacesSupport") },
+        { "'spec':{'containers':[{'name':'a','securityContext':{'cgroupOptions':{}}}]}", NULL, NULL },
+        { "'spec':{'containers':[{'name':'a','securityContext':{'cgroupOptions':{'mountMode':'ReadOnly'}}}]}",
+          LACKS("CgroupOptions") },
+        { "'spec':{'securityContext':{'seccompProfile':{'type':'OCI'}}}", LACKS("SecurityProfileOCI") },
+        { "'spec':{'podNetwork':'Isolated','containers':[{'name':'a','securityContext':{'seccompProfile':{'type':'OCI'}}}]}",
+          LACKS("NetworkIsolatedPods, SecurityProfileOCI") },
+        { "'spec':{'volumes':[{'name':'v','projected':{'sources':[{'podCertificate':{'keyType':'ED25519'}}]}}]}", NULL,
+          NULL },
+        { "'spec':{'volumes':[{'name':'v','projected':{'sources':[{'podCertificate':{'keyType':'MLDSA65'}}]}}]}",
+          LACKS("PodCertificateMLDSA") },
+        { "'spec':{},'status':{'extraNodeAllocatableResources':[{'limits':{'cpu':'1'}}]}",
+          LACKS("DRAExtraNodeAllocatableResources") },
+        { "'spec':{'resources':{'limits':{'pids':'200'}}}", "PerPodPIDLimitNotSupported", NULL },
+    };
+    check(rules, ARRAY_LEN(rules), NULL, 0);
+}
+
 #define APP_ARMOR_ANNOTATION(value)                                                                \
     "'metadata':{'annotations':{'container.apparmor.security.beta.kubernetes.io/a':'" value "'}}," \
     "'spec':{'containers':[{'name':'a'}]}"

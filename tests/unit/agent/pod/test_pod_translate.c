@@ -555,6 +555,31 @@ FACT(mounts_that_cannot_be_made_so_are_refused)
     }
 }
 
+FACT(a_container_never_runs_without_the_confinement_that_it_requests)
+{
+    static const struct {
+        const char *pod, *container, *field; /* NULL: it runs */
+    } cases[] = {
+        { "", "'seccompProfile':{'type':'OCI'}}", "a seccompProfile of type OCI" },
+        { "'seccompProfile':{'type':'OCI'}", "}", "a seccompProfile of type OCI" },
+        { "'seccompProfile':{'type':'OCI'}", "'seccompProfile':{'type':'RuntimeDefault'}}", NULL },
+        { "", "'cgroupOptions':{'mountMode':'ReadOnly'}}", "securityContext.cgroupOptions" },
+        { "", "},'hostCgroupNamespace':false", "hostCgroupNamespace" },
+    };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free)
+        char *json = xasprintf("{'spec':{'securityContext':{%s},'containers':[{'name':'a','securityContext':{%s}]}}",
+                               cases[i].pod, cases[i].container);
+        const struct translate_container_in in = container_in(json);
+        struct translate_container_out out;
+        struct err err = ERR_INIT;
+
+        assert_int_equal(translate_container(&in, arena, &out, &err), cases[i].field ? -ENOTSUP : 0);
+        if (cases[i].field)
+            assert_string_equal(err.msg, arena_printf(arena, "%s is not supported by oarsman", cases[i].field));
+    }
+}
+
 FACT(a_path_that_linux_cannot_resolve_is_refused)
 {
     static const struct {

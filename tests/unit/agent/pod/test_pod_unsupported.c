@@ -20,6 +20,10 @@ FACT(each_field_is_named)
         { "'hostUsers':false,'containers':[{'name':'a','securityContext':{'procMount':'Unmasked'}}]", NULL },
         { "'hostUsers':false,'hostNetwork':true,'containers':[{'name':'a'}]",
           "spec.hostUsers=false with hostNetwork is not supported by oarsman" },
+        { "'podNetwork':'Default','containers':[{'name':'a'}]", NULL },
+        { "'podNetwork':'Isolated','containers':[{'name':'a'}]", "spec.podNetwork is not supported by oarsman" },
+        { "'resources':{'limits':{'pids':'200'}},'containers':[{'name':'a'}]",
+          "spec.resources.limits.pids is not supported by oarsman" },
         { "'resourceClaims':[{'name':'r'}],'containers':[{'name':'a','resources':{'claims':[{'name':'r'}]}}]", NULL },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -155,6 +155,7 @@ enum pod_reason {
     REASON_UNKNOWN_FIELDS,     /* their names */
     REASON_PRIVATE_BRIDGE,     /* why the node uses it */
     REASON_UNREACHABLE,        /* also of a condition */
+    REASON_PIDS_LIMIT,         /* pod */
     REASON_FEATURE,            /* missing features */
     REASON_SYSCTL,             /* sysctl */
     REASON_NR,
