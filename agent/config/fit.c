@@ -37,6 +37,9 @@ static const char *const always_enabled[] = {
     "TopologyManagerPolicyOptions",
     "TopologyManagerPolicyBetaOptions",
     "DisableCPUQuotaWithExclusiveCPUs",
+    "DefaultPodSysctls",
+    "GRPCContainerProbeTLS",
+    "H2CContainerProbe",
 };
 
 static bool gate_is_honoured(const struct config_pair *gate)

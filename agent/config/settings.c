@@ -299,6 +299,8 @@ const struct setting settings[] = {
       .help = "use the RuntimeDefault seccomp profile for containers that specify none" },
     { KUBELET("allowedUnsafeSysctls"), STRINGS(allowed_unsafe_sysctls), .flag = "allowed-unsafe-sysctls",
       .help = "sysctls (or prefixes ending in *) that pods may set in addition to the safe ones" },
+    { KUBELET("defaultPodSysctls"), MAP(default_pod_sysctls),
+      .help = "sysctls for each new pod that has its own namespace for them and does not set them itself" },
 
     { OARSMAN("stateDir"), STRING(state_dir), .flag = "state-dir", .fallback = "/var/lib/oarsman",
       .help = "directory for images and other state that survives a reboot" },

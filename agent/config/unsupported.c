@@ -61,7 +61,8 @@ static const struct unsupported table[] = {
     WARN("readOnlyPort", "0", "there is no port without authentication", .flag = "read-only-port"),
     REFUSE("runOnce", "false", "use \"oarsman play\"", .flag = "runonce", .alone = true),
     WARN("cgroupsPerQOS", "true", "pods are always in cgroups by QoS class", .flag = "cgroups-per-qos", .alone = true),
-    WARN("defaultPodSysctls", "", "sysctls are taken only from the pod spec"),
+    WARN("clientCertificateKeyAlgorithm", "ECDSA-P256", "the node's keys are always ECDSA-P256"),
+    WARN("serverCertificateKeyAlgorithm", "ECDSA-P256", "the node's keys are always ECDSA-P256"),
     WARN("runtimeRequestTimeout", "0s|2m|15m", "runtime operations have their own timeouts",
          .flag = "runtime-request-timeout"),
     WARN("enableContentionProfiling", "false", "there is no profiling handler", .flag = "contention-profiling",
@@ -108,7 +109,7 @@ static const struct unsupported table[] = {
               .alone = true),
     ONLY_FLAG("housekeeping-interval", "", NO_CADVISOR),
 
-    ONLY_FLAG("pod-sysctls", "", "sysctls are taken only from the pod spec"), /* GKE's kubelet has it. */
+    ONLY_FLAG("pod-sysctls", "", "use defaultPodSysctls"), /* GKE's kubelet has it. */
 
     /* Gone from the kubelet; scripts still carry them. */
     ONLY_FLAG("allow-privileged", "true", "admission control restricts privileged containers", .refuse = true,

@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/rlimits.h"
 #include "base/str.h"
+#include "base/sysctl.h"
 #include "config/labels.h"
 #include "image/access.h"
 #include "k8s/quantity.h"
@@ -561,6 +562,26 @@ static void check_allowed_sysctls(const struct check *k)
     }
 }
 
+static void check_default_sysctls(const struct check *k)
+{
+    const struct config_map *sysctls = &k->c->default_pod_sysctls;
+    AUTO(strv_free) char **seen = strv_new();
+
+    for (size_t i = 0; i < sysctls->len; i++) {
+        const char *name = sysctls->items[i].key;
+        AUTO(free) char *dotted = xstrdup(name);
+
+        sysctl_separate_by(dotted, '.');
+        if (!sysctl_name_is_valid(name))
+            REFUSE(k, default_pod_sysctls, "\"%s\" is not a valid sysctl name", name);
+        else if (sysctl_scope_of(dotted) == SYSCTL_OF_NODE)
+            REFUSE(k, default_pod_sysctls, "\"%s\" is not known to be namespaced", name);
+        else if (strv_has(seen, dotted))
+            REFUSE(k, default_pod_sysctls, "duplicate sysctl \"%s\"", dotted);
+        strv_push(&seen, dotted);
+    }
+}
+
 static void check_shutdown(const struct check *k)
 {
     static const char zero_or_more[] = "must be either zero or otherwise >= 1 sec";
@@ -761,6 +782,7 @@ void config_check(const struct config *c, struct findings *findings)
     check_nri(&k);
     check_sleep_overcommit(&k);
     check_allowed_sysctls(&k);
+    check_default_sysctls(&k);
     check_reserved(&k, &c->kube_reserved);
     check_reserved(&k, &c->system_reserved);
     check_enforcement(&k);

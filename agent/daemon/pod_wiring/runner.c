@@ -65,6 +65,14 @@ static struct memory_policy find_memory_policy(const struct config *c, const str
     };
 }
 
+static struct json_map borrow_default_sysctls(struct runner *r, const struct config_map *sysctls)
+{
+    r->default_sysctls = xcalloc(sysctls->len + 1, sizeof(*r->default_sysctls));
+    for (size_t i = 0; i < sysctls->len; i++)
+        r->default_sysctls[i] = (struct json_pair){ sysctls->items[i].key, sysctls->items[i].value };
+    return (struct json_map){ r->default_sysctls, sysctls->len };
+}
+
 /* These facts are read only once, so a transient error sets err and fails the start. */
 static void fill_settings(struct runner *r, const struct runner_opts *o, struct err *err)
 {
@@ -85,6 +93,7 @@ static void fill_settings(struct runner *r, const struct runner_opts *o, struct 
         .cluster_dns = (const char *const *)c->cluster_dns,
         .resolv_conf_path = has_resolver(c) ? c->resolv_conf : NULL,
         .unsafe_sysctls = (const char *const *)c->allowed_unsafe_sysctls,
+        .default_sysctls = borrow_default_sysctls(r, &c->default_pod_sysctls),
         .seccomp_dir = r->seccomp_dir,
         .seccomp_default = c->seccomp_default,
         .makes_network = str_eq(c->network_services, "builtin"),
@@ -255,6 +264,7 @@ struct runner *runner_free(struct runner *r)
     free(r->settings.crashes.items);
     free(r->seccomp_dir);
     free(r->no_users);
+    free(r->default_sysctls);
     free(r);
     return NULL;
 }

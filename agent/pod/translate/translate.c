@@ -18,6 +18,7 @@
 #include "k8s/quantity.h"
 #include "k8s/runtime_class.h"
 #include "pod/selinux.h"
+#include "sysctls.h"
 #include "wasm/wasm.h"
 
 #define TERMINATION_PATH "/dev/termination-log"
@@ -133,20 +134,6 @@ static int ports(const struct k8s_pod *pod, struct arena *arena, struct rt_sandb
     return 0;
 }
 
-static int translate_sysctls(const struct k8s_pod *pod, struct arena *arena, struct rt_sandbox_config *config)
-{
-    const struct k8s_pod_security_context *context = pod->spec.security_context;
-    size_t len = context ? context->sysctls.len : 0;
-    struct rt_sysctl *items = arena_alloc(arena, (len + 1) * sizeof(*items));
-    if (!items)
-        return -E2BIG;
-    for (size_t i = 0; i < len; i++)
-        items[i] = (struct rt_sysctl){ context->sysctls.items[i].name, context->sysctls.items[i].value };
-    config->sysctls = items;
-    config->sysctls_len = len;
-    return 0;
-}
-
 /* The annotations that the kubelet leaves to its runtime, with the limits and words that it has there. */
 static int rate_of(const struct k8s_pod *pod, const char *annotation, uint64_t *ret_bits, struct err *err)
 {
@@ -233,7 +220,7 @@ int translate_sandbox(const struct pod_settings *settings, const struct k8s_pod 
         return -EINVAL;
     if (ports(pod, arena, config) < 0)
         return translate_too_large(err, reason);
-    if (translate_sysctls(pod, arena, config) < 0)
+    if (translate_sysctls(&settings->default_sysctls, pod, arena, config) < 0)
         return translate_too_large(err, reason);
     if (arena_failed(arena) || !config->cgroup_parent)
         return translate_too_large(err, reason);

@@ -143,6 +143,7 @@ struct config {
     bool make_iptables_util_chains;
     bool seccomp_default;
     char **allowed_unsafe_sysctls;
+    struct config_map default_pod_sysctls;
 
     /* OarsmanConfiguration */
     char *state_dir, *run_dir;

@@ -27,6 +27,7 @@ struct pod_settings {
     const char *resolv_conf;           /* its content, for the sandbox that is being made; NULL: none */
     const char *hosts;                 /* the node's /etc/hosts, for the container that is being created; may be NULL */
     const char *const *unsafe_sysctls; /* allowed; NULL-terminated, "kernel.msg*" matches a prefix */
+    struct json_map default_sysctls;   /* of pods that have their own namespace for them */
     const char *seccomp_dir;           /* of localhost profiles: "/var/lib/kubelet/seccomp" */
     bool seccomp_default;              /* RuntimeDefault where a pod says nothing */
     bool makes_network;                /* neither kube-proxy nor a CNI plugin has anything to do here */

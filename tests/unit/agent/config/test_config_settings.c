@@ -34,7 +34,8 @@ static const char fields[] =
     "failCgroupV1 authentication.x509.clientCAFile authentication.webhook.enabled authentication.webhook.cacheTTL "
     "authentication.anonymous.enabled authorization.mode authorization.webhook.cacheAuthorizedTTL "
     "authorization.webhook.cacheUnauthorizedTTL memorySwap.swapBehavior "
-    "crashLoopBackOff.maxContainerRestartPeriod userNamespaces.idsPerPod";
+    "crashLoopBackOff.maxContainerRestartPeriod userNamespaces.idsPerPod clientCertificateKeyAlgorithm "
+    "serverCertificateKeyAlgorithm";
 
 /* Those of the same version's kubelet on Linux. */
 static const char flags[] =

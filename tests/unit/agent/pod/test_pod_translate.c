@@ -304,6 +304,33 @@ FACT(a_sandbox)
     assert_string_equal(c.cgroup_parent, "/kubepods/besteffort/podu1");
 }
 
+FACT(default_sysctls_go_only_into_namespaces_of_the_pod)
+{
+    static const struct json_pair defaults[] = {
+        { "net/core/somaxconn", "1" }, { "kernel.shmmax", "2" }, { "kernel.domainname", "3" }, { "user.max_a", "4" }
+    };
+    static const struct {
+        const char *spec, *values;
+    } cases[] = {
+        { "", "123" },
+        { "'hostNetwork':true,", "2" },
+        { "'hostIPC':true,", "13" },
+        { "'hostUsers':false,", "1234" },
+        { "'securityContext':{'sysctls':[{'name':'net.core.somaxconn','value':'9'}]},", "239" },
+    };
+    settings.default_sysctls = (struct json_map){ defaults, ARRAY_LEN(defaults) };
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct k8s_pod *pod = use(arena_printf(arena, "{'spec':{%s'containers':[{'name':'a'}]}}", cases[i].spec));
+        struct rt_sandbox_config c;
+        const char *values = "";
+
+        assert_int_equal(translate_sandbox(&settings, pod, 0, arena, &c, NULL), 0);
+        for (size_t k = 0; k < c.sysctls_len; k++)
+            values = arena_printf(arena, "%s%s", values, c.sysctls[k].value);
+        assert_string_equal(values, cases[i].values);
+    }
+}
+
 FACT(a_pods_bandwidth)
 {
     static const struct {

@@ -27,6 +27,7 @@ struct runner {
     struct node_cgroups *cgroups;
     struct pod_meter meter;
     char *seccomp_dir, *no_users;
+    struct json_pair *default_sysctls; /* The strings belong to the configuration. */
 };
 
 /* What pods may ask of a node that declares its features, by the cluster's names for them, sorted. */
