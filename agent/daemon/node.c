@@ -242,7 +242,9 @@ int daemon_check_node_resources(struct daemon *d, struct err *err)
 void daemon_open_node(struct daemon *d)
 {
     /* The API server passes WebSockets through: exec, attach and port forwarding. */
-    static const char *const features[] = { "ExtendWebSocketsToKubelet", RUNNER_FEATURES, NULL };
+    static const char *const with_server[] = { RUNNER_CLAIM_FEATURES, "ExtendWebSocketsToKubelet", RUNNER_POD_FEATURES,
+                                               NULL };
+    static const char *const without_server[] = { RUNNER_CLAIM_FEATURES, RUNNER_POD_FEATURES, NULL };
     const struct node_opts opts = {
         .client = d->cluster.client,
         .events = d->cluster.events,
@@ -252,7 +254,7 @@ void daemon_open_node(struct daemon *d)
         .runtime = runtime_stack_runtime(d->machine.runtime),
         .devices = d->resources.devices,
         .supplemental_groups_policy = true,
-        .declared_features = d->config->enable_server ? features : &features[1],
+        .declared_features = d->config->enable_server ? with_server : without_server,
         .changed = on_node_changed,
         .volumes_in_use = daemon_volumes_in_use,
         .in_use_settled = on_in_use_settled,

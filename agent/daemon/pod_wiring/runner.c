@@ -76,7 +76,7 @@ static struct json_map borrow_default_sysctls(struct runner *r, const struct con
 /* These facts are read only once, so a transient error sets err and fails the start. */
 static void fill_settings(struct runner *r, const struct runner_opts *o, struct err *err)
 {
-    static const char *const features[] = { RUNNER_FEATURES, NULL };
+    static const char *const features[] = { RUNNER_CLAIM_FEATURES, RUNNER_POD_FEATURES, NULL };
     const struct config *c = o->config;
     const bool has_private_bridge = c->virtual_node && c->virtual_node->network == VIRTUAL_NETWORK_BRIDGE;
     const int64_t machine_bytes = (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE);

@@ -127,7 +127,9 @@ static int checkpoint_parse(void *user, const char *text, size_t len, struct err
     F(value, const char *, pool, "PoolName", 0) \
     F(value, const char *, device, "DeviceName", 0)
 JSON_DEFINE(kubelet_device, KUBELET_DEVICE_FIELDS);
-#define KUBELET_DRIVER_FIELDS(F) F(objects, kubelet_device, devices, "Devices", 0)
+#define KUBELET_DRIVER_FIELDS(F)                      \
+    F(objects, kubelet_device, devices, "Devices", 0) \
+    F(values, const char *, skips, "skipNodeOperations", 0)
 JSON_DEFINE(kubelet_driver, KUBELET_DRIVER_FIELDS);
 JSON_DICT(kubelet_driver);
 JSON_DICT_TYPE(kubelet_driver);
@@ -153,15 +155,26 @@ JSON_DEFINE(kubelet_plugin_file, KUBELET_PLUGIN_FILE_FIELDS);
 static void import_kubelet_claim(struct devices *d, const struct kubelet_claim *k)
 {
     AUTO(free) const char **names = xcalloc(k->pods.len + k->drivers.len + 1, sizeof(*names));
+    AUTO(free) const char **skip_unprepare = xcalloc(k->drivers.len + 1, sizeof(*skip_unprepare));
     AUTO(free) struct claim_device *devices = NULL;
-    struct claim_record r = { k->namespace_, k->name, k->uid, { names, 0 }, { names + k->pods.len, 0 }, .called = 0 };
+    struct claim_record r = { k->namespace_,
+                              k->name,
+                              k->uid,
+                              { names, 0 },
+                              { names + k->pods.len, 0 },
+                              .skip_unprepare = { skip_unprepare, 0 } };
     size_t cap = 0;
 
     for (; r.pods.len < k->pods.len; r.pods.len++)
         names[r.pods.len] = k->pods.items[r.pods.len].key;
-    for (; r.called < k->drivers.len; r.called++) {
-        const struct kubelet_driver_entry *driver = &k->drivers.items[r.called];
+    for (size_t n = 0; n < k->drivers.len; n++) {
+        const struct kubelet_driver_entry *driver = &k->drivers.items[n];
 
+        if (operations_include(driver->value.skips.items, driver->value.skips.len, OPERATION_PREPARE))
+            continue;
+        if (operations_include(driver->value.skips.items, driver->value.skips.len, OPERATION_UNPREPARE))
+            skip_unprepare[r.skip_unprepare.len++] = driver->key;
+        r.called++;
         names[r.pods.len + r.drivers.len++] = driver->key;
         r.devices.items = devices = xgrow(devices, &cap, r.devices.len + driver->value.devices.len, sizeof(*devices));
         for (size_t i = 0; i < driver->value.devices.len; i++)

@@ -142,10 +142,39 @@ int allocation_select(const struct selection_input *in, struct arena *arena, str
 
 /* ---- resource claims ---- */
 
+bool operations_include(const char *const *operations, size_t len, const char *operation)
+{
+    return strings_have(operations, len, operation) || strings_have(operations, len, "*");
+}
+
+bool claim_driver_skips(const struct k8s_device_allocation *devices, const char *driver, const char *operation)
+{
+    for (size_t i = 0; i < devices->results.len; i++) {
+        const struct k8s_allocated_device *device = &devices->results.items[i];
+
+        if (!str_eq(str_or(device->driver, ""), driver))
+            continue;
+        if (!operations_include(device->skip_node_operations.items, device->skip_node_operations.len, operation))
+            return false;
+    }
+    return true;
+}
+
+uint32_t claim_drivers_to_unprepare(const struct claim_record *r)
+{
+    uint32_t left = r->called;
+
+    while (left > 0 && strings_have(r->skip_unprepare.items, r->skip_unprepare.len, r->drivers.items[left - 1]))
+        left--;
+    return left;
+}
+
 const char *claim_next_driver(const struct claim_record *r, const struct claim_facts *f)
 {
+    const uint32_t to_unprepare = claim_drivers_to_unprepare(r);
+
     if (f->ended == r->pods.len)
-        return r->called ? r->drivers.items[r->called - 1] : NULL;
+        return to_unprepare ? r->drivers.items[to_unprepare - 1] : NULL;
     return f->responses < r->drivers.len ? r->drivers.items[f->responses] : NULL;
 }
 

@@ -83,16 +83,17 @@ int allocation_select(const struct selection_input *in, struct arena *arena, str
     F(values, const char *, cdi, "cdi", 0)
 JSON_STRUCT(claim_device, CLAIM_DEVICE_FIELDS);
 
-#define CLAIM_RECORD_FIELDS(F)                                                                            \
-    F(value, const char *, namespace_, "namespace", JSON_REQUIRED)                                        \
-    F(value, const char *, name, "name", JSON_REQUIRED)                                                   \
-    F(value, const char *, uid, "uid", 0)                                                                 \
-    F(values, const char *, pods, "pods", 0)                                                              \
-    F(values, const char *, drivers, "drivers", 0)                                                        \
-    F(value, uint32_t, called, "asked", 0)                  /* This many drivers may have prepared it. */ \
-    F(value, bool, prepared, "prepared", 0)                 /* All of them have, since the boot. */       \
-    F(objects, k8s_allocated_device, results, "results", 0) /* as the scheduler allocated them */         \
-    F(objects, claim_device, devices, "devices", 0)         /* as the drivers returned them */
+#define CLAIM_RECORD_FIELDS(F)                                                                                \
+    F(value, const char *, namespace_, "namespace", JSON_REQUIRED)                                            \
+    F(value, const char *, name, "name", JSON_REQUIRED)                                                       \
+    F(value, const char *, uid, "uid", 0)                                                                     \
+    F(values, const char *, pods, "pods", 0)                                                                  \
+    F(values, const char *, drivers, "drivers", 0)                                                            \
+    F(value, uint32_t, called, "asked", 0)                      /* This many drivers may have prepared it. */ \
+    F(value, bool, prepared, "prepared", 0)                     /* All of them have, since the boot. */       \
+    F(objects, k8s_allocated_device, results, "results", 0)     /* as the scheduler allocated them */         \
+    F(objects, claim_device, devices, "devices", 0)             /* as the drivers returned them */            \
+    F(values, const char *, skip_unprepare, "skipUnprepare", 0) /* These drivers are called only to prepare it. */
 JSON_STRUCT(claim_record, CLAIM_RECORD_FIELDS);
 
 struct claim_facts {
@@ -114,6 +115,15 @@ enum claim_step {
 };
 enum claim_step claim_plan(const struct claim_record *r, const struct claim_facts *f);
 const char *claim_next_driver(const struct claim_record *r, const struct claim_facts *f); /* NULL: none */
+/* Returns how many drivers are left up to the last one that still has to unprepare the claim. */
+uint32_t claim_drivers_to_unprepare(const struct claim_record *r);
+
+#define OPERATION_PREPARE   "NodePrepareResources"
+#define OPERATION_UNPREPARE "NodeUnprepareResources"
+bool operations_include(const char *const *operations, size_t len, const char *operation); /* "*" includes all. */
+/* A driver skips an operation only if all of its devices in the claim have it in skipNodeOperations. */
+bool claim_driver_skips(const struct k8s_device_allocation *devices, const char *driver, const char *operation);
+
 /* Returns why the pod may not use the claim, or NULL. The caller frees the result. */
 char *claim_refusal(const struct k8s_resource_claim_object *claim, const char *pod_uid, const char *pod_name,
                     bool generated);

@@ -4,10 +4,10 @@
 #include "devices_private.h"
 #include "k8s/rest.h"
 
-static const struct grpc_rpc prepare_rpc = { "NodePrepareResources", &dra_request_message, &prepare_response_message,
+static const struct grpc_rpc prepare_rpc = { OPERATION_PREPARE, &dra_request_message, &prepare_response_message,
                                              .timeout_ms = 45 * 1000 };
-static const struct grpc_rpc unprepare_rpc = { "NodeUnprepareResources", &dra_request_message,
-                                               &unprepare_response_message, .timeout_ms = 45 * 1000 };
+static const struct grpc_rpc unprepare_rpc = { OPERATION_UNPREPARE, &dra_request_message, &unprepare_response_message,
+                                               .timeout_ms = 45 * 1000 };
 enum { AUTHORIZER_LAG_MS = 1000, AUTHORIZER_RETRY_MS = 50 }; /* The Node authorizer sees a new pod a little later. */
 
 struct claim_request { /* A pod has a request until it is in the claim's record. */
@@ -136,7 +136,7 @@ static void claim_on_unprepared(struct grpc_client_call *call, const struct grpc
             if (str_eq(response->claims.items[i].uid, r.uid))
                 error = response->claims.items[i].result.error;
     }
-    r.called--;
+    r.called = claim_drivers_to_unprepare(&r) - 1;
     if (claim_call_has_succeeded(c, status, error))
         claim_update(c, &r);
 }
@@ -268,6 +268,7 @@ static char *claim_request_join(struct claim_request *q, const struct k8s_resour
 {
     char *why = claim_refusal(object, q->pod_uid, q->pod_name, q->generated);
     AUTO(strv_free) char **drivers = strv_new();
+    AUTO(strv_free) char **skip_unprepare = strv_new();
     struct dra_claim_state *c;
 
     if (why)
@@ -280,12 +281,22 @@ static char *claim_request_join(struct claim_request *q, const struct k8s_resour
             return why;
     }
     const struct k8s_device_allocation *devices = &object->status.allocation->devices;
-    for (size_t i = 0; i < devices->results.len; i++)
-        if (!strv_has(drivers, str_or(devices->results.items[i].driver, "")))
-            strv_push(&drivers, str_or(devices->results.items[i].driver, ""));
-    struct claim_record r = { q->namespace_, q->name, object->metadata.uid,
+    for (size_t i = 0; i < devices->results.len; i++) {
+        const char *driver = str_or(devices->results.items[i].driver, "");
+
+        /* The API server lets a driver skip the preparation only together with its opposite. */
+        if (strv_has(drivers, driver) || claim_driver_skips(devices, driver, OPERATION_PREPARE))
+            continue;
+        strv_push(&drivers, driver);
+        if (claim_driver_skips(devices, driver, OPERATION_UNPREPARE))
+            strv_push(&skip_unprepare, driver);
+    }
+    struct claim_record r = { q->namespace_,
+                              q->name,
+                              object->metadata.uid,
                               .drivers = { (const char *const *)drivers, strv_len(drivers) },
-                              .results = { devices->results.items, devices->results.len } };
+                              .results = { devices->results.items, devices->results.len },
+                              .skip_unprepare = { (const char *const *)skip_unprepare, strv_len(skip_unprepare) } };
     c = dra_claims_add(q->d, &r);
     r = *c->record;
     r.pods.items = array_join(c->arena, r.pods.items, r.pods.len, &q->pod_uid, 1, sizeof(q->pod_uid));

@@ -133,7 +133,8 @@ static void check_plugin_devices(const struct bed_container *c, const char *name
 static void check_claimed_devices(const struct bed_container *c, const char *name, size_t v)
 {
     const struct bed_claim *claim = &c->pod->claim;
-    const int wanted = claim->name[0] && *name == 'c' ? claim->devices[v] : NO_DEVICE;
+    const bool is_prepared = !str_eq(bed.drivers[v].skips, "*");
+    const int wanted = claim->name[0] && *name == 'c' && is_prepared ? claim->devices[v] : NO_DEVICE;
 
     if (c->claimed[v] != wanted)
         bed_violate("%s/%s starts with device %d of driver %zu, not %d", c->pod->uid, name, c->claimed[v], v, wanted);

@@ -34,6 +34,7 @@ struct bed_plugin {
 struct bed_driver {
     struct plugin plugin;
     bool up, registered, fails_unprepare;
+    const char *skips;               /* the operation in skipNodeOperations of its devices; NULL: none */
     char owners[DRIVER_DEVICES][16]; /* the UID of the claim that the device is prepared for */
     bool usable[DRIVER_DEVICES];     /* A reboot clears this, but not the owner. */
     unsigned prepares, unprepares;

@@ -426,6 +426,7 @@ static struct k8s_object *claim_object(const char *name)
                     .driver = bed.drivers[v].plugin.name,
                     .pool = "pool",
                     .device = device_names[pod->claim.devices[v]],
+                    .skip_node_operations = { &bed.drivers[v].skips, bed.drivers[v].skips ? 1 : 0 },
                 };
     }
     if (claim.metadata.uid && k8s_object_new(&k8s_resource_claim_object_type, &claim, NULL, &object, NULL) < 0)

@@ -335,6 +335,42 @@ FACT(a_pod_whose_driver_was_never_called_is_deleted_without_it)
     bed_check_released();
 }
 
+FACT(a_driver_whose_devices_skip_all_operations_need_not_run)
+{
+    driver->skips = "*";
+    driver_set_up(driver, false);
+    run_s(30);
+    const char *pod = with_claim("one");
+    run_s(5);
+    assert_true(runs(pod));
+    world_delete(w, pod, 5);
+    run_s(10);
+    bed_check_released();
+}
+
+FACT(only_the_drivers_that_do_not_skip_it_unprepare_a_claim)
+{
+    for (size_t skipping = 0; skipping < DRIVERS; skipping++) {
+        struct bed_driver *const skips = &bed.drivers[skipping], *const other = &bed.drivers[1 - skipping];
+
+        skips->skips = "NodeUnprepareResources";
+        other->skips = "AnOperationOfALaterVersion";
+        skips->prepares = skips->unprepares = other->unprepares = 0;
+        const char *pod = bed_create(&(struct bed_pod){ .claim = { "both", "both", { 0, 0 } } });
+        run_s(5);
+        assert_true(runs(pod));
+        assert_int_equal(skips->prepares, 1);
+        skips->owners[0][0] = '\0'; /* Such a driver cleans up by itself. */
+        world_kill_agent(w);
+        world_start_agent(w);
+        world_delete(w, pod, 5);
+        run_s(60);
+        bed_check_released();
+        assert_int_equal(skips->unprepares, 0);
+        assert_int_equal(other->unprepares, 1);
+    }
+}
+
 FACT(a_crashed_driver_loses_its_resource_slices_unless_it_returns_in_time)
 {
     run_s(10);
@@ -485,6 +521,21 @@ FACT(the_claims_of_a_kubelet_are_taken_over_once)
         assert_int_equal(driver->unprepares, 1);
         world_kill_agent(w);
     }
+}
+
+FACT(a_kubelets_claim_keeps_its_skipped_operations)
+{
+    world_kill_agent(w);
+    bed.kubelet_claims =
+        "{\"Data\":\"{\\\"ClaimInfoStateList\\\":[{\\\"ClaimUID\\\":\\\"old\\\",\\\"ClaimName\\\":\\\"old\\\","
+        "\\\"Namespace\\\":\\\"default\\\",\\\"PodUIDs\\\":{\\\"gone\\\":{}},\\\"DriverState\\\":{"
+        "\\\"absent.example.org\\\":{\\\"skipNodeOperations\\\":[\\\"*\\\"]},\\\"dra.example.org0\\\":{},"
+        "\\\"dra.example.org1\\\":{\\\"skipNodeOperations\\\":[\\\"NodeUnprepareResources\\\"]}}}]}\",\"Checksum\":1}";
+    world_start_agent(w);
+    run_s(60);
+    assert_int_equal(bed.drivers[0].unprepares, 1);
+    assert_int_equal(bed.drivers[1].unprepares, 0);
+    bed_check_released();
 }
 
 FACT(a_pod_waits_for_the_plugin_that_a_kubelet_knew)

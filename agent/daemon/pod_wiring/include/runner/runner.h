@@ -30,8 +30,9 @@ struct runner {
     struct json_pair *default_sysctls; /* The strings belong to the configuration. */
 };
 
-/* What pods may ask of a node that declares its features, by the cluster's names for them, sorted. */
-#define RUNNER_FEATURES                                                                   \
+/* The features that the node declares. A Node lists them sorted by name. */
+#define RUNNER_CLAIM_FEATURES "DRAOptionalNodeOperations"
+#define RUNNER_POD_FEATURES                                                               \
     "InPlacePodLevelResourcesVerticalScaling", "InPlacePodVerticalScalingInitContainers", \
         "RestartAllContainersOnContainerExits", "VolumeBindMountOptions"
 
