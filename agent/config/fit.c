@@ -38,6 +38,7 @@ static const char *const always_enabled[] = {
     "TopologyManagerPolicyBetaOptions",
     "DisableCPUQuotaWithExclusiveCPUs",
     "DefaultPodSysctls",
+    "DRANodeAllocatableResources",
     "DRAOptionalNodeOperations",
     "GRPCContainerProbeTLS",
     "H2CContainerProbe",

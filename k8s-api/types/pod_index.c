@@ -19,10 +19,12 @@ struct name_list {
 
 struct k8s_pod_index {
     const struct k8s_pod_spec *spec; /* the one that has been indexed */
+    const struct k8s_pod_status *status;
     struct name_list containers;
     struct name_list volumes;
     struct name_list uses; /* one entry for each name */
     struct name_list writable_claims;
+    struct name_list extras;
 };
 
 /* ---- The spec's lists ---- */
@@ -73,6 +75,11 @@ static const char *writable_claim_of(const struct k8s_volume *volume)
     const struct k8s_persistent_volume_claim_volume_source *claim = volume->persistent_volume_claim;
 
     return claim && !claim->read_only ? str_or(claim->claim_name, "") : NULL;
+}
+
+static const char *extra_name_at(const struct k8s_pod *pod, size_t i)
+{
+    return str_or(pod->status.extra_node_allocatable_resources.items[i].container_name, "");
 }
 
 /* ---- Sorted names ---- */
@@ -139,7 +146,8 @@ void k8s_pod_index_build(struct k8s_pod *pod, struct arena *arena)
 {
     const struct k8s_pod_spec *spec = &pod->spec;
     const size_t containers = container_count(spec);
-    size_t names = containers + spec->volumes.len;
+    const size_t extras = pod->status.extra_node_allocatable_resources.len;
+    size_t names = containers + spec->volumes.len + extras;
 
     for (size_t i = 0; i < containers; i++)
         names += use_count(container_at(spec, i));
@@ -152,10 +160,14 @@ void k8s_pod_index_build(struct k8s_pod *pod, struct arena *arena)
     if (!index || !entries)
         return;
     index->spec = spec;
+    index->status = &pod->status;
     index->containers.items = entries;
     index->volumes.items = entries + containers;
     index->uses.items = entries + containers + spec->volumes.len;
+    index->extras.items = entries + names - extras;
     index->writable_claims.items = entries + names;
+    for (size_t i = 0; i < extras; i++)
+        index->extras.items[index->extras.len++] = (struct name_entry){ extra_name_at(pod, i), i };
     for (size_t i = 0; i < spec->volumes.len; i++) {
         const char *claim = writable_claim_of(&spec->volumes.items[i]);
 
@@ -172,6 +184,7 @@ void k8s_pod_index_build(struct k8s_pod *pod, struct arena *arena)
     name_list_sort(&index->volumes);
     name_list_sort(&index->uses);
     name_list_sort(&index->writable_claims);
+    name_list_sort(&index->extras);
     combine_uses(&index->uses);
     pod->index = index;
 }
@@ -256,4 +269,20 @@ unsigned k8s_pod_volume_uses(const struct k8s_pod *pod, const char *name)
         }
     }
     return (unsigned)uses;
+}
+
+const struct k8s_extra_node_allocatable_resource *k8s_pod_find_extra(const struct k8s_pod *pod, const char *name)
+{
+    const struct k8s_pod_status *status = &pod->status;
+
+    if (pod->index &&
+        IS_SAME_LIST(status->extra_node_allocatable_resources, pod->index->status->extra_node_allocatable_resources)) {
+        const struct name_entry *entry = name_list_find(&pod->index->extras, name);
+
+        return entry ? &status->extra_node_allocatable_resources.items[entry->value] : NULL;
+    }
+    for (size_t i = 0; i < status->extra_node_allocatable_resources.len; i++)
+        if (str_eq(extra_name_at(pod, i), name))
+            return &status->extra_node_allocatable_resources.items[i];
+    return NULL;
 }

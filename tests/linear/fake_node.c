@@ -132,7 +132,8 @@ static void init_settings(void)
 {
     static const char *const host_ips[] = { "192.0.2.10", NULL };
     static const char *const all[] = { "*", NULL };
-    static const char *const features[] = { "RestartAllContainersOnContainerExits", "VolumeBindMountOptions", NULL };
+    static const char *const features[] = { "DRAExtraNodeAllocatableResources", "RestartAllContainersOnContainerExits",
+                                            "VolumeBindMountOptions", NULL };
 
     node.settings = (struct pod_settings){
         .root_dir = "/root",

@@ -28,6 +28,7 @@ static const struct fill_hint pod_hints[] = {
     { "k8s_container", "restartPolicy", .value = "'Always'" },
     { "k8s_container", "terminationMessagePath", .value = "'/n#'" },
     { "k8s_container_status", "name", .value = "'containers-#'" },
+    { "k8s_extra_node_allocatable_resource", "containerName", "'containers-#'", .use = FILL_ALWAYS },
     { "k8s_volume", "emptyDir", .use = FILL_FALLBACK },
     { "k8s_host_path_volume_source", "path", .value = "'/host/n#'" },
     { "k8s_host_path_volume_source", "type", "'DirectoryOrCreate'", .use = FILL_ALWAYS },

@@ -264,11 +264,13 @@ static const char *exceeded_container_limit(const struct k8s_pod *pod, const str
         /* As with the kubelet, a writable layer on a dedicated file system counts only for the pod's limit. */
         const int64_t bytes = used->logs.bytes + (usage->dedicated_imagefs ? 0 : used->layer.bytes);
         struct container_ref c;
-        const struct k8s_quantity *limit = containers_find(pod, used->name, &c) ? storage_container_limit(&c) : NULL;
 
-        if (limit && !used->is_history && bytes > k8s_quantity_value(limit))
+        if (used->is_history || !containers_find(pod, used->name, &c))
+            continue;
+        const struct k8s_quantity limit = storage_container_limit(pod, &c);
+        if (limit.has && bytes > k8s_quantity_value(&limit))
             return arena_printf(arena, "Container %s exceeded its local ephemeral storage limit \"%s\". ", used->name,
-                                quantity_in_arena(limit, arena));
+                                quantity_in_arena(&limit, arena));
     }
     return NULL;
 }

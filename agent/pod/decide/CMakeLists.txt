@@ -3,7 +3,7 @@
 oarsman_component(agent_decide
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   SOURCES backoff.c container_state.c health.c reasons.c record.c
-          spec/app_armor.c spec/containers.c spec/memory.c spec/resources.c spec/sleep_request.c
+          spec/app_armor.c spec/containers.c spec/extra.c spec/memory.c spec/resources.c spec/sleep_request.c
           spec/storage.c
           admission/admission.c admission/features.c admission/ledger.c admission/network_pods.c admission/node_selector.c
           admission/overcommit.c admission/preemption.c admission/unknown_fields.c admission/unsupported.c

@@ -24,6 +24,8 @@ bool k8s_pod_find_container(const struct k8s_pod *pod, const char *name, size_t 
 const struct k8s_volume *k8s_pod_find_volume(const struct k8s_pod *pod, const char *name); /* NULL if there is none */
 unsigned k8s_pod_volume_uses(const struct k8s_pod *pod, const char *name);    /* of enum k8s_volume_use; 0 if unused */
 bool k8s_pod_writes_claim(const struct k8s_pod *pod, const char *claim_name); /* Some volume has it without readOnly. */
+/* Returns what resource claims add to a container, or with the name "" to the whole pod. NULL: nothing. */
+const struct k8s_extra_node_allocatable_resource *k8s_pod_find_extra(const struct k8s_pod *pod, const char *name);
 
 /* For k8s_object_new(). If the arena is full, the pod stays without an index. */
 void k8s_pod_index_build(struct k8s_pod *pod, struct arena *arena);

@@ -7,6 +7,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/extra.h"
 #include "decide/reasons.h"
 #include "decide/resources.h"
 
@@ -215,6 +216,8 @@ static const char *absent_resource(const struct k8s_pod *pod, const struct k8s_r
 
         name = str_or(first_absent(&r->requests, allocatable), first_absent(&r->limits, allocatable));
     }
+    if (!name)
+        name = first_absent(&extra_of_pod(pod)->requests, allocatable);
     return name ? name : first_absent(&pod->spec.overhead, allocatable);
 }
 

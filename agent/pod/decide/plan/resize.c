@@ -228,7 +228,7 @@ void resize_record_need(struct pod_record *r, const struct k8s_pod *pod)
         if (!rec || rec->current->state != RT_CONTAINER_RUNNING)
             continue;
         update_resize_restart(pod, c.spec, rec);
-        if (!r->resizing && resources_differ(&c.spec->resources, &rec->current->resources))
+        if (!r->resizing && resources_differ(pod, c.spec, &rec->current->resources))
             r->resizing = pod->metadata.generation ? pod->metadata.generation : 1;
     }
 }

@@ -3,6 +3,7 @@
 
 #include "base/str.h"
 #include "decide/admission.h"
+#include "decide/extra.h"
 #include "decide/resources.h"
 
 static int64_t memory_in(const struct k8s_resource_list *list)
@@ -85,12 +86,16 @@ struct memory_controls memory_controls_of_container(const struct k8s_pod *pod, c
 
     if (!policy->cgroup_v2)
         return controls;
-    const int64_t request_bytes = container_request(c, "memory"), limit_bytes = memory_in(&c->resources.limits);
+    const int64_t own_request_bytes = container_request(c, "memory");
+    const int64_t request_bytes = resource_sum(own_request_bytes, memory_in(&extra_of_container(pod, c)->requests));
+    const int64_t limit_bytes = container_limit_with_extra(pod, c, "memory");
     const bool has_pod_limit = pod->spec.resources && memory_in(&pod->spec.resources->limits) > 0;
+    /* Without a limit of its own, the container is throttled by the cgroup of a pod that has one. */
+    const bool is_throttled = limit_bytes ? own_request_bytes != memory_in(&c->resources.limits) : !has_pod_limit;
 
     if (container_may_swap(pod, c, policy))
-        controls.swap_bytes = swap_share(request_bytes, facts);
-    if (limit_bytes || !has_pod_limit) /* Otherwise the pod's cgroup throttles the container. */
+        controls.swap_bytes = swap_share(own_request_bytes, facts);
+    if (is_throttled)
         controls.high_bytes =
             throttling_threshold(request_bytes, limit_bytes ? limit_bytes : policy->allocatable_bytes, policy);
     if (policy->tiered_reservation)

@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/extra.h"
 
 #define QUOTA_PERIOD_US 100000
 #define QUOTA_MIN_US    1000
@@ -31,14 +32,23 @@ int64_t resource_list_amount(const struct k8s_resource_list *list, const char *r
     return amount(list, resource);
 }
 
-static int64_t sum(int64_t a, int64_t b)
+int64_t resource_sum(int64_t a, int64_t b)
 {
+    if (b < 0)
+        return a;
     return a > INT64_MAX - b ? INT64_MAX : a + b;
 }
 
 static int64_t container_limit(const struct k8s_container *c, const char *resource) /* 0: none */
 {
     return amount(&c->resources.limits, resource);
+}
+
+int64_t container_limit_with_extra(const struct k8s_pod *pod, const struct k8s_container *c, const char *resource)
+{
+    const int64_t own = container_limit(c, resource);
+
+    return own > 0 ? resource_sum(own, amount(&extra_of_container(pod, c)->limits, resource)) : 0;
 }
 
 int64_t container_request(const struct k8s_container *c, const char *resource)
@@ -64,16 +74,16 @@ struct peak {
 static void peak_add(struct peak *p, enum container_kind kind, int64_t own)
 {
     if (kind == CONTAINER_SIDECAR)
-        p->sidecars = sum(p->sidecars, own);
+        p->sidecars = resource_sum(p->sidecars, own);
     else if (kind == CONTAINER_MAIN)
-        p->mains = sum(p->mains, own);
-    else if (kind == CONTAINER_INIT && sum(p->sidecars, own) > p->inits)
-        p->inits = sum(p->sidecars, own);
+        p->mains = resource_sum(p->mains, own);
+    else if (kind == CONTAINER_INIT && resource_sum(p->sidecars, own) > p->inits)
+        p->inits = resource_sum(p->sidecars, own);
 }
 
 static int64_t peak_total(const struct peak *p)
 {
-    const int64_t together = sum(p->sidecars, p->mains);
+    const int64_t together = resource_sum(p->sidecars, p->mains);
 
     return together > p->inits ? together : p->inits;
 }
@@ -100,7 +110,10 @@ static int64_t pod_request_given(const struct k8s_pod *pod, const char *resource
 {
     const struct k8s_resource_requirements *whole = pod->spec.resources;
     bool of_all = whole && k8s_resource_list_get(&whole->requests, resource);
-    return sum(of_all ? amount(&whole->requests, resource) : of_containers, amount(&pod->spec.overhead, resource));
+    const int64_t with_extra = resource_sum(of_containers, amount(&extra_of_pod(pod)->requests, resource));
+
+    return resource_sum(of_all ? amount(&whole->requests, resource) : with_extra,
+                        amount(&pod->spec.overhead, resource));
 }
 
 int64_t pod_request(const struct k8s_pod *pod, const char *resource)
@@ -230,27 +243,38 @@ static bool replace_amount(struct k8s_resource_list *list, const char *resource,
 }
 
 /* What the runtime has and what is asked for are compared as the kernel counts them; 0: the runtime does not know. */
-static bool cpu_limit_differs(const struct k8s_resource_requirements *asked, const struct rt_resources *real)
+static bool cpu_limit_differs(int64_t limit_milli, const struct rt_resources *real)
 {
-    int64_t limit = amount(&asked->limits, "cpu"), period_us = (int64_t)real->cpu_period_us;
-    return limit && real->cpu_quota_us > 0 && period_us && real->cpu_quota_us != cpu_quota_from_milli(limit, period_us);
+    const int64_t period_us = (int64_t)real->cpu_period_us;
+
+    return limit_milli && real->cpu_quota_us > 0 && period_us &&
+           real->cpu_quota_us != cpu_quota_from_milli(limit_milli, period_us);
 }
 
-static bool memory_limit_differs(const struct k8s_resource_requirements *asked, const struct rt_resources *real)
+static bool memory_limit_differs(int64_t limit_bytes, const struct rt_resources *real)
 {
-    int64_t limit = amount(&asked->limits, "memory");
-    return limit && real->memory_bytes && real->memory_bytes != limit;
+    return limit_bytes && real->memory_bytes && real->memory_bytes != limit_bytes;
 }
 
-static bool cpu_request_differs(const struct k8s_resource_requirements *asked, const struct rt_resources *real)
+static bool cpu_request_differs(int64_t request_milli, const struct rt_resources *real)
 {
-    int64_t request = amount(&asked->requests, "cpu");
-    return request && real->cpu_shares && real->cpu_shares != rt_cpu_shares(request);
+    return request_milli && real->cpu_shares && real->cpu_shares != rt_cpu_shares(request_milli);
 }
 
-bool resources_differ(const struct k8s_resource_requirements *asked, const struct rt_resources *real)
+static int64_t extra_cpu_request(const struct k8s_pod *pod, const struct k8s_container *c)
 {
-    return cpu_limit_differs(asked, real) || memory_limit_differs(asked, real) || cpu_request_differs(asked, real);
+    return amount(&extra_of_container(pod, c)->requests, "cpu");
+}
+
+bool resources_differ(const struct k8s_pod *pod, const struct k8s_container *c, const struct rt_resources *real)
+{
+    const int64_t request_milli = amount(&c->resources.requests, "cpu");
+
+    if (cpu_limit_differs(container_limit_with_extra(pod, c, "cpu"), real))
+        return true;
+    if (memory_limit_differs(container_limit_with_extra(pod, c, "memory"), real))
+        return true;
+    return request_milli && cpu_request_differs(resource_sum(request_milli, extra_cpu_request(pod, c)), real);
 }
 
 /* What is there though nobody has asked for it comes from the pod as a whole. It is reported beside what was asked
@@ -271,13 +295,15 @@ const struct k8s_resource_requirements *resources_in_force(const struct k8s_reso
 {
     struct k8s_resource_requirements *reported = arena_copy(arena, asked, sizeof(*asked));
     bool whole = reported;
-    if (whole && (cpu_limit_differs(asked, real) || is_inherited(&asked->limits, "cpu", real->cpu_quota_us > 0)))
+    if (whole && (cpu_limit_differs(amount(&asked->limits, "cpu"), real) ||
+                  is_inherited(&asked->limits, "cpu", real->cpu_quota_us > 0)))
         whole =
             replace_amount(&reported->limits, "cpu", real->cpu_quota_us * 1000 / (int64_t)real->cpu_period_us, arena);
-    if (whole && (memory_limit_differs(asked, real) || is_inherited(&asked->limits, "memory", real->memory_bytes > 0)))
+    if (whole && (memory_limit_differs(amount(&asked->limits, "memory"), real) ||
+                  is_inherited(&asked->limits, "memory", real->memory_bytes > 0)))
         whole = replace_amount(&reported->limits, "memory", real->memory_bytes, arena);
-    if (whole &&
-        (cpu_request_differs(asked, real) || is_inherited(&asked->requests, "cpu", real->cpu_shares > RT_SHARES_MIN)))
+    if (whole && (cpu_request_differs(amount(&asked->requests, "cpu"), real) ||
+                  is_inherited(&asked->requests, "cpu", real->cpu_shares > RT_SHARES_MIN)))
         whole = replace_amount(&reported->requests, "cpu", applied_cpu_request(real), arena);
     if (whole && memory_request && memory_request != amount(&asked->requests, "memory"))
         whole = replace_amount(&reported->requests, "memory", memory_request, arena);
@@ -297,15 +323,26 @@ static int64_t oom_for_request(int64_t memory_bytes, int64_t capacity_bytes)
 static int64_t spare_memory(const struct k8s_pod *pod)
 {
     const struct k8s_resource_requirements *whole = pod->spec.resources;
-    int64_t spare = whole ? amount(&whole->requests, "memory") - containers_request(pod, "memory") : 0;
+
+    if (!whole)
+        return 0;
+    const int64_t extra_bytes = amount(&extra_of_pod(pod)->requests, "memory");
+    const int64_t spare =
+        amount(&whole->requests, "memory") - resource_sum(containers_request(pod, "memory"), extra_bytes);
     return spare > 0 ? spare / (int64_t)(pod->spec.containers.len + pod->spec.init_containers.len) : 0;
 }
 
-static int64_t least_main_memory(const struct k8s_pod *pod)
+static int64_t memory_for_oom_score(const struct k8s_pod *pod, const struct k8s_container *c,
+                                    const struct extra_shared_memory *shared)
+{
+    return resource_sum(container_request(c, "memory"), extra_memory_of_container(pod, c, shared));
+}
+
+static int64_t least_main_memory(const struct k8s_pod *pod, const struct extra_shared_memory *shared)
 {
     int64_t least = INT64_MAX;
     for (size_t i = 0; i < pod->spec.containers.len; i++) {
-        int64_t own = container_request(&pod->spec.containers.items[i], "memory");
+        int64_t own = memory_for_oom_score(pod, &pod->spec.containers.items[i], shared);
         if (own < least)
             least = own;
     }
@@ -319,13 +356,14 @@ static int oom_score_adj(const struct k8s_pod *pod, const struct container_ref *
         return OOM_GUARANTEED;
     if (q == QOS_BEST_EFFORT)
         return OOM_BEST_EFFORT;
-    int64_t memory = container_request(c->spec, "memory");
+    const struct extra_shared_memory shared = extra_shared_memory(pod);
+    int64_t memory = memory_for_oom_score(pod, c->spec, &shared);
     /* A sidecar is never killed before the containers it serves. */
-    if (c->kind == CONTAINER_SIDECAR && least_main_memory(pod) > memory)
-        memory = least_main_memory(pod);
+    if (c->kind == CONTAINER_SIDECAR && least_main_memory(pod, &shared) > memory)
+        memory = least_main_memory(pod, &shared);
     /* The kernel compares the pods of a virtual node with those of its host, so their scores need the same scale. */
     const int64_t machine_bytes = facts->host_memory_bytes ? facts->host_memory_bytes : facts->memory_capacity_bytes;
-    int64_t adj = oom_for_request(sum(memory, spare_memory(pod)), machine_bytes);
+    int64_t adj = oom_for_request(resource_sum(memory, spare_memory(pod)), machine_bytes);
     if (adj < 1000 + OOM_GUARANTEED)
         return 1000 + OOM_GUARANTEED;
     return adj >= OOM_BEST_EFFORT ? OOM_BEST_EFFORT - 1 : (int)adj;
@@ -336,15 +374,23 @@ static int64_t period_us(const struct compute_facts *facts)
     return facts->cpu_period_us > 0 ? facts->cpu_period_us : QUOTA_PERIOD_US;
 }
 
+static int64_t ceiling_with_extra(const struct k8s_pod *pod, const struct k8s_container *c, const char *resource)
+{
+    const int64_t own = container_limit_with_extra(pod, c, resource);
+
+    return own > 0 ? own : number_of(container_ceiling(pod, c, resource), resource);
+}
+
 struct compute container_compute(const struct k8s_pod *pod, const struct container_ref *c,
                                  const struct compute_facts *facts)
 {
     const struct k8s_quantity *request = k8s_resource_list_get(&c->spec->resources.requests, "cpu");
-    int64_t memory = number_of(container_ceiling(pod, c->spec, "memory"), "memory");
-    int64_t cpu = number_of(container_ceiling(pod, c->spec, "cpu"), "cpu");
+    const int64_t request_milli = number_of(request ? request : container_ceiling(pod, c->spec, "cpu"), "cpu");
+    const int64_t memory = ceiling_with_extra(pod, c->spec, "memory");
+    const int64_t cpu = ceiling_with_extra(pod, c->spec, "cpu");
     const bool is_pinned = facts->exclusive_cpus && container_whole_cpus(c->spec);
     return (struct compute){
-        .cpu_shares = rt_cpu_shares(request ? number_of(request, "cpu") : cpu),
+        .cpu_shares = rt_cpu_shares(resource_sum(request_milli, extra_cpu_request(pod, c->spec))),
         .cpu_quota_us = facts->no_cpu_quota || is_pinned ? -1 : cpu_quota_from_milli(cpu, period_us(facts)),
         .cpu_period_us = (uint64_t)period_us(facts),
         .memory_bytes = memory > 0 ? memory : -1,
@@ -357,7 +403,10 @@ struct compute container_compute(const struct k8s_pod *pod, const struct contain
 static int64_t declared_limits_given(const struct k8s_pod *pod, const char *resource, int64_t of_containers)
 {
     const struct k8s_resource_requirements *whole = pod->spec.resources;
-    return whole && is_set(&whole->limits, resource) ? amount(&whole->limits, resource) : of_containers;
+
+    if (whole && is_set(&whole->limits, resource))
+        return amount(&whole->limits, resource);
+    return of_containers > 0 ? resource_sum(of_containers, amount(&extra_of_pod(pod)->limits, resource)) : 0;
 }
 
 static int64_t declared_limits(const struct k8s_pod *pod, const char *resource)
@@ -368,7 +417,7 @@ static int64_t declared_limits(const struct k8s_pod *pod, const char *resource)
 /* As pod_request(), of the limits that are set. */
 static int64_t pod_limits_sum(const struct k8s_pod *pod, const char *resource)
 {
-    return sum(declared_limits(pod, resource), amount(&pod->spec.overhead, resource));
+    return resource_sum(declared_limits(pod, resource), amount(&pod->spec.overhead, resource));
 }
 
 static struct rt_sandbox_size size_from_amounts(int64_t request_milli, int64_t limit_milli, int64_t memory_bytes,
@@ -412,6 +461,7 @@ static int64_t hugepages_limit(int64_t bytes)
 struct rt_hugepages container_hugepages(const struct k8s_pod *pod, const struct k8s_container *c,
                                         const struct rt_hugepages *node)
 {
+    const struct k8s_resource_requirements *whole = pod->spec.resources;
     struct rt_hugepages limits = { { 0 } };
 
     for (size_t i = 0; i < RT_HUGEPAGE_NR; i++) {
@@ -419,8 +469,12 @@ struct rt_hugepages container_hugepages(const struct k8s_pod *pod, const struct 
 
         if (!node->bytes[i])
             continue;
-        const bool inherits = pod->spec.resources && !k8s_resource_list_get(&c->resources.limits, name);
-        limits.bytes[i] = hugepages_limit(amount(inherits ? &pod->spec.resources->limits : &c->resources.limits, name));
+        const bool has_own = k8s_resource_list_get(&c->resources.limits, name);
+        const bool inherits = !has_own && whole && k8s_resource_list_get(&whole->limits, name);
+        const int64_t own_bytes =
+            resource_sum(container_limit(c, name), amount(&extra_of_container(pod, c)->limits, name));
+
+        limits.bytes[i] = hugepages_limit(inherits ? amount(&whole->limits, name) : own_bytes);
     }
     return limits;
 }
@@ -527,7 +581,8 @@ static const struct k8s_resource_list *side_of(const struct k8s_resource_require
 static void totals_fill(struct totals *t, const struct k8s_pod *pod, bool limits)
 {
     const struct k8s_resource_requirements *own = pod->spec.resources;
-    size_t room = (own ? side_of(own, limits)->len : 0) + pod->spec.overhead.len;
+    const struct k8s_resource_list *extra_requests = &extra_of_pod(pod)->requests;
+    size_t room = (own ? side_of(own, limits)->len : 0) + pod->spec.overhead.len + extra_requests->len;
 
     for (size_t i = 0; i < containers_len(pod); i++)
         room += side_of(&containers_at(pod, i).spec->resources, limits)->len;
@@ -540,8 +595,10 @@ static void totals_fill(struct totals *t, const struct k8s_pod *pod, bool limits
         if (c.kind != CONTAINER_EPHEMERAL)
             totals_name(t, side_of(&c.spec->resources, limits));
     }
-    if (!limits)
+    if (!limits) {
         totals_name(t, &pod->spec.overhead);
+        totals_name(t, extra_requests);
+    }
     for (size_t i = 0; i < containers_len(pod); i++) {
         const struct container_ref c = containers_at(pod, i);
         const struct k8s_resource_requirements *r = &c.spec->resources;
@@ -572,7 +629,7 @@ static int64_t total_of_pod(const struct k8s_pod *pod, const struct total *total
 
     if (declared == 0) /* Zero means no limit, and the overhead does not make it one. */
         return 0;
-    return sum(declared, amount(&pod->spec.overhead, name));
+    return resource_sum(declared, amount(&pod->spec.overhead, name));
 }
 
 /* group_only leaves out what the pod's cgroup does not know. The result is sorted by name. */

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "decide/extra.h"
 
 static const char resource[] = "ephemeral-storage";
 
@@ -25,17 +26,26 @@ const struct k8s_quantity *storage_volume_limit(const struct k8s_volume *v)
     return limit && limit->has && k8s_quantity_value(limit) > 0 ? limit : NULL;
 }
 
-const struct k8s_quantity *storage_container_limit(const struct container_ref *c)
+/* Nothing is added to a limit that is absent or zero. */
+static struct k8s_quantity raise_storage_limit(struct k8s_quantity limit, const struct k8s_resource_list *by)
+{
+    const struct k8s_quantity *more = k8s_resource_list_get(by, resource);
+
+    return limit.has && more && !k8s_quantity_is_zero(&limit) ? k8s_quantity_add(&limit, more) : limit;
+}
+
+struct k8s_quantity storage_container_limit(const struct k8s_pod *pod, const struct container_ref *c)
 {
     const struct k8s_quantity *limit = k8s_resource_list_get(&c->spec->resources.limits, resource);
     const bool applies = c->kind == CONTAINER_MAIN || c->kind == CONTAINER_SIDECAR;
 
-    return applies && limit && !k8s_quantity_is_zero(limit) ? limit : NULL;
+    if (!applies || !limit || k8s_quantity_is_zero(limit))
+        return (struct k8s_quantity){ .has = false };
+    return raise_storage_limit(*limit, &extra_of_container(pod, c->spec)->limits);
 }
 
 struct k8s_quantity storage_pod_limit(const struct k8s_pod *pod)
 {
-    const struct k8s_quantity *overhead = k8s_resource_list_get(&pod->spec.overhead, resource);
     struct k8s_quantity running = { .has = false }, peak = { .has = false };
 
     /* The containers come in start order. Each one but an init container keeps running beside those after it. */
@@ -51,7 +61,8 @@ struct k8s_quantity storage_pod_limit(const struct k8s_pod *pod)
         if (c.kind != CONTAINER_INIT)
             running = sum;
     }
-    return peak.has && overhead && !k8s_quantity_is_zero(&peak) ? k8s_quantity_add(&peak, overhead) : peak;
+    peak = raise_storage_limit(peak, &extra_of_pod(pod)->limits);
+    return raise_storage_limit(peak, &pod->spec.overhead);
 }
 
 bool storage_is_limited(const struct k8s_pod *pod)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/resources.h"
 
+#include "decide/storage.h"
 #include "fixture.h"
 
 EACH_FACT(scene_setup, scene_done);
@@ -171,7 +172,7 @@ FACT(what_a_container_has_from_its_pod_is_reported_beside_what_it_asks_for)
         AUTO(buf_done) struct buf reported = BUF_INIT(1 << 16);
         const struct k8s_resource_requirements *r = resources_in_force(&ref.spec->resources, &real, 0, scene.arena);
         assert_non_null(r);
-        assert_false(resources_differ(&ref.spec->resources, &real));
+        assert_false(resources_differ(scene.pod, ref.spec, &real));
         assert_int_equal(json_encode(&k8s_resource_requirements_type, r, &reported), 0);
         for (char *t = reported.data; *t; t++)
             *t = *t == '"' ? '\'' : *t;
@@ -347,4 +348,82 @@ FACT(a_sandbox_has_the_sum_of_the_limits_that_are_set)
         assert_memory_equal(&size, &cases[i].size, sizeof(size));
         assert_memory_equal(&overhead, &cases[i].overhead, sizeof(overhead));
     }
+}
+
+/* Two containers share a device with 2 CPUs and 1 GiB. It costs each of them another 100m and 100 MiB. */
+#define EXTRA_OF_CONTAINER(name)                                              \
+    "{'containerName':'" name "','requests':{'cpu':'100m','memory':'100Mi'}," \
+    "'limits':{'cpu':'2100m','memory':'1124Mi','hugepages-2Mi':'4Mi','ephemeral-storage':'1Gi'}}"
+#define EXTRA_AMOUNTS "{'cpu':'2200m','memory':'1224Mi','hugepages-2Mi':'4Mi','ephemeral-storage':'1Gi'}"
+#define EXTRAS                                                                                    \
+    "'status':{'extraNodeAllocatableResources':[" EXTRA_OF_CONTAINER("a") "," EXTRA_OF_CONTAINER( \
+        "b") ",{'containerName':'','requests':" EXTRA_AMOUNTS ",'limits':" EXTRA_AMOUNTS "}]}"
+#define LIMITED \
+    "'resources':{'requests':{'cpu':'1','memory':'412Mi'},'limits':{'cpu':'2','memory':'1Gi','ephemeral-storage':'2Gi'}}"
+
+FACT(claims_add_to_the_requests_and_limits_of_containers_and_their_pod)
+{
+    const struct compute_facts facts = { .memory_capacity_bytes = 10ll << 30 };
+    const struct rt_hugepages node = { .bytes[RT_HUGEPAGE_2MB] = 1 << 30 };
+    struct k8s_pod_status status;
+
+    scene_use("{'spec':{'containers':[{'name':'a'," LIMITED "},{'name':'b'," LIMITED "}]}," EXTRAS "}");
+    const struct container_ref a = containers_at(scene.pod, 0);
+    const struct compute own = container_compute(scene.pod, &a, &facts);
+    assert_int_equal(own.cpu_shares, rt_cpu_shares(1100));
+    assert_int_equal(own.cpu_quota_us, 410000);
+    assert_int_equal(own.memory_bytes, (1024ll + 1124) << 20);
+    assert_int_equal(own.oom_score_adj, 900); /* 412 MiB, 100 MiB, and half of the device */
+    assert_int_equal(container_hugepages(scene.pod, a.spec, &node).bytes[RT_HUGEPAGE_2MB], 4 << 20);
+    const struct k8s_quantity own_storage = storage_container_limit(scene.pod, &a);
+    assert_int_equal(k8s_quantity_value(&own_storage), 3ll << 30);
+
+    const struct rt_resources applied = { .cpu_shares = own.cpu_shares,
+                                          .cpu_quota_us = own.cpu_quota_us,
+                                          .cpu_period_us = own.cpu_period_us,
+                                          .memory_bytes = own.memory_bytes };
+    assert_false(resources_differ(scene.pod, a.spec, &applied));
+
+    const struct compute whole = pod_compute(scene.pod, &facts);
+    assert_int_equal(pod_request(scene.pod, "cpu"), 4200);
+    assert_int_equal(whole.cpu_quota_us, 620000);
+    assert_int_equal(whole.memory_bytes, (2048ll + 1224) << 20);
+    assert_int_equal(pod_hugepages(scene.pod, &node).bytes[RT_HUGEPAGE_2MB], 4 << 20);
+    const struct k8s_quantity storage = storage_pod_limit(scene.pod);
+    assert_int_equal(k8s_quantity_value(&storage), 5ll << 30);
+    assert_true(pod_resources(scene.pod, NULL, 0, scene.arena, &status));
+    assert_int_equal(resource_list_amount(&status.allocated_resources, "cpu"), 4200);
+    assert_int_equal(resource_list_amount(&status.allocated_resources, "hugepages-2Mi"), 4 << 20);
+}
+
+FACT(claims_give_no_limit_to_what_has_none_and_add_nothing_to_the_resources_of_a_whole_pod)
+{
+    const struct compute_facts facts = { .memory_capacity_bytes = 10ll << 30 };
+
+    scene_use("{'spec':{'containers':[{'name':'a'," LIMITED "},{'name':'b'}]}," EXTRAS "}");
+    struct container_ref b = containers_at(scene.pod, 1);
+    assert_int_equal(container_compute(scene.pod, &b, &facts).memory_bytes, -1);
+    assert_int_equal(container_compute(scene.pod, &b, &facts).cpu_quota_us, -1);
+    assert_false(storage_container_limit(scene.pod, &b).has);
+    assert_int_equal(pod_compute(scene.pod, &facts).memory_bytes, -1);
+
+    scene_use("{'spec':{'resources':{'requests':{'cpu':'3'},'limits':{'memory':'4Gi'}},"
+              "'containers':[{'name':'a'},{'name':'b'}]}," EXTRAS "}");
+    b = containers_at(scene.pod, 1);
+    assert_int_equal(container_compute(scene.pod, &b, &facts).memory_bytes, 4ll << 30);
+    assert_int_equal(pod_compute(scene.pod, &facts).memory_bytes, 4ll << 30);
+    assert_int_equal(pod_request(scene.pod, "cpu"), 3000);
+}
+
+FACT(the_extras_of_a_large_pod_are_found_by_its_index)
+{
+    AUTO(buf_done) struct buf containers = BUF_TEXT;
+
+    for (int i = 0; i < 40; i++)
+        buf_printf(&containers, "{'name':'c%d'," LIMITED "},", i);
+    scene_use("{'spec':{'containers':[%s{'name':'b'," LIMITED "}]}," EXTRAS "}", buf_str(&containers));
+    assert_non_null(scene.pod->index);
+    assert_int_equal(container_limit_with_extra(scene.pod, containers_at(scene.pod, 39).spec, "cpu"), 2000);
+    assert_int_equal(container_limit_with_extra(scene.pod, containers_at(scene.pod, 40).spec, "cpu"), 4100);
+    assert_int_equal(pod_request(scene.pod, "cpu"), 41000 + 2200);
 }

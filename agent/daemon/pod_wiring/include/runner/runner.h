@@ -31,7 +31,7 @@ struct runner {
 };
 
 /* The features that the node declares. A Node lists them sorted by name. */
-#define RUNNER_CLAIM_FEATURES "DRAOptionalNodeOperations"
+#define RUNNER_CLAIM_FEATURES "DRAExtraNodeAllocatableResources", "DRAOptionalNodeOperations"
 #define RUNNER_POD_FEATURES                                                               \
     "InPlacePodLevelResourcesVerticalScaling", "InPlacePodVerticalScalingInitContainers", \
         "RestartAllContainersOnContainerExits", "VolumeBindMountOptions"

@@ -47,13 +47,16 @@ struct rt_hugepages container_hugepages(const struct k8s_pod *pod, const struct 
 struct rt_hugepages pod_hugepages(const struct k8s_pod *pod, const struct rt_hugepages *node);
 
 /* What the pod takes of a resource: the larger of what its init containers need one after the other, beside the
- * sidecars before them, and what sidecars and main containers need together; plus the overhead. CPU in
- * thousandths, all else in whole units. */
+ * sidecars before them, and what sidecars and main containers need together; plus the overhead and
+ * what claims add (extra.h). CPU in thousandths, all else in whole units. */
 int64_t pod_request(const struct k8s_pod *pod, const char *resource);
 int64_t resource_list_amount(const struct k8s_resource_list *list, const char *resource); /* in the same units */
 int64_t pod_limit(const struct k8s_pod *pod, const char *resource); /* It is 0 if a container has no limit. */
 int64_t container_request(const struct k8s_container *c, const char *resource); /* It defaults to the limit. */
-bool pod_has_own_resources(const struct k8s_pod *pod);                          /* spec.resources sets something. */
+/* Returns the container's own limit with what claims add to it, or 0 if the spec sets none. */
+int64_t container_limit_with_extra(const struct k8s_pod *pod, const struct k8s_container *c, const char *resource);
+int64_t resource_sum(int64_t a, int64_t b);            /* It saturates. A negative b counts as 0. */
+bool pod_has_own_resources(const struct k8s_pod *pod); /* spec.resources sets something. */
 /* Returns the most that the containers have at one time, of an amount such as container_request(). */
 typedef int64_t (*container_amount_fn)(const struct k8s_container *c, const char *resource);
 int64_t containers_peak(const struct k8s_pod *pod, container_amount_fn amount_of, const char *resource);
@@ -75,7 +78,7 @@ int64_t applied_cpu_request(const struct rt_resources *real); /* in thousandths 
 bool pod_resources(const struct k8s_pod *pod, const struct rt_resources *group, int64_t memory_request,
                    struct arena *arena, struct k8s_pod_status *ret);
 /* Whether a running container has something else than is asked for: it was made before that changed. */
-bool resources_differ(const struct k8s_resource_requirements *asked, const struct rt_resources *real);
+bool resources_differ(const struct k8s_pod *pod, const struct k8s_container *c, const struct rt_resources *real);
 
 int64_t cpu_quota_from_milli(int64_t milli, int64_t period_us); /* -1 for 0 */
 

@@ -9,8 +9,8 @@
 bool storage_is_ephemeral(const struct k8s_volume *v);
 /* Returns the sizeLimit of an emptyDir on disk, or NULL. The kernel enforces the size of an emptyDir in memory. */
 const struct k8s_quantity *storage_volume_limit(const struct k8s_volume *v);
-/* Returns the limit of a main container or a sidecar, or NULL. An init container is held only to the pod's limit. */
-const struct k8s_quantity *storage_container_limit(const struct container_ref *c);
+/* Returns the limit of a main container or a sidecar, if it has one. Init containers have only the pod's limit. */
+struct k8s_quantity storage_container_limit(const struct k8s_pod *pod, const struct container_ref *c);
 /*
  * Returns the largest sum of the limits of containers that run at the same time, plus the pod's overhead. A container
  * without a limit adds nothing. The result is absent if no container has a limit.
