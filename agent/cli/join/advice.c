@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "join/advice.h"
 
+#include <errno.h>
+
+#include "base/mem.h"
 #include "base/str.h"
 #include "translate/resolver.h"
 
@@ -51,4 +54,19 @@ void join_describe_upgrade_plans(const char *node, char *const *plans, struct bu
         buf_printf(out, " %s=disabled", *plans);
     buf_puts(out, "\n    → or, for all oarsman nodes, add to each plan's nodeSelector.matchExpressions: " PLAN_SELECTOR
                   "\n");
+}
+
+/* The server sends the alert before its certificate, so the type of its key is not known for certain. */
+bool join_explain_refused_handshake(struct err *err, bool has_mldsa)
+{
+    static const char alert[] = "Handshake failed"; /* handshake_failure, as libcurl and GnuTLS name it */
+
+    if (err->code != -EPROTO || has_mldsa || !strstr(err->msg, alert))
+        return false;
+    AUTO(free) char *cause = xstrdup(err->msg);
+    (void)err_set(err, -EPROTO,
+                  "%s: the server accepts none of this node's TLS algorithms; a cluster with ML-DSA keys needs "
+                  "GnuTLS " JOIN_MLDSA_GNUTLS " or newer, which this build of oarsman lacks",
+                  cause);
+    return true;
 }

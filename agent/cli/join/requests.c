@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* requests.c - blocking requests to the cluster that is being joined. */
 #include <errno.h>
+#include <gnutls/gnutls.h>
 #include <stdio.h>
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "join/advice.h"
 #include "join/join.h"
 #include "k8s/config_map.h"
 #include "k8s/version.h"
@@ -101,6 +103,8 @@ struct k8s_object *join_read(struct join *j, const struct join_target *target, c
         const struct ip_endpoint *peers = k8s_client_peers(client, &peers_len);
         if (peers_len > 0)
             j->server_ip = peers[peers_len - 1].address;
+        if (join_explain_refused_handshake(err, gnutls_check_version(JOIN_MLDSA_GNUTLS) != NULL))
+            break;
         const bool is_starting = a.outcome == K8S_UNREACHABLE ? is_not_listening(err->code)
                                                               : a.outcome == K8S_SERVER_ERROR;
         if (!is_starting)

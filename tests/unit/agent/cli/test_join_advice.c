@@ -2,6 +2,8 @@
 /* Tests the warnings about a node that could harm its cluster. */
 #include "join/advice.h"
 
+#include <errno.h>
+
 #include "fact.h"
 
 static bool resolver_advice_has(const char *path, const char *servers, const char *wanted)
@@ -34,4 +36,17 @@ FACT(each_upgrade_plan_is_named_once)
     join_collect_upgrade_plans(&labels, &plans);
     join_describe_upgrade_plans("n1", plans, &out);
     assert_non_null(strstr(buf_str(&out), "node n1 plan.upgrade.cattle.io/agents=disabled\n"));
+}
+
+FACT(a_refused_handshake_names_mldsa_unless_the_library_has_it)
+{
+    struct err err = ERR_INIT;
+
+    (void)err_set(&err, -EPROTO, "gnutls_handshake() failed: Error in the pull function.");
+    assert_false(join_explain_refused_handshake(&err, false));
+    (void)err_set(&err, -EPROTO, "gnutls_handshake() failed: Handshake failed");
+    assert_false(join_explain_refused_handshake(&err, true));
+    assert_true(join_explain_refused_handshake(&err, false));
+    assert_true(str_has_prefix(err.msg, "gnutls_handshake() failed: Handshake failed: "));
+    assert_non_null(strstr(err.msg, "ML-DSA keys needs GnuTLS 3.8.10"));
 }
