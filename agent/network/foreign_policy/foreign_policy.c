@@ -197,7 +197,7 @@ static const struct json_map *namespace_labels_of(const struct foreign_policies 
 }
 
 /* All placeholders of a node have the same labels. The result has no namespace labels while it is not known. */
-static struct foreign_pod find_stand_in(const struct foreign_policies *f)
+static struct foreign_pod stand_in_facts(const struct foreign_policies *f)
 {
     struct k8s_object *object;
     size_t position = 0;
@@ -286,7 +286,7 @@ static void evaluate_pod(const struct foreign_policies *f, struct checked_pod *p
                                      .service_account = spec->spec.service_account_name,
                                      .labels = &spec->metadata.labels,
                                      .namespace_labels = namespace_labels_of(f, spec->metadata.namespace) },
-                            .stand_in = find_stand_in(f) };
+                            .stand_in = stand_in_facts(f) };
     const struct kind_source *k;
     struct k8s_object *object;
 

@@ -106,8 +106,8 @@ static enum truth subject_rule_matches(const struct rule_context *c, const struc
     return result;
 }
 
-static enum truth rule_matches(const struct rule_context *c, const struct foreign_rule *rule,
-                               const struct foreign_pod *pod)
+static enum truth foreign_rule_matches(const struct rule_context *c, const struct foreign_rule *rule,
+                                       const struct foreign_pod *pod)
 {
     if (c->dialect == DIALECT_CILIUM)
         return cilium_rule_matches(c, rule, pod);
@@ -125,8 +125,8 @@ static bool rule_may_favour(const struct rule_context *c, const struct foreign_r
 
     if (str_eq(action, "Log"))
         return false;
-    const enum truth has_stand_in = rule_matches(c, rule, c->stand_in);
-    const enum truth has_pod = rule_matches(c, rule, c->pod);
+    const enum truth has_stand_in = foreign_rule_matches(c, rule, c->stand_in);
+    const enum truth has_pod = foreign_rule_matches(c, rule, c->pod);
 
     if (!denies && has_stand_in != TRUTH_NO && has_pod != TRUTH_YES)
         return true;

@@ -72,7 +72,7 @@ static struct proxy_addresses *collect_addresses(const struct node_addresses *no
     return all->len ? all : proxy_addresses_free(all);
 }
 
-static bool addresses_are_equal(const struct proxy_addresses *a, const struct proxy_addresses *b)
+static bool proxy_addresses_are_equal(const struct proxy_addresses *a, const struct proxy_addresses *b)
 {
     if (!a || !b)
         return a == b;
@@ -89,7 +89,7 @@ static void address_source_on_change(struct k8s_watch *w, struct k8s_object *bef
     const char *name = str_or(k8s_object_id(after ? after : before).name, "");
     struct proxy_addresses *now = collect_addresses(nodes, name);
     struct proxy_addresses *old = now ? map_put(&nodes->by_name, name, now) : map_remove(&nodes->by_name, name);
-    const bool has_changed = !addresses_are_equal(old, now);
+    const bool has_changed = !proxy_addresses_are_equal(old, now);
 
     (void)last;
     proxy_addresses_free(old);
