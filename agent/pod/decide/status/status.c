@@ -478,12 +478,18 @@ static bool ending_of(const struct pod_record *r, struct arena *arena, struct en
     return true;
 }
 
-static bool has_interrupted_main_container(const struct pod_record *r)
+/* With the policy Never, the exit after a failed probe is a container's result. */
+static bool has_interrupted_main_container(const struct k8s_pod *pod, const struct pod_record *r)
 {
-    for (size_t i = 0; i < r->containers_len; i++) {
-        const struct container_record *c = &r->containers[i];
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct container_ref c = containers_at(pod, i);
+        const struct container_record *rec = container_record_at(r, i, c.spec->name);
 
-        if (c->kind == CONTAINER_MAIN && (run_is_replaced(c) || c->stop == RUN_STOP_PROBE))
+        if (c.kind != CONTAINER_MAIN || !rec)
+            continue;
+        if (run_is_replaced(rec))
+            return true;
+        if (rec->stop == RUN_STOP_PROBE && !container_is_done(pod, &c, rec))
             return true;
     }
     return false;
@@ -502,7 +508,7 @@ static struct ending phase_of(const struct k8s_pod *pod, const struct pod_record
     struct ending derived = { .phase = pod_phase_derive(pod, r, observed, stopping && !alive) }, e;
     if (!alive && ending_of(r, arena, &e)) {
         if (derived.phase == PHASE_SUCCEEDED && str_eq(e.reason, reason_name(REASON_TERMINATED)) &&
-            !has_interrupted_main_container(r))
+            !has_interrupted_main_container(pod, r))
             e.phase = PHASE_SUCCEEDED; /* A node shutdown fails only the pods that do not exit with 0. */
         return e;
     }

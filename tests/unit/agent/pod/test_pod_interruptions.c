@@ -140,6 +140,26 @@ FACT(an_interrupted_job_does_not_succeed_in_a_node_shutdown)
     scene_tells(1000, "'phase':'Failed' & 'reason':'Terminated'");
 }
 
+FACT(an_exit_after_a_failed_probe_fails_such_a_job_only_if_the_container_would_restart)
+{
+    static const struct {
+        const char *pod, *status;
+    } cases[] = {
+        { POD_SPEC("OnFailure", "", CONTAINER("a", "") "," CONTAINER("b", "")), "'phase':'Failed'" },
+        { POD_SPEC("Never", "", CONTAINER("a", "") "," CONTAINER("b", "")), "'phase':'Succeeded'" },
+    };
+    const struct now now = fixture_now(1000);
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        scene_use("%s", cases[i].pod);
+        fail_liveness_probe("s0 a=run b=run", "a");
+        stop_between("s0 a=run b=run", "a", "s0 a=exit b=run");
+        record_eviction(scene.record, "Terminated", "Why.", 30000, &now);
+        scene_see("s0 a=exit b=exit", 1000);
+        scene_tells(1000, cases[i].status);
+    }
+}
+
 FACT(a_pod_that_must_not_run_again_fails_if_it_is_interrupted)
 {
     scene_use(POD_SPEC("Never", "", CONTAINER("a", "")));
