@@ -110,16 +110,19 @@ static const char *creation_waits_for(const struct planner *p)
     return NULL;
 }
 
-/* An ephemeral container needs a target that has started, and a running one to join its PID namespace. */
+/* An ephemeral container needs a target that has started. To join its PID namespace it needs one that keeps running,
+ * because it dies with that namespace and is never restarted. */
 static bool target_is_unusable(const struct planner *p, const struct container_ref *c)
 {
     const struct container_record *target = c->target ? pod_record_container(p->r, c->target) : NULL;
 
     if (!target)
         return false;
-    if (target->current->state == RT_CONTAINER_EXITED)
-        return !p->pod->spec.host_pid && !p->pod->spec.share_process_namespace.value;
-    return target->current->state != RT_CONTAINER_RUNNING;
+    if (target->current->state != RT_CONTAINER_RUNNING && target->current->state != RT_CONTAINER_EXITED)
+        return true;
+    if (p->pod->spec.host_pid || p->pod->spec.share_process_namespace.value)
+        return false;
+    return target->current->state == RT_CONTAINER_EXITED || target->stop != RUN_STOP_NONE;
 }
 
 static void plan_create(struct planner *p, const struct container_ref *c, const struct container_record *rec)

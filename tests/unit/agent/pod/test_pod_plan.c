@@ -228,6 +228,18 @@ FACT(an_ephemeral_container_is_retried_only_when_its_target_has_started)
     assert_null(strstr(scene_plan(60000), "container.create e"));
 }
 
+FACT(such_a_retry_skips_a_run_of_the_target_that_is_being_stopped)
+{
+    scene_use(SPEC("'containers':[{'name':'a','image':'i'}],"
+                   "'ephemeralContainers':[{'name':'e','image':'i','targetContainerName':'a'}]"));
+    scene_see("s0 a=made +images", 0);
+    scene_end((struct pod_result){ .act = ACT_CONTAINER_CREATE, .container = "e", .code = -EIO, .message = "no" }, 0);
+    expect("s0 a=run +images", 60000, "container.create e");
+    assert_true(record_probe_result(scene.record, "a", 0, PROBE_LIVENESS, PROBE_FAILED));
+    scene_see("s0 a=run +images", 60000);
+    assert_null(strstr(scene_plan(60000), "container.create e"));
+}
+
 FACT(a_run_that_a_reboot_has_ended_during_its_post_start_hook_counts)
 {
     scene_use(SPEC("'containers':[{'name':'a','image':'i','lifecycle':{'postStart':{'sleep':{'seconds':9}}}},"
