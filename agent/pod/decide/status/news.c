@@ -108,6 +108,19 @@ int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_
     return STATUS_MAKING_MS;
 }
 
+/* "kubectl run -i" prints the log of a pod that it sees running, and again if the container has exited before it could
+ * attach. A kubelet is too slow to show such a short run. */
+int64_t pod_status_attach_wait_boot_ns(const struct k8s_pod *pod, const struct pod_record *r)
+{
+    if (pod->spec.containers.len != 1 || !pod->spec.containers.items[0].stdin_once)
+        return 0;
+    const struct container_record *c = pod_record_container(r, pod->spec.containers.items[0].name);
+
+    if (!c || c->current->state != RT_CONTAINER_RUNNING)
+        return 0;
+    return c->live.started.boot_ns + MOMENT_MS * NS_PER_MS;
+}
+
 static bool any_is_running(const struct k8s_container_status *items, size_t len)
 {
     for (size_t i = 0; i < len; i++)

@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/minmax.h"
 #include "base/str.h"
 #include "decide/backoff.h"
 #include "decide/status.h"
@@ -166,7 +167,7 @@ static int64_t held_until(const struct status_sync *s, const struct k8s_pod *pod
     const int64_t hold_ms = status_hold_ms(s, pod, r);
     const int64_t hold_ns = hold_ms ? s->pending_since_boot_ns + hold_ms * NS_PER_MS : 0;
 
-    return rate_limit_ns > hold_ns ? rate_limit_ns : hold_ns;
+    return max_i64(max_i64(rate_limit_ns, hold_ns), pod_status_attach_wait_boot_ns(pod, r));
 }
 
 int64_t status_sync_due(const struct status_sync *s, const struct k8s_pod *pod, const struct pod_record *r,

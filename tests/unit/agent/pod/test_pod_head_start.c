@@ -33,6 +33,18 @@ FACT(a_container_restarts_no_sooner_than_a_second_after_its_start)
     assert_string_equal(next_step("s0 a=exit:1 b=run +images", 1500), "container.create");
 }
 
+FACT(a_run_that_kubectl_will_attach_to_is_reported_only_if_it_lasts)
+{
+    scene_see("s0 a=run b=run", 500);
+    assert_int_equal(pod_status_attach_wait_boot_ns(scene.pod, scene.record), 0);
+
+    scene_use("{'spec':{'containers':[{'name':'a','image':'i','stdin':true,'stdinOnce':true}]}}");
+    scene_see("s0 a=run", 500);
+    assert_int_equal(pod_status_attach_wait_boot_ns(scene.pod, scene.record), fixture_now(700).boot_ns);
+    scene_see("s0 a=exit", 1000);
+    assert_int_equal(pod_status_attach_wait_boot_ns(scene.pod, scene.record), 0);
+}
+
 FACT(a_sidecar_without_a_probe_gets_a_second_to_start)
 {
     scene_use("%s", WITH_SIDECAR(""));

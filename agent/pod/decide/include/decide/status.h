@@ -39,6 +39,8 @@ int64_t pod_status_may_wait_ms(const struct pod_record *r, const struct k8s_pod_
                                const struct k8s_pod_status *b);
 /* Returns the same for a pod that is being deleted. */
 int64_t pod_status_deleted_may_wait_ms(const struct k8s_pod_status *a, const struct k8s_pod_status *b);
+/* Returns the boot time until which the start of a container that a client will attach to is not reported, or 0. */
+int64_t pod_status_attach_wait_boot_ns(const struct k8s_pod *pod, const struct pod_record *r);
 /* Between two runs of a container what was reported stands until the next one runs, or has taken a second: boot
  * time; 0: it does not stand. */
 int64_t pod_status_stands_until(const struct k8s_pod *pod, const struct pod_record *r, const struct pod_policy *policy,
