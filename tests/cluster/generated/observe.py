@@ -13,7 +13,7 @@ import os
 import posixpath
 import re
 import stat
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 from testkit.api import Object
 from testkit.system import entries, read
@@ -74,15 +74,16 @@ def content_of(path: str) -> str:
     return "a program" if text.startswith("\x7fELF") else text
 
 
-def file_facts(name: str, path: str, suffix: str) -> Facts:
-    """Lists the tree at the path without following its links."""
+def file_facts(name: str, path: str, suffix: str, mount_points: Container[str] = ()) -> Facts:
+    """Lists the tree at the path without following its links. A nested volume is listed separately, with its kind."""
     with contextlib.suppress(OSError):
         info = os.lstat(path)
         content = (content_of(path) if stat.S_ISREG(info.st_mode)
                    else os.readlink(path) if stat.S_ISLNK(info.st_mode) else "")
         yield f"file {name}{suffix}", f"{stat.filemode(info.st_mode)} {info.st_uid}:{info.st_gid} {content}"
         for entry in entries(path) if stat.S_ISDIR(info.st_mode) else []:
-            yield from file_facts(f"{name}/{entry}", f"{path}/{entry}", suffix)
+            if f"{path}/{entry}" not in mount_points:
+                yield from file_facts(f"{name}/{entry}", f"{path}/{entry}", suffix, mount_points)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -109,6 +110,7 @@ def mounts_of(spec: Object, container: Object) -> dict[str, Mount]:
 
 
 def mount_facts(container: str, pid: int, mounts: dict[str, Mount]) -> Facts:
+    mount_points = {f"/proc/{pid}/root{each}" for each in mounts}
     for fields in map(str.split, read(f"/proc/{pid}/mountinfo").splitlines()):
         point = re.sub(r"\\(\d{3})", lambda escape: chr(int(escape[1], 8)), fields[4])
         if point.startswith("/sys/fs/cgroup"):
@@ -121,7 +123,7 @@ def mount_facts(container: str, pid: int, mounts: dict[str, Mount]) -> Facts:
         yield f"mount.flags {name}{suffix}", " ".join([*flags, "on", fields[end + 1]] if flags else [])
         if not NOT_LISTED.fullmatch(point):
             yield f"mount.size {name}{suffix}", "".join(re.findall(r"size=(\w+)", fields[-1]))
-            yield from file_facts(name, f"/proc/{pid}/root{point}", suffix)
+            yield from file_facts(name, f"/proc/{pid}/root{point}", suffix, mount_points)
 
 
 def cgroup_facts(container: str, pid: int) -> Facts:
