@@ -134,6 +134,8 @@ static void request_dependencies(struct pod_worker *w, struct pod_pass *pass)
     case STAGE_WAITING:
     case STAGE_ACTIVE:
         dependencies->refs = refs->ops->known(refs, w->object);
+        if (refs->ops->awaits_pull_secret)
+            dependencies->awaits_pull_secret = refs->ops->awaits_pull_secret(refs, w->object);
         dependencies->awaits_confirmation = worker_awaits_confirmation(w, observed, pass->arena);
         worker_observe_pinning(w, observed, pass->arena);
         dependencies->awaits_network_policy = worker_awaits_network_policy(w, observed);

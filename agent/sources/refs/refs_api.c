@@ -30,6 +30,7 @@
 #include "k8s/service_brief.h"
 #include "k8s/token_request.h"
 #include "k8s/watch.h"
+#include "late_objects.h"
 #include "pod_certificates.h"
 #include "refs/accounts.h"
 #include "refs/refs.h"
@@ -37,7 +38,6 @@
 #include "trust_bundles.h"
 
 enum { ANSWER_TIMEOUT_MS = 10000, KEEP_DELAY_MS = 2000 };
-enum { LATE_OBJECT_MS = 1000 };
 enum { REMEMBERED = 2 }; /* an answer, but the node's own */
 
 struct refs_api {
@@ -58,6 +58,7 @@ struct refs_api {
     struct pod_certificates *certificates;
     struct accounts *accounts;
     struct list token_questions;
+    struct recent_templates templates;
 };
 
 struct held_object {
@@ -72,7 +73,6 @@ struct held { /* for one pod */
     struct list objects, tokens, claims, bundles, certificates;
     struct map holders;        /* the elements of those lists, by reference_key() */
     struct loop_timer timeout; /* runs: answers are waited for */
-    struct loop_timer late;    /* While it runs, an optional object that is absent may still be created. */
     struct loop_timer keep;    /* runs: what the pod was given is to be written */
     bool has_container;        /* One has been created since the agent started. */
     uint64_t kept_hash;        /* of what was written last */
@@ -80,6 +80,9 @@ struct held { /* for one pod */
     struct arena *kept_arena; /* NULL: nothing was kept */
     struct fetched_set kept;
     struct map omitted_secrets; /* by name: those that existed, but were not kept */
+    /* While these timers run, an object may still be created or updated; see late_objects.h. */
+    struct loop_timer late_creation, late_update;
+    struct map named_services;
 };
 
 static void held_changed(void *user)
@@ -99,9 +102,14 @@ static void refs_on_timeout(struct loop_timer *t)
     held_changed(container_of(t, struct held, timeout));
 }
 
-static void on_late_objects_overdue(struct loop_timer *t)
+static void on_creation_overdue(struct loop_timer *t)
 {
-    held_changed(container_of(t, struct held, late));
+    held_changed(container_of(t, struct held, late_creation));
+}
+
+static void on_update_overdue(struct loop_timer *t)
+{
+    held_changed(container_of(t, struct held, late_update));
 }
 
 static void on_keep(struct loop_timer *t);
@@ -200,6 +208,18 @@ static bool pod_is_new(const struct k8s_pod *pod)
     return pod->metadata.creation_timestamp.has && !pod->status.start_time.has && !pod_is_static(pod);
 }
 
+static void expect_late_objects(struct held *h, const struct k8s_pod *pod)
+{
+    const int64_t age_ms = template_age_ms(&h->refs->templates, pod, clock_boot_ms());
+
+    if (age_ms >= LATE_CREATION_MS)
+        return;
+    pod_find_named_services(pod, &h->named_services);
+    loop_timer_start(&h->late_creation, LATE_CREATION_MS - age_ms);
+    if (age_ms < LATE_UPDATE_MS)
+        loop_timer_start(&h->late_update, LATE_UPDATE_MS - age_ms);
+}
+
 static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
 {
     const char *uid = k8s_object_metadata(pod)->uid;
@@ -218,9 +238,10 @@ static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
         loop_timer_init(&h->timeout, k8s_client_loop(r->client), "references", refs_on_timeout);
         loop_timer_start(&h->timeout, ANSWER_TIMEOUT_MS);
         loop_timer_init(&h->keep, k8s_client_loop(r->client), "saved references", on_keep);
-        loop_timer_init(&h->late, k8s_client_loop(r->client), "late objects", on_late_objects_overdue);
+        loop_timer_init(&h->late_creation, k8s_client_loop(r->client), "late objects", on_creation_overdue);
+        loop_timer_init(&h->late_update, k8s_client_loop(r->client), "late updates", on_update_overdue);
         if (pod_is_new(K8S_OBJECT_AS(pod, k8s_pod)))
-            loop_timer_start(&h->late, LATE_OBJECT_MS);
+            expect_late_objects(h, K8S_OBJECT_AS(pod, k8s_pod));
         (void)map_put(&r->held, uid, h);
     }
     if (h->pod == pod)
@@ -252,8 +273,10 @@ static void held_free(struct held *h)
     trust_bundle_users_free(&h->bundles);
     pod_certificate_list_free(&h->certificates);
     loop_timer_stop(&h->timeout);
-    loop_timer_stop(&h->late);
+    loop_timer_stop(&h->late_creation);
+    loop_timer_stop(&h->late_update);
     loop_timer_stop(&h->keep);
+    map_done(&h->named_services);
     fetched_done(&h->kept);
     map_done(&h->omitted_secrets);
     arena_unref(h->kept_arena);
@@ -395,13 +418,56 @@ out:
     return answer;
 }
 
-/* "kubectl apply" creates one object after another, and a container can start in between. It would then silently run
- * without the settings in an optional object. A required one is waited for anyway, and a failed pull is retried. */
+static bool names_service(const struct held *h, struct k8s_object *object)
+{
+    const struct k8s_service_meta *service = &K8S_OBJECT_AS(object, k8s_service_brief)->metadata;
+
+    return str_eq(service->namespace, k8s_object_metadata(h->pod)->namespace) &&
+           map_get(&h->named_services, service->name);
+}
+
+static bool lacks_named_service(const struct held *h)
+{
+    size_t missing = map_len(&h->named_services);
+    struct k8s_object *service;
+
+    for (size_t i = 0; missing > 0 && k8s_watch_next(&h->refs->services, &i, &service);)
+        if (names_service(h, service))
+            missing--;
+    return missing > 0;
+}
+
+/* A required object is waited for anyway, and a pull secret delays only a pull. */
 static bool may_still_be_created(const struct held *h, const struct reference *ref)
 {
     const bool has_settings = ref->kind == REFERENCE_CONFIG_MAP || ref->kind == REFERENCE_SECRET;
 
-    return has_settings && ref->optional && !ref->best_effort && loop_timer_running(&h->late);
+    if (!loop_timer_running(&h->late_creation))
+        return false;
+    if (ref->kind == REFERENCE_SERVICES)
+        return lacks_named_service(h);
+    return has_settings && ref->optional && !ref->best_effort;
+}
+
+static bool held_awaits_pull_secret(struct held *h)
+{
+    struct k8s_object *object;
+
+    for (size_t i = 0; i < h->all.len && loop_timer_running(&h->late_creation); i++) {
+        const struct reference *ref = &h->all.items[i];
+
+        if (ref->kind != REFERENCE_SECRET || !ref->best_effort)
+            continue;
+        (void)held_answer(h, ref, &object, NULL);
+        if (!object)
+            return true;
+    }
+    return false;
+}
+
+static bool refs_api_awaits_pull_secret(struct pod_refs *port, struct k8s_object *pod)
+{
+    return held_awaits_pull_secret(held_of(container_of(port, struct refs_api, port), pod));
 }
 
 /* A pod certificate always has content, but until it is issued that content is an error. */
@@ -413,7 +479,11 @@ static bool is_awaited(struct held *h, const struct reference *ref)
         return pod_certificate_is_pending(held_find(h, ref));
     if (held_answer(h, ref, &object, NULL) == 0)
         return true;
-    return !object && may_still_be_created(h, ref);
+    if (!object)
+        return may_still_be_created(h, ref);
+    if (!loop_timer_running(&h->late_update) || ref->best_effort)
+        return false;
+    return object_may_be_reapplied(object, K8S_OBJECT_AS(h->pod, k8s_pod));
 }
 
 /* A burst of requests is written once. */
@@ -441,7 +511,9 @@ static enum refs_known refs_api_known(struct pod_refs *port, struct k8s_object *
         loop_timer_start(&h->keep, 0);
     if (known == REFS_ALL) {
         loop_timer_stop(&h->timeout);
-        loop_timer_stop(&h->late);
+        loop_timer_stop(&h->late_update);
+        if (!held_awaits_pull_secret(h))
+            loop_timer_stop(&h->late_creation);
     }
     /* A running pod requests nothing, and the previous agent may have been killed before it had saved. */
     if (known == REFS_ALL && !h->kept_hash && k8s_watch_listed(&h->refs->services))
@@ -569,6 +641,7 @@ static void refs_api_requests_token(struct pod_refs *port, const struct k8s_pod 
 }
 
 static const struct pod_refs_ops ops = { .known = refs_api_known,
+                                         .awaits_pull_secret = refs_api_awaits_pull_secret,
                                          .release = refs_api_release,
                                          .get = refs_api_get,
                                          .reread_claims = refs_api_reread_claims,
@@ -582,13 +655,24 @@ static const struct json_map *service_selector(struct k8s_object *service)
     return service ? &K8S_OBJECT_AS(service, k8s_service_brief)->spec.selector : &none;
 }
 
-/* Containers see Services as they were at their start, so only the selectors matter. */
+static void wake_pods_that_name(const struct refs_api *r, struct k8s_object *service)
+{
+    struct held *h;
+
+    map_each(h, &r->held)
+        if (loop_timer_running(&h->late_creation) && names_service(h, service))
+            held_changed(h);
+}
+
+/* Containers see Services as they were at their start, so only new ones and the selectors matter. */
 static void on_service(struct k8s_watch *w, struct k8s_object *before, struct k8s_object *after,
                        struct k8s_object *last)
 {
     const struct refs_api *r = container_of(w, struct refs_api, services);
 
     (void)last;
+    if (!before && after && k8s_watch_listed(w))
+        wake_pods_that_name(r, after);
     if (!r->events.selectors_changed)
         return;
     if (!json_equal(&json_map_type, service_selector(before), service_selector(after)))

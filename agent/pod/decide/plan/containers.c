@@ -79,6 +79,8 @@ static void plan_image(struct planner *p, const struct container_ref *c, const s
         return;
     }
 
+    if (p->observed->dependencies.awaits_pull_secret)
+        return;
     if (!str_eq(want.pull_policy, "Always") && map_get(&p->pulled_images, want.image))
         return;
     (void)map_put(&p->pulled_images, want.image, p);

@@ -194,7 +194,7 @@ static size_t end_of_waiting_containers(const struct planner *p)
 
 void plan_prefetches(struct planner *p)
 {
-    if (p->observed->dependencies.refs < REFS_OBJECTS)
+    if (p->observed->dependencies.refs < REFS_OBJECTS || p->observed->dependencies.awaits_pull_secret)
         return; /* The pull secrets are not known yet. */
     if (p->policy->disk_is_short)
         return;

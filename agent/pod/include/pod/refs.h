@@ -17,6 +17,8 @@ struct pod_refs_ops {
     /* Returns which of the pod's references have been resolved. The first call starts to watch them, until release().
      * The provider calls pods_refs_changed() when the result or an object changes. */
     enum refs_known (*known)(struct pod_refs *r, struct k8s_object *pod);
+    /* Returns true while a missing pull secret may still be created. It may be NULL. */
+    bool (*awaits_pull_secret)(struct pod_refs *r, struct k8s_object *pod);
     void (*release)(struct pod_refs *r, const char *uid);
     /* Returns the current versions of resolved objects. An object that does not exist is left out. An error means that
      * access was denied, or that the API server has not responded. The caller releases ret. */

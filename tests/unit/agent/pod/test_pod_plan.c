@@ -275,6 +275,17 @@ FACT(always_means_always_but_first_it_is_known_whose_policy_that_is)
     expect("s0", 0, "container.create a, image.pull b");
 }
 
+FACT(only_a_pull_waits_for_a_pull_secret_that_may_still_be_created)
+{
+    scene_use(SPEC("'containers':[" C("a") "]"));
+    scene_see("s0 -images", 0);
+    scene.seen.dependencies.awaits_pull_secret = true;
+    assert_string_equal(scene_plan(0), "");
+    scene_see("s0 +images", 0);
+    scene.seen.dependencies.awaits_pull_secret = true;
+    assert_string_equal(scene_plan(0), "container.create a");
+}
+
 FACT(one_pull_serves_the_containers_of_one_image)
 {
     scene_use(SPEC("'containers':[" C("a") "," C("b") ",{'name':'c','image':'j'}]"));

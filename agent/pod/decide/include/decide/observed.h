@@ -38,6 +38,7 @@ struct observed_devices { /* of a container, as its status shows them */
 struct pod_dependencies {
     enum refs_known refs;
     bool awaits_confirmation;   /* Nothing may be created yet; see confirmation.h. */
+    bool awaits_pull_secret;    /* No image may be pulled yet. */
     bool awaits_devices;        /* Neither a sandbox nor a container may be created yet. */
     bool awaits_cpusets;        /* No container may be started yet. */
     bool awaits_network_policy; /* likewise */

@@ -8,6 +8,7 @@
 #include "k8s/config_map.h"
 #include "k8s/interest.h"
 #include "k8s/pod.h"
+#include "k8s/service_brief.h"
 #include "k8s/token_request.h"
 #include "k8s/watch.h"
 #include "refs/accounts.h"
@@ -25,6 +26,7 @@ static struct {
     struct loop *loop;
     enum k8s_interest_state states[K8S_KIND_NR]; /* All objects of a kind share one state. */
     struct k8s_object *object;
+    struct k8s_object *service; /* NULL: there is none. */
     struct err why;
     bool services, services_are_stale, has_token;
     struct token token;
@@ -118,8 +120,10 @@ bool k8s_watch_listed(const struct k8s_watch *w)
 
 bool k8s_watch_next(const struct k8s_watch *w, size_t *i, struct k8s_object **ret_object)
 {
-    (void)w, (void)i, (void)ret_object;
-    return false;
+    (void)w;
+    *ret_object = server.service;
+    *i += 1;
+    return server.service && *i == 1;
 }
 
 struct token *token_new(struct list *tokens, struct k8s_client *client, const struct k8s_pod *pod,
@@ -269,6 +273,7 @@ static void teardown(void)
     refs = refs_api_free(refs);
     k8s_object_unref(pod);
     k8s_object_unref(server.object);
+    k8s_object_unref(server.service);
     loop_free(server.loop);
 }
 EACH_FACT(setup, teardown);
@@ -328,7 +333,10 @@ FACT(a_new_pod_waits_a_second_for_an_optional_object)
 {
     use_pod_with_absent_optional_map("");
     assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
-    sim_run_for(server.loop, 1001);
+    sim_run_for(server.loop, 999);
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    changes = 0;
+    sim_run_for(server.loop, 2);
     assert_int_equal(changes, 1);
     assert_int_equal(port->ops->known(port, pod), REFS_ALL);
 }
@@ -345,6 +353,118 @@ FACT(a_pod_that_has_started_before_does_not_wait_for_an_optional_object)
 {
     use_pod_with_absent_optional_map("'startTime':'2020-01-01T00:00:00Z'");
     assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+}
+
+/* The pod replaces the one before it. It has the controller with that UID. */
+static void use_new_pod(const char *controller, const char *spec)
+{
+    AUTO(free)
+    char *json = xasprintf("{'metadata':{'namespace':'ns','uid':'u','creationTimestamp':'2020-01-01T01:00:00Z',"
+                           "'ownerReferences':[{'uid':'%s','controller':true}]},'spec':{%s}}",
+                           controller, spec);
+
+    port->ops->release(port, "u");
+    k8s_object_unref(pod);
+    pod = fact_object(&k8s_pod_type, json);
+    server.services = true;
+}
+
+#define READS_MAP "'containers':[{'name':'c','envFrom':[{'configMapRef':{'name':'m'}}]}]"
+#define APPLIED   "'annotations':{'kubectl.kubernetes.io/last-applied-configuration':'{}'}"
+
+static void use_config_map(const char *json)
+{
+    k8s_object_unref(server.object);
+    server.object = fact_object(&k8s_config_map_type, json);
+    server.states[K8S_KIND_CONFIG_MAP] = K8S_INTEREST_PRESENT;
+}
+
+FACT(only_the_first_pods_of_a_template_wait_for_the_update_of_an_applied_object)
+{
+    use_config_map("{'metadata':{'creationTimestamp':'2020-01-01T00:00:00Z'," APPLIED "}}");
+    use_new_pod("first", READS_MAP);
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    sim_run_for(server.loop, 300);
+    use_new_pod("first", READS_MAP);
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    sim_run_for(server.loop, 201);
+    assert_int_equal(changes, 1);
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+
+    use_new_pod("first", READS_MAP);
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+    use_new_pod("second", READS_MAP);
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+}
+
+FACT(no_pod_waits_for_an_object_that_is_new_immutable_or_not_applied)
+{
+    static const char *const maps[] = {
+        "{'metadata':{'creationTimestamp':'2020-01-01T00:59:59Z'," APPLIED "}}",
+        "{'metadata':{'creationTimestamp':'2020-01-01T00:00:00Z'," APPLIED "},'immutable':true}",
+        "{'metadata':{'creationTimestamp':'2020-01-01T00:00:00Z'}}",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(maps); i++) {
+        use_config_map(maps[i]);
+        use_new_pod("first", READS_MAP);
+        assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+    }
+}
+
+FACT(a_missing_pull_secret_delays_only_pulls_and_for_a_second)
+{
+    use_new_pod("first", "'imagePullSecrets':[{'name':'s'}],'containers':[{'name':'c'}]");
+    server.states[K8S_KIND_SECRET] = K8S_INTEREST_ABSENT;
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+    assert_true(port->ops->awaits_pull_secret(port, pod));
+    server.states[K8S_KIND_SECRET] = K8S_INTEREST_PRESENT;
+    assert_false(port->ops->awaits_pull_secret(port, pod));
+
+    server.states[K8S_KIND_SECRET] = K8S_INTEREST_ABSENT;
+    sim_run_for(server.loop, 1001);
+    assert_int_equal(changes, 1);
+    assert_false(port->ops->awaits_pull_secret(port, pod));
+}
+
+static void create_service(const char *namespace, const char *name)
+{
+    AUTO(free) char *json = xasprintf("{'metadata':{'namespace':'%s','name':'%s'}}", namespace, name);
+
+    k8s_object_unref(server.service);
+    server.service = fact_object(&k8s_service_brief_type, json);
+    server.watch->on_change(server.watch, NULL, server.service, NULL);
+}
+
+FACT(a_new_pod_waits_for_a_service_whose_variable_it_names)
+{
+    use_new_pod("first", "'containers':[{'name':'c','args':['--db=$(MY_DB_SERVICE_HOST):$(MY_DB_SERVICE_PORT)']}]");
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    create_service("other", "my-db");
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    create_service("ns", "my-db");
+    assert_int_equal(changes, 1);
+    assert_int_equal(port->ops->known(port, pod), REFS_ALL);
+}
+
+FACT(that_wait_needs_a_variable_that_only_a_service_can_set)
+{
+    static const struct {
+        const char *spec;
+        enum refs_known known;
+    } cases[] = {
+        { "'containers':[{'name':'c','command':['sh','-c','nc $DB_SERVICE_HOST']}]", REFS_CLASS },
+        { "'containers':[{'name':'c','env':[{'name':'A','value':'$(DB_SERVICE_PORT_HTTP)'}]}]", REFS_CLASS },
+        { "'containers':[{'name':'c','args':['$(KUBERNETES_SERVICE_HOST)','$(DB_SERVICE_NAME)']}]", REFS_ALL },
+        { "'containers':[{'name':'c','args':['_SERVICE_HOST']}]", REFS_ALL },
+        { "'containers':[{'name':'c','args':['$(DB_SERVICE_HOST)'],'env':[{'name':'DB_SERVICE_HOST'}]}]", REFS_ALL },
+        { "'containers':[{'name':'c','args':['$(DB_SERVICE_HOST)']}],'enableServiceLinks':false", REFS_ALL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        use_new_pod("first", cases[i].spec);
+        assert_int_equal(port->ops->known(port, pod), cases[i].known);
+    }
 }
 
 FACT(get_returns_the_current_version_of_an_object)
