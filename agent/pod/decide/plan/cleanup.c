@@ -121,11 +121,29 @@ static bool may_tear_down(const struct planner *p)
     return live->save_failures && live->status_delivered && phase_is_terminal(p->r->phase);
 }
 
+/* In a shared PID namespace, a container's other processes are killed only after its exit. Until they are gone, they
+ * keep its file systems mounted, and a driver would find the disk busy. The container's removal waits for them. */
+static bool awaits_leftover_processes(const struct planner *p)
+{
+    if (p->pod && !p->pod->spec.host_pid && !p->pod->spec.share_process_namespace.value)
+        return false;
+
+    for (size_t i = 0; i < p->r->containers_len; i++) {
+        const struct container_record *c = &p->r->containers[i];
+
+        if (c->live.in_flight == ACT_CONTAINER_REMOVE || planner_container(p, c)->has_action)
+            return true;
+    }
+    return false;
+}
+
 static void plan_volume_teardown(struct planner *p)
 {
     const struct pod_live *live = &p->r->live;
 
     if (!p->r->may_have_volumes || live->in_flight[LANE_VOLUMES] != ACT_NONE || !may_tear_down(p))
+        return;
+    if (awaits_leftover_processes(p))
         return;
     if (planner_may_try(p, &live->volumes_teardown))
         planner_add(p, (struct pod_action){ .act = ACT_VOLUMES_TEARDOWN });

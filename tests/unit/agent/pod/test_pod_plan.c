@@ -251,6 +251,20 @@ FACT(a_run_that_a_reboot_has_ended_during_its_post_start_hook_counts)
     assert_int_equal(scene.record->containers[1].next_attempt, 0);
 }
 
+FACT(volumes_outlive_the_processes_in_a_shared_pid_namespace)
+{
+    static const char *const pods[] = { DELETED("'hostPID':true," ONE), DELETED("'shareProcessNamespace':true," ONE) };
+
+    for (size_t i = 0; i < ARRAY_LEN(pods); i++) {
+        scene_use("%s", pods[i]);
+        expect("s0 a=exit +saved", 1000, "container.remove a, sandbox.stop");
+        scene_begin(1000);
+        expect("s0 a=exit +saved", 1000, "");
+        scene_end((struct pod_result){ .act = ACT_CONTAINER_REMOVE, .container = "a", .code = i ? -EBUSY : 0 }, 1000);
+        expect(i ? "s0 a=exit +saved" : "s0 +saved", 1000, "volumes.teardown");
+    }
+}
+
 FACT(no_folder_is_made_before_the_record_is_on_disk)
 {
     scene.record->live.on_disk = false;
