@@ -42,6 +42,7 @@ static const char *const always_enabled[] = {
     "DRAOptionalNodeOperations",
     "GRPCContainerProbeTLS",
     "H2CContainerProbe",
+    "InPlacePodVerticalScalingMemoryBackedVolumes",
 };
 
 static bool gate_is_honoured(const struct config_pair *gate)

@@ -253,6 +253,12 @@ void pod_volumes_make_image_directory(struct pod_volumes *v, struct k8s_object *
     done(user, NULL);
 }
 
+void pod_volumes_resize(struct pod_volumes *v, struct k8s_object *pod, bool grows, pod_done_fn done, void *user)
+{
+    (void)v, (void)pod, (void)grows;
+    done(user, NULL);
+}
+
 void pod_volumes_read(struct pod_volumes *v, const char *folder, bool external, const char *path, bool optional,
                       void (*done)(void *user, const char *text), void *user)
 {

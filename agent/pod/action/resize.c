@@ -4,6 +4,8 @@
  *
  * If a memory limit decreases, the usage is measured first. The steps then run in order, and a failed step ends the
  * resize. The values applied so far are known, so the next attempt continues from there.
+ *
+ * Memory-backed volumes shrink before those steps and grow after them, so none is larger than the pod's memory limit.
  */
 #include "decide/resize.h"
 
@@ -24,6 +26,7 @@ struct resize_action { /* The pointers lead into the arena. */
     uint64_t pod_bytes;
     struct resize_step *steps;
     size_t steps_len, applied;
+    bool volumes_must_shrink, volumes_must_grow;
 };
 
 static void resize_continue(struct resize_action *z);
@@ -82,6 +85,23 @@ static void resize_apply(struct resize_action *z)
                                  : rt->sandboxes->ops->update_resources(rt->sandboxes, z->sandbox_id, &step->to, &call);
 }
 
+static void resize_on_volumes_resized(void *user, const struct err *err)
+{
+    struct resize_action *z = user;
+
+    if (!z->base.task.worker || err)
+        action_end(&z->base, err);
+    else
+        resize_continue(z);
+}
+
+static void resize_volumes(struct resize_action *z, bool grows)
+{
+    z->volumes_must_shrink = false;
+    z->volumes_must_grow = !grows;
+    pod_volumes_resize(action_providers(&z->base)->volumes, z->base.task.object, grows, resize_on_volumes_resized, z);
+}
+
 static void resize_continue(struct resize_action *z)
 {
     if (z->measured < z->uses_len) {
@@ -93,8 +113,12 @@ static void resize_continue(struct resize_action *z)
 
     if (obstacle)
         resize_fail(z, obstacle);
+    else if (z->volumes_must_shrink)
+        resize_volumes(z, false);
     else if (z->applied < z->steps_len)
         resize_apply(z);
+    else if (z->volumes_must_grow)
+        resize_volumes(z, true);
     else
         action_end(&z->base, NULL);
 }
@@ -121,6 +145,7 @@ static void resize_start(struct action *a)
         action_end(a, &a->err);
         return;
     }
+    z->volumes_must_shrink = pod_has_volume_in_memory(worker_pod(w));
     z->steps_len = resize_steps(worker_pod(w), r, &sandbox->resources, &facts, a->arena, &z->steps);
     for (size_t i = 0; i < z->steps_len; i++)
         if (z->steps[i].shrinks && z->steps[i].to.memory_bytes)

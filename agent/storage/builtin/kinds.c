@@ -114,6 +114,16 @@ static mode_t mode(const struct k8s_volume *v)
     return str_eq(v->empty_dir->medium, "Memory") ? 01777 : 0777;
 }
 
+/* The size is capped at the pod's memory limit, because the pages of the tmpfs count against that limit. */
+int64_t volume_memory_bytes(const struct k8s_volume *v, int64_t memory_limit_bytes)
+{
+    const int64_t own_bytes = v->empty_dir->size_limit.has ? k8s_quantity_value(&v->empty_dir->size_limit) : 0;
+
+    if (memory_limit_bytes > 0 && (own_bytes <= 0 || memory_limit_bytes < own_bytes))
+        return memory_limit_bytes;
+    return own_bytes;
+}
+
 static int empty_dir_fill(const struct volume_request *req, const struct k8s_volume *v, const char *dir,
                           struct err *err)
 {
@@ -127,10 +137,8 @@ static int empty_dir_fill(const struct volume_request *req, const struct k8s_vol
         root.mode = volume_group_mode(S_IFDIR | root.mode, false) & 07777;
     if (is_huge_pages(s->medium))
         return huge_pages_mount(dir, req->pod, s->medium, &root, err);
-    /* The size is capped at the pod's memory limit, because the pages of the tmpfs count against that limit. */
-    if (req->memory_limit_bytes > 0 && (root.size_bytes <= 0 || req->memory_limit_bytes < root.size_bytes))
-        root.size_bytes = req->memory_limit_bytes;
-    if (str_eq(s->medium, "Memory"))
+    root.size_bytes = volume_memory_bytes(v, req->memory_limit_bytes);
+    if (volume_is_in_memory(v))
         return tmpfs_mount(dir, &root, err);
     if (!str_empty(s->medium))
         return err_set(err, -EINVAL, "unknown storage medium \"%s\"", s->medium);

@@ -2,9 +2,11 @@
 /* mount.c - recognizes mount points, mounts tmpfs and measures file systems. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -62,6 +64,38 @@ int tmpfs_mount(const char *dir, const struct tmpfs_opts *o, struct err *err)
         return 0;
     if (errno != EINVAL || mount("tmpfs", dir, "tmpfs", flags, data) < 0)
         return err_errno(err, errno, "mount tmpfs on %s", dir);
+    return 0;
+}
+
+int volume_memory_resize(const char *dir, int64_t size_bytes, bool grows, struct err *err)
+{
+    struct statfs st;
+    const int mounted = is_mount_point(dir, err);
+
+    if (mounted <= 0)
+        return mounted;
+    if (statfs(dir, &st) < 0)
+        return err_errno(err, errno, "statfs %s", dir);
+    if (st.f_type != TMPFS_MAGIC)
+        return err_set(err, -EBUSY, "a container has mounted another file system on it");
+
+    const uint64_t block_bytes = (uint64_t)st.f_bsize;
+    const uint64_t blocks = ((uint64_t)size_bytes + block_bytes - 1) / block_bytes;
+    const uint64_t used_blocks = st.f_blocks - st.f_bfree;
+    if (size_bytes <= 0 || blocks == st.f_blocks || grows != (blocks > st.f_blocks))
+        return 0;
+    if (used_blocks > blocks)
+        return err_set(err, -EBUSY, "the size (%lld) is below current usage (%llu)", (long long)size_bytes,
+                       (unsigned long long)(used_blocks * block_bytes));
+
+    /* The kernel refuses a remount that adds noswap, and some versions refuse one that lacks it. */
+    AUTO(free) char *data = xasprintf("size=%lld", (long long)size_bytes);
+    AUTO(free) char *noswap = xasprintf("%s,noswap", data);
+    effect("remount tmpfs");
+    if (mount(NULL, dir, NULL, MS_REMOUNT, noswap) == 0)
+        return 0;
+    if (errno != EINVAL || mount(NULL, dir, NULL, MS_REMOUNT, data) < 0)
+        return err_errno(err, errno, "remount tmpfs on %s", dir);
     return 0;
 }
 

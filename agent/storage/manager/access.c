@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * access.c - accesses files in prepared volumes for a new container: subPaths, hostPaths and fileKeyRef files.
+ * access.c - accesses prepared volumes: for a container's subPaths, hostPaths and fileKeyRef files, and for a resize.
  *
  * A request runs on a worker, or in a child process if one of its volumes is external. The causes of errors can name
  * files in a volume, so they go to the log, and not to the pod's events.
@@ -13,7 +13,9 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/work.h"
+#include "decide/containers.h"
 #include "manager_private.h"
+#include "pod/settings.h"
 #include "pod/volumes.h"
 #include "volume/volume.h"
 
@@ -30,7 +32,11 @@ struct volume_access { /* The struct and its strings are allocated in the arena 
     struct pod_volume_part *parts;
     size_t parts_len;
     pod_done_fn mounted;
-    struct k8s_object *pod; /* for the directory of an image; counted */
+    struct k8s_object *pod; /* for the directory of an image, and for a resize; counted */
+    /* to resize */
+    const char *root_dir;
+    int64_t memory_limit_bytes;
+    bool grows;
     /* to read a file */
     const char *volume, *path;
     bool optional;
@@ -70,6 +76,7 @@ static void access_on_child_done(struct isolated *job, const struct isolated_res
 
     list_remove(&a->work.node);
     a->finish(a, result->err, result->output, result->output_len);
+    k8s_object_unref(a->pod);
     arena_unref(a->work.arena);
 }
 
@@ -94,6 +101,7 @@ void volume_accesses_cancel(struct pod_volumes *v)
     list_each(a, &v->isolated, struct volume_access, work.node) {
         isolated_cancel(&a->child);
         list_remove(&a->work.node);
+        k8s_object_unref(a->pod);
         arena_unref(a->work.arena);
     }
 }
@@ -198,7 +206,7 @@ static int image_directory_make(void *request, struct err *err)
     return volume_make_image_directory(K8S_OBJECT_AS(a->pod, k8s_pod), a->volume, a->path, err);
 }
 
-static void image_directory_finish(struct volume_access *a, const struct err *err, const char *output, size_t len)
+static void access_finish_without_output(struct volume_access *a, const struct err *err, const char *output, size_t len)
 {
     (void)output, (void)len;
     a->mounted(a->user, err);
@@ -213,10 +221,57 @@ void pod_volumes_make_image_directory(struct pod_volumes *v, struct k8s_object *
     a->volume = arena_strdup(a->work.arena, volume);
     a->path = arena_strdup(a->work.arena, dir);
     a->run = image_directory_make;
-    a->finish = image_directory_finish;
+    a->finish = access_finish_without_output;
     a->mounted = done;
     a->user = user;
     access_start(v, a, false);
+}
+
+/* ---- the sizes of memory-backed volumes ---- */
+
+static int memory_volumes_resize(void *request, struct err *err)
+{
+    const struct volume_access *a = request;
+    const struct k8s_pod *pod = K8S_OBJECT_AS(a->pod, k8s_pod);
+
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *volume = &pod->spec.volumes.items[i];
+
+        if (!volume_is_in_memory(volume) || !pod_mounts_volume(pod, volume->name))
+            continue;
+        AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+        const char *dir = pod_volume_path(a->root_dir, pod, volume->name, arena);
+
+        if (dir && volume_memory_resize(dir, volume_memory_bytes(volume, a->memory_limit_bytes), a->grows, err) < 0)
+            return err_wrap(err, "failed to resize volume %s", volume->name);
+    }
+    return 0;
+}
+
+static bool has_external_volume_in_memory(const struct k8s_pod *pod)
+{
+    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
+        const struct k8s_volume *volume = &pod->spec.volumes.items[i];
+
+        if (volume_is_in_memory(volume) && pod_volume_is_external(pod, volume->name))
+            return true;
+    }
+    return false;
+}
+
+void pod_volumes_resize(struct pod_volumes *v, struct k8s_object *pod, bool grows, pod_done_fn done, void *user)
+{
+    struct volume_access *a = work_new(sizeof(*a));
+
+    a->pod = k8s_object_ref(pod);
+    a->root_dir = arena_strdup(a->work.arena, v->settings->root_dir);
+    a->memory_limit_bytes = volumes_memory_limit(v->settings, K8S_OBJECT_AS(pod, k8s_pod));
+    a->grows = grows;
+    a->run = memory_volumes_resize;
+    a->finish = access_finish_without_output;
+    a->mounted = done;
+    a->user = user;
+    access_start(v, a, has_external_volume_in_memory(K8S_OBJECT_AS(pod, k8s_pod)));
 }
 
 /* ---- files that containers have left in volumes ---- */

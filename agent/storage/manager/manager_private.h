@@ -15,6 +15,8 @@ struct prepared_pod {
 };
 void prepared_pod_free(struct prepared_pod *p);
 
+struct k8s_pod;
+
 struct pod_volumes {
     struct map prepared; /* uid → struct prepared_pod */
     struct loop *loop;
@@ -29,6 +31,8 @@ struct pod_volumes {
     void *damaged_user;
 };
 
+/* Returns the pod's memory limit or the node's allocatable memory, whichever is less. No volume in memory is larger. */
+int64_t volumes_memory_limit(const struct pod_settings *settings, const struct k8s_pod *pod);
 void volume_accesses_cancel(struct pod_volumes *v); /* No callback runs afterwards. */
 
 /* Removes these old versions of content after a short delay. It takes the list, which may be empty. */

@@ -577,7 +577,7 @@ static void note_elsewhere(struct step *s)
     }
 }
 
-static int64_t memory_limit(const struct pod_settings *settings, const struct k8s_pod *pod)
+int64_t volumes_memory_limit(const struct pod_settings *settings, const struct k8s_pod *pod)
 {
     const struct k8s_resource_list *list = settings->facts.node_allocatable;
     const struct k8s_quantity *allocatable = list ? k8s_resource_list_get(list, "memory") : NULL;
@@ -596,7 +596,7 @@ static struct step *set_up_step_new(struct pod_volumes *v, struct pod_volumes_re
     s->pod = k8s_object_ref(request->pod);
     s->objects = TAKE(request->objects, ((struct fetched_set){ .len = 0 }));
     s->tokens_follow = request->tokens_follow;
-    s->memory_limit_bytes = memory_limit(v->settings, K8S_OBJECT_AS(s->pod, k8s_pod));
+    s->memory_limit_bytes = volumes_memory_limit(v->settings, K8S_OBJECT_AS(s->pod, k8s_pod));
     if (allocatable)
         s->facts.node_allocatable = json_replace(&s->facts_arena, &k8s_resource_list_type, allocatable);
     s->ret_results = request->volumes;

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "decide/resources.h"
 #include "decide/status.h"
+#include "decide/volume_readiness.h"
 #include "planner.h"
 
 /* ---- The stage ---- */
@@ -123,6 +124,10 @@ static void plan_resize(struct planner *p)
     if (!p->r->resizing || !p->observed->in_source || !p->sandbox)
         return;
     if (p->r->live.in_flight[LANE_RESIZE] != ACT_NONE)
+        return;
+    /* A set-up that is under way may still mount a volume with its former size. */
+    const bool is_mounting = p->r->live.in_flight[LANE_VOLUMES] != ACT_NONE && !pod_has_all_volumes(p->pod, p->r);
+    if (is_mounting && pod_has_volume_in_memory(p->pod))
         return;
 
     for (size_t i = 0; i < p->r->containers_len; i++) {

@@ -10,6 +10,7 @@
 #include "base/str.h"
 #include "decide/update.h"
 #include "decide_private.h"
+#include "k8s/pod_index.h"
 
 static const char *const resizable[] = { "memory", "cpu" };
 
@@ -51,9 +52,29 @@ static bool same_whole(const struct k8s_pod *a, const struct k8s_pod *b)
     return same;
 }
 
+/* Returns the volume of allocated that has the name of v, if both are in memory and their sizes differ. Else NULL. */
+static const struct k8s_volume *volume_before_resize(const struct k8s_pod *allocated, const struct k8s_volume *v)
+{
+    const struct k8s_volume *was = volume_is_in_memory(v) ? k8s_pod_find_volume(allocated, v->name) : NULL;
+
+    if (!was || !volume_is_in_memory(was))
+        return NULL;
+    const struct k8s_quantity *from = &was->empty_dir->size_limit, *to = &v->empty_dir->size_limit;
+
+    return same_quantity(from->has ? from : NULL, to->has ? to : NULL) ? NULL : was;
+}
+
+static bool same_volume_sizes(const struct k8s_pod *a, const struct k8s_pod *b)
+{
+    for (size_t i = 0; i < b->spec.volumes.len; i++)
+        if (volume_before_resize(a, &b->spec.volumes.items[i]))
+            return false;
+    return true;
+}
+
 bool resize_is_none(const struct k8s_pod *a, const struct k8s_pod *b)
 {
-    bool none = same_whole(a, b);
+    bool none = same_whole(a, b) && same_volume_sizes(a, b);
     for (size_t i = 0; i < containers_len(b) && none; i++) {
         struct container_ref ours, theirs = containers_at(b, i);
         none = !containers_find(a, theirs.spec->name, &ours) || same_resources(a, ours.spec, b, theirs.spec);
@@ -72,6 +93,20 @@ static const struct k8s_container *hold_list(const struct k8s_container *items, 
     return held;
 }
 
+static const struct k8s_volume *hold_volumes(const struct k8s_volume *items, size_t len,
+                                             const struct k8s_pod *allocated, struct arena *arena)
+{
+    struct k8s_volume *held = arena_copy(arena, items, len * sizeof(*held));
+
+    for (size_t i = 0; held && i < len; i++) {
+        const struct k8s_volume *was = volume_before_resize(allocated, &held[i]);
+
+        if (was)
+            held[i].empty_dir = was->empty_dir;
+    }
+    return held;
+}
+
 struct k8s_object *resize_hold(const struct k8s_object *desired, const struct k8s_pod *allocated)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_K8S_OBJECT_BYTES);
@@ -80,6 +115,7 @@ struct k8s_object *resize_hold(const struct k8s_object *desired, const struct k8
     struct k8s_pod_spec *spec = &pod.spec;
     spec->containers.items = hold_list(spec->containers.items, spec->containers.len, allocated, arena);
     spec->init_containers.items = hold_list(spec->init_containers.items, spec->init_containers.len, allocated, arena);
+    spec->volumes.items = hold_volumes(spec->volumes.items, spec->volumes.len, allocated, arena);
     spec->resources = allocated->spec.resources;
     if (!arena_failed(arena))
         (void)k8s_object_new(&k8s_pod_type, &pod, k8s_object_unknown(desired), &held, NULL);

@@ -133,6 +133,19 @@ const struct k8s_volume *container_volume_at(const struct k8s_pod *pod, const st
     return k8s_pod_find_volume(pod, c->volume_devices.items[i - c->volume_mounts.len].name);
 }
 
+bool volume_is_in_memory(const struct k8s_volume *v)
+{
+    return v->empty_dir && str_eq(v->empty_dir->medium, "Memory");
+}
+
+bool pod_has_volume_in_memory(const struct k8s_pod *pod)
+{
+    for (size_t i = 0; i < pod->spec.volumes.len; i++)
+        if (volume_is_in_memory(&pod->spec.volumes.items[i]))
+            return true;
+    return false;
+}
+
 bool volume_has_content(const struct k8s_volume *v)
 {
     return v->config_map || v->secret || v->downward_api || v->projected;

@@ -60,6 +60,8 @@ void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part
  * which show through the image. */
 void pod_volumes_make_image_directory(struct pod_volumes *v, struct k8s_object *pod, const char *volume,
                                       const char *dir, pod_done_fn done, void *user);
+/* Gives the mounted memory-backed volumes the sizes that follow from the pod: those that grow, or those that shrink. */
+void pod_volumes_resize(struct pod_volumes *v, struct k8s_object *pod, bool grows, pod_done_fn done, void *user);
 /* Reads a file that a container has written to the volume in dir. text is borrowed, and NULL if it cannot be read. An
  * optional file that does not exist reads as empty. */
 void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path, bool optional,

@@ -32,9 +32,10 @@ struct runner {
 
 /* The features that the node declares. A Node lists them sorted by name. */
 #define RUNNER_CLAIM_FEATURES "DRAExtraNodeAllocatableResources", "DRAOptionalNodeOperations"
-#define RUNNER_POD_FEATURES                                                               \
-    "InPlacePodLevelResourcesVerticalScaling", "InPlacePodVerticalScalingInitContainers", \
-        "RestartAllContainersOnContainerExits", "VolumeBindMountOptions"
+#define RUNNER_POD_FEATURES                                                                     \
+    "InPlacePodLevelResourcesVerticalScaling", "InPlacePodVerticalScalingInitContainers",       \
+        "InPlacePodVerticalScalingMemoryBackedVolumes", "RestartAllContainersOnContainerExits", \
+        "VolumeBindMountOptions"
 
 struct runner_opts {
     const struct config *config; /* borrowed until runner_free(), as all pointers here */

@@ -67,6 +67,8 @@ const struct k8s_volume *container_volume_at(const struct k8s_pod *pod, const st
 bool pod_volume_is_external(const struct k8s_pod *pod, const char *volume);
 /* Whether the agent writes the volume's files. All other volumes are set up only once. */
 bool volume_has_content(const struct k8s_volume *v);
+bool volume_is_in_memory(const struct k8s_volume *v); /* an emptyDir with the medium Memory */
+bool pod_has_volume_in_memory(const struct k8s_pod *pod);
 /* The first claim of a pod that has a group (fsGroup): all its files are given to that, which may take long. NULL:
  * none. */
 const char *pod_volume_to_own(const struct k8s_pod *pod);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * resize.h - cpu and memory of a running pod, changed in place.
+ * resize.h - cpu, memory and memory-backed volumes of a running pod, changed in place.
  *
  *   desired    what the API says
  *   allocated  what the node has granted: everybody but admission sees the pod with these, and the disk keeps it so
@@ -15,7 +15,7 @@
 #include "decide/resources.h"
 #include "k8s/object.h"
 
-/* Whether the pod and all its containers have the same cpu and memory in both. */
+/* Whether the pod and all its containers have the same cpu and memory in both, and its volumes the same sizes. */
 bool resize_is_none(const struct k8s_pod *a, const struct k8s_pod *b);
 /* The desired object, with the resources that it has in allocated: a new one. NULL: it is too large. */
 struct k8s_object *resize_hold(const struct k8s_object *desired, const struct k8s_pod *allocated);

@@ -74,6 +74,10 @@ int volumes_prepare(const struct volume_request *req, struct err *err);
 int volumes_create_pod_dir(const struct volume_request *req, struct err *err);
 /* The same for one volume, in a pod directory that exists. It updates no metric, so a child process can call it. */
 int volume_set_up(const struct volume_request *req, const struct k8s_volume *v, struct err *err);
+/* Returns the size of a memory-backed emptyDir, or 0 if nothing limits it. The limit is that of a request. Pure. */
+int64_t volume_memory_bytes(const struct k8s_volume *v, int64_t memory_limit_bytes);
+/* Remounts the tmpfs on dir if it has to grow, or if it has to shrink, as selected. It succeeds if there is none. */
+int volume_memory_resize(const char *dir, int64_t size_bytes, bool grows, struct err *err);
 /* Returns true if the node's later mounts cannot reach the volume, because its source is on a private mount. If that is
  * unknown, the result is false. */
 bool volume_is_on_private_mount(const struct volume_request *req, const struct k8s_volume *v);
