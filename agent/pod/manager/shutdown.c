@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/str.h"
 #include "decide/storage.h"
+#include "decide/update.h"
 #include "worker/worker.h"
 
 enum {
@@ -144,9 +145,11 @@ static void terminate_for_shutdown(const struct pod_worker *w, int64_t max_grace
 {
     const struct reason_info *terminated = reason_info(REASON_TERMINATED);
     const int64_t own_ms = spec_grace_ms(worker_pod(w));
+    const struct now now = clock_now();
 
     if (phase_is_terminal(w->record->phase))
         return;
+    record_stop_deadline(w->record, max_grace_ms, &now);
     (void)pods_evict(w->pods, w->record->uid, terminated->reason, terminated->format, NULL,
                      own_ms < max_grace_ms ? own_ms : max_grace_ms);
 }

@@ -97,14 +97,36 @@ void stop_hold_record_report(struct stop_hold *hold, const struct k8s_pod *pod, 
         hold_extend(hold, now->boot_ns + (FOREIGN_RULES_MS + QUIET_MS) * NS_PER_MS);
 }
 
+static bool has_used_half_of_deadline(const struct stop_hold *hold, const struct pod_record *r, const struct now *now)
+{
+    const int64_t deadline_ns = r->live.stop_deadline_boot_ns;
+
+    if (r->live.awaits_collector)
+        return false;
+    return deadline_ns && now->boot_ns - hold->since_boot_ns >= deadline_ns - now->boot_ns;
+}
+
+/* The pod's end may have begun during the hold. */
+static void postpone_grace_period(const struct stop_hold *hold, struct pod_record *r, const struct now *now)
+{
+    struct pod_live *live = &r->live;
+    int64_t begin_ns = min_i64(live->ending_boot_ns + now->boot_ns - hold->since_boot_ns, now->boot_ns);
+
+    if (live->stop_deadline_boot_ns && !live->awaits_collector)
+        begin_ns = min_i64(begin_ns, live->stop_deadline_boot_ns - r->stop_grace_ms * NS_PER_MS);
+    live->ending_boot_ns = max_i64(live->ending_boot_ns, begin_ns);
+}
+
 bool stop_hold_continues(const struct stop_hold *hold, struct pod_record *r, const struct now *now)
 {
     if (end_is_requested(r) && r->stop_grace_ms < hold->grace_ms)
         return false; /* A second request has demanded a faster end, and counts from its own time. */
     /* Only a count shows that it has been quiet: the agent itself may have been held up. */
-    if (hold->counted_boot_ns < hold->until_boot_ns && now->boot_ns < hold->limit_boot_ns)
+    const bool is_quiet = hold->counted_boot_ns >= hold->until_boot_ns;
+
+    if (!is_quiet && now->boot_ns < hold->limit_boot_ns && !has_used_half_of_deadline(hold, r, now))
         return true;
-    if (r->live.ending_boot_ns) /* The pod's end may have begun during the hold. */
-        r->live.ending_boot_ns = min_i64(r->live.ending_boot_ns + now->boot_ns - hold->since_boot_ns, now->boot_ns);
+    if (r->live.ending_boot_ns)
+        postpone_grace_period(hold, r, now);
     return false;
 }

@@ -112,6 +112,11 @@ void record_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, c
         r->stop_grace_ms = end_ms;
 }
 
+void record_stop_deadline(struct pod_record *r, int64_t left_ms, const struct now *now)
+{
+    r->live.stop_deadline_boot_ns = grace_period_end_ns(now->boot_ns, left_ms);
+}
+
 void record_eviction(struct pod_record *r, const char *reason, const char *message, int64_t grace_ms,
                      const struct now *now)
 {

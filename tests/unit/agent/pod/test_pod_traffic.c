@@ -112,6 +112,31 @@ FACT(the_program_gets_its_whole_grace_period_after_the_hold)
     assert_int_equal(plan.actions[0].grace_ms, 10000);
 }
 
+FACT(a_hold_and_the_grace_period_together_fit_into_a_shutdown)
+{
+    static const struct {
+        int64_t left_ms, own_ms, hold_ms, grace_ms;
+    } cases[] = {
+        { 30000, 10000, 3000, 10000 },
+        { 11000, 10000, 3000, 8000 },
+        { 10000, 10000, 3000, 7000 },
+        { 4000, 4000, 2000, 2000 },
+    };
+    const struct now begin = fixture_now(0);
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(pod_plan_done) struct pod_plan plan = { .len = 0 };
+        const struct now end = fixture_now(cases[i].hold_ms);
+
+        stop_ready_pod(STOP_EVICTED, cases[i].own_ms);
+        record_stop_deadline(scene.record, cases[i].left_ms, &begin);
+        assert_int_equal(hold_ms(NEVER, 0), cases[i].hold_ms);
+        pod_plan(scene.pod, scene.record, &scene.seen, &fixture_policy, &end, &plan);
+        assert_int_equal(plan.len, 1);
+        assert_int_equal(plan.actions[0].grace_ms, cases[i].grace_ms);
+    }
+}
+
 FACT(a_shorter_grace_period_ends_the_hold)
 {
     struct now now = fixture_now(0);

@@ -156,6 +156,7 @@ struct pod_live {
     bool stop_is_own;                /* This agent has begun the stop, or has deducted the time under an earlier one. */
     int64_t ending_boot_ns;          /* the start of the grace period; as on a kubelet, a new agent restarts it */
     bool awaits_collector;           /* Its stop is or was held until the control plane removes it; see stop_hold.h. */
+    int64_t stop_deadline_boot_ns;   /* No hold may move the end of that period past this time; 0 if there is none. */
     int64_t restarted_all_boot_ns;   /* the last restart of all containers; 0 if there was none */
     enum pod_act in_flight[LANE_NR]; /* Each container has a lane of its own. */
 

@@ -7,7 +7,8 @@
  *
  * No proxy acknowledges a change. The hold therefore lasts until this node's rules have dropped the pod, and then until
  * no connection has arrived for half a second, which covers other nodes and ingress controllers. The grace period
- * begins afterwards.
+ * begins afterwards. A shutdown of the machine does not wait, so a hold takes at most half of the time that is left,
+ * and the grace period ends with that time.
  *
  * On a virtual node, a hold also precedes the restart of a pod whose placeholder ends. An upgrade or a drain ends the
  * placeholders together with the node, and they keep their addresses until their pods have stopped.

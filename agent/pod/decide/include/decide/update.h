@@ -61,6 +61,8 @@ void record_replaced(struct pod_record *r, const char *message);
 
 /* The pod must end within grace_ms. The first reason stays, and the grace period can only get shorter. */
 void record_stop(struct pod_record *r, enum stop_reason why, int64_t grace_ms, const struct now *now);
+/* The machine goes down in left_ms, so a hold must not prolong the pod's stop beyond that. */
+void record_stop_deadline(struct pod_record *r, int64_t left_ms, const struct now *now);
 /* The node evicts the pod. Its phase becomes Failed with this reason, unless it is already ending for another. */
 void record_eviction(struct pod_record *r, const char *reason, const char *message, int64_t grace_ms,
                      const struct now *now);
