@@ -42,6 +42,7 @@ static void resize_on_measured(void *user, const struct err *err, const void *re
     struct resize_action *z = user;
     const struct rt_container_stats *stats = result;
 
+    z->base.op = NULL;
     if (!z->base.task.worker || err) {
         resize_fail(z, arena_printf(z->base.arena, "unable to read memory usage: %s",
                                     err ? err->msg : "the pod is being removed"));
@@ -66,6 +67,7 @@ static void resize_on_applied(void *user, const struct err *err, const void *res
     struct resize_action *z = user;
 
     (void)result;
+    z->base.op = NULL;
     if (!z->base.task.worker || err) {
         action_end(&z->base, err);
         return;
