@@ -7,6 +7,7 @@
  * with what comes next.
  */
 #include "base/str.h"
+#include "decide/containers.h"
 #include "decide_private.h"
 
 enum { MOMENT_MS = 200 };
@@ -114,6 +115,8 @@ int64_t pod_status_attach_wait_boot_ns(const struct k8s_pod *pod, const struct p
 {
     if (pod->spec.containers.len != 1 || !pod->spec.containers.items[0].stdin_once)
         return 0;
+    if (pod_restart_policy(pod) == RESTART_ALWAYS)
+        return 0; /* Its phase never ends kubectl's wait. */
     const struct container_record *c = pod_record_container(r, pod->spec.containers.items[0].name);
 
     if (!c || c->current->state != RT_CONTAINER_RUNNING)

@@ -40,6 +40,11 @@ FACT(a_run_that_kubectl_will_attach_to_is_reported_only_if_it_lasts)
 
     scene_use("{'spec':{'containers':[{'name':'a','image':'i','stdin':true,'stdinOnce':true}]}}");
     scene_see("s0 a=run", 500);
+    assert_int_equal(pod_status_attach_wait_boot_ns(scene.pod, scene.record), 0);
+
+    scene_use(
+        "{'spec':{'restartPolicy':'Never','containers':[{'name':'a','image':'i','stdin':true,'stdinOnce':true}]}}");
+    scene_see("s0 a=run", 500);
     assert_int_equal(pod_status_attach_wait_boot_ns(scene.pod, scene.record), fixture_now(700).boot_ns);
     scene_see("s0 a=exit", 1000);
     assert_int_equal(pod_status_attach_wait_boot_ns(scene.pod, scene.record), 0);
