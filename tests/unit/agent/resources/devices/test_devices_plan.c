@@ -2,7 +2,7 @@
 #include "fact.h"
 #include "plan.h"
 
-static const struct k8s_allocated_device gpu = { "it", "d", "p", "gpu", false, NULL };
+static const struct k8s_allocated_device gpu = { "it", "d", "p", "gpu", false, NULL, { NULL, 0 } };
 
 static char *conflict(const char *name, const char *uid, struct k8s_allocated_device device, struct claim_facts facts)
 {
@@ -28,8 +28,8 @@ FACT(a_claim_waits_only_for_an_exclusive_device_whose_pods_are_ending)
         { "b", "2", gpu, active, NULL },
         { "b", "2", gpu, stopping, "still prepared" },
         { "b", "2", other, ended, NULL },
-        { "b", "2", { "it", "d", "p", "gpu", true, NULL }, ended, NULL },
-        { "b", "2", { "it", "d", "p", "gpu", false, "share" }, ended, NULL },
+        { "b", "2", { "it", "d", "p", "gpu", true, NULL, { NULL, 0 } }, ended, NULL },
+        { "b", "2", { "it", "d", "p", "gpu", false, "share", { NULL, 0 } }, ended, NULL },
         { "a", "2", other, active, "different UID 1" },
         { "a", "1", gpu, stopping, NULL },
         { "a", "1", other, stopping, "being unprepared" },
@@ -74,7 +74,7 @@ FACT(a_plugin_chooses_among_the_aligned_devices_if_they_suffice)
 FACT(a_claim_with_admin_access_holds_up_no_other)
 {
     static const char *const pods[] = { "old" };
-    const struct k8s_allocated_device watched = { "it", "d", "p", "gpu", true, NULL };
+    const struct k8s_allocated_device watched = { "it", "d", "p", "gpu", true, NULL, { NULL, 0 } };
     const struct claim_device prepared = { .driver = "d", .pool = "p", .device = "gpu" };
     const struct k8s_allocation allocation = { { { &gpu, 1 } } };
     const struct k8s_resource_claim_object claim = { .metadata = { .namespace = "n", .name = "b", .uid = "2" },
