@@ -409,8 +409,8 @@ const struct setting settings[] = {
       .fallback = "true", .help = "with network.services builtin, enforce NetworkPolicies" },
     { OARSMAN("network.ignoreForeignPolicies"), BOOL(ignore_foreign_policies),
       .flag = "network-ignore-foreign-policies", .fallback = "false",
-      .help = "on a virtual node, run the pods that Cilium's, Calico's or cluster-wide network policies may select, "
-              "without those policies" },
+      .help = "on a virtual node, run the pods that a plugin's own kinds of network policy, cluster-wide ones or "
+              "Istio's ambient mesh may cover, without those policies" },
     { OARSMAN("network.logPolicyDrops"), BOOL(log_policy_drops), .flag = "log-policy-drops", .fallback = "false",
       .help = "with network.services builtin, log samples of the packets that NetworkPolicies drop" },
     { OARSMAN("network.bridge.name"), STRING(bridge_name), .flag = "bridge-name", .fallback = "oarsman0",
