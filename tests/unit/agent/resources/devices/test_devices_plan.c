@@ -18,7 +18,7 @@ static char *conflict(const char *name, const char *uid, struct k8s_allocated_de
 FACT(a_claim_waits_only_for_an_exclusive_device_whose_pods_are_ending)
 {
     const struct claim_facts active = { .active = 1 }, stopping = { .active = 0 }, ended = { .ended = 1 };
-    const struct k8s_allocated_device other = { "it", "d", "p", "other", false, NULL };
+    const struct k8s_allocated_device other = { "it", "d", "p", "other", false, NULL, { NULL, 0 } };
     const struct {
         const char *name, *uid;
         struct k8s_allocated_device device;
