@@ -228,7 +228,7 @@ void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms)
 
     s->deadline_boot_ms = clock_boot_ms() + grace_ms;
     const bool is_repeated = shorten_earlier_stops(s, may_run_hook);
-    const bool runs_hook = is_repeated ? s->replaced != NULL : may_run_hook && !hook_has_run;
+    const bool runs_hook = may_run_hook && (is_repeated ? s->replaced != NULL : !hook_has_run);
 
     if (!runs_hook) {
         continue_after_hook(s, grace_ms);
