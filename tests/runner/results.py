@@ -17,7 +17,8 @@ PASSED, FAILED, SKIPPED, NOT_RUN = "passed", "failed", "skipped", "did not run"
 FAILURE_LINE = re.compile(r"^(\[  FAILED  \] GROUP TEARDOWN|BROKEN: ).*", re.MULTILINE)
 # With these lines the shell tests, cmocka, unittest, ginkgo and the sanitizers begin the report of a failure.
 COMPLAINT_LINE = re.compile(r"^(BROKEN: |\[  ERROR   \]|FAIL: |ERROR: |==\d+==ERROR: )|\[FAILED\]|: runtime error: ")
-EXCERPT_LINES, EXCERPT_COLUMNS = 15, 400
+EXCERPT_LINES, EXCERPT_COLUMNS = 20, 400
+LINES_BEFORE_COMPLAINT = 8  # A check prints what it has found before it fails.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,7 +78,8 @@ def excerpt(output: str) -> list[str]:
     """Returns the lines that best explain a failure: the seed and the first complaint, or else the last lines."""
     lines = output.splitlines()
     complaints = [number for number, line in enumerate(lines) if COMPLAINT_LINE.search(line)]
-    start = complaints[0] if complaints else max(len(lines) - EXCERPT_LINES, 0)
+    start = complaints[0] - LINES_BEFORE_COMPLAINT if complaints else len(lines) - EXCERPT_LINES
+    start = max(start, 0)
     seeds = [line for line in lines[:start] if "the seed is" in line]
     return [line[:EXCERPT_COLUMNS] for line in seeds[:1] + lines[start : start + EXCERPT_LINES]]
 

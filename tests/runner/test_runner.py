@@ -125,7 +125,8 @@ class Runner(unittest.TestCase):
 
     def test_the_first_complaint_of_a_failure_is_repeated_at_the_end(self):
         self.register("noisy", "long", "echo the seed is 7; seq 50; echo BROKEN: the cause; seq 400; exit 1")
-        self.expect(1, "long", "from the output of noisy:", "    the seed is 7\n    BROKEN: the cause\n    1\n")
+        self.expect(1, "long", "from the output of noisy:", "    the seed is 7\n    43\n",
+                    "    50\n    BROKEN: the cause\n    1\n")
 
     def test_a_test_that_dies_has_failed(self):
         self.register("dies", "long", "ulimit -c 0; kill -ABRT $$")
