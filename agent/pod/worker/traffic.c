@@ -69,6 +69,9 @@ static bool stop_needs_hold(const struct pod_worker *w, const struct now *now)
 
     if (!services || !w->object || !stop_hold_applies(w->record, now))
         return false;
+    /* A virtual node's hold also waits for the cluster to learn of the end, which no hook does. */
+    if (!w->pods->settings->policy.is_virtual_node && stop_hold_would_shorten_hook(worker_pod(w), w->record, now))
+        return false;
     return services->select_pod(services, worker_pod(w));
 }
 

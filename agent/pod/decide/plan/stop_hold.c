@@ -3,6 +3,7 @@
 
 #include "base/minmax.h"
 #include "decide/confirmation.h"
+#include "decide/containers.h"
 
 enum {
     QUIET_MS = 500,
@@ -32,6 +33,21 @@ bool stop_hold_applies(const struct pod_record *r, const struct now *now)
     if (r->stop == STOP_DELETED)
         return r->stop_grace_ms > 0;
     return r->stop_grace_ms > URGENT_GRACE_MS;
+}
+
+bool stop_hold_would_shorten_hook(const struct k8s_pod *pod, const struct pod_record *r, const struct now *now)
+{
+    const int64_t deadline_ns = r->live.stop_deadline_boot_ns;
+
+    if (!deadline_ns || (deadline_ns - now->boot_ns) / NS_PER_MS >= r->stop_grace_ms + STOP_HOLD_MAX_MS)
+        return false;
+    for (size_t i = 0; i < containers_len(pod); i++) {
+        const struct k8s_lifecycle *lifecycle = containers_at(pod, i).spec->lifecycle;
+
+        if (lifecycle && lifecycle->pre_stop)
+            return true;
+    }
+    return false;
 }
 
 bool stop_hold_applies_to_lost_address(const struct pod_record *r, const struct pod_observed *observed)

@@ -137,6 +137,23 @@ FACT(a_hold_and_the_grace_period_together_fit_into_a_shutdown)
     }
 }
 
+FACT(a_shutdown_leaves_all_of_its_time_to_a_pod_with_a_hook)
+{
+    const struct now now = fixture_now(0);
+
+    stop_ready("{'spec':{'containers':[{'name':'a','image':'i','lifecycle':{'preStop':{'sleep':{'seconds':5}}}}]}}",
+               STOP_EVICTED, 10000);
+    assert_false(stop_hold_would_shorten_hook(scene.pod, scene.record, &now));
+    record_stop_deadline(scene.record, 10000 + STOP_HOLD_MAX_MS, &now);
+    assert_false(stop_hold_would_shorten_hook(scene.pod, scene.record, &now));
+    record_stop_deadline(scene.record, 10000, &now);
+    assert_true(stop_hold_would_shorten_hook(scene.pod, scene.record, &now));
+
+    stop_ready_pod(STOP_EVICTED, 10000);
+    record_stop_deadline(scene.record, 10000, &now);
+    assert_false(stop_hold_would_shorten_hook(scene.pod, scene.record, &now));
+}
+
 FACT(a_shorter_grace_period_ends_the_hold)
 {
     struct now now = fixture_now(0);

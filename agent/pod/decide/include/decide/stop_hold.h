@@ -50,6 +50,8 @@ struct stop_hold { /* All zero: the stop is not held. */
 bool stop_hold_applies(const struct pod_record *r, const struct now *now);
 /* The same for a pod of a virtual node that has not been asked to end, but loses its address. */
 bool stop_hold_applies_to_lost_address(const struct pod_record *r, const struct pod_observed *observed);
+/* A pod with a preStop hook has planned its own time. Returns true if a shutdown has none to spare for a hold. */
+bool stop_hold_would_shorten_hook(const struct k8s_pod *pod, const struct pod_record *r, const struct now *now);
 struct stop_hold stop_hold_begin(const struct pod_record *r, const struct now *now);
 
 /* Both are called repeatedly during the hold. connections is the pod's total, or 0 if that is unknown. */
