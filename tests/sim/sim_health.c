@@ -196,6 +196,18 @@ FACT(a_preStop_hook_runs_once_and_within_the_grace)
     assert_string_equal(world_phase(&world, uid), "gone");
 }
 
+FACT(a_shorter_grace_period_does_not_begin_a_preStop_sleep_again)
+{
+    const char *uid = world_create(&world, "{'metadata':{'name':'web'},'spec':{'containers':[{'name':'a',"
+                                           "'image':'server:1','lifecycle':{'preStop':{'sleep':{'seconds':15}}}}]}}");
+    sim_run_for(world.loop, 2000);
+    world_delete(&world, uid, 60);
+    sim_run_for(world.loop, 10000);
+    world_delete(&world, uid, 15);
+    sim_run_for(world.loop, 6000);
+    assert_string_equal(world_phase(&world, uid), "gone");
+}
+
 FACT(a_shorter_grace_period_runs_a_blocked_preStop_hook_again)
 {
     const char *uid = world_create(

@@ -227,7 +227,8 @@ void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms)
     const bool may_run_hook = lifecycle && lifecycle->pre_stop && grace_ms > 0;
 
     s->deadline_boot_ms = clock_boot_ms() + grace_ms;
-    const bool is_repeated = shorten_earlier_stops(s, may_run_hook);
+    /* A sleep that began again would take the time in which the program saves its data. */
+    const bool is_repeated = shorten_earlier_stops(s, may_run_hook && !lifecycle->pre_stop->sleep);
     const bool runs_hook = may_run_hook && (is_repeated ? s->replaced != NULL : !hook_has_run);
 
     if (!runs_hook) {
