@@ -25,7 +25,7 @@ static const char *controller_uid(const struct k8s_pod *pod)
     return NULL;
 }
 
-int64_t template_age_ms(struct recent_templates *t, const struct k8s_pod *pod, int64_t now_boot_ms)
+uint64_t template_hash(const struct k8s_pod *pod)
 {
     const char *controller = controller_uid(pod);
 
@@ -33,17 +33,34 @@ int64_t template_age_ms(struct recent_templates *t, const struct k8s_pod *pod, i
         return 0;
     const char *revision = json_sorted_map_get(&pod->metadata.labels, "controller-revision-hash");
     AUTO(free) char *key = xasprintf("%s %s", controller, str_or(revision, ""));
-    const uint64_t hash = str_hash(key, strlen(key));
 
+    return str_hash(key, strlen(key));
+}
+
+static struct recent_template *template_find_or_add(struct recent_templates *t, uint64_t hash, int64_t now_boot_ms)
+{
     for (size_t i = 0; i < t->added && i < RECENT_TEMPLATES_MAX; i++)
         if (t->items[i].hash == hash)
-            return now_boot_ms - t->items[i].first_boot_ms;
+            return &t->items[i];
 
-    const size_t slot = t->added % RECENT_TEMPLATES_MAX;
-    t->items[slot].hash = hash;
-    t->items[slot].first_boot_ms = now_boot_ms;
+    struct recent_template *oldest = &t->items[t->added % RECENT_TEMPLATES_MAX];
+
+    *oldest = (struct recent_template){ .hash = hash, .first_boot_ms = now_boot_ms };
     t->added++;
-    return 0;
+    return oldest;
+}
+
+int64_t template_age_ms(struct recent_templates *t, uint64_t hash, bool has_pods, int64_t now_boot_ms)
+{
+    if (!hash)
+        return 0;
+    struct recent_template *item = template_find_or_add(t, hash, now_boot_ms);
+
+    /* A rollback brings an old ReplicaSet back. The short pods of a Job follow each other without such a pause. */
+    if (!has_pods && now_boot_ms - item->last_boot_ms > SAME_COMMAND_S * INT64_C(1000))
+        item->first_boot_ms = now_boot_ms;
+    item->last_boot_ms = now_boot_ms;
+    return now_boot_ms - item->first_boot_ms;
 }
 
 /* ---- ConfigMaps and Secrets ---- */

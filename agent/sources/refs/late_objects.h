@@ -21,16 +21,20 @@ enum {
     RECENT_TEMPLATES_MAX = 256,
 };
 
+struct recent_template {
+    uint64_t hash;
+    int64_t first_boot_ms, last_boot_ms; /* when its first and its latest pod have arrived */
+};
+
 struct recent_templates { /* All zero: there are none. A new template replaces the oldest. */
-    struct {
-        uint64_t hash;
-        int64_t first_boot_ms;
-    } items[RECENT_TEMPLATES_MAX];
+    struct recent_template items[RECENT_TEMPLATES_MAX];
     size_t added;
 };
 
-/* Returns the time since the first call for the same controller and revision, or 0 if the pod has no controller. */
-int64_t template_age_ms(struct recent_templates *t, const struct k8s_pod *pod, int64_t now_boot_ms);
+/* Identifies the pod's controller and revision. Returns 0 if it has no controller. */
+uint64_t template_hash(const struct k8s_pod *pod);
+/* Records a new pod, and returns the time since the template came into use. has_pods: the node has others of it. */
+int64_t template_age_ms(struct recent_templates *t, uint64_t hash, bool has_pods, int64_t now_boot_ms);
 
 /* Returns true for a mutable ConfigMap or Secret that an earlier "kubectl apply" has created. */
 bool object_may_be_reapplied(const struct k8s_object *object, const struct k8s_pod *pod);

@@ -83,6 +83,7 @@ struct held { /* for one pod */
     /* While these timers run, an object may still be created or updated; see late_objects.h. */
     struct loop_timer late_creation, late_update;
     struct map named_services;
+    uint64_t template_hash;
 };
 
 static void held_changed(void *user)
@@ -208,9 +209,21 @@ static bool pod_is_new(const struct k8s_pod *pod)
     return pod->metadata.creation_timestamp.has && !pod->status.start_time.has && !pod_is_static(pod);
 }
 
+static bool template_has_pods(const struct refs_api *r, uint64_t hash)
+{
+    const struct held *other;
+
+    map_each(other, &r->held) {
+        if (other->template_hash == hash)
+            return true;
+    }
+    return false;
+}
+
 static void expect_late_objects(struct held *h, const struct k8s_pod *pod)
 {
-    const int64_t age_ms = template_age_ms(&h->refs->templates, pod, clock_boot_ms());
+    const bool has_pods = template_has_pods(h->refs, h->template_hash);
+    const int64_t age_ms = template_age_ms(&h->refs->templates, h->template_hash, has_pods, clock_boot_ms());
 
     if (age_ms >= LATE_CREATION_MS)
         return;
@@ -240,6 +253,7 @@ static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
         loop_timer_init(&h->keep, k8s_client_loop(r->client), "saved references", on_keep);
         loop_timer_init(&h->late_creation, k8s_client_loop(r->client), "late objects", on_creation_overdue);
         loop_timer_init(&h->late_update, k8s_client_loop(r->client), "late updates", on_update_overdue);
+        h->template_hash = template_hash(K8S_OBJECT_AS(pod, k8s_pod));
         if (pod_is_new(K8S_OBJECT_AS(pod, k8s_pod)))
             expect_late_objects(h, K8S_OBJECT_AS(pod, k8s_pod));
         (void)map_put(&r->held, uid, h);

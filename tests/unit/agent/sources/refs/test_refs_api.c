@@ -397,6 +397,24 @@ FACT(only_the_first_pods_of_a_template_wait_for_the_update_of_an_applied_object)
     assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
 }
 
+FACT(a_template_that_returns_waits_again_unless_it_still_has_pods)
+{
+    use_config_map("{'metadata':{'creationTimestamp':'2020-01-01T00:00:00Z'," APPLIED "}}");
+    use_new_pod("first", READS_MAP);
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+    sim_run_for(server.loop, 60000);
+    AUTO(k8s_object_unref)
+    struct k8s_object *sibling = fact_object(
+        &k8s_pod_type, "{'metadata':{'namespace':'ns','uid':'sibling','creationTimestamp':'2020-01-01T01:01:00Z',"
+                       "'ownerReferences':[{'uid':'first','controller':true}]},'spec':{" READS_MAP "}}");
+    assert_int_equal(port->ops->known(port, sibling), REFS_ALL);
+
+    port->ops->release(port, "sibling");
+    sim_run_for(server.loop, 60000);
+    use_new_pod("first", READS_MAP);
+    assert_int_equal(port->ops->known(port, pod), REFS_CLASS);
+}
+
 FACT(no_pod_waits_for_an_object_that_is_new_immutable_or_not_applied)
 {
     static const char *const maps[] = {
