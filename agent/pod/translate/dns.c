@@ -111,10 +111,12 @@ static void adapt_servers_to_pod_network(struct lists *l, const struct pod_setti
     const bool had_servers = l->servers[0];
 
     remove_unusable_servers(l);
-    if (had_servers && !l->servers[0])
-        use_loopback(l, &settings->policy);
-    else
+    if (!had_servers || l->servers[0])
         replace_local_servers(l, settings);
+    else if (settings->policy.host_ips_len > 0) /* With loopback, CoreDNS would forward to itself and exit. */
+        strv_push(&l->servers, settings->policy.host_ips[0]);
+    else
+        use_loopback(l, &settings->policy);
 }
 
 static void read_host(struct lists *l, const char *text)

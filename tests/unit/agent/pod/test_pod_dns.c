@@ -179,3 +179,15 @@ FACT(too_much_dns_is_cut_and_said)
     assert_int_equal(translate_dns(&settings, pod, arena, &dns), 0);
     assert_int_equal(dns.searches.len, 8); /* 8 * 253 + 7 characters */
 }
+
+FACT(a_node_whose_only_server_has_a_zone_does_not_make_coredns_loop)
+{
+    static const char *const host_ips[] = { "192.0.2.10" };
+    struct dns_config dns;
+
+    settings.policy = (struct pod_policy){ .host_ips = host_ips, .host_ips_len = 1 };
+    settings.resolv_conf_path = "/etc/resolv.conf";
+    settings.resolv_conf = "nameserver fe80::1%eth0\n";
+    assert_int_equal(translate_dns(&settings, use("{'spec':{'dnsPolicy':'Default','containers':[]}}"), arena, &dns), 0);
+    assert_string_equal(join(&dns.servers), "192.0.2.10");
+}
