@@ -147,7 +147,7 @@ static void resize_start(struct action *a)
         action_end(a, &a->err);
         return;
     }
-    z->volumes_must_shrink = pod_has_volume_in_memory(worker_pod(w));
+    z->volumes_must_shrink = pod_has_volume_in_memory(worker_pod(w)) && !r->live.keeps_volume_sizes;
     z->steps_len = resize_steps(worker_pod(w), r, &sandbox->resources, &facts, a->arena, &z->steps);
     for (size_t i = 0; i < z->steps_len; i++)
         if (z->steps[i].shrinks && z->steps[i].to.memory_bytes)

@@ -76,8 +76,8 @@ int volume_memory_resize(const char *dir, int64_t size_bytes, bool grows, struct
         return mounted;
     if (statfs(dir, &st) < 0)
         return err_errno(err, errno, "statfs %s", dir);
-    if (st.f_type != TMPFS_MAGIC)
-        return err_set(err, -EBUSY, "a container has mounted another file system on it");
+    if (st.f_type != TMPFS_MAGIC) /* A container's own mount hides the volume, and must not block the resize. */
+        return 0;
 
     const uint64_t block_bytes = (uint64_t)st.f_bsize;
     const uint64_t blocks = ((uint64_t)size_bytes + block_bytes - 1) / block_bytes;

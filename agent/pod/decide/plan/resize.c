@@ -207,6 +207,9 @@ bool resize_may_be_allocated(const struct pod_record *r)
 void record_resize(struct pod_record *r, const struct k8s_pod *from, const struct k8s_pod *to,
                    struct pod_events *events)
 {
+    const bool has_same_sizes = same_volume_sizes(from, to) && pod_limit(from, "memory") == pod_limit(to, "memory");
+
+    r->live.keeps_volume_sizes = has_same_sizes && (!r->resizing || r->live.keeps_volume_sizes);
     r->resizing = to->metadata.generation ? to->metadata.generation : 1;
     if (!r->applied_memory_request)
         r->applied_memory_request = pod_request(from, "memory");

@@ -164,6 +164,7 @@ struct pod_live {
     struct retry volumes, volumes_teardown;
     struct retry sandbox, sandbox_teardown;
     struct retry api, directory_removal, resize;
+    bool keeps_volume_sizes; /* The resize changes none, so it must not undo a remount by the pod itself. */
 
     struct map volume_readiness; /* name → enum volume_readiness */
     bool volumes_ready;          /* The pod has its directory, and the volumes of its init and regular containers. */
