@@ -167,7 +167,8 @@ static void report_ignored_by_gvisor(const struct sandbox *b, const struct rt_sa
         { config->network == RT_NS_NODE, "hostNetwork: the pod has no network unless runsc has --network=host" },
         { config->pid == RT_NS_NODE, "hostPID: a gVisor pod sees only its own processes" },
         { config->ipc == RT_NS_NODE, "hostIPC: a gVisor pod has its own IPC objects" },
-        { config->sysctls_len > 0, "securityContext.sysctls: gVisor's kernel ignores most sysctls" },
+        { config->sysctls_len > 0,
+          "securityContext.sysctls or defaultPodSysctls: gVisor's kernel ignores most sysctls" },
         { annotation != NULL, about_annotation },
     };
     struct rt_event event = { .kind = RT_EVENT_SETTING_IGNORED, .pod_uid = b->record.uid, .sandbox_id = b->record.id };
