@@ -23,5 +23,5 @@ set(CMAKE_SYSROOT_LINK ${OARSMAN_SYSROOT})
 set(CMAKE_SKIP_RPATH ON)
 # Without -B and -L, the compiler would prefer its own copy of libc, which gets no security fixes.
 set(CMAKE_EXE_LINKER_FLAGS_INIT "-static-pie -B${libraries} -L${libraries}")
-# Unlike shared libraries, the archives of libcurl, libmicrohttpd and GnuTLS do not name their dependencies.
+# Unlike shared libraries, the archives of libcurl and GnuTLS do not name their dependencies.
 set(CMAKE_C_STANDARD_LIBRARIES_INIT "-lnghttp2 -lgnutls -lhogweed -lnettle -lgmp -ltasn1 -lz -lm")

@@ -201,9 +201,8 @@ int service_run(const struct options *o, struct err *err)
     struct service s = { .httpd = NULL };
     const struct httpd_opts opts = { .serve = service_serve, .user = &s, .body_max_bytes = LIMIT_HOOKS_BODY_BYTES };
     int r = cluster_view_open(&s.view, o->kubeconfig, o->config, err);
-    if (r == 0)
-        r = httpd_new(s.view.loop, &opts, &s.httpd, err);
     if (r == 0) {
+        s.httpd = httpd_new(s.view.loop, &opts);
         labeller_init(&s.labeller, s.view.client);
         planner_init(&s.planner, &s.view);
         s.planner.on_idle = service_on_plan;

@@ -122,7 +122,7 @@ static void grpc_exchange_read_status(struct grpc_exchange *x)
     if (!status || str_to_i64(status, 0, INT32_MAX, &code) < 0)
         buf_printf(&message, "unexpected HTTP status code received from server: %d", http_call_status(&x->http));
     else
-        grpc_message_read(str_or(http_call_header(&x->http, "grpc-message"), ""), &message);
+        buf_add_percent_decoded(&message, str_or(http_call_header(&x->http, "grpc-message"), ""));
     if (code == GRPC_OK && !x->call->on_message)
         grpc_exchange_decode_response(x);
     else

@@ -90,25 +90,3 @@ void grpc_message_write(const char *text, struct buf *out)
         else
             buf_putc(out, *text);
 }
-
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return -1;
-}
-
-void grpc_message_read(const char *header, struct buf *out)
-{
-    for (; *header; header++)
-        if (*header == '%' && hex_digit(header[1]) >= 0 && hex_digit(header[2]) >= 0) {
-            buf_putc(out, (char)(hex_digit(header[1]) << 4 | hex_digit(header[2])));
-            header += 2;
-        } else {
-            buf_putc(out, *header);
-        }
-}

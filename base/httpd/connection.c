@@ -1,36 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * connection.c - one client: handshake, relay, farewell.
+ * connection.c - one client: handshake, requests, farewell.
  *
- *   HANDSHAKE ──▶ FIRST_LINE ──▶ OPEN ──plain side has ended, all is sent──▶ DRAIN ──client has ended──▶ CUT
- *       └───────────────────────────── failure, or too slow ──────────────────────────────────────────────▲
+ *   HANDSHAKE ──▶ REQUESTS ──▶ UPGRADED
+ *                    └────────────┴──the last output is sent──▶ DRAIN
  *
- * FIRST_LINE: the length of the first request line selects the memory that the HTTP library gives to the connection.
- * OPEN: each direction has one buffer. It is filled only when it is empty, so neither side can outrun the other. The
- * client's end (close_notify, FIN) becomes an end of file for the plain side, which may still answer.
+ * A failure or a timeout cuts the connection in any stage. The client's end (close_notify, FIN) does not, because the
+ * client may still read its response.
  * DRAIN: for a moment we read and drop data that the client still sends. Closing at once would reset the connection,
  * and with it the answer that the client has not read yet.
- *
- * The object outlives its network for as long as the HTTP library looks at it (httpd_connection_share).
  */
 #include <errno.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "base/mem.h"
 #include "base/str.h"
 #include "base/tls_peer_key.h"
 #include "httpd_private.h"
 
-enum { RELAY_AT_ONCE = 8, DRAIN_MS = 2000, CLOSE_STEPS = 64 };
-
-void httpd_connection_carry(struct httpd_connection *c, struct httpd_request *r)
-{
-    c->request = r;
-    if (r && !c->greeted && c->stage == HTTPD_OPEN && !c->out.len)
-        loop_timer_stop(&c->deadline);
-    c->greeted = c->greeted || r;
-}
+enum { STEPS_AT_ONCE = 8, DRAIN_MS = 2000, CLOSE_STEPS = 64 };
 
 struct httpd_connection *httpd_connection_to_cut(struct httpd_listener *l, const char *peer)
 {
@@ -61,44 +51,28 @@ bool httpd_connection_has_room(const struct httpd_listener *l)
     return false;
 }
 
-static void free_if_unused(struct httpd_connection *c)
-{
-    if (c->stage != HTTPD_CUT || c->shared)
-        return;
-    if (c->session)
-        gnutls_deinit(c->session);
-    httpd_credentials_unref(c->credentials);
-    explicit_bzero(&c->in, sizeof(c->in)); /* tokens pass here */
-    free(c);
-}
-
-void httpd_connection_share(struct httpd_connection *c, bool shared)
-{
-    c->shared = shared;
-    free_if_unused(c);
-}
-
 void httpd_connection_cut(struct httpd_connection *c)
 {
     struct httpd_listener *l = c->listener;
 
-    if (c->stage == HTTPD_CUT)
-        return;
-    c->stage = HTTPD_CUT;
+    c->request = httpd_request_free(c->request);
     loop_fd_stop(&c->net);
-    loop_fd_stop(&c->plain);
+    loop_fd_stop(&c->owner);
     loop_timer_stop(&c->deadline);
     loop_defer_stop(&c->more);
     httpd_strangers_remove(&l->httpd->strangers, c);
     (void)close(c->net_fd);
-    if (c->plain_fd >= 0)
-        (void)close(c->plain_fd);
+    if (c->owner_fd >= 0)
+        (void)close(c->owner_fd);
     list_remove(&c->node);
     l->connections_len--;
     httpd_listener_watch(l);
-    if (c->request)
-        httpd_request_leave(c->request);
-    free_if_unused(c);
+    if (c->session)
+        gnutls_deinit(c->session);
+    httpd_credentials_unref(c->credentials);
+    explicit_bzero(&c->in, sizeof(c->in)); /* tokens pass here */
+    buf_done(&c->out);
+    free(c);
 }
 
 /* ---- the network, with TLS or without: -EAGAIN: wait for the descriptor; other errors end the connection ---- */
@@ -122,13 +96,14 @@ static ssize_t net_send(struct httpd_connection *c, const void *data, size_t len
                      c->session ? gnutls_record_send(c->session, data, len) : send(c->net_fd, data, len, MSG_NOSIGNAL));
 }
 
-/* ---- the relay: each returns whether something moved; -1: the connection is lost ---- */
+/* ---- the steps: each returns 1 after progress, 0 without any, and -1 if the connection must be cut ---- */
 
-static int fill_in(struct httpd_connection *c)
+static int receive_input(struct httpd_connection *c)
 {
     if (c->in.len || c->in_ended)
         return 0;
-    ssize_t n = net_recv(c, c->in.data, sizeof(c->in.data));
+    const ssize_t n = net_recv(c, c->in.data, sizeof(c->in.data));
+
     if (n < 0)
         return n == -EAGAIN ? 0 : -1;
     c->in_ended = n == 0;
@@ -137,95 +112,168 @@ static int fill_in(struct httpd_connection *c)
     return 1;
 }
 
-static int empty_in(struct httpd_connection *c)
+static bool awaits_request(const struct httpd_connection *c)
 {
-    if (c->in_ended && !c->in.len && !c->in_passed) {
-        c->in_passed = true;
-        (void)shutdown(c->plain_fd, SHUT_WR);
-        if (c->request)
-            httpd_request_client_ended(c->request);
+    return c->stage == HTTPD_REQUESTS && !c->out_ended && !(c->request && c->request->is_complete);
+}
+
+/* Unread line ends behind a request would hide the client's end from a stream that waits. */
+static int skip_line_ends(struct httpd_input *in)
+{
+    const size_t len = in->len;
+
+    while (in->len > 0 && (in->data[in->at] == '\r' || in->data[in->at] == '\n')) {
+        in->at++;
+        in->len--;
     }
-    if (!c->in.len)
+    return in->len < len;
+}
+
+static int parse_input(struct httpd_connection *c)
+{
+    if (c->request && c->request->stream)
+        return skip_line_ends(&c->in);
+    if (!awaits_request(c))
         return 0;
-    ssize_t n = send(c->plain_fd, c->in.data + c->in.at, c->in.len, MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+    if (c->in_ended) {
+        c->out_ended = true;
+        return 1;
+    }
+    if (c->in.len == 0)
         return 0;
-    if (n < 0) /* the plain side reads no more */
-        n = (ssize_t)c->in.len;
-    c->in.at += (size_t)n;
-    c->in.len -= (size_t)n;
+    if (!c->request)
+        c->request = httpd_request_new(c);
+    struct httpd_request *r = c->request;
+    const size_t used = httpd_parser_feed(r, c->in.data + c->in.at, c->in.len);
+
+    c->in.at += used;
+    c->in.len -= used;
+    if (r->has_head)
+        c->greeted = true;
+    if (r->is_complete)
+        httpd_request_serve(r);
+    else if (TAKE(r->expects_continue, false))
+        buf_puts(&c->out, "HTTP/1.1 100 Continue\r\n\r\n");
     return 1;
 }
 
-static int fill_out(struct httpd_connection *c)
+static int consume_input(struct httpd_connection *c)
 {
+    return c->stage == HTTPD_UPGRADED ? httpd_upgrade_pass_input(c) : parse_input(c);
+}
+
+/* The whole response has been sent. */
+static int finish_request(struct httpd_connection *c)
+{
+    if (c->request->upgrade) {
+        if (httpd_upgrade_begin(c) < 0)
+            return -1;
+        c->stage = HTTPD_UPGRADED;
+    } else if (!c->request->keeps_alive) {
+        c->out_ended = true;
+    }
+    c->request = httpd_request_free(c->request);
+    buf_done(&c->out); /* It may have held a large body. */
+    c->out = (struct buf)BUF_TEXT;
+    return 1;
+}
+
+static int produce_output(struct httpd_connection *c)
+{
+    struct httpd_request *r = c->request;
+
     if (c->out.len || c->out_ended)
         return 0;
-    ssize_t n = recv(c->plain_fd, c->out.data, sizeof(c->out.data), MSG_DONTWAIT);
-    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+    if (c->stage == HTTPD_UPGRADED)
+        return httpd_upgrade_fill_output(c);
+    if (!r)
         return 0;
-    c->out_ended = n <= 0;
-    c->out.at = 0;
-    c->out.len = n > 0 ? (size_t)n : 0;
-    return 1;
+    if (r->response_stage == RESPONSE_DONE)
+        return finish_request(c);
+    if (r->stream_pause == HTTPD_BODY_WAIT && c->in_ended) {
+        c->out_ended = true;
+        return 1;
+    }
+    return httpd_response_fill(r, &c->out);
 }
 
-static int empty_out(struct httpd_connection *c)
+static int send_output(struct httpd_connection *c)
 {
     if (!c->out.len)
         return 0;
-    ssize_t n = net_send(c, c->out.data + c->out.at, c->out.len);
+    const ssize_t n = net_send(c, c->out.data + c->out_sent, c->out.len - c->out_sent);
+
     if (n < 0)
         return n == -EAGAIN ? 0 : -1;
-    c->out.at += (size_t)n;
-    c->out.len -= (size_t)n;
+    c->out_sent += (size_t)n;
+    if (c->out_sent == c->out.len) {
+        buf_clear(&c->out);
+        c->out_sent = 0;
+    }
     return 1;
 }
 
-static int relay(struct httpd_connection *c)
+static int run_steps(struct httpd_connection *c)
 {
-    int (*const moves[])(struct httpd_connection * c) = { fill_in, empty_in, fill_out, empty_out };
-    int moved = 0;
+    static int (*const steps[])(struct httpd_connection *) = { receive_input, consume_input, produce_output,
+                                                               send_output };
+    int progress = 0;
 
-    for (size_t i = 0; i < ARRAY_LEN(moves); i++) {
-        int r = moves[i](c);
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        const int r = steps[i](c);
+
         if (r < 0)
             return r;
-        moved |= r;
+        progress |= r;
     }
-    return moved;
+    return progress;
 }
 
 /* ---- the stages ---- */
 
 static void httpd_connection_watch(struct httpd_connection *c)
 {
-    int net = (!c->in.len && !c->in_ended ? LOOP_READ : 0) | (c->out.len ? LOOP_WRITE : 0);
-    int plain = (!c->out.len && !c->out_ended ? LOOP_READ : 0) | (c->in.len ? LOOP_WRITE : 0);
+    const int net = (!c->in.len && !c->in_ended ? LOOP_READ : 0) | (c->out.len ? LOOP_WRITE : 0);
+    const int owner = (!c->out.len && !c->out_ended ? LOOP_READ : 0) | (c->in.len ? LOOP_WRITE : 0);
 
     (void)loop_fd_start(&c->net, c->net_fd, net);
-    (void)loop_fd_start(&c->plain, c->plain_fd, plain);
+    if (c->stage == HTTPD_UPGRADED)
+        (void)loop_fd_start(&c->owner, c->owner_fd, owner);
+}
+
+static void update_deadline(struct httpd_connection *c, bool has_progressed)
+{
+    const bool is_stream = c->stage == HTTPD_UPGRADED || (c->request && c->request->stream);
+    const int64_t limit_s = is_stream ? LIMIT_HTTPD_STALL_S : LIMIT_HTTPD_IDLE_S;
+
+    if (!c->greeted) /* The time for the first head runs on. */
+        return;
+    if (!c->out.len && !awaits_request(c))
+        loop_timer_stop(&c->deadline);
+    else if (has_progressed || !loop_timer_running(&c->deadline))
+        loop_timer_start(&c->deadline, limit_s * 1000);
 }
 
 static void begin_drain(struct httpd_connection *c)
 {
     c->stage = HTTPD_DRAIN;
+    c->request = httpd_request_free(c->request);
     if (c->session)
         (void)gnutls_bye(c->session, GNUTLS_SHUT_WR); /* a farewell that does not fit is not waited for */
     (void)shutdown(c->net_fd, SHUT_WR);
-    loop_fd_stop(&c->plain);
+    loop_fd_stop(&c->owner);
     loop_timer_start(&c->deadline, DRAIN_MS);
     (void)loop_fd_start(&c->net, c->net_fd, LOOP_READ);
 }
 
 static void advance_open(struct httpd_connection *c)
 {
-    size_t unsent = c->out.len;
-    int moved = 1;
+    int progress = run_steps(c);
+    const bool has_progressed = progress > 0;
 
-    for (int i = 0; i < RELAY_AT_ONCE && moved > 0; i++)
-        moved = relay(c);
-    if (moved < 0) {
+    for (int i = 1; i < STEPS_AT_ONCE && progress > 0; i++)
+        progress = run_steps(c);
+    if (progress < 0) {
         httpd_connection_cut(c);
         return;
     }
@@ -234,14 +282,11 @@ static void advance_open(struct httpd_connection *c)
         return;
     }
     httpd_connection_watch(c);
-    if (moved > 0)
+    update_deadline(c, has_progressed);
+    if (progress > 0)
         loop_defer_start(&c->more);
-    if (!c->greeted) /* its time runs on */
-        return;
-    if (!c->out.len)
-        loop_timer_stop(&c->deadline);
-    else if (c->out.len != unsent || !loop_timer_running(&c->deadline))
-        loop_timer_start(&c->deadline, c->stall_s * 1000);
+    else
+        loop_defer_stop(&c->more); /* The steps have already seen what the owner did in them. */
 }
 
 static void advance_drain(struct httpd_connection *c)
@@ -249,7 +294,7 @@ static void advance_drain(struct httpd_connection *c)
     char dropped[4096];
     ssize_t n = 0;
 
-    for (int i = 0; i < RELAY_AT_ONCE; i++) {
+    for (int i = 0; i < STEPS_AT_ONCE; i++) {
         n = recv(c->net_fd, dropped, sizeof(dropped), MSG_DONTWAIT);
         if (n <= 0)
             break;
@@ -262,9 +307,10 @@ static void advance_drain(struct httpd_connection *c)
  * discarded, because it would turn the close into a reset. */
 void httpd_connection_close(struct httpd_connection *c)
 {
-    for (int i = 0; c->stage == HTTPD_OPEN && i < CLOSE_STEPS; i++) {
-        (void)fill_out(c);
-        if (empty_out(c) <= 0)
+    for (int i = 0; i < CLOSE_STEPS; i++) {
+        if (c->stage == HTTPD_UPGRADED)
+            (void)produce_output(c);
+        if (send_output(c) <= 0)
             break;
     }
     for (int i = 0; i < CLOSE_STEPS && recv(c->net_fd, c->in.data, sizeof(c->in.data), MSG_DONTWAIT) > 0; i++)
@@ -272,52 +318,13 @@ void httpd_connection_close(struct httpd_connection *c)
     httpd_connection_cut(c);
 }
 
-static void open_connection(struct httpd_connection *c, bool long_head)
-{
-    int pair[2];
-
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) < 0) {
-        httpd_connection_cut(c);
-        return;
-    }
-    c->plain_fd = pair[0];
-    c->stage = HTTPD_OPEN;
-    httpd_take(c->listener->httpd, c, pair[1], long_head);
-    if (c->stage == HTTPD_OPEN)
-        advance_open(c);
-}
-
-static void advance_first_line(struct httpd_connection *c)
-{
-    c->stage = HTTPD_FIRST_LINE;
-    for (int i = 0; i < RELAY_AT_ONCE; i++) {
-        char *end = c->in.data + c->in.len;
-        const ssize_t n = net_recv(c, end, sizeof(c->in.data) - c->in.len);
-
-        if (n == -EAGAIN)
-            break;
-        if (n <= 0) {
-            httpd_connection_cut(c);
-            return;
-        }
-        c->in.len += (size_t)n;
-        const bool is_complete = memchr(end, '\n', (size_t)n);
-
-        if (is_complete || c->in.len == sizeof(c->in.data)) {
-            open_connection(c, !is_complete);
-            return;
-        }
-    }
-    if (loop_fd_start(&c->net, c->net_fd, LOOP_READ) < 0)
-        httpd_connection_cut(c);
-}
-
 static void advance_handshake(struct httpd_connection *c)
 {
     int r = gnutls_handshake(c->session);
 
     if (r >= 0) {
-        advance_first_line(c);
+        c->stage = HTTPD_REQUESTS;
+        advance_open(c);
     } else if (!gnutls_error_is_fatal(r)) {
         (void)loop_fd_start(&c->net, c->net_fd, gnutls_record_get_direction(c->session) ? LOOP_WRITE : LOOP_READ);
     } else {
@@ -330,11 +337,16 @@ void httpd_connection_advance(struct httpd_connection *c)
 {
     static void (*const stages[])(struct httpd_connection * c) = {
         [HTTPD_HANDSHAKE] = advance_handshake,
-        [HTTPD_FIRST_LINE] = advance_first_line,
-        [HTTPD_OPEN] = advance_open,
+        [HTTPD_REQUESTS] = advance_open,
+        [HTTPD_UPGRADED] = advance_open,
         [HTTPD_DRAIN] = advance_drain,
     };
     stages[c->stage](c);
+}
+
+void httpd_connection_wake(struct httpd_connection *c)
+{
+    loop_defer_start(&c->more);
 }
 
 /* Each stage but the last watches the network again at the end of its step. */
@@ -354,10 +366,10 @@ static void httpd_connection_on_net(struct loop_fd *f, int events)
     httpd_connection_advance_in_turn(container_of(f, struct httpd_connection, net));
 }
 
-static void httpd_connection_on_plain(struct loop_fd *f, int events)
+static void httpd_connection_on_owner(struct loop_fd *f, int events)
 {
     (void)events;
-    httpd_connection_advance(container_of(f, struct httpd_connection, plain));
+    httpd_connection_advance(container_of(f, struct httpd_connection, owner));
 }
 
 static void httpd_connection_on_more(struct loop_defer *d)
@@ -398,8 +410,9 @@ void httpd_connection_start(struct httpd_listener *l, int fd, const char *peer)
     c->listener = l;
     list_init(&c->turn);
     c->net_fd = fd;
-    c->plain_fd = -1;
-    c->stall_s = LIMIT_HTTPD_IDLE_S;
+    c->owner_fd = -1;
+    c->out = (struct buf)BUF_TEXT;
+    c->stage = l->credentials ? HTTPD_HANDSHAKE : HTTPD_REQUESTS;
     (void)snprintf(c->peer, sizeof(c->peer), "%s", peer);
     if (l->credentials && !open_session(c)) {
         (void)close(fd);
@@ -409,12 +422,9 @@ void httpd_connection_start(struct httpd_listener *l, int fd, const char *peer)
     list_push_back(&l->connections, &c->node);
     l->connections_len++;
     loop_fd_init(&c->net, loop, "httpd.net", httpd_connection_on_net);
-    loop_fd_init(&c->plain, loop, "httpd.plain", httpd_connection_on_plain);
+    loop_fd_init(&c->owner, loop, "httpd.upgraded", httpd_connection_on_owner);
     loop_timer_init(&c->deadline, loop, "httpd.deadline", httpd_connection_on_deadline);
     loop_defer_init(&c->more, loop, "httpd.more", httpd_connection_on_more);
     loop_timer_start(&c->deadline, (int64_t)LIMIT_HTTPD_HEAD_S * 1000);
-    if (c->session)
-        (void)loop_fd_start(&c->net, fd, LOOP_READ);
-    else
-        advance_first_line(c);
+    (void)loop_fd_start(&c->net, fd, LOOP_READ);
 }

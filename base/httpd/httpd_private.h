@@ -2,16 +2,16 @@
 /*
  * httpd_private.h - shared by the files of httpd/.
  *
- *   network ◀─▶ connection (TLS or not) ◀─socket pair─▶ libmicrohttpd ◀─▶ request ◀─▶ owner
+ *   network ──▶ connection (TLS or not) ──▶ parser ──▶ request ──▶ owner
+ *   network ◀── connection              ◀────────── response  ◀── owner
  *
- * The HTTP library can do TLS itself, but not on a loop of ours: it polls without end during a handshake, and
- * it forwards a stream that was switched to another protocol four bytes at a time. So all it sees is a socket pair, and
- * a connection is a relay with one buffer for each direction: a side that does not take is not read from the other.
+ * A connection has one request at a time, and one buffer for each direction. A buffer is filled only when it is empty,
+ * so neither side can outrun the other.
  */
 #pragma once
 
 #include <gnutls/gnutls.h>
-#include <microhttpd.h>
+#include <llhttp.h>
 #include <netinet/in.h>
 
 #include "base/fair_queue.h"
@@ -49,12 +49,12 @@ void httpd_listener_watch(struct httpd_listener *l); /* for new connections, whi
 
 /* ---- connection.c ---- */
 
-enum { HTTPD_PEER_BYTES = INET6_ADDRSTRLEN, RELAY_BYTES = 16 * 1024 };
+enum { HTTPD_PEER_BYTES = INET6_ADDRSTRLEN, HTTPD_READ_BYTES = 16 * 1024 };
 enum httpd_standing { HTTPD_STRANGER, HTTPD_DOUBTED, HTTPD_VOUCHED };
-enum httpd_stage { HTTPD_HANDSHAKE, HTTPD_FIRST_LINE, HTTPD_OPEN, HTTPD_DRAIN, HTTPD_CUT };
+enum httpd_stage { HTTPD_HANDSHAKE, HTTPD_REQUESTS, HTTPD_UPGRADED, HTTPD_DRAIN };
 
-struct relay_buffer {
-    char data[RELAY_BYTES];
+struct httpd_input {
+    char data[HTTPD_READ_BYTES];
     size_t at, len; /* not passed on yet: data[at .. at + len) */
 };
 
@@ -69,28 +69,28 @@ struct httpd_connection {
     struct httpd_request *request;
     gnutls_session_t session;              /* NULL: without TLS */
     struct httpd_credentials *credentials; /* that the session points to */
-    int net_fd, plain_fd;
-    struct loop_fd net, plain;
-    struct loop_timer deadline;  /* of the first head, then of a client that takes nothing, then of the farewell */
-    struct loop_defer more;      /* work without an event of a descriptor */
-    int64_t stall_s;             /* a client that takes nothing is cut off after this time */
-    struct relay_buffer in, out; /* from and to the client */
-    bool in_ended, in_passed;    /* the client has ended; the plain side knows */
-    bool out_ended;              /* the plain side has ended */
-    bool shared;                 /* the HTTP library holds it too */
-    uint64_t number;             /* by which the library's connection is found to be this one */
+    int net_fd;
+    struct loop_fd net;
+    struct loop_timer deadline; /* of the first head, then of a client that makes no progress, then of the farewell */
+    struct loop_defer more;     /* work without an event of a descriptor */
+    struct httpd_input in;
+    bool in_ended; /* The client sends no more, and "in" is empty. */
+    struct buf out;
+    size_t out_sent;
+    bool out_ended; /* Nothing follows what is in "out". */
+    /* after an upgrade */
+    int owner_fd;
+    struct loop_fd owner;
+    bool in_end_is_passed;
 };
 
 /* fd: taken. peer: as httpd_request_peer() returns it. */
 void httpd_connection_start(struct httpd_listener *l, int fd, const char *peer);
 void httpd_connection_advance(struct httpd_connection *c); /* It may free the connection. */
-void httpd_connection_cut(struct httpd_connection *c);
+void httpd_connection_wake(struct httpd_connection *c);    /* It advances the connection soon. */
+void httpd_connection_cut(struct httpd_connection *c);     /* It frees the connection, and ends its request. */
 /* Sends as much of the queued output as the network takes now, and then cuts the connection. */
 void httpd_connection_close(struct httpd_connection *c);
-/* Whether the HTTP library holds it, too: then it outlives its network. */
-void httpd_connection_share(struct httpd_connection *c, bool shared);
-/* The request that it carries now. NULL: none. The first one ends the time that a stranger has. */
-void httpd_connection_carry(struct httpd_connection *c, struct httpd_request *r);
 /* The connection to close for a new one of this peer. NULL: none. */
 struct httpd_connection *httpd_connection_to_cut(struct httpd_listener *l, const char *peer);
 /* Whether a new one can be accepted, if need be by closing a stranger's. */
@@ -112,60 +112,68 @@ void httpd_strangers_remove(struct httpd_strangers *s, struct httpd_connection *
 
 /* ---- httpd.c ---- */
 
-struct httpd_daemon {
-    struct httpd *httpd;
-    struct MHD_Daemon *mhd; /* without threads: its epoll descriptor and its timeout are sources of our loop */
-    struct loop_fd epoll;
-    struct loop_timer timeout;
-};
-
 struct httpd {
     struct loop *loop;
     struct httpd_opts opts;
-    struct httpd_daemon ordinary, long_heads; /* The second is started when it is first needed. */
     struct httpd_strangers strangers;
-    struct loop_defer soon;
-    bool running, stopped;
     struct httpd_listener *listeners[HTTPD_LISTENERS_MAX];
-    uint64_t connections; /* given to the library, ever */
-    struct list requests;
+    size_t long_heads; /* the requests whose heads are larger than LIMIT_HTTPD_HEAD_BYTES */
 };
-void httpd_run_soon(struct httpd *h); /* after MHD_resume_connection() */
-/* A connection is ready for HTTP. fd: taken. */
-void httpd_take(struct httpd *h, struct httpd_connection *c, int fd, bool long_head);
 
 /* ---- request.c ---- */
 
+enum httpd_response_stage { RESPONSE_HEAD, RESPONSE_BODY, RESPONSE_DONE }; /* what is formatted next */
+
 struct httpd_request {
     struct httpd *httpd;
-    struct list node;
-    struct MHD_Connection *mhd;
     struct httpd_connection *connection;
-    unsigned listener;
-    char *method, *path;
-    struct buf body;
-    bool too_large;                /* refused: body is not complete */
-    bool served;                   /* the owner has it */
-    bool suspended;                /* the library waits for us */
-    bool gone;                     /* the client has closed its connection */
-    struct MHD_Response *response; /* to be queued when the library calls next */
-    unsigned status;
-    char **headers; /* of the answer: name, value, … */
     void (*on_end)(void *user);
     void *on_end_user;
-    /* of an answer that comes by and by */
+    bool is_ending; /* It is being freed, and its connection may be gone. */
+
+    /* The parser sets these. */
+    llhttp_t parser;
+    const char *method;
+    struct buf target, path;
+    struct buf headers, query; /* Names and values alternate, and each ends with a NUL byte. */
+    struct buf body;
+    bool has_head, has_long_head;
+    bool follows_cr;  /* The last byte of the head so far was a CR. */
+    bool is_complete; /* It has arrived whole, or is refused. */
+    bool is_http_1_0, expects_continue, keeps_alive, body_is_too_large;
+    unsigned refusal_status; /* 0: it is valid */
+    const char *refusal_reason;
+
+    /* The response */
+    unsigned status; /* 0: the owner has not responded yet */
+    enum httpd_response_stage response_stage;
+    struct buf response_headers, response_body;
     struct httpd_body *stream;
-    struct buf ready; /* read from the stream, not yet taken */
-    bool idle;        /* the stream waits for something that may never come */
-    /* of an upgrade */
+    int stream_pause; /* HTTPD_BODY_SOON or HTTPD_BODY_WAIT until the stream wakes, and otherwise 0 */
     httpd_upgrade_fn upgrade;
     void *upgrade_user;
 };
 
-/* NULL: its client has gone. */
-struct httpd_request *httpd_request_new(struct httpd *h, struct MHD_Connection *connection, const char *method,
-                                        const char *path);
-enum MHD_Result httpd_request_advance(struct httpd_request *r, const char *upload, size_t *upload_len);
-void httpd_request_free(struct httpd_request *r);
-void httpd_request_leave(struct httpd_request *r); /* its client has gone, or the server goes */
-void httpd_request_client_ended(struct httpd_request *r);
+struct httpd_request *httpd_request_new(struct httpd_connection *c);
+/* Passes a complete request to the owner, or responds with its refusal. */
+void httpd_request_serve(struct httpd_request *r);
+struct httpd_request *httpd_request_free(struct httpd_request *r); /* It tells the owner, and returns NULL. */
+
+/* ---- parser.c ---- */
+
+void httpd_parser_init(struct httpd_request *r);
+/* Returns how many of the bytes belong to this request, and sets is_complete at its end. */
+size_t httpd_parser_feed(struct httpd_request *r, const char *data, size_t len);
+
+/* ---- response.c ---- */
+
+/* Puts the next piece of the response into the empty buffer. Returns false if there is none now. */
+bool httpd_response_fill(struct httpd_request *r, struct buf *out);
+
+/* ---- upgrade.c ---- */
+
+/* Gives the owner of the connection's request its socket. Returns 0 or -errno. */
+int httpd_upgrade_begin(struct httpd_connection *c);
+/* These two return true if they have made progress. */
+bool httpd_upgrade_pass_input(struct httpd_connection *c);
+bool httpd_upgrade_fill_output(struct httpd_connection *c);

@@ -2,6 +2,7 @@
 /* buf.c - the growing byte buffer. */
 #include "base/buf.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 
@@ -173,4 +174,21 @@ char *buf_take(struct buf *b)
 
     buf_init(b, b->max_bytes);
     return s;
+}
+
+static int hex_digit_value(char c)
+{
+    return isdigit((unsigned char)c) ? c - '0' : tolower((unsigned char)c) - 'a' + 10;
+}
+
+void buf_add_percent_decoded(struct buf *b, const char *s)
+{
+    for (; *s; s++) {
+        if (s[0] == '%' && isxdigit((unsigned char)s[1]) && isxdigit((unsigned char)s[2])) {
+            buf_putc(b, (char)(hex_digit_value(s[1]) * 16 + hex_digit_value(s[2])));
+            s += 2;
+        } else {
+            buf_putc(b, *s);
+        }
+    }
 }

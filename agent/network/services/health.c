@@ -113,10 +113,8 @@ static int health_check_listen(struct health_check *c, struct err *err)
         opts.serve = serve_proxy_status;
         at.address = "127.0.0.1";
     }
-    int r = httpd_new(c->health->loop, &opts, &c->server, err);
-    if (r == 0)
-        r = httpd_listen(c->server, &at, err);
-    if (r == 0)
+    c->server = httpd_new(c->health->loop, &opts);
+    if (httpd_listen(c->server, &at, err) == 0)
         return 0;
     c->server = httpd_free(c->server);
     return err->code;

@@ -216,9 +216,8 @@ int server_new(struct loop *loop, const struct server_opts *o, struct server **r
     list_init(&s->auth.waits);
     if (o->client_ca_pem && server_set_client_ca(s, o->client_ca_pem, err) < 0)
         return err_wrap(err, "client certificate authority");
-    int r = httpd_new(loop, &opts, &s->httpd, err);
-    if (r == 0)
-        r = server_listen(s, o, err);
+    s->httpd = httpd_new(loop, &opts);
+    const int r = server_listen(s, o, err);
     if (r < 0)
         return r;
     *ret = TAKE_PTR(s);

@@ -39,16 +39,14 @@ static void stream_request_free(void *user)
     free(q);
 }
 
-static void streaming_on_upgrade(void *user, int fd, const void *more, size_t more_len)
+static void streaming_on_upgrade(void *user, int fd)
 {
     const struct stream_request *q = user;
     const struct stream_connection connection = { .transport = q->agreement.transport,
                                                   .version = q->agreement.version,
                                                   .idle_ms = q->server->stream_idle_ms,
                                                   .pod_uid = q->uid,
-                                                  .fd = fd,
-                                                  .more = more,
-                                                  .more_len = more_len };
+                                                  .fd = fd };
 
     if (q->purpose == STREAM_REMOTE_COMMAND)
         remote_command_start(&q->server->streams, &q->command, &connection);

@@ -454,7 +454,7 @@ struct link *link_open(struct loop *loop, const struct stream_connection *c, con
                         .transport = c->transport,
                         .fd = c->fd,
                         .silence_ms = c->idle_ms ? c->idle_ms : LIMIT_STREAM_SILENCE_S * 1000 };
-    buf_init(&l->raw, LIMIT_HTTPD_LONG_HEAD_BYTES + FRAME_BYTES + READ_BYTES);
+    buf_init(&l->raw, FRAME_BYTES + READ_BYTES);
     buf_init(&l->inner, FRAME_BYTES + WEBSOCKET_PART_BYTES);
     buf_init(&l->out, LINK_OUT_BYTES + ANSWERS_BYTES + FAREWELL_BYTES);
     buf_init(&l->outgoing, LINK_OUT_BYTES + ANSWERS_BYTES);
@@ -466,7 +466,6 @@ struct link *link_open(struct loop *loop, const struct stream_connection *c, con
         l->websocket = websocket_new(&events, &l->out, false);
     if (c->transport == STREAM_SPDY || c->transport == STREAM_SPDY_IN_WEBSOCKET)
         l->over = spdy_init(&l->spdy, NULL) < 0;
-    l->over = l->over || buf_receive(&l->raw, c->more, c->more_len) < 0;
     loop_timer_start(&l->silence, l->silence_ms);
     loop_defer_start(&l->soon);
     return l;

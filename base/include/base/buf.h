@@ -43,7 +43,8 @@ void buf_puts(struct buf *b, const char *s);
 void buf_putc(struct buf *b, char c);
 void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void buf_vprintf(struct buf *b, const char *fmt, va_list ap);
-bool buf_too_large(const struct buf *b); /* larger than its maximum */
+void buf_add_percent_decoded(struct buf *b, const char *s); /* A "%" that begins no escape stands for itself. */
+bool buf_too_large(const struct buf *b);                    /* larger than its maximum */
 
 /* Receiving. -E2BIG, -ENOMEM: nothing was added. */
 int buf_receive(struct buf *b, const void *data, size_t len) __attribute__((warn_unused_result));

@@ -29,6 +29,5 @@ int grpc_frame_read(const struct buf *body, const char **ret_message, size_t *re
 int grpc_timeout_parse(const char *text, int64_t *ret_ms);
 /* Returns a grpc-timeout value, rounded up to seconds. Caller owns. */
 char *grpc_timeout_format(int64_t ms);
-/* These functions write and read the percent-encoding of the grpc-message header. */
+/* Appends the text in the percent-encoding of the grpc-message header. */
 void grpc_message_write(const char *text, struct buf *out);
-void grpc_message_read(const char *header, struct buf *out);

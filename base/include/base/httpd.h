@@ -31,7 +31,7 @@ struct httpd_opts { /* all on the loop */
     void *user;
     size_t body_max_bytes; /* of a request: 413 beyond. 0: bodies are passed over */
 };
-int httpd_new(struct loop *loop, const struct httpd_opts *opts, struct httpd **ret, struct err *err);
+struct httpd *httpd_new(struct loop *loop, const struct httpd_opts *opts);
 struct httpd *httpd_free(struct httpd *h); /* ends all connections, also upgraded ones. NULL */
 DEFINE_CLEANUP(struct httpd *, httpd_free)
 
@@ -86,10 +86,10 @@ void httpd_answer_text(struct httpd_request *r, unsigned status, const char *fmt
     __attribute__((format(printf, 3, 4)));
 
 /* Answers 101 Switching Protocols, and fn gets a plain stream. fd (taken): a non-blocking stream socket that ends
- * with the client's connection or the server; closing it ends the stream once everything written is sent. more: data
- * that the client sent behind its request, borrowed during the call. The request ends with the call. protocol: the
- * Upgrade header. If the request allows no upgrade, the answer is 400, and fn is not called. */
-typedef void (*httpd_upgrade_fn)(void *user, int fd, const void *more, size_t more_len);
+ * with the client's connection or the server; closing it ends the stream once everything written is sent. The request
+ * ends with the call. protocol: the Upgrade header. If the request allows no upgrade, the answer is 400, and fn is not
+ * called. */
+typedef void (*httpd_upgrade_fn)(void *user, int fd);
 void httpd_answer_upgrade(struct httpd_request *r, const char *protocol, httpd_upgrade_fn fn, void *user);
 
 /* A streamed body. read: 0: something was appended; > 0: HTTPD_BODY_*; < 0: the connection is cut. */

@@ -127,15 +127,14 @@
 #define LIMIT_WASM_LOOKUPS 20000 /* of a name in a layer: the choice fails */
 
 /* the HTTP server (base/httpd) */
-#define LIMIT_HTTPD_CONNECTIONS 2048        /* of all listeners together: further ones are closed */
-#define LIMIT_HTTPD_STRANGERS   256         /* of one address, before it is known who they are: the oldest is closed */
-#define LIMIT_HTTPD_HEAD_S      10          /* from connecting to the first complete request head: closed */
-#define LIMIT_HTTPD_IDLE_S      120         /* a connection that sends nothing is closed */
-#define LIMIT_HTTPD_STALL_S     14400       /* a reader of a long answer that takes nothing is cut off */
-#define LIMIT_HTTPD_HEAD_BYTES  (128 * KIB) /* line and headers of a request: 431 beyond */
-/* A connection whose first request line is very long, such as the command of an exec, gets more memory for its head. */
-#define LIMIT_HTTPD_LONG_HEAD_BYTES (2 * MIB) /* a head of 1 MiB, as in Go, and the index of its parameters */
-#define LIMIT_HTTPD_LONG_HEADS      64        /* such connections at a time: further ones get the ordinary limit */
+#define LIMIT_HTTPD_STRANGERS  256         /* of one address, before it is known who they are: the oldest is closed */
+#define LIMIT_HTTPD_HEAD_S     10          /* from connecting to the first complete request head: closed */
+#define LIMIT_HTTPD_IDLE_S     120         /* a connection that sends nothing is closed */
+#define LIMIT_HTTPD_STALL_S    14400       /* a reader of a long answer that takes nothing is cut off */
+#define LIMIT_HTTPD_HEAD_BYTES (128 * KIB) /* line and headers of a request: 431 beyond */
+/* A few requests at a time may have a larger head, such as that of an exec with a long command. */
+#define LIMIT_HTTPD_LONG_HEAD_BYTES (2 * MIB) /* Go accepts 1 MiB. */
+#define LIMIT_HTTPD_LONG_HEADS      64        /* Further requests get the ordinary limit. */
 
 /* gRPC on unix sockets (base/grpc) */
 #define LIMIT_GRPC_CONNECTIONS    64          /* of one socket: the idlest is closed, else further ones wait */

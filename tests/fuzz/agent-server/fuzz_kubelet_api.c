@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fuzz_kubelet_api.c - one connection to the kubelet API or to a health port, through base/httpd and libmicrohttpd.
+ * fuzz_kubelet_api.c - one connection to the kubelet API or to a health port, through base/httpd and llhttp.
  *
  * The first byte selects the port, and the second one the size of the client's writes. The first section is what the
  * client sends. Each further section is the API server's response to one TokenReview or SubjectAccessReview.

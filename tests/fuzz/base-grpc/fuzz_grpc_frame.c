@@ -56,12 +56,12 @@ static void check_headers(const char *value)
 
     if (grpc_timeout_parse(value, &timeout_ms) == 0)
         assert(timeout_ms >= 0 && timeout_ms <= INT64_C(99999999) * 3600000);
-    grpc_message_read(value, &unescaped);
+    buf_add_percent_decoded(&unescaped, value);
     assert(unescaped.len <= strlen(value));
     grpc_message_write(value, &escaped);
     for (size_t i = 0; i < escaped.len; i++)
         assert(escaped.data[i] >= ' ' && escaped.data[i] <= '~');
-    grpc_message_read(buf_str(&escaped), &restored);
+    buf_add_percent_decoded(&restored, buf_str(&escaped));
     assert(str_eq(buf_str(&restored), value));
 }
 

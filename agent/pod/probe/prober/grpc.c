@@ -130,7 +130,7 @@ static void grpc_job_evaluate(struct grpc_job *g, const struct probe_response *r
         buf_printf(&message, "unexpected HTTP status code received from server: %d", r->status);
         grpc_job_fail(g, GRPC_UNKNOWN, buf_str(&message));
     } else {
-        grpc_message_read(str_or(r->grpc_message, ""), &message);
+        buf_add_percent_decoded(&message, str_or(r->grpc_message, ""));
         grpc_job_fail(g, (enum grpc_code)r->grpc_status, buf_str(&message));
     }
 }

@@ -21,12 +21,43 @@ static void on_end(void *user)
     ended++;
 }
 
-static void on_upgrade(void *user, int fd, const void *more, size_t more_len)
+static void on_upgrade(void *user, int fd)
 {
     (void)user;
-    (void)more;
-    (void)more_len;
     upgraded_fd = fd;
+}
+
+struct test_stream {
+    struct httpd_body body;
+    bool has_begun, fails, waits;
+};
+
+static int test_stream_read(struct httpd_body *b, struct buf *out, size_t max_bytes)
+{
+    struct test_stream *s = container_of(b, struct test_stream, body);
+
+    (void)max_bytes;
+    if (s->has_begun && s->fails)
+        return -EIO;
+    if (s->has_begun && s->waits)
+        return HTTPD_BODY_WAIT;
+    buf_puts(out, s->has_begun ? "two" : "one");
+    return TAKE(s->has_begun, true) ? HTTPD_BODY_END : 0;
+}
+
+static void test_stream_free(struct httpd_body *b)
+{
+    free(container_of(b, struct test_stream, body));
+}
+
+static void answer_list(struct httpd_request *r, char **values)
+{
+    AUTO(buf_done) struct buf all = BUF_TEXT;
+
+    for (char **v = values; *v; v++)
+        buf_printf(&all, "%s,", *v);
+    strv_free(values);
+    httpd_answer_take(r, 200, "text/plain", &all);
 }
 
 static void serve(void *user, struct httpd_request *r)
@@ -44,11 +75,20 @@ static void serve(void *user, struct httpd_request *r)
         return;
     }
     if (str_eq(httpd_request_path(r), "/all")) {
-        AUTO(strv_free) char **values = httpd_request_queries(r, "c");
-        AUTO(buf_done) struct buf all = BUF_INIT(1000);
-        for (char **v = values; *v; v++)
-            buf_printf(&all, "%s,", *v);
-        httpd_answer(r, 200, "text/plain", buf_str(&all), all.len);
+        answer_list(r, httpd_request_queries(r, "c"));
+        return;
+    }
+    if (str_eq(httpd_request_path(r), "/headers")) {
+        answer_list(r, httpd_request_headers(r, "X"));
+        return;
+    }
+    if (str_eq(httpd_request_path(r), "/stream")) {
+        struct test_stream *s = NEW(struct test_stream);
+
+        s->body = (struct httpd_body){ .read = test_stream_read, .free = test_stream_free };
+        s->fails = httpd_request_query(r, "fails");
+        s->waits = httpd_request_query(r, "waits");
+        httpd_answer_body(r, "text/plain", &s->body);
         return;
     }
     httpd_answer(r, 200, "text/plain", body->len ? buf_str(body) : "hi", body->len ? body->len : 2);
@@ -59,7 +99,7 @@ static void open_httpd(unsigned connections_max)
     const struct httpd_opts opts = { .serve = serve, .body_max_bytes = 100 };
     struct err err = ERR_INIT;
     assert_int_equal(loop_new(&loop, &err), 0);
-    assert_int_equal(httpd_new(loop, &opts, &httpd, &err), 0);
+    httpd = httpd_new(loop, &opts);
     const struct httpd_listen listen = { .address = "0.0.0.0", .connections_max = connections_max };
     assert_int_equal(httpd_listen(httpd, &listen, &err), 0);
     served = ended = 0;
@@ -267,4 +307,112 @@ FACT(a_client_that_leaves_ends_its_request)
     for (int64_t end_ms = clock_boot_ms() + 10000; !ended && clock_boot_ms() < end_ms;)
         (void)loop_once(loop, 5);
     assert_int_equal(ended, 1);
+}
+
+/* Sends the text in pieces, closes its side, and returns all that the server sends. The caller frees it. */
+static char *exchange(const char *text, size_t piece_bytes)
+{
+    AUTO(close) int fd = connect_from("127.0.0.1", "");
+    struct buf received = BUF_TEXT;
+
+    for (size_t left = strlen(text); left > 0;) {
+        const ssize_t n = send(fd, text, left < piece_bytes ? left : piece_bytes, MSG_NOSIGNAL);
+
+        assert_true(n > 0 || errno == EAGAIN);
+        if (n > 0) {
+            text += n;
+            left -= (size_t)n;
+        }
+        (void)loop_once(loop, 0);
+    }
+    assert_int_equal(shutdown(fd, SHUT_WR), 0);
+    for (;;) {
+        const char *piece = answer_of(fd, 10000);
+
+        assert_non_null(piece);
+        if (!*piece)
+            return buf_take(&received);
+        buf_puts(&received, piece);
+    }
+}
+
+FACT(requests_get_their_responses_however_they_are_split)
+{
+    static const struct {
+        const char *request, *begin, *end;
+    } cases[] = {
+        { "GET /all?c=a+b%2B&c=%zz&c=x=y HTTP/1.1\r\n\r\n", "HTTP/1.1 200 OK\r\n", "\r\n\r\na b+,%zz,x=y," },
+        { "GET /all?c=a%00b HTTP/1.1\r\n\r\n", "HTTP/1.1 400 ", "the URL contains a NUL byte\n" },
+        { "GET /headers HTTP/1.1\r\nX:\r\nY: y\r\nx:  a b \t\r\n\r\n", "HTTP/1.1 200 ", "\r\n\r\n,a b," },
+        { "POST /headers HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX: trailer\r\n\r\n", "HTTP/1.1 200 ",
+          "Content-Length: 0\r\n\r\n" },
+        { "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n", "HTTP/1.1 200 ",
+          "abc" },
+        { "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 1\r\n\r\n0\r\n\r\n", "HTTP/1.1 400 ",
+          "\n" },
+        { "POST / HTTP/1.1\r\nContent-Length: 5\r\n\r\nab", "", "" },
+        { "HEAD / HTTP/1.1\r\n\r\n", "HTTP/1.1 200 ", "Content-Length: 2\r\n\r\n" },
+        { "GET / HTTP/1.0\r\n\r\n", "HTTP/1.1 200 ", "Connection: close\r\nContent-Length: 2\r\n\r\nhi" },
+        { "GET / HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\nGET /all?c=2 HTTP/1.1\r\n\r\n", "HTTP/1.1 200 ",
+          "\r\n\r\n2," },
+        { "GET /upgrade HTTP/1.0\r\nConnection: Upgrade\r\nUpgrade: test\r\n\r\n", "HTTP/1.1 400 ", "upgrade\n" },
+        { "GET /stream HTTP/1.1\r\n\r\n", "HTTP/1.1 200 ", "chunked\r\n\r\n3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n" },
+        { "GET /stream HTTP/1.0\r\n\r\n", "HTTP/1.1 200 ", "close\r\n\r\nonetwo" },
+        { "GET /stream?fails HTTP/1.1\r\n\r\n", "HTTP/1.1 200 ", "\r\n\r\n3\r\none\r\n" },
+        { "GET /stream?waits HTTP/1.1\r\n\r\n\r\n", "HTTP/1.1 200 ", "3\r\none\r\n" },
+        { "GET / HTTP/1.0\n\n", "HTTP/1.1 200 ", "hi" },
+        { "POST / HTTP/1.1\nContent-Length: 2\n\na\n", "HTTP/1.1 200 ", "\r\n\r\na\n" },
+        { "GET / HTTP/2.0\r\n\r\n", "HTTP/1.1 505 ", "\n" },
+        { "\x16\x03\x01 a TLS handshake", "HTTP/1.1 400 ", "\n" },
+    };
+    static const size_t piece_sizes[] = { 1, 7, SIZE_MAX };
+
+    open_httpd(10);
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        for (size_t k = 0; k < ARRAY_LEN(piece_sizes); k++) {
+            AUTO(free) char *response = exchange(cases[i].request, piece_sizes[k]);
+
+            if (!str_has_prefix(response, cases[i].begin) || !str_has_suffix(response, cases[i].end))
+                fail_msg("%s\nin pieces of %zu got:\n%s", cases[i].request, piece_sizes[k], response);
+        }
+    }
+    assert_int_equal(ended, served);
+}
+
+FACT(a_client_that_waits_before_its_body_is_told_to_continue)
+{
+    open_httpd(10);
+    AUTO(close)
+    int fd = connect_from("127.0.0.1", "POST / HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n");
+    assert_string_equal(str_or(answer_of(fd, 10000), ""), "HTTP/1.1 100 Continue\r\n\r\n");
+    assert_int_equal(send(fd, "ab", 2, MSG_NOSIGNAL), 2);
+    assert_served(fd);
+}
+
+FACT(long_heads_are_served_one_after_another_on_a_connection)
+{
+    AUTO(buf_done) struct buf requests = BUF_TEXT;
+
+    open_httpd(10);
+    buf_puts(&requests, ASK);
+    for (int i = 0; i < LIMIT_HTTPD_LONG_HEADS + 1; i++)
+        buf_printf(&requests, "GET /?a=%0*d HTTP/1.1\r\n\r\n", (int)LIMIT_HTTPD_HEAD_BYTES, 0);
+    buf_printf(&requests, "GET /?a=%0*d HTTP/1.1\r\n\r\n", (int)LIMIT_HTTPD_LONG_HEAD_BYTES, 0);
+    AUTO(free) char *responses = exchange(buf_str(&requests), SIZE_MAX);
+
+    assert_int_equal(served, LIMIT_HTTPD_LONG_HEADS + 2);
+    assert_non_null(strstr(responses, "HTTP/1.1 431 "));
+}
+
+FACT(bytes_behind_an_upgrade_request_reach_the_owner)
+{
+    char text[16] = "";
+
+    open_httpd(10);
+    AUTO(close)
+    int fd = connect_from("127.0.0.1", "GET /upgrade HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: test\r\n\r\nearly");
+    assert_true(str_has_prefix(str_or(answer_of(fd, 10000), ""), "HTTP/1.1 101 "));
+    assert_int_equal(recv(upgraded_fd, text, sizeof(text) - 1, 0), 5);
+    assert_string_equal(text, "early");
+    (void)close(upgraded_fd);
 }

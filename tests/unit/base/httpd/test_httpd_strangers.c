@@ -70,7 +70,7 @@ static void setup(void)
     clients_len = arrivals = server_steps = server_reads = 0;
     assert_int_equal(gnutls_certificate_allocate_credentials(&credentials), 0);
     assert_int_equal(loop_new(&loop, NULL), 0);
-    assert_int_equal(httpd_new(loop, &opts, &httpd, NULL), 0);
+    httpd = httpd_new(loop, &opts);
     assert_int_equal(httpd_listen(httpd, &listen, NULL), 0);
     pki_done(&pair);
 }

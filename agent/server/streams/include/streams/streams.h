@@ -34,8 +34,6 @@ struct stream_connection {
     int64_t idle_ms;     /* closed when nothing has gone either way for this long; 0: LIMIT_STREAM_SILENCE_S */
     const char *pod_uid; /* may be NULL; borrowed during the call */
     int fd;              /* taken: a non-blocking stream socket */
-    const void *more;    /* what was read from it already; borrowed during the call */
-    size_t more_len;
 };
 
 struct remote_command {

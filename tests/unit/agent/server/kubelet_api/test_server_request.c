@@ -48,13 +48,12 @@ static void on_echo(struct loop_fd *source, int events)
     (void)loop_fd_start(&e->source, e->fd, LOOP_READ | (e->out.len ? LOOP_WRITE : 0));
 }
 
-static void on_upgrade(void *user, int fd, const void *more, size_t more_len)
+static void on_upgrade(void *user, int fd)
 {
     (void)user;
     struct echo *e = NEW(struct echo);
     *e = (struct echo){ .fd = fd };
     buf_init(&e->out, 8u << 20);
-    buf_add(&e->out, more, more_len);
     loop_fd_init(&e->source, f.loop, "echo", on_echo);
     (void)loop_fd_start(&e->source, fd, LOOP_READ | (e->out.len ? LOOP_WRITE : 0));
     echoes++;
