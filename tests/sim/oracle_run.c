@@ -392,7 +392,8 @@ static void see_signalled(const struct life *l, const struct rt_container *rt, i
         !is_outgrown(pod_heard(l), c, rt) && !(is_sidecar(c, init) && mains_are_done(l)) && !health_is_bad(r) &&
         !r->again && !r->interrupted && !r->unconfirmed)
         breach(l, rt->name, "a container is stopped without a reason");
-    if (c && c->lifecycle && c->lifecycle->pre_stop && r->pre_stop_ms < 0 && grace_ms > GRACE_MIN_MS)
+    const bool has_visible_hook = c && c->lifecycle && c->lifecycle->pre_stop && !c->lifecycle->pre_stop->sleep;
+    if (has_visible_hook && r->pre_stop_ms < 0 && grace_ms > GRACE_MIN_MS)
         breach(l, rt->name, "a container is stopped without its preStop hook");
     /* Once the grace period is over, it has the least grace and waits for nobody. */
     if (c && is_sidecar(c, init) && (!is_wanted(l) || lost) && mains_live(l) && !health_is_bad(r) &&
