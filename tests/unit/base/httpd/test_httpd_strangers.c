@@ -176,8 +176,9 @@ FACT(tiny_records_are_read_a_few_at_a_time)
     struct client *c = client_connect("127.0.0.2", TLS_1_3);
 
     assert_int_equal(client_handshake(c), 0);
+    assert_int_equal(gnutls_record_send(c->session, "GET /", 5), 5);
     for (size_t i = 0; i < RECORDS; i++)
-        assert_int_equal(gnutls_record_send(c->session, "G", 1), 1);
+        assert_int_equal(gnutls_record_send(c->session, "a", 1), 1);
     while (server_reads < RECORDS) {
         const size_t before = server_reads;
 
