@@ -176,7 +176,7 @@ char *buf_take(struct buf *b)
     return s;
 }
 
-static int hex_digit_value(char c)
+static int escape_digit_value(char c)
 {
     return isdigit((unsigned char)c) ? c - '0' : tolower((unsigned char)c) - 'a' + 10;
 }
@@ -185,7 +185,7 @@ void buf_add_percent_decoded(struct buf *b, const char *s)
 {
     for (; *s; s++) {
         if (s[0] == '%' && isxdigit((unsigned char)s[1]) && isxdigit((unsigned char)s[2])) {
-            buf_putc(b, (char)(hex_digit_value(s[1]) * 16 + hex_digit_value(s[2])));
+            buf_putc(b, (char)(escape_digit_value(s[1]) * 16 + escape_digit_value(s[2])));
             s += 2;
         } else {
             buf_putc(b, *s);

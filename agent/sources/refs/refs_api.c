@@ -23,6 +23,7 @@
 #include "base/str.h"
 #include "credentials/credentials.h"
 #include "decide/containers.h"
+#include "empty_projections.h"
 #include "io/store.h"
 #include "k8s/client.h"
 #include "k8s/interest.h"
@@ -176,34 +177,6 @@ static void hold(struct held *h, const struct reference *ref)
     (void)map_put(&h->holders, key, holder_new(h, ref));
 }
 
-/* A source that the API server has dropped would otherwise leave the pod without its files, and without a hint. */
-static void report_empty_projections(const struct refs_api *r, const struct k8s_pod *pod)
-{
-    enum { EVENTS_MAX = 8 }; /* A pod can have hundreds of thousands of them. */
-    size_t events = 0;
-
-    for (size_t i = 0; i < pod->spec.volumes.len; i++) {
-        const struct k8s_projected_volume_source *projected = pod->spec.volumes.items[i].projected;
-
-        for (size_t k = 0; projected && k < projected->sources.len; k++) {
-            const struct k8s_volume_projection *p = &projected->sources.items[k];
-
-            if (p->config_map || p->secret || p->downward_api || p->service_account_token || p->cluster_trust_bundle ||
-                p->pod_certificate)
-                continue;
-            AUTO(free)
-            char *message = xasprintf(
-                "spec.volumes[%zu].projected.sources[%zu] is empty or of an unknown type, and adds no files. An API "
-                "server removes podCertificate and clusterTrustBundle sources if it lacks those features.",
-                i, k);
-            r->events.warning(r->events.user, pod, "EmptyProjection", message);
-            events++;
-            if (events == EVENTS_MAX)
-                return;
-        }
-    }
-}
-
 static bool pod_is_new(const struct k8s_pod *pod)
 {
     return pod->metadata.creation_timestamp.has && !pod->status.start_time.has && !pod_is_static(pod);
@@ -247,7 +220,7 @@ static struct held *held_of(struct refs_api *r, struct k8s_object *pod)
         list_init(&h->claims);
         list_init(&h->bundles);
         list_init(&h->certificates);
-        report_empty_projections(r, K8S_OBJECT_AS(pod, k8s_pod));
+        report_empty_projections(&r->events, K8S_OBJECT_AS(pod, k8s_pod));
         loop_timer_init(&h->timeout, k8s_client_loop(r->client), "references", refs_on_timeout);
         loop_timer_start(&h->timeout, ANSWER_TIMEOUT_MS);
         loop_timer_init(&h->keep, k8s_client_loop(r->client), "saved references", on_keep);
