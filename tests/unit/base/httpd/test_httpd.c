@@ -379,7 +379,7 @@ FACT(requests_get_their_responses_however_they_are_split)
     assert_int_equal(ended, served);
 }
 
-FACT(a_client_that_waits_before_its_body_is_told_to_continue)
+FACT(a_client_that_waits_before_its_body_gets_100_continue)
 {
     open_httpd(10);
     AUTO(close)
