@@ -17,6 +17,6 @@ oarsman_component(base_io
   LINK base
   LINK_PRIVATE PkgConfig::UV Threads::Threads)
 
-foreach(part certificate json state_file protobuf grpc http httpd spdy websocket yaml)
+foreach(part certificate confine json state_file protobuf grpc http httpd spdy websocket yaml)
   add_subdirectory(${part})
 endforeach()

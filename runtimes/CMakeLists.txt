@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(directory
-    lib/operation lib/cgroup lib/seccomp lib/selinux lib/network lib/sandbox lib/init lib/bundle lib/image lib/container lib/wasm
-    lib/confine lib/nri lib/waker
-    backends/oci backends/wasm backends/cri router
-    programs/oarsman-run programs/oarsman-pause programs/oarsman-unpack programs/oarsman-wasm programs/oarsman-wasm-compile
-    programs/oarsman-pull programs/oarsman-manifest)
+# The runtime interface and the few lines behind it: every backend, and whoever calls one, links this.
+oarsman_component(rt_contract
+  SOURCES contract.c
+  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
+  LINK base base_json)
+
+foreach(directory operation containers images wasm cri router)
   add_subdirectory(${directory})
 endforeach()

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/yaml.h"
-#include "image/ref.h"
+#include "images/ref.h"
 #include "world.h"
 
 /* ---- strings that are stored as hashes ---- */

@@ -2,7 +2,7 @@
 name: Advisories
 on:
   pull_request:
-    paths: [runtimes/lib/wasm/engine/Cargo.lock]
+    paths: [runtimes/wasm/engine/Cargo.lock]
   schedule:
     - cron: "17 5 * * *"
   workflow_call:

@@ -4,7 +4,7 @@ oarsman_component(agent_config
     settings.c sizing.c unsupported.c validate.c value.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   LINK agent_config_thresholds base_io base_yaml k8s_types
-  LINK_PRIVATE rt_image_names)
+  LINK_PRIVATE rt_images_names)
 
 # This part is pure, so that the decisions of agent/node/eviction can link it.
 oarsman_component(agent_config_thresholds

@@ -23,7 +23,7 @@
 #include "base/str.h"
 #include "base/sysctl.h"
 #include "config/labels.h"
-#include "image/access.h"
+#include "images/access.h"
 #include "k8s/quantity.h"
 
 enum { INTERFACE_NAME_MAX = 15, LABEL_NAME_MAX = 63, SUBDOMAIN_MAX = 253 };

@@ -21,18 +21,18 @@
 #include "k8s/client.h"
 #include "k8s/quantity.h"
 #include "k8s/watch.h"
+#include "kubelet_api/server.h"
 #include "network/network.h"
-#include "node/node.h"
+#include "node_status/node.h"
 #include "pki/pki.h"
 #include "pod/traffic.h"
+#include "pod_wiring/runner.h"
 #include "pods_api/pods_api.h"
-#include "proxy/proxy.h"
 #include "refs/accounts.h"
 #include "refs/refs.h"
 #include "routes/routes.h"
-#include "runner/runner.h"
 #include "runtime/stack.h"
-#include "server/server.h"
+#include "services/proxy.h"
 #include "static/mirrors.h"
 #include "static/static_pods.h"
 
@@ -107,7 +107,7 @@ struct daemon_ranges {
     struct loop_timer claim_timeout; /* Ends awaits_claim. */
 };
 
-/* The components of agent/network. See network.c and pod_cidrs.c. */
+/* The components of network. See network.c and pod_cidrs.c. */
 struct daemon_network {
     struct daemon_ranges ranges;
     bool reported_spoofable_addresses;             /* The log says that pods can use each other's addresses. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* foreign_policy.c - sets up agent/network/foreign_policy on a virtual node. */
+/* foreign_policy.c - sets up network/foreign_policy on a virtual node. */
 #include "foreign_policy/foreign_policy.h"
 
 #include "daemon_private.h"

@@ -26,9 +26,9 @@
 #include "decide/oom.h"
 #include "health/health.h"
 #include "health/service_manager.h"
-#include "machine/kernel.h"
-#include "machine/oom_watcher.h"
-#include "node/resources.h"
+#include "machine_info/kernel.h"
+#include "machine_info/oom_watcher.h"
+#include "node_status/resources.h"
 #include "selinux_labels/policy.h"
 #include "selinux_labels/relabel.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* network.c - sets up agent/network: NetworkPolicies, Services and routes. See also pod_cidrs.c. */
+/* network.c - sets up network: NetworkPolicies, Services and routes. See also pod_cidrs.c. */
 #include <errno.h>
 #include <string.h>
 

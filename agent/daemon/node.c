@@ -6,8 +6,8 @@
 #include "base/str.h"
 #include "daemon_private.h"
 #include "image_gc/image_gc.h"
-#include "node/addresses.h"
-#include "node/resources.h"
+#include "node_status/addresses.h"
+#include "node_status/resources.h"
 #include "pod/reclaim.h"
 #include "policy/policy.h"
 

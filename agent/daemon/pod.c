@@ -6,7 +6,7 @@
 #include "leftovers/leftovers.h"
 #include "pinning/pinning.h"
 #include "policy/policy.h"
-#include "proxy/proxy.h"
+#include "services/proxy.h"
 
 static const char mod[] = "agent";
 

@@ -2,7 +2,7 @@
 /*
  * pod_cidrs.c - gives the bridge its pod CIDRs, and restores them and the pods' addresses without the API server.
  *
- * They come from the Node's spec, from the configuration, or from the pool (agent/network/routes/claim.h). While they
+ * They come from the Node's spec, from the configuration, or from the pool (network/routes/claim.h). While they
  * collide with this machine's network or with another node, the bridge is on hold, and the node is not Ready.
  */
 #include <errno.h>
@@ -20,8 +20,8 @@
 #include "daemon_private.h"
 #include "network/network.h"
 #include "pod/recover.h"
+#include "pod_wiring/runner.h"
 #include "routes/pod_ranges.h"
-#include "runner/runner.h"
 #include "runtime/stack.h"
 
 static const char mod[] = "agent";

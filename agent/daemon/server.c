@@ -14,9 +14,9 @@
 #include "health/health.h"
 #include "k8s/time.h"
 #include "k8s/version.h"
-#include "machine/usage.h"
+#include "machine_info/usage.h"
 #include "pod/pods.h"
-#include "runner/server_pods.h"
+#include "pod_wiring/server_pods.h"
 #include "runtime/end_sandbox.h"
 
 #define STOP_SANDBOX "/sandboxes/stop/"

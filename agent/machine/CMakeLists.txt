@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(part info instance cgroups health logind plugins runtime)
+foreach(part machine_info instance cgroups health logind plugins runtime)
   add_subdirectory(${part})
 endforeach()

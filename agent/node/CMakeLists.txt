@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(part status image_gc eviction)
+foreach(part node_status image_gc eviction)
   add_subdirectory(${part})
 endforeach()

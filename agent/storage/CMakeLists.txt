@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(part builtin csi manager)
+foreach(part volume csi volume_manager)
   add_subdirectory(${part})
 endforeach()

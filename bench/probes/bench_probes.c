@@ -21,8 +21,8 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "k8s/object.h"
-#include "probe/prober.h"
 #include "probe/probes.h"
+#include "prober/prober.h"
 
 #undef fork /* the server is not to count, and there is no loop yet */
 

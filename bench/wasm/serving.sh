@@ -22,7 +22,7 @@ http_end() {
 # (12 CPU minutes). Its crate does not exist in every patch version.
 wasmtime() {
 	local version kept
-	version=$(sed -n 's/^wasmtime = .*"=\([0-9]*\)\..*/\1/p' "$tests/../runtimes/lib/wasm/engine/Cargo.toml")
+	version=$(sed -n 's/^wasmtime = .*"=\([0-9]*\)\..*/\1/p' "$tests/../runtimes/wasm/engine/Cargo.toml")
 	kept=${OARSMAN_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/oarsman}/wasm-bench/wasmtime-$version
 	[[ -x $kept/bin/wasmtime ]] ||
 		nice cargo install --locked --root "$kept" "wasmtime-cli@^$version" --no-default-features --features \

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-set(components agent_pod agent_pod_io agent_refs agent_volume_manager agent_probe agent_check agent_events agent_devices
-  rt_oci rt_cri agent_proxy agent_offline_dns agent_routes policy_driver)
+set(components agent_manager agent_io agent_refs agent_volume_manager agent_probe agent_prober agent_events agent_devices
+  rt_oci rt_cri network_services network_dns network_routes policy_driver)
 set(fuzz ${PROJECT_SOURCE_DIR}/tests/fuzz)
 set(sim ${PROJECT_SOURCE_DIR}/tests/sim)
 set(sources test_linear.c counter.c counter_libc.c fill.c fake_api.c fake_isolate.c fake_node.c fake_runtime.c
   subject_network.c subject_pod.c)
-set(includes ${sim} ${fuzz}/agent-proxy ${fuzz}/agent-routes ${PROJECT_SOURCE_DIR}/agent/network
-  ${PROJECT_SOURCE_DIR}/runtimes/backends $<TARGET_PROPERTY:rt_cri,INCLUDE_DIRECTORIES>)
+set(includes ${sim} ${fuzz}/agent-proxy ${fuzz}/agent-routes ${PROJECT_SOURCE_DIR}/network
+  ${PROJECT_SOURCE_DIR}/runtimes ${PROJECT_SOURCE_DIR}/runtimes/containers $<TARGET_PROPERTY:rt_cri,INCLUDE_DIRECTORIES>)
 
 # The test links copies of the product's libraries that count their operations. A sanitizer would only slow it down,
 # so that build has just a target for the linters.

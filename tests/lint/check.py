@@ -21,7 +21,7 @@ FILE_LINES, COLUMNS = 800, 120
 SOURCE = {".c", ".h", ".py", ".go", ".rs", ".sh", ".cmake"}
 IMPURE = re.compile(r'#include "(base/(loop|clock|log|file|proc|worker|http|effect)\.h|rt/(?!activity\.h|container\.h)|worker/|action/)')
 TABLES = re.compile(r"(settings|reasons|kinds|unsupported)\.c$|/types/|/include/k8s/")
-PRODUCT = {"agent", "base", "k8s-api", "runtimes", "scheduler-hooks"}
+PRODUCT = {"agent", "base", "commands", "k8s-api", "network", "runtimes", "scheduler-hooks"}
 
 breaches = []
 
@@ -88,7 +88,7 @@ def check_includes(path, lines):
             breach(path, number, 'an include may not use "../"')
         if str(path).startswith("agent/pod/decide/") and IMPURE.search(line):
             breach(path, number, "decide/ is pure: it may not include " + line.split('"')[1])
-        if re.match(r"runtimes/lib/image/(registry|store)/", str(path)) and re.match(r'#include "(pull/|registry/|store/|images\.h)', line):
+        if re.match(r"runtimes/images/(registry|store)/", str(path)) and re.match(r'#include "(pull/|registry/|store/|images\.h)', line):
             breach(path, number, "only the pull and images.c may include " + line.split('"')[1])
 
 

@@ -9,8 +9,8 @@ import re
 from jobs import Job, LintError
 from tree import text_of
 
-TABLES = "runtimes/lib/wasm/scan/offered.c"
-HOST = "runtimes/lib/wasm/engine/host/src"
+TABLES = "runtimes/wasm/scan/offered.c"
+HOST = "runtimes/wasm/engine/host/src"
 INTERFACE = re.compile(r'"((?:fermyon|spin|wasi|wasmcloud):[^" ]+)"')
 DRAFT = re.compile(r'"@?(\d+\.\d+\.\d+-[^"]+)"')
 OTEL_VERSION = re.compile(r'strip_suffix\("(@[^"]+)"\)')

@@ -6,7 +6,7 @@ import re
 from jobs import Job, LintError
 from tree import Tree, text_of
 
-TABLE = "agent/cli/names.c"
+TABLE = "commands/names.c"
 NAME = re.compile(r"(?:[a-z0-9-]+\.)*oarsman\.dev(?:/[\w-]*)?")
 # In the table, a final word in capitals stands for any name. The source may have only the prefix before it.
 PLACEHOLDER = re.compile(r"[A-Z]{2,}$")

@@ -8,7 +8,7 @@ import subprocess
 from jobs import CACHE, Job, NotRun, command_job, key_of, locked, run_command
 from tree import Tree, nearest
 
-ENGINE = "runtimes/lib/wasm/engine"
+ENGINE = "runtimes/wasm/engine"
 WRAPPER = "tests/lint/clippy-wrapper"
 
 
@@ -33,7 +33,7 @@ def format_jobs(tree: Tree) -> list[Job]:
 
 
 def clippy(name: str) -> None:
-    """Repeats the command of runtimes/lib/wasm/engine/build with clippy as the compiler of our own crate.
+    """Repeats the command of runtimes/wasm/engine/build with clippy as the compiler of our own crate.
 
     "cargo clippy" would check all dependencies again, which takes minutes. This way reuses their compiled libraries.
     """

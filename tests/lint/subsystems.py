@@ -10,7 +10,7 @@ from jobs import Job, LintError
 from tree import Tree, text_of
 
 TABLE = "tests/runner/affected.toml"
-PRODUCT = ("agent", "base", "k8s-api", "runtimes", "scheduler-hooks")
+PRODUCT = ("agent", "base", "commands", "k8s-api", "network", "runtimes", "scheduler-hooks")
 
 
 def findings_in(paths: Sequence[str], patterns: Sequence[str]) -> list[str]:

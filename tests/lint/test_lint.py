@@ -107,7 +107,7 @@ class Results(InScratchDirectory):
 
     def test_a_wasm_file_is_left_out_only_without_rust_and_outside_ci(self):
         write("compile_commands.json", "[]")
-        source = "runtimes/programs/oarsman-wasm/main.c"
+        source = "runtimes/wasm/oarsman-wasm/main.c"
         job = jobs.Job("job", "key", lambda: c_linters.Database(pathlib.Path()).flags(source))
         for has_rust, ci, passes in [(False, "", True), (False, "true", False), (True, "", False)]:
             with (mock.patch.object(c_linters, "has_rust", return_value=has_rust), mock.patch.dict(os.environ, CI=ci),
@@ -184,7 +184,7 @@ class Groups(unittest.TestCase):
         self.files = {
             "agent/CMakeLists.txt": "foreach(group pod node)\nendforeach()\n",
             "agent/pod/CMakeLists.txt": "add_library(agent_pod_headers INTERFACE)\n",
-            "agent/node/status/CMakeLists.txt": "oarsman_component(agent_node LINK base agent_pod_headers)\n",
+            "agent/node/node_status/CMakeLists.txt": "oarsman_component(agent_node LINK base agent_pod_headers)\n",
             "agent/node/eviction/CMakeLists.txt": "oarsman_component(agent_eviction LINK_PRIVATE agent_node)\n",
         }
 

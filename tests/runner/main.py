@@ -206,7 +206,7 @@ def possible_steps(plan: Plan, tests: Sequence[Test], root: pathlib.Path) -> lis
     steps = plan.steps_for(tests)
     if (
         any(step.wasm for step in steps)
-        and subprocess.run([root / "runtimes/lib/wasm/engine/build", "check"], check=False).returncode
+        and subprocess.run([root / "runtimes/wasm/engine/build", "check"], check=False).returncode
     ):
         return [step for step in steps if not step.wasm]  # The Wasm tests will skip themselves, and say why.
     return steps

@@ -20,7 +20,7 @@ scope = [
   { files = ["scripts/*"], tests = ["*"], scripts = true },
 ]
 [subsystem]
-network = { files = ["agent/network/*"], tests = ["net_*"] }
+network = { files = ["network/*"], tests = ["net_*"] }
 storage = { files = ["agent/storage/*"], tests = ["disk"] }
 core = { files = ["agent/pod/*"], tests = ["*", "pods"] }
 """
@@ -59,8 +59,8 @@ class Selection(unittest.TestCase):
         self.assertEqual(selection("agent/pod/worker.c"), ALL)
 
     def test_a_subsystem_selects_its_tests_and_those_of_no_subsystem(self):
-        self.assertEqual(selection("agent/network/plan.c"), {"net_a", "net_b", "new"})
-        self.assertEqual(selection("agent/network/plan.c", "agent/storage/mount.c"), {"net_a", "net_b", "disk", "new"})
+        self.assertEqual(selection("network/plan.c"), {"net_a", "net_b", "new"})
+        self.assertEqual(selection("network/plan.c", "agent/storage/mount.c"), {"net_a", "net_b", "disk", "new"})
 
     def test_a_compiled_test_follows_its_sources_and_their_headers(self):
         for name in ("csi/plan.c", "csi/private.h", "csi/include/csi/public.h", "include/all.h", "csi/CMakeLists.txt"):

@@ -483,7 +483,7 @@ class RealPlan(unittest.TestCase):
     def test_the_build_graph_names_the_sources_of_a_tool_but_not_those_of_the_agent(self):
         inputs = {test.name: changes.inputs_of(test, main.ROOT, BUILD)
                   for test in plan.select(self.tests, ["cluster_prober", "golden"])}
-        self.assertTrue(inputs["cluster_prober"].depend_on("agent/pod/probe/check_http.c"))
+        self.assertTrue(inputs["cluster_prober"].depend_on("agent/prober/check_http.c"))
         self.assertFalse(inputs["cluster_prober"].depend_on("agent/storage/csi/plan.c"))
         self.assertEqual(inputs["golden"].compiled, set())
         self.assertTrue(inputs["golden"].depend_on("tests/golden/run"))

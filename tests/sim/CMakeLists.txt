@@ -8,7 +8,7 @@ oarsman_component(base_sim
 oarsman_component(sim_world
   SOURCES fault.c oracle.c oracle_health.c oracle_run.c oracle_told.c world.c world_api.c world_providers.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
-  LINK agent_pod agent_probe rt_fake base_sim)
+  LINK agent_manager agent_probe rt_fake base_sim)
 oarsman_component(sim_story SOURCES story.c PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR} LINK sim_world fact)
 
 # oarsman_sim(NAME LIB): one program in virtual time. No root, no network, no waiting.
@@ -61,10 +61,10 @@ function(oarsman_writer_sim name)
     target_include_directories(${name} PRIVATE $<TARGET_PROPERTY:${component},INCLUDE_DIRECTORIES>)
   endforeach()
 endfunction()
-oarsman_writer_sim(sim_write_node COMPONENTS agent_node LINK rt_fake agent_config_thresholds base_sim
-  SOURCES node/status/labels.c node/status/lease.c node/status/node.c node/status/publish.c node/status/resources.c
-          node/status/status.c node/status/version.c cluster/events/events.c)
-oarsman_writer_sim(sim_write_mirror COMPONENTS agent_static agent_pod_io LINK agent_decide agent_environment
+oarsman_writer_sim(sim_write_node COMPONENTS agent_node_status LINK rt_fake agent_config_thresholds base_sim
+  SOURCES node/node_status/labels.c node/node_status/lease.c node/node_status/node.c node/node_status/publish.c node/node_status/resources.c
+          node/node_status/status.c node/node_status/version.c cluster/events/events.c)
+oarsman_writer_sim(sim_write_mirror COMPONENTS agent_static agent_io LINK agent_decide agent_environment
   SOURCES sources/static/mirrors.c sources/static/static_pod.c pod/io/cluster.c cluster/events/events.c)
 oarsman_writer_sim(sim_write_csi_node COMPONENTS agent_csi SOURCES storage/csi/node_info.c)
 oarsman_writer_sim(sim_write_token COMPONENTS agent_refs SOURCES sources/refs/accounts.c sources/refs/token.c)

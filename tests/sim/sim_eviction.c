@@ -10,7 +10,7 @@
 #include "events/events.h"
 #include "image_gc/image_gc.h"
 #include "measure.h"
-#include "node/node.h"
+#include "node_status/node.h"
 #include "pod/reclaim.h"
 #include "story.h"
 

@@ -7,7 +7,7 @@
 #include "k8s/event.h"
 #include "k8s/lease.h"
 #include "k8s/version.h"
-#include "machine/usage.h"
+#include "machine_info/usage.h"
 #include "node_private.h"
 
 enum { SECOND_MS = 1000, MINUTE_MS = 60000 };

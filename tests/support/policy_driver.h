@@ -3,7 +3,7 @@
 #pragma once
 
 #include "plan.h"
-#include "policy/commit.h"
+#include "policy/kernel/commit.h"
 
 #define POLICY_DRIVER_TABLE "t"
 

@@ -9,7 +9,7 @@
 #include "base/list.h"
 #include "base/metric_labels.h"
 #include "base/metrics.h"
-#include "tunnel/tunnel.h"
+#include "k3s_tunnel/tunnel.h"
 
 struct server_tunnel {
     struct list node;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* tunnel.c - connects to the server, moves bytes between it and the multiplexer, and starts again after any failure. */
-#include "tunnel/tunnel.h"
+#include "k3s_tunnel/tunnel.h"
 
 #include <errno.h>
 #include <gnutls/crypto.h>

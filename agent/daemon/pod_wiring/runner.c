@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "runner/runner.h"
+#include "pod_wiring/runner.h"
 
 #include <fcntl.h>
 #include <linux/capability.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* answers.c - in the words of the kubelet, which kubectl shows as they are. */
-#include "runner/server_pods.h"
+#include "pod_wiring/server_pods.h"
 
 #include <errno.h>
 

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "cri_client/client.h"
+#include "cri/client.h"
 #include "instance/layout.h"
 #include "oci/oci.h"
 #include "router/router.h"

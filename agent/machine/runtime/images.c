@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "config/config.h"
-#include "image/image.h"
+#include "images/image.h"
 #include "runtime/programs.h"
 #include "selinux_labels/policy.h"
 #include "strv_view.h"

@@ -17,7 +17,7 @@
 #include "cgroups/cgroups.h"
 #include "container/manager.h"
 #include "container/plugins.h"
-#include "image/image.h"
+#include "images/image.h"
 #include "instance/instance.h"
 #include "instance/layout.h"
 #include "network/network.h"

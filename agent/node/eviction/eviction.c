@@ -28,7 +28,7 @@
 #include "decide/storage.h"
 #include "events/events.h"
 #include "image_gc/image_gc.h"
-#include "node/node.h"
+#include "node_status/node.h"
 #include "pod/pods.h"
 #include "pod/reclaim.h"
 #include "scan.h"

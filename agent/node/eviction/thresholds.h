@@ -4,7 +4,7 @@
 
 #include "config/config.h"
 #include "k8s/quantity.h"
-#include "node/pressure.h"
+#include "node_status/pressure.h"
 
 enum eviction_signal {
     SIGNAL_MEMORY,

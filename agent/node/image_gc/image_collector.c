@@ -17,7 +17,7 @@
 #include "base/str.h"
 #include "base/work.h"
 #include "events/events.h"
-#include "machine/usage.h"
+#include "machine_info/usage.h"
 
 #define PERIOD_MS       (5 * 60 * 1000)
 #define OUTAGE_RETRY_MS (10 * 1000)

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "image.h"
-#include "image/access.h"
+#include "images/access.h"
 
 struct check_action {
     struct action base;

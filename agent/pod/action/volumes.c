@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* volumes.c - the actions that prepare, refresh and tear down a pod's volumes. agent/storage/builtin does the work. */
+/* volumes.c - the actions that prepare, refresh and tear down a pod's volumes. agent/storage/volume does the work. */
 #include <errno.h>
 
 #include "action.h"

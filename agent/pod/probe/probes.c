@@ -23,7 +23,7 @@
 #include "base/subject.h"
 #include "port_watch.h"
 #include "probe/early_check.h"
-#include "stall_meter.h"
+#include "probe/stall_meter.h"
 
 #define TRIES       3 /* of a question that could not be asked */
 #define EVENT_BYTES (64 * KIB)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "stall_meter.h"
+#include "probe/stall_meter.h"
 
 #include "base/clock.h"
 #include "base/mem.h"

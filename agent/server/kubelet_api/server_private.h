@@ -12,8 +12,8 @@
 #include "base/map.h"
 #include "base/work.h"
 #include "cpu_rate.h"
+#include "kubelet_api/server.h"
 #include "sandbox/usage.h"
-#include "server/server.h"
 #include "streams/streams.h"
 
 /* ---- auth.c: client certificates, tokens and reviews, with caches ---- */

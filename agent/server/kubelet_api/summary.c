@@ -27,7 +27,7 @@
 #include "base/transient.h"
 #include "config/config.h"
 #include "k8s/time.h"
-#include "machine/usage.h"
+#include "machine_info/usage.h"
 #include "sandbox/usage.h"
 #include "volume/volume.h"
 

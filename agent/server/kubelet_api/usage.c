@@ -27,7 +27,7 @@
 #include "base/metrics.h"
 #include "base/str.h"
 #include "config/config.h"
-#include "machine/usage.h"
+#include "machine_info/usage.h"
 #include "sandbox/usage.h"
 #include "volume/volume.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/server.h"
+#include "kubelet_api/server.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include "base/list.h"
 #include "credentials/credentials.h"
 #include "environment/reference.h"
-#include "image/keyring.h"
+#include "images/keyring.h"
 
 struct err;
 struct loop;

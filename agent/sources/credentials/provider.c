@@ -16,8 +16,8 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "image/access.h"
-#include "image/keyring.h"
+#include "images/access.h"
+#include "images/keyring.h"
 
 #define RUN_DEADLINE_MS (60 * 1000)
 

@@ -18,7 +18,7 @@
 #include "k8s/pod.h"
 #include "k8s/service.h"
 #include "k8s/workload.h"
-#include "sources/workload.h"
+#include "manifest/workload.h"
 #include "validate.h"
 
 enum { GENERATED_LETTERS = 5, GENERATED_PREFIX_MAX = 63 - GENERATED_LETTERS };

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "sources/manifest.h"
+#include "manifest/manifest.h"
 
 struct buf;
 struct json_type;

@@ -3,7 +3,7 @@
  * pod_defaults.c - the defaults of core/v1 Pod that an API server fills in at admission.
  * Spec: the "+optional … defaults to" notes of the core/v1 types.
  */
-#include "sources/manifest.h"
+#include "manifest/manifest.h"
 
 #include <stddef.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sources/workload.h"
+#include "manifest/workload.h"
 
 #include <errno.h>
 #include <stdbool.h>

@@ -5,5 +5,5 @@ oarsman_component(agent_refs
           certificates_watch.c pem_certificates.c pod_certificate_plan.c pod_certificates.c pod_key.c trust_anchors.c
           trust_bundles.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK base_io agent_credentials agent_pod_headers k8s_client
-  LINK_PRIVATE agent_csi agent_pod_io PkgConfig::GNUTLS)
+  LINK base_io agent_credentials agent_pod k8s_client
+  LINK_PRIVATE agent_csi agent_io PkgConfig::GNUTLS)

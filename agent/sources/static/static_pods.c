@@ -30,7 +30,7 @@
 #include "base/transient.h"
 #include "base/worker.h"
 #include "decide/containers.h"
-#include "sources/manifest.h"
+#include "manifest/manifest.h"
 
 /* ---- the files of a folder; read by a worker ---- */
 

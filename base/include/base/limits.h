@@ -151,7 +151,7 @@
 #define LIMIT_PLUGIN_SUBDIRS_DEPTH 8   /* Deeper subdirectories are not scanned. */
 #define LIMIT_CSI_DATA_BYTES       (64 * KIB) /* vol_data.json of a volume: it cannot be taken away beyond */
 
-/* the Container Runtime Interface (agent/server/cri) */
+/* the Container Runtime Interface (agent/server/cri_server) */
 #define LIMIT_CRI_EXEC_BYTES (4 * MIB) /* each output of a command of ExecSync: the rest is dropped */
 
 /* the scheduler's hooks */
@@ -186,7 +186,7 @@
 #define LIMIT_ATTACH_CLIENTS       16         /* of one container: further ones get an error */
 #define LIMIT_ATTACH_STALL_S       600        /* a container waits so long for a client that reads nothing */
 
-/* containers (runtimes/backends/oci, runtimes/lib/sandbox) */
+/* containers (runtimes/containers/oci, runtimes/containers/sandbox) */
 #define LIMIT_CONTAINER_SPEC_BYTES      (8 * MIB)  /* config.json: creation fails */
 #define LIMIT_CONTAINER_GROUPS          65536      /* of a user, as in the kernel: creation fails */
 #define LIMIT_CONTAINER_USER_FILE_BYTES (16 * MIB) /* an image's /etc/passwd and /etc/group: creation fails */

@@ -7,7 +7,7 @@
 #include "fact.h"
 #include "fake/fake.h"
 #include "k8s/lease.h"
-#include "node/node.h"
+#include "node_status/node.h"
 #include "scene.h"
 
 static struct scene S;

@@ -8,7 +8,7 @@
 #include "base/loop.h"
 #include "base/str.h"
 #include "probe/check.h"
-#include "probe/prober.h"
+#include "prober/prober.h"
 
 static void on_done(void *user, enum check_answer result, const char *message)
 {

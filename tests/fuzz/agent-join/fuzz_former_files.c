@@ -3,12 +3,12 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "convert/former_options.h"
+#include "convert/registries.h"
+#include "convert/replace_plan.h"
+#include "convert/shell_text.h"
 #include "fuzz.h"
-#include "image/rewrite.h"
-#include "join/former_options.h"
-#include "join/registries.h"
-#include "join/replace_plan.h"
-#include "join/shell_text.h"
+#include "images/rewrite.h"
 #include "registry/hosts.h"
 
 static void fuzz_as_options(const char *text, size_t len, struct arena *arena)

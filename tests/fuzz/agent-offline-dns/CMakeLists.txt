@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-oarsman_fuzzer(fuzz_dns LINK dns_resolve
-  TARGETS agent/network/offline_dns/responder/message.c agent/network/offline_dns/responder/resolve.c agent/network/offline_dns/responder/zone.c)
+oarsman_fuzzer(fuzz_dns LINK network_dns_responder
+  TARGETS network/dns/responder/message.c network/dns/responder/resolve.c network/dns/responder/zone.c)

@@ -18,7 +18,7 @@
 #include "base/str.h"
 #include "fuzz.h"
 #include "plan_private.h"
-#include "policy/namespace.h"
+#include "policy/kernel/namespace.h"
 #include "policy_driver.h"
 
 #define BYSTANDER "bystander"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/str.h"
-#include "response.h"
+#include "process/response.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

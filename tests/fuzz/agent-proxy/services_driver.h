@@ -2,13 +2,13 @@
 /*
  * services_driver.h - takes Services and EndpointSlices through all pure steps, up to rules and DNS records.
  *
- * It needs the include directories agent/network and runtimes/lib/network.
+ * It needs the include directories network and network.
  */
 #pragma once
 
-#include "offline_dns/records.h"
+#include "dns/records.h"
+#include "services/kernel/table.h"
 #include "services/queue.h"
-#include "services/table.h"
 
 struct services_observer { /* Each function is optional. */
     void (*on_plan)(void *user, const char *service, const struct proxy_plan *plan);

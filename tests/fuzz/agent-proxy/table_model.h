@@ -2,7 +2,7 @@
 /* table_model.h - a model of the kernel's table of Services. It aborts at a change that would be refused. */
 #pragma once
 
-#include "services/table.h"
+#include "services/kernel/table.h"
 
 struct table_model {
     struct map objects;  /* the name of a set or chain → the names that its rules refer to, each between spaces */

@@ -2,7 +2,7 @@
 /*
  * routes_driver.h - plans the routes to Nodes, for the node "here" on a fixed network.
  *
- * It needs the include directory agent/network.
+ * It needs the include directory network.
  */
 #pragma once
 

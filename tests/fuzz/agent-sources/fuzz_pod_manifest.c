@@ -7,7 +7,7 @@
 
 #include "k8s/object.h"
 #include "k8s/pod.h"
-#include "sources/manifest.h"
+#include "manifest/manifest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

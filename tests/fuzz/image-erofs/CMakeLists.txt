@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
-oarsman_fuzzer(fuzz_entry_list LINK rt_layer_tree base_io
-  TARGETS runtimes/lib/image/unpack/erofs.c runtimes/lib/image/unpack/inode.c runtimes/lib/image/unpack/tree.c)
+oarsman_fuzzer(fuzz_entry_list LINK rt_unpack_tree base_io
+  TARGETS runtimes/images/unpack/erofs.c runtimes/images/unpack/inode.c runtimes/images/unpack/tree.c)

@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "challenge.h"
-#include "image/keyring.h"
+#include "images/keyring.h"
 #include "manifest/manifest.h"
 #include "status.h"
 #include "store/record.h"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-oarsman_fuzzer(fuzz_cni LINK rt_network INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/network
-  TARGETS runtimes/lib/network/cni/format.c)
-oarsman_fuzzer(fuzz_firewall_listing SOURCES ${PROJECT_SOURCE_DIR}/agent/cli/ruleset.c LINK rt_network
-  INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/network ${PROJECT_SOURCE_DIR}/agent/cli
-  TARGETS agent/cli/ruleset.c runtimes/lib/network/bridge/forward_rules.c)
-oarsman_fuzzer(fuzz_drop_log LINK rt_network TARGETS runtimes/lib/network/policy/drop_parse.c)
+oarsman_fuzzer(fuzz_cni LINK network INCLUDE ${PROJECT_SOURCE_DIR}/network
+  TARGETS network/pods/cni/format.c)
+oarsman_fuzzer(fuzz_firewall_listing SOURCES ${PROJECT_SOURCE_DIR}/commands/diagnose/ruleset.c LINK network
+  INCLUDE ${PROJECT_SOURCE_DIR}/network ${PROJECT_SOURCE_DIR}/commands
+  TARGETS commands/diagnose/ruleset.c network/pods/bridge/forward_rules.c)
+oarsman_fuzzer(fuzz_drop_log LINK network TARGETS network/policy/kernel/drop_parse.c)

@@ -13,9 +13,9 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "cni/cni.h"
 #include "fuzz.h"
 #include "input.h"
+#include "pods/cni/cni.h"
 
 static void check_requests(const struct cni_config *config, struct input result, struct arena *arena)
 {

@@ -5,9 +5,9 @@
 
 #include "base/mem.h"
 #include "base/str.h"
-#include "bridge/forward_rules.h"
+#include "diagnose/ruleset.h"
 #include "fuzz.h"
-#include "ruleset.h"
+#include "pods/bridge/forward_rules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_fuzzer(fuzz_user LINK rt_bundle base
-  TARGETS runtimes/lib/bundle/process.c)
-oarsman_fuzzer(fuzz_cdi LINK rt_oci base_json rt_seccomp INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/backends/oci
-  TARGETS runtimes/backends/oci/cdi.c)
+  TARGETS runtimes/containers/bundle/process.c)
+oarsman_fuzzer(fuzz_cdi LINK rt_oci base_json rt_seccomp INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/containers/oci
+  TARGETS runtimes/containers/oci/cdi.c)

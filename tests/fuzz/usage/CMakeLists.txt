@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 oarsman_fuzzer(fuzz_net_dev LINK rt_sandbox
-  TARGETS runtimes/lib/sandbox/usage.c)
+  TARGETS runtimes/containers/sandbox/usage.c)

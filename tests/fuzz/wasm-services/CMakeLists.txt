@@ -6,7 +6,7 @@ if(NOT OARSMAN_FUZZ)
   target_link_libraries(fuzz_spin_services_entry PRIVATE oarsman_flags)
   return()
 endif()
-execute_process(COMMAND ${PROJECT_SOURCE_DIR}/runtimes/lib/wasm/engine/build check RESULT_VARIABLE no_rust OUTPUT_QUIET)
+execute_process(COMMAND ${PROJECT_SOURCE_DIR}/runtimes/wasm/engine/build check RESULT_VARIABLE no_rust OUTPUT_QUIET)
 if(no_rust)
   return()
 endif()
@@ -22,7 +22,7 @@ add_custom_target(spin_services_library BYPRODUCTS ${library} VERBATIM
     cargo build --quiet --locked --target ${triple} --target-dir ${CMAKE_CURRENT_BINARY_DIR}
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 
-set(host runtimes/lib/wasm/engine/host/src)
+set(host runtimes/wasm/engine/host/src)
 oarsman_fuzzer(fuzz_spin_services LINK ${library}
   TARGETS ${host}/brokers/mqtt.rs ${host}/databases/postgres_decode.rs ${host}/serve/wagi.rs ${host}/trace/context.rs)
 add_dependencies(fuzz_spin_services spin_services_library)

@@ -18,9 +18,9 @@
 
 #include "base/mem.h"
 #include "base/str.h"
-#include "probe/prober.h"
+#include "prober/prober.h"
 #include "prober_protocol.h"
-#include "response.h"
+#include "process/response.h"
 
 int __real_http1_receive(struct http1 *h, const char *data, size_t len, struct err *err);
 int __wrap_http1_receive(struct http1 *h, const char *data, size_t len, struct err *err);

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 
 #include "base/capabilities.h"
-#include "confine/confine.h"
+#include "base/confine.h"
 #include "fact.h"
 
 enum { NOBODY = 65534 };

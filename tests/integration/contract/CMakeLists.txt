@@ -11,8 +11,8 @@ set_tests_properties(contract_crun PROPERTIES LABELS integration TIMEOUT 300 SKI
 # These two need a CRI runtime, so they run beside a private containerd.
 add_executable(contract_cri contract.c contract_cri.c call.c)
 add_executable(cri_recovery cri_recovery.c contract_cri.c call.c)
-target_include_directories(cri_recovery PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/backends/cri)
-target_link_libraries(cri_recovery PRIVATE rt_cri_api rt_image_names rt_operation)
+target_include_directories(cri_recovery PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/cri)
+target_link_libraries(cri_recovery PRIVATE rt_cri_api rt_images_names rt_operation)
 foreach(program contract_cri cri_recovery)
   target_link_libraries(${program} PRIVATE rt_cri rt_cgroup fact oarsman_flags)
   set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

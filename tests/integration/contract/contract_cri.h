@@ -3,7 +3,7 @@
 #pragma once
 
 #include "call.h"
-#include "cri_client/client.h"
+#include "cri/client.h"
 
 enum { CRI_PATIENCE_MS = 60000 };
 

@@ -10,7 +10,7 @@
 #include "cgroup/slice.h"
 #include "contract_cri.h"
 #include "fact.h"
-#include "image/access.h"
+#include "images/access.h"
 #include "pod_cgroup.h"
 
 #define WAIT_UNTIL(condition)                                                         \

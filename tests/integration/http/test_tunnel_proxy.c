@@ -6,8 +6,8 @@
 #include "base/http.h"
 #include "base/loop.h"
 #include "fact.h"
+#include "k3s_tunnel/tunnel.h"
 #include "k8s/kubeconfig.h"
-#include "tunnel/tunnel.h"
 
 static struct loop *loop;
 static struct k8s_access cluster;

@@ -6,7 +6,7 @@ add_test(NAME test_layer_formats
 set_tests_properties(test_layer_formats PROPERTIES LABELS integration TIMEOUT 300 SKIP_RETURN_CODE 77)
 test_settings(test_layer_formats TIER ci)
 
-oarsman_unit_test(test_layer_steps LINK rt_image rt_digest base_io INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
+oarsman_unit_test(test_layer_steps LINK rt_images rt_images_digest base_io INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/images)
 target_compile_definitions(test_layer_steps PRIVATE UNPACK_PATH="$<TARGET_FILE:oarsman-unpack>")
 add_dependencies(test_layer_steps oarsman-unpack)
 set_tests_properties(test_layer_steps PROPERTIES LABELS integration)

@@ -2,10 +2,10 @@
 # Mirrors and downloads. The tests need root, docker-registry and Python 3, and run in their own namespaces.
 oarsman_program(fetch_tool
   SOURCES fetch_tool.c
-  LINK rt_image rt_image_fields base_io base_http)
+  LINK rt_images rt_images_fields base_io base_http)
 target_compile_definitions(fetch_tool PRIVATE PULLER_PATH="$<TARGET_FILE:oarsman-pull>")
 add_dependencies(fetch_tool oarsman-pull)
-target_include_directories(fetch_tool PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
+target_include_directories(fetch_tool PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/images)
 set_target_properties(fetch_tool PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
@@ -20,11 +20,11 @@ test_settings(test_remote_downloads TIER ci)
 
 # oarsman-pull and oarsman-manifest, as they might behave after an attack.
 oarsman_program(taken_over_puller
-  SOURCES taken_over_puller.c taken_over.c ${PROJECT_SOURCE_DIR}/runtimes/programs/oarsman-pull/main.c
-  LINK rt_puller rt_confine -Wl,--wrap=fetch_blob,--wrap=fetch_document)
+  SOURCES taken_over_puller.c taken_over.c ${PROJECT_SOURCE_DIR}/runtimes/images/oarsman-pull/main.c
+  LINK rt_puller base_confine -Wl,--wrap=fetch_blob,--wrap=fetch_document)
 oarsman_program(taken_over_reader
-  SOURCES taken_over_reader.c taken_over.c ${PROJECT_SOURCE_DIR}/runtimes/programs/oarsman-manifest/main.c
-  LINK rt_image_fields rt_confine base_io -Wl,--wrap=manifest_decode)
+  SOURCES taken_over_reader.c taken_over.c ${PROJECT_SOURCE_DIR}/runtimes/images/oarsman-manifest/main.c
+  LINK rt_images_fields base_confine base_io -Wl,--wrap=manifest_decode)
 set_target_properties(taken_over_puller taken_over_reader PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 foreach(part TakenOver Process Watchdog Memory Fields Resume ResumeFaults Retries Verifiers BadLink)

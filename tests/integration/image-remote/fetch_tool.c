@@ -15,7 +15,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/worker.h"
-#include "image/keyring.h"
+#include "images/keyring.h"
 #include "registry/download_budget.h"
 #include "registry/fetch.h"
 

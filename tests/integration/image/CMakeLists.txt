@@ -2,15 +2,15 @@
 # Images against registries, real and faulty. Root, docker-registry, Python 3; in namespaces and a directory of the test's own.
 oarsman_program(image_tool
   SOURCES image_tool.c failing_removals.c
-  LINK rt_image base_io -Wl,--wrap=file_hold)
+  LINK rt_images base_io -Wl,--wrap=file_hold)
 
 # The component once more, with its effects reaching the test.
-set(image_dir ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
-get_target_property(image_sources rt_image SOURCES)
+set(image_dir ${PROJECT_SOURCE_DIR}/runtimes/images)
+get_target_property(image_sources rt_images SOURCES)
 list(TRANSFORM image_sources PREPEND ${image_dir}/)
 oarsman_program(image_tool_crash
   SOURCES image_tool.c ${image_sources} ${CMAKE_CURRENT_SOURCE_DIR}/../../../base/src/effect.c
-  LINK rt_image_fields rt_operation rt_bundle rt_digest rt_layer_budget rt_selinux base_io base_json base_http
+  LINK rt_images_fields rt_operation rt_bundle rt_images_digest rt_unpack_budget rt_selinux_labels base_io base_json base_http
     base_state_file)
 target_include_directories(image_tool_crash PRIVATE ${image_dir} ${image_dir}/include)
 target_compile_definitions(image_tool_crash PRIVATE OARSMAN_CRASH_POINTS)

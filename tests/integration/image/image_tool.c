@@ -28,7 +28,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "image/image.h"
+#include "images/image.h"
 
 static struct loop *loop;
 static struct rt_images *images;

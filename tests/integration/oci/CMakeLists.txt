@@ -2,7 +2,7 @@
 # Root, conmon and an OCI runtime; everything made has this process's id in its name and is gone at the end.
 add_library(oci_world STATIC world.c world_calls.c)
 target_include_directories(oci_world PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(oci_world PUBLIC rt_oci rt_sandbox rt_cgroup rt_network base_io PRIVATE oarsman_flags)
+target_link_libraries(oci_world PUBLIC rt_oci rt_sandbox rt_cgroup network base_io PRIVATE oarsman_flags)
 target_compile_definitions(oci_world PRIVATE 
   OARSMAN_PAUSE_PATH="$<TARGET_FILE:oarsman-pause>" OARSMAN_RUN_PATH="$<TARGET_FILE:oarsman-run>")
 add_dependencies(oci_world oarsman-pause oarsman-run)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tests the isolation guarantees of oarsman-run, with one fact for each rule in
- * runtimes/programs/oarsman-run/README.md. */
+ * runtimes/containers/oarsman-run/README.md. */
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/socket.h>

@@ -9,8 +9,8 @@
 
 #include "base/mem.h"
 #include "base/worker.h"
+#include "dns/offline_dns.h"
 #include "k8s/service_brief.h"
-#include "offline_dns/offline_dns.h"
 
 static struct k8s_watch all, none;
 static struct k8s_object *objects[64];

@@ -2,8 +2,8 @@
 # Images of WebAssembly in all their forms, out of a real registry. Root, docker-registry, Python 3; as tests/integration/image.
 oarsman_program(wasm_artifact_tool
   SOURCES wasm_artifact_tool.c
-  LINK rt_wasm_artifact rt_bundle rt_image base_io)
-target_include_directories(wasm_artifact_tool PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/lib/wasm/artifact)
+  LINK rt_wasm_artifact rt_bundle rt_images base_io)
+target_include_directories(wasm_artifact_tool PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/wasm/artifact)
 set_target_properties(wasm_artifact_tool PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 add_test(NAME test_wasm_artifacts

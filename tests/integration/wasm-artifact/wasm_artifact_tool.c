@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "bundle/layers.h"
-#include "image/image.h"
+#include "images/image.h"
 #include "wasm/artifact.h"
 
 #define ARGS_MAX 16

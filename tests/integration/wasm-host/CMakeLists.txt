@@ -7,8 +7,8 @@ endif()
 oarsman_program(wasm_serve_tool
   SOURCES serve_tool.c
   LINK wasm_host_parts base wasm_engine_host)
-target_include_directories(wasm_serve_tool PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/programs/oarsman-wasm
-  ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/lib/wasm/engine/include)
+target_include_directories(wasm_serve_tool PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/wasm/oarsman-wasm
+  ${CMAKE_CURRENT_SOURCE_DIR}/../../../runtimes/wasm/engine/include)
 set_target_properties(wasm_serve_tool PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)

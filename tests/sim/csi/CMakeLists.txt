@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # agent/storage/csi without node_info.c. The files of this directory replace the disk, gRPC and the API client.
 set(csi ${PROJECT_SOURCE_DIR}/agent/storage/csi)
-oarsman_sim(sim_csi_random "base_sim;base_protobuf;k8s_types;rt_digest")
+oarsman_sim(sim_csi_random "base_sim;base_protobuf;k8s_types;rt_images_digest")
 target_sources(sim_csi_random PRIVATE cluster.c disk.c driver.c
   ${csi}/csi_messages.c ${csi}/drivers.c ${csi}/expand.c ${csi}/operation.c ${csi}/plan.c
   ${csi}/targets.c ${csi}/tokens.c ${csi}/vol_data.c ${csi}/volumes.c

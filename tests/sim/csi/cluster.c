@@ -63,7 +63,7 @@ void cluster_on_status_outdated(void *user)
     start_once(&cluster.status, 2);
 }
 
-/* As in agent/node/status, one patch is in flight at a time, and its end triggers the next comparison. */
+/* As in agent/node/node_status, one patch is in flight at a time, and its end triggers the next comparison. */
 static void on_status_due(struct loop_timer *t)
 {
     const char *names[VOLUMES];

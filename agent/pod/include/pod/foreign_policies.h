@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* foreign_policies.h - the interface between the pods and agent/network/foreign_policy. */
+/* foreign_policies.h - the interface between the pods and network/foreign_policy. */
 #pragma once
 
 #include "k8s/object.h"

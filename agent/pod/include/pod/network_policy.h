@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* network_policy.h - the interface between the pods and the enforcement of NetworkPolicies (agent/network/policy). */
+/* network_policy.h - the interface between the pods and the enforcement of NetworkPolicies (network/policy). */
 #pragma once
 
 #include "k8s/object.h"

@@ -13,7 +13,7 @@
 #include "decide/observed.h"
 #include "decide/resources.h"
 #include "environment/field.h"
-#include "image/access.h"
+#include "images/access.h"
 #include "pod/rlimit_policy.h"
 
 struct pod_settings {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* volumes.h - a pod's volumes. agent/storage/manager/manager.c provides them. */
+/* volumes.h - a pod's volumes. agent/storage/volume_manager/manager.c provides them. */
 #pragma once
 
 #include "environment/reference.h"

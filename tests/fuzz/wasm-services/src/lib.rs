@@ -9,14 +9,14 @@
 extern crate self as tokio_postgres;
 extern crate self as wasmtime_wasi_http;
 
-#[path = "../../../../runtimes/lib/wasm/engine/host/src/trace/context.rs"]
+#[path = "../../../../runtimes/wasm/engine/host/src/trace/context.rs"]
 mod context;
-#[path = "../../../../runtimes/lib/wasm/engine/host/src/brokers/mqtt.rs"]
+#[path = "../../../../runtimes/wasm/engine/host/src/brokers/mqtt.rs"]
 mod mqtt;
-#[path = "../../../../runtimes/lib/wasm/engine/host/src/databases/postgres_decode.rs"]
+#[path = "../../../../runtimes/wasm/engine/host/src/databases/postgres_decode.rs"]
 mod postgres_decode;
 mod stand_ins;
-#[path = "../../../../runtimes/lib/wasm/engine/host/src/serve/wagi.rs"]
+#[path = "../../../../runtimes/wasm/engine/host/src/serve/wagi.rs"]
 mod wagi;
 
 use bytes::Bytes;

@@ -21,9 +21,9 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
 HEADERS = ROOT / "k8s-api/include/k8s"
 
-READERS = ("agent/", "k8s-api/types/pod_index.c")
+READERS = ("agent/", "network/", "k8s-api/types/pod_index.c")
 # These validate, default or rewrite a manifest, which does not make the node honour a field.
-NO_READERS = ("agent/sources/manifest/", "agent/cli/")
+NO_READERS = ("agent/sources/manifest/",)
 
 TABLE = re.compile(r"^#define (K8S_\w+)_FIELDS\(F\)((?:.*\\\n)*.*)$", re.MULTILINE)
 ROW = re.compile(r'F\((\w+),[\s\\]*([^,]+),[\s\\]*(\w+),[\s\\]*"(\w*)"')

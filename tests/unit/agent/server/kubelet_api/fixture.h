@@ -6,8 +6,8 @@
 #include "base/list.h"
 #include "base/loop.h"
 #include "fact.h"
+#include "kubelet_api/server.h"
 #include "peer.h"
-#include "server/server.h"
 
 /* Answers of the fake API server, and the requests it got. */
 struct reviewer {

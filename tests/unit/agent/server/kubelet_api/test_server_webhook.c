@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_server_webhook.c - the two reviews, with a fake API server in a thread. */
-#include "server/server.h"
+#include "kubelet_api/server.h"
 
 #include <arpa/inet.h>
 #include <pthread.h>

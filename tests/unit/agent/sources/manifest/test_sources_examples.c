@@ -8,8 +8,8 @@
 #include "fact.h"
 #include "k8s/object.h"
 #include "k8s/pod.h"
-#include "sources/manifest.h"
-#include "sources/workload.h"
+#include "manifest/manifest.h"
+#include "manifest/workload.h"
 
 static void check_pod(const char *path, const struct k8s_object *object)
 {

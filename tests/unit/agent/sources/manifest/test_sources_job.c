@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sources/workload.h"
+#include "manifest/workload.h"
 
 #include "fact.h"
 #include "k8s/workload.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "sources/manifest.h"
-#include "sources/workload.h"
+#include "manifest/manifest.h"
+#include "manifest/workload.h"
 
 #include "fact.h"
 #include "k8s/config_map.h"

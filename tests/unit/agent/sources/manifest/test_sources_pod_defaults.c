@@ -2,7 +2,7 @@
 #include "fact.h"
 #include "k8s/object.h"
 #include "k8s/pod.h"
-#include "sources/manifest.h"
+#include "manifest/manifest.h"
 
 static struct arena *arena;
 static struct k8s_object *object;

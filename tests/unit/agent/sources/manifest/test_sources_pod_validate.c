@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fact.h"
-#include "sources/manifest.h"
+#include "manifest/manifest.h"
 
 #define LABEL_FAULT                                                                                        \
     "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start" \

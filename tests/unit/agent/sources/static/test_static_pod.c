@@ -3,7 +3,7 @@
 
 #include "decide/containers.h"
 #include "fact.h"
-#include "sources/manifest.h"
+#include "manifest/manifest.h"
 
 static int make(const char *place, const char *spec, struct k8s_object **ret, struct err *err)
 {

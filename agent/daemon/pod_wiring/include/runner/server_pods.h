@@ -1,8 +1,0 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-/* server_pods.h - implements the kubelet API server's queries about pods (server/server.h). */
-#pragma once
-
-#include "runner/runner.h"
-#include "server/server.h"
-
-struct server_pods runner_server_pods(struct runner *r); /* borrowed */

@@ -1,6 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_component(agent_connection
-  SOURCES connection.c frontend.c host.c leg.c operand.c resolve.c
-  PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
-  LINK base
-  LINK_PRIVATE agent_pod agent_policy agent_proxy agent_routes k8s_client rt_network)

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * flows.c - deletes the UDP flows of pods whose source address contradicts the masquerading rules.
+ *
+ * The kernel decides that at a flow's first packet, which may precede a peer or fall into a firewall's reload.
+ */
+#include <string.h>
+
+#include "base/subject.h"
+#include "base/work.h"
+#include "kernel/conntrack.h"
+#include "pods/bridge/bridge.h"
+
+struct source_sweep {
+    struct work work;
+    struct bridge_ranges ranges;
+    struct bridge_intervals configured, peers;
+};
+
+/* A Service can masquerade for its own reasons. */
+static bool has_right_source(const void *user, const struct conntrack_entry *e)
+{
+    const struct source_sweep *s = user;
+    const struct ip_address *to = &e->flow.service.address;
+
+    if (!bridge_ranges_offset(&s->ranges, &e->source) || bridge_ranges_offset(&s->ranges, to) || e->is_to_node ||
+        ip_address_compare(to, &e->flow.target.address) != 0)
+        return true;
+    const bool keeps_source = ip_address_compare(&e->source, &e->translated_source) == 0;
+
+    return keeps_source == (bridge_intervals_contain(&s->configured, to) || bridge_intervals_contain(&s->peers, to));
+}
+
+static int source_sweep_run(void *request, struct err *err)
+{
+    (void)err;
+    conntrack_filter_udp(has_right_source, request);
+    return 0;
+}
+
+static struct bridge_intervals intervals_copy(struct bridge_intervals all, struct arena *arena)
+{
+    const size_t bytes = all.len * sizeof(*all.items);
+
+    all.items = bytes ? memcpy(arena_alloc(arena, bytes), all.items, bytes) : NULL;
+    return all;
+}
+
+void bridge_sweep_sources(const struct rt_network *n)
+{
+    if (n->bridge.serves && !n->bridge.table_peers.items) /* The table has the peers of an earlier process. */
+        return;
+    struct source_sweep *s = work_new(sizeof(*s));
+
+    s->ranges = n->bridge.ranges;
+    s->configured = intervals_copy(n->bridge.masquerade.configured, s->work.arena);
+    s->peers = intervals_copy(n->bridge.table_peers, s->work.arena);
+    SUBJECT_SCOPE(0); /* The work is for all pods. */
+    work_start(&s->work, n->loop, WORKER_RUNTIME, source_sweep_run, NULL, NULL);
+}

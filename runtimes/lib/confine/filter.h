@@ -1,8 +1,0 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-/* filter.h - the seccomp filter of a profile. */
-#pragma once
-
-#include "confine/confine.h"
-
-/* The caller must have set no_new_privs. */
-int confine_load_filter(const struct confine_profile *profile, struct err *err);

@@ -1,7 +1,0 @@
-/* SPDX-License-Identifier: Apache-2.0 */
-/* root.h - the root directory of a profile. */
-#pragma once
-
-#include "confine/confine.h"
-
-int confine_enter_root(const struct confine_profile *profile, struct err *err);

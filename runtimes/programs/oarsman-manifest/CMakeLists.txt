@@ -1,4 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_program(oarsman-manifest
-  SOURCES main.c
-  LINK rt_image_fields rt_confine base_io)

@@ -1,3 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_unit_test(test_connection_operand INCLUDE ${PROJECT_SOURCE_DIR}/agent/network/connection
-  LINK agent_connection rt_network)

@@ -1,4 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_unit_test(test_proxy_plan INCLUDE ${PROJECT_SOURCE_DIR}/agent/network/services LINK agent_proxy rt_network)
-oarsman_unit_test(test_proxy_queue INCLUDE ${PROJECT_SOURCE_DIR}/agent/network/services LINK agent_proxy rt_network)
-oarsman_unit_test(test_proxy_metrics INCLUDE ${PROJECT_SOURCE_DIR}/agent/network/services LINK agent_proxy rt_network)

@@ -1,6 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-foreach(stem outer_claim projected_pem volume volume_contents volume_payload volume_task)
-  oarsman_unit_test(test_${stem} LINK agent_volume INCLUDE ${PROJECT_SOURCE_DIR}/agent/storage/builtin)
-endforeach()
-oarsman_unit_test(test_programs SOURCES ${PROJECT_SOURCE_DIR}/agent/storage/manager/programs.c LINK base_io agent_volume agent_pod_headers
-  INCLUDE ${PROJECT_SOURCE_DIR}/agent/storage/builtin ${PROJECT_SOURCE_DIR}/agent/storage/manager)

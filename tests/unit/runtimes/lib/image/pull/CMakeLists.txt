@@ -1,2 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-oarsman_unit_test(test_pull_plan LINK rt_image INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/image)

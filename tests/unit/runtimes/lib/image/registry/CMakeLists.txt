@@ -1,5 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-foreach(stem toml hosts_file download_budget puller_hosts)
-  oarsman_unit_test(test_${stem} LINK rt_image rt_digest base_io base_http base_json
-    INCLUDE ${PROJECT_SOURCE_DIR}/runtimes/lib/image)
-endforeach()
