@@ -1,19 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks that each group of agent/ links only the groups that come before it in agent/CMakeLists.txt.
 
-A target exports only its own headers, so the links also limit what a file can include.
+A target exports only its own headers, so the links also limit what a file can include. It also checks that an include
+prefix, and the target that exports it, have the name of their directory.
 """
 
 import re
 
 from jobs import Job, LintError
-from tree import Tree, text_of
+from tree import Tree, nearest, text_of
 
 ORDER_FILE = "agent/CMakeLists.txt"
 ORDER = re.compile(r"^foreach\(group ([^)]*)\)", re.MULTILINE)
 GROUP_FILE = re.compile(r"agent/([^/]+)/(?:.*/)?CMakeLists\.txt")
 DEFINITION = re.compile(r"\b(?:oarsman_component|add_library)\(\s*([\w-]+)")
 LINKING_COMMAND = re.compile(r"\b(?:oarsman_component|oarsman_program|target_link_libraries)\(([^)]*)\)")
+SHORT_NAMES = {"runtimes": "rt", "k8s-api": "k8s"}
 COMMENT = re.compile(r"#.*")
 
 
@@ -43,9 +45,27 @@ def findings_in(files: dict[str, str]) -> list[str]:
     return findings
 
 
+def name_findings(header: str, build_file: str) -> list[str]:
+    """build_file is the text of the CMakeLists.txt beside the header's include directory."""
+    directory, _, included = header.partition("/include/")
+    top, *below = directory.split("/")
+    short_top = SHORT_NAMES.get(top, top)
+    name = below[-1] if below else short_top
+    if not included.startswith(f"{name}/"):
+        return [f"{header}:1: expected it in {directory}/include/{name}/"]
+    if below and f"{short_top}_{name}" not in DEFINITION.findall(build_file):
+        return [f"{directory}/CMakeLists.txt:1: expected the target {short_top}_{name}"]
+    return []
+
+
 def check(tree: Tree) -> None:
     files = {path: text_of(path) for path in tree.below("agent") if path.endswith("/CMakeLists.txt")}
-    if findings := findings_in(files):
+    findings = findings_in(files)
+    for header in tree.files:
+        if "/include/" in header and not header.startswith(("tests/", "scheduler-hooks/")):
+            build_file = text_of(nearest(header, "CMakeLists.txt") + "/CMakeLists.txt")
+            findings += name_findings(header, build_file)
+    if findings:
         raise LintError("\n".join(findings))
 
 

@@ -56,7 +56,7 @@ class NewFiles(InScratchDirectory):
         regrouped = self.commit("newer.c")
         git("mv", "old.c", "moved.c")
         git("mv", "new.c", "renamed.c")
-        self.assertEqual(tree.added_since(base, regrouped), ["newer.c", "renamed.c"])
+        self.assertEqual(tree.added_since(base, [regrouped]), ["newer.c", "renamed.c"])
 
     def test_a_rewritten_old_file_stays_old_when_it_is_regrouped(self):
         git("init")
@@ -65,7 +65,7 @@ class NewFiles(InScratchDirectory):
         git("commit", "-am", "rewrite")
         git("mv", "old.c", "moved.c")
         regrouped = self.commit("new.c")
-        self.assertEqual(tree.added_since(base, regrouped), ["new.c"])
+        self.assertEqual(tree.added_since(base, [regrouped]), ["new.c"])
 
     def test_a_missing_base_commit_is_an_error(self):
         git("init")
@@ -207,6 +207,14 @@ class Groups(unittest.TestCase):
     def test_group_that_the_list_lacks(self):
         self.assertEqual(groups.findings_in({**self.files, "agent/extra/CMakeLists.txt": ""}),
                          ["agent/CMakeLists.txt:1: the list of groups lacks extra"])
+
+    def test_names_of_prefixes_and_targets(self):
+        build_file = "oarsman_component(rt_cri SOURCES a.c)"
+        self.assertEqual(groups.name_findings("runtimes/cri/include/cri/a.h", build_file), [])
+        self.assertEqual(groups.name_findings("runtimes/cri/include/client/a.h", build_file),
+                         ["runtimes/cri/include/client/a.h:1: expected it in runtimes/cri/include/cri/"])
+        self.assertEqual(groups.name_findings("agent/server/cri/include/cri/a.h", build_file),
+                         ["agent/server/cri/CMakeLists.txt:1: expected the target agent_cri"])
 
     def test_missing_list(self):
         self.assertEqual(groups.findings_in({**self.files, "agent/CMakeLists.txt": "add_subdirectory(pod)\n"}),

@@ -2,20 +2,21 @@
 """The tracked files of the checkout, and which of them are new."""
 
 import functools
+import itertools
 import os
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from jobs import LintError, run_command
 
 LINTED_SINCE = "f569de0a4be4c70a09fcbae26dcce70a287a53b5"
 WORDS_SINCE = "a8190a4ebfe272c2603a34fb78ff0a36f6d61072"
-# This commit moved most files, and changed next to nothing in them. Git recognizes a file across that one commit,
+# These commits moved most files, and changed next to nothing in them. Git recognizes a file across such a commit,
 # even if it has changed too much since the two commits above.
-REGROUPED = "7c427682c7a1d05e28f9c0bbd298da3b63ff6f57"
+REGROUPED = ["7c427682c7a1d05e28f9c0bbd298da3b63ff6f57", "07502c014f5e777b7eabc624658539c86be9e114"]
 DATA = re.compile(r"^tests/(.*/)?(data|corpus|golden)/(?!generate/)")
 # These files predate both commits. They had changed too much before they moved for git to recognize them.
-# Both tables have the paths from before REGROUPED.
+# Both tables have the paths from before the first of REGROUPED.
 MOVED_OLD_FILES = {
     "agent/image_gc/image_collector.c", "agent/image_gc/image_collector.h", "agent/machine/addresses.c",
     "agent/machine/energy.c", "agent/machine/facts.c", "agent/machine/usage.c",
@@ -65,14 +66,16 @@ def changes_between(*commits: str) -> tuple[set[str], dict[str, str]]:
     return added, renamed
 
 
-def added_since(commit: str, regrouped: str) -> list[str]:
+def added_since(commit: str, regrouped: Sequence[str]) -> list[str]:
     """A renamed new file stays new. A moved old file stays old, unless half of it is rewritten."""
-    require_commit(commit)
-    require_commit(regrouped)
+    for each in commit, *regrouped:
+        require_commit(each)
+    stops = [name for each in regrouped for name in (f"{each}^", each)]
     old = set(run_command(["git", "ls-tree", "-z", "-r", "--name-only", commit]).split("\0"))
-    new = {path for path in changes_between(commit, f"{regrouped}^")[0] - MOVED_OLD_FILES
+    new = {path for path in changes_between(commit, stops[0])[0] - MOVED_OLD_FILES
            if not any(re.sub(now, before, path) in old for now, before in MOVED_DIRECTORIES)}
-    for added, renamed in changes_between(f"{regrouped}^", regrouped), changes_between(regrouped):
+    for commits in *itertools.pairwise(stops), (stops[-1],):
+        added, renamed = changes_between(*commits)
         new = {renamed.get(path, path) for path in new} | added
     return [path for path in git_paths("ls-files", "-z") if path in new]
 

@@ -7,8 +7,7 @@ include(${PROJECT_SOURCE_DIR}/runtimes/wasm/engine/engine.cmake)
 oarsman_component(wasm_host_parts
   SOURCES bundle.c devices.c listen.c outbound.c permissions.c view.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
-  LINK base base_io base_json rt_contract rt_init rt_wasm_application rt_wasm_scan)
-target_include_directories(wasm_host_parts PUBLIC ${PROJECT_SOURCE_DIR}/runtimes/wasm/engine/include)
+  LINK base base_io base_json rt_contract rt_init rt_wasm_application rt_wasm_scan rt_engine)
 
 pkg_check_modules(WASM_SECCOMP REQUIRED IMPORTED_TARGET libseccomp)
 add_executable(wasm_filters_make filters_make.c)
@@ -36,11 +35,10 @@ add_library(wasm_host_static STATIC ${objects}) # the linker takes only what is 
 function(wasm_host_program name with_databases)
   oarsman_program(${name}
     SOURCES confine.c create.c databases.c doorkeeper.c engine.c guest.c main.c module.c triggers.c
-    LINK wasm_engine_config)
+    LINK rt_engine wasm_engine_config)
   foreach(part ${parts})
     target_include_directories(${name} PRIVATE $<TARGET_PROPERTY:${part},INTERFACE_INCLUDE_DIRECTORIES>)
   endforeach()
-  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/runtimes/wasm/engine/include)
   target_compile_definitions(${name} PRIVATE WITH_DATABASES=${with_databases})
   target_link_options(${name} PRIVATE ${OARSMAN_LINK_STATIC})
   target_link_libraries(${name} PRIVATE wasm_host_static wasm_engine_host ${YAJL_STATIC} ${UV_STATIC} ${CGROUP_STATIC})
