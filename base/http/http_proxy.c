@@ -12,6 +12,7 @@
 #include "base/ip.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/text.h"
 #include "http_private.h"
 
 #define SCHEME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-."
@@ -180,11 +181,6 @@ static const struct proxy_scheme *proxy_take_scheme(const char **text)
     return NULL;
 }
 
-static int hex_value(char digit)
-{
-    return isdigit((unsigned char)digit) ? digit - '0' : tolower((unsigned char)digit) - 'a' + 10;
-}
-
 /* Appends "USER:PASSWORD@", with all punctuation escaped. A "%" that begins no escape stands for itself. */
 static int proxy_put_login(struct buf *url, const char *login, struct err *err)
 {
@@ -198,7 +194,7 @@ static int proxy_put_login(struct buf *url, const char *login, struct err *err)
             continue;
         }
         if (c == '%' && isxdigit((unsigned char)s[1]) && isxdigit((unsigned char)s[2])) {
-            c = (unsigned char)(hex_value(s[1]) * 16 + hex_value(s[2]));
+            c = (unsigned char)(text_hex_digit(s[1]) * 16 + text_hex_digit(s[2]));
             s += 2;
         }
         if (iscntrl(c))

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 
 #define BUF_FIRST_BYTES 64
 
@@ -176,16 +177,11 @@ char *buf_take(struct buf *b)
     return s;
 }
 
-static int escape_digit_value(char c)
-{
-    return isdigit((unsigned char)c) ? c - '0' : tolower((unsigned char)c) - 'a' + 10;
-}
-
 void buf_add_percent_decoded(struct buf *b, const char *s)
 {
     for (; *s; s++) {
         if (s[0] == '%' && isxdigit((unsigned char)s[1]) && isxdigit((unsigned char)s[2])) {
-            buf_putc(b, (char)(escape_digit_value(s[1]) * 16 + escape_digit_value(s[2])));
+            buf_putc(b, (char)(text_hex_digit(s[1]) * 16 + text_hex_digit(s[2])));
             s += 2;
         } else {
             buf_putc(b, *s);

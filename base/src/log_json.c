@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "base/utf8.h"
 
 #define KEY_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
@@ -55,11 +56,6 @@ static size_t line_append_character(struct json_line *l, const char *s, size_t l
     return valid ? valid : 1;
 }
 
-static unsigned hex_digit_value(char digit)
-{
-    return (unsigned)(digit <= '9' ? digit - '0' : digit - 'a' + 10) & 15;
-}
-
 /* Appends the character of an escape sequence of log_quote(), and returns the sequence's length. len >= 2. */
 static size_t line_append_escape(struct json_line *l, const char *s, size_t len)
 {
@@ -67,7 +63,7 @@ static size_t line_append_escape(struct json_line *l, const char *s, size_t len)
     char c = s[1];
 
     if (is_hex)
-        c = (char)(hex_digit_value(s[2]) << 4 | hex_digit_value(s[3]));
+        c = (char)(text_hex_digit(s[2]) * 16 + text_hex_digit(s[3]));
     else if (c == 'n')
         c = '\n';
     else if (c == 't')

@@ -12,6 +12,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/text.h"
 
 static const struct {
     const char *text;
@@ -31,17 +32,6 @@ static const struct {
     { ".inf", YAML_NOT_FINITE, "" }, { ".Inf", YAML_NOT_FINITE, "" }, { ".INF", YAML_NOT_FINITE, "" },
 };
 
-static int digit_of(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return 99;
-}
-
 /* 0x1f, 0o17, 017, 0b11 and plain digits, with '_' between them. False: not an integer. */
 static bool integer(const char *s, size_t len, bool negative, struct buf *ret_json)
 {
@@ -60,7 +50,7 @@ static bool integer(const char *s, size_t len, bool negative, struct buf *ret_js
     for (size_t i = 0; i < len; i++) {
         if (s[i] == '_')
             continue;
-        unsigned d = (unsigned)digit_of(s[i]);
+        unsigned d = (unsigned)text_hex_digit(s[i]);
         if (d >= base) {
             buf_done(&text);
             return false;

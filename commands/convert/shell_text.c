@@ -5,20 +5,20 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/text.h"
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define BLANKS          " \t"
-#define ESCAPED_SPACE   "\\x20" /* in the unit that k0s writes */
-#define NAME_CHARS      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+#define BLANKS        " \t"
+#define ESCAPED_SPACE "\\x20" /* in the unit that k0s writes */
+#define NAME_CHARS    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
 /* Returns the text with "\n" as its line end, and without comments and continuations. The caller frees it. */
-static char *shell_normalize(const char *text)
+static char *shell_normalize(const char *file)
 {
+    AUTO(buf_done) struct buf decoded = BUF_TEXT;
     struct buf out = BUF_TEXT;
 
-    if (str_has_prefix(text, BYTE_ORDER_MARK))
-        text += strlen(BYTE_ORDER_MARK);
-    while (*text) {
+    text_decode(file, strlen(file), &decoded);
+    for (const char *text = buf_str(&decoded); *text;) {
         const size_t len = strcspn(text, "\r\n");
         const char first = text[strspn(text, BLANKS)];
         const bool is_continued = len > 0 && text[len - 1] == '\\';

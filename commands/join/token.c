@@ -7,36 +7,22 @@
 
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/text.h"
 #include "pki/pki.h"
 
 #define K0S_PREFIX "H4sI" /* This is gzip's header in base64. */
 #define K3S_PREFIX "K10"
-#define UTF8_BOM   "\xef\xbb\xbf"
 
 enum { BOOTSTRAP_TOKEN_LEN = 23, CA_HASH_LEN = 64, GZIP_WINDOW_BITS = 16 + MAX_WBITS };
-
-/* Only ASCII is decoded. Any other character becomes a NUL, which the caller rejects. */
-static void token_decode_utf16(const char *data, size_t len, struct buf *out)
-{
-    const size_t low = data[0] == '\xfe';
-
-    for (size_t i = 2; i + 1 < len; i += 2)
-        buf_add(out, data[i + 1 - low] || (data[i + low] & 0x80) ? "" : &data[i + low], 1);
-}
 
 int join_token_normalize(const char *data, size_t len, struct arena *arena, const char **ret, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT;
 
-    if (len >= 2 && (!memcmp(data, "\xff\xfe", 2) || !memcmp(data, "\xfe\xff", 2)))
-        token_decode_utf16(data, len, &text);
-    else
-        buf_add(&text, data, len);
+    text_decode(data, len, &text);
     const char *start = buf_str(&text), *end = start + text.len;
     if (strlen(start) != text.len)
         return err_set(err, -EINVAL, "expected a token, got binary data");
-    if (str_has_prefix(start, UTF8_BOM))
-        start += strlen(UTF8_BOM);
     while (isspace((unsigned char)*start))
         start++;
     while (end > start && isspace((unsigned char)end[-1]))

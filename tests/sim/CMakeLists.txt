@@ -2,7 +2,7 @@
 # base_sim stands in for base_io: the same headers over virtual time. A program links one or the other.
 oarsman_component(base_sim
   SOURCES clock_sim.c loop_sim.c worker_sim.c ${CMAKE_CURRENT_SOURCE_DIR}/../../base/src/log.c ${CMAKE_CURRENT_SOURCE_DIR}/../../base/src/effect.c
-          ${PROJECT_SOURCE_DIR}/base/src/log_json.c ${PROJECT_SOURCE_DIR}/base/src/pass.c
+          ${PROJECT_SOURCE_DIR}/base/src/log_json.c ${PROJECT_SOURCE_DIR}/base/src/pass.c ${PROJECT_SOURCE_DIR}/base/src/fiber.c
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}
   LINK base)
 oarsman_component(sim_world

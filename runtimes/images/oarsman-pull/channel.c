@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "base/arena.h"
+#include "base/fiber.h"
 #include "base/mem.h"
 #include "fetch.h"
-#include "fiber.h"
 
 struct call {
     struct list node;
@@ -140,7 +140,7 @@ static void call_start(const struct puller_command *command, int pipe_fd)
 
     c->command = *command;
     c->pipe_fd = pipe_fd;
-    c->fiber = fiber_start(channel.loop, call_run, c);
+    c->fiber = fiber_start(channel.loop, "puller", call_run, c);
     list_push_back(&channel.calls, &c->node);
 }
 
@@ -168,7 +168,7 @@ static void channel_receive(struct puller_command *ret, int *ret_fd)
         if (n == 0)
             _exit(EXIT_SUCCESS);
         if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
-            const int r = fiber_wait_fd(PULLER_CHANNEL_FD, LOOP_READ);
+            const int r = fiber_wait_fd(PULLER_CHANNEL_FD, LOOP_READ, -1);
 
             if (r < 0)
                 channel_die("wait for the image store", -r);
@@ -276,7 +276,7 @@ void channel_serve(struct loop *loop)
     loop_timer_init(&channel.heartbeat, loop, "heartbeat", channel_on_heartbeat);
     loop_timer_start(&channel.heartbeat, PULLER_HEARTBEAT_MS);
 
-    (void)fiber_start(loop, channel_run, NULL);
+    (void)fiber_start(loop, "puller", channel_run, NULL);
     loop_run(loop);
     channel_die("run the event loop", ECANCELED);
 }

@@ -337,7 +337,7 @@ static void part_start(struct part *p, struct download *d, uint64_t offset, uint
         .end = end,
         .sink = { .write = part_write },
     };
-    p->fiber = fiber_start(d->host->registry->loop, part_run, p);
+    p->fiber = fiber_start(d->host->registry->loop, "download", part_run, p);
 }
 
 /* Returns the result of a part that is done. */

@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <time.h>
 
+#include "base/fiber.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/minmax.h"
 #include "base/str.h"
-#include "fiber.h"
 
 #define REFUSAL_BYTES (16 * KIB)
 

@@ -92,7 +92,7 @@ static int document_hand_over(const struct buf *document, int pipe_fd, struct er
             continue;
         }
 
-        const int rc = errno == EAGAIN ? fiber_wait_fd(pipe_fd, LOOP_WRITE) : -errno;
+        const int rc = errno == EAGAIN ? fiber_wait_fd(pipe_fd, LOOP_WRITE, -1) : -errno;
         if (rc < 0)
             return err_errno(err, -rc, "write to the image store");
     }

@@ -19,9 +19,9 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/fiber.h"
 #include "challenge.h"
 #include "exchange.h"
-#include "fiber.h"
 
 struct endpoint;
 

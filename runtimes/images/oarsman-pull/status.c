@@ -5,12 +5,12 @@
 #include <stdio.h>
 
 #include "base/backoff.h"
+#include "base/fiber.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/minmax.h"
 #include "base/str.h"
-#include "fiber.h"
 
 #define PAUSE_FIRST_MS 200
 #define FAILURES_MAX   5

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/redact.h"
 #include "base/str.h"
+#include "base/text.h"
 
 struct toml_parser {
     const char *file_name, *at, *end;
@@ -108,22 +109,12 @@ static int toml_read_code_point(struct toml_parser *p, unsigned digits)
         const int c = toml_peek(p);
         if (!isxdigit(c))
             return toml_expected(p, "a hexadecimal digit");
-        code = code << 4 | (uint32_t)(isdigit(c) ? c - '0' : tolower(c) - 'a' + 10);
+        code = code << 4 | (uint32_t)text_hex_digit((char)c);
     }
     const bool is_surrogate = code >= 0xD800 && code <= 0xDFFF;
     if (code == 0 || code > 0x10FFFF || is_surrogate)
         return toml_fail(p, "the escape sequence is not a valid character");
-    static const unsigned char lead[] = { 0x00, 0xC0, 0xE0, 0xF0 };
-    unsigned more = 0; /* the number of continuation bytes */
-    if (code >= 0x10000)
-        more = 3;
-    else if (code >= 0x800)
-        more = 2;
-    else if (code >= 0x80)
-        more = 1;
-    buf_putc(&p->text, (char)(lead[more] | code >> 6 * more));
-    for (unsigned i = more; i > 0; i--)
-        buf_putc(&p->text, (char)(0x80 | (code >> 6 * (i - 1) & 0x3F)));
+    text_put_character(&p->text, code);
     return 0;
 }
 
@@ -374,11 +365,8 @@ static int toml_read_header(struct toml_parser *p, struct toml_value *parent, st
 static int toml_read_document(struct toml_parser *p, struct toml_value *root)
 {
     struct toml_value *table = root;
-    if (toml_take(p, "\xFF\xFE"))
-        return toml_fail(p, "the file is UTF-16 or binary; save it as UTF-8");
-    if (toml_take(p, "\xFE\xFF") || memchr(p->at, '\0', (size_t)(p->end - p->at)))
-        return toml_fail(p, "the file is UTF-16 or binary; save it as UTF-8");
-    (void)toml_take(p, "\xEF\xBB\xBF");
+    if (memchr(p->at, '\0', (size_t)(p->end - p->at)))
+        return toml_fail(p, "the file is binary; save it as UTF-8");
     for (toml_skip_blank_lines(p); p->at < p->end; toml_skip_blank_lines(p)) {
         if ((toml_take(p, "[") ? toml_read_header(p, root, &table) : toml_read_pair(p, table)) < 0)
             return -EINVAL;
@@ -392,9 +380,15 @@ static int toml_read_document(struct toml_parser *p, struct toml_value *root)
 int toml_parse(const char *file_name, const char *text, size_t len, struct arena *arena, const struct toml_value **ret,
                struct err *err)
 {
-    struct toml_parser p = {
-        .file_name = file_name, .at = text, .end = text + len, .line = 1, .arena = arena, .text = BUF_TEXT, .err = err
-    };
+    AUTO(buf_done) struct buf decoded = BUF_TEXT;
+    text_decode(text, len, &decoded);
+    struct toml_parser p = { .file_name = file_name,
+                             .at = buf_str(&decoded),
+                             .end = buf_str(&decoded) + decoded.len,
+                             .line = 1,
+                             .arena = arena,
+                             .text = BUF_TEXT,
+                             .err = err };
     struct toml_value holder = { .first = NULL };
     struct toml_value *root = toml_append(&p, &holder, NULL, TOML_HEADER);
     const int rc = root ? toml_read_document(&p, root) : -EINVAL;

@@ -17,10 +17,10 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/fiber.h"
 #include "base/str.h"
 #include "digest.h"
 #include "fetch.h"
-#include "fiber.h"
 #include "fuzz.h"
 #include "input.h"
 
@@ -422,14 +422,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const struct puller_config config = config_for(state.options);
     state.registry = registry_new(loop, NULL, &config, &store);
 
-    state.manifest = fiber_start(loop, run_manifest, NULL);
+    state.manifest = fiber_start(loop, "fuzzer", run_manifest, NULL);
     if (!(state.options & OPTION_CONCURRENT))
         run_until_done();
-    state.blob = fiber_start(loop, run_blob, NULL);
+    state.blob = fiber_start(loop, "fuzzer", run_blob, NULL);
     run_until_done();
     if (registry_may_retry(state.registry)) {
         registry_prepare_retry(state.registry);
-        state.manifest = fiber_start(loop, run_manifest, NULL);
+        state.manifest = fiber_start(loop, "fuzzer", run_manifest, NULL);
         run_until_done();
     }
 

@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "base/fair_queue.h"
+#include "base/fiber.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "rt/backend.h"
@@ -36,6 +37,8 @@ void rt_lane_init_shared(struct rt_lane *lane, struct fair_queue *shares, unsign
 
 struct rt_task;
 typedef void (*rt_task_fn)(struct rt_task *t);
+/* Runs in the task's fiber. The task reports err and ends when this returns. */
+typedef int (*rt_task_body_fn)(struct rt_task *t, struct err *err);
 
 struct rt_task {
     struct rt_op op; /* first: what rt_op_cancel() gets */
@@ -48,6 +51,8 @@ struct rt_task {
     struct list node;     /* in lane->waiting; from its turn on the owner's */
     bool is_queued, begun, has_turn, reported;
     rt_task_fn run, step;
+    rt_task_body_fn body;
+    struct fiber *fiber; /* NULL until the body begins */
     rt_task_fn free;
     rt_task_fn early; /* after an early report, which ended nothing: what only waits may stop. NULL: nothing does */
     bool (*is_ready)(struct rt_task *t); /* see rt_op_when_ready() */
@@ -60,6 +65,12 @@ struct rt_task {
  * the backend gives to its caller. */
 struct rt_op *rt_task_init(struct rt_task *t, struct loop *loop, const struct rt_call *call, int64_t bound_ms,
                            rt_task_fn free_fn);
+/* Runs body() in its turn. If lane is NULL, that is in the next round. An early report cancels the fiber. */
+void rt_task_run(struct rt_task *t, struct rt_lane *lane, rt_task_body_fn body);
+/* Runs it without a turn, beside the others: for operations that only read. The lane is in use until the end. */
+void rt_task_run_beside(struct rt_task *t, struct rt_lane *lane, rt_task_body_fn body);
+/* A body that has a result passes it to done() with this, unless the task has reported early. It returns 0. */
+int rt_task_succeed(struct rt_task *t, const void *result);
 /* run() comes on the loop in its turn, never from within. lane NULL: in the next round. */
 void rt_task_start(struct rt_task *t, struct rt_lane *lane, rt_task_fn run);
 /* Without a turn, beside the others: for operations that only read. The lane is in use until the end. */

@@ -213,7 +213,6 @@ FACT(text_may_be_as_windows_writes_it)
         { "\xfe\xff"
           "\0a\0:\0 \xd8\x3d\xde\x80\0\r\0\n",
           16 },
-        { "a\0:\0 \0\x3d\xd8\x80\xde", 10 },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct buf out = BUF_INIT(100);

@@ -86,7 +86,8 @@ FACT(errors_name_the_line_and_the_reason)
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         check(cases[i][0], strlen(cases[i][0]), cases[i][1]);
-    check("\xFF\xFE#\0", 4, "f:1: the file is UTF-16");
+    check("#\0", 2, "f:1: the file is binary");
+    check("\xFF\xFE\n\0=\0", 6, "f:2: ");
 }
 
 FACT(the_number_of_values_is_limited)
