@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * messages.h - the messages of the Container Runtime Interface that both the server (agent/server/cri_server) and the client
- * (runtimes/cri) use. Each has only the fields that one of them reads or writes.
+ * messages.h - the messages of the Container Runtime Interface that both the server (agent/server/cri_server) and the
+ * client (runtimes/cri) use. Each has only the fields that one of them reads or writes.
  *
  * Spec: k8s.io/cri-api, pkg/apis/runtime/v1/api.proto
  */
