@@ -29,7 +29,9 @@ struct context {
 
 struct fiber {
     struct context context;
-    char *mapping; /* the guard and the stack; NULL before the start and after the end */
+    struct context *caller; /* where it goes at its next wait */
+    struct list node;       /* in its group */
+    char *mapping;          /* the guard and the stack; NULL before the start and after the end */
     struct loop_defer resume;
     fiber_fn run;
     void *user;
@@ -65,7 +67,6 @@ struct fiber_waiter {
     struct fiber *fiber;
 };
 
-/* Every switch is between a loop and one of its fibers. */
 static _Thread_local struct context loop_context;
 static _Thread_local struct fiber *current;
 
@@ -102,15 +103,15 @@ static void fiber_main(void)
     struct fiber *f = current;
 
 #if ADDRESS_SANITIZED
-    __sanitizer_finish_switch_fiber(NULL, &loop_context.stack, &loop_context.stack_bytes);
+    __sanitizer_finish_switch_fiber(NULL, &f->caller->stack, &f->caller->stack_bytes);
 #endif
     f->run(f->user);
     fiber_event_set(&f->end);
 
 #if ADDRESS_SANITIZED
-    __sanitizer_start_switch_fiber(NULL, loop_context.stack, loop_context.stack_bytes);
+    __sanitizer_start_switch_fiber(NULL, f->caller->stack, f->caller->stack_bytes);
 #endif
-    (void)setcontext(&loop_context.registers);
+    (void)setcontext(&f->caller->registers);
     abort();
 }
 
@@ -145,26 +146,35 @@ static void fiber_release_stack(struct fiber *f)
     (void)munmap(TAKE_PTR(f->mapping), GUARD_BYTES + STACK_BYTES);
 }
 
-/* Runs the fiber until its next wait. Only the loop's own callbacks call this. */
-static void fiber_resume(struct fiber *f)
+/* Runs the fiber until its next wait. */
+static void fiber_enter(struct fiber *f)
 {
+    struct fiber *const previous = current;
     SUBJECT_SCOPE(f->subject);
 
-    assert(!current); /* A fiber must not run the loop. */
     if (!f->mapping)
         fiber_allocate_stack(f);
 
+    f->caller = previous ? &previous->context : &loop_context;
     current = f;
-    context_switch(&loop_context, &f->context);
-    current = NULL;
+    context_switch(f->caller, &f->context);
+    current = previous;
     f->subject = subject_current();
     if (!fiber_is_done(f))
         return;
 
     loop_defer_stop(&f->resume);
+    list_remove(&f->node);
     fiber_release_stack(f);
     if (f->is_detached)
         free(f);
+}
+
+/* Only the loop's own callbacks call this. */
+static void fiber_resume(struct fiber *f)
+{
+    assert(!current); /* A fiber must not run the loop. */
+    fiber_enter(f);
 }
 
 static void fiber_on_wake(struct loop_defer *d)
@@ -174,12 +184,14 @@ static void fiber_on_wake(struct loop_defer *d)
 
 static void fiber_suspend(void)
 {
-    context_switch(&fiber_current()->context, &loop_context);
+    struct fiber *f = fiber_current();
+
+    context_switch(&f->context, f->caller);
 }
 
 /* ---- the lifecycle ---- */
 
-struct fiber *fiber_start(struct loop *loop, const char *name, fiber_fn run, void *user)
+static struct fiber *fiber_new(struct loop *loop, const char *name, fiber_fn run, void *user)
 {
     struct fiber *f = NEW(struct fiber);
 
@@ -187,6 +199,13 @@ struct fiber *fiber_start(struct loop *loop, const char *name, fiber_fn run, voi
     f->user = user;
     f->subject = subject_current();
     loop_defer_init(&f->resume, loop, name, fiber_on_wake);
+    return f;
+}
+
+struct fiber *fiber_start(struct loop *loop, const char *name, fiber_fn run, void *user)
+{
+    struct fiber *f = fiber_new(loop, name, run, user);
+
     fiber_wake(f);
     return f;
 }
@@ -236,6 +255,36 @@ struct fiber *fiber_current(void)
 struct loop *fiber_loop(void)
 {
     return fiber_current()->resume.loop;
+}
+
+/* ---- groups ---- */
+
+void fiber_spawn(struct fiber_group *group, struct loop *loop, const char *name, fiber_fn run, void *user)
+{
+    struct fiber *f = fiber_new(loop, name, run, user);
+
+    f->is_detached = true;
+    if (group) {
+        if (fiber_group_is_empty(group))
+            list_init(&group->fibers);
+        list_push_back(&group->fibers, &f->node);
+    }
+    fiber_enter(f);
+}
+
+bool fiber_group_is_empty(const struct fiber_group *group)
+{
+    return !list_linked(&group->fibers);
+}
+
+void fiber_group_cancel(struct fiber_group *group)
+{
+    while (!fiber_group_is_empty(group)) {
+        struct fiber *f = list_entry(group->fibers.next, struct fiber, node);
+
+        list_remove(&f->node);
+        fiber_cancel(f);
+    }
 }
 
 /* ---- cancellation ---- */

@@ -42,6 +42,32 @@ DEFINE_CLEANUP(struct fiber *, fiber_free)
 /* Ends the fiber's fiber_wait(), in this or the next round of the loop. */
 void fiber_wake(struct fiber *f);
 
+/*
+ * The fibers of an owner that may be freed at any time. It starts zeroed. The owner cancels the group when it is freed,
+ * so a fiber uses the owner only while it is not cancelled:
+ *
+ *     static void reload(void *user)
+ *     {
+ *         struct owner *o = user;
+ *         AUTO(request_done) struct request request = { .path = xstrdup(o->path) };
+ *         struct err err = ERR_INIT;
+ *
+ *         const int r = fiber_run_on_worker(WORKER_READ, read_file, &request, &err);
+ *         if (fiber_is_cancelled())
+ *             return;
+ *         apply(o, r, &request);
+ *     }
+ */
+struct fiber_group {
+    struct list fibers;
+};
+/* Starts a fiber that frees itself, and runs it at once until its first wait. Until then, user may point to the
+ * caller's stack. A first job is submitted before this returns, so worker_drain() waits for it. group may be NULL. */
+void fiber_spawn(struct fiber_group *group, struct loop *loop, const char *name, fiber_fn run, void *user);
+bool fiber_group_is_empty(const struct fiber_group *group);
+/* Cancels the fibers and removes them from the group. Does not wait. One of them may be the caller. */
+void fiber_group_cancel(struct fiber_group *group);
+
 /* ---- only for fibers ---- */
 
 struct fiber *fiber_current(void);

@@ -86,6 +86,48 @@ FACT(a_cancellation_lets_a_job_finish_and_starts_only_the_rollback)
     assert_string_equal(buf_str(&trace), "first:1 second:cancelled rollback:1 pause:0 sleep:cancelled ");
 }
 
+FACT(a_spawned_fiber_finishes_its_first_job_after_its_owner_is_freed)
+{
+    struct fiber_group *group = NEW(struct fiber_group);
+
+    assert_true(fiber_group_is_empty(group));
+    fiber_spawn(group, loop, "test", two_jobs_and_a_rollback, NULL);
+    assert_false(fiber_group_is_empty(group));
+    fiber_group_cancel(group);
+    assert_true(fiber_group_is_empty(group));
+    free(group);
+
+    worker_drain(loop);
+    assert_true(buf_str(&trace) == strstr(buf_str(&trace), "first:1 second:cancelled rollback:1 "));
+    while (!strstr(buf_str(&trace), "sleep:cancelled"))
+        (void)loop_once(loop, -1);
+}
+
+static void trace_and_run_job(void *user)
+{
+    trace_result(user, 0);
+    trace_result("job", run_job());
+}
+
+static void spawn_another(void *user)
+{
+    const struct fiber *self = fiber_current();
+
+    fiber_spawn(user, loop, "test", trace_and_run_job, "inner");
+    trace_result("outer", fiber_current() == self);
+}
+
+FACT(a_spawned_fiber_returns_to_the_fiber_that_spawned_it)
+{
+    struct fiber_group group = { 0 };
+
+    fiber_spawn(&group, loop, "test", spawn_another, &group);
+    assert_string_equal(buf_str(&trace), "inner:0 outer:1 ");
+    worker_drain(loop);
+    assert_string_equal(buf_str(&trace), "inner:0 outer:1 job:1 ");
+    assert_true(fiber_group_is_empty(&group));
+}
+
 static void sleep_for_ever(void *user)
 {
     (void)user;
