@@ -49,9 +49,10 @@ static void run_to_end(fiber_fn run, void *user)
 
 static void cancel_at_first_wait(fiber_fn run)
 {
-    AUTO(fiber_free) struct fiber *f = fiber_start(loop, "test", run, NULL);
+    struct fiber *f = fiber_start(loop, "test", run, NULL);
 
     (void)loop_once(loop, 0);
+    (void)fiber_free(f);
 }
 
 static int is_another_thread(void *user, struct err *err)
@@ -112,8 +113,9 @@ static void trace_and_run_job(void *user)
 static void spawn_another(void *user)
 {
     const struct fiber *self = fiber_current();
+    char name[] = "inner";
 
-    fiber_spawn(user, loop, "test", trace_and_run_job, "inner");
+    fiber_spawn(user, loop, "test", trace_and_run_job, name);
     trace_result("outer", fiber_current() == self);
 }
 
