@@ -93,7 +93,7 @@ static const struct name {
       .help = "An annotation with the nodes whose direct route has failed. Remove it to try those routes again." },
     { .kind = NAME_NODE,
       .name = "node.oarsman.dev/network-revision",
-      .help = "An annotation with the value 2. A Node without it keeps the routes of release 0.2.0." },
+      .help = "An annotation with the value 2. Only nodes of release 0.4.0 read it." },
     { .kind = NAME_NODE,
       .name = "hooks.oarsman.dev/data",
       .help = "Your annotation with the data sets that the node has, each with an optional size." },

@@ -57,17 +57,6 @@ bool fallback_lists(const char *text, const struct ip_address *node)
     return false;
 }
 
-bool fallback_lists_all(const char *text, enum rt_route_family family)
-{
-    struct fallback_list list;
-
-    parse_fallbacks(text, &list);
-    for (size_t i = 0; i < list.len; i++)
-        if (list.items[i].prefix_len == 0 && rt_route_family_of(list.items[i].address_len) == family)
-            return true;
-    return false;
-}
-
 static bool fallback_is_stale(const struct cidr *nodes, const struct peer *peers, size_t peers_len)
 {
     if (nodes->prefix_len == 0)

@@ -14,9 +14,8 @@ struct fallback_change {
     bool is_added; /* false: the entries that overlap it are removed. */
 };
 
-/* list may be NULL in all functions. */
+/* list may be NULL in both functions. */
 bool fallback_lists(const char *list, const struct ip_address *node);
-bool fallback_lists_all(const char *list, enum rt_route_family family);
 /* Returns the list with the changes, and without the addresses that no peer has. It is NULL if it is empty. */
 const char *fallback_update(const char *list, const struct fallback_change *changes, size_t changes_len,
                             const struct peer *peers, size_t peers_len, struct arena *arena);

@@ -207,7 +207,6 @@ struct peer peer_parse(const struct route_node *node)
         parse_flannel(&p, &a->announced);
     if (str_eq(a->pod_routes, "true")) {
         p.kind = PEER_BUILTIN;
-        p.predates_overlay = !a->revision;
         parse_subnets(&p, str_or(a->announced.subnets, ""));
     }
     return p;

@@ -30,7 +30,6 @@ JSON_STRUCT(route_announcement, ROUTE_ANNOUNCEMENT_FIELDS);
 #define ROUTE_ANNOTATIONS_FIELDS(F)                                             \
     F(inline, route_announcement, announced, "", 0)                             \
     F(value, const char *, pod_routes, NODE_POD_ROUTES, 0)                      \
-    F(value, const char *, revision, NODE_NETWORK_REVISION, 0)                  \
     F(value, const char *, local_ip, FLANNEL_KEY("node-public-ip"), 0)          \
     F(value, const char *, local_ipv6, FLANNEL_KEY("node-public-ipv6"), 0)      \
     F(value, const char *, overwrite_ip, FLANNEL_KEY("public-ip-overwrite"), 0) \
@@ -90,7 +89,6 @@ enum { FLANNEL_DEFAULT_VNI = 1 };
 struct peer {
     const struct route_node *node;
     enum peer_kind kind;
-    bool predates_overlay; /* see NODE_NETWORK_REVISION */
     enum peer_readiness readiness;
     struct pod_ranges ranges; /* from its spec, or else from its announcement */
     bool has_spec_ranges;

@@ -154,7 +154,6 @@ static bool has_our_backend(const struct planner *p, const struct peer *peer)
 static void choose_backend(struct planner *p)
 {
     size_t lead = 0;
-    bool has_flannel = false;
 
     p->backend = BACKEND_VXLAN;
     p->vni = FLANNEL_DEFAULT_VNI;
@@ -167,11 +166,7 @@ static void choose_backend(struct planner *p)
             p->vni = peer->vni;
         }
         lead = has_our_backend(p, peer) ? lead + 1 : lead - 1;
-        has_flannel = true;
     }
-    /* flannel sends to every tunnel that a node announces, so such a node can have none. */
-    if (has_flannel && p->backend == BACKEND_VXLAN && p->self.predates_overlay)
-        p->backend = BACKEND_NONE;
 }
 
 /* ---- this node ---- */
@@ -311,8 +306,6 @@ static bool both_accept_tunnel(const struct planner *p, const struct peer *peer,
 {
     const struct peer_family *to = &peer->family[f], *own = &p->self.family[f];
 
-    if (p->self.predates_overlay && peer->predates_overlay)
-        return false;
     return p->backend == BACKEND_VXLAN && to->subnet.prefix_len && !p->is_routed[f] && own->subnet.address_len;
 }
 
@@ -571,7 +564,7 @@ static void route_family(struct planner *p, enum rt_route_family f)
 /* ---- annotations ---- */
 
 /* A failed tunnel does not withdraw them. Two such nodes would stop needing a tunnel, and start again without end. */
-static const char *format_subnets(const struct planner *p, const char *tunnel_to)
+static const char *format_subnets(const struct planner *p)
 {
     const char *text = NULL;
 
@@ -581,7 +574,7 @@ static const char *format_subnets(const struct planner *p, const char *tunnel_to
         if (!p->can_announce[f] || !own->subnet.address_len)
             continue;
         unsigned prefix_len = p->is_routed[f] ? 0 : own->subnet.prefix_len;
-        if (p->in->mode == OVERLAY_ALWAYS || (!p->is_routed[f] && fallback_lists_all(tunnel_to, f)))
+        if (p->in->mode == OVERLAY_ALWAYS)
             prefix_len = 8u * own->address.len;
         text = arena_printf(p->plan.arena, "%s%s%s/%u", str_or(text, ""), text ? "," : "",
                             IP_ADDRESS_TEXT(&own->address), prefix_len);
@@ -609,7 +602,7 @@ static const struct route_announcement *plan_announcement(const struct planner *
     const struct route_announcement *stored = &p->self.node->metadata.annotations.announced;
     struct route_announcement a = { .managed = NULL };
     const char **addresses[] = { &a.public_ip, &a.public_ipv6 }, **data[] = { &a.data, &a.data_v6 };
-    /* Only the agent's annotations show whether the node predates the overlay. They follow its start by a moment. */
+    /* Without the agent's annotations, which follow its start by a moment, peers would take the node for flannel's. */
     const bool is_annotated = p->self.kind == PEER_BUILTIN;
 
     for (size_t f = 0; f < RT_ROUTE_FAMILY_NR; f++) {
@@ -628,7 +621,7 @@ static const struct route_announcement *plan_announcement(const struct planner *
     a.pod_cidrs = p->plan.claim.announced;
     a.tunnel_to = fallback_update(stored->tunnel_to, p->in->fallback_changes, p->in->fallback_changes_len, p->peers,
                                   p->peers_len, p->plan.arena);
-    a.subnets = format_subnets(p, a.tunnel_to);
+    a.subnets = format_subnets(p);
     return json_dup(&route_announcement_type, &a, p->plan.arena);
 }
 
@@ -692,7 +685,7 @@ struct route_plan route_plan(const struct route_plan_input *in)
     if (p.self.node)
         p.plan.announcement = plan_announcement(&p);
     p.plan.paths_len = path_sample_list(&p.sample, p.plan.arena, &p.plan.paths);
-    p.plan.filters_bridged = p.self.kind == PEER_BUILTIN && !p.self.predates_overlay;
+    p.plan.filters_bridged = p.self.kind == PEER_BUILTIN;
     free(p.peers);
     return p.plan;
 }

@@ -249,7 +249,7 @@ static bool kind_works_on_link(const struct path_table *t, const struct route_pa
     return false;
 }
 
-/* A change for all nodes is the only one that 0.3.0 follows, but it must not put a working route at risk. */
+/* A change for all nodes also covers the paths that nobody tests, but it must not put a working route at risk. */
 static void plan_fallback(const struct path_table *t, const struct path_health *h, int64_t now_ms,
                           struct path_verdict *ret)
 {

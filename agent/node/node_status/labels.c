@@ -157,15 +157,10 @@ const char *node_provided_ips(const struct config *config, struct arena *arena)
 }
 
 struct json_map node_annotations_missing(const struct node_annotations *w, const struct config *config,
-                                         const char *compiled, const struct json_map *before, bool ran_release_0_1,
-                                         struct arena *arena)
+                                         const char *compiled, const struct json_map *before, struct arena *arena)
 {
     const char *was_compiled = json_map_get(before, "hooks.oarsman.dev/compiled");
     const bool adds_routes = str_eq(config->network_services, "builtin");
-    const bool is_new_network = (!ran_release_0_1 && !str_eq(json_map_get(before, NODE_POD_ROUTES), "true")) ||
-                                str_eq(config->overlay_mode, "cross-subnet") ||
-                                str_eq(config->overlay_mode, "always") ||
-                                str_eq(config->network_encryption, "wireguard");
     const struct json_pair all[] = {
         { NODE_PROVIDED_IPS, node_provided_ips(config, arena) },
         { "hooks.oarsman.dev/compiled", *compiled || was_compiled ? compiled : NULL },
@@ -176,7 +171,7 @@ struct json_map node_annotations_missing(const struct node_annotations *w, const
                                           ? NULL
                                           : arena_printf(arena, "good=%llu failed=%llu", (unsigned long long)w->good,
                                                          (unsigned long long)w->failed) },
-        { NODE_NETWORK_REVISION, adds_routes && is_new_network ? "2" : NULL },
+        { NODE_NETWORK_REVISION, adds_routes ? "2" : NULL },
         { NODE_POD_ROUTES, adds_routes                             ? "true"
                            : json_map_get(before, NODE_POD_ROUTES) ? "false"
                                                                    : NULL },

@@ -94,8 +94,7 @@ struct node_annotations {
 /* compiled: names of images whose WebAssembly has been compiled here, "a:1 b:2". Returns the annotations that before
  * lacks, or has with another value, sorted by key; in arena. */
 struct json_map node_annotations_missing(const struct node_annotations *a, const struct config *config,
-                                         const char *compiled, const struct json_map *before, bool ran_release_0_1,
-                                         struct arena *arena);
+                                         const char *compiled, const struct json_map *before, struct arena *arena);
 /* Returns true if a scheduler should learn of the change at once. Other changes are collected, because each update of
  * the Node is sent to all of its watchers. */
 bool node_annotations_are_urgent(const struct node_annotations *published, const struct node_annotations *measured);
@@ -226,7 +225,6 @@ struct node {
     struct backoff backoff;
     struct backoff labels_backoff; /* Failing label patches must leave room for the status. */
     int64_t labels_retry_ms;
-    bool ran_release_0_1;   /* That release had the built-in network, but did not announce it. */
     char *labelled_uid;     /* of the object whose labels are as they should be */
     uint64_t labelled_hash; /* of its enforced metadata at that time; 0 if the handlers have changed since */
     struct node_annotations annotations, annotations_sent;

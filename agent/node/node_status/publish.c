@@ -282,7 +282,7 @@ void node_create(struct node *n)
         return;
     node.metadata.name = n->facts->name;
     node_labels(n->facts, c, rt->handlers, rt->handlers_len, NULL, true, arena, &node.metadata.labels);
-    node.metadata.annotations = node_annotations_missing(&n->annotations, c, "", &none, false, arena);
+    node.metadata.annotations = node_annotations_missing(&n->annotations, c, "", &none, arena);
     node.spec.provider_id = str_empty(c->provider_id) ? NULL : c->provider_id;
     node.spec.taints.items = taints;
     node.spec.taints.len = taints_len;
@@ -329,8 +329,6 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
     AUTO(buf_done) struct buf patch = BUF_TEXT;
     struct k8s_node before = { .metadata.labels = now->metadata.labels }, after = before;
     const bool is_first = !str_eq(n->labelled_uid, now->metadata.uid);
-    if (strstr(str_or(now->status.node_info.kubelet_version, ""), "+oarsman.0.1."))
-        n->ran_release_0_1 = true; /* The status can be patched before the annotations. */
     if (!is_first && n->labelled_hash == enforced_metadata_hash(&now->metadata) &&
         memcmp(&n->annotations, &n->annotations_sent, sizeof n->annotations) == 0)
         return false;
@@ -338,8 +336,8 @@ bool node_patch_labels(struct node *n, const struct k8s_node *now)
         return false;
     node_labels(n->facts, n->config, rt->handlers, rt->handlers_len, &now->metadata.labels, is_first, arena,
                 &after.metadata.labels);
-    after.metadata.annotations = node_annotations_missing(&n->annotations, n->config, n->compiled,
-                                                          &now->metadata.annotations, n->ran_release_0_1, arena);
+    after.metadata.annotations =
+        node_annotations_missing(&n->annotations, n->config, n->compiled, &now->metadata.annotations, arena);
     const struct json_pair stale = { NODE_PROVIDED_IPS, json_map_get(&now->metadata.annotations, NODE_PROVIDED_IPS) };
     if (stale.value && !node_provided_ips(n->config, arena))
         before.metadata.annotations = (struct json_map){ &stale, 1 }; /* the patch removes it */

@@ -15,7 +15,7 @@ void node_registration(const struct machine_facts *facts, const struct config *c
     *ret = (struct k8s_node){ .kind = "Node", .api_version = "v1" };
     ret->metadata.name = facts->name;
     node_labels(facts, config, NULL, 0, NULL, true, arena, &ret->metadata.labels);
-    ret->metadata.annotations = node_annotations_missing(&unmeasured, config, "", &no_annotations, false, arena);
+    ret->metadata.annotations = node_annotations_missing(&unmeasured, config, "", &no_annotations, arena);
     ret->spec.provider_id = str_empty(config->provider_id) ? NULL : config->provider_id;
     ret->spec.taints.len = node_taints(config, arena, &taints);
     ret->spec.taints.items = taints;

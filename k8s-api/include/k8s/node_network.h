@@ -10,8 +10,7 @@
 /* This annotation is "true" on a node that adds routes to the pod CIDRs of the other nodes on its link. */
 #define NODE_POD_ROUTES "node.oarsman.dev/pod-routes"
 
-/* A Node that began to use the built-in network before 0.3.0 lacks this annotation. Its firewalls may not expect
- * tunnels or bridged packets, so it keeps the paths that it had. */
+/* Only peers of release 0.4.0 read this annotation. They may have no tunnel to a Node without it. */
 #define NODE_NETWORK_REVISION "node.oarsman.dev/network-revision"
 
 /* The built-in network sets this condition to True for these reasons, and clears it whoever has set it. */

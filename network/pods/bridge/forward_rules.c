@@ -369,22 +369,6 @@ static void plan_forward_chain(const struct forward_rules *want, const struct ma
 
 /* ---- DOCKER-USER ---- */
 
-/* Up to release 0.3.0, only the third rule had a comment. Without it, the other two may be the administrator's. */
-static void put_deletions_of_earlier_release(const struct listed_chain *chain, const char *bridge, struct buf *ret)
-{
-    AUTO(strv_free) char **forms = strv_new();
-
-    strv_pushf(&forms, TRANSIT_MATCH " -m comment --comment %s -j ACCEPT", bridge);
-    strv_pushf(&forms, TRANSIT_MATCH " -m comment --comment \"%s\" -j ACCEPT", bridge);
-    if (!strv_has(chain->rules, forms[0]) && !strv_has(chain->rules, forms[1]))
-        return;
-    strv_pushf(&forms, "-i %s -j ACCEPT", bridge);
-    strv_pushf(&forms, "-o %s -j ACCEPT", bridge);
-    for (char **rule = chain->rules; *rule; rule++)
-        if (strv_has(forms, *rule))
-            buf_printf(ret, "-D " DOCKER_CHAIN " %s\n", *rule);
-}
-
 static void plan_docker_chain(const struct forward_rules *want, const struct map *chains, struct buf *ret)
 {
     const struct listed_chain *chain = map_get(chains, DOCKER_CHAIN);
@@ -396,7 +380,6 @@ static void plan_docker_chain(const struct forward_rules *want, const struct map
         want_rules_to_docker(&wanted, want, chains);
     if (want->mode == RT_FORWARD_RULES_DOCKER)
         want_bridge_rules(&wanted, want);
-    put_deletions_of_earlier_release(chain, want->bridge, ret);
     if (!has_wanted_rules(chain, &wanted, want->bridge))
         put_rule_replacement(chain, DOCKER_CHAIN, &wanted, 1, want->bridge, ret);
 }

@@ -214,9 +214,6 @@ static int read_on_worker(void *request, struct err *err)
     if (nft_list_objects(NFPROTO_INET, table, list_object, job, err) < 0)
         return err->code;
     names_each(name, &job->names[NFT_KIND_SET]) {
-        /* Earlier versions reject traffic to these sets, which can contain the API server. */
-        if (str_eq(name, "addresses") || str_eq(name, "unserved_ports"))
-            nft_transaction_flush(&job->transaction, NFT_KIND_SET, name);
         if (service_set_parse(name, &job->set) && read_set(job, name, err) < 0)
             return err->code;
     }

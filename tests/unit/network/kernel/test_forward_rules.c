@@ -104,13 +104,9 @@ FACT(rules_for_services_stay_until_the_proxy_starts)
     assert_plan(RT_FORWARD_RULES_AUTO, CLOSED PRESENT "-A FORWARD" TRANSIT "\"oarsman:br\" -j ACCEPT\n", "");
 }
 
-FACT(unmarked_rules_are_removed_only_beside_the_marked_one_of_an_earlier_release)
+FACT(unmarked_rules_stay_in_dockers_chain)
 {
     assert_plan(RT_FORWARD_RULES_NEVER, CLOSED "-A DOCKER-USER -i br -j ACCEPT\n-A DOCKER-USER -o br -j ACCEPT\n", "");
-    assert_plan(RT_FORWARD_RULES_NEVER,
-                CLOSED "-A DOCKER-USER" TRANSIT "br -j ACCEPT\n-A DOCKER-USER -i br -j ACCEPT\n"
-                       "-A DOCKER-USER -i br2 -j ACCEPT\n",
-                "-D DOCKER-USER" TRANSIT "br -j ACCEPT\n-D DOCKER-USER -i br -j ACCEPT\n");
 }
 
 FACT(only_marked_rules_are_removed)

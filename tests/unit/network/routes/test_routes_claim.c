@@ -162,7 +162,6 @@ FACT(the_list_of_fallbacks_stays_short_and_current)
     assert_string_equal(list, "::/0,192.0.2.1/32,192.0.2.2/32");
     assert_true(fallback_lists(list, &peers[1].family[RT_ROUTE_IPV4].address));
     assert_false(fallback_lists(list, &peers[2].family[RT_ROUTE_IPV4].address));
-    assert_false(fallback_lists_all(list, RT_ROUTE_IPV4));
 
     list = fallback_update(list, changes, ARRAY_LEN(changes), peers, ARRAY_LEN(peers), arena);
     assert_string_equal(list, "::/0,0.0.0.0/0");

@@ -9,8 +9,7 @@
 #include "view_private.h"
 
 #define BUILTIN           "node.oarsman.dev/pod-routes: 'true', "
-#define SUBNETS(s)        UPGRADED(s) NODE_NETWORK_REVISION ": '2', "
-#define UPGRADED(s)       BUILTIN "node.oarsman.dev/direct-subnets: '" s "', "
+#define SUBNETS(s)        BUILTIN "node.oarsman.dev/direct-subnets: '" s "', "
 #define KEY(name, value)  FLANNEL_KEY(name) ": '" value "', "
 #define BACKEND(type, ip) KEY("kube-subnet-manager", "true") KEY("backend-type", type) KEY("public-ip", ip)
 #define VTEP(vni, mac)    "{\"VNI\":" vni ",\"VtepMAC\":\"" mac "\"}"
@@ -65,7 +64,7 @@ static struct k8s_object *make_node(size_t n, const struct test_node *t)
 {
     const bool is_new = n == 0 && !t->is_unannotated && !strstr(str_or(t->meta, ""), BUILTIN);
     AUTO(free)
-    char *meta = xasprintf("%s%s", is_new ? BUILTIN NODE_NETWORK_REVISION ": '2', " : "", str_or(t->meta, ""));
+    char *meta = xasprintf("%s%s", is_new ? BUILTIN : "", str_or(t->meta, ""));
     AUTO(free)
     char *cidrs = n == 0 && !t->ip6 ? xstrdup("10.1.0.0/24") : xasprintf("'fd01:%zu::/64', 10.1.%zu.0/24", n, n);
     AUTO(free)
@@ -148,17 +147,10 @@ static const struct test_case cases[] = {
     { "kindnet", .peers = { { .ip = NEAR } }, .routes = "via " NEAR },
     { "unknown, far", .peers = { { .ip = FAR } }, .problem = "n1 gets no route" },
     { "virtual node", .peers = { { .ip = "" } } },
-    { "0.2.0", .peers = { { NEAR, .meta = BUILTIN } }, .routes = "=via " NEAR },
-    { "0.2.0, on another interface", .peers = { { "172.16.0.2", .meta = BUILTIN } }, .routes = "via 172.16.0.2" },
-    { "0.2.0, after flannel", .peers = { { FAR, .meta = BUILTIN VXLAN(FAR) } }, .problem = "no tunnel" },
-    { "both upgraded", .self.meta = BUILTIN, .peers = { { FAR, .meta = UPGRADED(FAR "/24") VXLAN(FAR) } },
-      .problem = "no tunnel" },
-    { "upgraded, with a new peer", .self.meta = BUILTIN, .peers = { { FAR, .meta = SUBNETS(FAR "/24") VXLAN(FAR) } },
-      .routes = "=tunnel " FAR, .state = "link.1 vxlan v4" },
-    { "new, with an upgraded peer", .peers = { { FAR, .meta = UPGRADED(FAR "/24") VXLAN(FAR) } },
-      .routes = "=tunnel " FAR, .state = "link.1 vxlan v4" },
-    { "upgraded, with flannel", .self.meta = BUILTIN, .peers = { { NEAR, .meta = VXLAN(NEAR) } },
-      .routes = "via " NEAR },
+    { "no subnets yet", .peers = { { NEAR, .meta = BUILTIN } }, .routes = "=via " NEAR },
+    { "no subnets yet, on another interface", .peers = { { "172.16.0.2", .meta = BUILTIN } },
+      .routes = "via 172.16.0.2" },
+    { "no subnets yet, after flannel", .peers = { { FAR, .meta = BUILTIN VXLAN(FAR) } }, .problem = "no tunnel" },
     { "not annotated yet", .self.is_unannotated = true, .peers = { { NEAR, .meta = VXLAN(NEAR) } },
       .routes = "=tunnel " NEAR, .state = "link.1 " },
     { "not annotated yet, after flannel",
@@ -305,7 +297,7 @@ FACT(either_end_can_ask_for_the_tunnel)
     AUTO(route_plan_done) struct route_plan one = plan_case(&theirs);
 
     assert_true(all.routes[0].is_tunneled && all.paths[0].is_fallback);
-    assert_string_equal(all.announcement->subnets, "192.0.2.1/32"); /* for 0.3.0 */
+    assert_string_equal(all.announcement->subnets, "192.0.2.1/24");
     assert_true(one.routes[0].is_tunneled && !one.paths[0].is_fallback);
     assert_false(one.routes[1].is_tunneled);
 }

@@ -14,15 +14,13 @@ FACT(annotations_match_the_scheduler_hooks)
     const struct node_annotations measured = { .waiting_percent = 20, .good = 96, .failed = 4, .joules = 12 };
     const struct config config = { .max_pods = 1 };
     struct json_map before = { .len = 0 };
-    struct json_map all =
-        node_annotations_missing(&measured, &config, "docker.io/library/module:1", &before, false, arena);
+    struct json_map all = node_annotations_missing(&measured, &config, "docker.io/library/module:1", &before, arena);
     assert_int_equal(file_read(AT_FDCWD, "data/hooks/words.json", &want, NULL), 0);
     assert_int_equal(json_encode(&json_map_type, &all, &got), 0);
     buf_putc(&got, '\n');
     assert_string_equal(buf_str(&got), buf_str(&want));
-    assert_int_equal(node_annotations_missing(&measured, &config, "docker.io/library/module:1", &all, false, arena).len,
-                     0);
-    assert_string_equal(node_annotations_missing(&measured, &config, "", &all, false, arena).items[0].value,
+    assert_int_equal(node_annotations_missing(&measured, &config, "docker.io/library/module:1", &all, arena).len, 0);
+    assert_string_equal(node_annotations_missing(&measured, &config, "", &all, arena).items[0].value,
                         ""); /* The image was removed. */
 }
 
@@ -44,7 +42,7 @@ FACT(the_configured_node_ip_is_published_for_cloud_controllers)
     const struct json_map before = { .len = 0 };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         AUTO(arena_unref) struct arena *arena = arena_new(100000);
-        struct json_map all = node_annotations_missing(&measured, &cases[i].config, "", &before, false, arena);
+        struct json_map all = node_annotations_missing(&measured, &cases[i].config, "", &before, arena);
         const char *value = json_map_get(&all, "alpha.kubernetes.io/provided-node-ip");
         assert_true(cases[i].value ? str_eq(value, cases[i].value) : !value);
     }
@@ -103,36 +101,23 @@ FACT(a_node_announces_and_withdraws_its_pod_routes)
     const struct json_map none = { .len = 0 };
     AUTO(arena_unref) struct arena *arena = arena_new(100000);
 
-    const struct json_map never = node_annotations_missing(&measured, &other, "", &none, false, arena);
-    const struct json_map announced = node_annotations_missing(&measured, &routing, "", &none, false, arena);
-    const struct json_map withdrawn = node_annotations_missing(&measured, &other, "", &announced, false, arena);
+    const struct json_map never = node_annotations_missing(&measured, &other, "", &none, arena);
+    const struct json_map announced = node_annotations_missing(&measured, &routing, "", &none, arena);
+    const struct json_map withdrawn = node_annotations_missing(&measured, &other, "", &announced, arena);
     assert_null(json_map_get(&never, key));
     assert_string_equal(json_map_get(&announced, key), "true");
     assert_string_equal(json_map_get(&withdrawn, key), "false");
 }
 
-FACT(a_node_of_an_earlier_release_gets_the_network_revision_only_with_an_overlay_mode)
+FACT(a_node_that_already_has_pod_routes_gets_the_network_revision_for_its_peers)
 {
-    static char builtin[] = "builtin", always[] = "always";
+    static char builtin[] = "builtin";
     static const struct json_pair routes = { "node.oarsman.dev/pod-routes", "true" };
-    static const struct {
-        struct json_map before;
-        char *mode;
-        bool is_set;
-        bool ran_0_1;
-    } cases[] = {
-        { { NULL, 0 }, NULL, true, false },
-        { { NULL, 0 }, NULL, false, true },
-        { { &routes, 1 }, NULL, false, false },
-        { { &routes, 1 }, always, true, false },
-    };
+    const struct config config = { .network_services = builtin };
+    const struct json_map before = { &routes, 1 };
     AUTO(arena_unref) struct arena *arena = arena_new(100000);
 
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        const struct config config = { .network_services = builtin, .overlay_mode = cases[i].mode };
-        const struct json_map added = node_annotations_missing(&(struct node_annotations){ .good = 0 }, &config, "",
-                                                               &cases[i].before, cases[i].ran_0_1, arena);
-
-        assert_int_equal(json_map_get(&added, "node.oarsman.dev/network-revision") != NULL, cases[i].is_set);
-    }
+    const struct json_map added =
+        node_annotations_missing(&(struct node_annotations){ .good = 0 }, &config, "", &before, arena);
+    assert_string_equal(json_map_get(&added, "node.oarsman.dev/network-revision"), "2");
 }
