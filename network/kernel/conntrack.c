@@ -13,11 +13,11 @@
 
 #include "base/buf.h"
 #include "base/effect.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/local_addresses.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "kernel/nfnetlink.h"
 #include "network/services.h"
 
@@ -153,27 +153,23 @@ void conntrack_sweep_now(struct conntrack_flows *c)
     conntrack_filter_udp(entry_fits_services, c);
 }
 
-struct sweep_request {
-    struct work work;
-    struct conntrack_flows fit;
-};
-
-static int sweep_on_worker(void *request, struct err *err)
+static int sweep_on_worker(void *flows, struct err *err)
 {
-    struct sweep_request *r = request;
-
     (void)err;
-    conntrack_sweep_now(&r->fit);
-    conntrack_flows_done(&r->fit);
+    conntrack_sweep_now(flows);
     return 0;
+}
+
+static void sweep_in_background(void *user)
+{
+    AUTO(conntrack_flows_done) struct conntrack_flows flows = *(struct conntrack_flows *)user;
+
+    (void)fiber_run_on_worker(WORKER_RUNTIME, sweep_on_worker, &flows, NULL);
 }
 
 void conntrack_sweep(struct loop *loop, struct conntrack_flows c)
 {
-    struct sweep_request *r = work_new(sizeof(*r));
-
-    r->fit = c;
-    work_start(&r->work, loop, WORKER_RUNTIME, sweep_on_worker, NULL, NULL);
+    fiber_spawn(NULL, loop, "conntrack", sweep_in_background, &c);
 }
 
 /* ---- settings ---- */

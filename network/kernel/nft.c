@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/effect.h"
+#include "base/fiber.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -118,6 +119,12 @@ void nft_runner_init(struct nft_runner *r, struct loop *loop, const char *progra
     loop_defer_init(&r->next, loop, "nft", nft_run_advance);
 }
 
+static void nft_unlink_batches(struct list *batches)
+{
+    while (!list_empty(batches))
+        list_remove(batches->next);
+}
+
 void nft_runner_done(struct nft_runner *r)
 {
     loop_defer_stop(&r->next);
@@ -125,6 +132,9 @@ void nft_runner_done(struct nft_runner *r)
         proc_done(&r->proc);
         nft_own_commit_end();
     }
+    nft_unlink_batches(&r->waiting);
+    nft_unlink_batches(&r->running);
+    nft_unlink_batches(&r->ended);
     buf_done(&r->text);
     free(r->program);
     r->program = NULL;
@@ -136,6 +146,38 @@ void nft_run(struct nft_runner *r, struct nft_batch *b, char *text, nft_batch_fn
     b->fn = fn;
     list_push_back(&r->waiting, &b->node);
     loop_defer_start(&r->next);
+}
+
+struct nft_wait {
+    struct nft_batch batch;
+    struct nft_runner *runner;
+    struct err err;
+    struct fiber_event end;
+};
+
+static void nft_wait_on_end(struct nft_batch *b, const struct err *err)
+{
+    struct nft_wait *w = container_of(b, struct nft_wait, batch);
+
+    err_copy(&w->err, err);
+    /* The fiber resumes before the next run starts, so that its retry can supersede the waiting batches. */
+    loop_defer_stop(&w->runner->next);
+    fiber_event_set(&w->end);
+    loop_defer_start(&w->runner->next);
+}
+
+int nft_apply(struct nft_runner *r, char *text, bool whole, struct err *err)
+{
+    struct nft_wait w = { .batch.whole = whole, .runner = r };
+
+    nft_run(r, &w.batch, text, nft_wait_on_end);
+    if (fiber_event_wait(&w.end) < 0) {
+        free(w.batch.text);
+        return fiber_check_cancelled(err);
+    }
+    if (w.err.code < 0)
+        err_copy(err, &w.err);
+    return w.err.code;
 }
 
 int nft_delete_table(uint8_t family, const char *table)

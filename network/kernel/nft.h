@@ -38,10 +38,12 @@ struct nft_runner {
 
 /* watch is that of the tables which the batches change, or NULL. It is borrowed. */
 void nft_runner_init(struct nft_runner *r, struct loop *loop, const char *program, struct nft_watch *watch);
-/* It may be called at any time, even from fn. Pending batches get no callback and are not touched. */
+/* It may be called at any time, even from fn. Pending batches are unlinked, and get no callback. */
 void nft_runner_done(struct nft_runner *r);
 /* Takes ownership of text, which consists of whole lines. fn is called asynchronously, exactly once. */
 void nft_run(struct nft_runner *r, struct nft_batch *b, char *text, nft_batch_fn fn);
+/* The same for a fiber, which waits for the result. It may be cancelled only together with nft_runner_done(). */
+int nft_apply(struct nft_runner *r, char *text, bool whole, struct err *err);
 /* Moves the batches of one run from waiting to running, and adds their text. Pure. */
 void nft_run_join(struct list *waiting, bool alone, struct list *running, struct buf *ret);
 

@@ -230,6 +230,17 @@ int nft_transaction_commit(const struct nft_transaction *t, int fd, struct err *
     return r < 0 ? err_errno(err, -r, "change the nftables table %s", t->table) : 0;
 }
 
+int nft_transaction_commit_on(int *fd, const struct nft_transaction *t, struct err *err)
+{
+    if (*fd < 0) {
+        const int r = nft_socket_open(err);
+        if (r < 0)
+            return r;
+        *fd = r;
+    }
+    return nft_transaction_commit(t, *fd, err);
+}
+
 /* ---- listing ---- */
 
 struct nft_listing {

@@ -55,6 +55,8 @@ void nft_transaction_delete_table(struct nft_transaction *t);
 int nft_socket_open(struct err *err);
 /* Blocks for microseconds per change, and while another process commits. An empty transaction succeeds. */
 int nft_transaction_commit(const struct nft_transaction *t, int fd, struct err *err);
+/* The same, but it first opens *fd if that is -1. The caller closes it. */
+int nft_transaction_commit_on(int *fd, const struct nft_transaction *t, struct err *err);
 
 /* ---- for the watch, which must tell this process's transactions from others ---- */
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
 #include <sys/stat.h>
 
+#include "base/fiber.h"
 #include "base/loop.h"
 #include "fact.h"
 #include "kernel/nft.h"
@@ -124,5 +126,62 @@ FACT(the_first_of_several_answers_may_end_the_runner)
     assert_int_equal(answers, 1);
     for (size_t i = 1; i < ARRAY_LEN(wishes); i++)
         free(wishes[i].batch.text);
+    (void)loop_free(loop);
+}
+
+struct application {
+    struct nft_runner *runner;
+    const char *text, *retry; /* The retry supersedes all earlier batches. */
+    int result;
+};
+
+static void apply_and_retry(void *user)
+{
+    struct application *a = user;
+
+    a->result = nft_apply(a->runner, xstrdup(a->text), false, NULL);
+    if (a->result < 0 && a->retry)
+        a->result = nft_apply(a->runner, xstrdup(a->retry), true, NULL);
+}
+
+FACT(the_retry_of_a_fiber_supersedes_the_waiting_batches)
+{
+    const char *program = fact_file("nft", "#!/bin/sh\ncd ${0%/*}; ! tee -a input | grep bad >&2\n");
+    struct nft_runner r;
+    struct application first = { &r, "bad\n", "retry\n", 1 }, second = { &r, "waiting\n", NULL, 1 };
+    struct loop *loop;
+    assert_int_equal(chmod(program, 0700), 0);
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    nft_runner_init(&r, loop, program, NULL);
+    fiber_spawn(NULL, loop, "first", apply_and_retry, &first);
+    while (list_empty(&r.running))
+        (void)loop_once(loop, -1);
+    fiber_spawn(NULL, loop, "second", apply_and_retry, &second);
+    loop_run(loop);
+    assert_int_equal(first.result, 0);
+    assert_int_equal(second.result, 0);
+    fact_file_says("input", "bad\nretry\n");
+    nft_runner_done(&r);
+    (void)loop_free(loop);
+}
+
+FACT(a_cancelled_fiber_outlives_its_runner)
+{
+    struct nft_runner *r = xmalloc(sizeof(*r));
+    struct application running = { r, "a\n", NULL, 1 }, waiting = running;
+    struct fiber_group group = { 0 };
+    struct loop *loop;
+    assert_int_equal(loop_new(&loop, NULL), 0);
+    nft_runner_init(r, loop, "true", NULL);
+    fiber_spawn(&group, loop, "running", apply_and_retry, &running);
+    while (list_empty(&r->running))
+        (void)loop_once(loop, -1);
+    fiber_spawn(&group, loop, "waiting", apply_and_retry, &waiting);
+    fiber_group_cancel(&group);
+    nft_runner_done(r);
+    free(r);
+    loop_run(loop);
+    assert_int_equal(running.result, -ECANCELED);
+    assert_int_equal(waiting.result, -ECANCELED);
     (void)loop_free(loop);
 }
