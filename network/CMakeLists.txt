@@ -10,12 +10,12 @@ oarsman_component(network
           pods/bridge/flows.c pods/bridge/forward_rules.c pods/bridge/host.c pods/bridge/link.c pods/bridge/lookup.c
           pods/bridge/masquerade.c pods/bridge/monitor.c pods/bridge/mtu.c pods/bridge/pod.c pods/bridge/range.c
           pods/bridge/refusal.c pods/bridge/rules.c pods/bridge/settings.c pods/bridge/unlink.c
-          pods/cni/cni.c pods/cni/collect.c pods/cni/format.c pods/cni/host.c pods/cni/host_local.c pods/cni/netns.c
-          pods/cni/records.c pods/cni/release.c pods/cni/status.c pods/cni/watch.c
+          pods/cni/chain.c pods/cni/cni.c pods/cni/collect.c pods/cni/format.c pods/cni/host.c pods/cni/host_local.c
+          pods/cni/netns.c pods/cni/records.c pods/cni/release.c pods/cni/status.c pods/cni/watch.c
           kernel/conntrack.c kernel/links.c kernel/metrics.c kernel/netlink.c kernel/netlink_policy_route.c
           kernel/netlink_route.c kernel/netlink_route_monitor.c kernel/netlink_tc.c kernel/nfnetlink.c kernel/nft.c
           kernel/nft_transaction.c kernel/nft_watch.c kernel/util_chains.c kernel/xtables.c
-          pods/placeholder/mode.c pods/placeholder/pool.c pods/placeholder/server.c pods/placeholder/socket.c
+          pods/placeholder/mode.c pods/placeholder/pool.c pods/placeholder/server.c
           policy/kernel/commit.c policy/kernel/counter.c policy/kernel/drop_log.c policy/kernel/drop_parse.c
           policy/kernel/match.c policy/kernel/namespace.c policy/kernel/policy.c policy/kernel/queue.c
           policy/kernel/ranges.c policy/kernel/rules.c policy/kernel/steps.c policy/kernel/table.c

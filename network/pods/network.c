@@ -15,6 +15,7 @@
 #include "network/services.h"
 #include "network_internal.h"
 #include "network_record.h"
+#include "operation/task.h"
 #include "pods/bridge/bridge.h"
 #include "pods/cni/cni.h"
 #include "pods/cni/records.h"
@@ -111,13 +112,10 @@ static int set_cni(struct rt_network *n, const struct rt_network_config *c, stru
     return cni_status_start(n, err);
 }
 
-static void network_free_now(struct loop_defer *d);
-
 int rt_network_new(struct loop *loop, const struct rt_network_config *config, struct rt_network **ret, struct err *err)
 {
     AUTO(rt_network_free) struct rt_network *n = NEW(struct rt_network);
     n->loop = loop;
-    loop_defer_init(&n->free_later, loop, "network", network_free_now);
     n->mode = network_modes[config->mode];
     int r = set_bridge(n, config, err);
     if (r == 0)
@@ -131,16 +129,13 @@ int rt_network_new(struct loop *loop, const struct rt_network_config *config, st
     return 0;
 }
 
-static void network_free_now(struct loop_defer *d)
+void network_destroy(struct rt_network *n)
 {
-    struct rt_network *n = container_of(d, struct rt_network, free_later);
     const struct network_record *r;
-    loop_defer_stop(d);
+
     bridge_watch_stop(n); /* Until now, a repair could have started it again. */
     loop_timer_stop(&n->bridge.repair_retry);
-    bridge_unlink_abandon(n);
-    cni_status_stop(n);
-    cni_watch_stop(&n->cni.watch);
+    fiber_group_cancel(&n->bridge.unlinker);
     placeholder_pool_done(&n->placeholders);
     if (n->bridge.nft.loop)
         nft_runner_done(&n->bridge.nft);
@@ -171,9 +166,11 @@ struct rt_network *rt_network_free(struct rt_network *n)
         return NULL;
     n->changed = NULL;
     cni_collect_stop(n);
+    cni_watch_stop(&n->cni.watch);
+    cni_status_stop(n);
     n->closing = true;
     if (!n->bridge.repairing)
-        network_free_now(&n->free_later);
+        network_destroy(n);
     return NULL;
 }
 
@@ -311,77 +308,79 @@ void rt_network_adopted(struct rt_network *n)
 
 /* ---- operations ---- */
 
-static void net_op_free(struct rt_task *t)
+struct network_task {
+    struct rt_task task;
+    struct net_op op;
+};
+
+static struct net_op *net_op_of(struct rt_task *t)
 {
-    struct net_op *op = container_of(t, struct net_op, task);
-    op->n->operations--;
-    arena_unref(op->arena);
-    free(op);
+    return &container_of(t, struct network_task, task)->op;
 }
 
-static void net_op_begin(struct rt_task *t)
+static void network_task_free(struct rt_task *t)
 {
-    struct net_op *op = container_of(t, struct net_op, task);
-    op->run(op);
+    struct network_task *task = container_of(t, struct network_task, task);
+
+    task->op.n->operations--;
+    arena_unref(task->op.arena);
+    free(task);
 }
 
-/* Without a deadline, and not to be cancelled: what has begun comes to its own end, and only then the sandbox's next
- * operation may begin. */
-struct net_op *net_op_new(struct rt_network *n, const char *sandbox_id, const struct rt_call *call,
-                          void (*run)(struct net_op *op))
+static struct rt_op *network_task_run(struct rt_network *n, const char *sandbox_id, const char *netns_path,
+                                      const struct rt_call *call, rt_task_body_fn body)
 {
-    struct net_op *op = NEW(struct net_op);
-    op->n = n;
-    op->run = run;
-    op->arena = arena_new(4 * LIMIT_NETWORK_RECORD_BYTES);
-    op->sandbox_id = arena_strdup(op->arena, sandbox_id);
+    struct network_task *task = NEW(struct network_task);
+    struct arena *arena = arena_new(4 * LIMIT_NETWORK_RECORD_BYTES);
+    struct rt_op *op = rt_task_init(&task->task, n->loop, call, 0, network_task_free);
+
+    op->cancel = NULL;
+    task->op = (struct net_op){ .n = n,
+                                .arena = arena,
+                                .sandbox_id = arena_strdup(arena, sandbox_id),
+                                .netns_path = arena_strdup(arena, netns_path) };
     n->operations++;
-    (void)rt_task_init(&op->task, n->loop, call, 0, net_op_free);
-    op->task.op.cancel = NULL;
-    rt_task_start(&op->task, NULL, net_op_begin);
+    rt_task_run(&task->task, NULL, body);
     return op;
 }
 
-void net_op_end(struct net_op *op, const struct err *err)
+static int network_attach(struct rt_task *t, struct err *err)
 {
-    rt_task_end(&op->task, err, NULL);
-}
+    const struct net_op *op = net_op_of(t);
+    FIBER_UNCANCELLABLE;
 
-static void attach_done(struct net_op *op, const struct err *err)
-{
-    const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
-    struct rt_attachment result = { .addresses = { r->addresses.items, r->addresses.len } };
-    struct err own = ERR_INIT;
-    if (!err && network_record_print(r, op->arena, &result.record, &own) < 0)
-        err = &own;
-    rt_task_end(&op->task, err, &result);
-}
+    int r = op->n->mode->attach(op, err);
+    if (r < 0)
+        return r;
 
-static void net_attach_run(struct net_op *op)
-{
-    op->n->mode->attach(op, attach_done);
+    const struct network_record *record = net_op_record(op);
+    struct rt_attachment result = { .addresses = { record->addresses.items, record->addresses.len } };
+    r = network_record_print(record, op->arena, &result.record, err);
+    if (r < 0)
+        return r;
+    return rt_task_succeed(t, &result);
 }
 
 struct rt_op *rt_network_attach(struct rt_network *n, const char *sandbox_id, const struct rt_call *call)
 {
-    return &net_op_new(n, sandbox_id, call, net_attach_run)->task.op;
+    return network_task_run(n, sandbox_id, NULL, call, network_attach);
 }
 
-static void net_detach_run(struct net_op *op)
+static int network_detach(struct rt_task *t, struct err *err)
 {
-    const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
-    if (r)
-        network_mode_named(r->mode)->detach(op, net_op_end);
-    else
-        net_op_end(op, NULL);
+    const struct net_op *op = net_op_of(t);
+    const struct network_record *record = net_op_record(op);
+    FIBER_UNCANCELLABLE;
+
+    if (!record)
+        return 0;
+    return network_mode_named(record->mode)->detach(op, err);
 }
 
 struct rt_op *rt_network_detach(struct rt_network *n, const char *sandbox_id, const char *netns_path,
                                 const struct rt_call *call)
 {
-    struct net_op *op = net_op_new(n, sandbox_id, call, net_detach_run);
-    op->netns_path = arena_strdup(op->arena, netns_path);
-    return &op->task.op;
+    return network_task_run(n, sandbox_id, netns_path, call, network_detach);
 }
 
 /* ---- the record of an attachment ---- */

@@ -7,34 +7,38 @@
  */
 #pragma once
 
+#include "base/fiber.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/map.h"
-#include "base/worker.h"
 #include "kernel/nft.h"
 #include "kernel/nft_transaction.h"
 #include "network/network.h"
 #include "network_record.h"
-#include "operation/task.h"
 #include "pods/bridge/allocator.h"
-#include "pods/bridge/link.h"
 #include "pods/bridge/masquerade.h"
 #include "pods/bridge/monitor.h"
 #include "pods/cni/cni.h"
 #include "pods/placeholder/pool.h"
 
-struct net_op;
-typedef void (*net_step_fn)(struct net_op *op, const struct err *err); /* err NULL: done */
+/* An attachment or a detachment. Its steps run in a fiber that is never cancelled, because the sandbox's next operation
+ * must not find them half done. */
+struct net_op {
+    struct rt_network *n;
+    struct arena *arena;
+    const char *sandbox_id;
+    const char *netns_path; /* of a detachment; NULL: as recorded */
+};
 
 struct network_mode {
     const char *name;
     struct rt_network_health (*health)(struct rt_network *n);
     /* Refuses a pod, or completes its record. Nothing is made yet. */
     int (*plan)(struct rt_network *n, struct network_record *want, struct arena *arena, struct err *err);
-    /* Carries out the record of op->sandbox_id; then() may come at once. */
-    void (*attach)(struct net_op *op, net_step_fn then);
+    /* Carries out the operation's record. */
+    int (*attach)(const struct net_op *op, struct err *err);
     /* Undoes that record, from any state. The record stays. */
-    void (*detach)(struct net_op *op, net_step_fn then);
+    int (*detach)(const struct net_op *op, struct err *err);
 };
 extern const struct network_mode network_bridge, network_cni, network_placeholders;
 
@@ -48,11 +52,10 @@ struct rt_network {
     void *changed_user;
     rt_network_loss_fn lost;
     void *lost_user;
-    char message[ERR_MSG_MAX]; /* of health */
-    bool has_source_check;     /* see transit/transit.c */
-    bool awaits_services;      /* see rt_services_await() */
-    bool closing;              /* freed when the last operation of our own has ended */
-    struct loop_defer free_later;
+    char message[ERR_MSG_MAX];     /* of health */
+    bool has_source_check;         /* see transit/transit.c */
+    bool awaits_services;          /* see rt_services_await() */
+    bool closing;                  /* The repair of the bridge frees the network when it ends. */
     struct {                       /* bridge */
         char *name, *table, *host; /* host: as rt_network_set_host() has it; NULL: not known */
         unsigned mtu;              /* 0: as the machine's link has it */
@@ -89,8 +92,8 @@ struct rt_network {
         int nft_socket;                      /* -1: not open, or lent to an operation */
         bool nft_socket_lent;
         struct nft_runner nft;
-        struct list unlink_waiting; /* struct net_op.unlink_node */
-        struct unlink_batch *unlinking;
+        struct list unlink_waiting; /* the requests for the next batch of unlink.c */
+        struct fiber_group unlinker;
     } bridge;
     struct { /* cni */
         char **bin_dirs, *record_dir, *netns_dir, *host_process;
@@ -102,47 +105,14 @@ struct rt_network {
     struct placeholder_pool placeholders;
 };
 
-struct net_op {
-    struct rt_task task; /* first: what rt_op_cancel() gets */
-    struct rt_network *n;
-    void (*run)(struct net_op *op);
-    struct arena *arena;
-    const char *sandbox_id; /* "": of none */
-    const char *netns_path; /* detach; NULL: as recorded */
-    /* of the step under way */
-    net_step_fn mode_then, then;
-    struct bridge_link link;
-    struct list unlink_node;
-    struct nft_batch nft;
-    unsigned generation;     /* of the link job, or of the whole table, that is under way */
-    bool trusting, in_place; /* as that table is */
-    struct {
-        struct worker_job job;
-        struct nft_transaction transaction;
-        unsigned replacements; /* at its start */
-        int socket;
-        bool borrows_socket;
-        struct err err;
-    } commit;
-    int lender_netns_fd; /* see transit_attach() */
-    struct cni_chain chain;
-    bool tried_current; /* detach: the configuration in force has been tried, too */
-    /* while it waits for the collection of stale attachments */
-    struct list wait_node;
-    void (*resume)(struct net_op *op);
-    bool waits_to_add; /* false: it waits only for the first scan */
-};
-
-static inline void net_mode_end(struct net_op *op, const struct err *err) /* err: NULL, or may be empty */
+/* The record is valid until it is replaced. Only the operation itself does that. */
+static inline const struct network_record *net_op_record(const struct net_op *op)
 {
-    op->mode_then(op, err && err->code ? err : NULL);
+    return network_record_get(&op->n->records, op->sandbox_id);
 }
 
 /* ---- network.c ---- */
-/* run() comes later: the caller fills in its input until then. It ends with net_op_end(). */
-struct net_op *net_op_new(struct rt_network *n, const char *sandbox_id, const struct rt_call *call,
-                          void (*run)(struct net_op *op));
-void net_op_end(struct net_op *op, const struct err *err);
+void network_destroy(struct rt_network *n);                      /* the last step of rt_network_free() */
 const struct network_mode *network_mode_named(const char *name); /* NULL: unknown */
 void network_changed(struct rt_network *n);
 

@@ -2,9 +2,6 @@
 /*
  * bridge.c - the built-in mode: every pod is a port of one bridge on the node, with an address in each pod CIDR.
  *
- *   attach:  interfaces → host ports
- *   detach:  host ports → interface
- *
  * The address, the interface's name and the ports stand in the record before anything is made.
  */
 #include "pods/bridge/bridge.h"
@@ -22,6 +19,7 @@
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/ip.h"
+#include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/presence.h"
@@ -172,40 +170,7 @@ bool bridge_has_strays(const struct rt_network *n)
     return false;
 }
 
-/* ---- attach ---- */
-
-static void fill_link(struct net_op *op)
-{
-    struct rt_network *n = op->n;
-    bridge_watch_start(n);
-    op->link.bridge = n->bridge.name;
-    op->link.forward_rules = n->bridge.forward_rules;
-    op->link.mtu = clock_boot_ms() < n->bridge.host_mtu_until_ms ? n->bridge.host_mtu : n->bridge.mtu;
-    op->link.finds_mtu = op->link.mtu == 0;
-    op->link.host = arena_strdup(op->arena, n->bridge.host);
-    op->link.ranges = n->bridge.ranges;
-    op->link.route_mtu = n->bridge.tunnel_mtu;
-    op->link.serves = n->bridge.serves;
-    op->link.filters = n->bridge.wants_filter;
-    op->generation = n->bridge.generation;
-    op->link.prepare = !n->bridge.link_ready;
-    op->link.checks = !op->link.prepare && clock_boot_ms() >= n->bridge.next_check_ms;
-    if (op->link.checks)
-        n->bridge.next_check_ms = clock_boot_ms() + CHECK_INTERVAL_MS;
-    op->link.strays = (op->link.prepare || op->link.checks) && bridge_has_strays(n);
-}
-
-static void mapped(struct net_op *op, const struct err *err)
-{
-    struct network_record r = *network_record_get(&op->n->records, op->sandbox_id);
-    r.attached = !err;
-    if (!err)
-        bridge_allocator_unreserve(&op->n->bridge.allocator, r.uid);
-    if (op->link.route_mtu != op->n->bridge.tunnel_mtu)
-        bridge_lower_pod_mtu(op->n, &r);
-    network_record_put(&op->n->records, &r);
-    net_mode_end(op, err);
-}
+/* ---- the interfaces ---- */
 
 /* The search for the node's MTU visits the interfaces of all pods, so pods that start together share its result. */
 enum { HOST_MTU_VALID_MS = 1000 };
@@ -239,82 +204,105 @@ static bool bridge_has_attached_pods(const struct rt_network *n)
     return false;
 }
 
-static void bridge_prepared(const struct net_op *op)
+static void describe_bridge(struct rt_network *n, struct arena *arena, struct bridge_link *l)
 {
-    struct rt_network *n = op->n;
-    if (op->link.finds_mtu && str_eq(op->link.host, n->bridge.host)) {
-        n->bridge.host_mtu = op->link.mtu;
-        n->bridge.host_mtu_until_ms = clock_boot_ms() + HOST_MTU_VALID_MS;
-    }
-    if (op->link.prepare) {
-        memcpy(n->bridge.enabled_forwarding, op->link.enabled_forwarding, sizeof(n->bridge.enabled_forwarding));
-        n->bridge.has_filter |= op->link.filters;
-        bridge_localnet_restore(n);
-        bridge_monitor_set_bridge(&n->bridge.monitor, op->link.index);
-        bridge_monitor_set_checked_rules(&n->bridge.monitor, op->link.legacy_fingerprint);
-        record_forward_rules_result(n, &op->link.forward_rules_err);
-    }
-    if (op->link.was_missing && bridge_has_attached_pods(n)) {
-        n->bridge.ports_outdated = true;
-        bridge_repair(n);
-    } else if (op->link.ports) {
-        n->bridge.ports_outdated = false;
-    }
-    if (op->generation == n->bridge.generation)
-        n->bridge.link_ready = true;
+    l->bridge = n->bridge.name;
+    l->forward_rules = n->bridge.forward_rules;
+    l->mtu = clock_boot_ms() < n->bridge.host_mtu_until_ms ? n->bridge.host_mtu : n->bridge.mtu;
+    l->finds_mtu = l->mtu == 0;
+    l->host = arena_strdup(arena, n->bridge.host);
+    l->ranges = n->bridge.ranges;
+    l->route_mtu = n->bridge.tunnel_mtu;
+    l->serves = n->bridge.serves;
+    l->filters = n->bridge.wants_filter;
+    l->prepare = !n->bridge.link_ready;
+    l->checks = !l->prepare && clock_boot_ms() >= n->bridge.next_check_ms;
+    if (l->checks)
+        n->bridge.next_check_ms = clock_boot_ms() + CHECK_INTERVAL_MS;
+    l->strays = (l->prepare || l->checks) && bridge_has_strays(n);
 }
 
-static void linked(struct worker_job *job)
+static void record_bridge_state(struct rt_network *n, const struct bridge_link *l)
 {
-    struct bridge_link *l = container_of(job, struct bridge_link, job);
-    struct net_op *op = container_of(l, struct net_op, link);
-    if (l->err.code) {
-        net_mode_end(op, &l->err);
-        return;
+    if (l->finds_mtu && str_eq(l->host, n->bridge.host)) {
+        n->bridge.host_mtu = l->mtu;
+        n->bridge.host_mtu_until_ms = clock_boot_ms() + HOST_MTU_VALID_MS;
     }
+    if (l->prepare) {
+        memcpy(n->bridge.enabled_forwarding, l->enabled_forwarding, sizeof(n->bridge.enabled_forwarding));
+        n->bridge.has_filter |= l->filters;
+        bridge_localnet_restore(n);
+        bridge_monitor_set_bridge(&n->bridge.monitor, l->index);
+        bridge_monitor_set_checked_rules(&n->bridge.monitor, l->legacy_fingerprint);
+        record_forward_rules_result(n, &l->forward_rules_err);
+    }
+    if (l->was_missing && bridge_has_attached_pods(n)) {
+        n->bridge.ports_outdated = true;
+        bridge_repair(n);
+    } else if (l->ports) {
+        n->bridge.ports_outdated = false;
+    }
+}
+
+/* Prepares the bridge if necessary, and creates the interfaces that the caller has described in l. */
+static int create_interfaces(struct rt_network *n, struct arena *arena, struct bridge_link *l, struct err *err)
+{
+    const unsigned generation = n->bridge.generation;
+
+    bridge_watch_start(n);
+    describe_bridge(n, arena, l);
+    const int r = bridge_link_create(l, err);
+    if (r < 0)
+        return r;
+
     if (l->egress_err.code && log_is_news(clock_boot_ms(), "egress limit"))
         log_warn("network", "pods with NET_ADMIN can remove their egress limit: the kernel lacks ifb, u32 or mirred",
                  "error=" LOG_Q, LOG_QUOTE(l->egress_err.msg));
-    bridge_prepared(op);
-    bridge_nft_map(op, mapped);
+    record_bridge_state(n, l);
+    if (generation == n->bridge.generation)
+        n->bridge.link_ready = true;
+    return 0;
 }
 
-static void bridge_attach(struct net_op *op, net_step_fn then)
+/* ---- attach and detach ---- */
+
+static int bridge_attach(const struct net_op *op, struct err *err)
 {
-    const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
-    op->mode_then = then;
-    if (bridge_is_stray(op->n, r)) {
-        (void)err_set(&op->link.err, -EAGAIN, "the node's pod CIDR has changed");
-        net_mode_end(op, &op->link.err);
-        return;
-    }
-    fill_link(op);
-    op->link.name = arena_strdup(op->arena, r->link);
-    op->link.netns_path = arena_strdup(op->arena, r->netns_path);
-    op->link.ingress_bits = r->ingress_bits;
-    op->link.egress_bits = r->egress_bits;
-    op->link.addresses = bridge_pod_of(r).addresses;
-    bridge_link_submit(&op->link, op->n->loop, linked);
+    struct rt_network *n = op->n;
+    struct network_record record = *net_op_record(op);
+    struct bridge_link link = { .name = record.link,
+                                .netns_path = record.netns_path,
+                                .ingress_bits = record.ingress_bits,
+                                .egress_bits = record.egress_bits,
+                                .addresses = bridge_pod_of(&record).addresses };
+
+    if (bridge_is_stray(n, &record))
+        return err_set(err, -EAGAIN, "the node's pod CIDR has changed");
+
+    int r = create_interfaces(n, op->arena, &link, err);
+    if (r < 0)
+        return r;
+
+    r = bridge_nft_add_pod(n, &record, err);
+    if (r < 0)
+        return r;
+
+    record.attached = true;
+    bridge_allocator_unreserve(&n->bridge.allocator, record.uid);
+    if (link.route_mtu != n->bridge.tunnel_mtu)
+        bridge_lower_pod_mtu(n, &record);
+    network_record_put(&n->records, &record);
+    return 0;
 }
 
-/* ---- detach ---- */
-
-static void unmapped(struct net_op *op, const struct err *err)
+static int bridge_detach(const struct net_op *op, struct err *err)
 {
-    const struct network_record *r = network_record_get(&op->n->records, op->sandbox_id);
-    if (err) {
-        net_mode_end(op, err);
-        return;
-    }
-    op->link.name = arena_strdup(op->arena, r->link);
-    op->link.egress_bits = r->egress_bits;
-    bridge_unlink(op);
-}
+    const struct network_record *record = net_op_record(op);
 
-static void bridge_detach(struct net_op *op, net_step_fn then)
-{
-    op->mode_then = then;
-    bridge_nft_unmap(op, unmapped);
+    const int r = bridge_nft_remove_pod(op->n, record, err);
+    if (r < 0)
+        return r;
+    return bridge_unlink(op->n, record, err);
 }
 
 void rt_network_delete_bridge_port(const char *sandbox_id)
@@ -333,61 +321,45 @@ void rt_network_delete_bridge_port(const char *sandbox_id)
 
 /* ---- repair ---- */
 
-static void repair_table(struct net_op *op)
+static void list_attached_ports(const struct rt_network *n, struct arena *arena, struct bridge_link *l)
 {
-    if (!op->n->bridge.nft_ready)
-        bridge_nft_replace(op, op->mode_then);
-    else if (op->n->bridge.peers_outdated)
-        bridge_nft_peers(op, op->mode_then);
-    else
-        net_mode_end(op, NULL);
-}
-
-static void bridge_there(struct worker_job *job)
-{
-    struct bridge_link *l = container_of(job, struct bridge_link, job);
-    struct net_op *op = container_of(l, struct net_op, link);
-    if (l->err.code) {
-        net_mode_end(op, &l->err);
-        return;
-    }
-    bridge_prepared(op);
-    repair_table(op);
-}
-
-static void list_attached_ports(struct net_op *op)
-{
-    struct bridge_port *ports = arena_alloc(op->arena, (map_len(&op->n->records) + 1) * sizeof(*ports));
+    struct bridge_port *ports = arena_alloc(arena, (map_len(&n->records) + 1) * sizeof(*ports));
     const struct network_record *r;
 
-    for (size_t i = 0; ports && (r = network_record_next(&op->n->records, &i));)
+    for (size_t i = 0; ports && (r = network_record_next(&n->records, &i));)
         if (is_attached_to_bridge(r))
-            ports[op->link.ports_len++] =
-                (struct bridge_port){ arena_strdup(op->arena, r->link), bridge_pod_of(r).addresses };
-    op->link.ports = ports;
+            ports[l->ports_len++] = (struct bridge_port){ arena_strdup(arena, r->link), bridge_pod_of(r).addresses };
+    l->ports = ports;
 }
 
-/* Without a range nothing can be made anew; the kernel's state is unchanged. */
-static void bridge_repair_run(struct net_op *op)
+static int repair_interfaces(struct rt_network *n, struct err *err)
 {
-    op->mode_then = net_op_end;
-    if (!op->n->bridge.has_range) {
-        net_mode_end(op, NULL);
-        return;
-    }
-    if (!TAKE(op->n->bridge.link_outdated, false) && op->n->bridge.link_ready) {
-        repair_table(op);
-        return;
-    }
-    op->n->bridge.link_ready = false;
-    fill_link(op);
-    op->link.name = NULL;
-    if (op->n->bridge.ports_outdated)
-        list_attached_ports(op);
-    bridge_link_submit(&op->link, op->n->loop, bridge_there);
+    AUTO(arena_unref) struct arena *arena = arena_new(4 * LIMIT_NETWORK_RECORD_BYTES);
+    struct bridge_link link = { .name = NULL };
+
+    n->bridge.link_ready = false;
+    if (n->bridge.ports_outdated)
+        list_attached_ports(n, arena, &link);
+    return create_interfaces(n, arena, &link, err);
 }
 
-static void start_repair(struct rt_network *n);
+static int repair_once(struct rt_network *n, struct err *err)
+{
+    if (!n->bridge.has_range) /* Nothing can be created, so the kernel's state stays as it is. */
+        return 0;
+
+    if (TAKE(n->bridge.link_outdated, false) || !n->bridge.link_ready) {
+        const int r = repair_interfaces(n, err);
+        if (r < 0)
+            return r;
+    }
+
+    if (!n->bridge.nft_ready)
+        return bridge_nft_replace(n, err);
+    if (n->bridge.peers_outdated)
+        return bridge_nft_update_peers(n, err);
+    return 0;
+}
 
 static void note_repair_result(struct rt_network *n, const struct err *err)
 {
@@ -404,29 +376,31 @@ static void note_repair_result(struct rt_network *n, const struct err *err)
         network_changed(n);
 }
 
-static void on_repaired(void *user, const struct err *err, const void *result)
+static void repair_until_current(void *user)
 {
     struct rt_network *n = user;
-    (void)result;
-    if (n->closing) {                     /* "repairing" stays set, so that no further repair starts. */
-        loop_defer_start(&n->free_later); /* The operation that calls this has not ended yet. */
-        return;
-    }
+
+    do {
+        struct err err = ERR_INIT;
+        const int r = repair_once(n, &err);
+
+        if (n->closing) {
+            network_destroy(n);
+            return;
+        }
+        note_repair_result(n, r < 0 ? &err : NULL);
+        if (r == 0 && !n->bridge.repair_again && TAKE(n->bridge.flows_outdated, false) && map_len(&n->records))
+            bridge_sweep_sources(n);
+    } while (TAKE(n->bridge.repair_again, false));
     n->bridge.repairing = false;
-    note_repair_result(n, err);
-    if (!err && !n->bridge.repair_again && TAKE(n->bridge.flows_outdated, false) && map_len(&n->records))
-        bridge_sweep_sources(n);
-    if (TAKE(n->bridge.repair_again, false))
-        start_repair(n);
 }
 
 static void start_repair(struct rt_network *n)
 {
-    struct rt_call call = { .done = on_repaired, .user = n };
     if (TAKE(n->bridge.repairing, true))
         n->bridge.repair_again = true; /* The running repair may have begun before the change. */
     else
-        (void)net_op_new(n, "", &call, bridge_repair_run);
+        (void)fiber_start_detached(n->loop, "bridge repair", repair_until_current, n);
 }
 
 void bridge_repair(struct rt_network *n)
@@ -489,7 +463,8 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
     struct netlink_link bridge = { .group = 0 };
     size_t i = 0;
 
-    while (n->operations > 0 && loop_once(n->loop, 100)) /* they could make anew what is removed here */
+    /* They could recreate what is removed here. */
+    while ((n->operations > 0 || n->bridge.repairing) && loop_once(n->loop, 100))
         ;
     if (network_record_next(&n->records, &i))
         return err_set(err, -EBUSY, "pods are attached to the network");

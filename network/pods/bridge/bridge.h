@@ -2,6 +2,7 @@
 /* bridge.h - what the parts of the bridge mode share. */
 #pragma once
 
+#include "pods/bridge/link.h"
 #include "pods/network_internal.h"
 
 /* ---- bridge.c ---- */
@@ -19,17 +20,14 @@ void bridge_repair(struct rt_network *n);       /* soon; repairs the bridge and 
 void bridge_follow_peers(struct rt_network *n); /* Updates the peers and the tunnel port in the table soon. */
 
 /* ---- bridge/unlink.c ---- */
-/* Deletes the interface op->link.name, and then calls net_mode_end(). */
-void bridge_unlink(struct net_op *op);
-/* Lets a request whose operations have all ended outlive the network. */
-void bridge_unlink_abandon(struct rt_network *n);
+int bridge_unlink(struct rt_network *n, const struct network_record *r, struct err *err); /* for fibers */
 
 /* ---- bridge/firewall.c ---- */
-/* Host ports and masquerading. then() comes later, or at once when there is nothing to do. */
-void bridge_nft_map(struct net_op *op, net_step_fn then); /* those of op's record; before them the shared rules */
-void bridge_nft_unmap(struct net_op *op, net_step_fn then);
-void bridge_nft_replace(struct net_op *op, net_step_fn then); /* all, from the records */
-void bridge_nft_peers(struct net_op *op, net_step_fn then);
+/* Host ports and masquerading. These four are for fibers. The first also installs the shared rules if necessary. */
+int bridge_nft_add_pod(struct rt_network *n, const struct network_record *r, struct err *err);
+int bridge_nft_remove_pod(struct rt_network *n, const struct network_record *r, struct err *err);
+int bridge_nft_replace(struct rt_network *n, struct err *err); /* the whole table, from the records */
+int bridge_nft_update_peers(struct rt_network *n, struct err *err);
 /* Checks the host ports of a pod that has no addresses yet. -EADDRINUSE */
 int bridge_nft_check(const struct rt_network *n, const struct network_record *want, struct err *err);
 void bridge_localnet_start(struct rt_network *n);  /* when the records have been read */
@@ -43,4 +41,4 @@ bool bridge_nft_is_absent(const struct rt_network *n);    /* It blocks, and retu
 void bridge_lower_pod_mtu(const struct rt_network *n, const struct network_record *r); /* in the background */
 
 /* ---- bridge/flows.c ---- */
-void bridge_sweep_sources(const struct rt_network *n); /* in the background */
+void bridge_sweep_sources(struct rt_network *n); /* in the background */

@@ -20,7 +20,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/subject.h"
 #include "kernel/conntrack.h"
 #include "pods/bridge/bridge.h"
 #include "pods/bridge/elements.h"
@@ -52,17 +51,16 @@ static void allow_host_port_flows(const struct rt_network *n, const struct netwo
 }
 
 /* Deletes the conntrack entries of flows that predate a host port or lead to a deleted pod. Their packets would
- * otherwise keep their old destination. */
-static void delete_flows_of(const struct net_op *op)
+ * otherwise keep their old destination. own may be NULL. */
+static void delete_stale_flows(const struct rt_network *n, const struct network_record *own, bool of_all_pods)
 {
-    const struct rt_network *n = op->n;
-    const struct network_record *r, *own = network_record_get(&n->records, op->sandbox_id);
+    const struct network_record *r;
     struct conntrack_flows allowed = { 0 };
     if (own)
         allow_host_port_flows(n, own, &allowed);
-    if (op->nft.whole) {
+    if (of_all_pods) {
         for (size_t i = 0; (r = next_mapped_record(n, &i));)
-            if (r != own)
+            if (!own || !str_eq(r->sandbox_id, own->sandbox_id))
                 allow_host_port_flows(n, r, &allowed);
     }
     if (allowed.len)
@@ -107,111 +105,11 @@ static struct bridge_rules bridge_rules_of(const struct rt_network *n)
     };
 }
 
-/* A kernel without NF_TABLES_BRIDGE rejects the whole batch because of the anti-spoofing table. Pods without that
- * protection are better than no pods. If the error had another cause, the retry fails too. */
-static bool retry_without_anti_spoofing(struct net_op *op, const struct err *err)
+static int check_batch_size(const struct buf *text, struct err *err)
 {
-    if (!err || !op->nft.whole || op->trusting || !strstr(err->msg, strerror(EOPNOTSUPP)))
-        return false;
-    op->n->bridge.trusting = true;
-    bridge_nft_replace(op, op->then);
-    return true;
-}
-
-/* Another program or version may have left objects that conflict with ours. */
-static bool retry_with_new_table(struct net_op *op, const struct err *err)
-{
-    if (!err || !op->nft.whole || !op->in_place)
-        return false;
-    op->n->bridge.must_recreate = true;
-    bridge_nft_replace(op, op->then);
-    return true;
-}
-
-static void on_batch(struct nft_batch *b, const struct err *err)
-{
-    struct net_op *op = container_of(b, struct net_op, nft);
-    struct rt_network *n = op->n;
-    SUBJECT_SCOPE(op->task.subject); /* One run of nft serves several pods. */
-    n->bridge.nft_coming &= !op->nft.whole;
-    if (retry_without_anti_spoofing(op, err))
-        return;
-    if (retry_with_new_table(op, err))
-        return;
-    if (op->nft.whole && op->trusting) {
-        n->bridge.trusting = !err;
-        network_changed(n);
-    }
-    if (op->nft.whole && !err && op->generation == n->bridge.generation)
-        n->bridge.nft_ready = true;
-    if (!err) {
-        bridge_localnet_follow(n);
-        delete_flows_of(op);
-    }
-    if (op->nft.whole || (!err && n->bridge.nft_ready)) {
-        op->then(op, err);
-    } else if (n->bridge.has_range) { /* The table was modified or is missing, so it is recreated. */
-        n->bridge.nft_ready = false;
-        bridge_nft_replace(op, op->then);
-    } else {
-        op->then(op, NULL); /* The elements were deleted with their table. */
-    }
-}
-
-static void bridge_nft_submit(struct net_op *op, struct buf *text, net_step_fn then)
-{
-    if (buf_too_large(text)) {
-        struct err err = ERR_INIT;
-        (void)err_set(&err, -E2BIG, "too many host ports and peers on this node");
-        then(op, &err);
-        return;
-    }
-    op->then = then;
-    nft_run(&op->n->bridge.nft, &op->nft, buf_take(text), on_batch);
-}
-
-/* A netlink transaction bypasses the queue of batches, so that must be empty. */
-static bool can_commit_directly(const struct rt_network *n)
-{
-    return n->bridge.nft_ready && list_empty(&n->bridge.nft.waiting) && list_empty(&n->bridge.nft.running);
-}
-
-static void commit_elements_on_worker(struct worker_job *job)
-{
-    struct net_op *op = container_of(job, struct net_op, commit.job);
-    const int fd = op->commit.socket >= 0 ? op->commit.socket : nft_socket_open(&op->commit.err);
-    if (fd < 0)
-        return;
-    (void)nft_transaction_commit(&op->commit.transaction, fd, &op->commit.err);
-    op->commit.socket = op->commit.borrows_socket && !op->commit.err.code ? fd : -1;
-    if (op->commit.socket < 0)
-        (void)close(fd);
-}
-
-static void on_elements_committed(struct worker_job *job)
-{
-    struct net_op *op = container_of(job, struct net_op, commit.job);
-    struct rt_network *n = op->n;
-    nft_transaction_done(&op->commit.transaction);
-    if (op->commit.borrows_socket) {
-        n->bridge.nft_socket = op->commit.socket;
-        n->bridge.nft_socket_lent = false;
-    }
-    if (op->commit.replacements != n->bridge.replacements)
-        (void)err_set(&op->commit.err, -ESTALE, "the table was replaced during a change");
-    on_batch(&op->nft, op->commit.err.code ? &op->commit.err : NULL);
-}
-
-static void commit_elements(struct net_op *op, struct nft_transaction transaction, net_step_fn then)
-{
-    struct rt_network *n = op->n;
-    op->then = then;
-    op->commit.transaction = transaction;
-    op->commit.replacements = n->bridge.replacements;
-    op->commit.borrows_socket = !n->bridge.nft_socket_lent;
-    n->bridge.nft_socket_lent = true;
-    op->commit.socket = TAKE_FD(n->bridge.nft_socket);
-    worker_submit(n->loop, WORKER_RUNTIME, &op->commit.job, commit_elements_on_worker, on_elements_committed);
+    if (buf_too_large(text))
+        return err_set(err, -E2BIG, "too many host ports and peers on this node");
+    return 0;
 }
 
 /* Notes that the next change installs the current peers. The caller frees the items of the previous ones. */
@@ -225,44 +123,162 @@ static struct bridge_intervals swap_table_peers(struct rt_network *n)
     return previous;
 }
 
-void bridge_nft_replace(struct net_op *op, net_step_fn then)
+/* ---- the whole table ---- */
+
+static void write_whole_table(const struct rt_network *n, struct bridge_rules t, struct buf *text)
 {
-    struct rt_network *n = op->n;
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
     AUTO(free) struct bridge_pod *pods = xcalloc(map_len(&n->records) + 1, sizeof(*pods));
-    (void)start_watching(n); /* bridge_localnet_follow() retries it. */
-    free(swap_table_peers(n).items);
-    struct bridge_rules t = bridge_rules_of(n);
     const struct network_record *r;
+
     for (size_t i = 0; (r = next_mapped_record(n, &i));)
         pods[t.pods_len++] = bridge_pod_of(r);
     t.pods = pods;
-    bridge_rules_replace(&t, &text);
-    n->bridge.replacements++;
-    op->nft.whole = n->bridge.nft_coming = !buf_too_large(&text);
-    op->generation = n->bridge.generation;
-    op->trusting = t.trusting;
-    op->in_place = t.in_place;
-    bridge_nft_submit(op, &text, then);
+    bridge_rules_replace(&t, text);
 }
 
-void bridge_nft_peers(struct net_op *op, net_step_fn then)
+/* Returns true if other rules may succeed after this error, and selects them. */
+static bool select_fallback_rules(struct rt_network *n, const struct bridge_rules *failed, const struct err *err)
 {
-    struct rt_network *n = op->n;
+    /* A kernel without NF_TABLES_BRIDGE rejects the whole batch because of the anti-spoofing table. Pods without that
+     * protection are better than no pods. If the error had another cause, the retry fails too. */
+    if (!failed->trusting && strstr(err->msg, strerror(EOPNOTSUPP))) {
+        n->bridge.trusting = true;
+        return true;
+    }
+    /* Another program or version may have left objects that conflict with ours. */
+    if (failed->in_place) {
+        n->bridge.must_recreate = true;
+        return true;
+    }
+    return false;
+}
+
+/* own is the pod that has caused the replacement, or NULL. */
+static int replace_table(struct rt_network *n, const struct network_record *own, struct err *err)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
+    const unsigned generation = n->bridge.generation;
+
+    (void)start_watching(n); /* bridge_localnet_follow() retries it. */
+    free(swap_table_peers(n).items);
+    const struct bridge_rules t = bridge_rules_of(n);
+    write_whole_table(n, t, &text);
+    n->bridge.replacements++;
+    int r = check_batch_size(&text, err);
+    n->bridge.nft_coming = r == 0;
+    if (r < 0)
+        return r;
+
+    r = nft_apply(&n->bridge.nft, buf_take(&text), true, err);
+    n->bridge.nft_coming = false;
+    if (r < 0 && select_fallback_rules(n, &t, err)) {
+        err_clear(err);
+        return replace_table(n, own, err);
+    }
+    if (t.trusting) {
+        n->bridge.trusting = r == 0;
+        network_changed(n);
+    }
+    if (r < 0)
+        return r;
+
+    if (generation == n->bridge.generation)
+        n->bridge.nft_ready = true;
+    bridge_localnet_follow(n);
+    delete_stale_flows(n, own, true);
+    return 0;
+}
+
+int bridge_nft_replace(struct rt_network *n, struct err *err)
+{
+    return replace_table(n, NULL, err);
+}
+
+/* ---- changes of elements ---- */
+
+/* A failed change is no error, because a replacement of the table follows. own may be NULL. */
+static int finish_change(struct rt_network *n, const struct network_record *own, bool is_applied, struct err *err)
+{
+    if (is_applied) {
+        bridge_localnet_follow(n);
+        delete_stale_flows(n, own, false);
+        if (n->bridge.nft_ready)
+            return 0;
+    }
+    if (!n->bridge.has_range) /* The elements were deleted with their table. */
+        return 0;
+    n->bridge.nft_ready = false; /* The table was modified or is missing. */
+    return replace_table(n, own, err);
+}
+
+static int change_with_nft(struct rt_network *n, const struct network_record *own, struct buf *text, struct err *err)
+{
+    int r = check_batch_size(text, err);
+    if (r < 0)
+        return r;
+
+    r = nft_apply(&n->bridge.nft, buf_take(text), false, NULL);
+    return finish_change(n, own, r == 0, err);
+}
+
+/* A netlink transaction bypasses the queue of batches, so that must be empty. */
+static bool can_commit_directly(const struct rt_network *n)
+{
+    return n->bridge.nft_ready && list_empty(&n->bridge.nft.waiting) && list_empty(&n->bridge.nft.running);
+}
+
+struct element_commit {
+    const struct nft_transaction *transaction;
+    int socket;
+    bool borrows_socket;
+};
+
+static int commit_elements_on_worker(void *user, struct err *err)
+{
+    struct element_commit *c = user;
+
+    const int r = nft_transaction_commit_on(&c->socket, c->transaction, err);
+    if (r < 0 || !c->borrows_socket)
+        cleanup_close(&c->socket);
+    return r;
+}
+
+static int change_with_netlink(struct rt_network *n, const struct network_record *own,
+                               const struct nft_transaction *transaction, struct err *err)
+{
+    const unsigned replacements = n->bridge.replacements;
+    struct element_commit commit = { .transaction = transaction,
+                                     .socket = TAKE_FD(n->bridge.nft_socket),
+                                     .borrows_socket = !n->bridge.nft_socket_lent };
+
+    n->bridge.nft_socket_lent = true;
+    const int r = fiber_run_on_worker(WORKER_RUNTIME, commit_elements_on_worker, &commit, NULL);
+    if (commit.borrows_socket) {
+        n->bridge.nft_socket = commit.socket;
+        n->bridge.nft_socket_lent = false;
+    }
+
+    /* A replacement that was generated meanwhile may have come before or after the change. */
+    return finish_change(n, own, r == 0 && replacements == n->bridge.replacements, err);
+}
+
+int bridge_nft_update_peers(struct rt_network *n, struct err *err)
+{
     const bool same_tunnel = n->bridge.table_tunnel_port == n->bridge.tunnel_port;
     const struct bridge_intervals previous = swap_table_peers(n);
+    AUTO(free) void *previous_items = previous.items;
     const struct bridge_rules t = bridge_rules_of(n);
-    op->nft.whole = false;
-    if (previous.items && same_tunnel && can_commit_directly(n)) {
-        struct nft_transaction difference = NFT_TRANSACTION_INIT(NFPROTO_INET, t.table);
+
+    if (previous_items && same_tunnel && can_commit_directly(n)) {
+        AUTO(nft_transaction_done) struct nft_transaction difference = NFT_TRANSACTION_INIT(NFPROTO_INET, t.table);
+
         bridge_elements_peers(&previous, &t.peers, &difference);
-        commit_elements(op, difference, then);
-    } else {
-        AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
-        bridge_rules_peers(&t, &text);
-        bridge_nft_submit(op, &text, then);
+        return change_with_netlink(n, NULL, &difference, err);
     }
-    free(previous.items);
+
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
+    bridge_rules_peers(&t, &text);
+    return change_with_nft(n, NULL, &text, err);
 }
 
 static enum refusal_change refusal_change_for(const struct rt_network *n, const struct bridge_pod *pod, bool is_added)
@@ -272,51 +288,44 @@ static enum refusal_change refusal_change_for(const struct rt_network *n, const 
     return bridge_allocator_is_released(&n->bridge.allocator, &pod->addresses) ? REFUSAL_END : REFUSAL_UNCHANGED;
 }
 
-static void bridge_nft_elements(struct net_op *op, bool add, net_step_fn then)
+static int change_pod_elements(struct rt_network *n, const struct network_record *r, bool add, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_NFT_BYTES);
-    const struct bridge_pod pod = bridge_pod_of(network_record_get(&op->n->records, op->sandbox_id));
-    const struct bridge_rules t = bridge_rules_of(op->n);
-    const enum refusal_change refusal = refusal_change_for(op->n, &pod, add);
+    const struct bridge_pod pod = bridge_pod_of(r);
+    const struct bridge_rules t = bridge_rules_of(n);
+    const enum refusal_change refusal = refusal_change_for(n, &pod, add);
+
     bridge_rules_pod(&t, &pod, add, &text);
     const bool has_sources = text.len > 0;
     bridge_refusal_format(&t, &pod.addresses, refusal, &text);
-    if (text.len == 0 && !op->n->bridge.nft_coming) {
-        then(op, NULL);
-        return;
-    }
-    op->nft.whole = false;
-    if (text.len == 0 || pod.record->ports.len > 0 || !can_commit_directly(op->n)) {
-        bridge_nft_submit(op, &text, then);
-        return;
-    }
-    struct nft_transaction elements = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, t.table);
+    if (text.len == 0 && !n->bridge.nft_coming)
+        return 0;
+    if (text.len == 0 || r->ports.len > 0 || !can_commit_directly(n))
+        return change_with_nft(n, r, &text, err);
+
+    AUTO(nft_transaction_done) struct nft_transaction elements = NFT_TRANSACTION_INIT(NFPROTO_BRIDGE, t.table);
     if (has_sources)
         bridge_elements_sources(&pod, add, &elements);
     bridge_refusal_elements(&t, &pod.addresses, refusal, &elements);
-    commit_elements(op, elements, then);
+    return change_with_netlink(n, r, &elements, err);
 }
 
-void bridge_nft_map(struct net_op *op, net_step_fn then)
+int bridge_nft_add_pod(struct rt_network *n, const struct network_record *r, struct err *err)
 {
-    if (op->n->bridge.nft_ready || op->n->bridge.nft_coming)
-        bridge_nft_elements(op, true, then);
-    else
-        bridge_nft_replace(op, then);
+    if (n->bridge.nft_ready || n->bridge.nft_coming)
+        return change_pod_elements(n, r, true, err);
+    return replace_table(n, r, err);
 }
 
-void bridge_nft_unmap(struct net_op *op, net_step_fn then)
+int bridge_nft_remove_pod(struct rt_network *n, const struct network_record *r, struct err *err)
 {
-    struct rt_network *n = op->n;
-    if (map_get(&n->leaving, op->sandbox_id)) { /* A replacement without this pod is already queued. */
-        then(op, NULL);
-        return;
-    }
-    (void)map_put(&n->leaving, op->sandbox_id, n);
-    if (n->bridge.nft_ready || !n->bridge.has_range || network_record_get(&n->records, op->sandbox_id)->ports.len == 0)
-        bridge_nft_elements(op, false, then);
-    else
-        bridge_nft_replace(op, then);
+    if (map_get(&n->leaving, r->sandbox_id)) /* A replacement without this pod is already queued. */
+        return 0;
+
+    (void)map_put(&n->leaving, r->sandbox_id, n);
+    if (n->bridge.nft_ready || !n->bridge.has_range || r->ports.len == 0)
+        return change_pod_elements(n, r, false, err);
+    return replace_table(n, r, err);
 }
 
 int bridge_nft_check(const struct rt_network *n, const struct network_record *want, struct err *err)

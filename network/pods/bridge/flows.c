@@ -7,12 +7,10 @@
 #include <string.h>
 
 #include "base/subject.h"
-#include "base/work.h"
 #include "kernel/conntrack.h"
 #include "pods/bridge/bridge.h"
 
 struct source_sweep {
-    struct work work;
     struct bridge_ranges ranges;
     struct bridge_intervals configured, peers;
 };
@@ -46,15 +44,22 @@ static struct bridge_intervals intervals_copy(struct bridge_intervals all, struc
     return all;
 }
 
-void bridge_sweep_sources(const struct rt_network *n)
+static void sweep_sources(void *user)
 {
+    const struct rt_network *n = user;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct source_sweep sweep = { .ranges = n->bridge.ranges,
+                                  .configured = intervals_copy(n->bridge.masquerade.configured, arena),
+                                  .peers = intervals_copy(n->bridge.table_peers, arena) };
+
+    (void)fiber_run_on_worker(WORKER_RUNTIME, source_sweep_run, &sweep, NULL);
+}
+
+void bridge_sweep_sources(struct rt_network *n)
+{
+    SUBJECT_SCOPE(0); /* The work is for all pods. */
+
     if (n->bridge.serves && !n->bridge.table_peers.items) /* The table has the peers of an earlier process. */
         return;
-    struct source_sweep *s = work_new(sizeof(*s));
-
-    s->ranges = n->bridge.ranges;
-    s->configured = intervals_copy(n->bridge.masquerade.configured, s->work.arena);
-    s->peers = intervals_copy(n->bridge.table_peers, s->work.arena);
-    SUBJECT_SCOPE(0); /* The work is for all pods. */
-    work_start(&s->work, n->loop, WORKER_RUNTIME, source_sweep_run, NULL, NULL);
+    fiber_spawn(NULL, n->loop, "source sweep", sweep_sources, n);
 }

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/effect.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -314,30 +315,31 @@ static int bridge_link_attach(struct bridge_link *l, struct netlink *nl, int bri
     return r < 0 ? r : netlink_wait_up(nl, l->bridge, err); /* it came up with its first port */
 }
 
-static void bridge_link_on_worker(struct worker_job *job)
+static int bridge_link_on_worker(void *user, struct err *err)
 {
-    struct bridge_link *l = container_of(job, struct bridge_link, job);
+    struct bridge_link *l = user;
     AUTO(netlink_close) struct netlink *nl = NULL;
-    struct err err = ERR_INIT;
-    int bridge = 0, r = netlink_open(&nl, &err);
-    if (r == 0) {
-        /* Packets of pods leave by the machine's link. Too large ones are lost where firewalls drop the ICMP errors
-         * about them. */
-        if (l->finds_mtu)
-            l->mtu = netlink_mtu_at(nl, l->host, MTU_USUAL);
-        if (bridge_ranges_have(&l->ranges, BRIDGE_IPV6) && l->mtu < BRIDGE_IPV6_MTU_MIN)
-            l->mtu = BRIDGE_IPV6_MTU_MIN;
-        if (l->prepare || netlink_index(nl, l->bridge, &bridge, NULL) < 0 || (l->checks && bridge_is_damaged(l, nl)))
-            r = prepare_bridge(l, nl, &bridge, &err);
-    }
-    if (r == 0 && l->name)
-        r = bridge_link_attach(l, nl, bridge, &err);
+    int bridge = 0;
+
+    int r = netlink_open(&nl, err);
     if (r < 0)
-        err_copy(&l->err, &err);
+        return r;
+
+    /* Packets of pods leave by the machine's link. Too large ones are lost where firewalls drop the ICMP errors about
+     * them. */
+    if (l->finds_mtu)
+        l->mtu = netlink_mtu_at(nl, l->host, MTU_USUAL);
+    if (bridge_ranges_have(&l->ranges, BRIDGE_IPV6) && l->mtu < BRIDGE_IPV6_MTU_MIN)
+        l->mtu = BRIDGE_IPV6_MTU_MIN;
+
+    if (l->prepare || netlink_index(nl, l->bridge, &bridge, NULL) < 0 || (l->checks && bridge_is_damaged(l, nl)))
+        r = prepare_bridge(l, nl, &bridge, err);
+    if (r < 0 || !l->name)
+        return r;
+    return bridge_link_attach(l, nl, bridge, err);
 }
 
-void bridge_link_submit(struct bridge_link *l, struct loop *loop, worker_fn done)
+int bridge_link_create(struct bridge_link *l, struct err *err)
 {
-    err_clear(&l->err);
-    worker_submit(loop, WORKER_RUNTIME, &l->job, bridge_link_on_worker, done);
+    return fiber_run_on_worker(WORKER_RUNTIME, bridge_link_on_worker, l, err);
 }

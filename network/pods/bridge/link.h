@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * link.h - the netlink part of the bridge mode, as worker jobs: the bridge itself, a pod's
+ * link.h - the netlink part of the bridge mode, as a worker's job: the bridge itself, a pod's
  * pair of interfaces, its address and routes.
  */
 #pragma once
 
-#include "base/worker.h"
 #include "network/network.h"
 #include "pods/bridge/range.h"
 
@@ -14,8 +13,7 @@ struct bridge_port {
     struct bridge_addresses addresses;
 };
 
-struct bridge_link { /* filled by the owner, who keeps it and its strings until done */
-    struct worker_job job;
+struct bridge_link {
     const char *bridge;
     unsigned mtu;                       /* 0: 1500, or that of the link with the address host, if it is less */
     bool finds_mtu;                     /* mtu is 0 at first, and the job sets it. */
@@ -40,7 +38,6 @@ struct bridge_link { /* filled by the owner, who keeps it and its strings until 
     struct err forward_rules_err;             /* likewise; the pod starts despite it */
     struct err egress_err;                    /* a result: why the egress limit is only inside the pod */
     bool enabled_forwarding[BRIDGE_FAMILIES]; /* a result of prepare: forwarding was off before our bridges */
-    struct err err;                           /* code 0: done */
 };
 
 #define BRIDGE_POD_INTERFACE "eth0"
@@ -55,4 +52,4 @@ static inline unsigned bridge_route_mtu(int family, unsigned tunnel_mtu)
 void bridge_link_name(const char *sandbox_id, char out[BRIDGE_LINK_NAME_BYTES]); /* pure */
 /* Names the interface that enforces the egress limit of the pod with this link. Pure. */
 void bridge_queue_name(const char *link, char out[BRIDGE_LINK_NAME_BYTES]);
-void bridge_link_submit(struct bridge_link *l, struct loop *loop, worker_fn done);
+int bridge_link_create(struct bridge_link *l, struct err *err); /* The calling fiber waits for a worker. */

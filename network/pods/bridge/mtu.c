@@ -15,12 +15,10 @@
 #include "base/log.h"
 #include "base/str.h"
 #include "base/subject.h"
-#include "base/work.h"
 #include "kernel/netlink_route.h"
 #include "pods/bridge/bridge.h"
 
 struct mtu_update {
-    struct work work;
     const char *netns_path;
     struct bridge_addresses gateways;
     unsigned mtu;
@@ -94,24 +92,26 @@ static int mtu_update_run(void *request, struct err *err)
     return r;
 }
 
-static void mtu_update_done(void *request, const struct err *err)
+static void lower_pod_mtu(void *user)
 {
-    const struct mtu_update *u = request;
+    struct mtu_update u = *(struct mtu_update *)user;
+    AUTO(free) char *netns_path = xstrdup(u.netns_path); /* The pod may be forgotten meanwhile. */
+    struct err err = ERR_INIT;
 
-    if (err)
+    u.netns_path = netns_path;
+    if (fiber_run_on_worker(WORKER_RUNTIME, mtu_update_run, &u, &err) < 0)
         log_warn("network", "cannot lower a pod's MTU, so it learns the tunnel's from ICMP errors",
-                 "netns=%s error=" LOG_Q, u->netns_path, LOG_QUOTE(err->msg));
+                 "netns=%s error=" LOG_Q, netns_path, LOG_QUOTE(err.msg));
 }
 
 void bridge_lower_pod_mtu(const struct rt_network *n, const struct network_record *r)
 {
     if (!n->bridge.tunnel_mtu || !r->attached || !r->netns_path || !str_eq(r->mode, network_bridge.name))
         return;
-    struct mtu_update *u = work_new(sizeof(*u));
-
-    u->netns_path = arena_strdup(u->work.arena, r->netns_path);
-    u->gateways = bridge_ranges_gateways(&n->bridge.ranges);
-    u->mtu = n->bridge.tunnel_mtu;
+    struct mtu_update u = { .netns_path = r->netns_path,
+                            .gateways = bridge_ranges_gateways(&n->bridge.ranges),
+                            .mtu = n->bridge.tunnel_mtu };
     SUBJECT_SCOPE(0); /* All pods share one subject's part of the workers. */
-    work_start(&u->work, n->loop, WORKER_RUNTIME, mtu_update_run, mtu_update_done, u);
+
+    fiber_spawn(NULL, n->loop, "pod mtu", lower_pod_mtu, &u);
 }

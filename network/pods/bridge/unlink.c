@@ -13,18 +13,27 @@
 #include "kernel/netlink.h"
 #include "pods/bridge/bridge.h"
 
-struct unlink_batch {
-    struct worker_job job;
-    char **names;
+struct unlink_request {
+    struct list node;
+    const struct network_record *record;
     struct err err;
-    /* The worker does not use the following members. */
-    struct rt_network *n; /* This is NULL after the network has been freed. */
-    struct list ops;      /* The interfaces of these operations may still exist. */
+    struct fiber_event end;
+};
+
+struct unlink_batch {
+    struct list requests; /* Their interfaces may still exist. */
     struct netlink *events;
     struct loop_fd readable;
 };
 
-static void unlink_start_batch(struct rt_network *n);
+static void unlink_end(struct unlink_request *request, const struct err *err)
+{
+    list_remove(&request->node);
+    err_copy(&request->err, err);
+    fiber_event_set(&request->end);
+}
+
+/* ---- the announcements ---- */
 
 static void unlink_stop_watching(struct unlink_batch *batch)
 {
@@ -32,22 +41,14 @@ static void unlink_stop_watching(struct unlink_batch *batch)
     batch->events = netlink_close(batch->events);
 }
 
-static void unlink_end(struct net_op *op, const struct err *err)
-{
-    list_remove(&op->unlink_node);
-    net_mode_end(op, err);
-}
-
 static void unlink_on_deleted(void *user, const char *name)
 {
     struct unlink_batch *batch = user;
-    struct net_op *op;
+    struct unlink_request *request;
 
-    list_each(op, &batch->ops, struct net_op, unlink_node)
-        if (str_eq(op->link.name, name) && !op->link.egress_bits) {
-            unlink_end(op, NULL);
-            return;
-        }
+    list_each(request, &batch->requests, struct unlink_request, node)
+        if (str_eq(request->record->link, name) && !request->record->egress_bits)
+            unlink_end(request, NULL);
 }
 
 static void unlink_on_readable(struct loop_fd *f, int events)
@@ -55,79 +56,85 @@ static void unlink_on_readable(struct loop_fd *f, int events)
     struct unlink_batch *batch = container_of(f, struct unlink_batch, readable);
 
     (void)events;
-    if (netlink_read_deleted_links(batch->events, unlink_on_deleted, batch) < 0 || list_empty(&batch->ops))
+    if (netlink_read_deleted_links(batch->events, unlink_on_deleted, batch) < 0 || list_empty(&batch->requests))
         unlink_stop_watching(batch);
 }
 
-static void unlink_run(struct worker_job *job)
+static void unlink_start_watching(struct unlink_batch *batch)
 {
-    struct unlink_batch *batch = container_of(job, struct unlink_batch, job);
+    const int fd = netlink_watch_links(&batch->events);
+
+    loop_fd_init(&batch->readable, fiber_loop(), "deleted interfaces", unlink_on_readable);
+    if (fd < 0 || loop_fd_start(&batch->readable, fd, LOOP_READ) < 0)
+        unlink_stop_watching(batch);
+}
+
+/* ---- the batches ---- */
+
+static void push_interface_names(const struct network_record *r, char ***names)
+{
+    char queue[BRIDGE_LINK_NAME_BYTES];
+
+    strv_push(names, r->link);
+    if (r->egress_bits) {
+        bridge_queue_name(r->link, queue);
+        strv_push(names, queue);
+    }
+}
+
+static int delete_interfaces(void *names, struct err *err)
+{
     AUTO(netlink_close) struct netlink *nl = NULL;
 
-    if (netlink_open(&nl, &batch->err) < 0)
-        return;
-    effect("veth removal");
-    (void)netlink_delete_links(nl, (const char *const *)batch->names, strv_len(batch->names), &batch->err);
-}
-
-/* The response ends all other operations: they have a second interface, theirs did not exist, its announcement was
- * lost, or the request has failed. */
-static void unlink_done(struct worker_job *job)
-{
-    struct unlink_batch *batch = container_of(job, struct unlink_batch, job);
-
-    unlink_stop_watching(batch);
-    if (batch->n) {
-        batch->n->bridge.unlinking = NULL;
-        unlink_start_batch(batch->n);
-    }
-    while (!list_empty(&batch->ops))
-        unlink_end(list_entry(batch->ops.next, struct net_op, unlink_node), &batch->err);
-    strv_free(batch->names);
-    free(batch);
-}
-
-static void unlink_start_batch(struct rt_network *n)
-{
-    if (n->bridge.unlinking || list_empty(&n->bridge.unlink_waiting))
-        return;
-    struct unlink_batch *batch = n->bridge.unlinking = NEW(struct unlink_batch);
-
-    batch->n = n;
-    batch->names = strv_new();
-    list_init(&batch->ops);
-    while (!list_empty(&n->bridge.unlink_waiting)) {
-        struct net_op *op = list_first(&n->bridge.unlink_waiting, struct net_op, unlink_node);
-
-        list_remove(&op->unlink_node);
-        list_push_back(&batch->ops, &op->unlink_node);
-        strv_push(&batch->names, op->link.name);
-        if (op->link.egress_bits) {
-            char queue[BRIDGE_LINK_NAME_BYTES];
-
-            bridge_queue_name(op->link.name, queue);
-            strv_push(&batch->names, queue);
-        }
-    }
-    SUBJECT_SCOPE(0); /* The batch is for several pods. */
-    loop_fd_init(&batch->readable, n->loop, "deleted interfaces", unlink_on_readable);
-    const int fd = netlink_watch_links(&batch->events);
-    int r = fd;
-    if (fd >= 0)
-        r = loop_fd_start(&batch->readable, fd, LOOP_READ);
+    const int r = netlink_open(&nl, err);
     if (r < 0)
-        unlink_stop_watching(batch);
-    worker_submit(n->loop, WORKER_RUNTIME, &batch->job, unlink_run, unlink_done);
+        return r;
+    effect("veth removal");
+    return netlink_delete_links(nl, names, strv_len(names), err);
 }
 
-void bridge_unlink(struct net_op *op)
+static void unlink_waiting_requests(struct list *waiting)
 {
-    list_push_back(&op->n->bridge.unlink_waiting, &op->unlink_node);
-    unlink_start_batch(op->n);
+    struct unlink_batch batch = { .requests = LIST_INIT(batch.requests) };
+    AUTO(strv_free) char **names = strv_new();
+    struct unlink_request *request;
+    struct err err = ERR_INIT;
+
+    list_each(request, waiting, struct unlink_request, node) {
+        list_remove(&request->node);
+        list_push_back(&batch.requests, &request->node);
+        push_interface_names(request->record, &names);
+    }
+
+    unlink_start_watching(&batch);
+    (void)fiber_run_on_worker(WORKER_RUNTIME, delete_interfaces, names, &err);
+    unlink_stop_watching(&batch);
+
+    /* The other pods have a second interface, theirs did not exist, its announcement was lost, or the job failed. */
+    list_each(request, &batch.requests, struct unlink_request, node)
+        unlink_end(request, &err);
 }
 
-void bridge_unlink_abandon(struct rt_network *n)
+/* The network may be freed before the last response arrives. */
+static void unlink_until_idle(void *user)
 {
-    if (n->bridge.unlinking)
-        n->bridge.unlinking->n = NULL;
+    struct rt_network *n = user;
+
+    while (!fiber_is_cancelled() && !list_empty(&n->bridge.unlink_waiting))
+        unlink_waiting_requests(&n->bridge.unlink_waiting);
+}
+
+int bridge_unlink(struct rt_network *n, const struct network_record *r, struct err *err)
+{
+    struct unlink_request request = { .record = r };
+
+    list_push_back(&n->bridge.unlink_waiting, &request.node);
+    if (fiber_group_is_empty(&n->bridge.unlinker)) {
+        SUBJECT_SCOPE(0); /* A batch is for several pods. */
+        fiber_spawn(&n->bridge.unlinker, n->loop, "unlink", unlink_until_idle, n);
+    }
+
+    (void)fiber_event_wait(&request.end);
+    err_copy(err, &request.err);
+    return request.err.code;
 }

@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/dir_watch.h"
+#include "base/fiber_child.h"
 #include "base/json.h"
 #include "base/loop.h"
 #include "base/proc.h"
@@ -78,37 +79,29 @@ void cni_result_error(const char *out, size_t out_len, const char *error_out, in
 bool cni_error_means_deleted(const struct err *err, const char *netns_path);
 
 /*
- * ---- cni.c: runs the plugins of a configuration one after the other, each a child with a deadline ----
+ * ---- cni/chain.c: runs the plugins of a configuration one after the other, each a child with a deadline ----
  *
  * ADD runs the plugins in order and passes each one the previous result. ADD and STATUS stop at the first failure.
  * DEL runs all plugins in reverse order, even after a failure, and reports the first failure.
  */
-struct cni_chain;
-typedef void (*cni_chain_fn)(struct cni_chain *c, const struct err *err); /* err is NULL on success. */
-struct cni_chain { /* The owner embeds it and keeps it alive until fn runs. */
-    struct loop *loop;
-    struct cni_request request; /* filled by the owner */
-    int64_t timeout_ms;         /* It applies to each plugin. */
-    const char *host_process;   /* NULL: the plugins run in our own namespaces */
-    cni_chain_fn fn;
-    struct arena *arena; /* After ADD, it holds the chain's result, request.prev_result. */
-    size_t ran;          /* how many plugins have run */
-    bool lacks_plugin;   /* a plugin is not installed */
+struct cni_chain {
+    struct cni_request request;
+    int64_t timeout_ms;       /* It applies to each plugin. */
+    const char *host_process; /* NULL: the plugins run in our own namespaces */
+    struct arena *arena;      /* After ADD, it holds the chain's result, request.prev_result. */
+    bool lacks_plugin;        /* A plugin is not installed. */
     /* The number of plugins at the end of the list that hold nothing, because they rejected the ADD or did not get
      * it. ADD sets it. For DEL the owner may set it, and these plugins may then reject the DEL, too. */
     size_t unused_plugins;
-    struct proc proc;
-    struct buf input;
-    struct err err;
-    struct loop_defer later;
-    struct loop_timer busy_timer; /* It runs while an installer is writing the plugin's file. */
     unsigned busy_retries;
 };
-/* config and pod are borrowed until cni_chain_done(). The caller then sets fn and request.netns_path. */
-void cni_chain_fill(struct cni_chain *c, struct rt_network *n, enum cni_command command,
-                    const struct cni_config *config, const struct network_record *pod);
-void cni_chain_start(struct cni_chain *c);
-void cni_chain_done(struct cni_chain *c); /* A plugin that still runs is killed. */
+/* config and pod are borrowed. request.netns_path is "" until the caller sets it. */
+struct cni_chain cni_chain_prepare(const struct rt_network *n, enum cni_command command,
+                                   const struct cni_config *config, const struct network_record *pod);
+/* For fibers. A cancellation kills the running plugin, and the network may have been freed by then. */
+int cni_chain_run(struct cni_chain *c, struct err *err);
+void cni_chain_done(struct cni_chain *c);
+DEFINE_CLEANUP_DONE(struct cni_chain, cni_chain_done)
 
 /* ---- cni/host.c: the plugins of a container's host. host_process is as in network/host_cni.h. ---- */
 
@@ -116,21 +109,20 @@ char *cni_host_path(const char *host_process, const char *path); /* The caller f
 /* Works as program_find_in(). dirs and *ret_path are paths on the host. */
 int cni_host_find_plugin(const char *host_process, const char *const *dirs, const char *type, char **ret_path,
                          struct err *err);
-/* Starts c->proc in the host's namespaces. It sets the environment itself. */
-int cni_host_start_plugin(struct cni_chain *c, const struct proc_spec *spec, const struct proc_opts *opts,
-                          struct err *err);
+/* Starts the child in the host's namespaces. It sets the environment itself. */
+int cni_host_start_plugin(const struct cni_chain *c, struct fiber_child *child, const struct proc_spec *spec,
+                          const struct proc_opts *opts, struct err *err);
 
 /* ---- cni/status.c: whether the plugins can serve an ADD ---- */
 
 struct cni_status {
-    struct err failure;         /* It is empty while the plugins are ready. */
-    struct arena *config_arena; /* It is set while the plugins run. */
-    struct cni_chain chain;
+    struct err failure;      /* It is empty while the plugins are ready. */
+    struct fiber_group poll; /* It has a fiber while the plugins run. */
     struct loop_timer timer;
 };
 int cni_status_start(struct rt_network *n, struct err *err); /* It waits briefly for the first result. */
 void cni_status_refresh(struct rt_network *n);               /* The configuration has changed. */
-void cni_status_stop(struct rt_network *n);
+void cni_status_stop(struct rt_network *n);                  /* It may run the loop. */
 
 /*
  * ---- cni/watch.c: the active configuration, which is the first file of a directory in name order ----
@@ -144,6 +136,11 @@ struct cni_found {       /* immutable */
     char message[ERR_MSG_MAX]; /* It explains a missing or invalid configuration, or is "". */
     bool incomplete;           /* A transient error has prevented a result. */
 };
+
+/* Returns a copy that stays valid when the watch replaces the original. */
+struct cni_found cni_found_ref(const struct cni_found *found);
+void cni_found_done(struct cni_found *found);
+DEFINE_CLEANUP_DONE(struct cni_found, cni_found_done)
 
 /* Blocking. Files are *.conflist, *.conf and *.json. */
 void cni_find(const char *dir, struct cni_found *ret);

@@ -15,7 +15,6 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "pods/cni/records.h"
 
 enum {
@@ -31,23 +30,28 @@ struct stale_attachment {
     struct cni_collector *collector;
     struct arena *arena;
     const struct network_record *record;
-    struct arena *config_arena; /* It is set while the plugins run. */
-    struct cni_chain chain;
-    bool uses_current; /* The running chain has the active configuration instead of the recorded one. */
-    bool awaited;      /* An ADD of the same pod waits for the next attempt. */
-    char *successor;   /* the ID of a live sandbox with the same pod name, or NULL */
+    bool is_running; /* Its plugins run. */
+    bool awaited;    /* An ADD of the same pod waits for the next attempt. */
+    char *successor; /* the ID of a live sandbox with the same pod name, or NULL */
     unsigned failures;
     int64_t failed_ms, due_ms;
+};
+
+struct waiting_operation {
+    struct list node;
+    const struct network_record *pod; /* NULL for a DEL, which waits only for the first scan */
+    struct fiber_event turn;
 };
 
 struct cni_collector {
     struct rt_network *n;
     struct rt_network_collect_opts opts;
-    struct arena *arena; /* It holds opts.lost, and is NULL once a scan has used that. */
-    struct map stale;    /* sandbox ID → struct stale_attachment */
-    struct list waiting; /* struct net_op.wait_node */
+    struct arena *arena;       /* It holds opts.lost, and is NULL once a scan has used that. */
+    struct map stale;          /* sandbox ID → struct stale_attachment */
+    struct list waiting;       /* struct waiting_operation */
+    struct fiber_group fibers; /* the scan and the DELs */
     struct loop_timer timer;
-    bool scanning, stopped, needs_config, scan_failed;
+    bool scanning, needs_config, scan_failed;
     int64_t first_scan_ms; /* when the first scan has ended; 0: it has not */
     int64_t rescan_ms;     /* 0: no scan is due */
     unsigned running;
@@ -91,13 +95,6 @@ static void stale_find_successor(struct stale_attachment *s, const char *except_
     }
 }
 
-static void stale_end_chain(struct stale_attachment *s)
-{
-    cni_chain_done(&s->chain);
-    s->config_arena = arena_unref(s->config_arena);
-    s->collector->running--;
-}
-
 static void stale_fail(struct stale_attachment *s, const struct err *err)
 {
     const struct cni_collector *c = s->collector;
@@ -114,77 +111,78 @@ static void stale_fail(struct stale_attachment *s, const struct err *err)
     c->opts.failed(c->opts.user, message);
 }
 
-static void stale_on_deleted(struct cni_chain *chain, const struct err *err);
-
 /* The namespace is gone, so CNI_NETNS is empty. The rest of the input is that of the ADD. */
-static int stale_start_chain(struct stale_attachment *s, const struct json_raw *text, struct err *err)
+static int stale_delete_with_active_config(const struct stale_attachment *s, struct err *err)
 {
-    struct rt_network *n = s->collector->n;
+    const struct rt_network *n = s->collector->n;
+    AUTO(cni_found_done) struct cni_found active = cni_found_ref(&n->cni.watch.found);
+
+    if (!active.arena)
+        return err_set(err, -EAGAIN, "there is no CNI configuration");
+
+    AUTO(cni_chain_done) struct cni_chain chain = cni_chain_prepare(n, CNI_DEL, active.config, s->record);
+    return cni_chain_run(&chain, err);
+}
+
+static bool is_other_config_of_network(const struct cni_found *active, const struct cni_config *recorded)
+{
+    return active->arena && str_eq(active->config->name, recorded->name) &&
+           !str_eq(active->config->text.text, recorded->text.text);
+}
+
+static int stale_delete(const struct stale_attachment *s, struct err *err)
+{
+    const struct rt_network *n = s->collector->n;
+    const struct json_raw *text = &s->record->cni_config;
+    struct cni_config recorded;
+
+    if (!text->text)
+        return stale_delete_with_active_config(s, err);
+
     AUTO(arena_unref) struct arena *arena = arena_new(16 * LIMIT_CNI_CONFIG_BYTES);
-    struct cni_config *config = ARENA_NEW(arena, struct cni_config);
+    int r = cni_config_parse(text->text, text->len, arena, &recorded, err);
+    if (r < 0)
+        return r;
 
-    if (cni_config_parse(text->text, text->len, arena, config, err) < 0)
-        return err->code;
-    s->config_arena = TAKE_PTR(arena);
-    cni_chain_fill(&s->chain, n, CNI_DEL, config, s->record);
-    s->chain.fn = stale_on_deleted;
-    s->chain.request.netns_path = "";
-    cni_chain_start(&s->chain);
-    s->collector->running++;
-    return 0;
+    AUTO(cni_chain_done) struct cni_chain chain = cni_chain_prepare(n, CNI_DEL, &recorded, s->record);
+    r = cni_chain_run(&chain, err);
+    if (r == 0 || fiber_is_cancelled())
+        return r;
+
+    /* The recorded configuration may name a plugin that has been uninstalled. */
+    if (!chain.lacks_plugin || !is_other_config_of_network(&n->cni.watch.found, &recorded))
+        return r;
+    err_clear(err);
+    return stale_delete_with_active_config(s, err);
 }
 
-/* The recorded configuration may name a plugin that has been uninstalled. The active configuration can replace it if
- * it is that of the same network. */
-static bool may_use_current(const struct stale_attachment *s)
+static void stale_release(void *user)
 {
-    const struct cni_found *found = &s->collector->n->cni.watch.found;
-
-    return !s->uses_current && found->arena && str_eq(found->config->name, s->chain.request.config->name) &&
-           !str_eq(found->config->text.text, s->chain.request.config->text.text);
-}
-
-static void stale_on_deleted(struct cni_chain *chain, const struct err *err)
-{
-    struct stale_attachment *s = container_of(chain, struct stale_attachment, chain);
-    struct rt_network *n = s->collector->n;
-    const bool tries_current = err && chain->lacks_plugin && may_use_current(s);
-    struct err failure = ERR_INIT;
-
-    err_copy(&failure, err);
-    stale_end_chain(s);
-    collector_wake(s->collector);
-    s->uses_current = tries_current;
-    if (!err) {
-        cni_record_remove_later(n, s->record->sandbox_id, NULL, NULL);
-        stale_free(s);
-        return;
-    }
-    if (!tries_current) {
-        stale_fail(s, &failure);
-        return;
-    }
-    if (stale_start_chain(s, &n->cni.watch.found.config->text, &failure) < 0)
-        stale_fail(s, &failure);
-}
-
-static void stale_start(struct stale_attachment *s)
-{
-    const struct cni_found *found = &s->collector->n->cni.watch.found;
+    struct stale_attachment *s = user;
+    struct cni_collector *c = s->collector;
     struct err err = ERR_INIT;
 
-    s->uses_current = !s->record->cni_config.text;
-    if (s->uses_current && !found->arena)
-        (void)err_set(&err, -EAGAIN, "there is no CNI configuration");
-    else
-        (void)stale_start_chain(s, s->uses_current ? &found->config->text : &s->record->cni_config, &err);
-    if (err.code)
+    s->is_running = true;
+    c->running++;
+    const int r = stale_delete(s, &err);
+    c->running--;
+    s->is_running = false;
+    if (fiber_is_cancelled())
+        return;
+
+    collector_wake(c);
+    if (r < 0) {
         stale_fail(s, &err);
+        return;
+    }
+
+    AUTO(free) char *sandbox_id = xstrdup(s->record->sandbox_id);
+    stale_free(s);
+    (void)cni_record_remove(c->n, sandbox_id, &err); /* Nobody waits for this, so the collector may be gone after it. */
 }
 
-static void await_stale_of_pod(struct cni_collector *c, const struct net_op *op)
+static void await_stale_of_pod(struct cni_collector *c, const struct network_record *pod)
 {
-    const struct network_record *pod = network_record_get(&c->n->records, op->sandbox_id);
     struct stale_attachment *s;
 
     map_each(s, &c->stale) {
@@ -195,16 +193,10 @@ static void await_stale_of_pod(struct cni_collector *c, const struct net_op *op)
 
 /* ---- the scan ---- */
 
-struct scan_work {
-    struct work work;
-    struct cni_collector *collector;
-    struct cni_scan scan;
-};
-
-static int scan_work_run(void *request, struct err *err)
+static int scan_on_worker(void *scan, struct err *err)
 {
     (void)err;
-    cni_scan_run(&((struct scan_work *)request)->scan);
+    cni_scan_run(scan);
     return 0;
 }
 
@@ -219,27 +211,18 @@ static void collector_add(struct cni_collector *c, const struct network_record *
     (void)map_put(&c->stale, record->sandbox_id, s);
 }
 
-static void scan_work_done(void *user, const struct err *err)
+static void collector_apply_scan(struct cni_collector *c, const struct cni_scan *scan)
 {
-    struct scan_work *w = user;
-    struct cni_collector *c = w->collector;
-    const struct cni_scan *scan = &w->scan;
-    struct net_op *op;
-    void *record;
+    const struct network_record *record;
+    const struct waiting_operation *op;
 
-    (void)err;
-    c->scanning = false;
-    for (size_t i = 0; !c->stopped && map_next(&scan->stale, &i, NULL, &record);)
+    map_each(record, &scan->stale)
         collector_add(c, record);
-    map_done(&w->scan.stale);
-    map_done(&w->scan.live);
-    if (c->stopped)
-        return;
     if (scan->is_first) {
         c->first_scan_ms = clock_boot_ms();
-        list_each(op, &c->waiting, struct net_op, wait_node) {
-            if (op->waits_to_add)
-                await_stale_of_pod(c, op);
+        list_each(op, &c->waiting, struct waiting_operation, node) {
+            if (op->pod)
+                await_stale_of_pod(c, op->pod);
         }
     }
     if (scan->err.code && !c->scan_failed) {
@@ -255,61 +238,71 @@ static void scan_work_done(void *user, const struct err *err)
     collector_wake(c);
 }
 
-static void collector_scan(struct cni_collector *c)
+static void list_live_sandboxes(const struct rt_network *n, struct cni_scan *scan)
+{
+    const struct network_record *r;
+
+    for (size_t i = 0; (r = network_record_next(&n->records, &i));) {
+        struct json_raw *text = ARENA_NEW(scan->arena, struct json_raw);
+
+        if (r->attached && str_eq(r->mode, network_cni.name))
+            (void)network_record_print(r, scan->arena, text, NULL);
+        (void)map_put(&scan->live, r->sandbox_id, text);
+    }
+}
+
+static void collector_scan(void *user)
 {
     static const char *const libcni_caches[] = { "/var/lib/cni/results", "/var/lib/cni/cache/results", NULL };
-    struct rt_network *n = c->n;
-    const struct cni_found *found = &n->cni.watch.found;
-    struct scan_work *w = work_new(sizeof(*w));
-    struct arena *arena = w->work.arena;
-    struct cni_config *config = ARENA_NEW(arena, struct cni_config);
-    const struct network_record *r;
-    struct err ignored = ERR_INIT;
+    struct cni_collector *c = user;
+    const struct rt_network *n = c->n;
+    AUTO(cni_found_done) struct cni_found active = cni_found_ref(&n->cni.watch.found);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct cni_scan scan = { .arena = arena,
+                             .dir = n->cni.record_dir,
+                             .host_process = n->cni.host_process,
+                             .is_first = !c->first_scan_ms,
+                             .uses_cni = n->mode == &network_cni,
+                             .config = active.config,
+                             .lost = c->opts.lost,
+                             .lost_len = c->opts.lost_len,
+                             .owner_since_wall_ns = c->opts.owner_since_wall_ns,
+                             .boot_wall_ns = clock_wall_ns() - clock_boot_ns(),
+                             .libcni_caches = libcni_caches };
 
-    int parsed = -ENOENT;
-    if (found->arena)
-        parsed = cni_config_parse(found->config->text.text, found->config->text.len, arena, config, &ignored);
-    if (parsed != 0)
-        config = NULL;
-    w->collector = c;
-    w->scan = (struct cni_scan){ .arena = arena,
-                                 .dir = n->cni.record_dir,
-                                 .host_process = n->cni.host_process,
-                                 .is_first = !c->first_scan_ms,
-                                 .uses_cni = n->mode == &network_cni,
-                                 .config = config,
-                                 .lost = c->opts.lost,
-                                 .lost_len = c->opts.lost_len,
-                                 .owner_since_wall_ns = c->opts.owner_since_wall_ns,
-                                 .boot_wall_ns = clock_wall_ns() - clock_boot_ns(),
-                                 .libcni_caches = libcni_caches };
-    for (size_t i = 0; (r = network_record_next(&n->records, &i));) {
-        struct json_raw *text = ARENA_NEW(arena, struct json_raw);
-        if (r->attached && str_eq(r->mode, network_cni.name))
-            (void)network_record_print(r, arena, text, &ignored);
-        (void)map_put(&w->scan.live, r->sandbox_id, text);
-    }
-    c->scanning = true;
+    list_live_sandboxes(n, &scan);
     c->rescan_ms = 0;
-    work_start(&w->work, n->loop, WORKER_DISK, scan_work_run, scan_work_done, w);
+
+    c->scanning = true;
+    (void)fiber_run_on_worker(WORKER_DISK, scan_on_worker, &scan, NULL);
+    c->scanning = false;
+
+    if (!fiber_is_cancelled())
+        collector_apply_scan(c, &scan);
+    map_done(&scan.stale);
+    map_done(&scan.live);
+}
+
+static void collector_start_scan(struct cni_collector *c)
+{
+    fiber_spawn(&c->fibers, c->n->loop, "cni scan", collector_scan, c);
 }
 
 /* ---- scheduling ---- */
 
 /* Returns the time until which the operation waits. */
-static int64_t waits_until_ms(const struct cni_collector *c, const struct net_op *op)
+static int64_t waits_until_ms(const struct cni_collector *c, const struct network_record *pod)
 {
-    const struct network_record *pod = network_record_get(&c->n->records, op->sandbox_id);
     int64_t until_ms = 0;
     void *value;
 
-    if (!op->waits_to_add)
+    if (!pod)
         return 0;
     for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
         const struct stale_attachment *s = value;
         if (s->successor)
             continue;
-        if (is_of_pod(s, pod) && (s->awaited || s->config_arena))
+        if (is_of_pod(s, pod) && (s->awaited || s->is_running))
             return INT64_MAX; /* The plugins have a timeout. */
         if (s->failures == 0)
             until_ms = c->first_scan_ms + ADD_WAIT_MS;
@@ -317,14 +310,13 @@ static int64_t waits_until_ms(const struct cni_collector *c, const struct net_op
     return until_ms;
 }
 
-static void hold_stale_of_pod(struct cni_collector *c, const struct net_op *op)
+static void hold_stale_of_pod(struct cni_collector *c, const struct network_record *pod)
 {
-    const struct network_record *pod = network_record_get(&c->n->records, op->sandbox_id);
     struct stale_attachment *s;
 
     map_each(s, &c->stale) {
         if (!s->successor && is_of_pod(s, pod))
-            s->successor = xstrdup(op->sandbox_id);
+            s->successor = xstrdup(pod->sandbox_id);
     }
 }
 
@@ -335,10 +327,10 @@ static void start_due(struct cni_collector *c, int64_t now_ms)
 
     for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);) {
         struct stale_attachment *s = value;
-        if (s->config_arena || s->successor)
+        if (s->is_running || s->successor)
             continue;
         if (s->awaited || (s->due_ms <= now_ms && c->running < PARALLEL_DELS))
-            stale_start(s);
+            fiber_spawn(&c->fibers, c->n->loop, "stale attachment", stale_release, s);
     }
 }
 
@@ -353,7 +345,7 @@ static void collector_advance(struct loop_timer *timer)
     struct cni_collector *c = container_of(timer, struct cni_collector, timer);
     const int64_t now_ms = clock_boot_ms();
     int64_t next_ms = INT64_MAX;
-    struct net_op *op;
+    struct waiting_operation *op;
     void *value;
 
     if (!c->first_scan_ms)
@@ -361,20 +353,20 @@ static void collector_advance(struct loop_timer *timer)
     const bool rescan_is_due = c->rescan_ms && c->rescan_ms <= now_ms;
     const bool config_has_arrived = c->needs_config && c->n->cni.watch.found.arena;
     if (!c->scanning && (rescan_is_due || config_has_arrived))
-        collector_scan(c);
+        collector_start_scan(c);
     keep_earlier(&next_ms, c->rescan_ms, now_ms);
     start_due(c, now_ms);
     for (size_t i = 0; map_next(&c->stale, &i, NULL, &value);)
         keep_earlier(&next_ms, ((const struct stale_attachment *)value)->due_ms, now_ms);
-    list_each(op, &c->waiting, struct net_op, wait_node) {
-        const int64_t until_ms = waits_until_ms(c, op);
+    list_each(op, &c->waiting, struct waiting_operation, node) {
+        const int64_t until_ms = waits_until_ms(c, op->pod);
         keep_earlier(&next_ms, until_ms, now_ms);
         if (until_ms > now_ms)
             continue;
-        list_remove(&op->wait_node);
-        if (op->waits_to_add)
-            hold_stale_of_pod(c, op);
-        op->resume(op);
+        list_remove(&op->node);
+        if (op->pod)
+            hold_stale_of_pod(c, op->pod);
+        fiber_event_set(&op->turn);
     }
     if (next_ms < INT64_MAX && !loop_timer_running(timer))
         loop_timer_start(timer, next_ms - now_ms);
@@ -382,30 +374,31 @@ static void collector_advance(struct loop_timer *timer)
 
 /* ---- for the CNI mode ---- */
 
-void cni_collect_before_del(struct net_op *op, void (*resume)(struct net_op *op))
+static void collector_wait_for_turn(struct cni_collector *c, const struct network_record *pod)
 {
-    struct cni_collector *c = op->n->cni.collector;
+    struct waiting_operation op = { .pod = pod };
 
-    op->resume = resume;
-    if (c && !c->first_scan_ms)
-        list_push_back(&c->waiting, &op->wait_node);
-    else
-        resume(op);
+    list_push_back(&c->waiting, &op.node);
+    collector_wake(c);
+    (void)fiber_event_wait(&op.turn);
 }
 
-void cni_collect_before_add(struct net_op *op, void (*resume)(struct net_op *op))
+void cni_collect_before_del(struct rt_network *n)
 {
-    struct cni_collector *c = op->n->cni.collector;
+    struct cni_collector *c = n->cni.collector;
 
-    if (!c || (c->first_scan_ms && map_len(&c->stale) == 0)) {
-        resume(op);
+    if (c && !c->first_scan_ms)
+        collector_wait_for_turn(c, NULL);
+}
+
+void cni_collect_before_add(struct rt_network *n, const struct network_record *pod)
+{
+    struct cni_collector *c = n->cni.collector;
+
+    if (!c || (c->first_scan_ms && map_len(&c->stale) == 0))
         return;
-    }
-    await_stale_of_pod(c, op);
-    op->resume = resume;
-    op->waits_to_add = true;
-    list_push_back(&c->waiting, &op->wait_node);
-    collector_wake(c);
+    await_stale_of_pod(c, pod);
+    collector_wait_for_turn(c, pod);
 }
 
 void cni_collect_after_del(struct rt_network *n, const char *sandbox_id)
@@ -457,7 +450,7 @@ void rt_network_collect(struct rt_network *n, const struct rt_network_collect_op
     c->opts.lost = lost;
     list_init(&c->waiting);
     loop_timer_init(&c->timer, n->loop, "stale attachments", collector_advance);
-    collector_scan(c);
+    collector_start_scan(c);
 }
 
 bool rt_network_is_collecting(const struct rt_network *n)
@@ -482,15 +475,13 @@ void cni_collect_stop(struct rt_network *n)
 
     if (!c)
         return;
-    c->stopped = true;
     loop_timer_stop(&c->timer);
-    map_each(s, &c->stale) {
-        if (s->config_arena)
-            stale_end_chain(s);
+    fiber_group_cancel(&c->fibers);
+    while (c->scanning || c->running > 0)
+        (void)loop_once(n->loop, -1);
+
+    map_each(s, &c->stale)
         stale_free(s);
-    }
-    if (c->scanning)
-        worker_drain(n->loop);
     map_done(&c->stale);
     arena_unref(c->arena);
     free(c);

@@ -61,8 +61,8 @@ int cni_host_find_plugin(const char *host_process, const char *const *dirs, cons
     return err_errno(err, ENOENT, "%s", type);
 }
 
-int cni_host_start_plugin(struct cni_chain *c, const struct proc_spec *spec, const struct proc_opts *opts,
-                          struct err *err)
+int cni_host_start_plugin(const struct cni_chain *c, struct fiber_child *child, const struct proc_spec *spec,
+                          const struct proc_opts *opts, struct err *err)
 {
     static const char *const no_variables[] = { NULL }; /* Ours, such as PATH, describe the container. */
     AUTO(close) int mount_ns_fd = -1, net_ns_fd = -1, pod_fd = -1;
@@ -89,7 +89,7 @@ int cni_host_start_plugin(struct cni_chain *c, const struct proc_spec *spec, con
     on_host.mount_ns_fd = mount_ns_fd;
     on_host.net_ns_fd = net_ns_fd;
     on_host.mount_proc = true;
-    return proc_start(&c->proc, &on_host, opts, err);
+    return fiber_child_start(child, "cni plugin", &on_host, opts, err);
 }
 
 /* ---- the check ---- */

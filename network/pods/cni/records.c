@@ -43,62 +43,61 @@ static int cni_record_write(const char *dir, const char *sandbox_id, const struc
     return file_write_atomic(AT_FDCWD, path, text->text, text->len, 0600, FILE_SYNC, err);
 }
 
-struct record_work {
-    struct work work;
-    const char *dir, *sandbox_id, *named_netns;
-    struct network_record *record;
+struct record_saving {
+    const char *dir;
+    const struct network_record *record;
 };
 
-static struct record_work *record_work_new(const struct rt_network *n, const char *sandbox_id)
+static int save_record_file(void *user, struct err *err)
 {
-    struct record_work *w = work_new(sizeof(*w));
-
-    w->dir = arena_strdup(w->work.arena, n->cni.record_dir);
-    w->sandbox_id = arena_strdup(w->work.arena, sandbox_id);
-    return w;
-}
-
-static int record_work_write(void *request, struct err *err)
-{
-    const struct record_work *w = request;
+    const struct record_saving *saving = user;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     struct json_raw text;
 
-    if (network_record_print(w->record, w->work.arena, &text, err) < 0)
-        return err->code;
-    return cni_record_write(w->dir, w->sandbox_id, &text, err);
+    const int r = network_record_print(saving->record, arena, &text, err);
+    if (r < 0)
+        return r;
+    return cni_record_write(saving->dir, saving->record->sandbox_id, &text, err);
 }
 
-void cni_record_write_later(struct rt_network *n, const struct network_record *record, work_done_fn done, void *user)
+int cni_record_save(const struct rt_network *n, const struct network_record *record, struct err *err)
 {
-    struct record_work *w = record_work_new(n, record->sandbox_id);
+    struct record_saving saving = { .dir = n->cni.record_dir, .record = record };
 
-    w->record = json_dup(&network_record_type, record, w->work.arena);
-    work_start(&w->work, n->loop, WORKER_DISK, record_work_write, done, user);
+    if (!saving.dir)
+        return 0;
+    return fiber_run_on_worker(WORKER_DISK, save_record_file, &saving, err);
 }
+
+struct record_removal {
+    const char *named_netns, *path; /* Each may be NULL. */
+};
 
 /* If the removal fails or a power cut undoes it, the next start repeats the DEL, which plugins must accept. */
-static int record_work_remove(void *request, struct err *err)
+static int remove_record_files(void *user, struct err *err)
 {
-    const struct record_work *w = request;
+    const struct record_removal *removal = user;
 
-    if (w->named_netns) {
-        if (cni_netns_remove(w->named_netns, err) < 0)
-            return err->code;
+    if (removal->named_netns) {
+        const int r = cni_netns_remove(removal->named_netns, err);
+        if (r < 0)
+            return r;
     }
-    if (!w->dir)
-        return 0;
-    AUTO(free) char *path = xasprintf("%s/%s", w->dir, w->sandbox_id);
-    effect("cni record removal");
-    state_file_remove(path);
+    if (removal->path) {
+        effect("cni record removal");
+        state_file_remove(removal->path);
+    }
     return 0;
 }
 
-void cni_record_remove_later(struct rt_network *n, const char *sandbox_id, work_done_fn done, void *user)
+int cni_record_remove(const struct rt_network *n, const char *sandbox_id, struct err *err)
 {
-    struct record_work *w = record_work_new(n, sandbox_id);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct record_removal removal = { .named_netns = cni_netns_path(arena, n->cni.netns_dir, sandbox_id) };
 
-    w->named_netns = cni_netns_path(w->work.arena, n->cni.netns_dir, sandbox_id);
-    work_start(&w->work, n->loop, WORKER_DISK, record_work_remove, done, user);
+    if (n->cni.record_dir)
+        removal.path = arena_printf(arena, "%s/%s", n->cni.record_dir, sandbox_id);
+    return fiber_run_on_worker(WORKER_DISK, remove_record_files, &removal, err);
 }
 
 /* ---- attachments that have a file ---- */

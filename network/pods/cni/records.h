@@ -3,17 +3,16 @@
 #pragma once
 
 #include "base/map.h"
-#include "base/work.h"
 #include "network/collect.h"
 #include "pods/cni/netns.h"
 #include "pods/network_internal.h"
 
 /* ---- cni/records.c: the files DIR/SANDBOX-ID, which hold network records ---- */
 
-/* Both run on a worker, and done may be NULL. Writing needs a record directory. A removal first removes the named
- * namespace (cni/netns.h), and only that can fail. */
-void cni_record_write_later(struct rt_network *n, const struct network_record *record, work_done_fn done, void *user);
-void cni_record_remove_later(struct rt_network *n, const char *sandbox_id, work_done_fn done, void *user);
+/* Both are for fibers, and wait for a worker. The first does nothing without a record directory. The second begins with
+ * the named namespace (cni/netns.h), and only that can fail. It lets the network be freed meanwhile. */
+int cni_record_save(const struct rt_network *n, const struct network_record *record, struct err *err);
+int cni_record_remove(const struct rt_network *n, const char *sandbox_id, struct err *err);
 
 struct cni_scan {
     struct arena *arena;
@@ -49,12 +48,12 @@ void host_local_remove_empty(const struct host_local_reservation *reservation);
 
 /* ---- cni/collect.c ---- */
 
-/* Calls resume(), perhaps at once, when the first scan has ended. */
-void cni_collect_before_del(struct net_op *op, void (*resume)(struct net_op *op));
+/* Lets the operation's fiber wait for the end of the first scan. */
+void cni_collect_before_del(struct rt_network *n);
 /* The same, but it also waits for the DELs of this pod, and a few seconds for others that may free an address. */
-void cni_collect_before_add(struct net_op *op, void (*resume)(struct net_op *op));
+void cni_collect_before_add(struct rt_network *n, const struct network_record *pod);
 /* The DELs that had to wait for the end of this attachment may run. */
 void cni_collect_after_del(struct rt_network *n, const char *sandbox_id);
 /* An ADD has failed or the configuration has changed, so the failed DELs are retried soon. */
 void cni_collect_hurry(struct rt_network *n);
-void cni_collect_stop(struct rt_network *n);
+void cni_collect_stop(struct rt_network *n); /* It runs the loop until the scan and the plugins have ended. */

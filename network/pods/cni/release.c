@@ -7,49 +7,42 @@
 #include "pods/network_internal.h"
 
 struct cni_release {
-    const char *sandbox_id, *pod;
-    struct err err;
+    struct rt_network *n;
+    void (*failed)(void *user, const char *message);
+    void *user;
+    const char *sandbox_id;
 };
 
-static void cni_release_on_removed(void *user, const struct err *err)
+static void release_attachment(void *user)
 {
-    if (!err)
-        err_clear(&((struct cni_release *)user)->err);
-}
+    const struct cni_release release = *(struct cni_release *)user;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const struct net_op op = { .n = release.n, .arena = arena, .sandbox_id = arena_strdup(arena, release.sandbox_id) };
+    struct err err = ERR_INIT;
 
-static void cni_release_on_detached(void *user, const struct err *err, const void *result)
-{
-    (void)result;
-    if (err)
-        err_copy(&((struct cni_release *)user)->err, err);
+    if (network_cni.detach(&op, &err) < 0) {
+        const struct network_record *pod = net_op_record(&op);
+
+        release.failed(release.user, arena_printf(arena, "pod %s/%s may keep its address: %s",
+                                                  str_or(pod->namespace_, ""), str_or(pod->name, ""), err.msg));
+        if (cni_record_remove(op.n, op.sandbox_id, &err) < 0)
+            return; /* The named namespace is still there, and the sandbox's detach reports it. */
+    }
+    rt_network_forget(op.n, op.sandbox_id);
 }
 
 void rt_network_release_all(struct rt_network *n, void (*failed)(void *user, const char *message), void *user)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
-    AUTO(free) struct cni_release *all = xcalloc(map_len(&n->records) + 1, sizeof(*all));
+    struct cni_release release = { .n = n, .failed = failed, .user = user };
+    struct fiber_group releases = { 0 };
     const struct network_record *r;
-    size_t len = 0;
 
     for (size_t i = 0; (r = network_record_next(&n->records, &i));) {
         if (!r->attached || !str_eq(r->mode, network_cni.name))
             continue;
-        struct cni_release *release = &all[len++];
-        release->sandbox_id = arena_strdup(arena, r->sandbox_id);
-        release->pod = arena_printf(arena, "%s/%s", str_or(r->namespace_, ""), str_or(r->name, ""));
-        (void)rt_network_detach(n, r->sandbox_id, NULL,
-                                &(struct rt_call){ .done = cni_release_on_detached, .user = release });
+        release.sandbox_id = r->sandbox_id;
+        fiber_spawn(&releases, n->loop, "cni release", release_attachment, &release);
     }
-    while (len > 0 && n->operations > 0)
+    while (!fiber_group_is_empty(&releases))
         (void)loop_once(n->loop, 100);
-    for (size_t i = 0; i < len; i++) {
-        if (!all[i].err.code)
-            continue;
-        failed(user, arena_printf(arena, "pod %s may keep its address: %s", all[i].pod, all[i].err.msg));
-        cni_record_remove_later(n, all[i].sandbox_id, cni_release_on_removed, &all[i]);
-        worker_drain(n->loop);
-    }
-    for (size_t i = 0; i < len; i++)
-        if (!all[i].err.code) /* Otherwise the named namespace is still there, and the sandbox's detach reports it. */
-            rt_network_forget(n, all[i].sandbox_id);
 }

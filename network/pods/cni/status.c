@@ -28,61 +28,60 @@ static void cni_status_set_unknown(struct cni_status *s)
     (void)err_set(&s->failure, -EINPROGRESS, "the CNI plugins have not responded to STATUS yet");
 }
 
-static void cni_status_end_chain(struct cni_status *s)
-{
-    if (!s->config_arena)
-        return;
-    cni_chain_done(&s->chain);
-    s->config_arena = arena_unref(s->config_arena);
-}
-
 /* These errors are the agent's own, or come from a plugin that is being replaced. They say nothing about readiness. */
 static bool is_inconclusive(const struct err *err)
 {
-    if (!err)
-        return false;
     return err->code == -ENOMEM || err->code == -EMFILE || err->code == -ENFILE || err->code == -EAGAIN ||
            err->code == -ETXTBSY;
 }
 
-static void cni_status_on_result(struct cni_chain *chain, const struct err *err)
+static void cni_status_query_plugins(void *user)
 {
-    struct cni_status *s = container_of(chain, struct cni_status, chain);
-    const int before = s->failure.code;
+    static const struct network_record no_pod;
+    struct rt_network *n = user;
+    struct cni_status *s = &n->cni.status;
+    AUTO(cni_found_done) struct cni_found active = cni_found_ref(&n->cni.watch.found);
+    AUTO(cni_chain_done) struct cni_chain chain = cni_chain_prepare(n, CNI_STATUS, active.config, &no_pod);
+    struct err err = ERR_INIT;
 
-    if (!err)
+    if (chain.timeout_ms > PLUGIN_MS)
+        chain.timeout_ms = PLUGIN_MS;
+    const int r = cni_chain_run(&chain, &err);
+    if (fiber_is_cancelled())
+        return;
+
+    const int before = s->failure.code;
+    if (r == 0)
         err_clear(&s->failure);
-    else if (!is_inconclusive(err))
-        err_copy(&s->failure, err);
-    cni_status_end_chain(s);
+    else if (!is_inconclusive(&err))
+        err_copy(&s->failure, &err);
     loop_timer_start(&s->timer, s->failure.code ? NOT_READY_POLL_MS : READY_POLL_MS);
     if (s->failure.code != before) /* The message alone may differ at each poll. */
-        network_changed(network_of_status(s));
+        network_changed(n);
 }
 
 static void cni_status_poll(struct cni_status *s, struct loop *loop)
 {
-    static const struct network_record no_pod;
     struct rt_network *n = network_of_status(s);
     const struct cni_found *found = &n->cni.watch.found;
 
-    cni_status_end_chain(s);
+    fiber_group_cancel(&s->poll);
     loop_timer_stop(&s->timer);
-    if (!found->arena) {
+    if (!found->arena)
         cni_status_set_unknown(s);
-        return;
-    }
-    if (cni_version_compare(found->config->version, "1.1.0") < 0) {
+    else if (cni_version_compare(found->config->version, "1.1.0") < 0)
         err_clear(&s->failure);
+    else
+        fiber_spawn(&s->poll, loop, "cni status", cni_status_query_plugins, n);
+}
+
+/* The fiber needs one round of the loop to kill its plugin. */
+static void cni_status_abort(struct cni_status *s, struct loop *loop)
+{
+    if (fiber_group_is_empty(&s->poll))
         return;
-    }
-    s->config_arena = arena_ref(found->arena);
-    cni_chain_fill(&s->chain, n, CNI_STATUS, found->config, &no_pod);
-    s->chain.loop = loop;
-    if (s->chain.timeout_ms > PLUGIN_MS)
-        s->chain.timeout_ms = PLUGIN_MS;
-    s->chain.fn = cni_status_on_result;
-    cni_chain_start(&s->chain);
+    fiber_group_cancel(&s->poll);
+    (void)loop_once(loop, 0);
 }
 
 static void cni_status_on_timer(struct loop_timer *timer)
@@ -99,11 +98,16 @@ static int cni_status_poll_first(struct cni_status *s, struct err *err)
     if (loop_new(&loop, err) < 0)
         return err->code;
     cni_status_poll(s, loop);
-    for (int64_t left_ms = FIRST_WAIT_MS; s->config_arena && left_ms > 0; left_ms = end_ms - clock_boot_ms())
-        (void)loop_once(loop, (int)left_ms);
-    if (s->config_arena)
-        loop_timer_start(&s->timer, 0);
-    cni_status_end_chain(s);
+    while (!fiber_group_is_empty(&s->poll)) {
+        const int64_t left_ms = end_ms - clock_boot_ms();
+
+        if (left_ms > 0) {
+            (void)loop_once(loop, (int)left_ms);
+        } else {
+            cni_status_abort(s, loop);
+            loop_timer_start(&s->timer, 0);
+        }
+    }
     return 0;
 }
 
@@ -121,6 +125,6 @@ void cni_status_refresh(struct rt_network *n)
 
 void cni_status_stop(struct rt_network *n)
 {
-    cni_status_end_chain(&n->cni.status);
     loop_timer_stop(&n->cni.status.timer);
+    cni_status_abort(&n->cni.status, n->loop);
 }

@@ -111,6 +111,18 @@ void cni_find(const char *dir, struct cni_found *ret)
     *ret = found;
 }
 
+struct cni_found cni_found_ref(const struct cni_found *found)
+{
+    if (found->arena)
+        (void)arena_ref(found->arena);
+    return *found;
+}
+
+void cni_found_done(struct cni_found *found)
+{
+    found->arena = arena_unref(found->arena);
+}
+
 /* ---- watching ---- */
 
 /* A subdirectory can hold plugin files. The call fails for all other entries. */

@@ -30,40 +30,22 @@ static int placeholders_plan(struct rt_network *n, struct network_record *want, 
     return 0;
 }
 
-/* The pool may drop the placeholder meanwhile, so the operation needs its own descriptor. */
-static int duplicate_placeholder_netns(const struct net_op *op, struct err *err)
+static int placeholders_attach(const struct net_op *op, struct err *err)
 {
-    const struct network_record *record = network_record_get(&op->n->records, op->sandbox_id);
-    const struct placeholder *placeholder = map_get(&op->n->placeholders.by_name, str_or(record->placeholder, ""));
+    const char *name = net_op_record(op)->placeholder;
+    const struct placeholder *placeholder = map_get(&op->n->placeholders.by_name, str_or(name, ""));
 
     if (!placeholder || placeholder->netns_fd < 0)
         return err_set(err, -ENOENT, "the placeholder pod has ended");
-    const int fd = fcntl(placeholder->netns_fd, F_DUPFD_CLOEXEC, 0);
-    return fd < 0 ? err_errno(err, errno, "duplicate the descriptor of a placeholder's network namespace") : fd;
-}
 
-static void on_placeholder_attached(struct net_op *op, const struct err *err)
-{
-    const struct network_record *record = network_record_get(&op->n->records, op->sandbox_id);
-    struct err failure = ERR_INIT;
-
-    if (err) {
-        err_copy(&failure, err);
-        (void)err_wrap(&failure, "use the placeholder pod %s", record->placeholder);
-    }
-    net_mode_end(op, &failure);
-}
-
-static void placeholders_attach(struct net_op *op, net_step_fn then)
-{
-    struct err err = ERR_INIT;
-    const int netns_fd = duplicate_placeholder_netns(op, &err);
-
-    op->mode_then = then;
+    /* The pool may drop the placeholder meanwhile, so the operation needs its own descriptor. */
+    AUTO(close) int netns_fd = fcntl(placeholder->netns_fd, F_DUPFD_CLOEXEC, 0);
     if (netns_fd < 0)
-        net_mode_end(op, &err);
-    else
-        transit_attach(op, netns_fd, on_placeholder_attached);
+        return err_errno(err, errno, "duplicate the descriptor of a placeholder's network namespace");
+
+    if (transit_attach(op, netns_fd, err) < 0)
+        return err_wrap(err, "use the placeholder pod %s", net_op_record(op)->placeholder);
+    return 0;
 }
 
 const struct network_mode network_placeholders = {

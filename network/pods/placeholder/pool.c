@@ -12,9 +12,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "network/placeholder.h"
 #include "pods/network_record.h"
-#include "pods/placeholder/socket.h"
 
 enum { SETTLE_MS = 5, RETRY_MS = 1000, PLACEHOLDERS_MAX = 4096 };
 
@@ -129,11 +129,27 @@ static void log_pool_error(const char *name, int errnum)
                  LOG_QUOTE(strerror(errnum)));
 }
 
+/* Returns a descriptor. -ECONNRESET: the stream has ended. */
+static int receive_namespace(int socket_fd)
+{
+    char byte;
+    int netns_fd;
+    const ssize_t len = unix_receive(socket_fd, &byte, sizeof(byte), &netns_fd, 1, MSG_DONTWAIT);
+
+    if (len < 0)
+        return (int)len;
+    if (len == 0) {
+        cleanup_close(&netns_fd);
+        return -ECONNRESET;
+    }
+    return netns_fd < 0 ? -EBADMSG : netns_fd;
+}
+
 static void placeholder_on_readable(struct loop_fd *watch, int events)
 {
     struct placeholder *p = container_of(watch, struct placeholder, watch);
     struct placeholder_pool *pool = p->pool;
-    const int r = placeholder_socket_receive(p->socket_fd);
+    const int r = receive_namespace(p->socket_fd);
 
     (void)events;
     if (r == -EAGAIN || r == -EINTR)
@@ -157,7 +173,7 @@ static void placeholder_on_readable(struct loop_fd *watch, int events)
 /* Returns false if it has to be retried. */
 static bool placeholder_connect(struct placeholder *p, int dir_fd)
 {
-    int r = placeholder_socket_connect(dir_fd, p->name);
+    int r = unix_connect_at(dir_fd, p->name, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
 
     if (r == -ECONNREFUSED || r == -ENOENT) {
         (void)unlinkat(dir_fd, p->name, 0);

@@ -15,8 +15,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "network/placeholder.h"
-#include "pods/placeholder/socket.h"
 
 static int open_stop_signals(void)
 {
@@ -33,7 +33,8 @@ static int open_stop_signals(void)
 static int publish_socket(int dir_fd, const char *name)
 {
     AUTO(free) char *hidden_name = xasprintf(".%s", name);
-    AUTO(close) int fd = placeholder_socket_listen(dir_fd, hidden_name);
+    /* Whoever can connect receives the network namespace. */
+    AUTO(close) int fd = unix_listen_at(dir_fd, hidden_name, SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, NULL);
 
     if (fd < 0)
         return fd;
@@ -51,7 +52,7 @@ static int accept_agent(int listen_fd, int netns_fd, int *ret_fd, struct err *er
         return 0;
     if (fd < 0)
         return err_errno(err, errno, "accept the agent's connection");
-    const int r = placeholder_socket_send(fd, netns_fd);
+    const int r = (int)unix_send(fd, "", 1, &netns_fd, 1, MSG_DONTWAIT);
     if (r == -EPIPE || r == -ECONNRESET)
         return 0;
     if (r < 0)

@@ -7,7 +7,6 @@
 
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "pods/transit/link.h"
 
 bool network_has_transit(const struct rt_network *n)
@@ -30,73 +29,6 @@ void transit_plan(struct network_record *want, struct arena *arena)
 
 /* ---- attach ---- */
 
-struct transit_work {
-    struct work work;
-    struct net_op *op;
-    const char *pod_netns_path;
-    struct transit_link link;
-    struct netlink_addresses addresses;
-};
-
-static int run_transit_create(void *request, struct err *err)
-{
-    struct transit_work *w = request;
-    AUTO(close) int lender_fd = w->link.lender_netns_fd;
-    AUTO(close) int pod_fd = open(w->pod_netns_path, O_RDONLY | O_CLOEXEC);
-
-    if (pod_fd < 0)
-        return err_errno(err, errno, "open network namespace %s", w->pod_netns_path);
-    w->link.lender_netns_fd = lender_fd;
-    w->link.pod_netns_fd = pod_fd;
-    return transit_link_create(&w->link, &w->addresses, err);
-}
-
-static void on_transit_created(void *user, const struct err *err)
-{
-    const struct transit_work *w = user;
-    struct net_op *op = w->op;
-    struct network_record record = *network_record_get(&op->n->records, op->sandbox_id);
-    const char *addresses[ARRAY_LEN(w->addresses.items)];
-
-    if (!err && record.addresses.len == 0) {
-        for (size_t i = 0; i < w->addresses.len; i++)
-            addresses[i] = arena_strdup(w->work.arena, IP_ADDRESS_TEXT(&w->addresses.items[i].address));
-        record.addresses.items = addresses;
-        record.addresses.len = w->addresses.len;
-    }
-    record.attached = !err;
-    network_record_put(&op->n->records, &record);
-    op->then(op, err);
-}
-
-static void create_transit_link(struct net_op *op)
-{
-    const struct network_record *record = network_record_get(&op->n->records, op->sandbox_id);
-    struct transit_work *w = work_new(sizeof(*w));
-
-    w->op = op;
-    w->pod_netns_path = arena_strdup(w->work.arena, record->netns_path);
-    w->link = (struct transit_link){ .name = arena_strdup(w->work.arena, record->link),
-                                     .nft = arena_strdup(w->work.arena, op->n->bridge.nft.program),
-                                     .lender_netns_fd = op->lender_netns_fd,
-                                     .ingress_bits = record->ingress_bits,
-                                     .egress_bits = record->egress_bits };
-    work_start(&w->work, op->n->loop, WORKER_RUNTIME, run_transit_create, on_transit_created, w);
-}
-
-static void on_source_check_installed(struct nft_batch *batch, const struct err *err)
-{
-    struct net_op *op = container_of(batch, struct net_op, nft);
-
-    if (err) {
-        (void)close(op->lender_netns_fd);
-        op->then(op, err);
-        return;
-    }
-    op->n->has_source_check = true;
-    create_transit_link(op);
-}
-
 /* The rules know a pod by its address, so it must not use another. IPv6 has no rp_filter. */
 static char *source_check_rules(const char *table)
 {
@@ -109,41 +41,83 @@ static char *source_check_rules(const char *table)
                      table, table, table);
 }
 
-void transit_attach(struct net_op *op, int lender_netns_fd, net_step_fn then)
+static int install_source_check(struct rt_network *n, struct err *err)
 {
-    struct rt_network *n = op->n;
-
-    op->then = then;
-    op->lender_netns_fd = lender_netns_fd;
     if (n->has_source_check)
-        create_transit_link(op);
-    else
-        nft_run(&n->bridge.nft, &op->nft, source_check_rules(n->bridge.table), on_source_check_installed);
+        return 0;
+
+    const int r = nft_apply(&n->bridge.nft, source_check_rules(n->bridge.table), false, err);
+    if (r < 0)
+        return r;
+    n->has_source_check = true;
+    return 0;
+}
+
+struct transit_creation {
+    const char *pod_netns_path;
+    struct transit_link link;
+    struct netlink_addresses addresses; /* the result */
+};
+
+static int create_transit_link(void *user, struct err *err)
+{
+    struct transit_creation *c = user;
+    AUTO(close) int pod_fd = open(c->pod_netns_path, O_RDONLY | O_CLOEXEC);
+
+    if (pod_fd < 0)
+        return err_errno(err, errno, "open network namespace %s", c->pod_netns_path);
+    c->link.pod_netns_fd = pod_fd;
+    return transit_link_create(&c->link, &c->addresses, err);
+}
+
+static void record_transit_attachment(const struct net_op *op, const struct netlink_addresses *of_lender)
+{
+    struct network_record record = *net_op_record(op);
+    const char *addresses[ARRAY_LEN(of_lender->items)];
+
+    if (record.addresses.len == 0) {
+        for (size_t i = 0; i < of_lender->len; i++)
+            addresses[i] = arena_strdup(op->arena, IP_ADDRESS_TEXT(&of_lender->items[i].address));
+        record.addresses.items = addresses;
+        record.addresses.len = of_lender->len;
+    }
+    record.attached = true;
+    network_record_put(&op->n->records, &record);
+}
+
+int transit_attach(const struct net_op *op, int lender_netns_fd, struct err *err)
+{
+    const struct network_record *record = net_op_record(op);
+    struct transit_creation creation = { .pod_netns_path = record->netns_path,
+                                         .link = { .name = record->link,
+                                                   .nft = op->n->bridge.nft.program,
+                                                   .lender_netns_fd = lender_netns_fd,
+                                                   .ingress_bits = record->ingress_bits,
+                                                   .egress_bits = record->egress_bits } };
+
+    int r = install_source_check(op->n, err);
+    if (r < 0)
+        return r;
+
+    r = fiber_run_on_worker(WORKER_RUNTIME, create_transit_link, &creation, err);
+    if (r < 0)
+        return r;
+
+    record_transit_attachment(op, &creation.addresses);
+    return 0;
 }
 
 /* ---- detach ---- */
 
-static int run_transit_remove(void *request, struct err *err)
+static int remove_transit_link(void *name, struct err *err)
 {
-    const struct transit_work *w = request;
-
-    return transit_link_remove(w->link.name, err);
+    return transit_link_remove(name, err);
 }
 
-static void on_transit_removed(void *user, const struct err *err)
+int transit_detach(const struct net_op *op, struct err *err)
 {
-    struct net_op *op = user;
-
-    op->then(op, err);
-}
-
-void transit_detach(struct net_op *op, net_step_fn then)
-{
-    struct transit_work *w = work_new(sizeof(*w));
     char name[IFNAMSIZ];
 
     transit_link_name(op->sandbox_id, name);
-    op->then = then;
-    w->link.name = arena_strdup(w->work.arena, name);
-    work_start(&w->work, op->n->loop, WORKER_RUNTIME, run_transit_remove, on_transit_removed, op);
+    return fiber_run_on_worker(WORKER_RUNTIME, remove_transit_link, name, err);
 }

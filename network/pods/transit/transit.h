@@ -5,6 +5,6 @@
 #include "pods/network_internal.h"
 
 void transit_plan(struct network_record *want, struct arena *arena);
-/* Takes the descriptor. On success the record is attached, and has the lender's addresses unless it had others. */
-void transit_attach(struct net_op *op, int lender_netns_fd, net_step_fn then);
-void transit_detach(struct net_op *op, net_step_fn then);
+/* On success the record is attached, and has the lender's addresses unless it had others. */
+int transit_attach(const struct net_op *op, int lender_netns_fd, struct err *err);
+int transit_detach(const struct net_op *op, struct err *err);
