@@ -2,8 +2,6 @@
 /*
  * offline_dns.c - runs oarsman-dns and redirects the queries to it.
  *
- *   CLOSED ─▶ OPENING (worker: zone, sockets, rules) ─▶ SERVING ─ exit, stop ─▶ CLOSING (worker) ─▶ CLOSED
- *
  * The agent holds the sockets for as long as the rules exist, so no other process can bind their ports. Everything ends
  * with the agent's process, so nothing is recorded.
  */
@@ -17,11 +15,11 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "base/worker.h"
 #include "records.h"
 #include "responder/protocol.h"
 
@@ -36,18 +34,18 @@ struct offline_dns {
     char **argv;
     char *bridge;
     struct dns_objects objects;
-    struct dns_objects next; /* They replace the objects in the state CLOSED. items NULL: none */
-    enum { CLOSED, OPENING, SERVING, CLOSING } state;
-    bool stopped;
+    struct dns_objects next;         /* They replace the objects while nothing is open. items NULL: none */
+    struct fiber *fiber;             /* It frees this struct after its cancellation. */
+    struct fiber_event interruption; /* The responder has failed, or there are new objects. */
+    struct err responder_err;
     struct loop_timer timer;
     struct backoff retry;
     struct proc responder;
     struct file_stamp resolv_conf;
-    struct worker_job job; /* It owns the following fields while it runs. */
+    /* A worker's job owns the following fields while it runs. */
     struct rt_dns_redirect redirect;
     struct dns_omissions omissions;
     int zone_fd, rules_fd, sockets[RT_DNS_TRANSPORT_NR];
-    struct err err;
 };
 
 /* ---- on a worker ---- */
@@ -101,28 +99,32 @@ static int write_zone(struct offline_dns *dns, struct err *err)
     return file_write_all(dns->zone_fd, text.data, text.len, err);
 }
 
-static void run_dns_open(struct worker_job *job)
+static int open_dns(void *user, struct err *err)
 {
-    struct offline_dns *dns = container_of(job, struct offline_dns, job);
+    struct offline_dns *dns = user;
 
-    if (write_zone(dns, &dns->err) < 0)
-        return;
+    const int r = write_zone(dns, err);
+    if (r < 0)
+        return r;
     for (enum rt_dns_transport transport = 0; transport < RT_DNS_TRANSPORT_NR; transport++) {
-        dns->sockets[transport] = open_dns_socket(transport, &dns->redirect.ports[transport], &dns->err);
+        dns->sockets[transport] = open_dns_socket(transport, &dns->redirect.ports[transport], err);
         if (dns->sockets[transport] < 0)
-            return;
+            return err->code;
     }
-    dns->rules_fd = rt_dns_redirect_install(&dns->redirect, &dns->err);
+    dns->rules_fd = rt_dns_redirect_install(&dns->redirect, err);
+    return dns->rules_fd < 0 ? dns->rules_fd : 0;
 }
 
-static void run_dns_close(struct worker_job *job)
+static int close_dns(void *user, struct err *err)
 {
-    struct offline_dns *dns = container_of(job, struct offline_dns, job);
+    struct offline_dns *dns = user;
 
+    (void)err;
     cleanup_close(&dns->rules_fd);
     cleanup_close(&dns->zone_fd);
     for (size_t i = 0; i < RT_DNS_TRANSPORT_NR; i++)
         cleanup_close(&dns->sockets[i]);
+    return 0;
 }
 
 /* ---- on the loop ---- */
@@ -136,7 +138,6 @@ static void release_dns_objects(struct dns_objects *objects)
 
 static void offline_dns_free(struct offline_dns *dns)
 {
-    loop_timer_stop(&dns->timer);
     release_dns_objects(&dns->objects);
     release_dns_objects(&dns->next);
     strv_free(dns->argv);
@@ -144,43 +145,17 @@ static void offline_dns_free(struct offline_dns *dns)
     free(dns);
 }
 
-static void on_dns_closed(struct worker_job *job)
-{
-    struct offline_dns *dns = container_of(job, struct offline_dns, job);
-
-    dns->state = CLOSED;
-    proc_done(&dns->responder);
-    rt_dns_redirect_delete_flows(&dns->redirect, dns->loop);
-    if (dns->stopped)
-        offline_dns_free(dns);
-    else
-        loop_timer_start(&dns->timer, dns->next.items ? 0 : backoff_next_ms(&dns->retry, 0));
-}
-
-static void start_closing(struct offline_dns *dns)
-{
-    if (dns->err.code && log_is_news(clock_boot_ms(), "offline dns %d", dns->err.code))
-        log_warn(mod, "cannot answer DNS queries from the stored Services, retrying", "error=" LOG_Q,
-                 LOG_QUOTE(dns->err.msg));
-    err_clear(&dns->err);
-    dns->state = CLOSING;
-    loop_timer_stop(&dns->timer);
-    worker_submit(dns->loop, WORKER_RUNTIME, &dns->job, run_dns_close, on_dns_closed);
-}
-
 static void on_responder_exit(struct proc *p, const struct proc_exit *exit)
 {
     struct offline_dns *dns = container_of(p, struct offline_dns, responder);
 
-    if (dns->state != SERVING)
-        return;
-    (void)err_set(&dns->err, -EIO, "oarsman-dns exited with code %d: %s", exit->code,
+    (void)err_set(&dns->responder_err, -EIO, "oarsman-dns exited with code %d: %s", exit->code,
                   str_or(buf_str(&p->error_out), "no error message"));
-    start_closing(dns);
+    fiber_event_set(&dns->interruption);
 }
 
 /* It replaces a running responder. Queries wait in the sockets meanwhile. */
-static int start_responder(struct offline_dns *dns)
+static int start_responder(struct offline_dns *dns, struct err *err)
 {
     const struct proc_fd fds[] = { { dns->zone_fd, DNS_ZONE_FD },
                                    { dns->sockets[RT_DNS_UDP], DNS_UDP_FD },
@@ -195,8 +170,8 @@ static int start_responder(struct offline_dns *dns)
     proc_done(&dns->responder);
     proc_init(&dns->responder, dns->loop, "oarsman-dns", on_responder_exit);
     if (lseek(dns->zone_fd, 0, SEEK_SET) < 0)
-        return err_errno(&dns->err, errno, "rewind the zone file");
-    return proc_start(&dns->responder, &spec, &(struct proc_opts){ .capture_error = true }, &dns->err);
+        return err_errno(err, errno, "rewind the zone file");
+    return proc_start(&dns->responder, &spec, &(struct proc_opts){ .capture_error = true }, err);
 }
 
 static void log_omitted_records(const struct dns_omissions *omissions)
@@ -208,26 +183,6 @@ static void log_omitted_records(const struct dns_omissions *omissions)
 
     log_warn(mod, "some DNS records do not fit into their namespace's share, and are left out",
              "services=%zu largest=" LOG_Q, omissions->services, LOG_QUOTE(name));
-}
-
-static void on_dns_opened(struct worker_job *job)
-{
-    struct offline_dns *dns = container_of(job, struct offline_dns, job);
-
-    if (dns->stopped || dns->next.items || dns->err.code) {
-        start_closing(dns);
-        return;
-    }
-    if (start_responder(dns) < 0) {
-        start_closing(dns);
-        return;
-    }
-    dns->state = SERVING;
-    log_omitted_records(&dns->omissions);
-    rt_dns_redirect_delete_flows(&dns->redirect, dns->loop);
-    loop_timer_start(&dns->timer, CHECK_RESOLV_CONF_MS);
-    log_info(mod, "answering DNS queries from the stored Services", "address=%s",
-             IP_ADDRESS_TEXT(&dns->redirect.services[0].address));
 }
 
 static char **responder_arguments(const struct offline_dns_config *config, const struct rt_dns_redirect *redirect)
@@ -267,29 +222,73 @@ static bool use_next_objects(struct offline_dns *dns)
     return redirect->services_len > 0;
 }
 
-static void offline_dns_on_timer(struct loop_timer *t)
+/* DHCP may name the node's resolvers long after the boot, and the responder cannot open files. */
+static void offline_dns_check_resolv_conf(struct loop_timer *t)
 {
     struct offline_dns *dns = container_of(t, struct offline_dns, timer);
-
-    if (dns->state == CLOSED) {
-        if (dns->next.items) {
-            if (!use_next_objects(dns))
-                return;
-        }
-        dns->state = OPENING;
-        worker_submit(dns->loop, WORKER_RUNTIME, &dns->job, run_dns_open, on_dns_opened);
-        return;
-    }
-    /* DHCP may name the node's resolvers long after the boot, and the responder cannot open files. */
     const struct file_stamp resolv_conf = file_stamp(dns->argv[ARG_RESOLV_CONF]);
+
     backoff_reset(&dns->retry);
-    if (!file_stamp_eq(&resolv_conf, &dns->resolv_conf)) {
-        if (start_responder(dns) != 0) {
-            start_closing(dns);
-            return;
-        }
+    if (!file_stamp_eq(&resolv_conf, &dns->resolv_conf) && start_responder(dns, &dns->responder_err) < 0)
+        fiber_event_set(&dns->interruption);
+    else
+        loop_timer_start(t, CHECK_RESOLV_CONF_MS);
+}
+
+/* Returns after a failure, a cancellation or the arrival of new objects. offline_dns_close() is due in each case. */
+static int offline_dns_serve(struct offline_dns *dns, struct err *err)
+{
+    int r = fiber_run_on_worker(WORKER_RUNTIME, open_dns, dns, err);
+    if (r < 0 || fiber_is_cancelled() || dns->next.items)
+        return r;
+
+    dns->interruption = (struct fiber_event){ 0 };
+    err_clear(&dns->responder_err);
+    r = start_responder(dns, err);
+    if (r < 0)
+        return r;
+
+    log_omitted_records(&dns->omissions);
+    rt_dns_redirect_delete_flows(&dns->redirect, dns->loop);
+    log_info(mod, "answering DNS queries from the stored Services", "address=%s",
+             IP_ADDRESS_TEXT(&dns->redirect.services[0].address));
+
+    loop_timer_start(&dns->timer, CHECK_RESOLV_CONF_MS);
+    (void)fiber_event_wait(&dns->interruption);
+    loop_timer_stop(&dns->timer);
+    err_copy(err, &dns->responder_err);
+    return err->code;
+}
+
+static void offline_dns_close(struct offline_dns *dns)
+{
+    FIBER_UNCANCELLABLE;
+
+    (void)fiber_run_on_worker(WORKER_RUNTIME, close_dns, dns, NULL);
+    proc_done(&dns->responder);
+    rt_dns_redirect_delete_flows(&dns->redirect, dns->loop);
+}
+
+static void offline_dns_run(void *user)
+{
+    struct offline_dns *dns = user;
+
+    while (!fiber_is_cancelled()) {
+        struct err err = ERR_INIT;
+
+        if (dns->next.items && !use_next_objects(dns))
+            break;
+        if (offline_dns_serve(dns, &err) < 0 && log_is_news(clock_boot_ms(), "offline dns %d", err.code))
+            log_warn(mod, "cannot answer DNS queries from the stored Services, retrying", "error=" LOG_Q,
+                     LOG_QUOTE(err.msg));
+        offline_dns_close(dns);
+        if (!dns->next.items)
+            (void)fiber_sleep(backoff_next_ms(&dns->retry, 0));
     }
-    loop_timer_start(t, CHECK_RESOLV_CONF_MS);
+
+    while (!fiber_is_cancelled()) /* The DNS Service is gone, but the owner still has its pointer. */
+        (void)fiber_wait();
+    offline_dns_free(dns);
 }
 
 static void hold_objects(struct dns_objects *objects, const struct k8s_watch *watch)
@@ -306,8 +305,7 @@ void offline_dns_update(struct offline_dns *dns, const struct k8s_watch *service
     release_dns_objects(&dns->next);
     hold_objects(&dns->next, services);
     hold_objects(&dns->next, slices);
-    if (dns->state == SERVING)
-        start_closing(dns);
+    fiber_event_set(&dns->interruption);
 }
 
 struct offline_dns *offline_dns_start(struct loop *loop, const struct offline_dns_config *config,
@@ -320,27 +318,22 @@ struct offline_dns *offline_dns_start(struct loop *loop, const struct offline_dn
                                  .zone_fd = -1,
                                  .rules_fd = -1,
                                  .sockets = { -1, -1 } };
-    loop_timer_init(&dns->timer, loop, "offline dns", offline_dns_on_timer);
+    loop_timer_init(&dns->timer, loop, "offline dns", offline_dns_check_resolv_conf);
     proc_init(&dns->responder, loop, "oarsman-dns", on_responder_exit);
     dns->config = config;
     dns->redirect.bridge = dns->bridge = xstrdup(config->bridge);
     offline_dns_update(dns, services, slices);
-    if (str_empty(config->domain))
-        return offline_dns_stop(dns);
-    if (!use_next_objects(dns))
-        return offline_dns_stop(dns);
-    loop_timer_start(&dns->timer, 0);
+    if (str_empty(config->domain) || !use_next_objects(dns)) {
+        offline_dns_free(dns);
+        return NULL;
+    }
+    dns->fiber = fiber_start_detached(loop, "offline dns", offline_dns_run, dns);
     return dns;
 }
 
 struct offline_dns *offline_dns_stop(struct offline_dns *dns)
 {
-    if (!dns)
-        return NULL;
-    dns->stopped = true;
-    if (dns->state == SERVING)
-        start_closing(dns);
-    else if (dns->state == CLOSED)
-        offline_dns_free(dns);
+    if (dns)
+        fiber_cancel(dns->fiber);
     return NULL;
 }

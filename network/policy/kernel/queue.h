@@ -2,6 +2,7 @@
 /* queue.h - runs the steps of a commit one after another, through nft or over netlink on a worker. */
 #pragma once
 
+#include "base/fiber.h"
 #include "kernel/nft.h"
 #include "policy/kernel/steps.h"
 
@@ -16,15 +17,13 @@ struct policy_queue {
     bool is_in_nft;                       /* The current or last step is a run of nft. */
     const struct policy_queue *yields_to; /* The owner may set it. Steps wait a while for that queue's runs of nft. */
     /* private */
-    unsigned yields;
     struct loop *loop;
     policy_queue_fn done;
     unsigned pause_factor;
-    struct loop_timer pause;
-    int64_t step_boot_ms; /* when the current step began; 0 between steps */
+    int64_t pause_end_ms;
+    bool is_in_step;
+    struct fiber_group commit;
     struct nft_runner runner;
-    struct nft_batch batch;
-    struct policy_job *job;
     int socket; /* -1 before the first netlink step, and while a job has it */
 };
 

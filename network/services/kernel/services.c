@@ -16,28 +16,22 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/fiber.h"
 #include "base/mem.h"
 #include "base/metric_labels.h"
 #include "base/metrics.h"
 #include "base/pass.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "kernel/nft.h"
 #include "services/kernel/rules.h"
 #include "services/kernel/table.h"
 
 enum { RETRY_FIRST_MS = 100, RETRY_MAX_MS = 10000, SILENT_FAILURES = 2, RESYNC_MS = 3600 * 1000 };
-enum { ADOPTIONS_PER_PASS = 16384 };
+enum { ADOPTIONS_PER_ROUND = 16384 };
 
 struct listed_element {
     struct service_key key;
     struct service_element element;
-};
-
-struct listing { /* the kernel's elements while they are being adopted */
-    struct listed_element *elements;
-    size_t len, adopted;
-    bool has_service;
 };
 
 struct rt_services {
@@ -50,23 +44,21 @@ struct rt_services {
     int64_t retry_boot_ms;
     int64_t resync_boot_ms; /* The table is read again at this time. INT64_MAX: never. */
     bool busy;
+    struct fiber_group step; /* Its fiber is cancelled when this object is freed. */
     uint64_t failures;
     int socket;
     int counter_socket;
     struct nft_runner runner;
-    struct nft_batch batch;
     struct nft_watch watch;
     struct service_change change;
-    struct services_job *job;
-    struct listing listing;
 };
 
-struct services_job { /* It either reads the table or commits a transaction. */
-    struct work work;
-    struct rt_services *services; /* NULL if that has been freed */
+struct services_job { /* It borrows nothing, because the services may be freed while a worker has it. */
+    char *table;
     struct nft_transaction transaction;
     struct conntrack_flows flows;
     int socket;
+    /* The rest is for reading the table. */
     struct buf names[2]; /* by enum nft_object_kind; each name ends with a NUL */
     struct service_set set;
     bool set_has_unknown_element;
@@ -107,34 +99,41 @@ static void services_end_step(struct rt_services *s, const struct err *err)
         s->config.on_sync(s->config.user, err);
 }
 
-static void services_start_job(struct rt_services *s, work_run_fn run, work_done_fn done)
-{
-    struct services_job *job = work_new(sizeof(*job));
+/* ---- a worker's job ---- */
 
-    job->services = s;
-    job->transaction =
-        TAKE(s->change.transaction, ((struct nft_transaction)NFT_TRANSACTION_INIT(NFPROTO_INET, s->config.table)));
-    job->transaction.table = arena_strdup(job->work.arena, s->config.table);
-    job->flows = TAKE(s->change.flows, (struct conntrack_flows){ .len = 0 });
-    job->socket = TAKE(s->socket, -1);
-    job->names[NFT_KIND_SET] = job->names[NFT_KIND_CHAIN] = (struct buf)BUF_TEXT;
-    s->job = job;
-    work_start(&job->work, s->loop, WORKER_RUNTIME, run, done, job);
-}
-
-static void services_end_job(struct services_job *job)
+static void services_job_done(struct services_job *job)
 {
-    if (job->services) {
-        job->services->job = NULL;
-        job->services->socket = job->socket;
-    } else if (job->socket >= 0) {
-        (void)close(job->socket);
-    }
+    cleanup_close(&job->socket);
     nft_transaction_done(&job->transaction);
     conntrack_flows_done(&job->flows);
     buf_done(&job->names[NFT_KIND_SET]);
     buf_done(&job->names[NFT_KIND_CHAIN]);
     free(job->elements);
+    free(job->table);
+}
+DEFINE_CLEANUP_DONE(struct services_job, services_job_done)
+
+/* Takes the socket, and the transaction and the flows of the current change. */
+static struct services_job services_prepare_job(struct rt_services *s)
+{
+    const struct nft_transaction empty = NFT_TRANSACTION_INIT(NFPROTO_INET, s->config.table);
+    struct services_job job = { .table = xstrdup(s->config.table), .names = { BUF_TEXT, BUF_TEXT } };
+
+    job.transaction = TAKE(s->change.transaction, empty);
+    job.transaction.table = job.table;
+    job.flows = TAKE(s->change.flows, (struct conntrack_flows){ .len = 0 });
+    job.socket = TAKE_FD(s->socket);
+    return job;
+}
+
+static int services_run_job(struct rt_services *s, fiber_worker_fn run, struct services_job *job, struct err *err)
+{
+    const int r = fiber_run_on_worker(WORKER_RUNTIME, run, job, err);
+
+    if (fiber_is_cancelled())
+        return -ECANCELED;
+    s->socket = TAKE_FD(job->socket);
+    return r;
 }
 
 /* ---- a change ---- */
@@ -143,32 +142,33 @@ static int commit_on_worker(void *request, struct err *err)
 {
     struct services_job *job = request;
 
-    if (job->socket < 0)
-        job->socket = nft_socket_open(err);
-    if (job->socket < 0 || nft_transaction_commit(&job->transaction, job->socket, err) < 0)
-        return err->code;
+    const int r = nft_transaction_commit_on(&job->socket, &job->transaction, err);
+    if (r < 0)
+        return r;
     if (job->flows.len)
         conntrack_sweep_now(&job->flows);
     return 0;
 }
 
-static void services_on_committed(void *user, const struct err *err)
+static int services_run_commands(struct rt_services *s, struct err *err)
 {
-    struct services_job *job = user;
+    const int r = nft_apply(&s->runner, buf_take(&s->change.commands), false, err);
 
-    services_end_job(job);
-    if (job->services)
-        services_end_step(job->services, err);
+    return fiber_is_cancelled() ? -ECANCELED : r;
 }
 
-static void services_on_defined(struct nft_batch *b, const struct err *err)
+static int services_apply_change(struct rt_services *s, struct err *err)
 {
-    struct rt_services *s = container_of(b, struct rt_services, batch);
+    if (s->change.commands.len) {
+        const int r = services_run_commands(s, err);
+        if (r < 0)
+            return r;
+    }
+    if (!s->change.transaction.len && !s->change.flows.len)
+        return 0;
 
-    if (err || (!s->change.transaction.len && !s->change.flows.len))
-        services_end_step(s, err);
-    else
-        services_start_job(s, commit_on_worker, services_on_committed);
+    AUTO(services_job_done) struct services_job job = services_prepare_job(s);
+    return services_run_job(s, commit_on_worker, &job, err);
 }
 
 /* ---- reading the table ---- */
@@ -197,7 +197,7 @@ static int read_set(struct services_job *job, const char *name, struct err *err)
     const size_t len_before = job->len;
 
     job->set_has_unknown_element = false;
-    if (nft_list_elements(NFPROTO_INET, job->transaction.table, name, list_element, job, err) < 0)
+    if (nft_list_elements(NFPROTO_INET, job->table, name, list_element, job, err) < 0)
         return err->code;
     if (job->set_has_unknown_element) {
         nft_transaction_flush(&job->transaction, NFT_KIND_SET, name);
@@ -209,9 +209,8 @@ static int read_set(struct services_job *job, const char *name, struct err *err)
 static int read_on_worker(void *request, struct err *err)
 {
     struct services_job *job = request;
-    const char *table = job->transaction.table;
 
-    if (nft_list_objects(NFPROTO_INET, table, list_object, job, err) < 0)
+    if (nft_list_objects(NFPROTO_INET, job->table, list_object, job, err) < 0)
         return err->code;
     names_each(name, &job->names[NFT_KIND_SET]) {
         if (service_set_parse(name, &job->set) && read_set(job, name, err) < 0)
@@ -230,87 +229,97 @@ static void services_on_table_changed(struct nft_watch *w)
     pass_schedule(&s->pass);
 }
 
-static void services_on_hooks(struct nft_batch *b, const struct err *err)
+/* A large table takes several rounds, so that the loop is not blocked. */
+static int services_adopt_table(struct rt_services *s, const struct services_job *job)
 {
-    struct rt_services *s = container_of(b, struct rt_services, batch);
+    bool has_service = false;
 
-    /* Another version may use one of our names with another type. Then the table has to be replaced. */
-    if (err && err->code == -EIO && s->table.complete && s->retry.failures > 0 && !TAKE(b->whole, true)) {
-        buf_printf(&s->change.commands, "add table inet %s\ndelete table inet %s\n", s->config.table, s->config.table);
-        service_table_reset(&s->table, &s->change.commands);
-        nft_run(&s->runner, b, buf_take(&s->change.commands), services_on_hooks);
-        return;
-    }
-    b->whole = false;
-    services_end_step(s, err);
-}
-
-/* A large table takes several passes, so that the loop is not blocked. */
-static void services_adopt_elements(struct rt_services *s)
-{
-    struct listing *l = &s->listing;
-
-    for (size_t i = 0; i < ADOPTIONS_PER_PASS && l->adopted < l->len; i++) {
-        const struct listed_element *e = &l->elements[l->adopted++];
-
-        service_table_adopt_element(&s->table, &e->key, &e->element);
-        l->has_service |= e->element.role != ROLE_BYPASS;
-    }
-    if (l->adopted < l->len) {
-        pass_schedule(&s->pass);
-        return;
-    }
-    if (!l->has_service && s->config.on_empty)
-        s->config.on_empty(s->config.user);
-    free(l->elements);
-    *l = (struct listing){ .len = 0 };
-    nft_run(&s->runner, &s->batch, buf_take(&s->change.commands), services_on_hooks);
-}
-
-static void services_on_read(void *user, const struct err *err)
-{
-    struct services_job *job = user;
-    struct rt_services *s = job->services;
-
-    if (!s || err) {
-        services_on_committed(job, err);
-        return;
-    }
     service_table_reset(&s->table, &s->change.commands);
     for (enum nft_object_kind kind = NFT_KIND_SET; kind <= NFT_KIND_CHAIN; kind++)
         names_each(name, &job->names[kind])
             service_table_adopt_object(&s->table, kind, name);
-    s->listing = (struct listing){ .elements = TAKE_PTR(job->elements), .len = job->len };
-    services_end_job(job);
-    services_adopt_elements(s);
+
+    for (size_t i = 0; i < job->len; i++) {
+        const struct listed_element *e = &job->elements[i];
+
+        if (i > 0 && i % ADOPTIONS_PER_ROUND == 0 && fiber_sleep(0) < 0)
+            return -ECANCELED;
+        service_table_adopt_element(&s->table, &e->key, &e->element);
+        has_service |= e->element.role != ROLE_BYPASS;
+    }
+
+    if (!has_service && s->config.on_empty)
+        s->config.on_empty(s->config.user);
+    return 0;
+}
+
+static int services_read_table(struct rt_services *s, struct err *err)
+{
+    AUTO(services_job_done) struct services_job job = services_prepare_job(s);
+
+    const int r = services_run_job(s, read_on_worker, &job, err);
+    if (r < 0)
+        return r;
+    return services_adopt_table(s, &job);
+}
+
+static int services_resync(struct rt_services *s, struct err *err)
+{
+    const struct nft_watch_opts watch = { .tables = { s->config.table }, .on_changed = services_on_table_changed };
+
+    if (nft_watch_start(&s->watch, s->loop, &watch, NULL) == 0)
+        s->resync_boot_ms = INT64_MAX;
+    else
+        s->resync_boot_ms = clock_boot_ms() + RESYNC_MS;
+
+    int r = services_read_table(s, err);
+    if (r < 0)
+        return r;
+
+    r = services_run_commands(s, err); /* They define the hooks. */
+    if (r != -EIO || !s->table.complete || s->retry.failures == 0)
+        return r;
+
+    /* Another version may use one of our names with another type. Then the table has to be replaced. */
+    err_clear(err);
+    buf_printf(&s->change.commands, "add table inet %s\ndelete table inet %s\n", s->config.table, s->config.table);
+    service_table_reset(&s->table, &s->change.commands);
+    return services_run_commands(s, err);
 }
 
 /* ---- the object ---- */
+
+struct services_step {
+    struct rt_services *services;
+    int (*run)(struct rt_services *s, struct err *err);
+};
+
+static void services_run_step(void *user)
+{
+    const struct services_step step = *(struct services_step *)user;
+    struct err err = ERR_INIT;
+
+    step.services->busy = true;
+    const int r = step.run(step.services, &err);
+    if (!fiber_is_cancelled())
+        services_end_step(step.services, r < 0 ? &err : NULL);
+}
+
+static void services_start_step(struct rt_services *s, int (*run)(struct rt_services *s, struct err *err))
+{
+    fiber_spawn(&s->step, s->loop, "services", services_run_step, &(struct services_step){ s, run });
+}
 
 static void services_on_pass(struct pass *pass)
 {
     struct rt_services *s = container_of(pass, struct rt_services, pass);
 
-    if (s->listing.len) {
-        services_adopt_elements(s);
-        return;
-    }
     if (s->busy || pass_is_before(pass, s->retry_boot_ms))
         return;
     if (s->resync_boot_ms != INT64_MAX && !pass_is_before(pass, s->resync_boot_ms)) {
-        const struct nft_watch_opts watch = { .tables = { s->config.table }, .on_changed = services_on_table_changed };
-
-        const bool is_watched = nft_watch_start(&s->watch, s->loop, &watch, NULL) == 0;
-
-        s->busy = true;
-        s->resync_boot_ms = is_watched ? INT64_MAX : clock_boot_ms() + RESYNC_MS;
-        services_start_job(s, read_on_worker, services_on_read);
+        services_start_step(s, services_resync);
     } else if (service_table_next(&s->table, &s->change)) {
-        s->busy = true;
-        if (s->change.commands.len)
-            nft_run(&s->runner, &s->batch, buf_take(&s->change.commands), services_on_defined);
-        else
-            services_on_defined(&s->batch, NULL);
+        services_start_step(s, services_apply_change);
     } else {
         backoff_reset(&s->retry);
         if (s->table.complete)
@@ -397,13 +406,10 @@ struct rt_services *rt_services_free(struct rt_services *s, bool keep)
 {
     if (!s)
         return NULL;
-    if (s->job)
-        s->job->services = NULL;
+    fiber_group_cancel(&s->step);
     pass_stop(&s->pass);
     nft_watch_stop(&s->watch);
     nft_runner_done(&s->runner);
-    free(s->batch.text);
-    free(s->listing.elements);
     if (s->socket >= 0)
         (void)close(s->socket);
     if (s->counter_socket >= 0)

@@ -62,6 +62,7 @@ int main(int argc, char **argv)
         objects[i] = k8s_object_unref(objects[i]);
     loop_run(loop);
     offline_dns_stop(dns);
+    (void)loop_once(loop, 0); /* The cancelled fiber submits its last job. */
     worker_drain(loop);
     loop_signal_stop(&terminate);
     return 0;
