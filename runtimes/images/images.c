@@ -112,15 +112,15 @@ static void status_now(struct rt_task *t)
     if (preload_delays(o->images->preload, o->text) ? wait_for_change(o, status_now)
                                                     : image_op_must_wait(o, status_now))
         return;
-    struct snapshot *s = image_set_find(&o->images->store.images, o->text);
+    struct stored_image *s = image_set_find(&o->images->store.images, o->text);
     struct rt_image_ref ref;
     struct err err = ERR_INIT;
     if (s)
-        (void)snapshot_ref(s);
+        (void)stored_image_ref(s);
     else if (!rt_image_ref_local(o->text))
         (void)rt_image_ref_parse(o->text, &ref, &err);
     rt_task_end(t, err.code ? &err : NULL, s ? &s->detail.image : NULL);
-    (void)snapshot_unref(s);
+    (void)stored_image_unref(s);
 }
 
 static struct rt_op *images_status(struct rt_images *base, const char *image, const struct rt_call *call)
@@ -139,15 +139,15 @@ static void list_now(struct rt_task *t)
     const struct image_set *set = &o->images->store.images;
     size_t len = set->len;
     struct rt_image *items = xcalloc(len ? len : 1, sizeof(*items));
-    struct snapshot **held = xcalloc(len ? len : 1, sizeof(struct snapshot *));
+    struct stored_image **held = xcalloc(len ? len : 1, sizeof(struct stored_image *));
     for (size_t i = 0; i < len; i++) {
-        held[i] = snapshot_ref(set->items[i]);
+        held[i] = stored_image_ref(set->items[i]);
         items[i] = held[i]->detail.image;
     }
     struct rt_image_list list = { items, len };
     rt_task_end(t, NULL, &list);
     for (size_t i = 0; i < len; i++)
-        (void)snapshot_unref(held[i]);
+        (void)stored_image_unref(held[i]);
     free(held);
     free(items);
 }
@@ -161,9 +161,9 @@ static struct rt_op *images_list(struct rt_images *base, const struct rt_call *c
 
 /* ---- mounting ---- */
 
-static struct snapshot *find_or_fail(struct image_op *o)
+static struct stored_image *find_or_fail(struct image_op *o)
 {
-    struct snapshot *s = image_set_find(&o->images->store.images, o->text);
+    struct stored_image *s = image_set_find(&o->images->store.images, o->text);
     struct err err = ERR_INIT;
     if (!s) {
         (void)err_set(&err, -ENOENT, "%s: no such image", o->text);
@@ -233,7 +233,7 @@ static int files_make(const struct rt_image_detail *image, const char *temp_dir,
 struct mounting {
     struct work work;
     struct image_op *op;
-    struct snapshot *image;
+    struct stored_image *image;
     char *temp_dir; /* of an artifact's files; NULL: the disk has not allowed creating a scratch directory */
 };
 
@@ -260,7 +260,7 @@ static void mount_on_done(void *user, const struct err *err)
 {
     struct mounting *m = user;
     rt_task_end(&m->op->task, err, NULL);
-    (void)snapshot_unref(m->image);
+    (void)stored_image_unref(m->image);
     free(m->temp_dir);
 }
 
@@ -269,12 +269,12 @@ static void mount_now(struct rt_task *t)
     struct image_op *o = container_of(t, struct image_op, task);
     if (image_op_refused(o) || image_op_must_wait(o, mount_now))
         return;
-    struct snapshot *s = find_or_fail(o);
+    struct stored_image *s = find_or_fail(o);
     if (!s)
         return;
     struct mounting *m = work_new(sizeof(*m));
     m->op = o;
-    m->image = snapshot_ref(s);
+    m->image = stored_image_ref(s);
     m->temp_dir = store_temp_path(&o->images->store, NULL);
     work_start(&m->work, o->images->loop, WORKER_RUNTIME, mount_on_worker, mount_on_done, m);
 }
@@ -297,11 +297,11 @@ static void images_removed(void *user, const struct err *err)
     struct err used = ERR_INIT;
     if (err && err->code == -EBUSY)
         (void)err_set(&used, -EBUSY, "image \"%s\" is in use by a container", o->text);
-    struct snapshot *left = err ? NULL : image_set_find(&o->images->store.images, o->id);
+    struct stored_image *left = err ? NULL : image_set_find(&o->images->store.images, o->id);
     if (left)
-        (void)snapshot_ref(left);
+        (void)stored_image_ref(left);
     rt_task_end(&o->task, used.code ? &used : err, left ? &left->detail.image : NULL);
-    (void)snapshot_unref(left);
+    (void)stored_image_unref(left);
 }
 
 static void remove_now(struct rt_task *t)
@@ -310,7 +310,7 @@ static void remove_now(struct rt_task *t)
     struct images *m = o->images;
     if (image_op_refused(o) || image_op_must_wait(o, remove_now))
         return;
-    struct snapshot *s = image_set_find(&m->store.images, o->text);
+    struct stored_image *s = image_set_find(&m->store.images, o->text);
     if (!s) /* gone already is fine */
         rt_task_end(t, NULL, NULL);
     else
@@ -329,11 +329,11 @@ static void tag_now(struct rt_task *t)
     struct image_op *o = container_of(t, struct image_op, task);
     if (image_op_refused(o) || image_op_must_wait(o, tag_now))
         return;
-    struct snapshot *s = find_or_fail(o);
+    struct stored_image *s = find_or_fail(o);
     if (!s)
         return;
     char *tags[] = { o->name, NULL }, *digests[] = { NULL };
-    store_add(&o->images->store, snapshot_renamed(s, tags, digests, s->record.unsynced_boot), images_removed, o);
+    store_add(&o->images->store, stored_image_renamed(s, tags, digests, s->record.unsynced_boot), images_removed, o);
 }
 
 static void untag_now(struct rt_task *t)
@@ -344,12 +344,12 @@ static void untag_now(struct rt_task *t)
     struct err err = ERR_INIT;
     if (image_op_refused(o) || image_op_must_wait(o, untag_now))
         return;
-    struct snapshot *s = find_or_fail(o);
+    struct stored_image *s = find_or_fail(o);
     if (!s)
         return;
     const char *name = image_full_name(o->text, text);
     const struct rt_strings *tags = &s->detail.image.repo_tags;
-    if (!name || !snapshot_has_name(s, name))
+    if (!name || !stored_image_has_name(s, name))
         name = NULL; /* by its id */
     if (!name && tags->len > 1) {
         (void)err_set(&err, -EINVAL, "image %.19s has %zu names, including %s: remove them one by one", o->id,
@@ -388,12 +388,12 @@ struct rt_op *rt_images_untag(struct rt_images *images, const char *image, const
 static void images_grant(struct rt_images *base, const char *id, const struct rt_strings *grants)
 {
     struct images *m = images_of(base);
-    const struct snapshot *s = image_set_find(&m->store.images, id);
+    const struct stored_image *s = image_set_find(&m->store.images, id);
     AUTO(strv_free) char **list = strv_new();
     for (size_t i = 0; i < grants->len; i++)
         strv_push(&list, grants->items[i]);
     if (s && !m->read_only)
-        store_add(&m->store, snapshot_amendment(s, list, NULL), NULL, NULL);
+        store_add(&m->store, stored_image_amendment(s, list, NULL), NULL, NULL);
 }
 
 static void discard_on_done(void *user, const struct err *none_found)
@@ -435,24 +435,24 @@ bool rt_images_have_blob(struct rt_images *base, const char *digest)
 
 const struct rt_image_detail *rt_images_get(struct rt_images *base, const char *image)
 {
-    struct snapshot *s = image_set_find(&images_of(base)->store.images, image);
+    struct stored_image *s = image_set_find(&images_of(base)->store.images, image);
     return s ? &s->detail : NULL;
 }
 
-static struct snapshot *snapshot_of(const struct rt_image_detail *detail)
+static struct stored_image *stored_image_of(const struct rt_image_detail *detail)
 {
-    return container_of((struct rt_image_detail *)(uintptr_t)detail, struct snapshot, detail);
+    return container_of((struct rt_image_detail *)(uintptr_t)detail, struct stored_image, detail);
 }
 
 const struct rt_image_detail *rt_image_detail_ref(const struct rt_image_detail *detail)
 {
-    return &snapshot_ref(snapshot_of(detail))->detail;
+    return &stored_image_ref(stored_image_of(detail))->detail;
 }
 
 const struct rt_image_detail *rt_image_detail_unref(const struct rt_image_detail *detail)
 {
     if (detail)
-        (void)snapshot_unref(snapshot_of(detail));
+        (void)stored_image_unref(stored_image_of(detail));
     return NULL;
 }
 

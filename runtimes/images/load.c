@@ -54,7 +54,7 @@ struct load {
     struct pull *pull;
     char **names; /* of the image that is coming */
     struct load_result {
-        struct snapshot *image;
+        struct stored_image *image;
         char **names;
     } * results;
     size_t results_len, results_cap;
@@ -79,7 +79,7 @@ static void load_free(struct load *l)
         discard_tree(l->images->loop, l->temp_dir);
     close_on_worker(l->images->loop, l->dir_fd);
     for (size_t i = 0; i < l->results_len; i++) {
-        (void)snapshot_unref(l->results[i].image);
+        (void)stored_image_unref(l->results[i].image);
         (void)strv_free(l->results[i].names);
     }
     free(l->results);
@@ -114,7 +114,7 @@ static void load_end(struct load *l, const struct err *failed)
 
 static void next_image(struct load *l);
 
-static void load_on_pulled(void *user, const struct err *failed, struct snapshot *image)
+static void load_on_pulled(void *user, const struct err *failed, struct stored_image *image)
 {
     struct load *l = user;
     l->pull = NULL;
@@ -123,7 +123,7 @@ static void load_on_pulled(void *user, const struct err *failed, struct snapshot
         return;
     }
     l->results = xgrow(l->results, &l->results_cap, l->results_len + 1, sizeof(*l->results));
-    l->results[l->results_len++] = (struct load_result){ snapshot_ref(image), TAKE_PTR(l->names) };
+    l->results[l->results_len++] = (struct load_result){ stored_image_ref(image), TAKE_PTR(l->names) };
     next_image(l);
 }
 

@@ -78,7 +78,7 @@ static bool stamp_is_current(const char *pinned, char *const *stamps, char *cons
     return false;
 }
 
-char **preload_current_pins(const struct snapshot *image, char *const *stamps, char *const *failed)
+char **preload_current_pins(const struct stored_image *image, char *const *stamps, char *const *failed)
 {
     char **pins = strv_new();
 
@@ -95,7 +95,7 @@ char **preload_current_pins(const struct snapshot *image, char *const *stamps, c
 static bool name_is_available(const struct image_set *images, const char *pin, char *const *stamps)
 {
     AUTO(free) char *name = xstrndup(after_word(pin), strcspn(after_word(pin), " "));
-    const struct snapshot *holder = image_set_find(images, name);
+    const struct stored_image *holder = image_set_find(images, name);
     AUTO(strv_free) char **current = holder ? preload_current_pins(holder, stamps, NULL) : NULL;
 
     return holder && (current[0] || !holder->record.pins.len);
@@ -148,10 +148,10 @@ static void on_pins_written(void *user, const struct err *err)
         preload_advance(p);
 }
 
-static void write_pins(struct preload *p, const struct snapshot *image, char *const *pins)
+static void write_pins(struct preload *p, const struct stored_image *image, char *const *pins)
 {
     p->writes++;
-    store_add(&p->images->store, snapshot_amendment(image, NULL, pins), on_pins_written, p);
+    store_add(&p->images->store, stored_image_amendment(image, NULL, pins), on_pins_written, p);
 }
 
 static void preload_record_failure(struct preload *p, const char *stamp, const char *reason)
@@ -375,7 +375,7 @@ bool preload_delays(const struct preload *p, const char *image)
 {
     if (!p || !loop_timer_running(&p->starting))
         return false;
-    const struct snapshot *stored = image_set_find(&p->images->store.images, image);
+    const struct stored_image *stored = image_set_find(&p->images->store.images, image);
     return !stored || stored->detail.image.pinned;
 }
 

@@ -27,4 +27,4 @@ bool preload_delays(const struct preload *p, const char *image);
 bool preload_is_loaded(const struct image_set *images, const char *stamp, char *const *stamps);
 /* Returns the image's pins that still hold: their archive is among stamps, or was replaced by one that has failed to
  * load. The caller frees the list. Pure. */
-char **preload_current_pins(const struct snapshot *image, char *const *stamps, char *const *failed);
+char **preload_current_pins(const struct stored_image *image, char *const *stamps, char *const *failed);

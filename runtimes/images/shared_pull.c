@@ -53,7 +53,7 @@ static void shared_pull_on_progress(void *user, const struct rt_pull_progress *p
             o->progress(o->task.call.user, progress);
 }
 
-static void shared_pull_on_pulled(void *user, const struct err *failed, struct snapshot *image)
+static void shared_pull_on_pulled(void *user, const struct err *failed, struct stored_image *image)
 {
     struct shared_pull *s = user;
     s->pull = NULL;

@@ -83,8 +83,8 @@ static void pull_free_attempt(struct pull *p)
         free(p->blobs[i].path);
     }
     free(p->blobs);
-    (void)snapshot_unref(p->same);
-    (void)snapshot_unref(p->result);
+    (void)stored_image_unref(p->same);
+    (void)stored_image_unref(p->result);
     for (size_t i = 0; i < p->indexes_len; i++) {
         buf_done(&p->indexes[i].data);
         buf_done(&p->indexes[i].fields);
@@ -126,7 +126,7 @@ static void commit_done(void *user, const struct err *err)
     pull_advance(p);
 }
 
-static struct snapshot *make_result(struct pull *p)
+static struct stored_image *make_result(struct pull *p)
 {
     AUTO(strv_free) char **digests = strv_new();
     AUTO(free) struct image_layer_record *layers = xcalloc(p->layers_len + 1, sizeof(*layers));
@@ -136,7 +136,7 @@ static struct snapshot *make_result(struct pull *p)
     if (p->opts.name && p->top_digest[0])
         strv_pushf(&digests, "%s@%s", p->opts.name, p->top_digest);
     if (p->same)
-        return snapshot_renamed(p->same, p->tags, digests, p->same->record.unsynced_boot);
+        return stored_image_renamed(p->same, p->tags, digests, p->same->record.unsynced_boot);
     struct image_record record = {
         .id = by_config ? p->config_digest : p->manifest_digest,
         .config_digest = p->config_digest,
@@ -154,8 +154,8 @@ static struct snapshot *make_result(struct pull *p)
         if (layers[i].size > 0)
             record.size += layers[i].size;
     }
-    return snapshot_new(p->opts.store->root, &record, p->opts.parts ? NULL : &p->manifest,
-                        p->is_image ? &p->spec : NULL);
+    return stored_image_new(p->opts.store->root, &record, p->opts.parts ? NULL : &p->manifest,
+                            p->is_image ? &p->spec : NULL);
 }
 
 /* A registry or mirror that asks for no credential proves nothing about other pods. As with the kubelet, the pull
@@ -186,14 +186,14 @@ static void blobs_written(struct worker_job *job)
         return;
     }
     if (TAKE(p->same_is_gone, false)) {
-        (void)snapshot_unref(TAKE_PTR(p->same));
+        (void)stored_image_unref(TAKE_PTR(p->same));
         pull_documents_continue(p);
         return;
     }
     AUTO(strv_free) char **grants = earned_grants(p);
-    p->result = snapshot_granted(make_result(p), grants);
+    p->result = stored_image_granted(make_result(p), grants);
     p->committing = true;
-    store_add(p->opts.store, snapshot_ref(p->result), commit_done, p);
+    store_add(p->opts.store, stored_image_ref(p->result), commit_done, p);
 }
 
 static int hold_written(struct pull *p, char *path /* taken */, struct err *err)
@@ -315,7 +315,7 @@ static void pull_end(struct pull *p)
     void *user = p->user;
     struct err err = p->err;
     struct store *s = p->opts.store;
-    struct snapshot *image = NULL;
+    struct stored_image *image = NULL;
     if (p->first_err.code && err.code && !p->cancelled && !str_eq(err.msg, p->first_err.msg))
         (void)err_wrap(&err, "%.400s; then", p->first_err.msg);
     if (err.code == -ETIME)
@@ -323,15 +323,15 @@ static void pull_end(struct pull *p)
     if (err.code) {
         err_reason_default(&err, "ErrImagePull");
     } else { /* with all its names, those of earlier pulls too */
-        struct snapshot *stored = image_set_find(&s->images, p->result->record.id);
-        image = snapshot_ref(stored ? stored : p->result);
+        struct stored_image *stored = image_set_find(&s->images, p->result->record.id);
+        image = stored_image_ref(stored ? stored : p->result);
         pull_remove_partials(p);
     }
     pull_free(p);
     if (err.code == -ENOSPC || err.code == -EDQUOT)
         store_collect(s); /* what has come so far would only take room */
     on_done(user, err.code ? &err : NULL, image);
-    (void)snapshot_unref(image);
+    (void)stored_image_unref(image);
 }
 
 static void pull_reconcile(struct loop_defer *d);

@@ -50,7 +50,7 @@ struct pull;
 typedef void (*pull_progress_fn)(void *user, const struct rt_pull_progress *p);
 /* err NULL: image is in the store (borrowed). The pull is gone by then. Not from within
  * pull_start(). */
-typedef void (*pull_done_fn)(void *user, const struct err *err, struct snapshot *image);
+typedef void (*pull_done_fn)(void *user, const struct err *err, struct stored_image *image);
 
 struct pull *pull_new(const struct pull_opts *opts, pull_progress_fn on_progress, pull_done_fn on_done, void *user);
 void pull_start(struct pull *p);
@@ -108,9 +108,9 @@ struct pull {
     size_t blobs_len, blobs_cap;
     struct err write_err;
     bool committing;
-    struct snapshot *same; /* an image with this manifest is here: it gets the names. NULL: there is none */
-    bool same_is_gone;     /* The worker could not hold all of its parts. */
-    struct snapshot *result;
+    struct stored_image *same; /* an image with this manifest is here: it gets the names. NULL: there is none */
+    bool same_is_gone;         /* The worker could not hold all of its parts. */
+    struct stored_image *result;
     struct err err;       /* set: it ends */
     struct err first_err; /* of the first attempt, if this is a later one; see puller_prepare_retry() */
     /* After a full disk, all partial downloads go. If there were any, the pull gets another attempt without them. */

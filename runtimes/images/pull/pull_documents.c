@@ -191,7 +191,7 @@ static void use_manifest(struct pull *p, struct doc *d)
     for (size_t i = 0; i < set->len; i++) {
         const struct image_record *r = &set->items[i]->record;
         if (str_eq(r->manifest_digest, p->manifest_digest)) {
-            p->same = snapshot_ref(set->items[i]); /* nothing is to be fetched, but the names may be new */
+            p->same = stored_image_ref(set->items[i]); /* nothing is to be fetched, but the names may be new */
             pull_commit(p);
             return;
         }

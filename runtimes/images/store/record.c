@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * record.c - builds the snapshots of images.
+ * record.c - builds stored images and their sets.
  *
  * Grants and pins are part of an image's record, so they are written atomically with it. The configuration's media
  * type, artifactType and annotations are read from the manifest instead, so the index of an earlier release needs no
@@ -35,7 +35,7 @@ char *blob_file_path(const char *root, const char *digest)
     return xasprintf("%s/blobs/%.6s/%s", root, digest, digest_hex(digest));
 }
 
-/* ---- a snapshot's parts, each copied into its arena ----
+/* ---- an image's parts, each copied into its arena ----
  * Sizes are bounded by the documents that they come from, so the arena's maximum is never met. */
 
 static void *image_record_take(struct arena *a, size_t bytes)
@@ -68,7 +68,7 @@ static void copy_by_table(struct arena *a, const struct json_type *type, const v
     memcpy(to, copy, type->size);
 }
 
-static void fill_layers(struct snapshot *s, const char *root, const struct image_document *manifest)
+static void fill_layers(struct stored_image *s, const char *root, const struct image_document *manifest)
 {
     const struct image_record *r = &s->record;
     struct rt_image_layer *layers = image_record_take(s->arena, r->layers.len * sizeof(*layers));
@@ -101,10 +101,10 @@ static void fill_layers(struct snapshot *s, const char *root, const struct image
     s->detail.lower_dirs = (struct rt_strings){ dirs, dirs_len };
 }
 
-struct snapshot *snapshot_new(const char *root, const struct image_record *record,
-                              const struct image_document *manifest, const struct image_spec *spec)
+struct stored_image *stored_image_new(const char *root, const struct image_record *record,
+                                      const struct image_document *manifest, const struct image_spec *spec)
 {
-    struct snapshot *s = NEW(struct snapshot);
+    struct stored_image *s = NEW(struct stored_image);
     const struct image_record *r = &s->record;
     struct rt_image_detail *d = &s->detail;
     s->refs = 1;
@@ -146,9 +146,9 @@ struct snapshot *snapshot_new(const char *root, const struct image_record *recor
     return s;
 }
 
-/* Each list is copied, because a snapshot keeps only its base alive. */
-static void snapshot_set_access(struct snapshot *s, const char *const *grants, size_t grants_len,
-                                const char *const *pins, size_t pins_len)
+/* Each list is copied, because an image keeps only its base alive. */
+static void stored_image_set_access(struct stored_image *s, const char *const *grants, size_t grants_len,
+                                    const char *const *pins, size_t pins_len)
 {
     const struct rt_strings g = image_record_strings(s->arena, grants, grants_len);
     const struct rt_strings p = image_record_strings(s->arena, pins, pins_len);
@@ -160,13 +160,13 @@ static void snapshot_set_access(struct snapshot *s, const char *const *grants, s
     s->detail.image.pinned = p.len > 0;
 }
 
-struct snapshot *snapshot_renamed(const struct snapshot *s, char *const *tags, char *const *digests,
-                                  const char *unsynced_boot)
+struct stored_image *stored_image_renamed(const struct stored_image *s, char *const *tags, char *const *digests,
+                                          const char *unsynced_boot)
 {
-    struct snapshot *n = NEW(struct snapshot);
+    struct stored_image *n = NEW(struct stored_image);
     n->refs = 1;
     n->arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
-    n->base = snapshot_ref(s->base ? s->base : (struct snapshot *)(uintptr_t)s);
+    n->base = stored_image_ref(s->base ? s->base : (struct stored_image *)(uintptr_t)s);
     n->record = s->record;
     n->detail = s->detail;
     struct rt_strings t = image_record_strings(n->arena, (const char *const *)tags, strv_len(tags));
@@ -178,7 +178,7 @@ struct snapshot *snapshot_renamed(const struct snapshot *s, char *const *tags, c
     n->record.unsynced_boot = image_record_text(n->arena, unsynced_boot);
     n->detail.image.repo_tags = t;
     n->detail.image.repo_digests = d;
-    snapshot_set_access(n, s->record.grants.items, s->record.grants.len, s->record.pins.items, s->record.pins.len);
+    stored_image_set_access(n, s->record.grants.items, s->record.grants.len, s->record.pins.items, s->record.pins.len);
     return n;
 }
 
@@ -188,43 +188,44 @@ static void push_all(char ***v, const struct rt_strings *list)
         strv_push(v, list->items[i]);
 }
 
-static struct snapshot *snapshot_copy(const struct snapshot *s, const char *unsynced_boot)
+static struct stored_image *stored_image_copy(const struct stored_image *s, const char *unsynced_boot)
 {
     AUTO(strv_free) char **tags = strv_new();
     AUTO(strv_free) char **digests = strv_new();
     push_all(&tags, &s->detail.image.repo_tags);
     push_all(&digests, &s->detail.image.repo_digests);
-    return snapshot_renamed(s, tags, digests, unsynced_boot);
+    return stored_image_renamed(s, tags, digests, unsynced_boot);
 }
 
-struct snapshot *snapshot_granted(struct snapshot *s, char *const *grants)
+struct stored_image *stored_image_granted(struct stored_image *s, char *const *grants)
 {
-    struct snapshot *n = snapshot_copy(s, s->record.unsynced_boot);
-    snapshot_set_access(n, (const char *const *)grants, strv_len(grants), NULL, 0);
-    (void)snapshot_unref(s);
+    struct stored_image *n = stored_image_copy(s, s->record.unsynced_boot);
+    stored_image_set_access(n, (const char *const *)grants, strv_len(grants), NULL, 0);
+    (void)stored_image_unref(s);
     return n;
 }
 
-struct snapshot *snapshot_amendment(const struct snapshot *s, char *const *grants, char *const *pins)
+struct stored_image *stored_image_amendment(const struct stored_image *s, char *const *grants, char *const *pins)
 {
-    struct snapshot *n = snapshot_renamed(s, NULL, NULL, NULL);
-    snapshot_set_access(n, (const char *const *)grants, strv_len(grants), (const char *const *)pins, strv_len(pins));
+    struct stored_image *n = stored_image_renamed(s, NULL, NULL, NULL);
+    stored_image_set_access(n, (const char *const *)grants, strv_len(grants), (const char *const *)pins,
+                            strv_len(pins));
     n->amends = true;
     n->sets_pins = pins != NULL;
     return n;
 }
 
-struct snapshot *snapshot_ref(struct snapshot *s)
+struct stored_image *stored_image_ref(struct stored_image *s)
 {
     s->refs++;
     return s;
 }
 
-struct snapshot *snapshot_unref(struct snapshot *s)
+struct stored_image *stored_image_unref(struct stored_image *s)
 {
     if (!s || --s->refs)
         return NULL;
-    (void)snapshot_unref(s->base);
+    (void)stored_image_unref(s->base);
     (void)arena_unref(s->arena);
     free(s);
     return NULL;
@@ -238,7 +239,7 @@ static bool listed(const struct rt_strings *list, const char *name)
     return false;
 }
 
-bool snapshot_has_name(const struct snapshot *s, const char *name)
+bool stored_image_has_name(const struct stored_image *s, const char *name)
 {
     return listed(&s->detail.image.repo_tags, name) || listed(&s->detail.image.repo_digests, name);
 }
@@ -248,14 +249,14 @@ bool snapshot_has_name(const struct snapshot *s, const char *name)
 void image_set_done(struct image_set *set)
 {
     for (size_t i = 0; i < set->len; i++)
-        (void)snapshot_unref(set->items[i]);
+        (void)stored_image_unref(set->items[i]);
     free(set->items);
     *set = (struct image_set){ .items = NULL };
 }
 
 static struct image_set empty_set(size_t room)
 {
-    return (struct image_set){ .items = xcalloc(room ? room : 1, sizeof(struct snapshot *)) };
+    return (struct image_set){ .items = xcalloc(room ? room : 1, sizeof(struct stored_image *)) };
 }
 
 /* Those of a that are not in b. */
@@ -269,28 +270,28 @@ static char **difference(const struct rt_strings *a, const struct rt_strings *b)
 }
 
 /* Returns what is stored when s is added over old, which may be NULL. */
-static struct snapshot *snapshot_merged(const struct snapshot *s, const struct snapshot *old)
+static struct stored_image *stored_image_merged(const struct stored_image *s, const struct stored_image *old)
 {
     static const struct rt_image nothing;
     const struct rt_image *have = &s->detail.image, *had = old ? &old->detail.image : &nothing;
-    const struct snapshot *content = s->amends ? old : s, *pinned = old && !s->sets_pins ? old : s;
+    const struct stored_image *content = s->amends ? old : s, *pinned = old && !s->sets_pins ? old : s;
     AUTO(strv_free) char **tags = difference(&had->repo_tags, &have->repo_tags);
     AUTO(strv_free) char **digests = difference(&had->repo_digests, &have->repo_digests);
     AUTO(strv_free) char **grants = rt_access_grants_merge(old ? had : NULL, have);
     push_all(&tags, &have->repo_tags);
     push_all(&digests, &have->repo_digests);
-    struct snapshot *n = snapshot_renamed(content, tags, digests, content->record.unsynced_boot);
-    snapshot_set_access(n, (const char *const *)grants, strv_len(grants), pinned->record.pins.items,
-                        pinned->record.pins.len);
+    struct stored_image *n = stored_image_renamed(content, tags, digests, content->record.unsynced_boot);
+    stored_image_set_access(n, (const char *const *)grants, strv_len(grants), pinned->record.pins.items,
+                            pinned->record.pins.len);
     return n;
 }
 
-struct image_set image_set_with(const struct image_set *set, struct snapshot *s)
+struct image_set image_set_with(const struct image_set *set, struct stored_image *s)
 {
     struct image_set n = empty_set(set->len + 1);
-    const struct snapshot *same = NULL;
+    const struct stored_image *same = NULL;
     for (size_t i = 0; i < set->len; i++) {
-        struct snapshot *old = set->items[i];
+        struct stored_image *old = set->items[i];
         if (str_eq(old->record.id, s->record.id)) {
             same = old;
             continue;
@@ -299,12 +300,12 @@ struct image_set image_set_with(const struct image_set *set, struct snapshot *s)
         AUTO(strv_free) char **tags = difference(&image->repo_tags, &taken->repo_tags);
         AUTO(strv_free) char **digests = difference(&image->repo_digests, &taken->repo_digests);
         bool keeps_all = strv_len(tags) == image->repo_tags.len && strv_len(digests) == image->repo_digests.len;
-        n.items[n.len++] = keeps_all ? snapshot_ref(old)
-                                     : snapshot_renamed(old, tags, digests, old->record.unsynced_boot);
+        n.items[n.len++] = keeps_all ? stored_image_ref(old)
+                                     : stored_image_renamed(old, tags, digests, old->record.unsynced_boot);
     }
     if (same || !s->amends)
-        n.items[n.len++] = snapshot_merged(s, same);
-    (void)snapshot_unref(s);
+        n.items[n.len++] = stored_image_merged(s, same);
+    (void)stored_image_unref(s);
     return n;
 }
 
@@ -313,7 +314,7 @@ struct image_set image_set_without(const struct image_set *set, const char *id)
     struct image_set n = empty_set(set->len);
     for (size_t i = 0; i < set->len; i++)
         if (!str_eq(set->items[i]->record.id, id))
-            n.items[n.len++] = snapshot_ref(set->items[i]);
+            n.items[n.len++] = stored_image_ref(set->items[i]);
     return n;
 }
 
@@ -352,9 +353,9 @@ struct image_set image_set_untagged(const struct image_set *set, const char *nam
     const struct rt_strings gone = { &name, 1 };
     struct image_set n = empty_set(set->len);
     for (size_t i = 0; i < set->len; i++) {
-        struct snapshot *s = set->items[i];
-        if (!snapshot_has_name(s, name)) {
-            n.items[n.len++] = snapshot_ref(s);
+        struct stored_image *s = set->items[i];
+        if (!stored_image_has_name(s, name)) {
+            n.items[n.len++] = stored_image_ref(s);
             continue;
         }
         AUTO(strv_free) char **tags = difference(&s->detail.image.repo_tags, &gone);
@@ -362,7 +363,7 @@ struct image_set image_set_untagged(const struct image_set *set, const char *nam
         if (strv_len(tags) < s->detail.image.repo_tags.len)
             drop_digests_of(&digests, name, tags);
         if (tags[0] || digests[0])
-            n.items[n.len++] = snapshot_renamed(s, tags, digests, s->record.unsynced_boot);
+            n.items[n.len++] = stored_image_renamed(s, tags, digests, s->record.unsynced_boot);
     }
     return n;
 }
@@ -371,8 +372,8 @@ struct image_set image_set_synced(const struct image_set *set, char *const *ids)
 {
     struct image_set n = empty_set(set->len);
     for (size_t i = 0; i < set->len; i++) {
-        struct snapshot *s = set->items[i];
-        n.items[n.len++] = strv_has(ids, s->record.id) ? snapshot_copy(s, NULL) : snapshot_ref(s);
+        struct stored_image *s = set->items[i];
+        n.items[n.len++] = strv_has(ids, s->record.id) ? stored_image_copy(s, NULL) : stored_image_ref(s);
     }
     return n;
 }
@@ -388,10 +389,10 @@ bool image_set_has_blob(const struct image_set *set, const char *digest)
     return false;
 }
 
-struct snapshot *image_set_find_name(const struct image_set *set, const char *name)
+struct stored_image *image_set_find_name(const struct image_set *set, const char *name)
 {
     for (size_t i = 0; i < set->len; i++)
-        if (snapshot_has_name(set->items[i], name))
+        if (stored_image_has_name(set->items[i], name))
             return set->items[i];
     return NULL;
 }
@@ -407,13 +408,13 @@ const char *image_full_name(const char *image, char ret[RT_IMAGE_REF_TEXT_MAX])
     return ret;
 }
 
-struct snapshot *image_set_find(const struct image_set *set, const char *image)
+struct stored_image *image_set_find(const struct image_set *set, const char *image)
 {
     char text[RT_IMAGE_REF_TEXT_MAX];
     bool prefixed = str_has_prefix(image, "sha256:") || str_has_prefix(image, "sha512:");
     const char *hex = prefixed ? digest_hex(image) : image, *name;
     size_t len = strlen(hex), found = 0;
-    struct snapshot *s = NULL;
+    struct stored_image *s = NULL;
     if (len >= SHORT_ID_DIGITS && strspn(hex, "0123456789abcdef") == len)
         for (size_t i = 0; i < set->len; i++)
             if (strncmp(digest_hex(set->items[i]->record.id), hex, len) == 0) {
@@ -428,7 +429,7 @@ struct snapshot *image_set_find(const struct image_set *set, const char *image)
     return name ? image_set_find_name(set, name) : NULL;
 }
 
-char *snapshot_top_layer(const char *root, const struct snapshot *s)
+char *stored_image_top_layer(const char *root, const struct stored_image *s)
 {
     for (size_t i = s->record.layers.len; i-- > 0;)
         if (s->record.layers.items[i].chain)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * record.h - what is stored about an image, and the snapshot of it that callers get.
+ * record.h - what is stored about an image, and its form in memory.
  *
- * A snapshot is immutable and counted; a change of names makes a new one. Everything here is pure
+ * A stored_image is immutable and counted; a change of names makes a new one. Everything here is pure
  * but for memory.
  */
 #pragma once
@@ -44,42 +44,43 @@ JSON_STRUCT(image_record, IMAGE_RECORD_FIELDS);
 JSON_STRUCT(image_index, IMAGE_INDEX_FIELDS);
 
 /* One image in memory. detail is what others see. */
-struct snapshot {
+struct stored_image {
     unsigned refs;
     struct rt_image_detail detail;
     struct image_record record;
-    struct arena *arena;    /* of detail and record, or of what differs from base */
-    struct snapshot *base;  /* NULL: none */
-    bool amends, sets_pins; /* See snapshot_amendment(). */
+    struct arena *arena;       /* of detail and record, or of what differs from base */
+    struct stored_image *base; /* NULL: none */
+    bool amends, sets_pins;    /* See stored_image_amendment(). */
 };
 
 /* Copies record; manifest NULL: it came without one; spec NULL: an artifact whose configuration is
  * not an image's. root: of the store. */
-struct snapshot *snapshot_new(const char *root, const struct image_record *record,
-                              const struct image_document *manifest, const struct image_spec *spec);
+struct stored_image *stored_image_new(const char *root, const struct image_record *record,
+                                      const struct image_document *manifest, const struct image_spec *spec);
 /* The same image under other names, or with another note about the disk. */
-struct snapshot *snapshot_renamed(const struct snapshot *s, char *const *tags, char *const *digests,
-                                  const char *unsynced_boot);
+struct stored_image *stored_image_renamed(const struct stored_image *s, char *const *tags, char *const *digests,
+                                          const char *unsynced_boot);
 /* Returns the same image with only these grants. It takes the reference to s. */
-struct snapshot *snapshot_granted(struct snapshot *s, char *const *grants);
+struct stored_image *stored_image_granted(struct stored_image *s, char *const *grants);
 /* Returns a change for image_set_with() that adds grants and replaces the pins. Either may be NULL. It has no effect
  * if the image has been removed by then. */
-struct snapshot *snapshot_amendment(const struct snapshot *s, char *const *grants, char *const *pins);
-struct snapshot *snapshot_ref(struct snapshot *s);
-struct snapshot *snapshot_unref(struct snapshot *s); /* NULL */
-DEFINE_CLEANUP(struct snapshot *, snapshot_unref)
+struct stored_image *stored_image_amendment(const struct stored_image *s, char *const *grants, char *const *pins);
+struct stored_image *stored_image_ref(struct stored_image *s);
+struct stored_image *stored_image_unref(struct stored_image *s); /* NULL */
+DEFINE_CLEANUP(struct stored_image *, stored_image_unref)
 
-bool snapshot_has_name(const struct snapshot *s, const char *name); /* a full reference, among tags and digests */
+bool stored_image_has_name(const struct stored_image *s,
+                           const char *name); /* a full reference, among tags and digests */
 
 /* All images of the store at one moment. Sets are small: tens to hundreds. */
 struct image_set {
-    struct snapshot **items; /* one reference each */
+    struct stored_image **items; /* one reference each */
     size_t len;
 };
 void image_set_done(struct image_set *set);
 /* set with one image more: what had the same id gives its names, grants and pins to it, what had one of its names
  * loses that (a tag has moved; of one index, another entry was chosen). Takes the reference to s. */
-struct image_set image_set_with(const struct image_set *set, struct snapshot *s);
+struct image_set image_set_with(const struct image_set *set, struct stored_image *s);
 struct image_set image_set_without(const struct image_set *set, const char *id);
 /* Without one name, a tag or a digest; with the last tag of a repository go its digests, with the last name the
  * image. */
@@ -92,12 +93,12 @@ bool image_set_has_blob(const struct image_set *set, const char *digest); /* a l
 const char *image_full_name(const char *image, char ret[RT_IMAGE_REF_TEXT_MAX]);
 /* By id, with or without "sha256:", or its first 12 or more digits when they say it; by any
  * reference. NULL: not here. */
-struct snapshot *image_set_find(const struct image_set *set, const char *image);
-struct snapshot *image_set_find_name(const struct image_set *set, const char *name); /* by a full name alone */
+struct stored_image *image_set_find(const struct image_set *set, const char *image);
+struct stored_image *image_set_find_name(const struct image_set *set, const char *name); /* by a full name alone */
 
 /* The lower directory of its topmost unpacked layer, or where none is unpacked, the one that files.h makes of them;
  * caller frees; NULL: there is none. */
-char *snapshot_top_layer(const char *root, const struct snapshot *s);
+char *stored_image_top_layer(const char *root, const struct stored_image *s);
 
 /* Directory of an unpacked layer: <root>/layers/<24 digits of chain>. Short, because overlayfs
  * takes the lower directories of an image in one string of a page; the store sees to it that two

@@ -34,7 +34,7 @@ enum change_kind { CHANGE_ADD, CHANGE_REMOVE, CHANGE_UNTAG, CHANGE_SYNCED };
 struct store_change {
     struct list node;
     enum change_kind kind;
-    struct snapshot *add;
+    struct stored_image *add;
     char *name; /* what goes: an id, or a name */
     char **synced_ids;
     store_done_fn on_done;
@@ -341,7 +341,7 @@ bool store_is_current(struct store *s, uint64_t *ticket)
 
 static void change_free(struct store_change *c)
 {
-    (void)snapshot_unref(c->add);
+    (void)stored_image_unref(c->add);
     free(c->name);
     (void)strv_free(c->synced_ids);
     free(c->unmounted);
@@ -415,14 +415,14 @@ static void store_write_done(struct worker_job *job)
 static struct image_set changed(const struct store *s, struct store_change *c)
 {
     if (c->kind == CHANGE_ADD)
-        return image_set_with(&s->images, snapshot_ref(c->add));
+        return image_set_with(&s->images, stored_image_ref(c->add));
     if (c->kind == CHANGE_SYNCED)
         return image_set_synced(&s->images, c->synced_ids);
-    const struct snapshot *gone = image_set_find(&s->images, c->name);
+    const struct stored_image *gone = image_set_find(&s->images, c->name);
     struct image_set result = c->kind == CHANGE_REMOVE ? image_set_without(&s->images, c->name)
                                                        : image_set_untagged(&s->images, c->name);
     if (gone && result.len < s->images.len)
-        c->unmounted = snapshot_top_layer(s->root, gone);
+        c->unmounted = stored_image_top_layer(s->root, gone);
     return result;
 }
 
@@ -457,7 +457,7 @@ static void change_start(struct store *s, struct store_change change)
     next_change(s);
 }
 
-void store_add(struct store *s, struct snapshot *image, store_done_fn on_done, void *user)
+void store_add(struct store *s, struct stored_image *image, store_done_fn on_done, void *user)
 {
     change_start(s, (struct store_change){ .kind = CHANGE_ADD, .add = image, .on_done = on_done, .user = user });
 }
@@ -578,7 +578,7 @@ static bool list_unsynced(struct store *s)
     s->syncing_ids = strv_free(s->syncing_ids);
     s->syncing_layers = strv_free(s->syncing_layers);
     for (size_t i = 0; i < s->images.len; i++) {
-        const struct snapshot *image = s->images.items[i];
+        const struct stored_image *image = s->images.items[i];
         if (!image->record.unsynced_boot)
             continue;
         if (!s->syncing_ids) {

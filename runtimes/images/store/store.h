@@ -112,7 +112,7 @@ void store_notify(struct store *s);                          /* Calls on_change,
 
 /* Adds an image (takes the reference), or takes one away, or one of its names, with which the image goes when it was
  * the last: -EBUSY when it is mounted then. on_done comes on the loop, when the index is on disk or failed. */
-void store_add(struct store *s, struct snapshot *image, store_done_fn on_done, void *user);
+void store_add(struct store *s, struct stored_image *image, store_done_fn on_done, void *user);
 void store_remove(struct store *s, const char *id, store_done_fn on_done, void *user);
 void store_untag(struct store *s, const char *name, store_done_fn on_done, void *user);
 

@@ -291,7 +291,7 @@ static int check_layer(const char *root, const struct image_layer_record *l, uns
 /* *ret stays NULL if a part of the image is missing or damaged, or if the disk may have lost it. The image is then
  * pulled again. */
 static int read_image(const struct fields_reader *reader, const struct image_record *r, unsigned flags,
-                      struct snapshot **ret, struct err *err)
+                      struct stored_image **ret, struct err *err)
 {
     const char *root = reader->root;
     AUTO(arena_unref) struct arena *arena = arena_new(LIMIT_IMAGE_ARENA_BYTES);
@@ -320,7 +320,8 @@ static int read_image(const struct fields_reader *reader, const struct image_rec
     err_clear(err);
     if (rc == FIELDS_INVALID || manifest_is_index(&manifest.manifest))
         return 0;
-    *ret = snapshot_new(root, r, r->manifest_digest ? &manifest.manifest : NULL, r->artifact_type ? NULL : &spec.spec);
+    *ret =
+        stored_image_new(root, r, r->manifest_digest ? &manifest.manifest : NULL, r->artifact_type ? NULL : &spec.spec);
     return 0;
 }
 
@@ -338,7 +339,7 @@ int store_read_images(const char *root, int root_fd, const char *reader_path, bo
         int rc = read_index(root, root_fd, arena, &index, &fd, err);
         if (rc < 0)
             return rc;
-        set.items = xcalloc(index.images.len + 1, sizeof(struct snapshot *));
+        set.items = xcalloc(index.images.len + 1, sizeof(struct stored_image *));
         for (size_t i = 0; rc == 0 && i < index.images.len; i++) {
             rc = read_image(&reader, &index.images.items[i], flags, &set.items[set.len], err);
             if (set.items[set.len])

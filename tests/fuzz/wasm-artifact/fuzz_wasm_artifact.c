@@ -94,7 +94,7 @@ static void check_index(const struct image_document *d)
 }
 
 /* As the store does it, but that all archives are the same two directories and all blobs the same file. */
-static struct wasm_image image_of(const struct snapshot *s, const char *blob, struct arena *arena)
+static struct wasm_image image_of(const struct stored_image *s, const char *blob, struct arena *arena)
 {
     struct wasm_image image;
     must(wasm_image_of(&s->detail, arena, &image, NULL) == 0);
@@ -146,7 +146,7 @@ static void check_manifest(const struct image_document *d, const uint8_t how[2],
         layers[i] = (struct image_layer_record){ .media_type = l->media_type, .digest = l->digest };
         layers[i].chain = is_image && manifest_is_tar_layer(l) ? chain : NULL;
     }
-    AUTO(snapshot_unref) struct snapshot *s = snapshot_new("/root", &record, d, is_image ? &spec : NULL);
+    AUTO(stored_image_unref) struct stored_image *s = stored_image_new("/root", &record, d, is_image ? &spec : NULL);
     AUTO(free) char *blob = xasprintf("%s/%s", home, blobs[how[1] % ARRAY_LEN(blobs)]);
     struct wasm_image image = image_of(s, blob, arena);
     struct wasm_ask ask = {

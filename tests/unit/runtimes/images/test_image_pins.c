@@ -7,14 +7,14 @@
 
 static char pin_of_two[] = "2 example.com/a:1 " STAMP, stamp[] = STAMP, replacement[] = "200 6.000000000 a b.tar";
 
-static struct snapshot *image(const char *id, const char *tag)
+static struct stored_image *image(const char *id, const char *tag)
 {
     const struct image_record record = { .id = id, .config_digest = id, .tags = { &tag, 1 } };
 
-    return snapshot_new("/root", &record, NULL, NULL);
+    return stored_image_new("/root", &record, NULL, NULL);
 }
 
-static void add(struct image_set *set, struct snapshot *s)
+static void add(struct image_set *set, struct stored_image *s)
 {
     struct image_set next = image_set_with(set, s);
 
@@ -26,7 +26,7 @@ static void pin(struct image_set *set, int count, const char *name, const char *
 {
     AUTO(free) char *text = xasprintf("%d %s %s", count, name, archive);
 
-    add(set, snapshot_amendment(image_set_find(set, name), NULL, (char *[]){ text, NULL }));
+    add(set, stored_image_amendment(image_set_find(set, name), NULL, (char *[]){ text, NULL }));
 }
 
 static bool is_loaded(const struct image_set *set, char *archive)
@@ -72,8 +72,9 @@ FACT(an_archive_is_loaded_again_when_the_one_that_took_its_tag_has_gone)
 
 FACT(a_pin_outlives_its_archive_only_if_the_replacement_is_broken)
 {
-    AUTO(snapshot_unref) struct snapshot *plain = image("sha256:1", "example.com/a:1");
-    AUTO(snapshot_unref) struct snapshot *pinned = snapshot_amendment(plain, NULL, (char *[]){ pin_of_two, NULL });
+    AUTO(stored_image_unref) struct stored_image *plain = image("sha256:1", "example.com/a:1");
+    AUTO(stored_image_unref)
+    struct stored_image *pinned = stored_image_amendment(plain, NULL, (char *[]){ pin_of_two, NULL });
     char *const same[] = { stamp, NULL }, *const replaced[] = { replacement, NULL }, *const none[] = { NULL };
     const struct {
         char *const *stamps, *const *failed;
@@ -89,10 +90,10 @@ FACT(a_pin_outlives_its_archive_only_if_the_replacement_is_broken)
 
 FACT(an_amendment_does_not_bring_back_a_removed_image)
 {
-    AUTO(snapshot_unref) struct snapshot *removed = image("sha256:1", "example.com/a:1");
+    AUTO(stored_image_unref) struct stored_image *removed = image("sha256:1", "example.com/a:1");
     struct image_set set = { .len = 0 };
 
-    add(&set, snapshot_amendment(removed, NULL, (char *[]){ pin_of_two, NULL }));
+    add(&set, stored_image_amendment(removed, NULL, (char *[]){ pin_of_two, NULL }));
     assert_int_equal(set.len, 0);
     image_set_done(&set);
 }

@@ -6,7 +6,7 @@
 #define HEX(c) X16(c c c c)
 #define ID(c)  "sha256:" HEX(c)
 
-static struct snapshot *image(const char *id, const char *tag, const char *digest, const char *user)
+static struct stored_image *image(const char *id, const char *tag, const char *digest, const char *user)
 {
     static const struct image_layer_record layers[] = {
         { .media_type = "tar", .digest = ID("1"), .size = 1, .diff_id = ID("2"), .chain = ID("2") },
@@ -22,10 +22,10 @@ static struct snapshot *image(const char *id, const char *tag, const char *diges
         .layers = { layers, ARRAY_LEN(layers) },
         .unsynced_boot = "boot",
     };
-    return snapshot_new("/root", &r, NULL, &spec);
+    return stored_image_new("/root", &r, NULL, &spec);
 }
 
-static const char *names(const struct snapshot *s)
+static const char *names(const struct stored_image *s)
 {
     static char text[512];
     size_t n = 0;
@@ -39,7 +39,7 @@ static const char *names(const struct snapshot *s)
 
 FACT(lower_directories_are_topmost_first)
 {
-    AUTO(snapshot_unref) struct snapshot *s = image(ID("a"), "t", NULL, NULL);
+    AUTO(stored_image_unref) struct stored_image *s = image(ID("a"), "t", NULL, NULL);
     assert_int_equal(s->detail.lower_dirs.len, 2);
     assert_string_equal(s->detail.lower_dirs.items[0], "/root/layers/666666666666666666666666/fs");
     assert_string_equal(s->detail.lower_dirs.items[1], "/root/layers/222222222222222222222222/fs");
@@ -62,7 +62,7 @@ FACT(a_user_is_a_number_or_a_name)
         { ":5", false, 0, NULL },   { "4294967296", false, 0, "4294967296" },
     };
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        AUTO(snapshot_unref) struct snapshot *s = image(ID("a"), NULL, NULL, cases[i].user);
+        AUTO(stored_image_unref) struct stored_image *s = image(ID("a"), NULL, NULL, cases[i].user);
         assert_int_equal(s->detail.image.has_uid, cases[i].has_uid);
         if (cases[i].has_uid)
             assert_int_equal(s->detail.image.uid, cases[i].uid);
@@ -114,16 +114,16 @@ FACT(what_the_manifest_says_is_handed_on)
                                        .config = &config,
                                        .annotations = { annotations, 1 } };
     struct image_record r = { .id = ID("a"), .config_digest = ID("c"), .manifest_digest = ID("d") };
-    AUTO(snapshot_unref) struct snapshot *s = snapshot_new("/root", &r, &manifest, NULL);
+    AUTO(stored_image_unref) struct stored_image *s = stored_image_new("/root", &r, &manifest, NULL);
     AUTO(strv_free) char **no_names = strv_new();
-    AUTO(snapshot_unref) struct snapshot *renamed = snapshot_renamed(s, no_names, no_names, NULL);
+    AUTO(stored_image_unref) struct stored_image *renamed = stored_image_renamed(s, no_names, no_names, NULL);
     for (int i = 0; i < 2; i++) {
         const struct rt_image_detail *d = i ? &renamed->detail : &s->detail;
         assert_string_equal(d->config_media_type, "t/config");
         assert_string_equal(d->artifact_type, "t/artifact");
         assert_string_equal(json_map_get(&d->annotations, "k"), "v");
     }
-    AUTO(snapshot_unref) struct snapshot *without = image(ID("a"), NULL, NULL, NULL);
+    AUTO(stored_image_unref) struct stored_image *without = image(ID("a"), NULL, NULL, NULL);
     assert_null(without->detail.config_media_type);
     assert_int_equal(without->detail.annotations.len, 0);
 }

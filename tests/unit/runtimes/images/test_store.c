@@ -24,8 +24,8 @@ FACT(a_failed_pull_keeps_only_the_parts_that_no_stored_image_has)
 {
     AUTO(free) char *root = xstrdup(fact_path("store"));
     struct image_layer_record layer = { .digest = DIGEST("aaaaaaaa"), .chain = DIGEST("bbbbbbbb") };
-    struct snapshot image = { .record = { .config_digest = DIGEST("cccccccc"), .layers = { &layer, 1 } } };
-    struct snapshot *images[] = { &image };
+    struct stored_image image = { .record = { .config_digest = DIGEST("cccccccc"), .layers = { &layer, 1 } } };
+    struct stored_image *images[] = { &image };
     struct store s = { .root = root, .images = { images, 1 } };
 
     free(hold_for_a_retry(&s, blob_file_path(root, image.record.config_digest)));
