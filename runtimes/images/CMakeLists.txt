@@ -30,13 +30,13 @@ oarsman_component(rt_images
   PUBLIC_INCLUDE ${CMAKE_CURRENT_SOURCE_DIR}/include
   SOURCES images.c load.c preload.c shared_pull.c
     pull/local.c pull/pull.c pull/pull_documents.c pull/pull_layer.c pull/pull_layers.c pull/pull_plan.c
-    pull/verify.c
-    registry/download_budget.c registry/fetch.c registry/fetch_doc.c registry/fetch_file.c registry/fetch_ingest.c
+    pull/pull_record.c pull/verify.c
+    registry/download_budget.c registry/fetch.c registry/fetch_doc.c registry/fetch_ingest.c
     registry/hosts_dir.c registry/hosts_file.c registry/keyring.c registry/puller.c registry/puller_hosts.c
     registry/toml.c
     manifest/fields_reader.c manifest/manifest.c partial/partial.c
-    store/layer.c store/layer_dir.c store/layer_watch.c store/record.c store/store.c store/store_disk.c
-    store/store_format.c store/store_lookup.c store/unpack_memory.c
+    discard/discard.c store/layer_dir.c store/layer_watch.c store/record.c store/store.c store/store_disk.c
+    store/store_format.c store/store_lookup.c store/unpack_memory.c store/unpacker.c
   LINK base rt_contract rt_images_names
   LINK_PRIVATE rt_images_fields rt_operation rt_bundle rt_images_digest rt_unpack_budget rt_selinux_labels base_io base_json base_http
     base_state_file)

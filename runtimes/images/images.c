@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,7 +13,6 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "bundle/rootfs.h"
 #include "images/ref.h"
 #include "partial/partial.h"
@@ -29,159 +27,161 @@ static struct images *images_of(struct rt_images *s)
 
 static void image_op_free(struct rt_task *t)
 {
-    struct image_op *o = container_of(t, struct image_op, task);
+    struct image_op *o = image_op_of(t);
+
     list_remove(&o->node);
-    list_remove(&o->waiting);
-    if (o->leave)
-        o->leave(o);
+    shared_pull_detach(o);
     free(o->text);
     free(o->name);
     free(o);
 }
 
-static void image_op_on_early(struct rt_task *t)
-{
-    rt_task_end(t, NULL, NULL);
-}
-
 struct image_op *image_op_new(struct images *images, const struct rt_call *call, const char *text)
 {
     struct image_op *o = NEW(struct image_op);
+
     (void)rt_task_init(&o->task, images->loop, call, 0, image_op_free);
-    o->task.early = image_op_on_early;
     o->images = images;
     o->text = xstrdup(text);
-    list_init(&o->waiting);
     list_push_back(&images->operations, &o->node);
     return o;
 }
 
-static void image_op_fail(struct rt_task *t)
+struct rt_op *image_op_run(struct image_op *o, rt_task_body_fn body)
 {
-    rt_task_end(t, &container_of(t, struct image_op, task)->err, NULL);
+    rt_task_run(&o->task, NULL, body);
+    return &o->task.op;
 }
 
-void image_op_fail_later(struct image_op *o, const struct err *err)
+/* It is short, and must not be left half done. So it has neither a deadline nor a cancellation. */
+static struct rt_op *image_op_run_to_end(struct image_op *o, rt_task_body_fn body)
 {
-    err_copy(&o->err, err);
-    rt_task_start(&o->task, NULL, image_op_fail);
+    o->task.op.cancel = NULL;
+    loop_timer_stop(&o->task.deadline);
+    return image_op_run(o, body);
 }
 
-bool image_op_refused(struct image_op *o)
+static int refusal_run(struct rt_task *t, struct err *err)
 {
-    struct err err = ERR_INIT;
-    if (!o->images->read_only)
-        return false;
-    (void)err_set(&err, -EROFS, "the image store is opened for reading only");
-    image_op_fail_later(o, &err);
-    return true;
+    err_copy(err, &image_op_of(t)->err);
+    return err->code;
 }
 
-bool image_op_refused_file(struct image_op *o)
+struct rt_op *image_op_refuse(struct image_op *o)
 {
-    struct err err = ERR_INIT;
-    if (o->images->local_modules || !rt_image_ref_local(o->text))
-        return false;
-    (void)err_set_reason(&err, -EPERM, "InvalidImageName",
-                         "\"%s\" names a file of the node: wasm.localModules "
-                         "(--wasm-local-modules) does not allow that here",
-                         o->text);
-    image_op_fail_later(o, &err);
-    return true;
+    return image_op_run(o, refusal_run);
+}
+
+/* After an early report, the caller may be gone. */
+void image_op_report_progress(void *op, const struct rt_pull_progress *progress)
+{
+    const struct image_op *o = op;
+
+    if (o->progress && !o->task.reported)
+        o->progress(o->task.call.user, progress);
+}
+
+int images_check_writable(const struct images *m, struct err *err)
+{
+    return m->read_only ? err_set(err, -EROFS, "the image store is opened for reading only") : 0;
+}
+
+int images_check_local(const struct images *m, const char *image, struct err *err)
+{
+    if (m->local_modules || !rt_image_ref_local(image))
+        return 0;
+    return err_set_reason(err, -EPERM, "InvalidImageName",
+                          "\"%s\" names a file of the node: wasm.localModules "
+                          "(--wasm-local-modules) does not allow that here",
+                          image);
+}
+
+struct pull_opts images_pull_opts(struct images *m)
+{
+    return (struct pull_opts){
+        .store = &m->store,
+        .slots = &m->slots,
+        .unpack_path = m->unpack_path,
+        .verifier_dir = m->verifier_dir,
+        .limits = &m->limits,
+        .platforms = m->platforms,
+        .dir_fd = -1,
+    };
+}
+
+/* image may be NULL. The store's images change only after a wait, so they outlast the report. */
+static int image_op_succeed(struct image_op *o, const struct stored_image *image)
+{
+    return rt_task_succeed(&o->task, image ? &image->detail.image : NULL);
+}
+
+/* Sets *ret to a reference to the operation's image, which it is about to use or change. */
+static int image_op_find(struct image_op *o, struct stored_image **ret, struct err *err)
+{
+    int r = images_check_writable(o->images, err);
+    if (r < 0)
+        return r;
+    r = store_refresh(&o->images->store, err);
+    if (r < 0)
+        return r;
+
+    struct stored_image *image = image_set_find(&o->images->store.images, o->text);
+    if (!image) {
+        (void)err_set(err, -ENOENT, "%s: no such image", o->text);
+        return -ENOENT;
+    }
+    *ret = stored_image_ref(image);
+    return 0;
 }
 
 /* ---- operations that change nothing ---- */
 
-/* Another process may have changed the images: step comes again when they have been read. */
-static bool wait_for_change(struct image_op *o, rt_task_fn step)
+static int status_run(struct rt_task *t, struct err *err)
 {
-    o->task.step = step;
-    list_push_back(&o->images->waiting, &o->waiting);
-    return true;
-}
-
-bool image_op_must_wait(struct image_op *o, rt_task_fn step)
-{
-    return !store_is_current(&o->images->store, &o->ticket) && wait_for_change(o, step);
-}
-
-static void status_now(struct rt_task *t)
-{
-    struct image_op *o = container_of(t, struct image_op, task);
-    /* Every container start begins here, so none overtakes the archives that were there at the agent's start. */
-    if (preload_delays(o->images->preload, o->text) ? wait_for_change(o, status_now)
-                                                    : image_op_must_wait(o, status_now))
-        return;
-    struct stored_image *s = image_set_find(&o->images->store.images, o->text);
+    struct image_op *o = image_op_of(t);
+    struct images *m = o->images;
     struct rt_image_ref ref;
-    struct err err = ERR_INIT;
-    if (s)
-        (void)stored_image_ref(s);
-    else if (!rt_image_ref_local(o->text))
-        (void)rt_image_ref_parse(o->text, &ref, &err);
-    rt_task_end(t, err.code ? &err : NULL, s ? &s->detail.image : NULL);
-    (void)stored_image_unref(s);
+
+    /* Every container start begins here, so none overtakes the archives that were there at the agent's start. */
+    int r = images_check_local(m, o->text, err);
+    if (r == 0)
+        r = store_refresh(&m->store, err);
+    while (r == 0 && preload_delays(m->preload, o->text))
+        r = store_wait(&m->store, err);
+    if (r < 0)
+        return r;
+
+    struct stored_image *image = image_set_find(&m->store.images, o->text);
+    if (!image && !rt_image_ref_local(o->text))
+        return rt_image_ref_parse(o->text, &ref, err);
+    return image_op_succeed(o, image);
 }
 
 static struct rt_op *images_status(struct rt_images *base, const char *image, const struct rt_call *call)
 {
-    struct image_op *o = image_op_new(images_of(base), call, image);
-    if (!image_op_refused_file(o))
-        rt_task_start(&o->task, NULL, status_now);
-    return &o->task.op;
+    return image_op_run(image_op_new(images_of(base), call, image), status_run);
 }
 
-static void list_now(struct rt_task *t)
+static int list_run(struct rt_task *t, struct err *err)
 {
-    struct image_op *o = container_of(t, struct image_op, task);
-    if (image_op_must_wait(o, list_now))
-        return;
-    const struct image_set *set = &o->images->store.images;
-    size_t len = set->len;
-    struct rt_image *items = xcalloc(len ? len : 1, sizeof(*items));
-    struct stored_image **held = xcalloc(len ? len : 1, sizeof(struct stored_image *));
-    for (size_t i = 0; i < len; i++) {
-        held[i] = stored_image_ref(set->items[i]);
-        items[i] = held[i]->detail.image;
-    }
-    struct rt_image_list list = { items, len };
-    rt_task_end(t, NULL, &list);
-    for (size_t i = 0; i < len; i++)
-        (void)stored_image_unref(held[i]);
-    free(held);
-    free(items);
+    struct store *s = &image_op_of(t)->images->store;
+
+    const int r = store_refresh(s, err);
+    if (r < 0)
+        return r;
+
+    AUTO(free) struct rt_image *items = xcalloc(s->images.len + 1, sizeof(*items));
+    for (size_t i = 0; i < s->images.len; i++)
+        items[i] = s->images.items[i]->detail.image;
+    return rt_task_succeed(t, &(struct rt_image_list){ items, s->images.len });
 }
 
 static struct rt_op *images_list(struct rt_images *base, const struct rt_call *call)
 {
-    struct image_op *o = image_op_new(images_of(base), call, NULL);
-    rt_task_start(&o->task, NULL, list_now);
-    return &o->task.op;
+    return image_op_run(image_op_new(images_of(base), call, NULL), list_run);
 }
 
 /* ---- mounting ---- */
-
-static struct stored_image *find_or_fail(struct image_op *o)
-{
-    struct stored_image *s = image_set_find(&o->images->store.images, o->text);
-    struct err err = ERR_INIT;
-    if (!s) {
-        (void)err_set(&err, -ENOENT, "%s: no such image", o->text);
-        rt_task_end(&o->task, &err, NULL);
-        return NULL;
-    }
-    (void)snprintf(o->id, sizeof(o->id), "%s", s->record.id);
-    return s;
-}
-
-/* What it does is short, and not left half done. */
-static struct rt_op *start_briefly(struct image_op *o, rt_task_fn run)
-{
-    o->task.op.cancel = NULL;
-    loop_timer_stop(&o->task.deadline);
-    rt_task_start(&o->task, NULL, run);
-    return &o->task.op;
-}
 
 char **files_names(const struct rt_image_layer *layers, size_t len, struct err *err)
 {
@@ -231,16 +231,15 @@ static int files_make(const struct rt_image_detail *image, const char *temp_dir,
 }
 
 struct mounting {
-    struct work work;
-    struct image_op *op;
-    struct stored_image *image;
-    char *temp_dir; /* of an artifact's files; NULL: the disk has not allowed creating a scratch directory */
+    const struct image_op *op;
+    const struct rt_image_detail *image;
+    const char *temp_dir; /* of an artifact's files; NULL: the disk has not allowed creating a scratch directory */
 };
 
 static int mount_on_worker(void *request, struct err *err)
 {
     const struct mounting *m = request;
-    const struct rt_image_detail *image = &m->image->detail;
+    const struct rt_image_detail *image = m->image;
     const char *root = m->op->images->store.root, *target = m->op->name;
     const struct rt_ids *users = &m->op->users;
     if (image->lower_dirs.len || !image->layers_len || !image->manifest_digest)
@@ -256,27 +255,17 @@ static int mount_on_worker(void *request, struct err *err)
     return rc < 0 ? rc : rootfs_mount_readonly(target, &(struct rt_strings){ (const char *const *)&fs, 1 }, users, err);
 }
 
-static void mount_on_done(void *user, const struct err *err)
+static int mount_run(struct rt_task *t, struct err *err)
 {
-    struct mounting *m = user;
-    rt_task_end(&m->op->task, err, NULL);
-    (void)stored_image_unref(m->image);
-    free(m->temp_dir);
-}
+    struct image_op *o = image_op_of(t);
+    AUTO(stored_image_unref) struct stored_image *image = NULL;
 
-static void mount_now(struct rt_task *t)
-{
-    struct image_op *o = container_of(t, struct image_op, task);
-    if (image_op_refused(o) || image_op_must_wait(o, mount_now))
-        return;
-    struct stored_image *s = find_or_fail(o);
-    if (!s)
-        return;
-    struct mounting *m = work_new(sizeof(*m));
-    m->op = o;
-    m->image = stored_image_ref(s);
-    m->temp_dir = store_temp_path(&o->images->store, NULL);
-    work_start(&m->work, o->images->loop, WORKER_RUNTIME, mount_on_worker, mount_on_done, m);
+    const int r = image_op_find(o, &image, err);
+    if (r < 0)
+        return r;
+
+    AUTO(free) char *temp_dir = store_temp_path(&o->images->store, NULL);
+    return fiber_run_on_worker(WORKER_RUNTIME, mount_on_worker, &(struct mounting){ o, &image->detail, temp_dir }, err);
 }
 
 static struct rt_op *images_mount(struct rt_images *base, const char *image, const char *target,
@@ -285,134 +274,140 @@ static struct rt_op *images_mount(struct rt_images *base, const char *image, con
     struct image_op *o = image_op_new(images_of(base), call, image);
     o->users = *users;
     o->name = xstrdup(target);
-    return start_briefly(o, mount_now);
+    return image_op_run_to_end(o, mount_run);
 }
 
-/* ---- removing ---- */
+/* ---- changes of the index ---- */
 
-/* "Busy" is what the store says of an image that is mounted. */
-static void images_removed(void *user, const struct err *err)
+/* Takes the result of a change, and reports what remains of the image. */
+static int image_op_end_change(struct image_op *o, int r, const char *id, struct err *err)
 {
-    struct image_op *o = user;
-    struct err used = ERR_INIT;
-    if (err && err->code == -EBUSY)
-        (void)err_set(&used, -EBUSY, "image \"%s\" is in use by a container", o->text);
-    struct stored_image *left = err ? NULL : image_set_find(&o->images->store.images, o->id);
-    if (left)
-        (void)stored_image_ref(left);
-    rt_task_end(&o->task, used.code ? &used : err, left ? &left->detail.image : NULL);
-    (void)stored_image_unref(left);
+    if (r == -EBUSY) /* The store says that of an image that is mounted. */
+        return err_set(err, -EBUSY, "image \"%s\" is in use by a container", o->text);
+    if (r < 0)
+        return r;
+    return image_op_succeed(o, image_set_find(&o->images->store.images, id));
 }
 
-static void remove_now(struct rt_task *t)
+static int removal_run(struct rt_task *t, struct err *err)
 {
-    struct image_op *o = container_of(t, struct image_op, task);
-    struct images *m = o->images;
-    if (image_op_refused(o) || image_op_must_wait(o, remove_now))
-        return;
-    struct stored_image *s = image_set_find(&m->store.images, o->text);
-    if (!s) /* gone already is fine */
-        rt_task_end(t, NULL, NULL);
-    else
-        store_remove(&m->store, s->record.id, images_removed, o);
+    struct image_op *o = image_op_of(t);
+    AUTO(stored_image_unref) struct stored_image *image = NULL;
+
+    int r = image_op_find(o, &image, err);
+    if (r < 0)
+        return r == -ENOENT ? 0 : r;
+
+    r = store_remove(&o->images->store, image->record.id, err);
+    return image_op_end_change(o, r, image->record.id, err);
 }
 
 static struct rt_op *images_remove(struct rt_images *base, const char *image, const struct rt_call *call)
 {
-    return start_briefly(image_op_new(images_of(base), call, image), remove_now);
+    return image_op_run_to_end(image_op_new(images_of(base), call, image), removal_run);
 }
 
-/* ---- names ---- */
-
-static void tag_now(struct rt_task *t)
+static int tag_run(struct rt_task *t, struct err *err)
 {
-    struct image_op *o = container_of(t, struct image_op, task);
-    if (image_op_refused(o) || image_op_must_wait(o, tag_now))
-        return;
-    struct stored_image *s = find_or_fail(o);
-    if (!s)
-        return;
+    struct image_op *o = image_op_of(t);
+    AUTO(stored_image_unref) struct stored_image *image = NULL;
     char *tags[] = { o->name, NULL }, *digests[] = { NULL };
-    store_add(&o->images->store, stored_image_renamed(s, tags, digests, s->record.unsynced_boot), images_removed, o);
-}
 
-static void untag_now(struct rt_task *t)
-{
-    struct image_op *o = container_of(t, struct image_op, task);
-    struct images *m = o->images;
-    char text[RT_IMAGE_REF_TEXT_MAX];
-    struct err err = ERR_INIT;
-    if (image_op_refused(o) || image_op_must_wait(o, untag_now))
-        return;
-    struct stored_image *s = find_or_fail(o);
-    if (!s)
-        return;
-    const char *name = image_full_name(o->text, text);
-    const struct rt_strings *tags = &s->detail.image.repo_tags;
-    if (!name || !stored_image_has_name(s, name))
-        name = NULL; /* by its id */
-    if (!name && tags->len > 1) {
-        (void)err_set(&err, -EINVAL, "image %.19s has %zu names, including %s: remove them one by one", o->id,
-                      tags->len, tags->items[0]);
-        rt_task_end(t, &err, NULL);
-    } else if (name) {
-        store_untag(&m->store, name, images_removed, o);
-    } else {
-        store_remove(&m->store, o->id, images_removed, o);
-    }
+    int r = image_op_find(o, &image, err);
+    if (r < 0)
+        return r;
+
+    AUTO(stored_image_unref)
+    struct stored_image *tagged = stored_image_renamed(image, tags, digests, image->record.unsynced_boot);
+    r = store_add(&o->images->store, tagged, err);
+    return image_op_end_change(o, r, image->record.id, err);
 }
 
 struct rt_op *rt_images_tag(struct rt_images *images, const char *image, const char *name, const struct rt_call *call)
 {
     struct image_op *o = image_op_new(images_of(images), call, image);
     struct rt_image_ref ref;
-    struct err err = ERR_INIT;
     char text[RT_IMAGE_REF_TEXT_MAX];
-    if (rt_image_ref_parse(name, &ref, &err) == 0 && ref.digest[0])
-        (void)err_set(&err, -EINVAL, "%s: a digest cannot be used as an image name", name);
-    if (err.code) {
-        image_op_fail_later(o, &err);
-        return &o->task.op;
-    }
+
+    if (rt_image_ref_parse(name, &ref, &o->err) == 0 && ref.digest[0])
+        (void)err_set(&o->err, -EINVAL, "%s: a digest cannot be used as an image name", name);
+    if (o->err.code)
+        return image_op_refuse(o);
+
     rt_image_ref_text(&ref, text);
     o->name = xstrdup(text);
-    return start_briefly(o, tag_now);
+    return image_op_run_to_end(o, tag_run);
+}
+
+static int untag_run(struct rt_task *t, struct err *err)
+{
+    struct image_op *o = image_op_of(t);
+    AUTO(stored_image_unref) struct stored_image *image = NULL;
+    char text[RT_IMAGE_REF_TEXT_MAX];
+
+    int r = image_op_find(o, &image, err);
+    if (r < 0)
+        return r;
+
+    const char *name = image_full_name(o->text, text);
+    const struct rt_strings *tags = &image->detail.image.repo_tags;
+    if (name && stored_image_has_name(image, name))
+        r = store_untag(&o->images->store, name, err);
+    else if (tags->len <= 1) /* It is named by its ID. */
+        r = store_remove(&o->images->store, image->record.id, err);
+    else
+        r = err_set(err, -EINVAL, "image %.19s has %zu names, including %s: remove them one by one", image->record.id,
+                    tags->len, tags->items[0]);
+    return image_op_end_change(o, r, image->record.id, err);
 }
 
 struct rt_op *rt_images_untag(struct rt_images *images, const char *image, const struct rt_call *call)
 {
-    return start_briefly(image_op_new(images_of(images), call, image), untag_now);
+    return image_op_run_to_end(image_op_new(images_of(images), call, image), untag_run);
 }
 
+struct grant_request {
+    struct store *store;
+    const struct stored_image *image;
+    const struct rt_strings *grants;
+};
+
 /* If the write fails, a later check finds the same grants missing. */
+static void write_grants(void *user)
+{
+    const struct grant_request *request = user;
+    AUTO(strv_free) char **grants = strv_new();
+    struct err ignored = ERR_INIT;
+
+    for (size_t i = 0; i < request->grants->len; i++)
+        strv_push(&grants, request->grants->items[i]);
+
+    AUTO(stored_image_unref) struct stored_image *amendment = stored_image_amendment(request->image, grants, NULL);
+    (void)store_add(request->store, amendment, &ignored);
+}
+
 static void images_grant(struct rt_images *base, const char *id, const struct rt_strings *grants)
 {
     struct images *m = images_of(base);
-    const struct stored_image *s = image_set_find(&m->store.images, id);
-    AUTO(strv_free) char **list = strv_new();
-    for (size_t i = 0; i < grants->len; i++)
-        strv_push(&list, grants->items[i]);
-    if (s && !m->read_only)
-        store_add(&m->store, stored_image_amendment(s, list, NULL), NULL, NULL);
+    struct grant_request request = { &m->store, image_set_find(&m->store.images, id), grants };
+
+    if (request.image && !m->read_only)
+        fiber_spawn(&m->store.fibers, m->loop, "image grants", write_grants, &request);
 }
 
-static void discard_on_done(void *user, const struct err *none_found)
+static int discard_partial_run(struct rt_task *t, struct err *err)
 {
-    struct image_op *o = user;
-    (void)none_found;
-    rt_task_end(&o->task, NULL, NULL);
-}
+    const struct images *m = image_op_of(t)->images;
+    const int r = images_check_writable(m, err);
 
-static void discard_now(struct rt_task *t)
-{
-    struct image_op *o = container_of(t, struct image_op, task);
-    if (!image_op_refused(o))
-        (void)partials_discard(o->images->loop, o->images->store.root, discard_on_done, o);
+    if (r == 0)
+        (void)partials_discard(m->store.root);
+    return r;
 }
 
 static struct rt_op *images_discard_partial(struct rt_images *base, const struct rt_call *call)
 {
-    return start_briefly(image_op_new(images_of(base), call, NULL), discard_now);
+    return image_op_run_to_end(image_op_new(images_of(base), call, NULL), discard_partial_run);
 }
 
 static const struct rt_images_ops ops = {
@@ -472,25 +467,12 @@ void rt_images_on_progress(struct rt_images *base, rt_images_progress_fn fn, voi
 
 /* ---- opening and closing ---- */
 
-static void on_store_change(void *user)
-{
-    struct images *m = user;
-    struct image_op *o;
-    while ((o = list_first(&m->waiting, struct image_op, waiting))) {
-        list_remove(&o->waiting);
-        rt_task_later(&o->task, o->task.step);
-    }
-    preload_resume(m->preload);
-    images_advance(m);
-}
-
 static void images_free(struct images *m)
 {
     http_system_cas_done(&m->system_cas);
     m->budget = download_budget_free(m->budget);
     (void)arena_unref(m->arena);
     (void)strv_free(m->plain_http);
-    (void)preload_free(m->preload);
     (void)strv_free(m->hosts_dirs);
     free(m->containerd_content_dir);
     free(m->verifier_dir);
@@ -541,9 +523,7 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     rt_lane_init_shared(&m->pull_lane, &m->pull_shares, opts->pulls_max);
     rate_limit_init(&m->pull_rate, opts->pulls_per_second, opts->pulls_burst, clock_boot_ms());
     list_init(&m->pulls);
-    list_init(&m->loads);
     list_init(&m->operations);
-    list_init(&m->waiting);
     const struct rt_platform native = rt_platform_native();
     const struct rt_platform *platforms = opts->platforms_len ? opts->platforms : &native;
     size_t platforms_len = opts->platforms_len ? opts->platforms_len : 1;
@@ -553,7 +533,7 @@ int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct 
     m->read_only = opts->read_only;
     m->local_modules = opts->local_modules;
     AUTO(free) char *reader_path = helper_path(opts->unpack_path, "oarsman-manifest");
-    int rc = store_open(&m->store, loop, opts->root, reader_path, opts->read_only, on_store_change, m, err);
+    int rc = store_open(&m->store, loop, opts->root, reader_path, opts->read_only, err);
     unpack_memory_init(&m->store.unpack_memory, m->pull_memory_bytes);
     if (rc == 0 && (rc = store_format_set(&m->store, opts->layer_format, err)) < 0)
         store_close(&m->store);
@@ -570,15 +550,14 @@ struct rt_images *rt_images_close(struct rt_images *base)
     if (!base)
         return NULL;
     struct images *m = images_of(base);
-    struct err err = ERR_INIT;
     struct image_op *o;
-    preload_stop(m->preload);
-    images_abort_loads(m);
-    images_abort_pulls(m);
-    worker_drain(m->loop); /* removals being written end in the ordinary way */
-    (void)err_set(&err, -ECANCELED, "the image service is closed");
-    while ((o = list_first(&m->operations, struct image_op, node)))
-        rt_task_end(&o->task, &err, NULL);
+
+    m->preload = preload_free(m->preload);
+    while (!list_empty(&m->operations) || !list_empty(&m->pulls)) {
+        list_each(o, &m->operations, struct image_op, node) /* A callback may have started another one. */
+            rt_op_cancel(&o->task.op);
+        (void)loop_once(m->loop, -1);
+    }
     store_close(&m->store);
     images_free(m);
     return NULL;

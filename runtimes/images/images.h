@@ -39,43 +39,45 @@ struct images {
     struct fair_queue pull_shares;
     struct rate_limit pull_rate;
     struct list pulls;      /* struct shared_pull */
-    struct list loads;      /* struct load */
     struct list operations; /* struct image_op */
-    struct list waiting;    /* those of them that wait for the index to be read again */
 };
 
-/* One operation, from the call to done(). */
+/* One operation, from the call until its fiber has ended. */
 struct image_op {
-    struct rt_task task; /* first; its node is among a pull's waiters */
-    struct list node;    /* in operations */
-    struct list waiting; /* for the index to be read again */
+    struct rt_task task;
+    struct list node; /* in operations */
     struct images *images;
+    char *text;     /* the image or archive that it is about; NULL: none */
+    char *name;     /* that the image gets, or the mount point; NULL: none */
+    struct err err; /* from outside its fiber */
+
+    struct rt_ids users; /* of a mount */
+    bool with_digests;   /* of a load */
     void (*progress)(void *user, const struct rt_pull_progress *p);
-    void *owner;                       /* what works for it */
-    void (*leave)(struct image_op *o); /* called when it ends before its owner; NULL: nothing to do */
-    char *text;                        /* the image it is about; NULL: none */
-    char *name;                        /* that it gets, or the folder for its files; NULL: none */
-    struct rt_ids users;               /* whose those are */
-    char id[DIGEST_TEXT_MAX];
-    uint64_t ticket; /* for store_is_current() */
-    struct err err;
+
+    struct shared_pull *pull; /* the one that it waits for, or NULL */
+    struct list waiter;       /* in that pull */
+    struct fiber_event pull_end;
 };
+
+static inline struct image_op *image_op_of(struct rt_task *t)
+{
+    return container_of(t, struct image_op, task);
+}
 
 struct image_op *image_op_new(struct images *images, const struct rt_call *call, const char *text);
-void image_op_fail_later(struct image_op *o, const struct err *err); /* instead of being started */
-/* Returns true if the store is not known to be current. step then runs again later. */
-bool image_op_must_wait(struct image_op *o, rt_task_fn step);
-/* In a store opened read-only: ends with -EROFS. */
-bool image_op_refused(struct image_op *o);
-/* About a file of the node, of which none are taken here: ends with -EPERM. */
-bool image_op_refused_file(struct image_op *o);
+struct rt_op *image_op_run(struct image_op *o, rt_task_body_fn body);
+struct rt_op *image_op_refuse(struct image_op *o); /* Instead of running, it fails with o->err. */
+void image_op_report_progress(void *op, const struct rt_pull_progress *progress);
+
+int images_check_writable(const struct images *images, struct err *err);
+/* Fails if the image is a file of the node, and those are not allowed. */
+int images_check_local(const struct images *images, const char *image, struct err *err);
+/* Returns the options that all pulls share. The caller adds the source, the names and on_progress. */
+struct pull_opts images_pull_opts(struct images *images);
 
 struct rt_op *images_pull(struct rt_images *s, const struct rt_pull_request *req, const struct rt_call *call);
-void images_abort_pulls(struct images *images);
-void images_abort_loads(struct images *images);
-void images_advance(struct images *images); /* all pulls go on where they can */
-
-void load_advance(struct images *images);
+void shared_pull_detach(struct image_op *o); /* A pull that has no other waiter is cancelled. */
 
 /* What the files of an artifact are called: by the titles of its layers, or else "sha256-…", as other runtimes have it.
  * Caller frees (strv_free()); NULL: a title is no name of a file, or two layers have the same. Pure. */

@@ -13,8 +13,8 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "images.h"
+#include "registry/fetch.h"
 
 /* index.json of a layout is an image_document. */
 #define SAVED_IMAGE_FIELDS(F)                               \
@@ -37,102 +37,154 @@ static const struct json_type saved_images_type = {
 };
 
 struct load {
-    struct list node;
+    struct image_op *op;
     struct images *images;
-    struct image_op *op;     /* NULL: cancelled */
-    const char *path, *name; /* in the arena */
-    char *temp_dir;          /* NULL: path is a directory */
+    char *temp_dir; /* NULL: the path is a directory */
     int dir_fd;
-    bool with_digests;
-    struct load_opening *opening; /* It is NULL unless a worker is opening a file. */
-    struct layer unpack;
-    struct doc doc;
     struct arena *arena;
     struct image_document layout;
     struct saved_images saved;
-    size_t next;
-    struct pull *pull;
-    char **names; /* of the image that is coming */
-    struct load_result {
-        struct stored_image *image;
-        char **names;
-    } * results;
-    size_t results_len, results_cap;
+
+    /* These three have one entry for each image that has been loaded. */
+    struct image_set loaded;
+    char ***names;
+    struct rt_loaded *results;
 };
 
-struct load_opening {
-    struct work work;
-    struct load *load; /* It is NULL after a cancellation. */
-    struct loop *loop;
+static void image_load_done(struct load *l)
+{
+    discard_tree(l->images->loop, l->temp_dir);
+    close_on_worker(l->images->loop, l->dir_fd);
+    for (size_t i = 0; i < l->loaded.len; i++)
+        (void)strv_free(l->names[i]);
+    free(l->names);
+    free(l->results);
+    image_set_done(&l->loaded);
+    (void)arena_unref(l->arena);
+    free(l->temp_dir);
+}
+DEFINE_CLEANUP_DONE(struct load, image_load_done)
+
+/* ---- the directory ---- */
+
+struct input {
     const char *path;
     int fd;
     bool is_directory;
 };
 
-static void load_free(struct load *l)
+static int input_open(void *job, struct err *err)
 {
-    if (l->opening)
-        l->opening->load = NULL;
-    list_remove(&l->node);
-    doc_done(&l->doc);
-    if (l->temp_dir)
-        discard_tree(l->images->loop, l->temp_dir);
-    close_on_worker(l->images->loop, l->dir_fd);
-    for (size_t i = 0; i < l->results_len; i++) {
-        (void)stored_image_unref(l->results[i].image);
-        (void)strv_free(l->results[i].names);
-    }
-    free(l->results);
-    (void)strv_free(l->names);
-    (void)arena_unref(l->arena);
-    free(l->temp_dir);
-    free(l);
+    struct input *in = job;
+    AUTO(close) int fd = file_open_input(AT_FDCWD, in->path);
+    struct stat st;
+
+    if (fd < 0 || fstat(fd, &st) < 0)
+        return err_errno(err, errno, "open");
+    in->fd = TAKE_FD(fd);
+    in->is_directory = S_ISDIR(st.st_mode);
+    return 0;
 }
 
-static void load_end(struct load *l, const struct err *failed)
+static int load_unpack(struct load *l, int fd_taken, struct err *err)
 {
-    struct image_op *o = l->op;
-    struct err err = ERR_INIT;
-    if (failed) {
-        err_copy(&err, failed);
-        (void)err_wrap(&err, "failed to load %s", l->path);
-    }
-    struct rt_loaded *items = xcalloc(l->results_len ? l->results_len : 1, sizeof(*items));
-    for (size_t i = 0; i < l->results_len; i++) {
-        char **names = l->results[i].names;
-        items[i] =
-            (struct rt_loaded){ l->results[i].image->detail.image, { (const char *const *)names, strv_len(names) } };
-    }
-    struct rt_loaded_list list = { items, l->results_len };
-    if (o) {
-        o->leave = NULL;
-        rt_task_end(&o->task, failed ? &err : NULL, failed ? NULL : &list);
-    }
-    free(items);
-    load_free(l);
+    AUTO(close) int fd = fd_taken;
+    AUTO(unpacker_free) struct unpacker *unpacker = NULL;
+    struct unpacker_result result;
+
+    l->temp_dir = store_temp_path(&l->images->store, err);
+    if (!l->temp_dir)
+        return err->code;
+
+    const struct unpacker_opts opts = {
+        .unpack_path = l->images->unpack_path,
+        .limits = l->images->limits,
+        .memory = &l->images->store.unpack_memory,
+        .image = l,
+        .in_fd = TAKE_FD(fd),
+        .use_zlib = true, /* No diff ID would reveal wrong output from ISA-L. */
+        .temp_dir = l->temp_dir,
+    };
+    const int r = unpacker_new(l->images->loop, &opts, &unpacker, err);
+    if (r < 0)
+        return r;
+    unpacker_set_below(unpacker, NULL, 0);
+    unpacker_set_verified(unpacker);
+    return unpacker_run(unpacker, &result, err);
 }
 
-static void next_image(struct load *l);
-
-static void load_on_pulled(void *user, const struct err *failed, struct stored_image *image)
+/* Opens the directory, or else unpacks the file into one. */
+static int load_open(struct load *l, const char *path, struct err *err)
 {
-    struct load *l = user;
-    l->pull = NULL;
-    if (failed || !l->op) { /* or cancelled when it was too late for this one */
-        load_end(l, failed);
-        return;
+    struct input in = { .path = path };
+
+    int r = fiber_run_on_worker(WORKER_DISK, input_open, &in, err);
+    if (r < 0)
+        return r;
+
+    if (!in.is_directory) {
+        r = load_unpack(l, in.fd, err);
+        if (r < 0)
+            return r;
+        in.path = arena_printf(l->arena, "%s/fs", l->temp_dir);
+        r = fiber_run_on_worker(WORKER_DISK, input_open, &in, err);
+        if (r < 0)
+            return r;
     }
-    l->results = xgrow(l->results, &l->results_cap, l->results_len + 1, sizeof(*l->results));
-    l->results[l->results_len++] = (struct load_result){ stored_image_ref(image), TAKE_PTR(l->names) };
-    next_image(l);
+    l->dir_fd = in.fd;
+    return 0;
 }
 
-static void load_on_progress(void *user, const struct rt_pull_progress *p)
+/* ---- its list of images ---- */
+
+static int load_read_file(const struct load *l, const char *name, struct doc *d, struct err *err)
 {
-    struct load *l = user;
-    if (l->op && l->op->progress)
-        l->op->progress(l->op->task.call.user, p);
+    const struct doc_opts opts = { .dir_fd = l->dir_fd, .source = name, .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES };
+
+    return doc_fetch(d, &opts, err);
 }
+
+static int load_read_saved(struct load *l, struct err *err)
+{
+    AUTO(doc_done) struct doc d = { .arena = NULL };
+
+    const int r = load_read_file(l, "manifest.json", &d, err);
+    if (r == -ENOENT)
+        return err_set(err, -EINVAL,
+                       "it is neither an OCI layout (index.json) nor an archive of docker save (manifest.json)");
+    if (r < 0)
+        return r;
+    if (json_decode(&saved_images_type, buf_str(&d.data), d.data.len, JSON_LIKE_GO, l->arena, &l->saved, err) < 0)
+        return err_wrap(err, "manifest.json");
+    return 0;
+}
+
+static int load_decode_layout(struct load *l, const struct buf *data, struct err *err)
+{
+    const int r = manifest_decode(buf_str(data), data->len, l->arena, &l->layout, err);
+
+    if (r < 0)
+        return r;
+    if (!manifest_is_index(&l->layout))
+        return err_set(err, -EINVAL, "it lists no images");
+    return layout_for_us(&l->layout, l->images->platforms, l->arena, &l->layout, err);
+}
+
+static int load_read_list(struct load *l, struct err *err)
+{
+    AUTO(doc_done) struct doc d = { .arena = NULL };
+
+    const int r = load_read_file(l, "index.json", &d, err);
+    if (r == -ENOENT) {
+        err_clear(err);
+        return load_read_saved(l, err);
+    }
+    if (r < 0 || load_decode_layout(l, &d.data, err) < 0)
+        return err_wrap(err, "index.json");
+    return 0;
+}
+
+/* ---- the images ---- */
 
 static void add_tag(char ***tags, const char *name)
 {
@@ -144,254 +196,125 @@ static void add_tag(char ***tags, const char *name)
     strv_push(tags, text);
 }
 
-static void next_image(struct load *l)
+/* Adds the name that the caller gives. tag is one that the archive has without a repository, or NULL: of "oci:dir:1.0",
+ * tools keep only the "1.0". */
+static void add_given_name(char ***names, const char *name, const char *tag)
 {
-    struct images *m = l->images;
-    size_t i = l->next++, len = l->saved.len + l->layout.manifests.len;
-    const char *tag = NULL; /* that the archive says alone */
-    struct err err = ERR_INIT;
-    char repository[RT_IMAGE_REF_TEXT_MAX];
-    struct rt_image_ref ref;
-    struct pull_parts parts;
-    struct pull_opts opts = {
-        .store = &m->store,
-        .slots = &m->slots,
-        .unpack_path = m->unpack_path,
-        .limits = &m->limits,
-        .platforms = m->platforms,
-        .dir_fd = l->dir_fd,
-        .for_files = true, /* its purpose is not known yet */
-        .verifier_dir = m->verifier_dir,
-    };
-    if (l->name && len != 1)
-        (void)err_set(&err, -EINVAL, "it holds %zu images: the name %s can be given to only one", len, l->name);
-    if (err.code || i >= len) {
-        load_end(l, err.code ? &err : NULL);
+    if (!name)
         return;
-    }
-    (void)strv_free(l->names);
-    l->names = strv_new();
-    if (l->saved.len) {
-        const struct saved_image *s = &l->saved.items[i];
-        parts = (struct pull_parts){ s->config, s->layers.items, s->layers.len };
-        opts.parts = &parts;
-        for (size_t k = 0; k < s->repo_tags.len; k++)
-            add_tag(&l->names, s->repo_tags.items[k]);
-    } else {
-        const struct image_descriptor *d = &l->layout.manifests.items[i];
-        opts.document = d->digest;
-        tag = layout_name(d);
-        if (tag && strpbrk(tag, ":/")) {
-            add_tag(&l->names, tag);
-            if (rt_image_ref_parse(tag, &ref, NULL) == 0 && (l->with_digests || ref.digest[0])) {
-                rt_image_ref_name(&ref, repository);
-                opts.name = repository;
-            }
-            tag = NULL;
-        }
-    }
-    if (l->name) { /* of "oci:folder:1.0" tools keep the "1.0" */
-        bool tagged = strpbrk(str_or(strrchr(l->name, '/'), l->name), ":@");
-        AUTO(free) char *given = tag && !tagged ? xasprintf("%s:%s", l->name, tag) : xstrdup(l->name);
-        add_tag(&l->names, given);
-    }
-    opts.tags = l->names;
-    l->pull = pull_new(&opts, load_on_progress, load_on_pulled, l);
-    pull_start(l->pull);
+
+    const bool has_tag = strpbrk(str_or(strrchr(name, '/'), name), ":@");
+    AUTO(free) char *given = tag && !has_tag ? xasprintf("%s:%s", name, tag) : xstrdup(name);
+    add_tag(names, given);
 }
 
-/* ---- what is in the directory ---- */
-
-static void read_list(struct load *l, const char *file, doc_done_fn fn)
+static int load_pull(struct load *l, struct pull_opts *opts, char **names_taken, struct err *err)
 {
-    struct err err = ERR_INIT;
-    struct doc_opts opts = {
-        .loop = l->images->loop,
-        .dir_fd = l->dir_fd,
-        .source = file,
-        .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
-    };
-    if (doc_start(&l->doc, &opts, fn, &err) < 0)
-        load_end(l, &err);
-}
+    AUTO(strv_free) char **names = names_taken;
+    struct stored_image *image;
 
-static void load_on_saved(struct doc *d, const struct err *failed)
-{
-    struct load *l = container_of(d, struct load, doc);
-    struct err err = ERR_INIT;
-    if (failed && failed->code == -ENOENT)
-        (void)err_set(&err, -EINVAL,
-                      "it is neither an OCI layout (index.json) nor an archive of docker save "
-                      "(manifest.json)");
-    else if (failed)
-        err_copy(&err, failed);
-    else if (json_decode(&saved_images_type, d->data.data ? d->data.data : "", d->data.len, JSON_LIKE_GO, l->arena,
-                         &l->saved, &err) < 0)
-        (void)err_wrap(&err, "manifest.json");
-    if (err.code)
-        load_end(l, &err);
-    else
-        next_image(l);
-}
+    opts->dir_fd = l->dir_fd;
+    opts->tags = names;
+    opts->for_files = true; /* Its purpose is not known yet. */
+    opts->on_progress = image_op_report_progress;
+    opts->user = l->op;
+    const int r = pull_image(opts, &image, err);
+    if (r < 0)
+        return r;
 
-static void on_layout(struct doc *d, const struct err *failed)
-{
-    struct load *l = container_of(d, struct load, doc);
-    struct err err = ERR_INIT;
-    if (failed && failed->code == -ENOENT) {
-        read_list(l, "manifest.json", load_on_saved);
-        return;
-    }
-    if (failed)
-        err_copy(&err, failed);
-    else if (manifest_decode(d->data.data ? d->data.data : "", d->data.len, l->arena, &l->layout, &err) == 0 &&
-             !manifest_is_index(&l->layout))
-        (void)err_set(&err, -EINVAL, "it lists no images");
-    if (!err.code && layout_for_us(&l->layout, l->images->platforms, l->arena, &l->layout, &err) == 0) {
-        next_image(l);
-        return;
-    }
-    (void)err_wrap(&err, "index.json");
-    load_end(l, &err);
-}
-
-static void load_open(struct load *l, const char *path);
-
-static void load_on_unpacked(struct layer *unpack, const struct err *failed)
-{
-    struct load *l = container_of(unpack, struct load, unpack);
-    if (failed || !l->op) {
-        load_end(l, failed);
-        return;
-    }
-    AUTO(free) char *dir = xasprintf("%s/fs", l->temp_dir);
-    load_open(l, dir);
-}
-
-static void load_unpack(struct load *l, int fd)
-{
-    struct err err = ERR_INIT;
-    l->temp_dir = store_temp_path(&l->images->store, &err);
-    struct layer_opts opts = {
-        .loop = l->images->loop,
-        .unpack_path = l->images->unpack_path,
-        .limits = l->images->limits,
-        .memory = &l->images->store.unpack_memory,
-        .image = l,
-        .in_fd = fd,
-        .use_zlib = true, /* No diff ID would reveal wrong output from ISA-L. */
-        .temp_dir = l->temp_dir,
-    };
-    if (!l->temp_dir || layer_start(&l->unpack, &opts, load_on_unpacked, &err) < 0) {
-        load_end(l, &err);
-        return;
-    }
-    layer_set_below(&l->unpack, NULL, 0);
-    layer_verified(&l->unpack);
-}
-
-static int load_run_open(void *request, struct err *err)
-{
-    struct load_opening *o = request;
-    struct stat st;
-    o->fd = file_open_input(AT_FDCWD, o->path);
-    if (o->fd < 0 || fstat(o->fd, &st) < 0)
-        return err_errno(err, errno, "open");
-    o->is_directory = S_ISDIR(st.st_mode);
+    const size_t i = l->loaded.len++;
+    l->loaded.items[i] = image;
+    l->results[i] = (struct rt_loaded){ image->detail.image, { (const char *const *)names, strv_len(names) } };
+    l->names[i] = TAKE_PTR(names);
     return 0;
 }
 
-static void load_on_opened(void *user, const struct err *failed)
+static int load_saved_image(struct load *l, const struct saved_image *saved, struct err *err)
 {
-    struct load_opening *o = user;
-    struct load *l = o->load;
-    if (l)
-        l->opening = NULL;
-    if (l && failed) {
-        load_end(l, failed);
-    } else if (l && o->is_directory) {
-        l->dir_fd = TAKE_FD(o->fd);
-        read_list(l, "index.json", on_layout);
-    } else if (l) {
-        load_unpack(l, o->fd);
+    const struct pull_parts parts = { saved->config, saved->layers.items, saved->layers.len };
+    struct pull_opts opts = images_pull_opts(l->images);
+    char **names = strv_new();
+
+    for (size_t i = 0; i < saved->repo_tags.len; i++)
+        add_tag(&names, saved->repo_tags.items[i]);
+    add_given_name(&names, l->op->name, NULL);
+    opts.parts = &parts;
+    return load_pull(l, &opts, names, err);
+}
+
+static int load_layout_image(struct load *l, const struct image_descriptor *entry, struct err *err)
+{
+    const char *name = layout_name(entry);
+    const bool is_reference = name && strpbrk(name, ":/");
+    struct pull_opts opts = images_pull_opts(l->images);
+    char **names = strv_new();
+    char repository[RT_IMAGE_REF_TEXT_MAX];
+    struct rt_image_ref ref;
+
+    if (is_reference) {
+        add_tag(&names, name);
+        if (rt_image_ref_parse(name, &ref, NULL) == 0 && (l->op->with_digests || ref.digest[0])) {
+            rt_image_ref_name(&ref, repository);
+            opts.name = repository;
+        }
     }
-    close_on_worker(o->loop, o->fd);
+    add_given_name(&names, l->op->name, is_reference ? NULL : name);
+    opts.document = entry->digest;
+    return load_pull(l, &opts, names, err);
 }
 
-static void load_open(struct load *l, const char *path)
+static int load_steps(struct load *l, struct err *err)
 {
-    struct load_opening *o = l->opening = work_new(sizeof(*o));
-    o->load = l;
-    o->loop = l->images->loop;
-    o->path = arena_strdup(o->work.arena, path);
-    work_start(&o->work, o->loop, WORKER_DISK, load_run_open, load_on_opened, o);
+    int r = store_refresh(&l->images->store, err);
+    if (r < 0)
+        return r;
+
+    r = load_open(l, l->op->text, err);
+    if (r < 0)
+        return r;
+
+    r = load_read_list(l, err);
+    if (r < 0)
+        return r;
+
+    const size_t len = l->saved.len + l->layout.manifests.len;
+    if (l->op->name && len != 1)
+        return err_set(err, -EINVAL, "it holds %zu images: the name %s can be given to only one", len, l->op->name);
+    l->loaded.items = xcalloc(len + 1, sizeof(struct stored_image *));
+    l->names = xcalloc(len + 1, sizeof(*l->names));
+    l->results = xcalloc(len + 1, sizeof(*l->results));
+
+    for (size_t i = 0; r == 0 && i < l->saved.len; i++)
+        r = load_saved_image(l, &l->saved.items[i], err);
+    for (size_t i = 0; r == 0 && i < l->layout.manifests.len; i++)
+        r = load_layout_image(l, &l->layout.manifests.items[i], err);
+    return r;
 }
 
-static void load_begin(struct rt_task *t)
+static int load_run(struct rt_task *t, struct err *err)
 {
-    struct image_op *o = container_of(t, struct image_op, task);
-    struct load *l = o->owner;
-    if (!image_op_must_wait(o, load_begin))
-        load_open(l, l->path);
-}
+    struct image_op *o = image_op_of(t);
+    AUTO(image_load_done)
+    struct load l = { .op = o, .images = o->images, .dir_fd = -1, .arena = arena_new(LIMIT_JSON_ARENA_BYTES) };
 
-static void load_leave(struct image_op *o)
-{
-    struct load *l = o->owner;
-    l->op = NULL;
-    if (l->unpack.work)
-        layer_cancel(&l->unpack);
-    else if (l->pull)
-        pull_cancel(l->pull);
-    else
-        load_free(l);
+    if (load_steps(&l, err) < 0)
+        return err_wrap(err, "failed to load %s", o->text);
+    return rt_task_succeed(t, &(struct rt_loaded_list){ l.results, l.loaded.len });
 }
 
 struct rt_op *rt_images_load(struct rt_images *base, const struct rt_load_request *req, const struct rt_call *call)
 {
     struct images *m = container_of(base, struct images, base);
     struct image_op *o = image_op_new(m, call, req->path);
-    struct err err = ERR_INIT;
     struct rt_image_ref ref;
-    if (image_op_refused(o))
-        return &o->task.op;
-    if (req->name && rt_image_ref_parse(req->name, &ref, &err) < 0) {
-        image_op_fail_later(o, &err);
-        return &o->task.op;
-    }
-    struct load *l = NEW(struct load);
-    l->images = m;
-    l->op = o;
-    l->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
-    l->path = arena_strdup(l->arena, req->path);
-    l->name = arena_strdup(l->arena, req->name);
-    l->dir_fd = -1;
-    l->with_digests = req->with_digests;
-    list_push_back(&m->loads, &l->node);
-    o->owner = l;
+
+    if (images_check_writable(m, &o->err) < 0)
+        return image_op_refuse(o);
+    if (req->name && rt_image_ref_parse(req->name, &ref, &o->err) < 0)
+        return image_op_refuse(o);
+
+    o->name = xstrdup(req->name);
+    o->with_digests = req->with_digests;
     o->progress = req->progress;
-    o->leave = load_leave;
-    rt_task_start(&o->task, NULL, load_begin);
-    return &o->task.op;
-}
-
-void load_advance(struct images *m)
-{
-    struct load *l;
-    list_each(l, &m->loads, struct load, node)
-        if (l->pull)
-            pull_advance(l->pull);
-}
-
-void images_abort_loads(struct images *m)
-{
-    struct load *l;
-    while ((l = list_first(&m->loads, struct load, node))) {
-        if (l->op)
-            l->op->leave = NULL;
-        if (l->pull)
-            pull_abort(l->pull);
-        layer_abort(&l->unpack);
-        load_free(l);
-    }
+    return image_op_run(o, load_run);
 }

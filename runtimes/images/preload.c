@@ -18,8 +18,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "images.h"
+#include "rt/wait.h"
 
 enum {
     SETTLE_MS = 200,
@@ -34,20 +34,21 @@ struct preload {
     char *dir;
     struct dir_watch changes;
     struct loop_timer starting;
-    bool watched, unreadable, stopped;
-    char **stamps; /* The archives that the current pass has found. */
-    size_t next;
-    unsigned writes; /* The number of index changes that the pass waits for. */
-    char **failed;   /* The stamps of the archives that could not be loaded. */
+    struct fiber *pass; /* the running or the last one, or NULL */
+    bool unreadable;
+    char **failed; /* The stamps of the archives that could not be loaded. */
     int64_t failed_boot_ms;
-    uint64_t ticket; /* Unless it is 0, the pass waits for store_is_current(). */
 };
 
 struct archive_listing {
-    struct work work;
     struct preload *preload; /* The worker uses only its directory and watch. */
     char **stamps;
     bool has_pins, watched;
+};
+
+struct loaded_archive {
+    size_t images;
+    char **entries; /* "ID NAME", once for each name. An image without a tag has its ID as its name. */
 };
 
 /* ---- Pins ---- */
@@ -118,40 +119,53 @@ bool preload_is_loaded(const struct image_set *images, const char *stamp, char *
     return found > 0 && found >= expected;
 }
 
-/* ---- A pass ---- */
+/* ---- Loading and pinning ---- */
 
-static void preload_advance(struct preload *p);
-
-static void end_starting(struct preload *p)
+/* The store's images change while it is written, so all amendments are prepared first. After an error, the next pass
+ * finds the pins missing and tries again. */
+static void write_pins(struct store *store, const struct image_set *amendments)
 {
-    if (!loop_timer_running(&p->starting))
-        return;
-    loop_timer_stop(&p->starting);
-    p->images->store.on_change(p->images->store.user);
+    for (size_t i = 0; i < amendments->len; i++) {
+        struct err err = ERR_INIT;
+
+        if (store_add(store, amendments->items[i], &err) < 0)
+            log_warn("image", "cannot record which images are preloaded", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    }
 }
 
-static void end_pass(struct preload *p)
+static void pin_images(struct preload *p, char *const *stamps, const char *stamp, char *const *entries)
 {
-    dir_watch_wait(&p->changes, p->watched ? WATCHED_PERIOD_MS : UNWATCHED_PERIOD_MS);
-    end_starting(p);
+    const struct image_set *images = &p->images->store.images;
+    AUTO(image_set_done) struct image_set amendments = image_set_new(images->len);
+
+    for (size_t i = 0; i < images->len; i++) {
+        AUTO(strv_free) char **pins = preload_current_pins(images->items[i], stamps, p->failed);
+        const size_t before = strv_len(pins);
+
+        for (char *const *entry = entries; *entry; entry++) {
+            AUTO(free) char *pin = xasprintf("%zu %s %s", strv_len(entries), after_word(*entry), stamp);
+
+            if (str_has_prefix(*entry, images->items[i]->record.id) && !strv_has(pins, pin))
+                strv_push(&pins, pin);
+        }
+        if (strv_len(pins) > before)
+            amendments.items[amendments.len++] = stored_image_amendment(images->items[i], NULL, pins);
+    }
+    write_pins(&p->images->store, &amendments);
 }
 
-/* After an error, the next pass finds the pins missing and tries again. */
-static void on_pins_written(void *user, const struct err *err)
+static void remove_stale_pins(struct preload *p, char *const *stamps)
 {
-    struct preload *p = user;
+    const struct image_set *images = &p->images->store.images;
+    AUTO(image_set_done) struct image_set amendments = image_set_new(images->len);
 
-    if (err)
-        log_warn("image", "cannot record which images are preloaded", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    p->writes--;
-    if (p->writes == 0)
-        preload_advance(p);
-}
+    for (size_t i = 0; i < images->len; i++) {
+        AUTO(strv_free) char **pins = preload_current_pins(images->items[i], stamps, p->failed);
 
-static void write_pins(struct preload *p, const struct stored_image *image, char *const *pins)
-{
-    p->writes++;
-    store_add(&p->images->store, stored_image_amendment(image, NULL, pins), on_pins_written, p);
+        if (strv_len(pins) < images->items[i]->record.pins.len)
+            amendments.items[amendments.len++] = stored_image_amendment(images->items[i], NULL, pins);
+    }
+    write_pins(&p->images->store, &amendments);
 }
 
 static void preload_record_failure(struct preload *p, const char *stamp, const char *reason)
@@ -163,11 +177,12 @@ static void preload_record_failure(struct preload *p, const char *stamp, const c
     strv_push(&p->failed, stamp);
 }
 
-/* Returns "ID NAME" once for each name in the archive. An image without a tag has its ID as its name. */
-static char **loaded_names(const struct rt_loaded_list *loaded)
+static void copy_loaded_names(void *user, const void *result)
 {
-    char **entries = strv_new();
+    struct loaded_archive *archive = user;
+    const struct rt_loaded_list *loaded = result;
 
+    archive->images = loaded->len;
     for (size_t i = 0; i < loaded->len; i++) {
         const struct rt_loaded *item = &loaded->items[i];
 
@@ -175,89 +190,50 @@ static char **loaded_names(const struct rt_loaded_list *loaded)
             AUTO(free)
             char *entry = xasprintf("%s %s", item->image.id, item->names.len ? item->names.items[k] : item->image.id);
 
-            if (!strv_has(entries, entry))
-                strv_push(&entries, entry);
+            if (!strv_has(archive->entries, entry))
+                strv_push(&archive->entries, entry);
         }
     }
-    return entries;
 }
 
-static void pin_images(struct preload *p, const char *stamp, char *const *entries)
+static void load_archive(struct preload *p, char *const *stamps, const char *stamp)
 {
-    const struct image_set *images = &p->images->store.images;
+    AUTO(free) char *path = xasprintf("%s/%s", p->dir, archive_name(stamp));
+    const struct rt_load_request request = { .path = path, .with_digests = true };
+    struct loaded_archive archive = { .entries = strv_new() };
+    struct err err = ERR_INIT;
+    struct rt_wait wait;
 
-    for (size_t i = 0; i < images->len; i++) {
-        AUTO(strv_free) char **pins = preload_current_pins(images->items[i], p->stamps, p->failed);
-        const size_t before = strv_len(pins);
-
-        for (char *const *entry = entries; *entry; entry++) {
-            AUTO(free) char *pin = xasprintf("%zu %s %s", strv_len(entries), after_word(*entry), stamp);
-
-            if (str_has_prefix(*entry, images->items[i]->record.id) && !strv_has(pins, pin))
-                strv_push(&pins, pin);
-        }
-        if (strv_len(pins) > before)
-            write_pins(p, images->items[i], pins);
-    }
-}
-
-static void on_archive_loaded(void *user, const struct err *err, const void *result)
-{
-    struct preload *p = user;
-    const struct rt_loaded_list *loaded = result;
-
-    if (p->stopped)
+    rt_wait_init(&wait, 0, copy_loaded_names, &archive);
+    const int r = rt_wait(&wait, rt_images_load(&p->images->base, &request, &wait.call), &err);
+    AUTO(strv_free) char **entries = archive.entries;
+    if (fiber_is_cancelled())
         return;
-    const char *stamp = p->stamps[p->next - 1];
-    if (err || !loaded->len) {
-        preload_record_failure(p, stamp, err ? err->msg : "it has no images");
-    } else {
-        AUTO(strv_free) char **entries = loaded_names(loaded);
-
-        log_info("image", "preloaded an image archive", "file=" LOG_Q " images=%zu", LOG_QUOTE(archive_name(stamp)),
-                 loaded->len);
-        pin_images(p, stamp, entries);
-        if (p->images->pulled)
-            p->images->pulled(p->images->pulled_user);
-    }
-    if (!p->writes)
-        preload_advance(p);
-}
-
-static void remove_stale_pins(struct preload *p)
-{
-    const struct image_set *images = &p->images->store.images;
-
-    for (size_t i = 0; i < images->len; i++) {
-        AUTO(strv_free) char **pins = preload_current_pins(images->items[i], p->stamps, p->failed);
-
-        if (strv_len(pins) < images->items[i]->record.pins.len)
-            write_pins(p, images->items[i], pins);
-    }
-}
-
-static void preload_advance(struct preload *p)
-{
-    const size_t len = strv_len(p->stamps);
-
-    if (p->stopped)
-        return;
-    while (p->next < len) {
-        const char *stamp = p->stamps[p->next++];
-
-        if (strv_has(p->failed, stamp) || preload_is_loaded(&p->images->store.images, stamp, p->stamps))
-            continue;
-        AUTO(free) char *path = xasprintf("%s/%s", p->dir, archive_name(stamp));
-        (void)rt_images_load(&p->images->base, &(struct rt_load_request){ .path = path, .with_digests = true },
-                             &(struct rt_call){ .done = on_archive_loaded, .user = p });
+    if (archive.images == 0) {
+        preload_record_failure(p, stamp, r < 0 ? err.msg : "it has no images");
         return;
     }
-    const bool has_loaded_last = p->next == len;
-    p->next++;
-    if (has_loaded_last)
-        remove_stale_pins(p);
-    if (!p->writes)
-        end_pass(p);
+
+    log_info("image", "preloaded an image archive", "file=" LOG_Q " images=%zu", LOG_QUOTE(archive_name(stamp)),
+             archive.images);
+    pin_images(p, stamps, stamp, entries);
+    if (p->images->pulled)
+        p->images->pulled(p->images->pulled_user);
+}
+
+static void load_archives(struct preload *p, char *const *stamps)
+{
+    if (p->failed[0] && clock_boot_ms() - p->failed_boot_ms >= RETRY_FAILED_MS) {
+        (void)strv_free(p->failed);
+        p->failed = strv_new();
+    }
+
+    for (char *const *stamp = stamps; *stamp && !fiber_is_cancelled(); stamp++) {
+        if (!strv_has(p->failed, *stamp) && !preload_is_loaded(&p->images->store.images, *stamp, stamps))
+            load_archive(p, stamps, *stamp);
+    }
+    if (!fiber_is_cancelled())
+        remove_stale_pins(p, stamps);
 }
 
 /* ---- The directory ---- */
@@ -307,50 +283,53 @@ static int list_archives(void *request, struct err *err)
     return 0;
 }
 
-static void on_archives_listed(void *user, const struct err *err)
-{
-    struct archive_listing *l = user;
-    struct preload *p = l->preload;
+/* ---- A pass ---- */
 
-    (void)strv_free(p->stamps);
-    p->stamps = l->stamps;
-    p->next = 0;
-    p->watched = l->watched;
-    if (err && !p->unreadable)
-        log_warn("image", "cannot read the preload directory", "dir=" LOG_Q " error=" LOG_Q, LOG_QUOTE(p->dir),
-                 LOG_QUOTE(err->msg));
-    p->unreadable = err != NULL;
-    if (err)
-        end_pass(p);
-    else
-        preload_advance(p);
+static bool has_pinned_image(const struct image_set *images)
+{
+    for (size_t i = 0; i < images->len; i++) {
+        if (images->items[i]->detail.image.pinned)
+            return true;
+    }
+    return false;
 }
 
+static void run_pass(void *user)
+{
+    struct preload *p = user;
+    struct store *store = &p->images->store;
+    struct err err = ERR_INIT;
+
+    if (store_refresh(store, &err) < 0)
+        return;
+
+    struct archive_listing listing = { .preload = p,
+                                       .stamps = strv_new(),
+                                       .has_pins = has_pinned_image(&store->images) };
+    const int r = fiber_run_on_worker(WORKER_DISK, list_archives, &listing, &err);
+    AUTO(strv_free) char **stamps = listing.stamps;
+    if (r == 0)
+        load_archives(p, stamps);
+    if (fiber_is_cancelled())
+        return;
+
+    if (r < 0 && !p->unreadable)
+        log_warn("image", "cannot read the preload directory", "dir=" LOG_Q " error=" LOG_Q, LOG_QUOTE(p->dir),
+                 LOG_QUOTE(err.msg));
+    p->unreadable = r < 0;
+
+    dir_watch_wait(&p->changes, listing.watched ? WATCHED_PERIOD_MS : UNWATCHED_PERIOD_MS);
+    loop_timer_stop(&p->starting);
+    store_notify(store);
+}
+
+/* Scans never overlap, so the last pass has ended. */
 static void start_pass(struct dir_watch *w)
 {
     struct preload *p = container_of(w, struct preload, changes);
 
-    if (p->stopped)
-        return;
-    if (!store_is_current(&p->images->store, &p->ticket))
-        return;
-    p->ticket = 0;
-    if (p->failed[0] && clock_boot_ms() - p->failed_boot_ms >= RETRY_FAILED_MS) {
-        (void)strv_free(p->failed);
-        p->failed = strv_new();
-    }
-    struct archive_listing *l = work_new(sizeof(*l));
-    l->preload = p;
-    l->stamps = strv_new();
-    for (size_t i = 0; i < p->images->store.images.len; i++)
-        l->has_pins = l->has_pins || p->images->store.images.items[i]->detail.image.pinned;
-    work_start(&l->work, p->images->loop, WORKER_DISK, list_archives, on_archives_listed, l);
-}
-
-void preload_resume(struct preload *p)
-{
-    if (p && p->ticket)
-        start_pass(&p->changes);
+    (void)fiber_free(p->pass);
+    p->pass = fiber_start(p->images->loop, "image preload", run_pass, p);
 }
 
 static const struct dir_watch_kind preload_directory = {
@@ -368,7 +347,7 @@ static void on_starting_too_long(struct loop_timer *t)
 
     log_warn("image", "pods start before all images are preloaded", "dir=" LOG_Q " waited_s=%d", LOG_QUOTE(p->dir),
              STARTING_MAX_MS / 1000);
-    p->images->store.on_change(p->images->store.user);
+    store_notify(&p->images->store);
 }
 
 bool preload_delays(const struct preload *p, const char *image)
@@ -393,19 +372,13 @@ void rt_images_preload(struct rt_images *images, const char *dir)
     dir_watch_wait(&p->changes, 0);
 }
 
-void preload_stop(struct preload *p)
-{
-    if (p)
-        p->stopped = true;
-}
-
 struct preload *preload_free(struct preload *p)
 {
     if (!p)
         return NULL;
+    (void)fiber_free(p->pass);
     dir_watch_done(&p->changes);
     loop_timer_stop(&p->starting);
-    (void)strv_free(p->stamps);
     (void)strv_free(p->failed);
     free(p->dir);
     free(p);

@@ -14,9 +14,7 @@
 
 struct preload;
 
-/* After preload_stop(), nothing new begins. preload_free() follows when the store is closed. Both accept NULL. */
-void preload_resume(struct preload *p); /* The store has changed. NULL is fine. */
-void preload_stop(struct preload *p);
+/* Cancels a pass, and runs the loop until it has ended. Accepts and returns NULL. */
 struct preload *preload_free(struct preload *p);
 /* Returns true if the archives that existed at startup are still being loaded, and may add or replace this image.
  * Accepts NULL. */

@@ -15,25 +15,27 @@
 #include "images.h"
 
 struct shared_pull {     /* a pull and the operations that wait for it */
-    struct rt_task task; /* It must be the first member. */
+    struct rt_task task; /* It waits for a slot of the pull lane. */
     struct list node;
     struct images *images;
-    char *key; /* It joins reference, credentials, preference and purpose. A file has only the reference. */
+    struct arena *arena; /* of the strings */
+    char *key;           /* It joins reference, credentials, preference and purpose. A file has only the reference. */
     char *text;
-    struct pull *pull;       /* It is NULL once the pull has finished. */
-    struct loop_timer start; /* It starts the pull when the rate limit allows. */
-    struct list waiters;     /* struct image_op.task.node */
+    char *tags[2];
+    struct rt_auth first_auth;
+    struct pull_opts opts; /* The shared pull owns its puller. */
+    struct list waiters;   /* struct image_op.waiter */
 };
+
+/* ---- the pull ---- */
 
 static void shared_pull_free(struct rt_task *t)
 {
     struct shared_pull *s = container_of(t, struct shared_pull, task);
+
     list_remove(&s->node);
-    loop_timer_stop(&s->start);
-    if (s->pull)
-        pull_abort(s->pull);
-    free(s->key);
-    free(s->text);
+    (void)puller_free(s->opts.puller);
+    (void)arena_unref(s->arena);
     free(s);
 }
 
@@ -47,69 +49,80 @@ static void shared_pull_on_progress(void *user, const struct rt_pull_progress *p
 {
     struct shared_pull *s = user;
     struct image_op *o;
-    shared_pull_report_progress(s, progress);
-    list_each(o, &s->waiters, struct image_op, task.node)
-        if (o->progress)
-            o->progress(o->task.call.user, progress);
-}
 
-static void shared_pull_on_pulled(void *user, const struct err *failed, struct stored_image *image)
-{
-    struct shared_pull *s = user;
-    s->pull = NULL;
-    rt_task_end(&s->task, failed, failed ? NULL : &image->detail.image);
+    if (s->task.reported) /* It is cancelled, and its end has been reported. */
+        return;
+    shared_pull_report_progress(s, progress);
+    list_each(o, &s->waiters, struct image_op, waiter)
+        image_op_report_progress(o, progress);
 }
 
 static void shared_pull_on_done(void *user, const struct err *failed, const void *image)
 {
     struct shared_pull *s = user;
     struct images *m = s->images;
-    struct err err = ERR_INIT;
     struct image_op *o;
-    s->key[0] = '\0'; /* no other operation joins it any more */
+
+    s->key[0] = '\0';            /* No other operation joins it any more. */
+    rt_task_give_turn(&s->task); /* After a cancellation, its fiber may still be waiting for a hung mount. */
     shared_pull_report_progress(s, NULL);
-    if (failed) {
-        err_copy(&err, failed);
-        (void)err_wrap(&err, "failed to pull and unpack image \"%s\"", s->text);
-    }
-    while ((o = list_first(&s->waiters, struct image_op, task.node))) {
-        o->leave = NULL;
-        rt_task_end(&o->task, &err, image);
+
+    while ((o = list_first(&s->waiters, struct image_op, waiter))) {
+        list_remove(&o->waiter);
+        o->pull = NULL;
+        if (failed) {
+            o->err = *failed;
+            (void)err_wrap(&o->err, "failed to pull and unpack image \"%s\"", s->text);
+        } else {
+            (void)rt_task_succeed(&o->task, image);
+        }
+        fiber_event_set(&o->pull_end);
     }
     if (!failed && m->pulled)
         m->pulled(m->pulled_user);
 }
 
-static void shared_pull_detach(struct image_op *o)
-{
-    struct shared_pull *s = o->owner;
-    if (!list_empty(&s->waiters))
-        return;
-    s->key[0] = '\0'; /* no other operation joins it any more */
-    rt_op_cancel(&s->task.op);
-}
-
-/* ---- waiting for a free slot, and then for the rate limit ---- */
-
-static void shared_pull_on_start(struct loop_timer *timer)
-{
-    pull_start(container_of(timer, struct shared_pull, start)->pull);
-}
-
-static void shared_pull_run(struct rt_task *t)
+static int shared_pull_run(struct rt_task *t, struct err *err)
 {
     struct shared_pull *s = container_of(t, struct shared_pull, task);
-    loop_timer_start(&s->start, rate_limit_reserve(&s->images->pull_rate, clock_boot_ms(), INT64_MAX));
+    struct rate_limit *rate = &s->images->pull_rate;
+    AUTO(stored_image_unref) struct stored_image *image = NULL;
+
+    int r = fiber_sleep(rate_limit_reserve(rate, clock_boot_ms(), INT64_MAX));
+    if (r < 0) {
+        rate_limit_give_back(rate);
+        return r;
+    }
+
+    r = pull_image(&s->opts, &image, err);
+    if (r < 0)
+        return r;
+    return rt_task_succeed(t, &image->detail.image);
 }
 
-static void shared_pull_stop(struct rt_task *t)
+/* It starts later, so the caller can add the image's source to opts. */
+static struct shared_pull *shared_pull_start(struct images *m, const char *key, const char *text)
 {
-    struct shared_pull *s = container_of(t, struct shared_pull, task);
-    if (loop_timer_running(&s->start))
-        rate_limit_give_back(&s->images->pull_rate);
-    loop_timer_stop(&s->start);
-    pull_cancel(s->pull);
+    struct shared_pull *s = NEW(struct shared_pull);
+    const struct rt_call call = { .done = shared_pull_on_done, .user = s };
+
+    s->images = m;
+    s->arena = arena_new(SIZE_MAX); /* The keyring has limited the credentials. */
+    s->key = arena_strdup(s->arena, key);
+    s->text = arena_strdup(s->arena, text);
+    s->opts = images_pull_opts(m);
+    s->opts.tags = s->tags;
+    s->opts.on_progress = shared_pull_on_progress;
+    s->opts.user = s;
+    list_init(&s->waiters);
+    list_push_back(&m->pulls, &s->node);
+
+    (void)rt_task_init(&s->task, m->loop, &call, 0, shared_pull_free);
+    rt_task_run(&s->task, &m->pull_lane, shared_pull_run);
+    return s;
 }
+
+/* ---- finding or starting the pull for a request ---- */
 
 static void shared_pull_key_add(struct buf *b, const struct rt_auth *auths, size_t len)
 {
@@ -155,130 +168,106 @@ static struct shared_pull *shared_pull_find(struct images *m, const char *key)
     return NULL;
 }
 
-/* The caller only needs to set the members of opts that describe the image's source. */
-static struct shared_pull *shared_pull_start(struct images *m, const char *key, const char *text,
-                                             const struct pull_opts *opts, bool wasm_first)
+static struct puller *puller_for(struct images *m, const struct rt_image_ref *ref, const struct rt_pull_request *req)
 {
-    struct shared_pull *s = NEW(struct shared_pull);
-    struct pull_opts all = *opts;
-    s->images = m;
-    s->key = xstrdup(key);
-    s->text = xstrdup(text);
-    list_init(&s->waiters);
-    list_push_back(&m->pulls, &s->node);
-    loop_timer_init(&s->start, m->loop, "image pull start", shared_pull_on_start);
-    all.store = &m->store;
-    all.slots = &m->slots;
-    all.unpack_path = m->unpack_path;
-    all.limits = &m->limits;
-    all.platforms = wasm_first ? m->wasm_first : m->platforms;
-    all.dir_fd = -1;
-    all.verifier_dir = m->verifier_dir;
-    s->pull = pull_new(&all, shared_pull_on_progress, shared_pull_on_pulled, s);
-    (void)rt_task_init(&s->task, m->loop, &(struct rt_call){ .done = shared_pull_on_done, .user = s }, 0,
-                       shared_pull_free);
-    s->task.early = shared_pull_stop;
-    rt_task_start(&s->task, &m->pull_lane, shared_pull_run);
+    const struct puller_opts puller = {
+        .loop = m->loop,
+        .program = m->puller_path,
+        .user_agent = m->user_agent,
+        .system_cas = &m->system_cas,
+        .ref = ref,
+        .auths = &req->auths,
+        .plain_http = strv_has(m->plain_http, ref->domain),
+        .hosts_dirs = m->hosts_dirs,
+        .certs_dir = m->certs_dir,
+        .content_dir = m->containerd_content_dir,
+        .budget = m->budget,
+        .progress_timeout_ms = (int64_t)m->limits.progress_timeout_ms,
+        .warn = m->warn,
+    };
+
+    return puller_new(&puller);
+}
+
+static struct shared_pull *shared_pull_of_reference(struct images *m, const struct rt_image_ref *ref,
+                                                    const struct rt_pull_request *req)
+{
+    char text[RT_IMAGE_REF_TEXT_MAX], name[RT_IMAGE_REF_TEXT_MAX];
+
+    rt_image_ref_text(ref, text);
+    rt_image_ref_name(ref, name);
+    AUTO(free) char *key = shared_pull_key_of(text, req);
+    struct shared_pull *s = shared_pull_find(m, key);
+    if (s)
+        return s;
+
+    s = shared_pull_start(m, key, text);
+    s->opts.puller = puller_for(m, ref, req);
+    s->opts.document = arena_strdup(s->arena, str_or(ref->digest, ref->tag));
+    s->opts.name = arena_strdup(s->arena, name);
+    s->opts.for_files = req->for_files;
+    s->opts.for_pod = req->for_pod;
+    if (!ref->digest[0])
+        s->tags[0] = s->text;
+    if (req->wasm_first)
+        s->opts.platforms = m->wasm_first;
+    if (req->auths.len > 0) {
+        s->first_auth = rt_auth_copy(s->arena, &req->auths.items[0]);
+        s->opts.first_auth = &s->first_auth;
+    }
     return s;
 }
 
-static void shared_pull_join(struct image_op *o, struct shared_pull *s, const struct rt_pull_request *req)
-{
-    o->progress = req->progress;
-    o->owner = s;
-    o->leave = shared_pull_detach;
-    list_push_back(&s->waiters, &o->task.node);
-}
-
-static void pull_from_registry(struct image_op *o, const struct rt_pull_request *req)
-{
-    struct images *m = o->images;
-    struct rt_image_ref ref;
-    struct err err = ERR_INIT;
-    char text[RT_IMAGE_REF_TEXT_MAX], name[RT_IMAGE_REF_TEXT_MAX];
-    if (rt_image_ref_parse(req->image, &ref, &err) < 0) {
-        image_op_fail_later(o, &err);
-        return;
-    }
-    if (image_op_refused(o))
-        return;
-    rt_image_ref_text(&ref, text);
-    rt_image_ref_name(&ref, name);
-    AUTO(free) char *key = shared_pull_key_of(text, req);
-    struct shared_pull *s = shared_pull_find(m, key);
-    if (!s) {
-        const struct puller_opts puller = {
-            .loop = m->loop,
-            .program = m->puller_path,
-            .user_agent = m->user_agent,
-            .system_cas = &m->system_cas,
-            .ref = &ref,
-            .auths = &req->auths,
-            .plain_http = strv_has(m->plain_http, ref.domain),
-            .hosts_dirs = m->hosts_dirs,
-            .certs_dir = m->certs_dir,
-            .content_dir = m->containerd_content_dir,
-            .budget = m->budget,
-            .progress_timeout_ms = (int64_t)m->limits.progress_timeout_ms,
-            .warn = m->warn,
-        };
-        AUTO(strv_free) char **tags = strv_new();
-        if (!ref.digest[0])
-            strv_push(&tags, text);
-        const char *document = ref.digest[0] ? ref.digest : ref.tag;
-        const struct pull_opts opts = {
-            .puller = puller_new(&puller),
-            .document = document,
-            .tags = tags,
-            .name = name,
-            .for_files = req->for_files,
-            .for_pod = req->for_pod,
-            .first_auth = req->auths.len ? &req->auths.items[0] : NULL,
-        };
-        s = shared_pull_start(m, key, text, &opts, req->wasm_first);
-    }
-    shared_pull_join(o, s, req);
-}
-
 /* A local file needs no credentials, so all requests share one pull. The image is named by the unchanged reference. */
-static void pull_file(struct image_op *o, const struct rt_pull_request *req, const char *path)
+static struct shared_pull *shared_pull_of_file(struct images *m, const char *image)
 {
-    struct images *m = o->images;
-    if (image_op_refused_file(o))
-        return;
-    if (image_op_refused(o))
-        return;
-    AUTO(strv_free) char **tags = strv_new();
-    strv_push(&tags, req->image);
-    const struct pull_opts opts = { .file = path, .tags = tags };
-    struct shared_pull *s = shared_pull_find(m, req->image);
-    shared_pull_join(o, s ? s : shared_pull_start(m, req->image, req->image, &opts, false), req);
+    struct shared_pull *s = shared_pull_find(m, image);
+
+    if (s)
+        return s;
+    s = shared_pull_start(m, image, image);
+    s->opts.file = rt_image_ref_local(s->text);
+    s->tags[0] = s->text;
+    return s;
+}
+
+/* ---- the operations that wait ---- */
+
+static int wait_for_pull(struct rt_task *t, struct err *err)
+{
+    struct image_op *o = image_op_of(t);
+    const int r = fiber_event_wait(&o->pull_end);
+
+    if (r < 0)
+        return r;
+    err_copy(err, &o->err);
+    return o->err.code;
 }
 
 struct rt_op *images_pull(struct rt_images *base, const struct rt_pull_request *req, const struct rt_call *call)
 {
-    struct image_op *o = image_op_new(container_of(base, struct images, base), call, req->image);
-    const char *path = rt_image_ref_local(req->image);
-    if (path)
-        pull_file(o, req, path);
-    else
-        pull_from_registry(o, req);
-    return &o->task.op;
+    struct images *m = container_of(base, struct images, base);
+    struct image_op *o = image_op_new(m, call, req->image);
+    const bool is_file = rt_image_ref_local(req->image) != NULL;
+    struct rt_image_ref ref;
+
+    const int r = is_file ? images_check_local(m, req->image, &o->err) : rt_image_ref_parse(req->image, &ref, &o->err);
+    if (r < 0 || images_check_writable(m, &o->err) < 0)
+        return image_op_refuse(o);
+
+    o->progress = req->progress;
+    o->pull = is_file ? shared_pull_of_file(m, req->image) : shared_pull_of_reference(m, &ref, req);
+    list_push_back(&o->pull->waiters, &o->waiter);
+    return image_op_run(o, wait_for_pull);
 }
 
-void images_advance(struct images *m)
+void shared_pull_detach(struct image_op *o)
 {
-    struct shared_pull *s;
-    list_each(s, &m->pulls, struct shared_pull, node)
-        pull_advance(s->pull);
-    load_advance(m);
-}
+    struct shared_pull *s = TAKE_PTR(o->pull);
 
-void images_abort_pulls(struct images *m)
-{
-    struct err err = ERR_INIT;
-    struct shared_pull *s;
-    (void)err_set(&err, -ECANCELED, "the image service is closed");
-    while ((s = list_first(&m->pulls, struct shared_pull, node)))
-        rt_task_end(&s->task, &err, NULL);
+    list_remove(&o->waiter);
+    if (!s || !list_empty(&s->waiters))
+        return;
+    s->key[0] = '\0'; /* No other operation joins it any more. */
+    rt_op_cancel(&s->task.op);
 }

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/effect.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "digest.h"
@@ -23,22 +24,12 @@
 #define SLOW_PROBE_MS    125 /* 32 MiB/s */
 #define LONG_DOWNLOAD_MS 10000
 
-struct partial_closing {
-    struct work work;
-    struct partial *partial;
-};
-
 struct partial {
     char *path;
     int fd;
     uint64_t bytes;
     bool has_failed;
     struct disk_budget disk;
-};
-
-struct partial_removal {
-    struct work work;
-    const char *path;
 };
 
 struct partial_collection {
@@ -159,25 +150,6 @@ struct partial *partial_close(struct partial *p, bool keep)
     return NULL;
 }
 
-static int partial_run_close(void *request, struct err *err)
-{
-    const struct partial_closing *closing = request;
-
-    (void)err;
-    (void)partial_close(closing->partial, true);
-    return 0;
-}
-
-void partial_close_later(struct partial *p, struct loop *loop)
-{
-    if (!p)
-        return;
-
-    struct partial_closing *closing = work_new(sizeof(*closing));
-    closing->partial = p;
-    work_start(&closing->work, loop, WORKER_DISK, partial_run_close, NULL, NULL);
-}
-
 /* ---- removal ---- */
 
 int partial_remove_if_unused(const char *path)
@@ -190,24 +162,6 @@ int partial_remove_if_unused(const char *path)
         return r;
     effect("image.discard");
     return path_remove_tree(path, NULL);
-}
-
-static int partial_run_removal(void *request, struct err *err)
-{
-    const struct partial_removal *removal = request;
-    const int r = partial_remove_if_unused(removal->path);
-
-    if (r == 0 || r == -ENOENT || r == -EBUSY)
-        return 0;
-    return err_errno(err, -r, "remove %s", removal->path);
-}
-
-void partial_remove(struct loop *loop, const char *path, work_done_fn done, void *user)
-{
-    struct partial_removal *removal = work_new(sizeof(*removal));
-
-    removal->path = arena_strdup(removal->work.arena, path);
-    work_start(&removal->work, loop, WORKER_DISK, partial_run_removal, done, user);
 }
 
 static int partials_stop_at_entry(int dirfd, const char *name, void *user)
@@ -253,20 +207,15 @@ size_t partials_collect(const char *root, int64_t min_age_ms)
     return c.removed;
 }
 
-static int partials_run_discard(void *request, struct err *err)
+static int partials_run_discard(void *root, struct err *err)
 {
-    const struct partial_removal *removal = request;
-
-    if (partials_collect(removal->path, 0) == 0)
-        return err_set(err, -ENOENT, "there are no partial downloads");
-    return 0;
+    (void)err;
+    return partials_collect(root, 0) > 0 ? 0 : -ENOENT;
 }
 
-struct work *partials_discard(struct loop *loop, const char *root, work_done_fn done, void *user)
+bool partials_discard(const char *root)
 {
-    struct partial_removal *removal = work_new(sizeof(*removal));
+    FIBER_UNCANCELLABLE;
 
-    removal->path = arena_strdup(removal->work.arena, root);
-    work_start(&removal->work, loop, WORKER_DISK, partials_run_discard, done, user);
-    return &removal->work;
+    return fiber_run_on_worker(WORKER_DISK, partials_run_discard, (void *)root, NULL) == 0;
 }

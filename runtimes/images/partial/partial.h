@@ -11,10 +11,10 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "base/limits.h"
-#include "base/work.h"
 
 #define PARTIAL_MIN_BYTES   ((int64_t)(1 * MIB))        /* A smaller layer is not kept. */
 #define PARTIAL_MAX_AGE_MS  ((int64_t)24 * 3600 * 1000) /* since the last write */
@@ -45,14 +45,11 @@ bool partial_is_worth_keeping(uint64_t size_bytes, int64_t elapsed_ms, int64_t n
 void partial_write(struct partial *p, uint64_t offset, const void *data, size_t len);
 /* Frees it, and removes the file unless it is to be kept. Accepts and returns NULL. Blocking. */
 struct partial *partial_close(struct partial *p, bool keep);
-void partial_close_later(struct partial *p, struct loop *loop); /* on a worker; the file is kept */
 
 /* These skip the files that are in use. */
-/* Runs on a worker. done gets no error for a file that is absent or in use. */
-void partial_remove(struct loop *loop, const char *path, work_done_fn done, void *user);
 int partial_remove_if_unused(const char *path); /* Returns -EBUSY for a file in use. Blocking. */
 bool partials_may_exist(const char *root);
 /* Removes the files of at least this age, and returns their number. Blocking. */
 size_t partials_collect(const char *root, int64_t min_age_ms);
-/* Removes all files, on a worker. done may be NULL, and gets an error if there were none. */
-struct work *partials_discard(struct loop *loop, const char *root, work_done_fn done, void *user);
+/* Removes all files, and returns whether there were any. It needs a fiber, and cannot be cancelled. */
+bool partials_discard(const char *root);

@@ -8,384 +8,304 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "local.h"
-#include "pull.h"
+#include "pull_attempt.h"
 #include "verify.h"
 
-#define OCI_INDEX    "application/vnd.oci.image.index.v1+json"
-#define OCI_MANIFEST "application/vnd.oci.image.manifest.v1+json"
+#define OCI_INDEX     "application/vnd.oci.image.index.v1+json"
+#define OCI_MANIFEST  "application/vnd.oci.image.manifest.v1+json"
+#define DOCKER_CONFIG "application/vnd.docker.container.image.v1+json"
 
-struct file_reading {
-    struct work work;
-    struct pull *pull; /* NULL: cancelled; the reading then ends by itself, as files have a limit */
-    struct loop *loop;
-    const char *path, *copy;
-    uint64_t min_free_bytes;
-    struct buf manifest;
-};
-
-void pull_documents_stop(struct pull *p)
+void pull_documents_done(struct pull_documents *docs)
 {
-    doc_done(&p->doc);
-    p->verification = verification_cancel(p->verification);
-    if (p->reading)
-        p->reading->pull = NULL;
-    p->reading = NULL;
-    discard_tree(p->opts.store->loop, p->copy);
-    free(TAKE_PTR(p->copy));
+    for (size_t i = 0; i < docs->indexes_len; i++)
+        doc_done(&docs->indexes[i]);
+    doc_done(&docs->manifest);
+    doc_done(&docs->config);
 }
 
-/* ---- the verifiers ---- */
-
-/* Returns the names that the image is about to get. The caller frees them. */
-static char **names_to_verify(const struct pull *p, const char *digest)
+/* The verifiers get the names that the image is about to get. */
+static int pull_verify(const struct pull *p, const struct doc *d, const char *media_type, struct err *err)
 {
-    char **names = strv_copy((const char *const *)p->tags);
-    if (!names[0] && p->opts.name)
-        strv_pushf(&names, "%s@%s", p->opts.name, digest);
+    if (!p->opts->verifier_dir)
+        return 0;
+
+    AUTO(strv_free) char **names = strv_copy((const char *const *)p->opts->tags);
+    if (!names[0] && p->opts->name)
+        strv_pushf(&names, "%s@%s", p->opts->name, d->digest);
     if (!names[0])
-        strv_push(&names, digest);
-    return names;
-}
+        strv_push(&names, d->digest);
 
-static void on_verified(void *user, const struct err *failed)
-{
-    struct pull *p = user;
-    p->verification = NULL;
-    if (failed)
-        pull_fail(p, failed);
-    else
-        p->on_accepted(p, &p->doc);
-}
-
-/* Passes p->doc on once the verifiers have accepted it. */
-static void verify_document(struct pull *p, const char *media_type, void (*on_accepted)(struct pull *p, struct doc *d))
-{
-    if (!p->opts.verifier_dir) {
-        on_accepted(p, &p->doc);
-        return;
-    }
-    AUTO(strv_free) char **names = names_to_verify(p, p->doc.digest);
     const struct verification_opts opts = {
-        .loop = p->opts.store->loop,
-        .dir = p->opts.verifier_dir,
+        .dir = p->opts->verifier_dir,
         .names = (const char *const *)names,
-        .digest = p->doc.digest,
+        .digest = d->digest,
         .media_type = media_type,
-        .size_bytes = p->doc.data.len,
+        .size_bytes = d->data.len,
     };
-    p->on_accepted = on_accepted;
-    p->verification = verification_start(&opts, on_verified, p);
-}
-
-/* ---- the documents ---- */
-
-static void want_document(struct pull *p, const char *document);
-
-static int check_content(const struct pull *p, struct err *err)
-{
-    const struct image_rootfs *rootfs = &p->spec.rootfs;
-    int rc = 0;
-    if (!p->opts.parts) {
-        rc = manifest_check_usable(&p->manifest, p->is_image, p->opts.for_files, err);
-        return rc < 0 || !p->is_image ? rc : manifest_check_layers(&p->manifest, &p->spec, err);
-    }
-    if (rootfs->diff_ids.len != p->opts.parts->layers_len)
-        return err_set(err, -EINVAL, "image configuration: rootfs.diff_ids has %zu entries for %zu layers",
-                       rootfs->diff_ids.len, p->opts.parts->layers_len);
-    for (size_t i = 0; rc == 0 && i < rootfs->diff_ids.len; i++)
-        rc = digest_check(rootfs->diff_ids.items[i], err);
-    return rc;
-}
-
-static enum manifest_kind pull_config_kind(const struct pull *p)
-{
-    return p->opts.parts ? MANIFEST_IMAGE : manifest_config_kind(p->manifest.config);
-}
-
-/* An image or an artifact? Where the type leaves it open, what lists layers is an image's configuration. */
-static void use_config(struct pull *p, struct doc *d)
-{
-    const enum manifest_kind says = pull_config_kind(p);
-    struct err err = d->invalid;
-    int rc = err.code;
-    (void)snprintf(p->config_digest, sizeof(p->config_digest), "%s", d->digest);
-    p->config_data = TAKE(d->data, (struct buf)BUF_INIT(0));
-    p->config_fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
-    p->config_arena = TAKE_PTR(d->arena);
-    p->spec = d->fields.spec;
-    p->is_image = rc == 0 && (says == MANIFEST_IMAGE || p->spec.rootfs.diff_ids.len > 0);
-    if (rc == 0 || says != MANIFEST_IMAGE) {
-        err_clear(&err);
-        rc = check_content(p, &err);
-        if (rc == 0)
-            rc = pull_layers_init(p, &err);
-    }
-    if (rc < 0) {
-        pull_fail(p, &err);
-        return;
-    }
-    pull_report(p, true);
-    pull_advance(p);
-}
-
-static void on_config(struct doc *d, const struct err *failed)
-{
-    struct pull *p = container_of(d, struct pull, doc);
-    if (failed && failed->code == -E2BIG)
-        pull_fail_in(p, failed, "the image configuration exceeds images.maxConfigSize");
-    else if (failed)
-        pull_fail_in(p, failed, "failed to copy: image configuration");
-    else if (p->opts.parts) /* An archive of docker save has no manifest. */
-        verify_document(p, "application/vnd.docker.container.image.v1+json", use_config);
-    else
-        use_config(p, d);
-}
-
-static void start_doc(struct pull *p, const struct doc_opts *opts, doc_done_fn fn)
-{
-    struct err err = ERR_INIT;
-    if (doc_start(&p->doc, opts, fn, &err) < 0)
-        pull_fail(p, &err);
+    return verify_image(&opts, err);
 }
 
 /* Returns the options that all documents of this pull share. */
 static struct doc_opts pull_doc_opts(const struct pull *p, const char *source, const char *digest)
 {
     return (struct doc_opts){
-        .loop = p->opts.store->loop,
-        .puller = p->opts.puller,
-        .dir_fd = p->opts.dir_fd,
+        .puller = p->opts->puller,
+        .dir_fd = p->opts->dir_fd,
         .source = source,
         .digest = digest,
         .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
         .reader = {
-            .root = p->opts.store->root,
-            .program = p->opts.store->reader_path,
-            .timeout_ms = (int64_t)p->opts.limits->progress_timeout_ms,
+            .root = p->opts->store->root,
+            .program = p->opts->store->reader_path,
+            .timeout_ms = (int64_t)p->opts->limits->progress_timeout_ms,
         },
         .kind = FIELDS_OF_MANIFEST,
     };
 }
 
-static void want_config(struct pull *p, const char *source, const char *digest)
+static int doc_check_valid(const struct doc *d, struct err *err)
 {
-    struct doc_opts opts = pull_doc_opts(p, source, digest);
-    opts.max_bytes = p->opts.limits->config_bytes;
-    opts.kind = pull_config_kind(p) == MANIFEST_ARTIFACT ? FIELDS_NONE : FIELDS_OF_CONFIG;
-    start_doc(p, &opts, on_config);
-}
-
-static void use_manifest(struct pull *p, struct doc *d)
-{
-    const struct image_set *set = &p->opts.store->images;
-    p->manifest = d->fields.manifest;
-    (void)snprintf(p->manifest_digest, sizeof(p->manifest_digest), "%s", d->digest);
-    p->manifest_data = TAKE(d->data, (struct buf)BUF_INIT(0));
-    p->manifest_fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
-    p->manifest_arena = TAKE_PTR(d->arena);
-    for (size_t i = 0; i < set->len; i++) {
-        const struct image_record *r = &set->items[i]->record;
-        if (str_eq(r->manifest_digest, p->manifest_digest)) {
-            p->same = stored_image_ref(set->items[i]); /* nothing is to be fetched, but the names may be new */
-            pull_commit(p);
-            return;
-        }
-    }
-    pull_documents_continue(p);
-}
-
-void pull_documents_continue(struct pull *p)
-{
-    const char *config = p->manifest.config->digest;
-    struct err err = ERR_INIT;
-    if (manifest_check_limits(&p->manifest, p->opts.limits, &err) < 0) {
-        pull_fail(p, &err);
-    } else if (p->opts.file) {
-        struct doc empty = { .data = BUF_TEXT };
-        buf_puts(&empty.data, MANIFEST_EMPTY_CONFIG);
-        (void)snprintf(empty.digest, sizeof(empty.digest), "%s", config);
-        use_config(p, &empty);
-    } else {
-        AUTO(free) char *source = pull_blob_source(p, config);
-        want_config(p, source, config);
-    }
-}
-
-static int pull_read_file(void *request, struct err *err)
-{
-    struct file_reading *r = request;
-    return local_read(r->path, r->copy, r->min_free_bytes, &r->manifest, err);
-}
-
-/* This process has written the manifest, so it needs no confined reader. */
-static void use_own_manifest(struct pull *p, struct buf *data)
-{
-    struct doc *d = &p->doc;
-    struct err err = ERR_INIT;
-    *d = (struct doc){ .encoded_fields = BUF_TEXT };
-    if (manifest_decode(data->data, data->len, p->arena, &d->fields.manifest, &err) < 0) {
-        pull_fail(p, &err);
-        return;
-    }
-    digest_of(NULL, data->data, data->len, d->digest);
-    d->data = TAKE(*data, (struct buf)BUF_INIT(0));
-    fields_encode(FIELDS_OF_MANIFEST, &d->fields, &d->encoded_fields);
-    verify_document(p, OCI_MANIFEST, use_manifest);
-}
-
-static void on_file_read(void *user, const struct err *failed)
-{
-    struct file_reading *r = user;
-    struct pull *p = r->pull;
-    if (p)
-        p->reading = NULL;
-    if (!p || failed)
-        discard_tree(r->loop, r->copy); /* nothing, when it was never made */
-    if (p && failed) {
-        pull_fail(p, failed);
-    } else if (p) {
-        p->copy = xstrdup(r->copy);
-        use_own_manifest(p, &r->manifest);
-    }
-    buf_done(&r->manifest);
-}
-
-static void on_document(struct doc *d, const struct err *failed);
-
-static void on_top_accepted(struct pull *p, struct doc *d)
-{
-    (void)p;
-    on_document(d, NULL);
-}
-
-static int use_document(struct pull *p, struct doc *d, struct err *err)
-{
-    const struct image_document *doc = &d->fields.manifest;
-    const struct image_descriptor *chosen;
-    if (d->invalid.code) {
+    if (d->invalid.code)
         err_copy(err, &d->invalid);
-        return err->code;
-    }
-    if (!p->top_digest[0]) {
-        (void)snprintf(p->top_digest, sizeof(p->top_digest), "%s", d->digest);
-        verify_document(p, str_or(doc->media_type, manifest_is_index(doc) ? OCI_INDEX : OCI_MANIFEST), on_top_accepted);
-        return 0;
-    }
-    if (manifest_is_index(doc)) {
-        if (++p->depth > LIMIT_IMAGE_INDEX_DEPTH)
-            return err_set(err, -ELOOP, "image indexes are nested too deeply");
-        if (p->opts.puller) {
-            struct pull_index *index = &p->indexes[p->indexes_len++];
-            (void)snprintf(index->digest, sizeof(index->digest), "%s", d->digest);
-            index->data = TAKE(d->data, (struct buf)BUF_INIT(0));
-            index->fields = TAKE(d->encoded_fields, (struct buf)BUF_INIT(0));
-        }
-        const int rc = manifest_choose(doc, p->opts.platforms.items, p->opts.platforms.len, &chosen, err);
-        if (rc < 0)
-            return rc;
-        AUTO(free) char *digest = xstrdup(chosen->digest); /* The next document replaces this one. */
-        want_document(p, digest);
-        return 0;
-    }
-    use_manifest(p, d);
-    return 0;
+    return d->invalid.code;
 }
 
-static void on_document(struct doc *d, const struct err *failed)
-{
-    struct pull *p = container_of(d, struct pull, doc);
-    struct err err = ERR_INIT;
-    if (failed)
-        err_copy(&err, failed);
-    if (err.code || use_document(p, d, &err) < 0) {
-        if (p->opts.name)
-            (void)err_wrap(&err, "failed to resolve reference \"%s%s%s\"", p->opts.name,
-                           strchr(p->opts.document, ':') ? "@" : ":", p->opts.document);
-        pull_fail(p, &err);
-    }
-}
+/* ---- the manifest of a reference; each document is read into docs.manifest ---- */
 
-static void get_document(struct pull *p, const char *document)
+static const char *as_digest(const char *document)
 {
-    const char *digest = strchr(document, ':') ? document : NULL;
-    AUTO(free) char *source = p->opts.puller ? xasprintf("manifests/%s", document) : pull_blob_source(p, document);
-    const struct doc_opts opts = pull_doc_opts(p, source, digest);
-    start_doc(p, &opts, on_document);
+    return strchr(document, ':') ? document : NULL;
 }
 
 static bool pull_has_digest(const struct pull *p, const char *digest)
 {
-    AUTO(free) char *name = xasprintf("%s@%s", p->opts.name, digest);
-    return image_set_find_name(&p->opts.store->images, name);
+    AUTO(free) char *name = xasprintf("%s@%s", p->opts->name, digest);
+    return image_set_find_name(&p->opts->store->images, name);
 }
 
-static void on_stored(struct doc *d, const struct err *failed)
+static int fetch_from_source(struct pull *p, const char *document, bool digest_only, struct err *err)
 {
-    AUTO(free) char *digest = failed ? xstrdup(d->wanted) : NULL;
-    if (digest)
-        get_document(container_of(d, struct pull, doc), digest);
-    else
-        on_document(d, NULL);
+    AUTO(free) char *source = p->opts->puller ? xasprintf("manifests/%s", document) : pull_blob_source(p, document);
+    struct doc_opts opts = pull_doc_opts(p, source, as_digest(document));
+
+    opts.digest_only = digest_only;
+    const int r = doc_fetch(&p->docs.manifest, &opts, err);
+    if (r < 0)
+        return r;
+    return doc_check_valid(&p->docs.manifest, err);
 }
 
-static void want_document(struct pull *p, const char *document)
+static int fetch_from_store_or_source(struct pull *p, const char *digest, struct err *err)
 {
-    if (!p->known) {
-        get_document(p, document);
-        return;
-    }
-    AUTO(free) char *path = xasprintf("blobs/%.6s/%s", document, digest_hex(document));
-    struct doc_opts opts = pull_doc_opts(p, path, document);
+    AUTO(free) char *path = xasprintf("blobs/%.6s/%s", digest, digest_hex(digest));
+    struct doc_opts opts = pull_doc_opts(p, path, digest);
+    struct err ignored = ERR_INIT;
+
     opts.puller = NULL;
-    opts.dir_fd = p->opts.store->root_fd;
-    start_doc(p, &opts, on_stored);
+    opts.dir_fd = p->opts->store->root_fd;
+    if (doc_fetch(&p->docs.manifest, &opts, &ignored) < 0)
+        return fetch_from_source(p, digest, false, err);
+    return doc_check_valid(&p->docs.manifest, err);
 }
 
-static void on_digest(struct doc *d, const struct err *failed)
+static bool pull_has_reference(const struct pull *p)
 {
-    struct pull *p = container_of(d, struct pull, doc);
-    if (failed || !d->digest_only) {
-        on_document(d, failed);
-        return;
-    }
-    AUTO(free) char *digest = xstrdup(strchr(p->opts.document, ':') ? p->opts.document : d->digest);
-    p->known = pull_has_digest(p, digest);
-    want_document(p, p->known ? digest : p->opts.document);
+    if (as_digest(p->opts->document))
+        return pull_has_digest(p, p->opts->document);
+    return image_set_find_name(&p->opts->store->images, p->opts->tags[0]);
 }
 
-void pull_documents_start(struct pull *p)
+/* Registries count requests for manifests, but not for their digests, and a digest is enough for what is here already.
+ * The response also proves that the caller may have the image. *ret_is_known means that it names what has come from
+ * this registry before. */
+static int fetch_top_document(struct pull *p, bool *ret_is_known, struct err *err)
 {
-    struct store *s = p->opts.store;
-    if (p->opts.file) {
-        struct file_reading *r = p->reading = work_new(sizeof(*r));
-        AUTO(free) char *copy = store_temp_path(s, NULL);
-        r->pull = p;
-        r->loop = s->loop;
-        r->path = arena_strdup(r->work.arena, p->opts.file);
-        r->copy = arena_strdup(r->work.arena, copy);
-        r->min_free_bytes = p->opts.limits->min_free_bytes;
-        work_start(&r->work, s->loop, WORKER_DISK, pull_read_file, on_file_read, r);
-        return;
+    const char *document = p->opts->document;
+
+    const int r = fetch_from_source(p, document, p->opts->puller && pull_has_reference(p), err);
+    if (r < 0 || !p->docs.manifest.digest_only)
+        return r;
+
+    AUTO(free) char *digest = xstrdup(str_or(as_digest(document), p->docs.manifest.digest));
+    *ret_is_known = pull_has_digest(p, digest);
+    if (*ret_is_known)
+        return fetch_from_store_or_source(p, digest, err);
+    return fetch_from_source(p, document, false, err);
+}
+
+static int follow_indexes(struct pull *p, bool is_known, struct err *err)
+{
+    struct pull_documents *docs = &p->docs;
+
+    while (manifest_is_index(&docs->manifest.fields.manifest)) {
+        const struct image_descriptor *chosen;
+
+        if (docs->indexes_len == LIMIT_IMAGE_INDEX_DEPTH)
+            return err_set(err, -ELOOP, "image indexes are nested too deeply");
+        struct doc *index = &docs->indexes[docs->indexes_len++];
+        *index = TAKE(docs->manifest, (struct doc){ .arena = NULL });
+
+        int r =
+            manifest_choose(&index->fields.manifest, p->opts->platforms.items, p->opts->platforms.len, &chosen, err);
+        if (r < 0)
+            return r;
+        if (is_known)
+            r = fetch_from_store_or_source(p, chosen->digest, err);
+        else
+            r = fetch_from_source(p, chosen->digest, false, err);
+        if (r < 0)
+            return r;
     }
-    store_format_probe(s); /* The trial runs while the manifest is fetched. */
-    if (p->opts.parts) {
-        want_config(p, p->parts.config, NULL);
-        return;
-    }
-    /* Registries count requests for manifests, but not for their digests: a digest is enough for what is here already.
-     * The answer also proves that the asker may have it. */
-    const char *digest = strchr(p->opts.document, ':') ? p->opts.document : NULL;
-    if (!p->opts.puller || !(digest ? pull_has_digest(p, digest) : !!image_set_find_name(&s->images, p->tags[0]))) {
-        want_document(p, p->opts.document);
-        return;
-    }
-    AUTO(free) char *source = xasprintf("manifests/%s", p->opts.document);
+    return 0;
+}
+
+static int wrap_resolution_error(const struct pull_opts *opts, struct err *err)
+{
+    if (!opts->name)
+        return err->code;
+    return err_wrap(err, "failed to resolve reference \"%s%s%s\"", opts->name, as_digest(opts->document) ? "@" : ":",
+                    opts->document);
+}
+
+static int resolve_reference(struct pull *p, struct err *err)
+{
+    const struct doc *top = &p->docs.manifest;
+    const struct image_document *fields = &top->fields.manifest;
+    bool is_known = false;
+
+    if (fetch_top_document(p, &is_known, err) < 0)
+        return wrap_resolution_error(p->opts, err);
+    memcpy(p->docs.top_digest, top->digest, sizeof(p->docs.top_digest));
+
+    const char *media_type = str_or(fields->media_type, manifest_is_index(fields) ? OCI_INDEX : OCI_MANIFEST);
+    const int r = pull_verify(p, top, media_type, err);
+    if (r < 0)
+        return r;
+
+    if (follow_indexes(p, is_known, err) < 0)
+        return wrap_resolution_error(p->opts, err);
+    return 0;
+}
+
+/* ---- the manifest of a file of this node ---- */
+
+static int copy_module(void *user, struct err *err)
+{
+    struct pull *p = user;
+
+    return local_read(p->opts->file, p->module_copy, p->opts->limits->min_free_bytes, &p->docs.manifest.data, err);
+}
+
+/* This process writes the manifest, so it needs no confined reader. */
+static int describe_module(struct pull *p, struct err *err)
+{
+    struct doc *d = &p->docs.manifest;
+
+    *d = (struct doc){ .data = BUF_TEXT, .encoded_fields = BUF_TEXT, .arena = arena_new(LIMIT_IMAGE_ARENA_BYTES) };
+    p->module_copy = store_temp_path(p->opts->store, NULL);
+    int r = fiber_run_on_worker(WORKER_DISK, copy_module, p, err);
+    if (r < 0)
+        return r;
+
+    r = manifest_decode(d->data.data, d->data.len, d->arena, &d->fields.manifest, err);
+    if (r < 0)
+        return r;
+    digest_of(NULL, d->data.data, d->data.len, d->digest);
+    fields_encode(FIELDS_OF_MANIFEST, &d->fields, &d->encoded_fields);
+    return pull_verify(p, d, OCI_MANIFEST, err);
+}
+
+int pull_get_manifest(struct pull *p, struct err *err)
+{
+    if (p->opts->parts)
+        return 0;
+    if (p->opts->file)
+        return describe_module(p, err);
+    return resolve_reference(p, err);
+}
+
+/* ---- the configuration ---- */
+
+static int fetch_config(struct pull *p, const char *source, const char *digest, enum fields_kind kind, struct err *err)
+{
     struct doc_opts opts = pull_doc_opts(p, source, digest);
-    opts.digest_only = true;
-    start_doc(p, &opts, on_digest);
+
+    opts.max_bytes = p->opts->limits->config_bytes;
+    opts.kind = kind;
+    const int r = doc_fetch(&p->docs.config, &opts, err);
+    if (r == -E2BIG)
+        return err_wrap(err, "the image configuration exceeds images.maxConfigSize");
+    if (r < 0)
+        return err_wrap(err, "failed to copy: image configuration");
+    return 0;
+}
+
+/* An archive of docker save has no manifest, so the verifiers get its configuration. */
+static int get_saved_config(struct pull *p, struct err *err)
+{
+    const struct image_rootfs *rootfs = &p->docs.config.fields.spec.rootfs;
+
+    int r = fetch_config(p, p->opts->parts->config, NULL, FIELDS_OF_CONFIG, err);
+    if (r < 0)
+        return r;
+    r = pull_verify(p, &p->docs.config, DOCKER_CONFIG, err);
+    if (r < 0)
+        return r;
+    r = doc_check_valid(&p->docs.config, err);
+    if (r < 0)
+        return r;
+
+    p->docs.is_image = true;
+    if (rootfs->diff_ids.len != p->opts->parts->layers_len)
+        return err_set(err, -EINVAL, "image configuration: rootfs.diff_ids has %zu entries for %zu layers",
+                       rootfs->diff_ids.len, p->opts->parts->layers_len);
+    for (size_t i = 0; r == 0 && i < rootfs->diff_ids.len; i++)
+        r = digest_check(rootfs->diff_ids.items[i], err);
+    return r;
+}
+
+static int get_config_of(struct pull *p, const struct image_descriptor *descriptor, struct err *err)
+{
+    struct doc *config = &p->docs.config;
+
+    if (p->opts->file) {
+        config->data = (struct buf)BUF_TEXT;
+        buf_puts(&config->data, MANIFEST_EMPTY_CONFIG);
+        (void)snprintf(config->digest, sizeof(config->digest), "%s", descriptor->digest);
+        return 0;
+    }
+
+    AUTO(free) char *source = pull_blob_source(p, descriptor->digest);
+    const bool is_artifact = manifest_config_kind(descriptor) == MANIFEST_ARTIFACT;
+    return fetch_config(p, source, descriptor->digest, is_artifact ? FIELDS_NONE : FIELDS_OF_CONFIG, err);
+}
+
+int pull_get_config(struct pull *p, struct err *err)
+{
+    const struct image_document *manifest = &p->docs.manifest.fields.manifest;
+    const struct doc *config = &p->docs.config;
+
+    if (p->opts->parts)
+        return get_saved_config(p, err);
+
+    int r = manifest_check_limits(manifest, p->opts->limits, err);
+    if (r < 0)
+        return r;
+    r = get_config_of(p, manifest->config, err);
+    if (r < 0)
+        return r;
+
+    /* Where the type leaves it open, a configuration that lists layers is an image's. */
+    const bool has_image_type = manifest_config_kind(manifest->config) == MANIFEST_IMAGE;
+    if (has_image_type && doc_check_valid(config, err) < 0)
+        return err->code;
+    p->docs.is_image = has_image_type || (!config->invalid.code && config->fields.spec.rootfs.diff_ids.len > 0);
+
+    r = manifest_check_usable(manifest, p->docs.is_image, p->opts->for_files, err);
+    if (r < 0 || !p->docs.is_image)
+        return r;
+    return manifest_check_layers(manifest, &config->fields.spec, err);
 }

@@ -13,20 +13,13 @@
 #include <stddef.h>
 
 struct err;
-struct loop;
-struct verification;
 
-struct verification_opts { /* All strings are copied. */
-    struct loop *loop;
+struct verification_opts {
     const char *dir;
     const char *const *names; /* The programs run for each of these full references. There is at least one. */
     const char *digest, *media_type;
     size_t size_bytes;
 };
 
-/* done is called once, later, and err is NULL if all programs have accepted the image. The verification is freed by
- * then. */
-struct verification *verification_start(const struct verification_opts *opts,
-                                        void (*done)(void *user, const struct err *err), void *user);
-/* Kills the running program, and done is not called. Accepts NULL, and returns NULL. */
-struct verification *verification_cancel(struct verification *v);
+/* Returns 0 if all programs have accepted the image. It needs a fiber, whose cancellation kills the program. */
+int verify_image(const struct verification_opts *opts, struct err *err);

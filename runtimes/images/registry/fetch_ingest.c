@@ -372,17 +372,6 @@ int ingest_commit(struct ingest *in, size_t len, struct err *err)
     return 0;
 }
 
-int ingest_put(struct ingest *in, const void *data, size_t len, struct err *err)
-{
-    if (in->bytes + len > in->begin + INGEST_RING_BYTES)
-        return INGEST_FULL;
-
-    const struct iovec first = ingest_span(in, in->bytes, in->bytes + len);
-    memcpy(first.iov_base, data, first.iov_len);
-    memcpy(in->ring, (const char *)data + first.iov_len, len - first.iov_len);
-    return ingest_commit(in, len, err);
-}
-
 uint64_t ingest_bytes(const struct ingest *in)
 {
     return in->bytes;

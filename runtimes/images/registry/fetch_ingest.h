@@ -47,9 +47,6 @@ void ingest_keep_in(struct ingest *in, struct partial *partial);
 struct iovec ingest_space(const struct ingest *in);
 /* Takes len bytes of that memory. Data beyond the blob's size is -EBADMSG. */
 int ingest_commit(struct ingest *in, size_t len, struct err *err);
-enum { INGEST_TAKEN, INGEST_FULL };
-/* Copies all of the data or, with INGEST_FULL, none of it. len is at most INGEST_CHUNK_BYTES. */
-int ingest_put(struct ingest *in, const void *data, size_t len, struct err *err);
 uint64_t ingest_bytes(const struct ingest *in);
 
 /* Signals the end of the data. If the source has failed, on_finish gets that error. Otherwise it is NULL. */

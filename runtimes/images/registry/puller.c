@@ -14,7 +14,7 @@
 #include "base/proc.h"
 #include "base/sealed_file.h"
 #include "base/str.h"
-#include "base/work.h"
+#include "base/unix_socket.h"
 #include "digest.h"
 #include "puller_hosts.h"
 #include "wire/wire.h"
@@ -40,8 +40,8 @@ struct puller {
     int socket_fd;
     struct loop_fd socket;
     struct loop_timer silence;
-    struct list loading; /* struct work */
-    struct list calls;   /* struct puller_call */
+    struct fiber_group loaders; /* They read files for the process. */
+    struct list calls;          /* struct puller_call */
     uint32_t last_id;
 
     /* The process has received this. Both lengths are 0 before that. */
@@ -52,20 +52,11 @@ struct puller {
     const struct rt_auth *accepted_auth;
     bool may_retry, has_system_cas;
     size_t retries, warnings, restarts;
-    struct cas_loading *cas_loading; /* It is NULL unless a worker reads the system's CAs. */
-};
-
-struct cas_loading {
-    struct work work;
-    struct puller *puller; /* It is NULL if the process has gone. */
-    struct http_system_cas *shared;
-    struct http_system_cas copy;
 };
 
 struct hosts_loading {
-    struct work work;
-    struct puller *puller;
     struct hosts_query query;
+    struct arena *arena;
     struct hosts hosts;
 };
 
@@ -75,17 +66,14 @@ static void call_set_result(struct puller_call *c, const struct err *err)
 {
     c->result.err = *err;
     c->has_result = true;
-    loop_defer_start(&c->notify);
+    fiber_wake(c->fiber);
 }
 
 static void puller_close(struct puller *p)
 {
     loop_fd_stop(&p->socket);
     loop_timer_stop(&p->silence);
-    works_forget(&p->loading);
-    if (p->cas_loading)
-        p->cas_loading->puller = NULL;
-    p->cas_loading = NULL;
+    fiber_group_cancel(&p->loaders);
     cleanup_close(&p->socket_fd);
 }
 
@@ -126,32 +114,19 @@ static void puller_on_exit(struct proc *proc, const struct proc_exit *ended)
 /* The socket's buffer holds more commands than a pull has calls. If the process has gone, its exit has the reason. */
 static void puller_send(struct puller *p, const struct puller_command *command, int fd)
 {
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fd))] = { 0 };
-    struct puller_command copy = *command;
-    struct iovec data = { &copy, sizeof(copy) };
-    struct msghdr message = { .msg_iov = &data, .msg_iovlen = 1 };
     struct err err = ERR_INIT;
 
     if (p->state != PULLER_IS_RUNNING)
         return;
-    if (fd >= 0) {
-        const struct cmsghdr header = { .cmsg_len = CMSG_LEN(sizeof(fd)),
-                                        .cmsg_level = SOL_SOCKET,
-                                        .cmsg_type = SCM_RIGHTS };
 
-        memcpy(control, &header, sizeof(header));
-        memcpy(control + CMSG_LEN(0), &fd, sizeof(fd));
-        message.msg_control = control;
-        message.msg_controllen = sizeof(control);
-    }
-
-    if (sendmsg(p->socket_fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0)
+    const ssize_t n = unix_send(p->socket_fd, command, sizeof(*command), &fd, fd >= 0 ? 1 : 0, MSG_DONTWAIT);
+    if (n >= 0)
         return;
-    if (errno == EPIPE || errno == ECONNRESET) {
+    if (n == -EPIPE || n == -ECONNRESET) {
         proc_kill(&p->proc, SIGKILL);
         return;
     }
-    (void)err_errno(&err, errno, "send a command to oarsman-pull");
+    (void)err_errno(&err, (int)-n, "send a command to oarsman-pull");
     puller_fail(p, &err);
 }
 
@@ -222,45 +197,31 @@ static bool call_reserve(struct puller_call *c, size_t chunks)
     return true;
 }
 
-static int puller_load_cas(void *request, struct err *err)
+static int system_cas_load(void *cas, struct err *err)
 {
-    struct cas_loading *l = request;
-    const int fd = http_system_cas_open(&l->copy, err);
-
-    return fd < 0 ? fd : 0;
-}
-
-static void puller_on_cas_loaded(void *user, const struct err *failed)
-{
-    struct cas_loading *l = user;
-    struct puller *p = l->puller;
-
-    http_system_cas_done(l->shared);
-    *l->shared = l->copy;
-    if (!p)
-        return;
-    p->cas_loading = NULL;
-    if (failed)
-        puller_fail(p, failed);
-    else
-        puller_send(p, &(struct puller_command){ .type = PULLER_SYSTEM_CAS }, l->shared->fd);
+    return http_system_cas_open(cas, err);
 }
 
 /* Other pulls use the cache meanwhile, so the worker gets a copy. Without a descriptor, it reads the files again. */
-static bool puller_send_system_cas(struct puller *p)
+static void puller_send_system_cas(void *user)
 {
-    if (p->has_system_cas)
-        return false;
-    p->has_system_cas = true;
+    struct puller *p = user;
+    struct http_system_cas *cache = p->opts.system_cas;
+    struct http_system_cas copy = *cache;
+    struct err err = ERR_INIT;
 
-    struct cas_loading *l = p->cas_loading = work_new(sizeof(*l));
-    l->puller = p;
-    l->shared = p->opts.system_cas;
-    l->copy = *l->shared;
-    if (l->copy.fd >= 0)
-        l->copy.fd = fcntl(l->copy.fd, F_DUPFD_CLOEXEC, 3);
-    work_start(&l->work, p->opts.loop, WORKER_READ, puller_load_cas, puller_on_cas_loaded, l);
-    return true;
+    if (copy.fd >= 0)
+        copy.fd = fcntl(copy.fd, F_DUPFD_CLOEXEC, 3);
+    const int r = fiber_run_on_worker(WORKER_READ, system_cas_load, &copy, &err);
+    http_system_cas_done(cache);
+    *cache = copy;
+    if (fiber_is_cancelled()) /* The puller may have been freed. */
+        return;
+
+    if (r < 0)
+        puller_fail(p, &err);
+    else
+        puller_send(p, &(struct puller_command){ .type = PULLER_SYSTEM_CAS }, cache->fd);
 }
 
 static void puller_warn(struct puller *p, const char *message)
@@ -285,7 +246,10 @@ static bool puller_take_report(struct puller *p, struct puller_report *report)
     case PULLER_RESERVE:
         return !c || call_reserve(c, report->chunks);
     case PULLER_WANT_SYSTEM_CAS:
-        return puller_send_system_cas(p);
+        if (TAKE(p->has_system_cas, true))
+            return false;
+        fiber_spawn(&p->loaders, p->opts.loop, "system CAs", puller_send_system_cas, p);
+        return true;
     case PULLER_WARNING:
         puller_warn(p, report->text);
         return true;
@@ -396,28 +360,39 @@ static int puller_configure(struct puller *p, const struct hosts *hosts, struct 
     return 0;
 }
 
-static int puller_load_hosts(void *request, struct err *err)
+static int hosts_loading_run(void *job, struct err *err)
 {
-    struct hosts_loading *l = request;
+    struct hosts_loading *l = job;
 
-    return hosts_load(&l->query, l->work.arena, &l->hosts, err);
+    return hosts_load(&l->query, l->arena, &l->hosts, err);
 }
 
-static void puller_on_hosts_loaded(void *user, const struct err *failed)
+static void puller_send_hosts(void *user)
 {
-    const struct hosts_loading *l = user;
-    struct puller *p = l->puller;
-    struct err err = ERR_INIT;
+    struct puller *p = user;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX); /* Each file is limited where it is read. */
+    struct hosts_loading l = {
+        .query = {
+            .domain = arena_strdup(arena, p->ref.domain),
+            .hosts_dirs = copy_strings(arena, p->opts.hosts_dirs),
+            .certs_dir = arena_strdup(arena, p->opts.certs_dir),
+        },
+        .arena = arena,
+    };
+    struct err invalid = ERR_INIT, err = ERR_INIT;
 
-    for (size_t i = 0; i < l->hosts.warnings_len; i++)
-        puller_warn(p, l->hosts.warnings[i]);
+    int r = fiber_run_on_worker(WORKER_READ, hosts_loading_run, &l, &invalid);
+    if (fiber_is_cancelled()) /* The puller may have been freed. */
+        return;
+    for (size_t i = 0; i < l.hosts.warnings_len; i++)
+        puller_warn(p, l.hosts.warnings[i]);
 
     /* The code is fixed, because a missing CA file must not look like a missing image. */
-    if (failed)
-        (void)err_set(&err, -EINVAL, "invalid registry configuration: %s", failed->msg);
+    if (r < 0)
+        r = err_set(&err, -EINVAL, "invalid registry configuration: %s", invalid.msg);
     else
-        (void)puller_configure(p, &l->hosts, &err);
-    if (err.code)
+        r = puller_configure(p, &l.hosts, &err);
+    if (r < 0)
         puller_fail(p, &err);
 }
 
@@ -485,16 +460,7 @@ static void puller_start(struct puller *p)
     }
     p->state = PULLER_IS_RUNNING;
     loop_timer_start(&p->silence, puller_silence_ms(p));
-
-    struct hosts_loading *l = work_new(sizeof(*l));
-    l->puller = p;
-    l->query = (struct hosts_query){
-        .domain = arena_strdup(l->work.arena, p->ref.domain),
-        .hosts_dirs = copy_strings(l->work.arena, p->opts.hosts_dirs),
-        .certs_dir = arena_strdup(l->work.arena, p->opts.certs_dir),
-    };
-    list_push_back(&p->loading, &l->work.node);
-    work_start(&l->work, p->opts.loop, WORKER_READ, puller_load_hosts, puller_on_hosts_loaded, l);
+    fiber_spawn(&p->loaders, p->opts.loop, "registry hosts", puller_send_hosts, p);
 }
 
 /* ---- the object ---- */
@@ -535,7 +501,6 @@ struct puller *puller_new(const struct puller_opts *opts)
     proc_init(&p->proc, opts->loop, "oarsman-pull", puller_on_exit);
     loop_fd_init(&p->socket, opts->loop, "image puller", puller_on_readable);
     loop_timer_init(&p->silence, opts->loop, "image puller", puller_on_silence);
-    list_init(&p->loading);
     list_init(&p->calls);
     return p;
 }
@@ -577,19 +542,12 @@ void puller_prepare_retry(struct puller *p)
 
 /* ---- calls ---- */
 
-static void call_on_notify(struct loop_defer *d)
-{
-    struct puller_call *c = container_of(d, struct puller_call, notify);
-
-    c->on_ready(c);
-}
-
 static void call_on_readable(struct loop_fd *f, int events)
 {
     struct puller_call *c = container_of(f, struct puller_call, pipe);
 
     (void)events;
-    c->on_ready(c);
+    fiber_wake(c->fiber);
 }
 
 static void call_watch(struct puller_call *c, bool is_watching)
@@ -627,13 +585,14 @@ static int call_open_pipe(struct puller_call *c, struct err *err)
     return fds[1];
 }
 
-void puller_call_start(struct puller_call *c, struct puller *p, const struct puller_command *command,
-                       puller_call_fn on_ready)
+void puller_call_start(struct puller_call *c, struct puller *p, const struct puller_command *command)
 {
     struct puller_command numbered = *command;
     AUTO(close) int write_fd = -1;
     struct err err = ERR_INIT;
 
+    if (fiber_is_cancelled())
+        return;
     if (p->state == PULLER_IS_NEW)
         puller_start(p);
 
@@ -643,7 +602,7 @@ void puller_call_start(struct puller_call *c, struct puller *p, const struct pul
         .puller = p,
         .id = numbered.id,
         .type = command->type,
-        .on_ready = on_ready,
+        .fiber = fiber_current(),
         .pipe_fd = -1,
     };
     if (command->type == PULLER_BLAME)
@@ -651,7 +610,6 @@ void puller_call_start(struct puller_call *c, struct puller *p, const struct pul
     if (command->type == PULLER_GET_BLOB)
         download_account_open(&c->account, p->opts.budget);
     loop_fd_init(&c->pipe, p->opts.loop, "image download", call_on_readable);
-    loop_defer_init(&c->notify, p->opts.loop, "image download", call_on_notify);
     list_push_back(&p->calls, &c->node);
 
     if (p->state == PULLER_HAS_FAILED) {
@@ -669,8 +627,15 @@ void puller_call_start(struct puller_call *c, struct puller *p, const struct pul
 /* The content is in the pipe before the result is sent. So after the result, an empty pipe means the end. */
 ssize_t puller_call_read(struct puller_call *c, void *data, size_t len)
 {
-    const ssize_t n = c->pipe_fd >= 0 ? read(c->pipe_fd, data, len) : 0;
+    if (fiber_is_cancelled())
+        return -ECANCELED;
+    if (!c->has_result) {
+        call_watch(c, true);
+        if (fiber_wait() < 0)
+            return -ECANCELED;
+    }
 
+    const ssize_t n = c->pipe_fd >= 0 ? read(c->pipe_fd, data, len) : 0;
     if (n < 0 && errno != EAGAIN) {
         struct err err = ERR_INIT;
 
@@ -684,10 +649,6 @@ ssize_t puller_call_read(struct puller_call *c, void *data, size_t len)
 
     if (n == 0)
         call_close_pipe(c);
-    if (c->has_result)
-        loop_defer_start(&c->notify);
-    else
-        call_watch(c, true);
     return n > 0 ? n : -EAGAIN;
 }
 
@@ -696,20 +657,13 @@ void puller_call_pause(struct puller_call *c)
     call_watch(c, false);
 }
 
-void puller_call_resume(struct puller_call *c)
-{
-    if (c->puller && (!c->is_watching || c->has_result))
-        loop_defer_start(&c->notify);
-}
-
-void puller_call_cancel(struct puller_call *c)
+void puller_call_done(struct puller_call *c)
 {
     struct puller *p = TAKE_PTR(c->puller);
 
     if (!p)
         return;
     list_remove(&c->node);
-    loop_defer_stop(&c->notify);
     call_close_pipe(c);
     if (c->account.budget)
         download_account_close(&c->account);

@@ -13,6 +13,7 @@
 #include <sys/types.h>
 
 #include "base/err.h"
+#include "base/fiber.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "download_budget.h"
@@ -40,7 +41,7 @@ struct puller_opts { /* The reference, the credentials and the strings are copie
 
 /* The process starts with the first call. */
 struct puller *puller_new(const struct puller_opts *opts);
-/* Kills the process. All calls must have been cancelled. Accepts and returns NULL. */
+/* Kills the process. All calls must have been released. Accepts and returns NULL. */
 struct puller *puller_free(struct puller *p);
 
 const char *puller_content_dir(const struct puller *p);
@@ -49,7 +50,7 @@ const struct rt_auth *puller_accepted_auth(const struct puller *p);
 
 /* Returns whether a failed pull can succeed in another attempt, with another credential or a longer timeout. */
 bool puller_may_retry(const struct puller *p);
-void puller_prepare_retry(struct puller *p); /* All calls must have been cancelled. */
+void puller_prepare_retry(struct puller *p); /* All calls must have been released. */
 
 /* ---- calls ---- */
 
@@ -60,32 +61,28 @@ struct puller_result {
     char digest[PULLER_DIGEST_BYTES]; /* It is empty, or valid and for a PULLER_GET_DIGEST. */
 };
 
-struct puller_call;
-typedef void (*puller_call_fn)(struct puller_call *c);
-
-struct puller_call {             /* It is embedded in its owner. */
+struct puller_call {             /* It is a variable of one fiber. */
     struct puller_result result; /* It is complete when puller_call_read() has returned 0. */
     /* private */
     struct puller *puller;
     struct list node;
     uint32_t id, type;
-    puller_call_fn on_ready;
+    struct fiber *fiber;
     bool has_result, is_watching;
     int pipe_fd;
     struct loop_fd pipe;
-    struct loop_defer notify;
     struct download_account account;
 };
 
-/* The command needs no ID. on_ready runs later, whenever puller_call_read() may have news. It may cancel the call. */
-void puller_call_start(struct puller_call *c, struct puller *p, const struct puller_command *command,
-                       puller_call_fn on_ready);
-/* Returns the number of bytes, -EAGAIN, or 0 at the end of the call. len is not 0. */
+/* The command needs no ID. In a cancelled fiber, nothing is sent, and the read fails. */
+void puller_call_start(struct puller_call *c, struct puller *p, const struct puller_command *command);
+/* Waits once. Returns the number of bytes, 0 at the end of the call, -ECANCELED, or -EAGAIN if the fiber was woken
+ * without content. len is not 0. */
 ssize_t puller_call_read(struct puller_call *c, void *data, size_t len);
-/* Stops on_ready for further content, until the call is resumed. */
+/* Until the next read, content does not wake the fiber. That must precede any other wait. */
 void puller_call_pause(struct puller_call *c);
-void puller_call_resume(struct puller_call *c);
-/* Releases a call, also one that has ended or is zeroed. The result stays. */
-void puller_call_cancel(struct puller_call *c);
+/* Releases a call, and cancels it unless it has ended. It may be zeroed. The result stays. */
+void puller_call_done(struct puller_call *c);
+DEFINE_CLEANUP_DONE(struct puller_call, puller_call_done)
 /* Sends a PULLER_BLAME whose result is of no interest. */
 void puller_blame(struct puller *p, const struct puller_command *command);

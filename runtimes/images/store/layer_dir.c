@@ -14,8 +14,8 @@
 #include "base/str.h"
 #include "bundle/layers.h"
 #include "digest.h"
-#include "layer.h"
 #include "unpack/protocol.h"
+#include "unpacker.h"
 
 #define LAYER_XATTR  "trusted.oarsman.layer" /* "CHAIN BYTES" */
 #define RENAME_TRIES 1000                    /* Each try waits 1 ms for another process to remove an old layer. */

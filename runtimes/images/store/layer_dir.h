@@ -11,7 +11,7 @@
  * the size of all files in it, or 0 if that is not known. */
 bool layer_is(const char *dir, const char *chain, int64_t *ret_bytes);
 bool layer_is_erofs(const char *fs);
-/* Returns true if the layer has kept its list of entries, so that it can be layer_opts.copy_of. */
+/* Returns true if the layer has kept its list of entries, so that it can be unpacker_opts.copy_of. */
 bool layer_has_entries(const char *dir);
 /* Locks dir/fs if it belongs to this chain ID. Returns -ENOENT or -EBUSY if no layer is available there, and -EEXIST
  * if the layer belongs to another chain. */

@@ -35,6 +35,11 @@ char *blob_file_path(const char *root, const char *digest)
     return xasprintf("%s/blobs/%.6s/%s", root, digest, digest_hex(digest));
 }
 
+char *layer_record_path(const char *root, const struct image_layer_record *l)
+{
+    return l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest);
+}
+
 /* ---- an image's parts, each copied into its arena ----
  * Sizes are bounded by the documents that they come from, so the arena's maximum is never met. */
 
@@ -254,9 +259,9 @@ void image_set_done(struct image_set *set)
     *set = (struct image_set){ .items = NULL };
 }
 
-static struct image_set empty_set(size_t room)
+struct image_set image_set_new(size_t capacity)
 {
-    return (struct image_set){ .items = xcalloc(room ? room : 1, sizeof(struct stored_image *)) };
+    return (struct image_set){ .items = xcalloc(capacity + 1, sizeof(struct stored_image *)) };
 }
 
 /* Those of a that are not in b. */
@@ -288,7 +293,7 @@ static struct stored_image *stored_image_merged(const struct stored_image *s, co
 
 struct image_set image_set_with(const struct image_set *set, struct stored_image *s)
 {
-    struct image_set n = empty_set(set->len + 1);
+    struct image_set n = image_set_new(set->len + 1);
     const struct stored_image *same = NULL;
     for (size_t i = 0; i < set->len; i++) {
         struct stored_image *old = set->items[i];
@@ -311,7 +316,7 @@ struct image_set image_set_with(const struct image_set *set, struct stored_image
 
 struct image_set image_set_without(const struct image_set *set, const char *id)
 {
-    struct image_set n = empty_set(set->len);
+    struct image_set n = image_set_new(set->len);
     for (size_t i = 0; i < set->len; i++)
         if (!str_eq(set->items[i]->record.id, id))
             n.items[n.len++] = stored_image_ref(set->items[i]);
@@ -351,7 +356,7 @@ static void drop_digests_of(char ***digests, const char *name, char *const *tags
 struct image_set image_set_untagged(const struct image_set *set, const char *name)
 {
     const struct rt_strings gone = { &name, 1 };
-    struct image_set n = empty_set(set->len);
+    struct image_set n = image_set_new(set->len);
     for (size_t i = 0; i < set->len; i++) {
         struct stored_image *s = set->items[i];
         if (!stored_image_has_name(s, name)) {
@@ -370,7 +375,7 @@ struct image_set image_set_untagged(const struct image_set *set, const char *nam
 
 struct image_set image_set_synced(const struct image_set *set, char *const *ids)
 {
-    struct image_set n = empty_set(set->len);
+    struct image_set n = image_set_new(set->len);
     for (size_t i = 0; i < set->len; i++) {
         struct stored_image *s = set->items[i];
         n.items[n.len++] = strv_has(ids, s->record.id) ? stored_image_copy(s, NULL) : stored_image_ref(s);

@@ -77,7 +77,9 @@ struct image_set {
     struct stored_image **items; /* one reference each */
     size_t len;
 };
+struct image_set image_set_new(size_t capacity); /* It is empty. */
 void image_set_done(struct image_set *set);
+DEFINE_CLEANUP_DONE(struct image_set, image_set_done)
 /* set with one image more: what had the same id gives its names, grants and pins to it, what had one of its names
  * loses that (a tag has moved; of one index, another entry was chosen). Takes the reference to s. */
 struct image_set image_set_with(const struct image_set *set, struct stored_image *s);
@@ -107,3 +109,4 @@ char *stored_image_top_layer(const char *root, const struct stored_image *s);
 char *layer_dir_path(const char *root, const char *chain);
 char *layer_fs_path(const char *root, const char *chain); /* the lower directory in it */
 char *blob_file_path(const char *root, const char *digest);
+char *layer_record_path(const char *root, const struct image_layer_record *l); /* its lower directory or its blob */

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -18,9 +17,7 @@
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/subject.h"
-#include "base/work.h"
 #include "bundle/layers.h"
-#include "layer.h"
 #include "partial/partial.h"
 
 #define RETRY_MS      1000
@@ -31,23 +28,35 @@
 
 enum change_kind { CHANGE_ADD, CHANGE_REMOVE, CHANGE_UNTAG, CHANGE_SYNCED };
 
+enum { INDEX_IS_STALE = 1 }; /* Another process has changed it. */
+
 struct store_change {
     struct list node;
     enum change_kind kind;
     struct stored_image *add;
-    char *name; /* what goes: an id, or a name */
-    char **synced_ids;
-    store_done_fn on_done;
-    void *user;
-    /* for one try to write it */
-    struct image_set result;
-    struct buf text;
-    int index_fd;    /* what it is made for; afterwards: what it has become */
-    char *unmounted; /* the topmost layer of an image that goes: no container may be made of it */
-    bool sync_follows;
-    bool stale; /* another process was quicker */
-    struct err err;
+    const char *name; /* what goes: an id, or a name */
+    char *const *synced_ids;
 };
+
+int store_wait(struct store *s, struct err *err)
+{
+    (void)fiber_queue_wait(&s->changed);
+    return fiber_check_cancelled(err);
+}
+
+void store_notify(struct store *s)
+{
+    fiber_queue_wake_all(&s->changed);
+}
+
+/* The store belongs to all pods, so its jobs count for none, and none can cancel them. */
+static int store_run_job(enum worker_class class_, fiber_worker_fn run, void *job, struct err *err)
+{
+    SUBJECT_SCOPE(0);
+    FIBER_UNCANCELLABLE;
+
+    return fiber_run_on_worker(class_, run, job, err);
+}
 
 /* ---- what this process makes, relies on, and will probably need again ---- */
 
@@ -114,7 +123,7 @@ static void add_paths_of_image(struct map *paths, const char *root, const struct
     for (size_t i = 0; i < r->layers.len; i++) {
         const struct image_layer_record *l = &r->layers.items[i];
         if (l->chain || l->digest)
-            add_path(paths, l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest));
+            add_path(paths, layer_record_path(root, l));
     }
 }
 
@@ -139,38 +148,350 @@ void store_release_indexed(struct store *s)
     release_listed(s, &s->lingered, &paths);
 }
 
-/* ---- layers ---- */
+/* ---- reading the index ---- */
 
-static void change_start(struct store *s, struct store_change change);
-static void read_index_again(struct store *s);
+struct index_reading {
+    const struct store *store;
+    struct image_set images;
+    int index_fd;
+    bool hides;
+};
 
-static void on_purged(void *user, const struct err *err)
+static void store_take_index(struct store *s, struct image_set *images, int index_fd)
+{
+    image_set_done(&s->images);
+    s->images = TAKE(*images, ((struct image_set){ .items = NULL }));
+    close_on_worker(s->loop, s->index_fd);
+    s->index_fd = index_fd;
+}
+
+static int index_read(void *job, struct err *err)
+{
+    struct index_reading *reading = job;
+    const struct store *s = reading->store;
+
+    return store_read_images(s->root, s->root_fd, s->reader_path, s->read_only, &reading->images, &reading->index_fd,
+                             &reading->hides, err);
+}
+
+static int store_reload(struct store *s, struct err *err)
+{
+    struct index_reading reading = { .store = s };
+
+    s->is_reading = true;
+    const int r = store_run_job(WORKER_DISK, index_read, &reading, err);
+    s->is_reading = false;
+    store_notify(s);
+    if (r < 0)
+        return r;
+
+    s->hides_images = s->hides_images || reading.hides;
+    store_take_index(s, &reading.images, reading.index_fd);
+    if (!s->read_only && layers_any_mounted()) /* A mount would keep the space of a removed layer. */
+        store_collect(s);
+    return 0;
+}
+
+/* A write reads the index too, if another process has changed it. */
+static void store_reload_if_idle(struct store *s)
+{
+    struct err ignored = ERR_INIT; /* The images stay as they are, and the next check tries again. */
+
+    if (!s->is_reading && !s->is_writing)
+        (void)store_reload(s, &ignored);
+}
+
+struct index_check {
+    const char *root;
+    bool needs_scratch;
+    struct store_directories directories;
+    int index_fd; /* It is a copy, because the store may close its own meanwhile. */
+    bool is_stale;
+};
+
+static int index_check(void *job, struct err *err)
+{
+    struct index_check *c = job;
+    const int r = c->needs_scratch ? store_create_directories(c->root, &c->directories, err) : 0;
+
+    c->is_stale = !store_is_index(c->directories.root_fd, c->index_fd);
+    cleanup_close(&c->index_fd);
+    return r;
+}
+
+static void store_take_directories(struct store *s, const struct store_directories *d, const struct err *err)
+{
+    if (s->root_fd < 0)
+        s->root_fd = d->root_fd;
+    s->scratch = d->scratch;
+    s->scratch_fd = d->scratch_fd;
+    if (err)
+        s->scratch_err = *err;
+}
+
+static void store_check_index(struct store *s)
+{
+    const int known_fd = s->index_fd;
+    struct index_check check = {
+        .root = s->root,
+        .needs_scratch = !s->read_only && !s->scratch,
+        .directories = { .root_fd = s->root_fd, .scratch_fd = -1 },
+        .index_fd = known_fd < 0 ? -1 : fcntl(known_fd, F_DUPFD_CLOEXEC, 3), /* A failure only causes a read. */
+    };
+    struct err err = ERR_INIT;
+
+    /* Every container start waits for this check, so it must not queue behind the writes of pulls. */
+    s->checks_started++;
+    const int r = store_run_job(WORKER_RUNTIME, index_check, &check, &err);
+    s->checks_done++;
+    store_notify(s);
+
+    if (check.needs_scratch)
+        store_take_directories(s, &check.directories, r < 0 ? &err : NULL);
+    if (check.is_stale && s->index_fd == known_fd)
+        store_reload_if_idle(s);
+}
+
+/* A check that is running may have missed a change. All who wait for it share the next one. */
+int store_refresh(struct store *s, struct err *err)
+{
+    const uint64_t check = s->checks_started + 1;
+    int r = 0;
+
+    while (r == 0 && !(s->is_writing && s->scratch)) {
+        if (!s->is_reading && s->checks_done >= check)
+            break;
+        if (s->is_reading || s->checks_done < s->checks_started)
+            r = store_wait(s, err);
+        else
+            store_check_index(s);
+    }
+    return r;
+}
+
+/* ---- changes of the index, one after the other ---- */
+
+struct index_writing {
+    const struct store *store;
+    const struct buf *text;
+    const char *unmounted; /* the topmost layer of an image that goes: no container may be made of it */
+    bool sync_follows;
+    int index_fd; /* the index that the text is based on, and afterwards the new one */
+};
+
+/* Returns INDEX_IS_STALE instead of writing, if another process was quicker. */
+static int index_write(void *job, struct err *err)
+{
+    struct index_writing *w = job;
+    const struct store *s = w->store;
+    AUTO(close) int turn_fd = -1;
+
+    int r = store_take_turn(s->root_fd, &turn_fd, err);
+    if (r < 0)
+        return r;
+    if (!store_is_index(s->root_fd, w->index_fd))
+        return INDEX_IS_STALE;
+    if (w->unmounted) {
+        AUTO(mount_table_done) struct mount_table mounts = { .len = 0 };
+
+        if (mount_table_read(&mounts, NULL) < 0 || mounted_top_in(&mounts, w->unmounted))
+            return err_set(err, -EBUSY, "it is in use by a container");
+    }
+
+    effect("image.index");
+    r = store_write_index(s->root, s->root_fd, w->text, w->sync_follows, err);
+    if (r == -ENOSPC || r == -EDQUOT)
+        return err_set(err, r, "no space left for the index of the image store %s", s->root);
+    if (r < 0)
+        return r;
+
+    w->index_fd = openat(s->root_fd, "index.json", O_RDONLY | O_CLOEXEC);
+    return w->index_fd < 0 ? err_errno(err, errno, "open index.json") : 0;
+}
+
+static int index_encode(const struct image_set *images, struct buf *text)
+{
+    AUTO(free) struct image_record *records = xcalloc(images->len + 1, sizeof(*records));
+    const struct image_index index = { .version = IMAGE_INDEX_VERSION, .images = { records, images->len } };
+
+    for (size_t i = 0; i < images->len; i++)
+        records[i] = store_record_for_index(&images->items[i]->record);
+    return json_encode(&image_index_type, &index, text);
+}
+
+/* What the images are afterwards. An image that goes must not be mounted. */
+static struct image_set store_images_after(const struct store *s, const struct store_change *c, char **ret_unmounted)
+{
+    if (c->kind == CHANGE_ADD)
+        return image_set_with(&s->images, stored_image_ref(c->add));
+    if (c->kind == CHANGE_SYNCED)
+        return image_set_synced(&s->images, c->synced_ids);
+    const struct stored_image *gone = image_set_find(&s->images, c->name);
+    struct image_set result = c->kind == CHANGE_REMOVE ? image_set_without(&s->images, c->name)
+                                                       : image_set_untagged(&s->images, c->name);
+    if (gone && result.len < s->images.len)
+        *ret_unmounted = stored_image_top_layer(s->root, gone);
+    return result;
+}
+
+/* Returns the results of index_write(). */
+static int store_write_change(struct store *s, const struct store_change *c, struct err *err)
+{
+    AUTO(free) char *unmounted = NULL;
+    AUTO(image_set_done) struct image_set images = store_images_after(s, c, &unmounted);
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_JSON_BYTES);
+    struct index_writing writing = {
+        .store = s,
+        .text = &text,
+        .unmounted = unmounted,
+        .sync_follows = c->kind == CHANGE_ADD && c->add->record.unsynced_boot && !s->hides_images,
+        .index_fd = s->index_fd,
+    };
+
+    if (index_encode(&images, &text) < 0)
+        return err_set(err, -E2BIG, "too many images in %s", s->root);
+
+    s->is_writing = true;
+    const int r = store_run_job(WORKER_DISK, index_write, &writing, err);
+    s->is_writing = false;
+    if (r != 0)
+        return r;
+
+    store_take_index(s, &images, writing.index_fd);
+    if (c->kind == CHANGE_ADD)
+        loop_timer_start(&s->sync_timer, SYNC_DELAY_MS);
+    else if (c->kind != CHANGE_SYNCED)
+        store_collect(s);
+    return 0;
+}
+
+static int store_apply(struct store *s, struct store_change c, struct err *err)
+{
+    FIBER_UNCANCELLABLE;
+
+    list_push_back(&s->changes, &c.node);
+    while (s->changes.next != &c.node || s->is_reading)
+        (void)store_wait(s, NULL);
+
+    int r = store_write_change(s, &c, err);
+    while (r == INDEX_IS_STALE) {
+        r = store_reload(s, err);
+        if (r == 0)
+            r = store_write_change(s, &c, err);
+    }
+
+    list_remove(&c.node);
+    store_notify(s);
+    return r;
+}
+
+int store_add(struct store *s, struct stored_image *image, struct err *err)
+{
+    return store_apply(s, (struct store_change){ .kind = CHANGE_ADD, .add = image }, err);
+}
+
+int store_remove(struct store *s, const char *id, struct err *err)
+{
+    return store_apply(s, (struct store_change){ .kind = CHANGE_REMOVE, .name = id }, err);
+}
+
+int store_untag(struct store *s, const char *name, struct err *err)
+{
+    return store_apply(s, (struct store_change){ .kind = CHANGE_UNTAG, .name = name }, err);
+}
+
+/* ---- garbage collection ---- */
+
+struct collection_job {
+    const struct store *store;
+    const char *scratch; /* The store may get one meanwhile. */
+    struct collect_result result;
+};
+
+static bool layer_in_use(void *user, const char *layer)
+{
+    struct mount_table *mounts = user;
+    return (!mounts->text && mount_table_read(mounts, NULL) < 0) || mounted_layer_in(mounts, layer);
+}
+
+static int collection_run(void *user, struct err *err)
+{
+    struct collection_job *job = user;
+    const struct store *s = job->store;
+    AUTO(mount_table_done) struct mount_table mounts = { .len = 0 };
+
+    (void)err;
+    job->result = store_collect_run(s->root, s->root_fd, s->reader_path, job->scratch, false);
+    (void)partials_collect(s->root, PARTIAL_MAX_AGE_MS);
+    layers_prune(MOUNT_IDLE_MS, layer_in_use, &mounts);
+    return 0;
+}
+
+static void store_collect_while_wanted(void *user)
 {
     struct store *s = user;
-    s->purge = err ? PURGE_NONE : PURGE_COLLECTING;
-    if (err) {
-        err_copy(&s->purge_err, err);
-        return;
+
+    s->is_collecting = true;
+    while (TAKE(s->wants_collection, false)) {
+        struct collection_job job = { .store = s, .scratch = s->scratch };
+
+        (void)store_run_job(WORKER_DISK, collection_run, &job, NULL);
+        s->swept = s->swept || job.result.swept;
+        if (job.result.needs_another)
+            loop_timer_start(&s->collect_retry, backoff_delay_ms(RETRY_MS, TIDY_DELAY_MS, s->collect_failures++));
+        else
+            s->collect_failures = 0;
+        store_notify(s);
     }
-    s->hides_images = false;
-    store_collect(s);
+    s->is_collecting = false;
+}
+
+void store_collect(struct store *s)
+{
+    s->wants_collection = true;
+    if (!s->is_collecting)
+        fiber_spawn(&s->fibers, s->loop, "image collection", store_collect_while_wanted, s);
+}
+
+static void on_collect_retry(struct loop_timer *t)
+{
+    store_collect(container_of(t, struct store, collect_retry));
+}
+
+/* ---- layers ---- */
+
+/* Each write of the index leaves the hidden images out. */
+static void store_purge(void *user)
+{
+    struct store *s = user;
+    AUTO(strv_free) char **no_ids = strv_new();
+    struct err err = ERR_INIT;
+
+    s->is_purging = true;
+    if (store_apply(s, (struct store_change){ .kind = CHANGE_SYNCED, .synced_ids = no_ids }, &err) < 0) {
+        s->purge_err = err;
+    } else {
+        s->hides_images = false;
+        store_collect(s);
+        while (s->is_collecting)
+            (void)store_wait(s, NULL);
+    }
+    s->is_purging = false;
+    store_notify(s);
 }
 
 /* A hidden image must leave the index before its missing part is stored again. After a power cut, its record would
  * otherwise vouch for a part that was not synced. Returns READY when the store is ready for new parts. */
 static enum store_layer purge_hidden(struct store *s, struct err *err)
 {
+    if (!s->is_purging && !s->purge_err.code && s->hides_images)
+        fiber_spawn(&s->fibers, s->loop, "image purge", store_purge, s);
     if (s->purge_err.code) {
         err_copy(err, &s->purge_err);
         err_clear(&s->purge_err);
         return STORE_LAYER_REFUSED;
     }
-    if (s->purge == PURGE_NONE && s->hides_images) {
-        s->purge = PURGE_WRITING;
-        change_start(s, (struct store_change){
-                            .kind = CHANGE_SYNCED, .synced_ids = strv_new(), .on_done = on_purged, .user = s });
-    }
-    return s->purge == PURGE_NONE ? STORE_LAYER_READY : STORE_LAYER_BUSY;
+    return s->is_purging ? STORE_LAYER_BUSY : STORE_LAYER_READY;
 }
 
 enum store_layer store_check_layer(struct store *s, const char *chain, struct err *err)
@@ -190,9 +511,8 @@ bool store_may_be_torn(const struct store *s, const char *path)
 
 void store_remove_leftovers(struct store *s)
 {
-    if (!s->writing)
-        read_index_again(s); /* The damage may be new, and then this finds the images to hide. */
     store_collect(s);
+    store_reload_if_idle(s); /* The damage may be new, and then this finds the images to hide. */
 }
 
 void store_layer_making(struct store *s, const char *chain)
@@ -205,425 +525,59 @@ void store_layer_ended(struct store *s, const char *chain)
     (void)map_remove(&s->making, chain);
 }
 
-void store_notify(struct store *s)
-{
-    s->on_change(s->user);
-}
+/* ---- syncing ---- */
 
-/* ---- what the index says ---- */
-
-struct index_reading {
-    struct work work;
-    struct store *store;
-    struct image_set images;
-    int index_fd;
-    bool hides;
+struct sync_job {
+    int root_fd;
+    char **layers;
 };
 
-static void next_change(struct store *s);
-static void end_change(struct store *s, struct store_change *c);
-
-static void store_take_index(struct store *s, struct image_set *images, int index_fd)
+static int sync_run(void *user, struct err *err)
 {
-    image_set_done(&s->images);
-    s->images = TAKE(*images, ((struct image_set){ .items = NULL }));
-    close_on_worker(s->loop, s->index_fd);
-    s->index_fd = index_fd;
-}
+    const struct sync_job *job = user;
 
-static int store_run_read(void *request, struct err *err)
-{
-    struct index_reading *l = request;
-    return store_read_images(l->store->root, l->store->root_fd, l->store->reader_path, l->store->read_only, &l->images,
-                             &l->index_fd, &l->hides, err);
-}
-
-static void store_read_done(void *user, const struct err *err)
-{
-    struct index_reading *l = user;
-    struct store *s = l->store;
-    struct store_change *c = list_first(&s->changes, struct store_change, node);
-    s->reading = NULL;
-    if (!err) {
-        s->hides_images = s->hides_images || l->hides;
-        store_take_index(s, &l->images, l->index_fd);
-        next_change(s);
-        if (!s->read_only && layers_any_mounted()) /* A mount would keep the space of a removed layer. */
-            store_collect(s);
-    } else if (c) {
-        err_copy(&c->err, err);
-        end_change(s, c);
-    }
-    s->on_change(s->user);
-}
-
-static void read_index_again(struct store *s)
-{
-    if (s->reading)
-        return;
-    s->reading = work_new(sizeof(*s->reading));
-    s->reading->store = s;
-    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
-    work_start(&s->reading->work, s->loop, WORKER_DISK, store_run_read, store_read_done, s->reading);
-}
-
-struct index_check {
-    struct work work;
-    struct store *store; /* The worker uses only its root. */
-    bool needs_scratch;
-    struct store_directories directories;
-    int known_fd, copy_fd; /* The store may close its index_fd meanwhile, so the worker uses a copy. */
-    bool is_stale;
-};
-
-static int store_run_check(void *request, struct err *err)
-{
-    struct index_check *c = request;
-    const int rc = c->needs_scratch ? store_create_directories(c->store->root, &c->directories, err) : 0;
-    c->is_stale = !store_is_index(c->directories.root_fd, c->copy_fd);
-    cleanup_close(&c->copy_fd);
-    return rc;
-}
-
-static void store_take_directories(struct store *s, const struct store_directories *d, const struct err *err)
-{
-    if (s->root_fd < 0)
-        s->root_fd = d->root_fd;
-    s->scratch = d->scratch;
-    s->scratch_fd = d->scratch_fd;
-    if (err)
-        s->scratch_err = *err;
-}
-
-static void store_check_done(void *user, const struct err *err)
-{
-    const struct index_check *c = user;
-    struct store *s = c->store;
-    s->checks_done = s->checks_started;
-    if (c->needs_scratch)
-        store_take_directories(s, &c->directories, err);
-    /* A write reads the index too, if another process has changed it. */
-    if (c->is_stale && !s->writing && s->index_fd == c->known_fd)
-        read_index_again(s);
-    s->on_change(s->user);
-}
-
-/* Every container start waits for this check, so it must not queue behind the writes of pulls. */
-static void store_start_check(struct store *s)
-{
-    struct index_check *c = work_new(sizeof(*c));
-    c->store = s;
-    c->needs_scratch = !s->read_only && !s->scratch;
-    c->directories = (struct store_directories){ .root_fd = s->root_fd, .scratch_fd = -1 };
-    c->known_fd = s->index_fd;
-    c->copy_fd = s->index_fd < 0 ? -1 : fcntl(s->index_fd, F_DUPFD_CLOEXEC, 3); /* A failure only causes a read. */
-    s->checks_started++;
-    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
-    work_start(&c->work, s->loop, WORKER_RUNTIME, store_run_check, store_check_done, c);
-}
-
-bool store_is_current(struct store *s, uint64_t *ticket)
-{
-    if (s->writing && s->scratch)
-        return true;
-    if (!*ticket)
-        *ticket = s->checks_started + 1;
-    if (s->reading)
-        return false;
-    if (s->checks_done >= *ticket)
-        return true;
-    if (s->checks_done == s->checks_started)
-        store_start_check(s);
-    return false;
-}
-
-/* ---- changes of the index, one after the other ---- */
-
-static void change_free(struct store_change *c)
-{
-    (void)stored_image_unref(c->add);
-    free(c->name);
-    (void)strv_free(c->synced_ids);
-    free(c->unmounted);
-    image_set_done(&c->result);
-    buf_done(&c->text);
-    free(c);
-}
-
-static int write_index(struct store *s, struct store_change *c, struct err *err)
-{
-    AUTO(close) int turn_fd = -1;
-    int rc = store_take_turn(s->root_fd, &turn_fd, err);
-    if (rc < 0)
-        return rc;
-    c->stale = !store_is_index(s->root_fd, c->index_fd);
-    if (c->stale)
-        return 0;
-    if (c->unmounted) {
-        AUTO(mount_table_done) struct mount_table mounts = { .len = 0 };
-        if (mount_table_read(&mounts, NULL) < 0 || mounted_top_in(&mounts, c->unmounted))
-            return err_set(err, -EBUSY, "it is in use by a container");
-    }
-    effect("image.index");
-    rc = store_write_index(s->root, s->root_fd, &c->text, c->sync_follows, err);
-    if (rc == -ENOSPC || rc == -EDQUOT)
-        (void)err_set(err, rc, "no space left for the index of the image store %s", s->root);
-    if (rc < 0)
-        return rc;
-    c->index_fd = openat(s->root_fd, "index.json", O_RDONLY | O_CLOEXEC);
-    return c->index_fd < 0 ? err_errno(err, errno, "open index.json") : 0;
-}
-
-static void store_run_write(struct worker_job *job)
-{
-    struct store *s = container_of(job, struct store, write_job);
-    struct store_change *c = list_first(&s->changes, struct store_change, node);
-    if (!c->err.code)
-        (void)write_index(s, c, &c->err);
-}
-
-static void end_change(struct store *s, struct store_change *c)
-{
-    list_remove(&c->node);
-    next_change(s);
-    if (c->on_done)
-        c->on_done(c->user, c->err.code ? &c->err : NULL);
-    change_free(c);
-}
-
-static void store_write_done(struct worker_job *job)
-{
-    struct store *s = container_of(job, struct store, write_job);
-    struct store_change *c = list_first(&s->changes, struct store_change, node);
-    s->writing = false;
-    if (!c->err.code && c->stale) {
-        read_index_again(s); /* the change is made anew for what is there now */
-        return;
-    }
-    if (!c->err.code) {
-        store_take_index(s, &c->result, c->index_fd);
-        if (c->kind == CHANGE_ADD)
-            loop_timer_start(&s->sync_timer, SYNC_DELAY_MS);
-        else if (c->kind != CHANGE_SYNCED)
-            store_collect(s);
-    }
-    end_change(s, c);
-    s->on_change(s->user);
-}
-
-/* What the images are afterwards. An image that goes must not be mounted. */
-static struct image_set changed(const struct store *s, struct store_change *c)
-{
-    if (c->kind == CHANGE_ADD)
-        return image_set_with(&s->images, stored_image_ref(c->add));
-    if (c->kind == CHANGE_SYNCED)
-        return image_set_synced(&s->images, c->synced_ids);
-    const struct stored_image *gone = image_set_find(&s->images, c->name);
-    struct image_set result = c->kind == CHANGE_REMOVE ? image_set_without(&s->images, c->name)
-                                                       : image_set_untagged(&s->images, c->name);
-    if (gone && result.len < s->images.len)
-        c->unmounted = stored_image_top_layer(s->root, gone);
-    return result;
-}
-
-static void next_change(struct store *s)
-{
-    struct store_change *c = list_first(&s->changes, struct store_change, node);
-    if (!c || s->writing || s->reading)
-        return;
-    image_set_done(&c->result);
-    buf_done(&c->text);
-    free(TAKE_PTR(c->unmounted));
-    c->result = changed(s, c);
-    c->index_fd = s->index_fd;
-    c->sync_follows = c->kind == CHANGE_ADD && c->add->record.unsynced_boot && !s->hides_images;
-    buf_init(&c->text, LIMIT_JSON_BYTES);
-    AUTO(free) struct image_record *records = xcalloc(c->result.len + 1, sizeof(*records));
-    for (size_t i = 0; i < c->result.len; i++)
-        records[i] = store_record_for_index(&c->result.items[i]->record);
-    const struct image_index index = { .version = IMAGE_INDEX_VERSION, .images = { records, c->result.len } };
-    if (json_encode(&image_index_type, &index, &c->text) < 0)
-        (void)err_set(&c->err, -E2BIG, "too many images in %s", s->root);
-    s->writing = true;
-    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
-    worker_submit(s->loop, WORKER_DISK, &s->write_job, store_run_write, store_write_done);
-}
-
-static void change_start(struct store *s, struct store_change change)
-{
-    struct store_change *c = NEW(struct store_change);
-    *c = change;
-    list_push_back(&s->changes, &c->node);
-    next_change(s);
-}
-
-void store_add(struct store *s, struct stored_image *image, store_done_fn on_done, void *user)
-{
-    change_start(s, (struct store_change){ .kind = CHANGE_ADD, .add = image, .on_done = on_done, .user = user });
-}
-
-void store_remove(struct store *s, const char *id, store_done_fn on_done, void *user)
-{
-    change_start(s,
-                 (struct store_change){ .kind = CHANGE_REMOVE, .name = xstrdup(id), .on_done = on_done, .user = user });
-}
-
-void store_untag(struct store *s, const char *name, store_done_fn on_done, void *user)
-{
-    change_start(
-        s, (struct store_change){ .kind = CHANGE_UNTAG, .name = xstrdup(name), .on_done = on_done, .user = user });
-}
-
-/* ---- taking away ---- */
-
-struct discard {
-    struct work work;
-    const char *path;
-};
-
-static int run_discard(void *request, struct err *err)
-{
-    const struct discard *d = request;
-    effect("image.discard");
-    const int rc = path_remove_tree(d->path, err);
-    const char *name = strrchr(d->path, '/') + 1;
-    AUTO(free) char *gone = xasprintf("%.*sgone-temp-%s", (int)(name - d->path), d->path, name);
-    if (rc < 0)
-        (void)rename(d->path, gone); /* The next collection removes what has such a name in the scratch directory. */
-    return rc;
-}
-
-void discard_tree(struct loop *loop, const char *path)
-{
-    if (!path)
-        return;
-    struct discard *d = work_new(sizeof(*d));
-    d->path = arena_strdup(d->work.arena, path);
-    work_start(&d->work, loop, WORKER_DISK, run_discard, NULL, NULL);
-}
-
-struct closing {
-    struct work work;
-    int fd;
-};
-
-static int run_close(void *request, struct err *err)
-{
-    (void)err;
-    (void)close(((struct closing *)request)->fd);
+    effect("image.sync");
+    if (syncfs(job->root_fd) < 0)
+        return err_errno(err, errno, "sync");
+    for (char **layer = job->layers; *layer; layer++)
+        layer_synced(*layer);
     return 0;
 }
 
-void close_on_worker(struct loop *loop, int fd)
+/* After a failure, the images stay unsynced until the next image is added or the store is closed. */
+static void store_sync(void *user)
 {
-    if (fd < 0)
-        return;
-    struct closing *c = work_new(sizeof(*c));
-    c->fd = fd;
-    work_start(&c->work, loop, WORKER_DISK, run_close, NULL, NULL);
-}
+    struct store *s = user;
+    AUTO(strv_free) char **ids = strv_new();
+    AUTO(strv_free) char **layers = strv_new();
+    struct err ignored = ERR_INIT;
 
-static bool layer_in_use(void *user, const char *layer)
-{
-    struct mount_table *mounts = user;
-    return (!mounts->text && mount_table_read(mounts, NULL) < 0) || mounted_layer_in(mounts, layer);
-}
-
-static void store_run_collect(struct worker_job *job)
-{
-    struct store *s = container_of(job, struct store, collect_job);
-    AUTO(mount_table_done) struct mount_table mounts = { .len = 0 };
-    s->collected = store_collect_run(s->root, s->root_fd, s->reader_path, s->collect_scratch, false);
-    (void)partials_collect(s->root, PARTIAL_MAX_AGE_MS);
-    layers_prune(MOUNT_IDLE_MS, layer_in_use, &mounts);
-}
-
-static void store_collect_done(struct worker_job *job)
-{
-    struct store *s = container_of(job, struct store, collect_job);
-    s->collecting = false;
-    s->swept = s->swept || s->collected.swept;
-    if (s->collected.needs_another)
-        loop_timer_start(&s->collect_retry, backoff_delay_ms(RETRY_MS, TIDY_DELAY_MS, s->collect_failures++));
-    else
-        s->collect_failures = 0;
-    if (s->collect_again)
-        store_collect(s);
-    else if (s->purge == PURGE_COLLECTING)
-        s->purge = PURGE_NONE;
-    s->on_change(s->user);
-}
-
-void store_collect(struct store *s)
-{
-    s->collect_again = s->collecting;
-    if (s->collecting)
-        return;
-    s->collecting = true;
-    s->collect_scratch = s->scratch;
-    SUBJECT_SCOPE(0); /* The store belongs to all pods. */
-    worker_submit(s->loop, WORKER_DISK, &s->collect_job, store_run_collect, store_collect_done);
-}
-
-static void on_collect_retry(struct loop_timer *t)
-{
-    store_collect(container_of(t, struct store, collect_retry));
-}
-
-/* ---- telling the disk ---- */
-
-/* Returns true if there is something to sync. */
-static bool list_unsynced(struct store *s)
-{
-    s->syncing_ids = strv_free(s->syncing_ids);
-    s->syncing_layers = strv_free(s->syncing_layers);
     for (size_t i = 0; i < s->images.len; i++) {
         const struct stored_image *image = s->images.items[i];
+
         if (!image->record.unsynced_boot)
             continue;
-        if (!s->syncing_ids) {
-            s->syncing_ids = strv_new();
-            s->syncing_layers = strv_new();
-        }
-        strv_push(&s->syncing_ids, image->record.id);
+        strv_push(&ids, image->record.id);
         for (size_t k = 0; k < image->detail.lower_dirs.len; k++)
-            strv_push(&s->syncing_layers, image->detail.lower_dirs.items[k]);
+            strv_push(&layers, image->detail.lower_dirs.items[k]);
     }
-    return s->syncing_ids != NULL;
-}
+    if (!ids[0])
+        return;
 
-static void note_synced(struct store *s)
-{
-    change_start(s, (struct store_change){ .kind = CHANGE_SYNCED, .synced_ids = TAKE_PTR(s->syncing_ids) });
-}
-
-static void store_run_sync(struct worker_job *job)
-{
-    struct store *s = container_of(job, struct store, sync_job);
-    effect("image.sync");
-    s->sync_failed = syncfs(s->root_fd) < 0;
-    for (char **layer = s->syncing_layers; !s->sync_failed && *layer; layer++)
-        layer_synced(*layer);
-}
-
-static void store_sync_done(struct worker_job *job)
-{
-    struct store *s = container_of(job, struct store, sync_job);
-    if (s->sync_failed)
-        s->syncing_ids = strv_free(s->syncing_ids);
-    else
-        note_synced(s);
+    s->is_syncing = true;
+    if (store_run_job(WORKER_DISK, sync_run, &(struct sync_job){ s->root_fd, layers }, &ignored) == 0)
+        (void)store_apply(s, (struct store_change){ .kind = CHANGE_SYNCED, .synced_ids = ids }, &ignored);
+    s->is_syncing = false;
 }
 
 static void on_sync_timer(struct loop_timer *t)
 {
     struct store *s = container_of(t, struct store, sync_timer);
-    if (s->syncing_ids || !list_empty(&s->changes)) {
+
+    if (s->is_syncing || !list_empty(&s->changes))
         loop_timer_start(&s->sync_timer, SYNC_DELAY_MS);
-        return;
-    }
-    if (list_unsynced(s))
-        worker_submit(s->loop, WORKER_DISK, &s->sync_job, store_run_sync, store_sync_done);
+    else
+        fiber_spawn(&s->fibers, s->loop, "image sync", store_sync, s);
 }
 
 /* ---- opening and closing ---- */
@@ -676,7 +630,7 @@ static int store_start(struct store *s, struct err *err)
 }
 
 int store_open(struct store *s, struct loop *loop, const char *root, const char *reader_path, bool read_only,
-               void (*on_change)(void *user), void *user, struct err *err)
+               struct err *err)
 {
     *s = (struct store){
         .loop = loop,
@@ -686,9 +640,8 @@ int store_open(struct store *s, struct loop *loop, const char *root, const char 
         .root_fd = -1,
         .scratch_fd = -1,
         .index_fd = -1,
-        .on_change = on_change,
-        .user = user,
     };
+    fiber_queue_init(&s->changed);
     list_init(&s->changes);
     loop_timer_init(&s->sync_timer, loop, "image sync", on_sync_timer);
     loop_timer_init(&s->tidy_timer, loop, "image leftovers", on_tidy_timer);
@@ -706,16 +659,24 @@ int store_open(struct store *s, struct loop *loop, const char *root, const char 
     return 0;
 }
 
+static void store_drain(struct store *s)
+{
+    worker_drain(s->loop);
+    while (!fiber_group_is_empty(&s->fibers)) {
+        (void)loop_once(s->loop, -1);
+        worker_drain(s->loop);
+    }
+}
+
 void store_close(struct store *s)
 {
     const char *key;
     void *value;
-    worker_drain(s->loop);
-    if (!s->read_only && list_unsynced(s)) { /* an image loaded by a short command must survive the next boot, too */
-        worker_submit(s->loop, WORKER_DISK, &s->sync_job, store_run_sync, store_sync_done);
-        worker_drain(s->loop);
+    store_drain(s);
+    if (!s->read_only) { /* An image that a short command has loaded must survive the next boot too. */
+        fiber_spawn(&s->fibers, s->loop, "image sync", store_sync, s);
+        store_drain(s);
     }
-    s->syncing_layers = strv_free(s->syncing_layers);
     layers_prune(0, NULL, NULL);
     loop_timer_stop(&s->sync_timer);
     loop_timer_stop(&s->tidy_timer);

@@ -20,17 +20,14 @@
 
 #include <stdbool.h>
 
+#include "base/fiber.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/map.h"
-#include "base/worker.h"
+#include "discard/discard.h"
 #include "record.h"
 #include "store_format.h"
 #include "unpack_memory.h"
-
-struct store_change;
-struct index_reading;
-typedef void (*store_done_fn)(void *user, const struct err *err); /* NULL: it is on disk */
 
 struct collect_result {
     bool needs_another; /* The run was a quick one and has found something, or it has met a transient error. */
@@ -43,53 +40,53 @@ struct store {
     char *reader_path; /* of oarsman-manifest */
     int root_fd;       /* -1: the disk has not allowed creating the directory yet */
     bool read_only;
-    char *scratch;               /* ingest/NAME: what this process is making or taking away; NULL: there is none yet */
-    const char *collect_scratch; /* the value of scratch for the collection that is running */
-    int scratch_fd;              /* holds it */
+    struct fiber_queue changed; /* see store_wait() */
+    struct fiber_group fibers;  /* They are never cancelled. store_close() waits for them. */
+
+    char *scratch;  /* ingest/NAME: what this process is making or taking away; NULL: there is none yet */
+    int scratch_fd; /* holds it */
     unsigned scratch_serial;
-    struct err scratch_err;  /* why there is no scratch directory */
+    struct err scratch_err; /* why there is no scratch directory */
+
     struct image_set images; /* as index_fd has them */
     int index_fd;            /* the index read or written last, open, so that no other gets its inode; -1: none */
-    struct map held;         /* path → struct store_held */
-    struct map making;       /* chain → any: a layer that a pull of this process is at */
+    struct list changes;     /* struct store_change; it is the first one's turn */
+    bool is_reading, is_writing, is_syncing;
+    uint64_t checks_started, checks_done; /* see store_refresh() */
+    struct loop_timer sync_timer;
+
+    struct map held;   /* path → struct store_held */
+    struct map making; /* chain → any: a layer that a pull of this process is at */
+    char **lingering;  /* held for pulls that will probably be tried again */
+    char **lingered;   /* the same, since the previous tidy_timer */
     struct store_format format;
     struct unpack_memory unpack_memory; /* The store's owner initializes it. */
+
     bool hides_images; /* The index or its backup lists an image that has a missing or unusable part. */
-    enum { PURGE_NONE, PURGE_WRITING, PURGE_COLLECTING } purge; /* A purge removes those images. */
+    bool is_purging;   /* A purge removes those images. */
     struct err purge_err;
     bool swept; /* A collection has removed all that an earlier boot may have left incomplete. */
-    char **lingering,
-        **lingered;      /* held for pulls that will probably be tried again; lingered: since the time before */
-    struct list changes; /* struct store_change, the first is being written */
-    struct worker_job write_job, sync_job, collect_job;
-    char **syncing_ids;    /* images whose notes go when the disk has answered; NULL: it is not asked */
-    char **syncing_layers; /* The paths of their layers. */
-    bool writing, sync_failed, collecting, collect_again;
-    uint64_t checks_started, checks_done; /* see store_is_current() */
-    struct collect_result collected;
-    unsigned collect_failures;     /* in a row */
-    struct index_reading *reading; /* of an index that another process has changed; NULL: none under way */
-    struct loop_timer sync_timer, tidy_timer, collect_retry;
-    void (*on_change)(void *user); /* images or layers have changed */
-    void *user;
+    bool is_collecting, wants_collection;
+    unsigned collect_failures; /* in a row */
+    struct loop_timer tidy_timer, collect_retry;
 };
 
 /* Opens, reads, collects. Blocking: at the start of a process. */
 int store_open(struct store *s, struct loop *loop, const char *root, const char *reader_path, bool read_only,
-               void (*on_change)(void *user), void *user, struct err *err);
-void store_close(struct store *s); /* waits for what is being written, and for the disk */
+               struct err *err);
+/* Runs the loop until all is written and on the disk. No other fiber may be using the store. */
+void store_close(struct store *s);
+
+/* Waits in a fiber until images, layers or slots may have changed. */
+int store_wait(struct store *s, struct err *err);
+void store_notify(struct store *s); /* Ends those waits. */
+/* Waits in a fiber until images is at least as new as the index is now, which another process may have changed. It
+ * also tries to create a missing scratch directory. */
+int store_refresh(struct store *s, struct err *err);
 
 /* Returns an unused path in the scratch directory, which the caller owns. It returns NULL if the disk was full or
- * read-only at the start, and at each store_is_current() since. */
+ * read-only at the start, and at each store_refresh() since. */
 char *store_temp_path(struct store *s, struct err *err);
-/* Takes a tree or a file away, off the loop; what a kill leaves is swept at the next start. NULL is fine. */
-void discard_tree(struct loop *loop, const char *path);
-/* Closing the last reference to a deleted file or to a file system can wait for the disk. -1 is ignored. */
-void close_on_worker(struct loop *loop, int fd);
-
-/* Returns true if images is at least as new as the index was at the first call with this ticket, which starts as 0.
- * Otherwise a worker checks that, and on_change follows. The worker also creates a missing scratch directory. */
-bool store_is_current(struct store *s, uint64_t *ticket);
 
 /* Holds on what is at a path below the root are counted. */
 void store_hold_given(struct store *s, const char *path, int fd); /* held already, by this descriptor, which is taken */
@@ -100,23 +97,23 @@ void store_release_later(struct store *s, const char *path); /* after ten minute
 void store_release_indexed(struct store *s);
 
 /* Returns whether a layer may be looked up (store_lookup.h) and stored now. chain is NULL for a blob. After
- * STORE_LAYER_BUSY, on_change follows. STORE_LAYER_REFUSED sets err. */
+ * STORE_LAYER_BUSY, store_notify() follows. STORE_LAYER_REFUSED sets err. */
 enum store_layer { STORE_LAYER_READY, STORE_LAYER_BUSY, STORE_LAYER_REFUSED };
 enum store_layer store_check_layer(struct store *s, const char *chain, struct err *err);
 /* Returns whether a file at this path must not be used, because an earlier boot may have left it incomplete. */
 bool store_may_be_torn(const struct store *s, const char *path);
-void store_remove_leftovers(struct store *s); /* Removes such files, so that the next attempt to pull can succeed. */
+/* Starts to remove such files, so that the next attempt to pull can succeed. It needs a fiber. */
+void store_remove_leftovers(struct store *s);
 void store_layer_making(struct store *s, const char *chain); /* READY before; the others wait for its end */
 void store_layer_ended(struct store *s, const char *chain);  /* made, or not */
-void store_notify(struct store *s);                          /* Calls on_change, so that waiting pulls advance. */
 
-/* Adds an image (takes the reference), or takes one away, or one of its names, with which the image goes when it was
- * the last: -EBUSY when it is mounted then. on_done comes on the loop, when the index is on disk or failed. */
-void store_add(struct store *s, struct stored_image *image, store_done_fn on_done, void *user);
-void store_remove(struct store *s, const char *id, store_done_fn on_done, void *user);
-void store_untag(struct store *s, const char *name, store_done_fn on_done, void *user);
+/* These add an image, or remove one, or remove one of its names, and the image with the last: -EBUSY if it is mounted
+ * then. They wait in a fiber until the index is written, and cannot be cancelled. */
+int store_add(struct store *s, struct stored_image *image, struct err *err);
+int store_remove(struct store *s, const char *id, struct err *err);
+int store_untag(struct store *s, const char *name, struct err *err);
 
-void store_collect(struct store *s); /* what neither an image nor anybody at work refers to */
+void store_collect(struct store *s); /* Starts to remove what neither an image nor anybody at work refers to. */
 
 /* ---- on the disk, for store.c: store_disk.c, which knows no loop ---- */
 

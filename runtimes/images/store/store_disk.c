@@ -274,7 +274,7 @@ static int check_layer(const char *root, const struct image_layer_record *l, uns
     struct stat st;
     if (!l->chain && !l->digest)
         return STATE_FILE_ABSENT;
-    AUTO(free) char *path = l->chain ? layer_fs_path(root, l->chain) : blob_file_path(root, l->digest);
+    AUTO(free) char *path = layer_record_path(root, l);
     if (stat(path, &st) < 0)
         return errno == ENOENT || errno == ENOTDIR ? STATE_FILE_ABSENT : err_errno(err, errno, "%s", path);
     const char *defect = l->chain && !S_ISDIR(st.st_mode) ? layer_defect(path) : NULL;

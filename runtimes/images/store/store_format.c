@@ -16,7 +16,6 @@
 #include "base/str.h"
 #include "base/subject.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "bundle/layers.h"
 #include "bundle/rootfs.h"
 #include "store.h"
@@ -88,52 +87,47 @@ static bool is_temporary(int code)
     return errno_is_transient(code) || state_file_disk_refuses(code) || code == -EAGAIN || code == -EBUSY;
 }
 
-struct format_probe {
-    struct work work;
-    struct store *store;
-    const char *dir;
-};
-
-static int run_probe(void *request, struct err *err)
+static int try_methods(void *dir, struct err *err)
 {
-    const struct format_probe *probe = request;
-    int rc = try_method(probe->dir, LAYER_MOUNT_FILE, err);
+    int rc = try_method(dir, LAYER_MOUNT_FILE, err);
     if (rc == 0 || rc == -ENODEV || is_temporary(rc))
         return rc;
     err_clear(err);
-    rc = try_method(probe->dir, LAYER_MOUNT_LOOP, err);
+    rc = try_method(dir, LAYER_MOUNT_LOOP, err);
     if (rc < 0)
         layers_set_mount_method(LAYER_MOUNT_FILE);
     return rc;
 }
 
 /* After a temporary error, this pull uses directories and the next one tries again. */
-static void on_probed(void *user, const struct err *err)
+static void store_choose_format(void *user)
 {
-    struct store *s = ((struct format_probe *)user)->store;
-    s->format.probing = false;
-    s->format.known = !err || !is_temporary(err->code);
-    s->format.chosen = err ? LAYER_FORMAT_DIRECTORY : LAYER_FORMAT_EROFS;
-    if (err)
+    struct store *s = user;
+    AUTO(free) char *dir = store_temp_path(s, NULL);
+    struct err err = ERR_INIT;
+
+    s->format.probing = true;
+    const int r = fiber_run_on_worker(WORKER_RUNTIME, try_methods, dir, &err);
+    s->format = (struct store_format){
+        .chosen = r < 0 ? LAYER_FORMAT_DIRECTORY : LAYER_FORMAT_EROFS,
+        .known = r == 0 || !is_temporary(r),
+    };
+    store_notify(s);
+
+    if (r < 0)
         log_info("image", "new layers are directories, because EROFS does not work", "error=" LOG_Q,
-                 LOG_QUOTE(err->msg));
+                 LOG_QUOTE(err.msg));
     else if (layers_mount_method() == LAYER_MOUNT_LOOP)
         log_debug("image", "EROFS layers use loop devices, because their files cannot be mounted", "store=" LOG_Q,
                   LOG_QUOTE(s->root));
-    store_notify(s);
 }
 
 void store_format_probe(struct store *s)
 {
-    AUTO(free) char *dir = s->format.known || s->format.probing ? NULL : store_temp_path(s, NULL);
-    if (!dir)
-        return;
-    struct format_probe *probe = work_new(sizeof(*probe));
-    probe->store = s;
-    probe->dir = arena_strdup(probe->work.arena, dir);
-    s->format.probing = true;
     SUBJECT_SCOPE(0); /* The store belongs to all pods. */
-    work_start(&probe->work, s->loop, WORKER_RUNTIME, run_probe, on_probed, probe);
+
+    if (s->scratch && !s->format.known && !s->format.probing)
+        fiber_spawn(&s->fibers, s->loop, "layer format", store_choose_format, s);
 }
 
 int store_format_set(struct store *s, enum rt_layer_format wanted, struct err *err)

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "images/image.h"
-#include "layer.h"
+#include "unpacker.h"
 
 struct store;
 
@@ -20,5 +20,5 @@ struct store_format {
 
 /* Selects the format. An explicit one is tried now, and it is an error if it does not work. Blocking. */
 int store_format_set(struct store *s, enum rt_layer_format wanted, struct err *err);
-/* Starts the trial unless its result is known. The store's on_change is called at its end. */
+/* Starts the trial unless its result is known. store_notify() follows at its end. */
 void store_format_probe(struct store *s);

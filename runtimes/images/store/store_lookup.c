@@ -9,39 +9,33 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "bundle/layers.h"
 #include "layer_dir.h"
 
 struct store_lookup {
-    struct work work;
-    struct store *store;  /* The worker uses only its root. */
-    store_lookup_fn done; /* It is NULL after a cancellation. */
-    void *user;
-
-    const char *chain, *path, *archive_path;
+    const char *root, *chain, *path;
+    const struct store_lookup_opts *opts;
     bool may_be_torn, may_be_used;
     char **twins; /* the chain IDs of the candidates */
-    int archive_fd;
 
     int held_fd;
     bool has_leftover;
-    struct store_lookup_result result;
+    struct store_lookup_result *result;
 };
 
 /* ---- on the worker ---- */
 
 static bool lookup_hold_twin(struct store_lookup *l, const char *chain)
 {
-    AUTO(free) char *dir = layer_dir_path(l->store->root, chain);
-    AUTO(free) char *fs = layer_fs_path(l->store->root, chain);
+    AUTO(free) char *dir = layer_dir_path(l->root, chain);
+    AUTO(free) char *fs = layer_fs_path(l->root, chain);
 
     if (!layer_has_entries(dir) || layer_defect(fs))
         return false;
     if (layer_hold(dir, chain, &l->held_fd, NULL) < 0)
         return false;
-    l->result.twin_dir = arena_strdup(l->work.arena, dir);
-    l->result.twin_path = arena_strdup(l->work.arena, fs);
+    l->result->twin_dir = TAKE_PTR(dir);
+    l->result->held_path = TAKE_PTR(fs);
     return true;
 }
 
@@ -51,23 +45,24 @@ static void lookup_measure_archive(struct store_lookup *l)
     AUTO(close) int fd = -1;
     struct stat st;
 
-    if (l->archive_fd < 0 || path_open_beneath(l->archive_fd, l->archive_path, O_PATH, 0, &fd, NULL) < 0)
+    if (!l->opts->archive_path ||
+        path_open_beneath(l->opts->archive_fd, l->opts->archive_path, O_PATH, 0, &fd, NULL) < 0)
         return;
     if (fstat(fd, &st) == 0)
-        l->result.archive_bytes = st.st_size;
+        l->result->archive_bytes = st.st_size;
 }
 
 static int lookup_use_held(struct store_lookup *l, struct err *err)
 {
     if (l->chain) {
-        AUTO(free) char *dir = layer_dir_path(l->store->root, l->chain);
+        AUTO(free) char *dir = layer_dir_path(l->root, l->chain);
 
-        if (!layer_is(dir, l->chain, &l->result.disk_bytes))
+        if (!layer_is(dir, l->chain, &l->result->disk_bytes))
             return err_set(err, -EEXIST, "layer %s: another layer has the same short name", l->chain);
-        l->result.is_erofs = layer_is_erofs(l->path);
+        l->result->is_erofs = layer_is_erofs(l->path);
     }
     lookup_measure_archive(l);
-    l->result.held_path = l->path;
+    l->result->held_path = xstrdup(l->path);
     return 0;
 }
 
@@ -94,21 +89,6 @@ static int store_lookup_run(void *request, struct err *err)
 
 /* ---- on the loop ---- */
 
-static void lookup_on_done(void *user, const struct err *err)
-{
-    struct store_lookup *l = user;
-
-    if (l->has_leftover)
-        store_remove_leftovers(l->store);
-    if (l->done && !err && l->held_fd >= 0)
-        store_hold_given(l->store, str_or(l->result.held_path, l->result.twin_path), TAKE_FD(l->held_fd));
-    close_on_worker(l->store->loop, l->held_fd);
-    close_on_worker(l->store->loop, l->archive_fd);
-    (void)strv_free(l->twins);
-    if (l->done)
-        l->done(l->user, err, &l->result);
-}
-
 /* An unpacker that writes an EROFS file cannot open files, so it cannot copy a directory. */
 static bool is_twin(const struct store *s, const struct image_layer_record *wanted, const struct image_layer_record *l)
 {
@@ -117,50 +97,52 @@ static bool is_twin(const struct store *s, const struct image_layer_record *want
     return l->is_erofs || s->format.chosen == LAYER_FORMAT_DIRECTORY;
 }
 
-static void lookup_list_twins(struct store_lookup *l, const struct image_layer_record *wanted)
+static void list_twins(const struct store *s, const struct image_layer_record *wanted, char ***twins)
 {
-    const struct image_set *images = &l->store->images;
-
-    for (size_t i = 0; i < images->len; i++) {
-        const struct image_record *r = &images->items[i]->record;
+    for (size_t i = 0; i < s->images.len; i++) {
+        const struct image_record *r = &s->images.items[i]->record;
 
         for (size_t k = 0; k < r->layers.len; k++) {
-            if (is_twin(l->store, wanted, &r->layers.items[k]))
-                strv_push(&l->twins, r->layers.items[k].chain);
+            if (is_twin(s, wanted, &r->layers.items[k]))
+                strv_push(twins, r->layers.items[k].chain);
         }
     }
 }
 
-struct store_lookup *store_lookup_start(struct store *s, const struct store_lookup_opts *opts, store_lookup_fn done,
-                                        void *user)
+int store_lookup(struct store *s, const struct store_lookup_opts *opts, struct store_lookup_result *result,
+                 struct err *err)
 {
     const struct image_layer_record *layer = opts->layer;
-    AUTO(free)
-    char *path = layer->chain ? layer_fs_path(s->root, layer->chain) : blob_file_path(s->root, layer->digest);
-    struct store_lookup *l = work_new(sizeof(*l));
+    AUTO(free) char *path = layer_record_path(s->root, layer);
+    AUTO(strv_free) char **twins = strv_new();
 
-    l->store = s;
-    l->done = done;
-    l->user = user;
-    l->chain = arena_strdup(l->work.arena, layer->chain);
-    l->path = arena_strdup(l->work.arena, path);
-    l->archive_path = arena_strdup(l->work.arena, opts->archive_path);
-    l->archive_fd = opts->archive_path ? fcntl(opts->archive_fd, F_DUPFD_CLOEXEC, 3) : -1;
-    l->held_fd = -1;
-    l->may_be_torn = store_may_be_torn(s, path);
-    /* A digest is no secret, so a blob that is only a manifest or a configuration counts as absent. */
-    l->may_be_used = layer->chain || image_set_has_blob(&s->images, layer->digest);
-    l->twins = strv_new();
     if (opts->wants_twin && layer->chain && layer->digest)
-        lookup_list_twins(l, layer);
+        list_twins(s, layer, &twins);
 
-    work_start(&l->work, s->loop, WORKER_DISK, store_lookup_run, lookup_on_done, l);
-    return l;
+    struct store_lookup l = {
+        .root = s->root,
+        .chain = layer->chain,
+        .path = path,
+        .opts = opts,
+        .may_be_torn = store_may_be_torn(s, path),
+        /* A digest is no secret, so a blob that is only a manifest or a configuration counts as absent. */
+        .may_be_used = layer->chain || image_set_has_blob(&s->images, layer->digest),
+        .twins = twins,
+        .held_fd = -1,
+        .result = result,
+    };
+    const int r = fiber_run_on_worker(WORKER_DISK, store_lookup_run, &l, err);
+
+    if (result->held_path)
+        store_hold_given(s, result->held_path, TAKE_FD(l.held_fd));
+    close_on_worker(s->loop, l.held_fd);
+    if (l.has_leftover)
+        store_remove_leftovers(s);
+    return r;
 }
 
-struct store_lookup *store_lookup_cancel(struct store_lookup *l)
+void store_lookup_result_done(struct store_lookup_result *result)
 {
-    if (l)
-        l->done = NULL;
-    return NULL;
+    free(result->held_path);
+    free(result->twin_dir);
 }

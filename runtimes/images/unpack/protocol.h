@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* protocol.h - the descriptors, messages and exit codes that layer.c shares with its helper programs. */
+/* protocol.h - the descriptors, messages and exit codes that unpacker.c shares with its helper programs. */
 #pragma once
 
 #include <errno.h>

@@ -37,10 +37,8 @@ struct run {
     int socket_fd;
     int pipe_fds[CALLS_MAX]; /* by the call's ID */
     bool is_configured, is_killed;
-    struct doc manifest;
-    struct fetch blob;
+    bool digest_only;
     int blob_fd;
-    size_t first_source;
     unsigned running;
 };
 
@@ -160,59 +158,37 @@ static void check_error(const struct err *err)
     check_text(err->msg);
 }
 
-static void on_manifest(struct doc *d, const struct err *err)
-{
-    if (err)
-        check_error(err);
-    else if (d->digest_only)
-        assert(digest_check(d->digest, NULL) == 0);
-    else
-        assert(str_eq(buf_str(&d->data), MANIFEST));
-    run->running--;
-}
-
-static void start_manifest(bool digest_only)
+static void fetch_manifest(void *user)
 {
     char digest[DIGEST_TEXT_MAX];
     const struct doc_opts opts = {
-        .loop = loop,
         .puller = run->puller,
         .source = "manifests/x",
         .digest = digest,
-        .digest_only = digest_only,
+        .digest_only = run->digest_only,
         .max_bytes = 64,
     };
+    AUTO(doc_done) struct doc d = { .arena = NULL };
+    struct err err = ERR_INIT;
 
+    (void)user;
     digest_of(NULL, MANIFEST, strlen(MANIFEST), digest);
-    if (doc_start(&run->manifest, &opts, on_manifest, NULL) < 0)
-        abort();
-    run->running++;
-}
-
-static void start_blob(void);
-
-static void on_blob(struct fetch *f, const struct err *err)
-{
-    char content[2 * sizeof(BLOB)] = "";
-
-    (void)!read(run->blob_fd, content, sizeof(content) - 1);
-    if (err)
-        check_error(err);
+    if (doc_fetch(&d, &opts, &err) < 0)
+        check_error(&err);
+    else if (d.digest_only)
+        assert(digest_check(d.digest, NULL) == 0);
     else
-        assert(str_eq(content, BLOB));
+        assert(str_eq(buf_str(&d.data), MANIFEST));
     run->running--;
-
-    if (!f->next_source)
-        return;
-    assert(f->next_source > run->first_source && f->next_source <= LIMIT_HOSTS);
-    run->first_source = f->next_source;
-    fetch_cancel(f);
-    start_blob();
 }
 
-static void start_blob(void)
+/* Returns the next source, or 0. */
+static size_t fetch_blob_from(size_t first_source)
 {
     char digest[DIGEST_TEXT_MAX];
+    char content[2 * sizeof(BLOB)] = "";
+    struct fetch_result result;
+    struct err err = ERR_INIT;
     int fds[2];
 
     if (pipe2(fds, O_NONBLOCK | O_CLOEXEC) < 0)
@@ -222,17 +198,29 @@ static void start_blob(void)
     digest_of(NULL, BLOB, strlen(BLOB), digest);
 
     const struct fetch_opts opts = {
-        .loop = loop,
         .puller = run->puller,
         .source = "blobs/x",
         .sink_fd = fds[1],
-        .first_source = run->first_source,
+        .first_source = first_source,
         .digest = digest,
         .size_bytes = strlen(BLOB),
     };
-    if (fetch_start(&run->blob, &opts, NULL, on_blob, NULL) < 0)
-        abort();
-    run->running++;
+    const int r = blob_fetch(&opts, &result, &err);
+
+    (void)!read(run->blob_fd, content, sizeof(content) - 1);
+    if (r < 0)
+        check_error(&err);
+    else
+        assert(str_eq(content, BLOB));
+    return result.next_source;
+}
+
+static void fetch_blob(void *user)
+{
+    (void)user;
+    for (size_t source = 0, next; (next = fetch_blob_from(source)); source = next)
+        assert(next > source && next <= LIMIT_HOSTS);
+    run->running--;
 }
 
 static struct puller *create_puller(struct download_budget *budget)
@@ -260,8 +248,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     run = &state;
     state.puller = create_puller(budget);
 
-    start_manifest(input_take_byte(&input) & 1);
-    start_blob();
+    state.digest_only = input_take_byte(&input) & 1;
+    state.running = 2;
+    fiber_spawn(NULL, loop, "manifest", fetch_manifest, NULL);
+    fiber_spawn(NULL, loop, "blob", fetch_blob, NULL);
     while (!state.is_configured)
         settle();
     while (input.len > 0 && !state.is_killed) {
@@ -276,8 +266,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         settle();
     assert(!puller_may_retry(state.puller));
 
-    doc_done(&state.manifest);
-    fetch_cancel(&state.blob);
     (void)puller_free(state.puller);
     worker_drain(loop);
     http_system_cas_done(&system_cas);

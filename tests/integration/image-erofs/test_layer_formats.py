@@ -181,7 +181,7 @@ class Layers(unittest.TestCase):
             )
 
     def unpack(self, kind, layer, below=(), home=None):
-        """Does the work of layer.c and of the store, and returns the layer's root."""
+        """Does the work of unpacker.c and of the store, and returns the layer's root."""
         home = home or self.new_directory()
         sender, receiver = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with sender, receiver:

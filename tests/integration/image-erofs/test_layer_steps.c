@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* layer.c with the real helper programs. It needs root. */
+/* unpacker.c with the real helper programs. It needs root. */
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/fiber.h"
 #include "base/file.h"
 #include "digest.h"
 #include "fact.h"
-#include "store/layer.h"
+#include "store/unpacker.h"
 
 static const enum layer_format formats[] = { LAYER_FORMAT_DIRECTORY, LAYER_FORMAT_EROFS };
 static const char empty_tar[1024];
@@ -14,7 +15,8 @@ static const char empty_gzip[20] = "\x1f\x8b\x08\0\0\0\0\0\0\x03\x03";
 
 static struct {
     struct loop *loop;
-    struct layer layer;
+    struct unpacker *unpacker;
+    struct unpacker_result result;
     int writer_fd;
     unsigned calls;
     struct err err;
@@ -34,11 +36,13 @@ static void tear_down(void)
 }
 EACH_FACT(set_up, tear_down);
 
-static void on_done(struct layer *l, const struct err *err)
+static void run(void *user)
 {
+    (void)user;
+    err_clear(&w.err);
+    (void)unpacker_run(w.unpacker, &w.result, &w.err);
     w.calls++;
-    w.err = err ? *err : (struct err)ERR_INIT;
-    cleanup_close(&l->held_fd);
+    cleanup_close(&w.result.held_fd);
 }
 
 /* The layer expects the content empty_tar. */
@@ -49,8 +53,7 @@ static void start(enum layer_format format, bool use_zlib)
     digest_of(NULL, empty_tar, sizeof(empty_tar), diff_id);
     assert_int_equal(path_remove_tree(fact_path("final"), NULL), 0);
     assert_int_equal(pipe2(fds, O_CLOEXEC | O_NONBLOCK), 0);
-    const struct layer_opts opts = {
-        .loop = w.loop,
+    const struct unpacker_opts opts = {
         .unpack_path = UNPACK_PATH,
         .in_fd = fds[0],
         .format = format,
@@ -61,8 +64,8 @@ static void start(enum layer_format format, bool use_zlib)
         .chain = diff_id,
     };
     w.calls = 0;
-    assert_int_equal(layer_start(&w.layer, &opts, on_done, NULL), 0);
-    (void)close(fds[0]);
+    assert_int_equal(unpacker_new(w.loop, &opts, &w.unpacker, NULL), 0);
+    fiber_spawn(NULL, w.loop, "layer", run, NULL);
     cleanup_close(&w.writer_fd);
     w.writer_fd = fds[1];
 }
@@ -78,6 +81,7 @@ static int finish(void)
     while (!w.calls)
         (void)loop_once(w.loop, -1);
     worker_drain(w.loop);
+    w.unpacker = unpacker_free(w.unpacker);
     assert_int_equal(w.calls, 1);
     assert_false(path_exists(fact_path("temp")));
     assert_int_equal(path_exists(fact_path("final/entries")), w.err.code == 0);
@@ -97,11 +101,11 @@ FACT(a_layer_is_not_named_before_its_blob_is_verified)
     for (size_t i = 0; i < ARRAY_LEN(formats); i++) {
         start(formats[i], false);
         send_all(empty_tar, sizeof(empty_tar));
-        layer_set_below(&w.layer, NULL, 0);
+        unpacker_set_below(w.unpacker, NULL, 0);
         wait_for_helpers();
         assert_int_equal(w.calls, 0);
         assert_false(path_exists(fact_path("final")));
-        layer_verified(&w.layer);
+        unpacker_set_verified(w.unpacker);
         assert_int_equal(finish(), 0);
     }
 }
@@ -110,8 +114,8 @@ FACT(the_verdict_and_the_lower_layers_may_come_before_the_input)
 {
     for (size_t i = 0; i < ARRAY_LEN(formats); i++) {
         start(formats[i], false);
-        layer_verified(&w.layer);
-        layer_set_below(&w.layer, NULL, 0);
+        unpacker_set_verified(w.unpacker);
+        unpacker_set_below(w.unpacker, NULL, 0);
         send_all(empty_tar, sizeof(empty_tar));
         assert_int_equal(finish(), 0);
     }
@@ -121,13 +125,13 @@ FACT(a_layer_can_be_cancelled_while_it_reads_and_while_it_waits)
 {
     for (size_t i = 0; i < ARRAY_LEN(formats); i++) {
         start(formats[i], false);
-        layer_cancel(&w.layer);
+        unpacker_cancel(w.unpacker);
         assert_int_equal(finish(), -ECANCELED);
         start(formats[i], false);
         send_all(empty_tar, sizeof(empty_tar));
-        layer_set_below(&w.layer, NULL, 0);
+        unpacker_set_below(w.unpacker, NULL, 0);
         wait_for_helpers();
-        layer_cancel(&w.layer);
+        unpacker_cancel(w.unpacker);
         assert_int_equal(w.calls, 0);
         assert_int_equal(finish(), -ECANCELED);
     }
@@ -152,9 +156,9 @@ FACT(zlib_is_requested_only_if_isal_may_be_at_fault)
         size_t k = i % ARRAY_LEN(cases);
         start(formats[i / ARRAY_LEN(cases)], cases[k].use_zlib);
         send_all(cases[k].data, cases[k].len);
-        layer_set_below(&w.layer, NULL, 0);
-        layer_verified(&w.layer);
+        unpacker_set_below(w.unpacker, NULL, 0);
+        unpacker_set_verified(w.unpacker);
         assert_int_equal(finish(), cases[k].code);
-        assert_int_equal(w.layer.retry_with_zlib, cases[k].retry);
+        assert_int_equal(w.result.retry_with_zlib, cases[k].retry);
     }
 }

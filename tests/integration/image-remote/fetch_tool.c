@@ -23,6 +23,7 @@ static struct http_system_cas system_cas = { .fd = -1 };
 static struct puller_opts options = { .program = PULLER_PATH, .system_cas = &system_cas };
 static struct puller *puller;
 static size_t pending;
+static uint64_t first_source;
 static int status;
 
 static uint64_t number(const char *text)
@@ -48,68 +49,62 @@ static void finish_one(const struct err *err)
         loop_stop(options.loop);
 }
 
-static void on_manifest(struct doc *d, const struct err *err)
+static void fetch_manifest(void *user)
 {
-    const struct rt_auth *accepted = puller_accepted_auth(puller);
-    if (!err)
-        (void)printf("manifest %s\naccepted %s\n", d->digest, accepted ? accepted->username : "anonymous");
-    finish_one(err);
-}
-
-static void fetch_manifest(const struct rt_image_ref *ref)
-{
+    const struct rt_image_ref *ref = user;
     AUTO(free) char *source = xasprintf("manifests/%s", str_or(ref->digest, ref->tag));
     const struct doc_opts opts = {
-        .loop = options.loop,
         .puller = puller,
         .source = source,
         .digest = str_or(ref->digest, NULL),
         .max_bytes = LIMIT_IMAGE_MANIFEST_BYTES,
     };
-    struct doc doc = { .on_done = NULL };
-    pending = 1;
-    if (doc_start(&doc, &opts, on_manifest, NULL) < 0)
+    AUTO(doc_done) struct doc doc = { .arena = NULL };
+    struct err err = ERR_INIT;
+
+    const int r = doc_fetch(&doc, &opts, &err);
+    const struct rt_auth *accepted = puller_accepted_auth(puller);
+    if (r == 0)
+        (void)printf("manifest %s\naccepted %s\n", doc.digest, accepted ? accepted->username : "anonymous");
+    finish_one(r < 0 ? &err : NULL);
+}
+
+static void fetch_blob(void *user)
+{
+    char **args = user;
+    AUTO(free) char *source = xasprintf("blobs/%s", args[0]);
+    const struct fetch_opts opts = {
+        .puller = puller,
+        .source = source,
+        .sink_fd = (int)number(args[2]),
+        .first_source = (size_t)first_source,
+        .digest = args[0],
+        .size_bytes = (int64_t)number(args[1]),
+    };
+    struct fetch_result result;
+    struct err err = ERR_INIT;
+
+    if (fcntl(opts.sink_fd, F_SETFL, O_NONBLOCK) < 0)
         abort();
-    loop_run(options.loop);
-    doc_done(&doc);
+    const int r = blob_fetch(&opts, &result, &err);
+    if (r == 0)
+        (void)printf("verified %s\n", opts.digest);
+    if (result.next_source)
+        (void)printf("next-source %zu\n", result.next_source);
+    finish_one(r < 0 ? &err : NULL);
 }
 
-static void on_blob(struct fetch *f, const struct err *err)
+static void start(fiber_fn run, void *user)
 {
-    if (!err)
-        (void)printf("verified %s\n", f->digest);
-    if (f->next_source)
-        (void)printf("next-source %zu\n", f->next_source);
-    finish_one(err);
-    fetch_cancel(f);
-}
-
-static void fetch_blobs(char **args, size_t count, size_t first_source)
-{
-    AUTO(free) struct fetch *fetches = xcalloc(count, sizeof(*fetches));
-    for (pending = 0; pending < count; pending++, args += 3) {
-        AUTO(free) char *source = xasprintf("blobs/%s", args[0]);
-        const struct fetch_opts opts = {
-            .loop = options.loop,
-            .puller = puller,
-            .source = source,
-            .sink_fd = (int)number(args[2]),
-            .first_source = first_source,
-            .digest = args[0],
-            .size_bytes = (int64_t)number(args[1]),
-        };
-        if (fcntl(opts.sink_fd, F_SETFL, O_NONBLOCK) < 0 ||
-            fetch_start(&fetches[pending], &opts, NULL, on_blob, NULL) < 0)
-            abort();
-    }
-    loop_run(options.loop);
+    pending++;
+    (void)fiber_start_detached(options.loop, "fetch", run, user);
 }
 
 int main(int argc, char **argv)
 {
     AUTO(strv_free) char **hosts_dirs = strv_new();
     AUTO(rt_keyring_free) struct rt_keyring *keyring = rt_keyring_new();
-    uint64_t memory_bytes = 64 * MIB, first_source = 0;
+    uint64_t memory_bytes = 64 * MIB;
     struct rt_image_ref ref;
     char **arg = argv + 1;
     (void)setvbuf(stdout, NULL, _IOLBF, 0);
@@ -137,10 +132,11 @@ int main(int argc, char **argv)
     options.hosts_dirs = hosts_dirs;
     options.warn = print_warning;
     puller = puller_new(&options);
-    if (arg[1])
-        fetch_blobs(arg + 1, (size_t)(argv + argc - arg - 1) / 3, first_source);
-    else
-        fetch_manifest(&ref);
+    if (!arg[1])
+        start(fetch_manifest, &ref);
+    for (arg++; argv + argc - arg >= 3; arg += 3)
+        start(fetch_blob, arg);
+    loop_run(options.loop);
     (void)puller_free(puller);
     worker_drain(options.loop);
     (void)download_budget_free(options.budget);

@@ -90,7 +90,7 @@ struct rt_images_opts {
  * Everything in opts is copied.
  */
 int rt_images_open(struct loop *loop, const struct rt_images_opts *opts, struct rt_images **ret, struct err *err);
-/* Operations under way end with -ECANCELED first. NULL is fine. Not from within done(). */
+/* Cancels the operations, and runs the loop until they have ended. NULL is fine. Not from a callback or a fiber. */
 struct rt_images *rt_images_close(struct rt_images *images); /* NULL */
 DEFINE_CLEANUP(struct rt_images *, rt_images_close)
 /* An image has been pulled. fn NULL: no calls (any more). */

@@ -106,15 +106,24 @@ static void step(void)
     (void)loop_once(w->loop, read_some() > 0 ? 0 : 10);
 }
 
+/* Returns the number of bytes that the ring had space for, or an error. */
+static ssize_t put_some(struct ingest *in, const void *data, size_t len, struct err *err)
+{
+    const struct iovec space = ingest_space(in);
+    const size_t taken = len < space.iov_len ? len : space.iov_len;
+    memcpy(space.iov_base, data, taken);
+    const int rc = ingest_commit(in, taken, err);
+    return rc < 0 ? rc : (ssize_t)taken;
+}
+
 static void put(struct ingest *in, size_t offset, size_t end)
 {
     while (offset < end) {
         const size_t len = end - offset < 16381 ? end - offset : 16381;
-        const int rc = ingest_put(in, w->blob + offset, len, NULL);
-        assert_true(rc >= 0);
-        if (rc == INGEST_TAKEN)
-            offset += len;
-        else
+        const ssize_t n = put_some(in, w->blob + offset, len, NULL);
+        assert_true(n >= 0);
+        offset += (size_t)n;
+        if (n == 0)
             step();
     }
 }
@@ -188,7 +197,7 @@ FACT(wrong_content_is_refused_and_leaves_nothing)
         char digest[DIGEST_TEXT_MAX];
         digest_of(NULL, "abc", 3, digest);
         struct ingest *in = start_file(digest, cases[i].size, cases[i].max);
-        if (ingest_put(in, cases[i].data, strlen(cases[i].data), &w->err) == INGEST_TAKEN)
+        if (put_some(in, cases[i].data, strlen(cases[i].data), &w->err) >= 0)
             finish(in);
         if (w->err.code != -EBADMSG || !strstr(w->err.msg, cases[i].why))
             fail_msg("'%s': %s", cases[i].data, w->err.msg);
@@ -215,10 +224,11 @@ FACT(more_than_fits_is_asked_to_wait)
 {
     struct ingest *in = start_file(NULL, -1, GIB);
     put(in, 0, INGEST_RING_BYTES - 1);
-    assert_int_equal(ingest_put(in, "ab", 2, NULL), INGEST_FULL);
+    assert_int_equal(put_some(in, "ab", 2, NULL), 1);
+    assert_int_equal(put_some(in, "b", 1, NULL), 0);
     while (!w->space)
         step();
-    assert_int_equal(ingest_put(in, "ab", 2, NULL), INGEST_TAKEN);
+    assert_int_equal(put_some(in, "b", 1, NULL), 1);
     assert_int_equal(ingest_bytes(in), INGEST_RING_BYTES + 1);
     (void)ingest_free(in);
 }

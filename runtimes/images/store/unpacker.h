@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * layer.h - turns a stream of bytes into a stored layer, by running the confined helper programs.
+ * unpacker.h - turns a stream of bytes into a stored layer, by running the confined helper programs.
  *
  * The unpacker starts at once and reads its input to the end. It never waits for the lower layers while it reads, so
  * layers can be unpacked in any order. The layer gets its final name only after all of these, in any order:
  *
  *   - the input has ended, and the diff ID matches;
- *   - layer_set_below() has supplied the lower layers;
- *   - layer_verified() has confirmed the digest of the blob.
+ *   - unpacker_set_below() has supplied the lower layers;
+ *   - unpacker_set_verified() has confirmed the digest of the blob.
  *
  * An error is reported as soon as it is known. A full disk is -ENOSPC, and a wrong diff ID is -EBADMSG.
  * A helper that has stood still for limits.progress_timeout_ms is killed, and the error is -ETIME.
@@ -17,9 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/cleanup.h"
 #include "base/err.h"
-#include "base/proc.h"
-#include "base/worker.h"
 #include "images/image.h"
 #include "layer_dir.h"
 
@@ -32,17 +31,16 @@ enum layer_format {
 
 struct unpack_memory;
 
-struct layer_opts { /* layer_start() copies all members. */
-    struct loop *loop;
+struct unpacker_opts {       /* unpacker_new() copies all members. */
     const char *unpack_path; /* The path of oarsman-unpack. oarsman-erofs is in the same directory. */
-    int in_fd;               /* A file or the read end of a pipe. The caller closes it after layer_start(). */
+    int in_fd;               /* A file or the read end of a pipe. unpacker_new() takes it, also if it fails. */
     const char *copy_of;     /* Unless it is NULL, this directory in layers/ is read instead of in_fd. */
     struct rt_image_limits limits;
     struct unpack_memory *memory; /* It outlives the layer. NULL means that there is no budget. */
     const void *image;            /* as in struct memory_claim */
     enum layer_format format;
-    bool use_zlib;        /* Inflate with zlib instead of ISA-L; see layer.retry_with_zlib. */
-    const char *temp_dir; /* layer_start() creates it. It is removed after a failure. */
+    bool use_zlib;        /* Inflate with zlib instead of ISA-L; see retry_with_zlib. */
+    const char *temp_dir; /* unpacker_run() creates it. It is removed after a failure. */
     /* temp_dir is renamed to this. If another process was quicker, its layer is used, in whichever format it has.
      * NULL leaves the result in temp_dir. */
     const char *final_dir;
@@ -50,31 +48,30 @@ struct layer_opts { /* layer_start() copies all members. */
     const char *chain;
 };
 
-struct layer;
-typedef void (*layer_done_fn)(struct layer *l, const struct err *err);
-struct layer { /* It is embedded in its owner. */
-    layer_done_fn on_done;
+struct unpacker_result {
     int64_t bytes; /* After a success, this is the size of all files. */
     bool is_erofs; /* the format of the layer in final_dir, after a success */
     int held_fd;   /* After a success, the caller owns this lock from layer_publish(). It is -1 without final_dir. */
-    /* After a failure, this means that ISA-L may be at fault. The owner should start again with use_zlib. */
+    /* After a failure, this means that ISA-L may be at fault. The caller should start again with use_zlib. */
     bool retry_with_zlib;
-    /* private */
-    struct layer_work *work;
 };
 
 /* Returns the path of a helper program that is in the directory of oarsman-unpack. The caller frees it. */
 char *helper_path(const char *unpack_path, const char *name);
 
-/* After a success, on_done is called exactly once, and never from within a function of this header. */
-int layer_start(struct layer *l, const struct layer_opts *opts, layer_done_fn on_done, struct err *err);
-/* Supplies the roots of the lower layers, nearest first. The descriptors are borrowed, and must be read-only detached
- * mounts, because a helper receives them. The lowest layer needs this call too. A second call, or one after on_done,
- * has no effect. */
-void layer_set_below(struct layer *l, const int *fds, size_t len);
-/* Confirms that the input had the right digest. A second call, or one after on_done, has no effect. */
-void layer_verified(struct layer *l);
-/* Ends the work early. on_done is still called, with NULL if the layer was already being published. */
-void layer_cancel(struct layer *l);
-/* Ends the work at once, when the process exits. on_done is not called. */
-void layer_abort(struct layer *l);
+struct unpacker;
+int unpacker_new(struct loop *loop, const struct unpacker_opts *opts, struct unpacker **ret, struct err *err);
+struct unpacker *unpacker_free(struct unpacker *u); /* Accepts and returns NULL. */
+DEFINE_CLEANUP(struct unpacker *, unpacker_free)
+
+/* Creates the layer, in a fiber. When it returns, the helpers have exited and the input is closed. */
+int unpacker_run(struct unpacker *u, struct unpacker_result *result, struct err *err);
+
+/* Other fibers may call the following before, during and after unpacker_run(). */
+
+/* Supplies the roots of the lower layers, nearest first, once. The descriptors are borrowed, and must be read-only
+ * detached mounts, because a helper receives them. The lowest layer needs this call too. */
+void unpacker_set_below(struct unpacker *u, const int *fds, size_t len);
+void unpacker_set_verified(struct unpacker *u); /* Confirms that the input had the right digest. */
+/* Makes unpacker_run() fail with -ECANCELED, unless it is publishing the layer already. */
+void unpacker_cancel(struct unpacker *u);
