@@ -12,6 +12,7 @@
 #include "base/arena.h"
 #include "base/fiber.h"
 #include "base/mem.h"
+#include "base/unix_socket.h"
 #include "fetch.h"
 
 struct call {
@@ -158,16 +159,11 @@ static void call_free(struct call *c)
 static void channel_receive(struct puller_command *ret, int *ret_fd)
 {
     for (;;) {
-        _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
-        struct iovec data = { ret, sizeof(*ret) };
-        struct msghdr message = {
-            .msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof(control)
-        };
+        const ssize_t n = unix_receive(PULLER_CHANNEL_FD, ret, sizeof(*ret), ret_fd, 1, MSG_DONTWAIT);
 
-        const ssize_t n = recvmsg(PULLER_CHANNEL_FD, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
         if (n == 0)
             _exit(EXIT_SUCCESS);
-        if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+        if (n == -EAGAIN || n == -EINTR) {
             const int r = fiber_wait_fd(PULLER_CHANNEL_FD, LOOP_READ, -1);
 
             if (r < 0)
@@ -175,14 +171,9 @@ static void channel_receive(struct puller_command *ret, int *ret_fd)
             continue;
         }
         if (n < 0)
-            channel_die("receive from the image store", errno);
-        if ((size_t)n != sizeof(*ret) || (message.msg_flags & (MSG_TRUNC | MSG_CTRUNC)))
+            channel_die("receive from the image store", (int)-n);
+        if ((size_t)n != sizeof(*ret))
             channel_die("receive from the image store", EPROTO);
-
-        const struct cmsghdr *header = CMSG_FIRSTHDR(&message);
-        *ret_fd = -1;
-        if (header)
-            memcpy(ret_fd, CMSG_DATA(header), sizeof(*ret_fd));
         return;
     }
 }
