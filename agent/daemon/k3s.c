@@ -17,13 +17,13 @@
 #include "api_servers/api_servers.h"
 #include "base/certificate.h"
 #include "base/clock.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "daemon_private.h"
 #include "k8s/identity_file.h"
 
@@ -41,8 +41,6 @@ struct daemon_k3s {
     struct k3s_identity proxy, controller;
     struct daemon *daemon;
     struct loop_timer ca_timer;
-    struct http_call ca_call;
-    bool wants_client_ca; /* The server's CA is downloaded first. */
 };
 
 static struct http_pool *k3s_pool(struct daemon *d, const struct k8s_access *access)
@@ -155,118 +153,122 @@ static int k3s_store_server_authority(const struct config *c, const char *pem, s
     return text ? file_write_atomic(AT_FDCWD, c->kubeconfig, text, strlen(text), 0600, FILE_SYNC, err) : 0;
 }
 
-/* A worker reads the kubeconfig before each download, and stores the result. */
-struct authority_job {
-    struct work work;
-    struct daemon_k3s *k3s;
-    const struct config *config;
+struct authority_update {
+    struct daemon *daemon; /* A worker uses only its configuration. */
     struct k8s_access *access;
-    bool is_client_ca;
-    const char *pem;
-    bool needs_renewals;
+    struct http_call call;
+    struct fiber_event response;
+    struct err failure;
+    char *pem;
 };
 
-static struct authority_job *authority_job_new(struct daemon_k3s *k3s)
+static void authority_update_done(struct authority_update *u)
 {
-    struct authority_job *job = work_new(sizeof(*job));
+    k8s_access_free(u->access);
+    free(u->pem);
+}
+DEFINE_CLEANUP_DONE(struct authority_update, authority_update_done)
 
-    job->k3s = k3s;
-    job->config = k3s->daemon->config;
-    job->is_client_ca = k3s->wants_client_ca;
-    return job;
+static int k3s_run_load_kubeconfig(void *user, struct err *err)
+{
+    struct authority_update *u = user;
+
+    return k8s_kubeconfig_load(u->daemon->config->kubeconfig, NULL, &u->access, err);
 }
 
-static void k3s_retry_authorities(struct daemon_k3s *k3s, const struct err *err)
+static int k3s_run_store_server_authority(void *user, struct err *err)
 {
-    if (log_is_news(clock_boot_ms(), "k3s CAs %d", err->code))
-        log_info("agent", "cannot check for new CAs of the cluster, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    loop_timer_start(&k3s->ca_timer, CA_RETRY_MS);
+    const struct authority_update *u = user;
+
+    return k3s_store_server_authority(u->daemon->config, u->pem, err);
 }
 
-static int k3s_run_store(void *request, struct err *err)
+static int k3s_run_store_client_authority(void *user, struct err *err)
 {
-    struct authority_job *job = request;
+    const struct authority_update *u = user;
 
-    if (!job->is_client_ca)
-        return k3s_store_server_authority(job->config, job->pem, err);
-    const int r = k3s_store_authority(job->config->client_ca_file, job->pem, err);
-
-    job->needs_renewals = r > 0;
-    return r < 0 ? r : 0;
-}
-
-static void k3s_on_stored(void *user, const struct err *err)
-{
-    const struct authority_job *job = user;
-    struct daemon_k3s *k3s = job->k3s;
-
-    if (err) {
-        k3s_retry_authorities(k3s, err);
-        return;
-    }
-    if (job->needs_renewals) {
-        pki_renew_now(k3s->daemon->cluster.certificates.client);
-        pki_renew_now(k3s->daemon->cluster.certificates.serving);
-        pki_renew_now(k3s->proxy.pki);
-        pki_renew_now(k3s->controller.pki);
-    }
-    k3s->wants_client_ca = !k3s->wants_client_ca;
-    loop_timer_start(&k3s->ca_timer, k3s->wants_client_ca ? 0 : CA_PERIOD_MS);
+    return k3s_store_authority(u->daemon->config->client_ca_file, u->pem, err);
 }
 
 static void k3s_on_authority(struct http_call *call, const struct err *failure)
 {
-    struct daemon_k3s *k3s = container_of(call, struct daemon_k3s, ca_call);
-    const char *pem = buf_str(http_call_body(call));
-    struct err err = *failure;
+    struct authority_update *u = container_of(call, struct authority_update, call);
 
-    if (!err.code)
-        (void)k3s_check_status(http_call_status(call), pem, &err);
-    if (!err.code)
-        (void)certificate_check_authorities(pem, &err);
-    if (err.code) {
-        k3s_retry_authorities(k3s, &err);
-        return;
-    }
-    struct authority_job *job = authority_job_new(k3s);
-
-    job->pem = arena_strdup(job->work.arena, pem);
-    work_start(&job->work, k3s->daemon->loop, WORKER_DISK, k3s_run_store, k3s_on_stored, job);
+    u->pem = xstrdup(buf_str(http_call_body(call)));
+    u->failure = *failure;
+    if (!failure->code)
+        (void)k3s_check_status(http_call_status(call), u->pem, &u->failure);
+    fiber_event_set(&u->response);
 }
 
-static int k3s_run_load(void *request, struct err *err)
+static int k3s_download_authority(struct authority_update *u, const char *name, struct err *err)
 {
-    struct authority_job *job = request;
-
-    return k8s_kubeconfig_load(job->config->kubeconfig, NULL, &job->access, err);
-}
-
-static void k3s_on_loaded(void *user, const struct err *failure)
-{
-    struct authority_job *job = user;
-    struct daemon_k3s *k3s = job->k3s;
-    struct daemon *d = k3s->daemon;
+    struct daemon *d = u->daemon;
     AUTO(free) char *base = api_servers_url_in_use(d->cluster.api_servers, d->config->k3s_url);
-    AUTO(free) char *url = xasprintf("%s/%s-ca.crt", base, k3s->wants_client_ca ? "client" : "server");
-    AUTO(k8s_access_free) struct k8s_access *access = TAKE_PTR(job->access);
+    AUTO(free) char *url = xasprintf("%s/%s", base, name);
+    const struct http_request request = {
+        .method = "GET", .url = url, .tls = u->access->tls, .total_timeout_ms = CA_REQUEST_MS
+    };
+
+    http_call_init(&u->call, NULL, NULL, k3s_on_authority);
+    if (http_call_start(&u->call, k3s_pool(d, u->access), &request, err) < 0)
+        return err->code;
+    (void)fiber_event_wait(&u->response); /* The daemon never cancels its fibers. */
+    if (u->failure.code) {
+        err_copy(err, &u->failure);
+        return err->code;
+    }
+    return certificate_check_authorities(u->pem, err);
+}
+
+/* Returns the result of store(). */
+static int k3s_update_authority(struct daemon *d, const char *name, fiber_worker_fn store, struct err *err)
+{
+    AUTO(authority_update_done) struct authority_update u = { .daemon = d };
+    int r = fiber_run_on_worker(WORKER_READ, k3s_run_load_kubeconfig, &u, err);
+
+    if (r < 0)
+        return r;
+    r = k3s_download_authority(&u, name, err);
+    if (r < 0)
+        return r;
+    return fiber_run_on_worker(WORKER_DISK, store, &u, err);
+}
+
+static int k3s_update_authorities(struct daemon *d, struct err *err)
+{
+    int r = k3s_update_authority(d, "server-ca.crt", k3s_run_store_server_authority, err);
+
+    if (r < 0)
+        return r;
+    r = k3s_update_authority(d, "client-ca.crt", k3s_run_store_client_authority, err);
+    if (r <= 0)
+        return r;
+
+    pki_renew_now(d->cluster.certificates.client);
+    pki_renew_now(d->cluster.certificates.serving);
+    pki_renew_now(d->cluster.k3s->proxy.pki);
+    pki_renew_now(d->cluster.k3s->controller.pki);
+    return 0;
+}
+
+static void k3s_check_authorities(void *user)
+{
+    struct daemon_k3s *k3s = user;
     struct err err = ERR_INIT;
 
-    if (failure) {
-        k3s_retry_authorities(k3s, failure);
+    if (k3s_update_authorities(k3s->daemon, &err) == 0) {
+        loop_timer_start(&k3s->ca_timer, CA_PERIOD_MS);
         return;
     }
-    const struct http_request request = {
-        .method = "GET", .url = url, .tls = access->tls, .total_timeout_ms = CA_REQUEST_MS
-    };
-    if (http_call_start(&k3s->ca_call, k3s_pool(d, access), &request, &err) < 0)
-        k3s_retry_authorities(k3s, &err);
+    if (log_is_news(clock_boot_ms(), "k3s CAs %d", err.code))
+        log_info("agent", "cannot check for new CAs of the cluster, retrying", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    loop_timer_start(&k3s->ca_timer, CA_RETRY_MS);
 }
 
 static void k3s_on_ca_timer(struct loop_timer *timer)
 {
-    struct authority_job *job = authority_job_new(container_of(timer, struct daemon_k3s, ca_timer));
-
-    work_start(&job->work, timer->loop, WORKER_READ, k3s_run_load, k3s_on_loaded, job);
+    fiber_spawn(NULL, timer->loop, "k3s CAs", k3s_check_authorities, container_of(timer, struct daemon_k3s, ca_timer));
 }
 
 /* Only the files that "oarsman join" has written are replaced. */
@@ -277,7 +279,6 @@ static void k3s_follow_authorities(struct daemon *d)
     if (!str_has_suffix(str_or(d->config->client_ca_file, ""), "/" K3S_CLIENT_CA_FILE))
         return;
     k3s->daemon = d;
-    http_call_init(&k3s->ca_call, NULL, NULL, k3s_on_authority);
     loop_timer_init(&k3s->ca_timer, d->loop, "k3s CAs", k3s_on_ca_timer);
     loop_timer_start(&k3s->ca_timer, CA_FIRST_MS);
 }

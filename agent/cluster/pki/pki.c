@@ -5,8 +5,8 @@
  *   check ─▶ valid ─▶ check again when it is to be renewed
  *     └────▶ else: key ─▶ PATH.next ─▶ request ─▶ signed ─▶ PATH ─▶ check
  *
- * Each check reads the certificate again; a failed or refused request leads to another check, later. Workers access the
- * files.
+ * Each check reads the certificate again; a failed or refused request leads to another check, later. Checks go on while a
+ * request is pending, and may abandon it. Workers access the files.
  */
 #include "pki/pki.h"
 
@@ -18,14 +18,15 @@
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/err.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/minmax.h"
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "k8s/backoff.h"
 #include "k8s/certificate_signing_request.h"
 #include "k8s/watch.h"
@@ -56,9 +57,10 @@ struct pki {
     bool tries_approval;        /* likewise */
     int64_t not_before_boot_ms; /* No request is sent before this time. */
     struct loop_timer timer;
-    struct list reads;
-    struct list writes; /* No check begins during one. Its end starts the timer or a request. */
-    bool key_is_bad;    /* The next request must not use PATH.next. */
+    struct fiber_group check, renewal;
+    struct fiber *waiter;      /* the renewal, while it waits for the signature; NULL at other times */
+    struct certificate issued; /* what that wait returns */
+    bool key_is_bad;           /* The next request must not use PATH.next. */
     struct backoff backoff;
     char *key, *request, *name; /* PEM and name of the pending request; NULL: there is none */
     struct k8s_watch watch;     /* of that request */
@@ -88,6 +90,9 @@ static void pki_stop_calls(struct pki *p)
 static void pki_forget_request(struct pki *p)
 {
     pki_stop_calls(p);
+    fiber_group_cancel(&p->renewal);
+    p->waiter = NULL;
+    certificate_done(&p->issued);
     if (p->key)
         explicit_bzero(p->key, strlen(p->key));
     free(p->key);
@@ -96,9 +101,9 @@ static void pki_forget_request(struct pki *p)
     p->key = p->request = p->name = NULL;
 }
 
-/* key_is_bad: the next request gets another key, and so another name. */
 struct metric pki_failures[] = { [PKI_CLIENT] = METRIC_COUNTER(""), [PKI_SERVING] = METRIC_COUNTER("") };
 
+/* key_is_bad: the next request gets another key, and so another name. */
 static void pki_try_later(struct pki *p, bool key_is_bad, const char *why)
 {
     int64_t wait_ms = backoff_next_ms(&p->backoff, backoff_chance(p->path));
@@ -129,78 +134,14 @@ static struct certificate_plan pki_plan(const struct pki *p, const struct certif
     return plan;
 }
 
-struct pki_write {
-    struct work work;
-    struct pki *pki;
-    const char *path, *next_path;
-    struct certificate certificate; /* the signed one, or the one in use; in the arena */
-    bool needs_new_key;
-    char *key; /* for a request; in the arena */
-};
-
-static struct pki_write *pki_write_new(struct pki *p, const struct certificate *c)
-{
-    struct pki_write *w = work_new(sizeof(*w));
-
-    w->pki = p;
-    w->path = arena_strdup(w->work.arena, p->path);
-    w->next_path = arena_strdup(w->work.arena, p->next_path);
-    w->certificate.cert = arena_strdup(w->work.arena, c->cert);
-    w->certificate.key = arena_strdup(w->work.arena, c->key);
-    works_forget(&p->reads);
-    list_push_back(&p->writes, &w->work.node);
-    return w;
-}
-
-static int pki_run_store(void *request, struct err *err)
-{
-    const struct pki_write *w = request;
-
-    if (pki_store_keep(w->path, &w->certificate, err) < 0)
-        return err->code;
-    (void)unlink(w->next_path);
-    return 0;
-}
-
-static void pki_on_stored(void *user, const struct err *err)
-{
-    const struct pki_write *w = user;
-    struct pki *p = w->pki;
-
-    if (err) {
-        pki_try_later(p, false, err->msg);
-        return;
-    }
-    log_info(mod, "stored a new certificate", "use=%s request=%s path=" LOG_Q, uses[p->subject.use].word, p->name,
-             LOG_QUOTE(p->path));
-    p->reported = p->renew_at_once = false;
-    p->came_s = pki_now_s(p);
-    const struct certificate_plan plan = pki_plan(p, &w->certificate);
-    pki_forget_request(p);
-    p->not_before_boot_ms =
-        clock_boot_ms() + certificate_pause_ms(&plan, p->came_s, &p->backoff, backoff_chance(p->path));
-    loop_timer_start(&p->timer, 0);
-}
+/* ---- the server's responses to a pending request ---- */
 
 static void pki_accept(struct pki *p, const struct certificate *c)
 {
-    struct certificate_facts facts;
-    struct err err = ERR_INIT;
-
-    /* It may be old (the request of an agent that was killed), or differ from the request. */
-    bool wrong = certificate_facts(c, &p->subject, &facts, &err) < 0;
-    if (!wrong && (facts.lacks_address || !certificate_plan(&facts, pki_now_s(p)).usable)) {
-        wrong = true;
-        (void)err_set(&err, -EINVAL, "the signed certificate has expired, or does not match the request");
-    }
-    if (wrong) {
-        pki_try_later(p, true, err.msg);
-        return;
-    }
-    struct pki_write *w = pki_write_new(p, c);
-
     pki_stop_calls(p);
-    work_start(&w->work, k8s_client_loop(p->client), WORKER_DISK, pki_run_store, pki_on_stored, w);
+    fiber_group_cancel(&p->check);
+    p->issued = (struct certificate){ .cert = xstrdup(c->cert), .key = xstrdup(c->key) };
+    fiber_wake(TAKE_PTR(p->waiter));
 }
 
 static void pki_on_created(struct k8s_call *c, const struct k8s_result *result)
@@ -340,6 +281,34 @@ static void pki_on_trouble(struct k8s_watch *w, enum k8s_outcome outcome, const 
                  uses[p->subject.use].word, k8s_outcome_str(outcome), (long long)retry_ms, LOG_QUOTE(err->msg));
 }
 
+/* ---- on a worker ---- */
+
+struct pki_files { /* They are copies, because pki_free() does not wait for a worker. */
+    char *path, *next_path;
+    struct certificate current, next;
+    bool needs_new_key;
+};
+
+static void pki_files_done(struct pki_files *f)
+{
+    free(f->path);
+    free(f->next_path);
+    certificate_done(&f->current);
+    certificate_done(&f->next);
+}
+DEFINE_CLEANUP_DONE(struct pki_files, pki_files_done)
+
+/* An unusable file counts as absent. */
+static int pki_run_read(void *user, struct err *err)
+{
+    struct pki_files *f = user;
+
+    (void)err;
+    if (certificate_load(f->path, f->path, &f->current, NULL) < 0)
+        certificate_done(&f->current);
+    return 0;
+}
+
 static int pki_parse_next_key(void *user, const char *text, size_t len, struct err *err)
 {
     const int r = certificate_check_key(text, err);
@@ -350,131 +319,195 @@ static int pki_parse_next_key(void *user, const char *text, size_t len, struct e
 }
 
 /* The key of a pending request; not that of the certificate in use, which a kill can have left there. */
-static int pki_run_next_key(void *request, struct err *err)
+static int pki_run_next_key(void *user, struct err *err)
 {
-    struct pki_write *w = request;
+    struct pki_files *f = user;
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CERTIFICATE_BYTES);
-    AUTO(certificate_done) struct certificate fresh = { 0 };
-    const struct state_file file = { .path = w->next_path,
+    const struct state_file file = { .path = f->next_path,
                                      .max_bytes = LIMIT_CERTIFICATE_BYTES,
                                      .flags = STATE_FILE_CACHE,
                                      .parse = pki_parse_next_key,
                                      .user = &text };
 
-    if (!w->needs_new_key) {
+    if (!f->needs_new_key) {
         const int loaded = state_file_load(&file, err);
 
         if (loaded < 0)
             return loaded;
-        if (loaded == 0 && !(w->certificate.key && strstr(w->certificate.key, buf_str(&text)))) {
-            w->key = arena_strdup(w->work.arena, buf_str(&text));
+        if (loaded == 0 && !(f->current.key && strstr(f->current.key, buf_str(&text)))) {
+            f->next.key = buf_take(&text);
             return 0;
         }
     }
-    if (certificate_key_new(&fresh.key, err) < 0)
+    if (certificate_key_new(&f->next.key, err) < 0)
         return err->code;
-    w->key = arena_strdup(w->work.arena, fresh.key);
     effect("key for a certificate");
-    if (path_mkdirs_parent(w->next_path, 0755, err) < 0)
+    if (path_mkdirs_parent(f->next_path, 0755, err) < 0)
         return err->code;
-    return file_write_atomic(AT_FDCWD, w->next_path, w->key, strlen(w->key), 0600, FILE_SYNC, err);
+    return file_write_atomic(AT_FDCWD, f->next_path, f->next.key, strlen(f->next.key), 0600, FILE_SYNC, err);
 }
 
-static void pki_on_next_key(void *user, const struct err *failure)
+static int pki_run_store(void *user, struct err *err)
 {
-    const struct pki_write *w = user;
-    struct pki *p = w->pki;
-    struct err err = ERR_INIT;
+    const struct pki_files *f = user;
 
-    if (failure) {
-        pki_try_later(p, !errno_is_transient(failure->code), failure->msg);
-        return;
+    if (pki_store_keep(f->path, &f->next, err) < 0)
+        return err->code;
+    (void)unlink(f->next_path);
+    return 0;
+}
+
+/* ---- a renewal ---- */
+
+struct pki_renewal {
+    struct pki *pki;
+    const char *current_key;
+};
+
+static int pki_prepare_request(struct pki *p, struct pki_files *f, struct err *err)
+{
+    int r = fiber_run_on_worker(WORKER_DISK, pki_run_next_key, f, err);
+
+    if (fiber_is_cancelled())
+        return -ECANCELED;
+    if (r >= 0) {
+        p->key_is_bad = false;
+        p->key = TAKE_PTR(f->next.key);
+        r = pki_request_new(p->key, &p->subject, &p->request, &p->name, err);
     }
-    p->key_is_bad = false;
-    p->key = xstrdup(w->key);
-    explicit_bzero(w->key, strlen(w->key));
+    if (r < 0 && !errno_is_transient(r))
+        p->key_is_bad = true;
+    return r;
+}
+
+/* The watch's callbacks create the request, unless it exists. */
+static int pki_send_request(struct pki *p, struct err *err)
+{
     loop_timer_start(&p->timer, PENDING_S * 1000);
-    if (pki_request_new(p->key, &p->subject, &p->request, &p->name, &err) < 0) {
-        pki_try_later(p, !errno_is_transient(err.code), err.msg);
-        return;
-    }
-    if (p->subject.k3s_program) {
-        if (p->send_to_k3s(p->user, &p->k3s_call, &p->subject, p->key, &err) < 0)
-            pki_try_later(p, false, err.msg);
-        return;
-    }
+    if (p->subject.k3s_program)
+        return p->send_to_k3s(p->user, &p->k3s_call, &p->subject, p->key, err);
+
     AUTO(free) char *selector = xasprintf("metadata.name=%s", p->name);
     k8s_watch_start(
         &p->watch, p->client,
         &(struct k8s_watch_opts){ .kind = K8S_KIND_CERTIFICATE_SIGNING_REQUEST, .field_selector = selector });
-}
-
-static void pki_send_request(struct pki *p, const struct certificate *current)
-{
-    struct pki_write *w = pki_write_new(p, current);
-
-    w->needs_new_key = p->key_is_bad;
-    work_start(&w->work, k8s_client_loop(p->client), WORKER_DISK, pki_run_next_key, pki_on_next_key, w);
-}
-
-struct pki_read {
-    struct work work;
-    struct pki *pki;
-    const char *path;
-    struct certificate stored; /* in the arena; empty if the file is unusable */
-};
-
-static int pki_run_read(void *request, struct err *err)
-{
-    struct pki_read *r = request;
-    AUTO(certificate_done) struct certificate c = { 0 };
-
-    (void)err;
-    if (certificate_load(r->path, r->path, &c, NULL) < 0)
-        return 0;
-    r->stored.cert = arena_strdup(r->work.arena, c.cert);
-    r->stored.key = arena_strdup(r->work.arena, c.key);
     return 0;
 }
 
-static void pki_on_read(void *user, const struct err *err)
+/* A callback that learns of a failure or a refusal cancels this wait. */
+static int pki_await_certificate(struct pki *p, struct certificate *ret)
 {
-    const struct pki_read *r = user;
-    struct pki *p = r->pki;
-    struct loop_timer *t = &p->timer;
-    const struct certificate c = r->stored;
-    struct certificate_plan plan = pki_plan(p, &c);
-    const int64_t renew_ms = (plan.renew_s - pki_now_s(p)) * 1000, pause_ms = p->not_before_boot_ms - clock_boot_ms();
-    const int64_t left_ms = renew_ms > pause_ms ? renew_ms : pause_ms;
-    bool fresh = plan.usable && !p->reported;
+    p->waiter = fiber_current();
+    while (p->waiter) {
+        const int r = fiber_wait();
 
-    (void)err;
-    p->reported |= fresh;
-    if (left_ms > 0) {
-        pki_forget_request(p);
-        loop_timer_start(t, left_ms < CHECK_S * 1000 ? left_ms : CHECK_S * 1000);
-    } else {
-        loop_timer_start(t, PENDING_S * 1000);
-        if (!p->name && !p->sends_no_request)
-            pki_send_request(p, &c);
+        if (r < 0)
+            return r;
     }
-    if (fresh)
-        p->usable(p->user, &c); /* p may be gone */
+    *ret = TAKE(p->issued, (struct certificate){ 0 });
+    return 0;
 }
 
-static void pki_on_check(struct loop_timer *t)
+/* The certificate may be old (the request of an agent that was killed), or differ from the request. */
+static int pki_check_issued(const struct pki *p, const struct certificate *c, struct err *err)
+{
+    struct certificate_facts facts;
+
+    if (certificate_facts(c, &p->subject, &facts, err) < 0)
+        return err->code;
+    if (facts.lacks_address || !certificate_plan(&facts, pki_now_s(p)).usable)
+        return err_set(err, -EINVAL, "the signed certificate has expired, or does not match the request");
+    return 0;
+}
+
+static int pki_obtain_certificate(struct pki *p, struct pki_files *f, struct err *err)
+{
+    int r = pki_prepare_request(p, f, err);
+
+    if (r < 0)
+        return r;
+    r = pki_send_request(p, err);
+    if (r < 0)
+        return r;
+    r = pki_await_certificate(p, &f->next);
+    if (r < 0)
+        return r;
+    r = pki_check_issued(p, &f->next, err);
+    if (r < 0) {
+        p->key_is_bad = true;
+        return r;
+    }
+    return fiber_run_on_worker(WORKER_DISK, pki_run_store, f, err);
+}
+
+static void pki_renew(void *user)
+{
+    const struct pki_renewal *renewal = user;
+    struct pki *p = renewal->pki;
+    AUTO(pki_files_done)
+    struct pki_files f = { .path = xstrdup(p->path),
+                           .next_path = xstrdup(p->next_path),
+                           .current.key = xstrdup(renewal->current_key),
+                           .needs_new_key = p->key_is_bad };
+    struct err err = ERR_INIT;
+
+    const int r = pki_obtain_certificate(p, &f, &err);
+    if (fiber_is_cancelled())
+        return;
+    if (r < 0) {
+        pki_try_later(p, false, err.msg);
+        return;
+    }
+
+    log_info(mod, "stored a new certificate", "use=%s request=%s path=" LOG_Q, uses[p->subject.use].word, p->name,
+             LOG_QUOTE(p->path));
+    p->reported = p->renew_at_once = false;
+    p->came_s = pki_now_s(p);
+    const struct certificate_plan plan = pki_plan(p, &f.next);
+    pki_forget_request(p);
+    p->not_before_boot_ms =
+        clock_boot_ms() + certificate_pause_ms(&plan, p->came_s, &p->backoff, backoff_chance(p->path));
+    loop_timer_start(&p->timer, 0);
+}
+
+/* ---- a check ---- */
+
+static void pki_check(void *user)
+{
+    struct pki *p = user;
+    AUTO(pki_files_done) struct pki_files f = { .path = xstrdup(p->path) };
+
+    (void)fiber_run_on_worker(WORKER_READ, pki_run_read, &f, NULL);
+    if (fiber_is_cancelled())
+        return;
+
+    const struct certificate_plan plan = pki_plan(p, &f.current);
+    const int64_t renew_ms = (plan.renew_s - pki_now_s(p)) * 1000;
+    const int64_t left_ms = max_i64(renew_ms, p->not_before_boot_ms - clock_boot_ms());
+    if (left_ms > 0) {
+        pki_forget_request(p);
+        loop_timer_start(&p->timer, min_i64(left_ms, CHECK_S * 1000));
+    } else {
+        loop_timer_start(&p->timer, PENDING_S * 1000);
+        if (!p->name && !p->sends_no_request)
+            fiber_spawn(&p->renewal, fiber_loop(), mod, pki_renew, &(struct pki_renewal){ p, f.current.key });
+    }
+
+    if (plan.usable && !p->reported) {
+        p->reported = true;
+        p->usable(p->user, &f.current); /* p may be gone */
+    }
+}
+
+/* No check begins while a renewal writes a file. The end of that write starts the timer. */
+static void pki_on_timer(struct loop_timer *t)
 {
     struct pki *p = container_of(t, struct pki, timer);
 
-    if (!list_empty(&p->writes))
+    if (!fiber_group_is_empty(&p->renewal) && !p->waiter)
         return;
-    struct pki_read *r = work_new(sizeof(*r));
-
-    r->pki = p;
-    r->path = arena_strdup(r->work.arena, p->path);
-    works_forget(&p->reads);
-    list_push_back(&p->reads, &r->work.node);
-    work_start(&r->work, t->loop, WORKER_READ, pki_run_read, pki_on_read, r);
+    fiber_group_cancel(&p->check);
+    fiber_spawn(&p->check, t->loop, mod, pki_check, p);
 }
 
 struct pki *pki_new(const struct pki_opts *opts)
@@ -493,13 +526,11 @@ struct pki *pki_new(const struct pki_opts *opts)
     p->usable = opts->usable;
     p->user = opts->user;
     p->backoff = (struct backoff){ .first_ms = 1000, .max_ms = 300000, .jitter_percent = 20 };
-    list_init(&p->reads);
-    list_init(&p->writes);
     k8s_call_init(&p->create, pki_on_created);
     k8s_call_init(&p->approve, pki_on_approved);
     http_call_init(&p->k3s_call, NULL, NULL, pki_on_k3s_response);
     k8s_watch_init(&p->watch, pki_on_request, pki_on_listed, pki_on_trouble);
-    loop_timer_init(&p->timer, k8s_client_loop(p->client), "pki", pki_on_check);
+    loop_timer_init(&p->timer, k8s_client_loop(p->client), "pki", pki_on_timer);
     loop_timer_start(&p->timer, 0);
     return p;
 }
@@ -523,8 +554,7 @@ struct pki *pki_free(struct pki *p)
     if (!p)
         return NULL;
     loop_timer_stop(&p->timer);
-    works_forget(&p->reads);
-    works_forget(&p->writes);
+    fiber_group_cancel(&p->check);
     pki_forget_request(p);
     free(p->path);
     free(p->next_path);
