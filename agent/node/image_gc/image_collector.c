@@ -11,13 +11,14 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/fiber.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "events/events.h"
 #include "machine_info/usage.h"
+#include "rt/wait.h"
 
 #define PERIOD_MS       (5 * 60 * 1000)
 #define OUTAGE_RETRY_MS (10 * 1000)
@@ -27,35 +28,24 @@ struct image_collector {
     struct loop_timer timer;
     struct image_uses uses;
     int64_t began_ms;
-    bool busy, dead; /* dead: freed when the answer under way has come */
+    struct fiber_group round;
     bool failed_before;
     void (*emptied)(void *user); /* NULL: nobody wants all unused images to go */
     void *emptied_user;
-    struct image_round {
-        char **used;           /* images of containers and pods */
-        bool all;              /* that are not used, whatever the disk */
-        bool measured;         /* the disk, once nothing is too old */
-        int percent;           /* of it in use */
-        int64_t disk_bytes;    /* all of it */
-        int64_t wanted, freed; /* bytes */
-        char *id;              /* that is being removed */
-        int64_t asked_boot_ns; /* since when */
-        int64_t bytes;         /* of it */
-        struct err failed;     /* the first removal that did not work */
-    } round;
 };
 
-static void round_done(struct image_round *r)
-{
-    strv_free(r->used);
-    free(r->id);
-    *r = (struct image_round){ .used = NULL };
-}
+struct image_round {
+    bool all;              /* that are not used, whatever the disk */
+    bool measured;         /* the disk, once nothing is too old */
+    int percent;           /* of it in use */
+    int64_t disk_bytes;    /* all of it */
+    int64_t wanted, freed; /* bytes */
+    struct err failed;     /* the first removal that did not work */
+};
 
 static void collector_destroy(struct image_collector *c)
 {
     loop_timer_stop(&c->timer);
-    round_done(&c->round);
     image_uses_done(&c->uses);
     free(c);
 }
@@ -78,9 +68,8 @@ static char *size_text(int64_t bytes)
     return xasprintf("%.*f %s", unit ? 1 : 0, value, units[unit]);
 }
 
-static void check_round(struct image_collector *c, struct err *err)
+static void check_round(struct image_collector *c, const struct image_round *r, struct err *err)
 {
-    const struct image_round *r = &c->round;
     AUTO(free) char *disk = size_text(r->disk_bytes);
 
     if (r->failed.code) {
@@ -101,25 +90,17 @@ static void check_round(struct image_collector *c, struct err *err)
     }
 }
 
-static void end_round(struct image_collector *c, const struct err *failed)
+static void end_round(struct image_collector *c, const struct image_round *r, struct err *err)
 {
-    struct err err = ERR_INIT;
-
-    bool all = c->round.all;
-
-    if (failed)
-        err_copy(&err, failed);
-    else if (!all)
-        check_round(c, &err);
-    if (err.code) {
-        log_warn("image", "image garbage collection failed", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (!err->code && !r->all)
+        check_round(c, r, err);
+    if (err->code) {
+        log_warn("image", "image garbage collection failed", "error=" LOG_Q, LOG_QUOTE(err->msg));
         if (c->failed_before) /* once may be chance */
-            c->opts.record(c->opts.user, EVENT_WARNING, "ImageGCFailed", err.msg);
+            c->opts.record(c->opts.user, EVENT_WARNING, "ImageGCFailed", err->msg);
     }
-    c->failed_before = err.code != 0;
-    round_done(&c->round);
-    c->busy = false;
-    if (all)
+    c->failed_before = err->code != 0;
+    if (r->all)
         TAKE(c->emptied, NULL)(c->emptied_user);
     if (c->emptied)
         loop_timer_start(&c->timer, 0);
@@ -130,9 +111,8 @@ static void end_round(struct image_collector *c, const struct err *failed)
 
 /* ---- a round ---- */
 
-static const struct image_use *choose_next(struct image_collector *c)
+static const struct image_use *choose_next(struct image_collector *c, const struct image_round *r)
 {
-    struct image_round *r = &c->round;
     int64_t now_ms = clock_boot_ms();
     const struct image_use *use = r->measured ? NULL : image_next_old(&c->uses, c->opts.config, now_ms, c->began_ms);
 
@@ -144,173 +124,176 @@ static const struct image_use *choose_next(struct image_collector *c)
 }
 
 struct disk_measurement {
-    struct work work;
-    struct image_collector *collector;
     const struct config *config;
     const char *images_dir;
-    struct machine_usage usage;
-    void (*next)(struct image_collector *c, const struct machine_usage *usage);
+    struct machine_usage *usage;
 };
 
-static int disk_measurement_run(void *request, struct err *err)
-{
-    struct disk_measurement *m = request;
-
-    (void)err;
-    machine_disks_measure(m->config, m->images_dir, &m->usage);
-    return 0;
-}
-
-static void disk_measurement_on_done(void *user, const struct err *err)
+static int disk_measurement_run(void *user, struct err *err)
 {
     const struct disk_measurement *m = user;
 
     (void)err;
-    if (m->collector->dead)
-        collector_destroy(m->collector);
-    else
-        m->next(m->collector, &m->usage);
+    machine_disks_measure(m->config, m->images_dir, m->usage);
+    return 0;
 }
 
-static void measure_disk(struct image_collector *c,
-                         void (*next)(struct image_collector *c, const struct machine_usage *usage))
+static int measure_disk(const struct image_collector *c, struct machine_usage *ret, struct err *err)
 {
-    struct disk_measurement *m = work_new(sizeof(*m));
+    AUTO(free) char *images_dir = xstrdup(c->opts.runtime->images_dir);
+    struct disk_measurement m = { c->opts.config, images_dir, ret };
 
-    m->collector = c;
-    m->config = c->opts.config;
-    m->images_dir = arena_strdup(m->work.arena, c->opts.runtime->images_dir);
-    m->next = next;
-    work_start(&m->work, c->timer.loop, WORKER_READ, disk_measurement_run, disk_measurement_on_done, m);
-}
-
-static void remove_next_image(struct image_collector *c);
-
-static void remove_for_space(struct image_collector *c, const struct machine_usage *usage)
-{
-    struct image_round *r = &c->round;
-
-    r->measured = true;
-    r->disk_bytes = usage->imagefs_bytes;
-    if (usage->imagefs_bytes > 0) {
-        r->percent = image_disk_percent(usage->imagefs_bytes, usage->imagefs_available_bytes);
-        r->wanted = image_bytes_to_free(c->opts.config, usage->imagefs_bytes, usage->imagefs_available_bytes);
-    }
-    remove_next_image(c);
-}
-
-static void on_image_removed(void *user, const struct err *err, const void *result)
-{
-    struct image_collector *c = user;
-    struct image_round *r = &c->round;
-
-    (void)result;
-    rt_call_note("remove_image", clock_boot_ns() - r->asked_boot_ns, err);
-    if (c->dead) {
-        collector_destroy(c);
-        return;
-    }
-    if (err && err->code != -EBUSY && !r->failed.code) /* busy: a container of another process has it */
-        err_copy(&r->failed, err);
-    if (err) {
-        log_info("image", "cannot remove an unused image", "image=%s error=" LOG_Q, r->id, LOG_QUOTE(err->msg));
-        image_uses_keep(&c->uses, r->id);
-    } else {
-        image_uses_forget(&c->uses, r->id);
-        if (c->opts.removed)
-            c->opts.removed(c->opts.user);
-        r->freed += r->measured ? r->bytes : 0;
-        log_info("image", "unused image removed", "image=%s bytes=%" PRId64 " reason=%s", r->id, r->bytes,
-                 r->measured || r->all ? "space" : "age");
-    }
-    remove_next_image(c);
-}
-
-static void remove_next_image(struct image_collector *c)
-{
-    struct rt_images *images = c->opts.runtime->images;
-    const struct image_use *use = choose_next(c);
-
-    if (!use && !c->round.all && !c->round.measured) {
-        measure_disk(c, remove_for_space);
-        return;
-    }
-    if (!use) {
-        end_round(c, NULL);
-        return;
-    }
-    free(c->round.id);
-    c->round.id = xstrdup(use->id);
-    c->round.bytes = (int64_t)use->bytes;
-    c->round.asked_boot_ns = clock_boot_ns();
-    (void)images->ops->remove(images, c->round.id, &(struct rt_call){ .done = on_image_removed, .user = c });
-}
-
-static void on_image_list(void *user, const struct err *err, const void *result)
-{
-    struct image_collector *c = user;
-
-    if (c->dead) {
-        collector_destroy(c);
-    } else if (err) {
-        end_round(c, err);
-    } else {
-        image_uses_update(&c->uses, result, c->round.used, clock_boot_ms());
-        remove_next_image(c);
-    }
-}
-
-static void list_images(struct image_collector *c)
-{
-    struct rt_containers *containers = c->opts.runtime->containers;
-    struct rt_images *images = c->opts.runtime->images;
-    struct rt_container_list list = containers->ops->list(containers, NULL);
-
-    if (c->opts.runtime->health(c->opts.runtime).lists_are_stale) { /* Any image may be in use. */
-        end_round(c, NULL);
-        return;
-    }
-    c->round.used = strv_new();
-    for (size_t i = 0; i < list.len; i++)
-        if (list.items[i]->image_id)
-            strv_push(&c->round.used, list.items[i]->image_id);
-    c->opts.list_used(c->opts.user, !c->round.all, &c->round.used);
-    (void)images->ops->list(images, &(struct rt_call){ .done = on_image_list, .user = c });
-}
-
-static void on_partial_discarded(void *user, const struct err *err, const void *result)
-{
-    struct image_collector *c = user;
-
-    (void)err; /* Images then make the space. */
-    (void)result;
-    if (c->dead)
-        collector_destroy(c);
-    else
-        list_images(c);
+    (void)fiber_run_on_worker(WORKER_READ, disk_measurement_run, &m, NULL);
+    return fiber_check_cancelled(err);
 }
 
 /* Partial downloads go first, so that no image is removed and no pod is evicted for the space that they take. */
-static void begin_round(struct image_collector *c, const struct machine_usage *usage)
+static int discard_partial_downloads(struct image_collector *c, const struct image_round *round, struct err *err)
 {
     struct rt_images *images = c->opts.runtime->images;
-    bool needs_space = c->round.all;
+    struct machine_usage usage = { 0 };
+    struct rt_wait wait;
+    bool needs_space = round->all;
+    const int r = measure_disk(c, &usage, err);
 
-    if (usage->imagefs_bytes > 0)
-        needs_space |= image_bytes_to_free(c->opts.config, usage->imagefs_bytes, usage->imagefs_available_bytes) > 0;
-    if (images->ops->discard_partial && needs_space)
-        (void)images->ops->discard_partial(images, &(struct rt_call){ .done = on_partial_discarded, .user = c });
+    if (r < 0)
+        return r;
+    if (usage.imagefs_bytes > 0)
+        needs_space |= image_bytes_to_free(c->opts.config, usage.imagefs_bytes, usage.imagefs_available_bytes) > 0;
+    if (!images->ops->discard_partial || !needs_space)
+        return 0;
+
+    /* After a failure, images make the space. */
+    rt_wait_init(&wait, 0, NULL, NULL);
+    (void)rt_wait(&wait, images->ops->discard_partial(images, &wait.call), NULL);
+    return fiber_check_cancelled(err);
+}
+
+struct image_listing {
+    struct image_uses *uses;
+    char **used; /* images of containers and pods */
+};
+
+static void on_image_list(void *user, const void *images)
+{
+    const struct image_listing *listing = user;
+
+    image_uses_update(listing->uses, images, listing->used, clock_boot_ms());
+}
+
+static int list_images(struct image_collector *c, const struct image_round *round, struct err *err)
+{
+    struct rt_containers *containers = c->opts.runtime->containers;
+    struct rt_images *images = c->opts.runtime->images;
+    const struct rt_container_list list = containers->ops->list(containers, NULL);
+    AUTO(strv_free) char **used = strv_new();
+    struct rt_wait wait;
+
+    for (size_t i = 0; i < list.len; i++)
+        if (list.items[i]->image_id)
+            strv_push(&used, list.items[i]->image_id);
+    c->opts.list_used(c->opts.user, !round->all, &used);
+
+    struct image_listing listing = { &c->uses, used };
+    rt_wait_init(&wait, 0, on_image_list, &listing);
+    const int r = rt_wait(&wait, images->ops->list(images, &wait.call), err);
+    if (r < 0)
+        return r;
+    return fiber_check_cancelled(err);
+}
+
+static void remove_image(struct image_collector *c, struct image_round *round, const struct image_use *use)
+{
+    struct rt_images *images = c->opts.runtime->images;
+    AUTO(free) char *id = xstrdup(use->id);
+    const int64_t bytes = (int64_t)use->bytes;
+    const int64_t started_boot_ns = clock_boot_ns();
+    struct err err = ERR_INIT;
+    struct rt_wait wait;
+
+    rt_wait_init(&wait, 0, NULL, NULL);
+    const int r = rt_wait(&wait, images->ops->remove(images, id, &wait.call), &err);
+    rt_call_note("remove_image", clock_boot_ns() - started_boot_ns, r < 0);
+    if (fiber_is_cancelled())
+        return;
+
+    if (r < 0) {
+        if (r != -EBUSY && !round->failed.code) /* busy: a container of another process has it */
+            err_copy(&round->failed, &err);
+        log_info("image", "cannot remove an unused image", "image=%s error=" LOG_Q, id, LOG_QUOTE(err.msg));
+        image_uses_keep(&c->uses, id);
+        return;
+    }
+
+    image_uses_forget(&c->uses, id);
+    if (c->opts.removed)
+        c->opts.removed(c->opts.user);
+    if (round->measured)
+        round->freed += bytes;
+    log_info("image", "unused image removed", "image=%s bytes=%" PRId64 " reason=%s", id, bytes,
+             round->measured || round->all ? "space" : "age");
+}
+
+static int remove_images(struct image_collector *c, struct image_round *round, struct err *err)
+{
+    const struct image_use *use;
+
+    while (!fiber_is_cancelled() && (use = choose_next(c, round)))
+        remove_image(c, round, use);
+    return fiber_check_cancelled(err);
+}
+
+static int remove_images_for_space(struct image_collector *c, struct image_round *round, struct err *err)
+{
+    struct machine_usage usage = { 0 };
+    const int r = measure_disk(c, &usage, err);
+
+    if (r < 0)
+        return r;
+    round->measured = true;
+    round->disk_bytes = usage.imagefs_bytes;
+    if (usage.imagefs_bytes > 0) {
+        round->percent = image_disk_percent(usage.imagefs_bytes, usage.imagefs_available_bytes);
+        round->wanted = image_bytes_to_free(c->opts.config, usage.imagefs_bytes, usage.imagefs_available_bytes);
+    }
+    return remove_images(c, round, err);
+}
+
+static int collect_images(struct image_collector *c, struct image_round *round, struct err *err)
+{
+    int r = discard_partial_downloads(c, round, err);
+
+    if (r < 0)
+        return r;
+    if (c->opts.runtime->health(c->opts.runtime).lists_are_stale) /* Any image may be in use. */
+        return 0;
+    r = list_images(c, round, err);
+    if (r < 0)
+        return r;
+    r = remove_images(c, round, err);
+    if (r < 0 || round->all)
+        return r;
+    return remove_images_for_space(c, round, err);
+}
+
+static void run_round(void *user)
+{
+    struct image_collector *c = user;
+    struct image_round round = { .all = c->emptied != NULL };
+    struct err err = ERR_INIT;
+
+    (void)collect_images(c, &round, &err);
+    if (fiber_is_cancelled())
+        collector_destroy(c);
     else
-        list_images(c);
+        end_round(c, &round, &err);
 }
 
 static void collector_on_timer(struct loop_timer *t)
 {
     struct image_collector *c = container_of(t, struct image_collector, timer);
 
-    c->busy = true;
-    c->round.all = c->emptied;
-    measure_disk(c, begin_round);
+    fiber_spawn(&c->round, t->loop, "image collection", run_round, c);
 }
 
 /* ---- new and free ---- */
@@ -328,10 +311,12 @@ struct image_collector *image_collector_new(const struct image_collector_opts *o
 
 struct image_collector *image_collector_free(struct image_collector *c)
 {
-    if (c && c->busy)
-        c->dead = true;
-    else if (c)
+    if (!c)
+        return NULL;
+    if (fiber_group_is_empty(&c->round))
         collector_destroy(c);
+    else
+        fiber_group_cancel(&c->round); /* The round frees the collector, because a pending list still updates it. */
     return NULL;
 }
 
@@ -344,7 +329,7 @@ void image_collector_empty(struct image_collector *c, void (*fn)(void *user), vo
 {
     c->emptied = fn;
     c->emptied_user = user;
-    if (!c->busy)
+    if (fiber_group_is_empty(&c->round))
         loop_timer_start(&c->timer, 0);
 }
 
