@@ -19,7 +19,6 @@
 #include "base/str.h"
 #include "base/subject.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "daemon_private.h"
 #include "io/store.h"
 #include "k8s/identity_file.h"
@@ -95,7 +94,6 @@ static void report_change(const char *what, const char *path, struct file_stamp 
 }
 
 struct file_check {
-    struct work work;
     struct daemon *daemon; /* The worker uses only its configuration and the node's name. */
     struct file_stamp client_ca_stamp, cert_stamp, key_stamp;
     bool checks_files, checks_self_signed, is_first_self_signed;
@@ -108,6 +106,14 @@ struct file_check {
     int ca_result, certificate_result;
     struct err ca_err, certificate_err;
 };
+
+static void file_check_done(struct file_check *f)
+{
+    certificate_done(&f->certificate);
+    free(f->client_ca);
+    strv_free(f->ips);
+}
+DEFINE_CLEANUP_DONE(struct file_check, file_check_done)
 
 static int run_file_check(void *request, struct err *err)
 {
@@ -156,14 +162,10 @@ static void use_self_signed(struct daemon *d, struct file_check *f)
     f->certificate = TAKE(t->certificate, f->certificate);
 }
 
-static void on_file_check(void *user, const struct err *err)
+static void apply_file_check(struct daemon *d, struct file_check *f)
 {
-    struct file_check *f = user;
-    struct daemon *d = f->daemon;
     struct daemon_certificates *t = &d->cluster.certificates;
 
-    (void)err;
-    t->is_checking_files = false;
     t->client_ca_stamp = f->client_ca_stamp;
     t->cert_stamp = f->cert_stamp;
     t->key_stamp = f->key_stamp;
@@ -181,38 +183,41 @@ static void on_file_check(void *user, const struct err *err)
         report_change("tlsCertFile", d->config->tls_cert_file, &t->cert_stamp, f->certificate_result,
                       &f->certificate_err);
     }
-    certificate_done(&f->certificate);
-    free(f->client_ca);
-    strv_free(f->ips);
+}
+
+static void check_files(void *user)
+{
+    struct daemon *d = user;
+    struct daemon_certificates *t = &d->cluster.certificates;
+    const int64_t now_ms = clock_boot_ms();
+    const bool is_self_signed = !t->issued && str_empty(d->config->tls_cert_file);
+    AUTO(file_check_done)
+    struct file_check f = { .daemon = d,
+                            .client_ca_stamp = t->client_ca_stamp,
+                            .cert_stamp = t->cert_stamp,
+                            .key_stamp = t->key_stamp,
+                            .checks_files = !t->issued && !is_self_signed,
+                            .is_first_self_signed = t->self_signed_checked_ms == 0 };
+
+    f.checks_self_signed = is_self_signed && (f.is_first_self_signed || now_ms - t->self_signed_checked_ms >= CHECK_MS);
+    if (f.checks_self_signed) {
+        t->self_signed_checked_ms = now_ms;
+        f.ips = strv_copy((const char *const *)d->machine.facts.ips);
+        f.now_s = k8s_client_wall_ns(d->cluster.client) / NS_PER_S;
+    }
+
+    (void)fiber_run_on_worker(WORKER_READ, run_file_check, &f, NULL);
+    apply_file_check(d, &f);
 }
 
 void daemon_check_certificates(void *user)
 {
     struct daemon *d = user;
     struct daemon_certificates *t = &d->cluster.certificates;
-    const int64_t now_ms = clock_boot_ms();
-
-    if (!d->server.kubelet_api || t->is_checking_files)
-        return;
-    struct file_check *f = work_new(sizeof(*f));
-    const bool is_self_signed = !t->issued && str_empty(d->config->tls_cert_file);
     SUBJECT_SCOPE(0);
 
-    f->daemon = d;
-    f->client_ca_stamp = t->client_ca_stamp;
-    f->cert_stamp = t->cert_stamp;
-    f->key_stamp = t->key_stamp;
-    f->checks_files = !t->issued && !is_self_signed;
-    f->is_first_self_signed = t->self_signed_checked_ms == 0;
-    f->checks_self_signed = is_self_signed &&
-                            (f->is_first_self_signed || now_ms - t->self_signed_checked_ms >= CHECK_MS);
-    if (f->checks_self_signed) {
-        t->self_signed_checked_ms = now_ms;
-        f->ips = strv_copy((const char *const *)d->machine.facts.ips);
-        f->now_s = k8s_client_wall_ns(d->cluster.client) / NS_PER_S;
-    }
-    t->is_checking_files = true;
-    work_start(&f->work, d->loop, WORKER_READ, run_file_check, on_file_check, f);
+    if (d->server.kubelet_api && fiber_group_is_empty(&t->file_check))
+        fiber_spawn(&t->file_check, d->loop, "certificate files", check_files, d);
 }
 
 /* ---- certificates that the cluster signs ----

@@ -4,6 +4,7 @@
 
 #include "api_servers/api_servers.h"
 #include "base/certificate.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "base/loop.h"
@@ -39,7 +40,8 @@
 /* The components of agent/machine. See machine.c. */
 struct daemon_machine {
     struct machine_facts facts;         /* The node's name, addresses and capacity, as last measured. */
-    bool is_measuring, measures_again;  /* A worker reads the facts, and something has changed meanwhile. */
+    struct fiber_group measurement;     /* rereads the facts */
+    bool facts_are_stale;               /* Something has changed since the last measurement began. */
     bool reported_measure_error;        /* The current failure to measure them is in the log. */
     struct loop_fd address_changes;     /* A netlink subscription. */
     struct loop_timer address_debounce; /* Delays the measurement after a change of an address. */
@@ -71,10 +73,10 @@ struct daemon_certificates {
     char *client_ca;                   /* NULL if clients cannot authenticate by certificate. */
     struct file_stamp client_ca_stamp; /* The state of its file at the last check. */
 
-    bool is_checking_files;  /* A worker compares the files with the stamps. */
-    struct loop_timer check; /* Periodically checks the client certificate and the clock. */
-    char *expired;           /* The logged message about an expired client certificate, or NULL. */
-    int64_t ahead_s;         /* How far this clock is ahead of the API server's; 0 if they agree. */
+    struct fiber_group file_check; /* compares the files with the stamps */
+    struct loop_timer check;       /* Periodically checks the client certificate and the clock. */
+    char *expired;                 /* The logged message about an expired client certificate, or NULL. */
+    int64_t ahead_s;               /* How far this clock is ahead of the API server's; 0 if they agree. */
 };
 
 /* The components of agent/cluster. See cluster.c. */

@@ -20,7 +20,6 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "cgroups/pods_unit.h"
 #include "daemon_private.h"
 #include "decide/oom.h"
@@ -58,11 +57,9 @@ void daemon_apply_facts(struct daemon *d)
 }
 
 struct measurement {
-    struct work work;
-    struct daemon *daemon;
     const struct config *config;
     const char *server_url;
-    struct machine_facts facts;
+    struct machine_facts *facts;
 };
 
 /* Returns whether anything has changed. */
@@ -92,36 +89,32 @@ static int run_measurement(void *request, struct err *err)
 {
     struct measurement *m = request;
 
-    return machine_facts_measure(m->config, m->server_url, &m->facts, err);
+    return machine_facts_measure(m->config, m->server_url, m->facts, err);
 }
 
-static void on_measurement(void *user, const struct err *err)
+static void measure_until_current(void *user)
 {
-    struct measurement *m = user;
-    struct daemon *d = m->daemon;
+    struct daemon *d = user;
 
-    d->machine.is_measuring = false;
-    if (follow_measurement(d, &m->facts, err))
-        node_status_soon(d->node.status);
-    machine_facts_done(&m->facts);
-    if (d->machine.measures_again)
-        daemon_refresh_machine(d);
+    while (TAKE(d->machine.facts_are_stale, false)) {
+        AUTO(free) char *server_url = xstrdup(d->cluster.server_url);
+        AUTO(machine_facts_done) struct machine_facts facts = { 0 };
+        struct measurement m = { d->config, server_url, &facts };
+        struct err err = ERR_INIT;
+
+        const int r = fiber_run_on_worker(WORKER_READ, run_measurement, &m, &err);
+        if (follow_measurement(d, &facts, r < 0 ? &err : NULL))
+            node_status_soon(d->node.status);
+    }
 }
 
 void daemon_refresh_machine(void *user)
 {
     struct daemon *d = user;
 
-    d->machine.measures_again = d->machine.is_measuring;
-    if (d->machine.is_measuring)
-        return;
-    struct measurement *m = work_new(sizeof(*m));
-
-    m->daemon = d;
-    m->config = d->config;
-    m->server_url = arena_strdup(m->work.arena, d->cluster.server_url);
-    d->machine.is_measuring = true;
-    work_start(&m->work, d->loop, WORKER_READ, run_measurement, on_measurement, m);
+    d->machine.facts_are_stale = true;
+    if (fiber_group_is_empty(&d->machine.measurement))
+        fiber_spawn(&d->machine.measurement, d->loop, "machine facts", measure_until_current, d);
 }
 
 /* ---- limits ---- */

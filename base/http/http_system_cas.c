@@ -15,6 +15,7 @@
 
 #include "base/ca_bundle.h"
 #include "base/clock.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/map.h"
@@ -23,7 +24,6 @@
 #include "base/sealed_file.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "http_private.h"
 
 #define BUNDLE_BYTES (4 * MIB)
@@ -95,7 +95,6 @@ static int64_t changed_ns(const char *path)
 }
 
 struct cas_refresh {
-    struct work work;
     struct transfer *transfer; /* It is NULL after a cancellation. */
     bool is_current;           /* The pool's copy has these times. */
     int64_t file_changed_ns, directory_changed_ns;
@@ -137,33 +136,31 @@ static void system_cas_update(struct system_cas *cas, const struct cas_refresh *
     };
 }
 
-static void cas_refresh_on_done(void *user, const struct err *err)
+static void cas_refresh(void *user)
 {
-    struct cas_refresh *r = user;
-    struct transfer *t = r->transfer;
+    struct transfer *t = user;
+    struct system_cas *cas = &t->pool->system_cas;
+    struct cas_refresh r = { .transfer = t,
+                             .is_current = cas->tls != NULL,
+                             .file_changed_ns = cas->file_changed_ns,
+                             .directory_changed_ns = cas->directory_changed_ns,
+                             .bundle = BUF_INIT(BUNDLE_BYTES) };
 
-    (void)err;
-    if (t) {
+    t->cas_refresh = &r;
+    (void)fiber_run_on_worker(WORKER_RUNTIME, cas_refresh_run, &r, NULL);
+    if (r.transfer) {
         t->cas_refresh = NULL;
-        system_cas_update(&t->pool->system_cas, r);
-        t->tls = http_tls_ref(t->pool->system_cas.tls);
+        system_cas_update(cas, &r);
+        t->tls = http_tls_ref(cas->tls);
         (void)tls_apply(t->tls, t->easy); /* After a failure, libcurl loads the same CAs itself. */
         pool_queue(t->pool, t);
     }
-    buf_done(&r->bundle);
+    buf_done(&r.bundle);
 }
 
 void system_cas_refresh(struct transfer *t)
 {
-    const struct system_cas *cas = &t->pool->system_cas;
-    struct cas_refresh *r = t->cas_refresh = work_new(sizeof(*r));
-
-    r->transfer = t;
-    r->is_current = cas->tls != NULL;
-    r->file_changed_ns = cas->file_changed_ns;
-    r->directory_changed_ns = cas->directory_changed_ns;
-    buf_init(&r->bundle, BUNDLE_BYTES);
-    work_start(&r->work, t->pool->loop, WORKER_RUNTIME, cas_refresh_run, cas_refresh_on_done, r);
+    fiber_spawn(NULL, t->pool->loop, "system CAs", cas_refresh, t);
 }
 
 void system_cas_cancel(struct transfer *t)

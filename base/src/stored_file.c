@@ -6,13 +6,13 @@
 
 #include "base/clock.h"
 #include "base/effect.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
-#include "base/work.h"
 
 enum { RETRY_MS = 5000 };
 
@@ -23,17 +23,23 @@ struct stored_file {
     const char *subject;
     char *content;
     bool is_outdated; /* No write with this content has begun, or it has failed. */
-    struct list writes;
+    struct fiber_group writer;
     struct loop_timer retry;
 };
 
 struct file_update {
-    struct work work;
-    const char *path;
-    const char *content;
+    char *path;
+    char *content;
     const char *subject;
     mode_t mode;
 };
+
+static void file_update_done(struct file_update *update)
+{
+    free(update->path);
+    free(update->content);
+}
+DEFINE_CLEANUP_DONE(struct file_update, file_update_done)
 
 static int update_run(void *request, struct err *err)
 {
@@ -48,37 +54,41 @@ static int update_run(void *request, struct err *err)
                              err);
 }
 
-static void update_on_done(void *user, const struct err *err);
-
-static void update_start(struct stored_file *f)
+static void update_retry_later(struct stored_file *f, const struct err *err)
 {
-    if (!f->is_outdated || !list_empty(&f->writes))
-        return;
-    struct file_update *update = work_new(sizeof(*update));
-
-    update->path = arena_strdup(update->work.arena, f->path);
-    update->content = arena_strdup(update->work.arena, f->content);
-    update->subject = f->subject;
-    update->mode = f->mode;
-    f->is_outdated = false;
-    loop_timer_stop(&f->retry);
-    list_push_back(&f->writes, &update->work.node);
-    work_start(&update->work, f->loop, WORKER_DISK, update_run, update_on_done, f);
-}
-
-static void update_on_done(void *user, const struct err *err)
-{
-    struct stored_file *f = user;
-
-    if (!err) {
-        update_start(f);
-        return;
-    }
     if (log_is_news(clock_boot_ms(), "store %s %d", f->subject, err->code))
         log_warn("agent", "cannot store a file, retrying", "subject=" LOG_Q " error=" LOG_Q, LOG_QUOTE(f->subject),
                  LOG_QUOTE(err->msg));
     f->is_outdated = true;
     loop_timer_start(&f->retry, RETRY_MS);
+}
+
+static void update_until_current(void *user)
+{
+    struct stored_file *f = user;
+
+    while (f->is_outdated) {
+        AUTO(file_update_done)
+        struct file_update update = { xstrdup(f->path), xstrdup(f->content), f->subject, f->mode };
+        struct err err = ERR_INIT;
+
+        f->is_outdated = false;
+        const int r = fiber_run_on_worker(WORKER_DISK, update_run, &update, &err);
+        if (fiber_is_cancelled())
+            return;
+        if (r < 0) {
+            update_retry_later(f, &err);
+            return;
+        }
+    }
+}
+
+static void update_start(struct stored_file *f)
+{
+    if (!fiber_group_is_empty(&f->writer))
+        return;
+    loop_timer_stop(&f->retry);
+    fiber_spawn(&f->writer, f->loop, "stored file", update_until_current, f);
 }
 
 static void update_on_retry(struct loop_timer *timer)
@@ -107,7 +117,6 @@ struct stored_file *stored_file_new(struct loop *loop, const struct stored_file_
     f->mode = opts->mode;
     f->subject = opts->subject;
     f->content = xstrdup(opts->content);
-    list_init(&f->writes);
     loop_timer_init(&f->retry, loop, "stored file", update_on_retry);
     return f;
 }
@@ -116,7 +125,7 @@ struct stored_file *stored_file_free(struct stored_file *f)
 {
     if (!f)
         return NULL;
-    works_forget(&f->writes);
+    fiber_group_cancel(&f->writer);
     loop_timer_stop(&f->retry);
     free(f->content);
     free(f->path);

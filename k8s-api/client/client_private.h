@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/http.h"
 #include "base/ip.h"
@@ -42,7 +43,7 @@ struct identity_copy { /* of a file, as a worker has found it */
 
 struct k8s_identity {
     struct identity_copy copies[IDENTITY_PART_NR];
-    struct identity_check *check;                     /* in progress; NULL: none */
+    struct fiber_group check;                         /* renews the copies */
     bool is_checked_in_background;                    /* Only the copies can show a change. */
     struct identity_origin origins[IDENTITY_PART_NR]; /* a text wins over a file */
     bool insecure, disable_compression;

@@ -15,7 +15,6 @@
 #include "base/str.h"
 #include "base/subject.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "k8s/kubeconfig.h"
 #include "k8s/time.h"
 
@@ -28,8 +27,7 @@ static const char *const fields[] = {
 };
 
 struct identity_check {
-    struct work work;
-    struct k8s_identity *identity; /* NULL: it has been freed */
+    struct k8s_identity *identity;
     void (*done)(void *user);
     void *user;
     struct identity_copy copies[IDENTITY_PART_NR];
@@ -43,12 +41,18 @@ static void identity_copy_done(struct identity_copy *c)
     free(c->path);
 }
 
+static void identity_check_done(struct identity_check *check)
+{
+    for (size_t p = 0; p < IDENTITY_PART_NR; p++)
+        identity_copy_done(&check->copies[p]);
+}
+DEFINE_CLEANUP_DONE(struct identity_check, identity_check_done)
+
 struct k8s_identity *identity_free(struct k8s_identity *i)
 {
     if (!i)
         return NULL;
-    if (i->check)
-        i->check->identity = NULL;
+    fiber_group_cancel(&i->check);
     for (size_t p = 0; p < IDENTITY_PART_NR; p++) {
         identity_copy_done(&i->copies[p]);
         if (i->origins[p].text)
@@ -94,30 +98,34 @@ static int run_check(void *request, struct err *err)
     return 0;
 }
 
-static void on_checked(void *user, const struct err *err)
-{
-    struct identity_check *check = user;
-    struct k8s_identity *i = check->identity;
-
-    (void)err;
-    for (size_t p = 0; p < IDENTITY_PART_NR; p++) {
-        struct identity_copy unused = check->copies[p];
-
-        if (i && unused.path && !errno_is_transient(unused.err.code))
-            unused = TAKE(i->copies[p], unused);
-        identity_copy_done(&unused);
-    }
-    if (!i)
-        return;
-    i->check = NULL;
-    check->done(check->user);
-}
-
 static const struct identity_copy *copy_of(const struct k8s_identity *i, enum identity_part part)
 {
     const struct identity_origin *o = &i->origins[part];
 
     return is_file(o) && str_eq(i->copies[part].path, o->path) ? &i->copies[part] : NULL;
+}
+
+static void check_files(void *user)
+{
+    AUTO(identity_check_done) struct identity_check check = *(const struct identity_check *)user;
+    struct k8s_identity *i = check.identity;
+
+    for (enum identity_part p = 0; p < IDENTITY_PART_NR; p++) {
+        if (is_file(&i->origins[p]))
+            check.copies[p].path = xstrdup(i->origins[p].path);
+        if (copy_of(i, p))
+            check.copies[p].stamp = i->copies[p].stamp;
+    }
+
+    (void)fiber_run_on_worker(WORKER_READ, run_check, &check, NULL);
+    if (fiber_is_cancelled())
+        return;
+
+    for (size_t p = 0; p < IDENTITY_PART_NR; p++) {
+        if (check.copies[p].path && !errno_is_transient(check.copies[p].err.code))
+            check.copies[p] = TAKE(i->copies[p], check.copies[p]);
+    }
+    check.done(check.user);
 }
 
 void identity_check_in_background(struct k8s_identity *i, struct loop *loop, void (*done)(void *user), void *user)
@@ -127,21 +135,12 @@ void identity_check_in_background(struct k8s_identity *i, struct loop *loop, voi
     i->is_checked_in_background = true;
     for (enum identity_part p = 0; p < IDENTITY_PART_NR; p++)
         has_files |= is_file(&i->origins[p]);
-    if (i->check || !has_files)
+    if (!has_files || !fiber_group_is_empty(&i->check))
         return;
-    SUBJECT_SCOPE(0);
 
-    i->check = work_new(sizeof(*i->check));
-    i->check->identity = i;
-    i->check->done = done;
-    i->check->user = user;
-    for (enum identity_part p = 0; p < IDENTITY_PART_NR; p++) {
-        if (is_file(&i->origins[p]))
-            i->check->copies[p].path = xstrdup(i->origins[p].path);
-        if (copy_of(i, p))
-            i->check->copies[p].stamp = i->copies[p].stamp;
-    }
-    work_start(&i->check->work, loop, WORKER_READ, run_check, on_checked, i->check);
+    struct identity_check check = { .identity = i, .done = done, .user = user };
+    SUBJECT_SCOPE(0);
+    fiber_spawn(&i->check, loop, "identity files", check_files, &check);
 }
 
 static struct file_stamp current_stamp(const struct k8s_identity *i, enum identity_part part)

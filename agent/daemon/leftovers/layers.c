@@ -5,6 +5,7 @@
  * A container's bundle in the run directory is created before its layer, and removed after it. The layers are therefore
  * listed first, and the bundles are looked up afterwards.
  */
+#include "base/arena.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
@@ -18,8 +19,7 @@ struct layer_id {
 };
 
 struct layer_search {
-    struct work work;
-    struct leftovers *leftovers;
+    struct arena *arena;
     const char *dir, *bundles_dir;
     int64_t born_before_wall_ns; /* 0: the age of a layer does not matter */
     struct layer_id *found;
@@ -34,8 +34,8 @@ static int list_layer(int dir_fd, const char *name, void *user)
     const int64_t born_wall_ns = leftovers_birth_wall_ns(dir_fd, name);
     if (search->born_before_wall_ns && (!born_wall_ns || born_wall_ns >= search->born_before_wall_ns))
         return 0;
-    struct layer_id *layer = ARENA_NEW(search->work.arena, struct layer_id);
-    *layer = (struct layer_id){ .next = search->found, .id = arena_strdup(search->work.arena, name) };
+    struct layer_id *layer = ARENA_NEW(search->arena, struct layer_id);
+    *layer = (struct layer_id){ .next = search->found, .id = arena_strdup(search->arena, name) };
     search->found = layer;
     return 0;
 }
@@ -65,42 +65,36 @@ static int layer_search_run(void *request, struct err *err)
     return search->found ? mount_table_each(NULL, forget_mounted_layers, search, err) : 0;
 }
 
-static void layer_search_done(void *user, const struct err *err)
-{
-    const struct layer_search *search = user;
-    struct leftovers *l = search->leftovers;
-    AUTO(neighbours_done) struct neighbours others = { .run_dirs = NULL };
-    struct err own = ERR_INIT;
-
-    if (err) {
-        leftovers_fail(l, &l->layers_failed, err);
-        return;
-    }
-    if (!search->found)
-        return;
-    if (neighbours_find(l->opts.config, &others, &own) < 0) {
-        leftovers_fail(l, &l->layers_failed, &own);
-        return;
-    }
-    if (others.is_hidden) {
-        leftovers_fail(l, &l->layers_failed, NULL);
-        return;
-    }
-    for (const struct layer_id *layer = search->found; layer; layer = layer->next)
-        if (!neighbours_may_have(&others, "containers", layer->id))
-            leftovers_remove(l, search->dir, layer->id, &l->layers_failed);
-}
-
 /* A play may run in a container, and share only the state directory with other processes. So it removes only the layers
  * that are older than the boot. */
+static void collect_layers(void *user)
+{
+    struct leftovers *l = user;
+    const struct config *config = l->opts.config;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    AUTO(neighbours_done) struct neighbours others = { .run_dirs = NULL };
+    struct layer_search search = { .arena = arena,
+                                   .dir = arena_printf(arena, "%s/containers", config->state_dir),
+                                   .bundles_dir = arena_printf(arena, "%s/containers", config->run_dir),
+                                   .born_before_wall_ns = config->guest ? clock_wall_ns() - clock_boot_ns() : 0 };
+    struct err err = ERR_INIT;
+
+    const int r = fiber_run_on_worker(WORKER_DISK, layer_search_run, &search, &err);
+    if (fiber_is_cancelled())
+        return;
+    if (r < 0) {
+        leftovers_fail(l, &l->layers_failed, &err);
+        return;
+    }
+    if (!search.found || !leftovers_find_neighbours(l, &l->layers_failed, &others))
+        return;
+
+    for (const struct layer_id *layer = search.found; layer; layer = layer->next)
+        if (!neighbours_may_have(&others, "containers", layer->id))
+            leftovers_remove(l, search.dir, layer->id, &l->layers_failed);
+}
+
 void layers_collect(struct leftovers *l)
 {
-    const struct config *config = l->opts.config;
-    struct layer_search *search = work_new(sizeof(*search));
-
-    search->leftovers = l;
-    search->dir = arena_printf(search->work.arena, "%s/containers", config->state_dir);
-    search->bundles_dir = arena_printf(search->work.arena, "%s/containers", config->run_dir);
-    search->born_before_wall_ns = config->guest ? clock_wall_ns() - clock_boot_ns() : 0;
-    leftovers_start_work(l, &search->work, layer_search_run, layer_search_done);
+    fiber_spawn(&l->searches, l->loop, "leftovers", collect_layers, l);
 }

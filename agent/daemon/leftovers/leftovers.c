@@ -105,6 +105,19 @@ void leftovers_fail(struct leftovers *l, bool *failed, const struct err *err)
         loop_timer_start(&l->retry, RETRY_MS);
 }
 
+bool leftovers_find_neighbours(struct leftovers *l, bool *failed, struct neighbours *ret)
+{
+    struct err err = ERR_INIT;
+
+    if (neighbours_find(l->opts.config, ret, &err) < 0) {
+        leftovers_fail(l, failed, &err);
+        return false;
+    }
+    if (ret->is_hidden)
+        leftovers_fail(l, failed, NULL);
+    return !ret->is_hidden;
+}
+
 static void leftovers_on_retry(struct loop_timer *timer)
 {
     struct leftovers *l = container_of(timer, struct leftovers, retry);
@@ -121,54 +134,29 @@ static void leftovers_on_retry(struct loop_timer *timer)
 
 /* ---- removals run one at a time, so that the other disk workers stay free for pods ---- */
 
-struct removal {
-    struct work work;
-    struct leftovers *leftovers;
-    const char *path;
-    bool *failed;
-};
-
-void leftovers_start_work(struct leftovers *l, struct work *work, work_run_fn run, work_done_fn done)
-{
-    list_push_back(&l->works, &work->node);
-    work_start(work, l->loop, WORKER_DISK, run, done, work);
-}
-
-static int leftover_removal_run(void *request, struct err *err)
+static int remove_leftover(void *path, struct err *err)
 {
     effect("remove leftover");
-    return path_remove_tree(((const struct removal *)request)->path, err);
+    return path_remove_tree(path, err);
 }
 
-static void leftovers_remove_next(struct leftovers *l);
-
-static void leftover_removal_done(void *user, const struct err *err)
+static void remove_queued(void *user)
 {
-    const struct removal *r = user;
-
-    r->leftovers->removing = false;
-    if (err)
-        leftovers_fail(r->leftovers, r->failed, err);
-    leftovers_remove_next(r->leftovers);
-}
-
-static void leftovers_remove_next(struct leftovers *l)
-{
-    const char *path;
+    struct leftovers *l = user;
+    const char *key;
     void *failed;
-    size_t i = 0;
 
-    if (l->removing)
-        return;
-    if (!map_next(&l->queue, &i, &path, &failed))
-        return;
-    struct removal *r = work_new(sizeof(*r));
-    r->leftovers = l;
-    r->path = arena_strdup(r->work.arena, path);
-    r->failed = failed;
-    (void)map_remove(&l->queue, r->path);
-    l->removing = true;
-    leftovers_start_work(l, &r->work, leftover_removal_run, leftover_removal_done);
+    for (size_t first = 0; map_next(&l->queue, &first, &key, &failed); first = 0) {
+        AUTO(free) char *path = xstrdup(key);
+        struct err err = ERR_INIT;
+
+        (void)map_remove(&l->queue, path);
+        const int r = fiber_run_on_worker(WORKER_DISK, remove_leftover, path, &err);
+        if (fiber_is_cancelled())
+            return;
+        if (r < 0)
+            leftovers_fail(l, failed, &err);
+    }
 }
 
 void leftovers_remove(struct leftovers *l, const char *dir, const char *name, bool *failed)
@@ -176,7 +164,8 @@ void leftovers_remove(struct leftovers *l, const char *dir, const char *name, bo
     AUTO(free) char *path = xasprintf("%s/%s", dir, name);
 
     (void)map_put(&l->queue, path, failed);
-    leftovers_remove_next(l);
+    if (fiber_group_is_empty(&l->remover))
+        fiber_spawn(&l->remover, l->loop, "leftovers", remove_queued, l);
 }
 
 /* ---- CNI attachments ---- */
@@ -240,7 +229,6 @@ struct leftovers *leftovers_new(struct loop *loop, const struct leftovers_opts *
 
     l->loop = loop;
     l->opts = *opts;
-    list_init(&l->works);
     loop_timer_init(&l->retry, loop, "leftovers", leftovers_on_retry);
     attachments_collect(l);
     layers_collect(l);
@@ -251,7 +239,8 @@ struct leftovers *leftovers_free(struct leftovers *l)
 {
     if (!l)
         return NULL;
-    works_forget(&l->works);
+    fiber_group_cancel(&l->searches);
+    fiber_group_cancel(&l->remover);
     loop_timer_stop(&l->retry);
     map_done(&l->queue);
     map_done(&l->reported);
@@ -267,5 +256,6 @@ void leftovers_sources_ready(struct leftovers *l)
 
 bool leftovers_busy(const struct leftovers *l)
 {
-    return !list_empty(&l->works) || rt_network_is_collecting(l->opts.network);
+    return !fiber_group_is_empty(&l->searches) || !fiber_group_is_empty(&l->remover) ||
+           rt_network_is_collecting(l->opts.network);
 }

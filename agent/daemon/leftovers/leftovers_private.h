@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
+#include "base/fiber.h"
 #include "base/loop.h"
 #include "base/map.h"
-#include "base/work.h"
 #include "leftovers/leftovers.h"
 
 enum { CONTAINER_ID_CHARS = 64 };
@@ -11,10 +11,9 @@ enum { CONTAINER_ID_CHARS = 64 };
 struct leftovers {
     struct loop *loop;
     struct leftovers_opts opts;
-    struct list works;
-    struct map queue;    /* path → the flag to set if its removal fails */
-    struct map reported; /* the messages that were passed to opts.warn */
-    bool removing;
+    struct fiber_group searches, remover;
+    struct map queue;                    /* path → the flag to set if its removal fails */
+    struct map reported;                 /* the messages that were passed to opts.warn */
     bool layers_failed, pod_dirs_failed; /* The search is repeated when the timer fires. */
     struct loop_timer retry;
 };
@@ -40,7 +39,8 @@ bool leftovers_may_exist(const char *dir, const char *name);
 /* Returns 0 if the file system does not record the time of creation. */
 int64_t leftovers_birth_wall_ns(int dir_fd, const char *path);
 
-void leftovers_start_work(struct leftovers *l, struct work *work, work_run_fn run, work_done_fn done);
+/* Finds the neighbours. Returns false, after leftovers_fail(), if it is unknown what they use. */
+bool leftovers_find_neighbours(struct leftovers *l, bool *failed, struct neighbours *ret);
 /* Queues a file or a tree for removal. No mount is entered. failed: as for leftovers_fail(). */
 void leftovers_remove(struct leftovers *l, const char *dir, const char *name, bool *failed);
 /* Sets *failed, so that its search is repeated later. err is reported once; it may be NULL. */

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <limits.h>
 
+#include "base/arena.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -25,7 +26,7 @@ struct pod_file_entry {
 };
 
 struct pod_search {
-    struct work work;
+    struct arena *arena;
     struct leftovers *leftovers;
     const char *pods_dir, *logs_dir, *links_dir;
     struct pod_file_entry *pod_dirs, *log_dirs, *links;
@@ -41,9 +42,9 @@ bool is_pod_uid(const char *text)
 
 static struct pod_file_entry *entry_add(struct pod_search *search, struct pod_file_entry **list, const char *uid)
 {
-    struct pod_file_entry *entry = ARENA_NEW(search->work.arena, struct pod_file_entry);
+    struct pod_file_entry *entry = ARENA_NEW(search->arena, struct pod_file_entry);
 
-    entry->uid = arena_strdup(search->work.arena, uid);
+    entry->uid = arena_strdup(search->arena, uid);
     entry->next = *list;
     *list = entry;
     return entry;
@@ -58,8 +59,8 @@ static struct pod_file_entry *entry_add_by_log_dir(struct pod_search *search, st
     if (strv_len(parts) != 3 || !parts[0][0] || !parts[1][0] || !is_pod_uid(parts[2]))
         return NULL;
     struct pod_file_entry *entry = entry_add(search, list, parts[2]);
-    entry->namespace_ = arena_strdup(search->work.arena, parts[0]);
-    entry->name = arena_strdup(search->work.arena, parts[1]);
+    entry->namespace_ = arena_strdup(search->arena, parts[0]);
+    entry->name = arena_strdup(search->arena, parts[1]);
     return entry;
 }
 
@@ -107,9 +108,9 @@ static int list_log_link(int dir_fd, const char *name, void *user)
     AUTO(free) char *dir_name = xstrndup(below, strcspn(below, "/"));
     struct pod_file_entry *entry = entry_add_by_log_dir(search, &search->links, dir_name);
     if (entry) {
-        entry->link = arena_strdup(search->work.arena, name);
-        entry->run = has_id ? arena_strndup(search->work.arena, dash + 1, CONTAINER_ID_CHARS)
-                            : arena_strdup(search->work.arena, target);
+        entry->link = arena_strdup(search->arena, name);
+        entry->run = has_id ? arena_strndup(search->arena, dash + 1, CONTAINER_ID_CHARS)
+                            : arena_strdup(search->arena, target);
     }
     return 0;
 }
@@ -189,34 +190,34 @@ static void remove_links(const struct pod_search *search, const struct neighbour
             leftovers_remove(l, search->links_dir, e->link, &l->pod_dirs_failed);
 }
 
-static void pod_search_done(void *user, const struct err *err)
+static void collect_pod_dirs(void *user)
 {
-    const struct pod_search *search = user;
-    struct leftovers *l = search->leftovers;
+    struct leftovers *l = user;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     AUTO(neighbours_done) struct neighbours others = { .run_dirs = NULL };
-    struct err own = ERR_INIT;
+    struct pod_search search = { .arena = arena,
+                                 .leftovers = l,
+                                 .pods_dir = arena_printf(arena, "%s/pods", l->opts.config->root_dir),
+                                 .logs_dir = arena_strdup(arena, l->opts.config->pod_logs_dir),
+                                 .links_dir = arena_strdup(arena, l->opts.links_dir) };
+    struct err err = ERR_INIT;
 
-    if (err) {
-        leftovers_fail(l, &l->pod_dirs_failed, err);
-    } else if (neighbours_find(l->opts.config, &others, &own) < 0) {
-        leftovers_fail(l, &l->pod_dirs_failed, &own);
-    } else if (others.is_hidden) {
-        leftovers_fail(l, &l->pod_dirs_failed, NULL);
-    } else {
-        adopt_pods(search, &others);
-        if (search->links)
-            remove_links(search, &others);
+    const int r = fiber_run_on_worker(WORKER_DISK, pod_search_run, &search, &err);
+    if (fiber_is_cancelled())
+        return;
+    if (r < 0) {
+        leftovers_fail(l, &l->pod_dirs_failed, &err);
+        return;
     }
+    if (!leftovers_find_neighbours(l, &l->pod_dirs_failed, &others))
+        return;
+
+    adopt_pods(&search, &others);
+    if (search.links)
+        remove_links(&search, &others);
 }
 
 void pod_dirs_collect(struct leftovers *l)
 {
-    struct pod_search *search = work_new(sizeof(*search));
-    struct arena *arena = search->work.arena;
-
-    search->leftovers = l;
-    search->pods_dir = arena_printf(arena, "%s/pods", l->opts.config->root_dir);
-    search->logs_dir = arena_strdup(arena, l->opts.config->pod_logs_dir);
-    search->links_dir = arena_strdup(arena, l->opts.links_dir);
-    leftovers_start_work(l, &search->work, pod_search_run, pod_search_done);
+    fiber_spawn(&l->searches, l->loop, "leftovers", collect_pod_dirs, l);
 }

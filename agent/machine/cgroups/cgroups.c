@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "cgroup/cgroup.h"
 #include "cgroup/slice.h"
 #include "cgroup_root.h"
@@ -24,8 +24,8 @@ struct node_cgroups {
     const struct config *config;
     char *root; /* NULL for the root of the hierarchy */
     char *records_dir;
-    struct rt_cgroups *tree; /* NULL until node_cgroups_open() */
-    struct list alarms;      /* those that a worker is still setting */
+    struct rt_cgroups *tree;   /* NULL until node_cgroups_open() */
+    struct fiber_group alarms; /* those that a worker is still setting */
 };
 
 static int remove_own_cgroups(const struct node_cgroups *c, struct err *err);
@@ -38,7 +38,6 @@ static struct node_cgroups *node_cgroups_of_root(struct loop *loop, const struct
     c->config = config;
     c->root = str_eq(root, "/") ? NULL : xstrdup(root);
     c->records_dir = xasprintf("%s/" INSTANCE_CGROUPS_DIR, config->run_dir);
-    list_init(&c->alarms);
     return c;
 }
 
@@ -170,52 +169,49 @@ uint64_t node_cgroups_pod_cpu_ns(const struct node_cgroups *c, const struct rt_s
 }
 
 struct memory_alarm {
-    struct work work;
     const struct rt_cgroups *cgroups;
     const char *cgroup;
     int64_t bytes;
-    int fd;
     void (*fn)(void *user, int fd);
     void *user;
 };
 
-static int set_memory_alarm(void *request, struct err *err)
+static int open_memory_alarm(void *user, struct err *err)
 {
-    struct memory_alarm *a = request;
+    const struct memory_alarm *a = user;
 
-    a->fd = rt_cgroup_memory_alarm(a->cgroups, a->cgroup, a->bytes, err);
-    return a->fd < 0 ? a->fd : 0;
+    return rt_cgroup_memory_alarm(a->cgroups, a->cgroup, a->bytes, err);
 }
 
-static void on_memory_alarm_set(void *user, const struct err *err)
+static void set_memory_alarm(void *user)
 {
-    struct memory_alarm *a = user;
+    struct memory_alarm a = *(const struct memory_alarm *)user;
+    AUTO(free) char *cgroup = xstrdup(a.cgroup);
+    struct err err = ERR_INIT;
 
-    if (err)
+    a.cgroup = cgroup;
+    AUTO(close) int fd = fiber_run_on_worker(WORKER_RUNTIME, open_memory_alarm, &a, &err);
+    if (fiber_is_cancelled())
+        return;
+    if (fd < 0)
         log_info("agent", "the kernel does not report when pods run out of memory; polling instead", "error=" LOG_Q,
-                 LOG_QUOTE(err->msg));
+                 LOG_QUOTE(err.msg));
     else
-        a->fn(a->user, a->fd);
+        a.fn(a.user, TAKE_FD(fd));
 }
 
 void node_cgroups_set_memory_alarm(struct node_cgroups *c, const char *cgroup, int64_t bytes,
                                    void (*fn)(void *user, int fd), void *user)
 {
-    struct memory_alarm *a = work_new(sizeof(*a));
+    struct memory_alarm a = { c->tree, cgroup, bytes, fn, user };
 
-    a->cgroups = c->tree;
-    a->cgroup = arena_strdup(a->work.arena, cgroup);
-    a->bytes = bytes;
-    a->fn = fn;
-    a->user = user;
-    list_push_back(&c->alarms, &a->work.node);
-    work_start(&a->work, c->loop, WORKER_RUNTIME, set_memory_alarm, on_memory_alarm_set, a);
+    fiber_spawn(&c->alarms, c->loop, "memory alarm", set_memory_alarm, &a);
 }
 
 void node_cgroups_cancel_alarms(struct node_cgroups *c)
 {
     if (c)
-        works_forget(&c->alarms);
+        fiber_group_cancel(&c->alarms);
 }
 
 /* ---- removal ---- */

@@ -17,8 +17,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/arena.h"
 #include "base/backoff.h"
 #include "base/dir_watch.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/grpc.h"
 #include "base/http.h"
@@ -30,7 +32,6 @@
 #include "base/now.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "base/work.h"
 
 static const char mod[] = "plugins";
 
@@ -59,7 +60,7 @@ struct plugins {
     size_t handlers_len;
     struct http_pool *pool;
     struct dir_watch changes;
-    struct scan *scan; /* NULL: no scan is running */
+    struct fiber_group scan;
     struct list sockets;
 };
 
@@ -210,7 +211,7 @@ struct found_socket {
 enum { SCAN_RETRY_MS = 2000 };
 
 struct scan {
-    struct work work;
+    struct arena *arena;
     struct plugins *all;
     const char *dir; /* the directory that is being read */
     struct found_socket *sockets;
@@ -218,12 +219,19 @@ struct scan {
     unsigned depth;
 };
 
+static void scan_done(struct scan *s)
+{
+    arena_unref(s->arena);
+    free(s->sockets);
+}
+DEFINE_CLEANUP_DONE(struct scan, scan_done)
+
 static int scan_plugin_dir(struct scan *s, const char *dir, struct err *err);
 
 static int scan_entry(int dirfd, const char *name, void *user)
 {
     struct scan *s = user;
-    const char *path = arena_printf(s->work.arena, "%s/%s", s->dir, name);
+    const char *path = arena_printf(s->arena, "%s/%s", s->dir, name);
     struct statx st;
 
     if (*name == '.')
@@ -316,27 +324,28 @@ static void plugins_apply_scan(struct plugins *all, const struct scan *s)
     }
 }
 
-static void plugins_on_scan(void *user, const struct err *err)
+static void plugins_scan(void *user)
 {
-    struct scan *s = user;
-    struct plugins *all = s->all;
+    struct plugins *all = user;
+    AUTO(scan_done) struct scan s = { .arena = arena_new(SIZE_MAX), .all = all };
+    struct err err = ERR_INIT;
 
-    all->scan = NULL;
-    if (err)
-        log_warn(mod, "cannot scan the plugin directory", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    if (!err || err->code == -E2BIG) /* After any other error, the set of sockets is unknown. */
-        plugins_apply_scan(all, s);
-    free(s->sockets);
-    dir_watch_wait(&all->changes, err && errno_is_transient(err->code) ? SCAN_RETRY_MS : DIR_WATCH_UNTIL_CHANGE);
+    const int r = fiber_run_on_worker(WORKER_READ, scan_run, &s, &err);
+    if (fiber_is_cancelled())
+        return;
+
+    if (r < 0)
+        log_warn(mod, "cannot scan the plugin directory", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (r == 0 || r == -E2BIG) /* After any other error, the set of sockets is unknown. */
+        plugins_apply_scan(all, &s);
+    dir_watch_wait(&all->changes, errno_is_transient(r) ? SCAN_RETRY_MS : DIR_WATCH_UNTIL_CHANGE);
 }
 
 static void plugins_start_scan(struct dir_watch *w)
 {
     struct plugins *all = container_of(w, struct plugins, changes);
-    struct scan *s = all->scan = work_new(sizeof(*s));
 
-    s->all = all;
-    work_start(&s->work, all->loop, WORKER_READ, scan_run, plugins_on_scan, s);
+    fiber_spawn(&all->scan, all->loop, mod, plugins_scan, all);
 }
 
 static const struct dir_watch_kind plugin_directory = {
@@ -365,8 +374,10 @@ struct plugins *plugins_free(struct plugins *all)
 
     if (!all)
         return NULL;
-    if (all->scan)
-        worker_drain(all->loop);
+    if (!fiber_group_is_empty(&all->scan)) {
+        fiber_group_cancel(&all->scan);
+        worker_drain(all->loop); /* The worker adds directories to the watch. */
+    }
     dir_watch_done(&all->changes);
     list_each(r, &all->sockets, struct registration, node) {
         r->handler = NULL;

@@ -10,13 +10,13 @@
 
 #include "base/clock.h"
 #include "base/disk_use.h"
+#include "base/fiber_child.h"
 #include "base/file.h"
 #include "base/isolate.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "cgroups/cgroups.h"
 #include "decide/storage.h"
 #include "machine_info/swap.h"
@@ -47,7 +47,7 @@ struct measurer {
     struct node_cgroups *cgroups;
     const struct config *config;
     const struct pod_settings *settings;
-    struct list works, children;
+    struct fiber_group fibers;
     size_t walking_workers;
     struct list disk_reads;
     struct machine_usage disks; /* the last result; its sizes are -1 before the first one */
@@ -59,7 +59,7 @@ struct measurer {
 /* ---- the node ---- */
 
 struct disk_read {
-    struct work work;
+    struct list node;
     struct measurer *measurer;
     const struct config *config;
     const char *images_dir;
@@ -85,46 +85,43 @@ static void disk_read_on_deadline(struct loop_timer *t)
     r->fn(r->user);
 }
 
-static void disk_read_on_done(void *user, const struct err *err)
+static void disk_read_detach(struct disk_read *r)
 {
-    struct disk_read *r = user;
-
-    (void)err;
-    r->measurer->disks = r->result;
-    if (!loop_timer_running(&r->deadline))
-        return;
     loop_timer_stop(&r->deadline);
-    r->fn(r->user);
+    list_remove(&r->node);
+}
+
+static void read_disks(void *user)
+{
+    struct disk_read r = *(const struct disk_read *)user;
+    struct measurer *m = r.measurer;
+    AUTO(free) char *images_dir = xstrdup(rt_backend_of(m->runtime, NULL, "")->images_dir);
+
+    r.images_dir = images_dir;
+    loop_timer_init(&r.deadline, m->loop, "eviction disks", disk_read_on_deadline);
+    loop_timer_start(&r.deadline, DISKS_DEADLINE_MS);
+    list_push_back(&m->disk_reads, &r.node);
+
+    (void)fiber_run_on_worker(WORKER_READ, disk_read_run, &r, NULL);
+    const bool is_awaited = loop_timer_running(&r.deadline);
+    disk_read_detach(&r);
+    if (fiber_is_cancelled())
+        return;
+
+    m->disks = r.result;
+    if (is_awaited)
+        r.fn(r.user);
 }
 
 void measure_disks(struct measurer *m, void (*fn)(void *user), void *user)
 {
-    const struct disk_read *oldest = list_first(&m->disk_reads, struct disk_read, work.node);
+    const struct disk_read *oldest = list_first(&m->disk_reads, struct disk_read, node);
+    struct disk_read r = { .measurer = m, .config = m->config, .fn = fn, .user = user };
 
-    if (oldest && !loop_timer_running(&oldest->deadline)) {
+    if (oldest && !loop_timer_running(&oldest->deadline))
         fn(user);
-        return;
-    }
-    struct disk_read *r = work_new(sizeof(*r));
-
-    r->measurer = m;
-    r->config = m->config;
-    r->images_dir = arena_strdup(r->work.arena, rt_backend_of(m->runtime, NULL, "")->images_dir);
-    r->fn = fn;
-    r->user = user;
-    loop_timer_init(&r->deadline, m->loop, "eviction disks", disk_read_on_deadline);
-    loop_timer_start(&r->deadline, DISKS_DEADLINE_MS);
-    list_push_back(&m->disk_reads, &r->work.node);
-    work_start(&r->work, m->loop, WORKER_READ, disk_read_run, disk_read_on_done, r);
-}
-
-static void disk_reads_cancel(struct measurer *m)
-{
-    struct disk_read *r;
-
-    list_each(r, &m->disk_reads, struct disk_read, work.node)
-        loop_timer_stop(&r->deadline);
-    works_forget(&m->disk_reads);
+    else
+        fiber_spawn(&m->fibers, m->loop, "eviction disks", read_disks, &r);
 }
 
 void measure_signals(struct measurer *m, struct observations *ret)
@@ -159,9 +156,8 @@ void measure_signals(struct measurer *m, struct observations *ret)
 /* ---- pods ---- */
 
 struct measurement {
-    struct work work;
-    struct isolated child;
-    struct measurer *walks_for; /* is set while a worker walks the files */
+    struct measurer *measurer; /* only for the loop */
+    struct arena *arena;
     struct pod_usage *pods;
     size_t len;
     struct rt_usage *cgroups;
@@ -174,29 +170,16 @@ struct measurement {
     void *user;
 };
 
-static void measurement_on_done(void *user, const struct err *err)
+static void measurement_done(struct measurement *job)
 {
-    const struct measurement *job = user;
-
-    if (job->walks_for)
-        job->walks_for->walking_workers--;
-    if (err && log_is_news(clock_boot_ms(), "eviction measurement %s", err->msg))
-        log_warn("eviction", "cannot measure the usage of a pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    if (job->lacks_report && !job->has_running) /* As on a kubelet, only a pod without statistics ranks first. */
-        job->pods->complete = false;
-    job->done(job->user, job->pods, job->len);
+    arena_unref(job->arena);
 }
-
-static void measurement_start(struct measurer *m, struct measurement *job, enum worker_class class_, work_run_fn run)
-{
-    list_push_back(&m->works, &job->work.node);
-    work_start(&job->work, m->loop, class_, run, measurement_on_done, job);
-}
+DEFINE_CLEANUP_DONE(struct measurement, measurement_done)
 
 static int measurement_read_cgroups(void *request, struct err *err)
 {
     struct measurement *job = request;
-    struct arena *arena = job->work.arena;
+    struct arena *arena = job->arena;
     const double swap_cost = job->config->pod_sleep && !job->config->virtual_node ? machine_swap_cost("/proc") : 0;
 
     (void)err;
@@ -224,15 +207,21 @@ static int measurement_read_cgroups(void *request, struct err *err)
     return 0;
 }
 
+static void read_cgroups(void *user)
+{
+    AUTO(measurement_done) struct measurement job = *(const struct measurement *)user;
+
+    (void)fiber_run_on_worker(WORKER_RUNTIME, measurement_read_cgroups, &job, NULL);
+    if (!fiber_is_cancelled())
+        job.done(job.user, job.pods, job.len);
+}
+
 void measure_pod_cgroups(struct measurer *m, measure_done_fn done, void *user)
 {
-    struct measurement *job = work_new(sizeof(*job));
+    struct measurement job = { .arena = arena_new(SIZE_MAX), .config = m->config, .done = done, .user = user };
 
-    job->cgroups = node_cgroups_list_usage(m->cgroups, m->runtime, job->work.arena);
-    job->config = m->config;
-    job->done = done;
-    job->user = user;
-    measurement_start(m, job, WORKER_RUNTIME, measurement_read_cgroups);
+    job.cgroups = node_cgroups_list_usage(m->cgroups, m->runtime, job.arena);
+    fiber_spawn(&m->fibers, m->loop, "eviction cgroups", read_cgroups, &job);
 }
 
 /* Returns the pod's i-th path, or NULL after the last one. */
@@ -272,46 +261,50 @@ static int measurement_read_files(void *request, struct err *err)
     return err->code;
 }
 
-static int measurement_run_in_child(struct isolated *child, struct err *err)
+static int walk_on_worker(struct measurement *job, struct err *err)
 {
-    return measurement_read_files(container_of(child, struct measurement, child), err);
+    job->measurer->walking_workers++;
+    const int r = fiber_run_on_worker(WORKER_DISK, measurement_read_files, job, err);
+    if (!fiber_is_cancelled())
+        job->measurer->walking_workers--;
+    return r;
 }
 
-static void measurement_on_child_done(struct isolated *child, const struct isolated_result *r)
+static int walk_in_child(struct measurement *job, struct err *err)
 {
-    struct measurement *job = container_of(child, struct measurement, child);
-    const struct path_usage *paths = r->output;
-    const size_t len = r->output_len / sizeof(*paths);
+    AUTO(buf_done) struct buf output = BUF_TEXT;
+    const int r = fiber_run_isolated(WALK_STEP_DEADLINE_MS, measurement_read_files, job, &output, err);
+    const size_t len = output.len / sizeof(struct path_usage);
 
-    list_remove(&job->work.node);
     for (size_t i = 0; i < len; i++)
-        *pod_path_at(job->pods, i) = paths[i];
-    if (r->output_len > len * sizeof(*paths))
-        memcpy(&job->pods->dedicated_imagefs, paths + len, sizeof(bool));
-    job->pods->complete = !r->err;
-    measurement_on_done(job, r->err);
-    arena_unref(job->work.arena);
-}
-
-static int measurement_fail(void *request, struct err *err)
-{
-    (void)request;
-    return err_set(err, -EAGAIN, "earlier measurements have not ended, and no child process can be started");
+        memcpy(pod_path_at(job->pods, i), output.data + i * sizeof(struct path_usage), sizeof(struct path_usage));
+    if (output.len > len * sizeof(struct path_usage))
+        memcpy(&job->pods->dedicated_imagefs, output.data + len * sizeof(struct path_usage), sizeof(bool));
+    job->pods->complete = r >= 0;
+    if (r < 0)
+        (void)fiber_sleep(0); /* If the child has not started, the caller of measure_pod_files() has yet to return. */
+    return r;
 }
 
 /* A worker is cheaper than a child process. Children take over only while earlier walks are slow or hang. */
-static void measurement_start_walk(struct measurer *m, struct measurement *job)
+static void walk_files(void *user)
 {
-    if (m->walking_workers < WALKING_WORKERS_MAX) {
-        m->walking_workers++;
-        job->walks_for = m;
-        measurement_start(m, job, WORKER_DISK, measurement_read_files);
-    } else if (isolated_start(&job->child, m->loop, WALK_STEP_DEADLINE_MS, measurement_run_in_child,
-                              measurement_on_child_done, NULL) == 0) {
-        list_push_back(&m->children, &job->work.node);
-    } else {
-        measurement_start(m, job, WORKER_DISK, measurement_fail);
-    }
+    AUTO(measurement_done) struct measurement job = *(const struct measurement *)user;
+    struct err err = ERR_INIT;
+    int r;
+
+    if (job.measurer->walking_workers < WALKING_WORKERS_MAX)
+        r = walk_on_worker(&job, &err);
+    else
+        r = walk_in_child(&job, &err);
+    if (fiber_is_cancelled())
+        return;
+
+    if (r < 0 && log_is_news(clock_boot_ms(), "eviction measurement %s", err.msg))
+        log_warn("eviction", "cannot measure the usage of a pod", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (job.lacks_report && !job.has_running) /* As on a kubelet, only a pod without statistics ranks first. */
+        job.pods->complete = false;
+    job.done(job.user, job.pods, job.len);
 }
 
 /* A layer without a path is not walked, and keeps the figures that its backend has reported. */
@@ -319,7 +312,7 @@ static void list_writable_layer(struct measurement *job, const struct rt_runtime
                                 struct container_usage *usage)
 {
     if (backend->layers_dir) {
-        usage->layer.path = arena_printf(job->work.arena, "%s/%s", backend->layers_dir, c->id);
+        usage->layer.path = arena_printf(job->arena, "%s/%s", backend->layers_dir, c->id);
         return;
     }
     const struct rt_container_usage cached = backend->containers->ops->usage(backend->containers, c->id);
@@ -392,24 +385,25 @@ static void list_volume_paths(const struct measurer *m, const struct k8s_pod *po
 
 void measure_pod_files(struct measurer *m, const struct k8s_pod *pod, bool background, measure_done_fn done, void *user)
 {
-    struct measurement *job = work_new(sizeof(*job));
-    struct arena *arena = job->work.arena;
+    struct arena *arena = arena_new(SIZE_MAX);
     struct pod_usage *usage = ARENA_NEW(arena, struct pod_usage);
     const struct rt_runtime *backend = rt_backend_of(m->runtime, pod->metadata.uid, "");
+    struct measurement job = { .measurer = m,
+                               .arena = arena,
+                               .pods = usage,
+                               .len = 1,
+                               .config = m->config,
+                               .images_dir = arena_strdup(arena, backend->images_dir),
+                               .background = background,
+                               .done = done,
+                               .user = user };
 
     usage->arena = arena;
     usage->uid = arena_strdup(arena, pod->metadata.uid);
     usage->hosts.path = arena_printf(arena, "%s/pods/%s/etc-hosts", m->config->root_dir, usage->uid);
     list_volume_paths(m, pod, usage);
-    job->pods = usage;
-    job->len = 1;
-    list_container_paths(m, pod, backend, job);
-    job->config = m->config;
-    job->images_dir = arena_strdup(arena, backend->images_dir);
-    job->background = background;
-    job->done = done;
-    job->user = user;
-    measurement_start_walk(m, job);
+    list_container_paths(m, pod, backend, &job);
+    fiber_spawn(&m->fibers, m->loop, "eviction files", walk_files, &job);
 }
 
 /* ---- notifications of the kernel ---- */
@@ -484,12 +478,10 @@ struct measurer *measurer_new(struct loop *loop, struct rt_runtime *runtime, str
     *m = (struct measurer){
         .loop = loop, .runtime = runtime, .cgroups = cgroups, .config = config, .settings = settings
     };
-    list_init(&m->works);
     list_init(&m->disk_reads);
     m->disks.nodefs_available_bytes = m->disks.nodefs_bytes = m->disks.nodefs_inodes_free = m->disks.nodefs_inodes = -1;
     m->disks.imagefs_available_bytes = m->disks.imagefs_bytes = -1;
     m->disks.imagefs_inodes_free = m->disks.imagefs_inodes = -1;
-    list_init(&m->children);
     notifier_init(&m->stalls, m);
     notifier_init(&m->alarm, m);
     return m;
@@ -497,17 +489,10 @@ struct measurer *measurer_new(struct loop *loop, struct rt_runtime *runtime, str
 
 struct measurer *measurer_free(struct measurer *m)
 {
-    struct measurement *job;
-
     if (!m)
         return NULL;
-    list_each(job, &m->children, struct measurement, work.node) {
-        isolated_cancel(&job->child);
-        list_remove(&job->work.node);
-        arena_unref(job->work.arena);
-    }
-    disk_reads_cancel(m);
-    works_forget(&m->works);
+    fiber_group_cancel(&m->fibers);
+    list_destroy(&m->disk_reads, struct disk_read, node, disk_read_detach);
     notifier_close(&m->stalls);
     notifier_close(&m->alarm);
     free(m);

@@ -6,7 +6,6 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/subject.h"
-#include "base/work.h"
 #include "devices_private.h"
 
 enum { CHECKPOINT_VERSION = 1, WRITE_RETRY_MAX_MS = 4000 };
@@ -20,8 +19,7 @@ enum { CHECKPOINT_VERSION = 1, WRITE_RETRY_MAX_MS = 4000 };
     F(objects, claim_record, claims, "claims", 0)
 JSON_DEFINE(device_checkpoint, DEVICE_CHECKPOINT_FIELDS);
 
-struct checkpoint_work {
-    struct work work;
+struct checkpoint_file {
     const char *path, *text;
 };
 
@@ -45,7 +43,7 @@ static int checkpoint_encode(const struct devices *d, struct buf *ret)
 
 static int checkpoint_run(void *request, struct err *err)
 {
-    const struct checkpoint_work *w = request;
+    const struct checkpoint_file *w = request;
 
     if (!w->text)
         return err_set(err, -E2BIG, "%s would be larger than %llu bytes", w->path, LIMIT_JSON_BYTES);
@@ -53,17 +51,26 @@ static int checkpoint_run(void *request, struct err *err)
     return state_file_save(w->path, w->text, strlen(w->text), FILE_SYNC, err);
 }
 
-static void checkpoint_on_written(void *user, const struct err *err)
+static void checkpoint_save(void *user)
 {
     struct devices *d = user;
-    const uint64_t revision = d->checkpoint.writing;
+    const uint64_t revision = d->checkpoint.revision;
+    AUTO(free) char *path = xstrdup(d->checkpoint.path);
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_JSON_BYTES);
+    struct checkpoint_file file = { .path = path };
+    struct err err = ERR_INIT;
 
-    d->checkpoint.writing = 0;
-    if (err) {
+    if (checkpoint_encode(d, &text) >= 0)
+        file.text = buf_str(&text);
+    const int r = fiber_run_on_worker(WORKER_DISK, checkpoint_run, &file, &err);
+    if (fiber_is_cancelled())
+        return;
+    if (r < 0) {
         devices_record_failure(d, &d->checkpoint.failure, "checkpoint",
-                               xasprintf("cannot write the device checkpoint: %s", err->msg), WRITE_RETRY_MAX_MS);
+                               xasprintf("cannot write the device checkpoint: %s", err.msg), WRITE_RETRY_MAX_MS);
         return;
     }
+
     pass_retry_clear(&d->checkpoint.failure);
     d->checkpoint.synced = revision;
     pass_schedule(&d->pass);
@@ -71,18 +78,11 @@ static void checkpoint_on_written(void *user, const struct err *err)
 
 void checkpoint_write(struct devices *d)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_JSON_BYTES);
-
-    if (d->checkpoint.writing || d->checkpoint.synced == d->checkpoint.revision ||
+    if (!fiber_group_is_empty(&d->checkpoint.writer) || d->checkpoint.synced == d->checkpoint.revision ||
         pass_is_before(&d->pass, d->checkpoint.failure.retry_boot_ms))
         return;
-    struct checkpoint_work *w = work_new(sizeof(*w));
-    w->path = arena_strdup(w->work.arena, d->checkpoint.path);
-    w->text = checkpoint_encode(d, &text) < 0 ? NULL : arena_strdup(w->work.arena, buf_str(&text));
-    d->checkpoint.writing = d->checkpoint.revision;
-    list_push_back(&d->checkpoint.works, &w->work.node);
     SUBJECT_SCOPE(0); /* The work is for all pods. */
-    work_start(&w->work, d->loop, WORKER_DISK, checkpoint_run, checkpoint_on_written, d);
+    fiber_spawn(&d->checkpoint.writer, d->loop, "device checkpoint", checkpoint_save, d);
 }
 
 uint64_t checkpoint_change(struct devices *d)

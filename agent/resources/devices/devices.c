@@ -2,7 +2,6 @@
 /* devices.c - the pass that reconciles all allocations and claims, and the interface to the pods. */
 #include "base/effect.h"
 #include "base/http.h"
-#include "base/work.h"
 #include "devices_private.h"
 
 static void devices_on_pass(struct pass *pass)
@@ -98,7 +97,6 @@ int devices_new(struct loop *loop, const struct devices_opts *opts, struct devic
     d->checkpoint.path = xstrdup(opts->checkpoint_path);
     list_init(&d->endpoints);
     list_init(&d->drivers);
-    list_init(&d->checkpoint.works);
     pass_init(&d->pass, loop, LOG_MODULE, devices_on_pass);
     if (checkpoint_load(d, err) < 0)
         return err->code;
@@ -120,7 +118,7 @@ struct devices *devices_free(struct devices *d)
     endpoints_done(d);
     device_sockets_close(d);
     pass_stop(&d->pass);
-    works_forget(&d->checkpoint.works);
+    fiber_group_cancel(&d->checkpoint.writer);
     worker_drain(d->loop);
     http_pool_free(d->pool);
     pass_retry_clear(&d->checkpoint.failure);

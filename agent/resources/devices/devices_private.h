@@ -4,6 +4,7 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/fiber.h"
 #include "base/grpc_server.h"
 #include "base/list.h"
 #include "base/log.h"
@@ -34,10 +35,10 @@ struct devices {
     struct list endpoints, drivers;
     struct {
         char *path;
-        uint64_t revision, writing, synced; /* Each change has a revision. writing is 0 between writes. */
-        uint32_t kubelet_checksum;          /* identifies the kubelet's claim checkpoint that was imported last */
+        uint64_t revision, synced; /* Each change has a revision. */
+        uint32_t kubelet_checksum; /* identifies the kubelet's claim checkpoint that was imported last */
         struct pass_retry failure;
-        struct list works;
+        struct fiber_group writer;
     } checkpoint;
     struct device_socket sockets[SOCKETS];
     struct write_retry sockets_retry;

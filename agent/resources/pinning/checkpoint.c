@@ -10,7 +10,6 @@
 #include "base/presence.h"
 #include "base/state_file.h"
 #include "base/subject.h"
-#include "base/work.h"
 #include "pinning_private.h"
 
 enum { CHECKPOINT_VERSION = 1, WRITE_RETRY_FIRST_MS = 500, WRITE_RETRY_MAX_MS = 4000 };
@@ -99,7 +98,6 @@ int pinning_checkpoint_load(struct pinning *p, struct err *err)
 /* ---- writing ---- */
 
 struct pinning_files { /* A file without a text is removed. */
-    struct work work;
     const struct config *config;
     const char *checkpoint, *cpu_state, *memory_state;
 };
@@ -139,22 +137,6 @@ int pinning_remove_files(const struct config *config, struct err *err)
     if (r != PATH_PRESENT)
         return r < 0 ? r : 0;
     return pinning_files_write(&(struct pinning_files){ .config = config }, err);
-}
-
-static void pinning_files_on_written(void *user, const struct err *err)
-{
-    struct pinning *p = user;
-    const uint64_t revision = p->checkpoint.writing;
-
-    p->checkpoint.writing = 0;
-    if (!err) {
-        pass_retry_clear(&p->checkpoint.failure);
-        p->checkpoint.written = revision;
-    } else if (pass_retry_later(&p->pass, &p->checkpoint.failure, xstrdup(err->msg), WRITE_RETRY_FIRST_MS,
-                                WRITE_RETRY_MAX_MS)) {
-        log_warn(LOG_MODULE, "cannot write the checkpoint", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    }
-    pass_schedule(&p->pass);
 }
 
 static void pinning_checkpoint_encode(const struct pinning *p, struct buf *out)
@@ -198,25 +180,43 @@ static bool old_checkpoint_is_needed(const struct pinning *p)
     return has_disabled_policy && !p->checkpoint.written && pinning_awaits_updates(p);
 }
 
+static void pinning_files_save(void *user)
+{
+    struct pinning *p = user;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct pinning_files f = { .config = p->opts.config };
+    struct err err = ERR_INIT;
+
+    if (pinning_policy_is_active(&p->policy))
+        f.checkpoint = pinning_file_text(p, pinning_checkpoint_encode, arena);
+    if (p->policy.static_cpus)
+        f.cpu_state = pinning_file_text(p, cpu_manager_state_encode, arena);
+    if (p->policy.static_memory)
+        f.memory_state = pinning_file_text(p, memory_manager_state_encode, arena);
+
+    p->checkpoint.writing = p->revision;
+    const int r = fiber_run_on_worker(WORKER_DISK, pinning_files_write, &f, &err);
+    if (fiber_is_cancelled())
+        return;
+    const uint64_t revision = TAKE(p->checkpoint.writing, 0);
+
+    if (r == 0) {
+        pass_retry_clear(&p->checkpoint.failure);
+        p->checkpoint.written = revision;
+    } else if (pass_retry_later(&p->pass, &p->checkpoint.failure, xstrdup(err.msg), WRITE_RETRY_FIRST_MS,
+                                WRITE_RETRY_MAX_MS)) {
+        log_warn(LOG_MODULE, "cannot write the checkpoint", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    }
+    pass_schedule(&p->pass);
+}
+
 void pinning_checkpoint_write(struct pinning *p)
 {
-    const bool is_active = pinning_policy_is_active(&p->policy);
-
     if (p->checkpoint.writing || p->checkpoint.written == p->revision ||
         pass_is_before(&p->pass, p->checkpoint.failure.retry_boot_ms))
         return;
     if (old_checkpoint_is_needed(p))
         return;
-    struct pinning_files *f = work_new(sizeof(*f));
-    f->config = p->opts.config;
-    if (is_active)
-        f->checkpoint = pinning_file_text(p, pinning_checkpoint_encode, f->work.arena);
-    if (p->policy.static_cpus)
-        f->cpu_state = pinning_file_text(p, cpu_manager_state_encode, f->work.arena);
-    if (p->policy.static_memory)
-        f->memory_state = pinning_file_text(p, memory_manager_state_encode, f->work.arena);
-    p->checkpoint.writing = p->revision;
-    list_push_back(&p->works, &f->work.node);
     SUBJECT_SCOPE(0); /* The work is for all pods. */
-    work_start(&f->work, p->loop, WORKER_DISK, pinning_files_write, pinning_files_on_written, p);
+    fiber_spawn(&p->fibers, p->loop, "pinning checkpoint", pinning_files_save, p);
 }

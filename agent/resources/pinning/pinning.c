@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/presence.h"
-#include "base/work.h"
 #include "cpus.h"
 #include "hints.h"
 #include "pinning_private.h"
@@ -119,8 +118,6 @@ static void pinning_fit_policy(struct pinning *p)
 }
 
 struct topology_refresh {
-    struct work work;
-    struct pinning *pinning;
     const char *system_dir, *cpuset_dir;
     struct topology topology;
 };
@@ -132,36 +129,31 @@ static int topology_refresh_run(void *request, struct err *err)
     return topology_read(r->system_dir, r->cpuset_dir, &r->topology, err);
 }
 
-static void topology_refresh_done(void *user, const struct err *err)
+static void topology_refresh(void *user)
 {
-    const struct topology_refresh *r = user;
-    struct pinning *p = r->pinning;
+    struct pinning *p = user;
+    AUTO(free) char *system_dir = xstrdup(p->system_dir);
+    AUTO(free) char *cpuset_dir = xstrdup(p->cpuset_dir);
+    struct topology_refresh now = { system_dir, cpuset_dir, p->topology };
+    struct err err = ERR_INIT;
+
+    const int r = fiber_run_on_worker(WORKER_DISK, topology_refresh_run, &now, &err);
+    if (fiber_is_cancelled())
+        return;
 
     pass_set_deadline(&p->pass, &p->refresh_deadline, p->opts.config->cpu_manager_period_ms);
-    if (err && !p->refresh_has_failed)
-        log_warn(LOG_MODULE, "cannot read the topology; the last one stays in use", "error=" LOG_Q,
-                 LOG_QUOTE(err->msg));
-    p->refresh_has_failed = err != NULL;
-    if (err || memcmp(&p->topology, &r->topology, sizeof(p->topology)) == 0)
+    if (r < 0 && !p->refresh_has_failed)
+        log_warn(LOG_MODULE, "cannot read the topology; the last one stays in use", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    p->refresh_has_failed = r < 0;
+    if (r < 0 || memcmp(&p->topology, &now.topology, sizeof(p->topology)) == 0)
         return;
-    const bool has_same_nodes = p->topology.nodes == r->topology.nodes;
-    const bool has_same_cpus = cpuset_equal(&p->topology.cpus, &r->topology.cpus);
-    p->topology = r->topology;
+
+    const bool has_same_nodes = p->topology.nodes == now.topology.nodes;
+    const bool has_same_cpus = cpuset_equal(&p->topology.cpus, &now.topology.cpus);
+    p->topology = now.topology;
     if (!has_same_nodes || !has_same_cpus) /* A memory balloon would repeat the warnings. */
         pinning_fit_policy(p);
     pinning_rebuild_ledger(p);
-}
-
-static void topology_refresh_start(struct pinning *p)
-{
-    struct topology_refresh *r = work_new(sizeof(*r));
-
-    r->pinning = p;
-    r->system_dir = arena_strdup(r->work.arena, p->system_dir);
-    r->cpuset_dir = arena_strdup(r->work.arena, p->cpuset_dir);
-    r->topology = p->topology;
-    list_push_back(&p->works, &r->work.node);
-    work_start(&r->work, p->loop, WORKER_DISK, topology_refresh_run, topology_refresh_done, r);
 }
 
 /* ---- the pass ---- */
@@ -175,7 +167,7 @@ static void pinning_on_pass(struct pass *pass)
     if (!p->listener.liveness)
         return;
     if (pass_is_due(pass, &p->refresh_deadline))
-        topology_refresh_start(p);
+        fiber_spawn(&p->fibers, p->loop, "topology", topology_refresh, p);
     pinning_release_ended(p);
     map_each_entry(uid, pod, &p->pods)
         if (pass_is_due(pass, &pod->retry_deadline))
@@ -236,7 +228,6 @@ int pinning_new(struct loop *loop, const struct pinning_opts *opts, struct pinni
     p->system_dir = xstrdup(opts->system_dir);
     p->cpuset_dir = xstrdup(opts->cpuset_dir);
     p->configured = policy;
-    list_init(&p->works);
     pass_init(&p->pass, loop, LOG_MODULE, pinning_on_pass);
     r = topology_read(p->system_dir, p->cpuset_dir, &p->topology, err);
     if (r == -ENOTSUP || r == -ENOENT) {
@@ -261,7 +252,7 @@ struct pinning *pinning_free(struct pinning *p)
     if (!p)
         return NULL;
     pass_stop(&p->pass);
-    works_forget(&p->works);
+    fiber_group_cancel(&p->fibers);
     pinning_updates_done(p);
     map_destroy(&p->pods, pinned_pod_free);
     pass_retry_clear(&p->checkpoint.failure);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "assign.h"
+#include "base/fiber.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -31,7 +32,7 @@ struct pinning {
     char *system_dir, *cpuset_dir;
     struct pod_devices_listener listener;
     struct pass pass;
-    struct list works;
+    struct fiber_group fibers;
     struct pinning_policy configured, policy; /* The second one lacks the parts that the machine does not allow. */
     struct topology topology;
     int64_t refresh_deadline;

@@ -45,8 +45,8 @@ struct cpu_waiter {
     struct httpd_request *request;
 };
 
-struct cpu_sample_work {
-    struct page page; /* first */
+struct cpu_sample_job {
+    struct page page;
     void (*sample)(const struct page *p);
 };
 
@@ -74,41 +74,37 @@ static void cpu_sampler_on_release(struct loop_timer *t)
 
 static int cpu_sampler_run(void *request, struct err *err)
 {
-    const struct cpu_sample_work *w = request;
+    const struct cpu_sample_job *job = request;
 
     (void)err;
-    w->sample(&w->page);
+    job->sample(&job->page);
     return 0;
 }
 
-static void cpu_sampler_on_sampled(void *user, const struct err *err)
+static void cpu_sampler_sample(void *user)
 {
     struct cpu_sampler *c = user;
+    const struct server *s = c->server;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct cpu_sample_job job = { { .arena = arena, .server_started_wall_ns = s->started_wall_ns }, c->sample };
 
-    (void)err;
+    s->deps.usage(s->deps.user, arena, &job.page.usage);
+    (void)fiber_run_on_worker(WORKER_READ, cpu_sampler_run, &job, NULL);
+    if (fiber_is_cancelled())
+        return;
     c->sampled_ms = clock_boot_ms();
     loop_timer_start(&c->release, WINDOW_MIN_MS);
 }
 
 static void cpu_sampler_start(struct cpu_sampler *c)
 {
-    const struct server *s = c->server;
-    struct cpu_sample_work *w = work_new(sizeof(*w));
-    struct work *work = &w->page.work;
-
-    w->sample = c->sample;
-    w->page.server_started_wall_ns = s->started_wall_ns;
-    s->deps.usage(s->deps.user, work->arena, &w->page.usage);
-    list_push_back(&c->works, &work->node);
-    work_start(work, s->loop, WORKER_READ, cpu_sampler_run, cpu_sampler_on_sampled, c);
+    if (fiber_group_is_empty(&c->sampling))
+        fiber_spawn(&c->sampling, c->server->loop, "cpu sample", cpu_sampler_sample, c);
 }
 
 static void cpu_sampler_on_next_sample(struct loop_timer *t)
 {
-    struct cpu_sampler *c = container_of(t, struct cpu_sampler, next_sample);
-
-    if (list_empty(&c->works))
-        cpu_sampler_start(c);
+    cpu_sampler_start(container_of(t, struct cpu_sampler, next_sample));
 }
 
 void cpu_sampler_request(struct cpu_sampler *c, struct httpd_request *r)
@@ -129,7 +125,7 @@ void cpu_sampler_request(struct cpu_sampler *c, struct httpd_request *r)
     w->request = r;
     list_push_back(&c->waiters, &w->node);
     httpd_request_on_end(r, cpu_waiter_free, w);
-    if (!is_maturing && list_empty(&c->works))
+    if (!is_maturing)
         cpu_sampler_start(c);
 }
 
@@ -140,12 +136,11 @@ void cpu_sampler_init(struct cpu_sampler *c, struct server *s, void (*sample)(co
     loop_timer_init(&c->next_sample, s->loop, "cpu sample", cpu_sampler_on_next_sample);
     loop_timer_init(&c->release, s->loop, "cpu sample", cpu_sampler_on_release);
     list_init(&c->waiters);
-    list_init(&c->works);
 }
 
 void cpu_sampler_done(struct cpu_sampler *c)
 {
     loop_timer_stop(&c->next_sample);
     loop_timer_stop(&c->release);
-    works_forget(&c->works);
+    fiber_group_cancel(&c->sampling);
 }

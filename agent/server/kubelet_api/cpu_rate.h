@@ -10,6 +10,7 @@
 
 #include <stdint.h>
 
+#include "base/fiber.h"
 #include "base/list.h"
 #include "base/loop.h"
 
@@ -33,7 +34,8 @@ struct cpu_sampler {
     void (*serve)(struct server *s, struct httpd_request *r);
     int64_t sampled_ms, requested_ms; /* boot time; 0: never */
     struct loop_timer next_sample, release;
-    struct list waiters, works;
+    struct list waiters;
+    struct fiber_group sampling;
 };
 void cpu_sampler_init(struct cpu_sampler *c, struct server *s, void (*sample)(const struct page *p),
                       void (*serve)(struct server *s, struct httpd_request *r));

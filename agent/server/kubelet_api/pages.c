@@ -57,18 +57,12 @@ static int page_render(void *request, struct err *err)
     return 0;
 }
 
-static void page_send(void *user, const struct err *err)
+static void page_send(struct page *p)
 {
-    struct page *p = user;
-
-    (void)err;
-    if (p->request) {
-        httpd_request_on_end(p->request, NULL, NULL);
-        if (p->zip)
-            httpd_answer_header(p->request, "Content-Encoding", "gzip");
-        httpd_answer_take(p->request, 200, p->type, &p->out);
-    }
-    buf_done(&p->out);
+    httpd_request_on_end(p->request, NULL, NULL);
+    if (p->zip)
+        httpd_answer_header(p->request, "Content-Encoding", "gzip");
+    httpd_answer_take(p->request, 200, p->type, &p->out);
 }
 
 static void page_on_end(void *user)
@@ -81,8 +75,10 @@ static void page_on_end(void *user)
 struct page *page_new(struct server *s, struct httpd_request *r, const char *type, void (*write)(struct page *p))
 {
     const char *accepted = httpd_request_header(r, "Accept-Encoding");
-    struct page *p = work_new(sizeof(*p));
+    struct arena *arena = arena_new(SIZE_MAX);
+    struct page *p = ARENA_NEW(arena, struct page);
 
+    p->arena = arena;
     p->request = r;
     p->server = s;
     p->server_started_wall_ns = s->started_wall_ns;
@@ -101,7 +97,7 @@ struct page *page_of_usage(struct server *s, struct httpd_request *r, const char
         return NULL;
     }
     struct page *p = page_new(s, r, type, write);
-    s->deps.usage(s->deps.user, p->work.arena, &p->usage);
+    s->deps.usage(s->deps.user, p->arena, &p->usage);
     return p;
 }
 
@@ -110,30 +106,62 @@ static bool needs_child(const struct server_volume *v)
     return v->external && !v->room;
 }
 
-static void page_on_volumes_measured(void *user)
+static void page_on_volumes_measured(void *event)
 {
-    struct page *p = user;
-    struct server_volume *volumes = arena_alloc(p->work.arena, (p->usage.volumes_len + 1) * sizeof(*volumes));
+    fiber_event_set(event);
+}
+
+static void page_refresh_volume_stats(struct page *p)
+{
+    const char **paths = arena_alloc(p->arena, (p->usage.volumes_len + 1) * sizeof(*paths));
+    struct fiber_event measured = { 0 };
+    size_t len = 0;
+    FIBER_UNCANCELLABLE; /* The callback comes in any case. */
+
+    for (size_t i = 0; i < p->usage.volumes_len; i++)
+        if (needs_child(&p->usage.volumes[i]))
+            paths[len++] = p->usage.volumes[i].path;
+    volume_stats_refresh(p->server->volume_stats, paths, len, page_on_volumes_measured, &measured);
+    (void)fiber_event_wait(&measured);
+}
+
+static void page_copy_volume_stats(struct page *p)
+{
+    struct server_volume *volumes = arena_alloc(p->arena, (p->usage.volumes_len + 1) * sizeof(*volumes));
 
     for (size_t i = 0; i < p->usage.volumes_len; i++) {
         volumes[i] = p->usage.volumes[i];
         const struct volume_room *room = volume_stats_get(p->server->volume_stats, volumes[i].path);
         if (room && needs_child(&volumes[i]))
-            volumes[i].room = arena_copy(p->work.arena, room, sizeof(*room));
+            volumes[i].room = arena_copy(p->arena, room, sizeof(*room));
     }
     p->usage.volumes = volumes;
-    work_start(&p->work, p->server->loop, WORKER_READ, page_render, page_send, p);
+}
+
+static struct page *page_free(struct page *p)
+{
+    buf_done(&p->out);
+    arena_unref(p->arena);
+    return NULL;
+}
+DEFINE_CLEANUP(struct page *, page_free)
+
+static void page_serve(void *user)
+{
+    AUTO(page_free) struct page *p = user;
+
+    page_refresh_volume_stats(p);
+    if (fiber_is_cancelled())
+        return;
+    page_copy_volume_stats(p);
+    (void)fiber_run_on_worker(WORKER_READ, page_render, p, NULL);
+    if (p->request)
+        page_send(p);
 }
 
 void page_start(struct server *s, struct page *p)
 {
-    const char **paths = arena_alloc(p->work.arena, (p->usage.volumes_len + 1) * sizeof(*paths));
-    size_t len = 0;
-
-    for (size_t i = 0; i < p->usage.volumes_len; i++)
-        if (needs_child(&p->usage.volumes[i]))
-            paths[len++] = p->usage.volumes[i].path;
-    volume_stats_refresh(s->volume_stats, paths, len, page_on_volumes_measured, p);
+    fiber_spawn(&s->pages, s->loop, "page", page_serve, p);
 }
 
 int page_measure_volume(const struct server_volume *v, struct volume_room *ret)
@@ -153,7 +181,7 @@ int page_measure_volume(const struct server_volume *v, struct volume_room *ret)
 void page_list_volumes(struct server *s, struct page *p)
 {
     if (s->deps.pods.volumes)
-        p->usage.volumes_len = s->deps.pods.volumes(s->deps.pods.user, p->work.arena, &p->usage.volumes);
+        p->usage.volumes_len = s->deps.pods.volumes(s->deps.pods.user, p->arena, &p->usage.volumes);
 }
 
 /* ---- /metrics: the agent's own series, and the volume statistics of claims ---- */
@@ -174,8 +202,8 @@ static void write_claims(struct page *p)
         { "kubelet_volume_stats_inodes_used", "Number of used inodes.", offsetof(struct volume_room, inodes_used) },
     };
     const size_t len = p->usage.volumes_len;
-    struct volume_room *found = arena_alloc(p->work.arena, (len + 1) * sizeof(*found));
-    bool *listed = arena_alloc(p->work.arena, len + 1);
+    struct volume_room *found = arena_alloc(p->arena, (len + 1) * sizeof(*found));
+    bool *listed = arena_alloc(p->arena, len + 1);
     AUTO(map_done) struct map claims = MAP_INIT;
 
     /* Pods can share a claim, and a scraper rejects duplicate series. */

@@ -231,6 +231,7 @@ struct server *server_free(struct server *s)
     streams_done(&s->streams);
     httpd_free(s->httpd);
     cpu_sampler_done(&s->cpu_sampler);
+    fiber_group_cancel(&s->pages);
     volume_stats_free(s->volume_stats);
     auth_done(&s->auth);
     free(s->system_logs);

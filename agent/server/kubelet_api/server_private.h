@@ -6,11 +6,12 @@
 
 #include <gnutls/x509.h>
 
+#include "base/arena.h"
+#include "base/fiber.h"
 #include "base/httpd.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/map.h"
-#include "base/work.h"
 #include "cpu_rate.h"
 #include "kubelet_api/server.h"
 #include "sandbox/usage.h"
@@ -86,6 +87,7 @@ struct server {
     int64_t started_wall_ns;
     uint64_t health_checks[HEALTH_CHECK_NR][2]; /* how often each has failed, and passed */
     struct volume_stats *volume_stats;
+    struct fiber_group pages;
     struct cpu_sampler cpu_sampler;
     struct auth auth;
     struct list logs; /* being sent: container_logs.c */
@@ -99,7 +101,7 @@ struct server {
 /* ---- pages.c: pages that a worker measures and writes ---- */
 
 struct page {
-    struct work work;              /* first */
+    struct arena *arena;           /* It holds the page too. */
     struct httpd_request *request; /* NULL: the client has gone */
     struct server *server;         /* valid until the worker gets the page */
     struct server_usage usage;

@@ -366,7 +366,7 @@ static void measure_system_containers(const struct page *p, int64_t booted_wall_
                                       struct system_container ret[SYSTEM_CONTAINERS])
 {
     const struct rt_usage *u = p->usage.pods;
-    struct arena *arena = p->work.arena;
+    struct arena *arena = p->arena;
 
     ret[0] = (struct system_container){ "kubelet", measure_self(), p->server_started_wall_ns };
     ret[1] = (struct system_container){ "runtime", rt_usage_group(u->cgroups, "/oarsman-conmon", arena, false),
@@ -433,7 +433,7 @@ static void write_node(struct json_writer *w, const struct page *p, const struct
         available_bytes < 0 ? 0 : machine.used.memory_working_set_bytes + (uint64_t)available_bytes;
     write_cgroup_stats(w, &machine, booted_wall_ns, p->usage.swap_bytes, p->brief);
     if (!p->brief) {
-        size_t len = usage_machine_interfaces(p->work.arena, &interfaces);
+        size_t len = usage_machine_interfaces(p->arena, &interfaces);
         write_network(w, interfaces, len);
         write_fs(w, "fs", &fs->node, NULL);
         if (fs->has_image)

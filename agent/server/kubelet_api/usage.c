@@ -434,7 +434,7 @@ static const char *usage_labels(const struct usage_rows *q, const struct rt_usag
         metric_labels(&labels, "container", container, "namespace", namespace_, "pod", name);
     else
         metric_labels(&labels, "namespace", namespace_, "pod", name);
-    return arena_strdup(q->of->work.arena, buf_str(&labels));
+    return arena_strdup(q->of->arena, buf_str(&labels));
 }
 
 static struct usage_row *add_row(struct usage_rows *q, int of, const struct rt_usage_group *g)
@@ -540,9 +540,9 @@ static struct rt_cgroup_io disk_io(dev_t device, struct disk_times *ret_times)
 static void add_disks(const struct page *p, struct usage_row *machine)
 {
     const char *const folders[] = { p->usage.config->root_dir, str_or(p->usage.pods->images_dir, "") };
-    struct rt_cgroup_io *io = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*io));
-    struct volume_room *rooms = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*rooms));
-    struct disk_times *times = arena_alloc(p->work.arena, ARRAY_LEN(folders) * sizeof(*times));
+    struct rt_cgroup_io *io = arena_alloc(p->arena, ARRAY_LEN(folders) * sizeof(*io));
+    struct volume_room *rooms = arena_alloc(p->arena, ARRAY_LEN(folders) * sizeof(*rooms));
+    struct disk_times *times = arena_alloc(p->arena, ARRAY_LEN(folders) * sizeof(*times));
     struct stat st;
 
     if (!io || !rooms || !times)
@@ -574,7 +574,7 @@ static void add_machine(struct usage_rows *q)
     if (q->page == RESOURCE)
         return;
     row->interface_labels = row->labels;
-    row->interfaces_len = usage_machine_interfaces(q->of->work.arena, &row->interfaces);
+    row->interfaces_len = usage_machine_interfaces(q->of->arena, &row->interfaces);
     add_disks(q->of, row);
 }
 
@@ -583,8 +583,8 @@ static void add_groups(struct usage_rows *q)
     static const char *const groups[] = { "/kubepods", "/kubepods/burstable", "/kubepods/besteffort" };
 
     for (size_t i = 0; i < ARRAY_LEN(groups); i++) {
-        const struct rt_usage_group g = rt_usage_parent(q->of->usage.pods->cgroups, q->of->usage.pods->has_slices,
-                                                        groups[i], q->of->work.arena, true);
+        const struct rt_usage_group g =
+            rt_usage_parent(q->of->usage.pods->cgroups, q->of->usage.pods->has_slices, groups[i], q->of->arena, true);
         struct usage_row *row = add_row(q, GROUPS, &g);
         if (row)
             row->labels = usage_labels(q, NULL, NULL, g.path);
@@ -658,7 +658,7 @@ static void write_usage(struct page *p, enum usage_kind page)
     rt_usage_measure(p->usage.pods, what[page]);
     for (size_t i = 0; i < u->len; i++)
         most += 1 + u->pods[i].containers_len;
-    q.rows = arena_alloc(p->work.arena, most * sizeof(*q.rows));
+    q.rows = arena_alloc(p->arena, most * sizeof(*q.rows));
     add_machine(&q);
     if (page == CADVISOR) {
         add_groups(&q);

@@ -10,6 +10,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/fiber.h"
 #include "base/limits.h"
 #include "base/list.h"
 #include "base/log.h"
@@ -18,7 +19,6 @@
 #include "base/str.h"
 #include "base/subject.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "credentials_private.h"
 #include "images/access.h"
 #include "images/ref.h"
@@ -159,7 +159,7 @@ struct credentials {
     const char *providers_dir; /* valid only while the configuration is read */
     struct credentials_accounts *accounts;
     struct node_file file; /* A worker owns it while file_reads is not empty. */
-    struct list file_reads;
+    struct fiber_group file_read;
     struct arena *arena; /* holds the providers' configuration */
     struct provider **providers;
     size_t providers_len, providers_cap;
@@ -293,31 +293,36 @@ static void query_providers(struct search *s, const struct k8s_pod *pod)
 }
 
 struct node_file_read {
-    struct work work;
-    struct credentials *credentials;
+    struct node_file *file;
     struct rt_keyring *keyring; /* borrowed from the file */
 };
 
-static int node_file_run_read(void *request, struct err *err)
+static int node_file_run_read(void *user, struct err *err)
 {
-    struct node_file_read *r = request;
+    struct node_file_read *read = user;
 
-    return node_file_keyring(&r->credentials->file, &r->keyring, err);
+    return node_file_keyring(read->file, &read->keyring, err);
 }
 
-static void node_file_on_read(void *user, const struct err *err)
+static void read_node_file(void *user)
 {
-    const struct node_file_read *r = user;
+    struct credentials *c = user;
+    struct node_file_read read = { .file = &c->file };
+    struct err err = ERR_INIT;
     struct search *s;
 
-    list_each(s, &r->credentials->searches, struct search, node) {
+    const int r = fiber_run_on_worker(WORKER_READ, node_file_run_read, &read, &err);
+    if (fiber_is_cancelled())
+        return;
+
+    list_each(s, &c->searches, struct search, node) {
         if (!s->awaits_node_file)
             continue;
         s->awaits_node_file = false;
-        if (!err)
-            append_matching_auths(s, r->keyring);
+        if (r >= 0)
+            append_matching_auths(s, read.keyring);
         else if (!s->err.code)
-            err_copy(&s->err, err);
+            err_copy(&s->err, &err);
         search_source_done(s);
     }
 }
@@ -329,14 +334,10 @@ static void query_node_file(struct search *s)
 
     s->pending++;
     s->awaits_node_file = true;
-    if (!list_empty(&c->file_reads))
+    if (!fiber_group_is_empty(&c->file_read))
         return;
-    struct node_file_read *r = work_new(sizeof(*r));
     SUBJECT_SCOPE(0);
-
-    r->credentials = c;
-    list_push_back(&c->file_reads, &r->work.node);
-    work_start(&r->work, c->loop, WORKER_READ, node_file_run_read, node_file_on_read, r);
+    fiber_spawn(&c->file_read, c->loop, "credentials", read_node_file, c);
 }
 
 struct rt_op *credentials_find(struct credentials *c, const struct k8s_pod *pod, const char *image,
@@ -390,7 +391,6 @@ int credentials_new(const struct credentials_opts *opts, struct credentials **re
     c->accounts = opts->accounts;
     c->arena = arena_new(LIMIT_JSON_ARENA_BYTES);
     list_init(&c->searches);
-    list_init(&c->file_reads);
     node_file_init(&c->file, opts->root_dir);
     if (!str_empty(opts->providers) || !str_empty(opts->providers_dir)) {
         c->providers_dir = str_or(opts->providers_dir, "");
@@ -413,9 +413,9 @@ struct credentials *credentials_free(struct credentials *c)
     for (size_t i = 0; i < c->providers_len; i++)
         provider_free(c->providers[i]);
     free(c->providers);
-    if (!list_empty(&c->file_reads)) {
-        works_forget(&c->file_reads);
-        worker_drain(c->loop);
+    if (!fiber_group_is_empty(&c->file_read)) {
+        fiber_group_cancel(&c->file_read);
+        worker_drain(c->loop); /* The worker uses c->file. */
     }
     node_file_done(&c->file);
     (void)arena_unref(c->arena);

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # All of agent/resources/devices but its sockets. peers.c replaces gRPC, the API client and the state files.
 set(devices ${PROJECT_SOURCE_DIR}/agent/resources/devices)
-add_library(sim_devices_world OBJECT bed.c peers.c ${PROJECT_SOURCE_DIR}/base/src/work.c ${devices}/allocate.c
+add_library(sim_devices_world OBJECT bed.c peers.c ${devices}/allocate.c
   ${devices}/checkpoint.c ${devices}/container.c ${devices}/devices.c ${devices}/dra_driver.c ${devices}/endpoint.c
   ${devices}/prepare.c)
 target_include_directories(sim_devices_world PUBLIC ${devices} $<TARGET_PROPERTY:agent_devices,INCLUDE_DIRECTORIES>)
