@@ -2,13 +2,13 @@
 #include "agent_socket.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <gnutls/crypto.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/time.h>
-#include <sys/un.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -17,6 +17,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "base/websocket.h"
 
 enum { ANSWER_S = 5 };
@@ -46,16 +47,13 @@ static int read_head(int fd, struct err *err)
 
 int agent_socket_ask(const char *path, const char *head, int patience_s, int *ret_fd, struct err *err)
 {
-    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    AUTO(close) int fd = unix_connect_at(AT_FDCWD, path, SOCK_STREAM, NULL);
     const struct timeval patience = { .tv_sec = patience_s };
     size_t len = strlen(head);
 
-    if (strlen(path) >= sizeof(address.sun_path))
-        return err_set(err, -ENAMETOOLONG, "%s: too long for a socket", path);
-    memcpy(address.sun_path, path, strlen(path) + 1);
-    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) < 0 ||
-        connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ||
+    if (fd < 0)
+        return err_errno(err, -fd, "%s", path);
+    if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) < 0 ||
         send(fd, head, len, MSG_NOSIGNAL) != (ssize_t)len)
         return err_errno(err, errno, "%s", path);
     int status = read_head(fd, err);

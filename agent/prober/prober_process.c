@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "prober/prober.h"
 
 #undef clock_gettime /* The CPU time of a child is not a time that a simulator replaces. */
@@ -113,34 +114,22 @@ static void prober_process_await_exit(struct prober_process *p)
 /* Sends the beginning of the output with its descriptors. Returns 0 or -errno. */
 static int prober_process_send_part(struct prober_process *p)
 {
-    union {
-        struct cmsghdr header;
-        char bytes[CMSG_SPACE(PROBER_FDS_PER_SEND * sizeof(int))];
-    } control = { .bytes = { 0 } };
-    struct iovec data = { p->out.data, p->out.len };
-    struct msghdr message = { .msg_iov = &data, .msg_iovlen = 1 };
+    int fds[PROBER_FDS_PER_SEND];
+    size_t bytes = p->out.len;
     struct queued_fd *queued;
     size_t count = 0;
 
     list_each(queued, &p->fds, struct queued_fd, node) {
         if (count == PROBER_FDS_PER_SEND) {
-            data.iov_len = (size_t)(queued->offset - p->sent_bytes);
+            bytes = (size_t)(queued->offset - p->sent_bytes);
             break;
         }
-        memcpy(CMSG_DATA(&control.header) + count * sizeof(int), &queued->fd, sizeof(int));
-        count++;
-    }
-    if (count > 0) {
-        control.header.cmsg_level = SOL_SOCKET;
-        control.header.cmsg_type = SCM_RIGHTS;
-        control.header.cmsg_len = CMSG_LEN(count * sizeof(int));
-        message.msg_control = control.bytes;
-        message.msg_controllen = CMSG_SPACE(count * sizeof(int));
+        fds[count++] = queued->fd;
     }
 
-    const ssize_t len = sendmsg(p->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    const ssize_t len = unix_send(p->fd, p->out.data, bytes, fds, count, MSG_DONTWAIT);
     if (len < 0)
-        return -errno;
+        return (int)len;
     for (size_t i = 0; i < count; i++)
         queued_fd_free(list_entry(p->fds.next, struct queued_fd, node));
     buf_consume(&p->out, (size_t)len);

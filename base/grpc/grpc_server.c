@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* grpc_server.c - listens on the socket and accepts connections. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/unix_socket.h"
 #include "grpc_private.h"
 
-enum { GRPC_ACCEPT_PAUSE_MS = 200, GRPC_BACKLOG = 128 };
+enum { GRPC_ACCEPT_PAUSE_MS = 200 };
 
 /* gRPC clients reconnect automatically, so an idle connection may be closed for a new one. */
 static bool grpc_server_can_accept(struct grpc_server *s)
@@ -71,24 +71,14 @@ static void grpc_server_on_pause(struct loop_timer *t)
 
 static int grpc_server_bind(struct grpc_server *s, const char *path, struct err *err)
 {
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
-
-    if (strlen(path) >= sizeof(address.sun_path))
-        return err_set(err, -ENAMETOOLONG, "%s: too long for a socket", path);
-    memcpy(address.sun_path, path, strlen(path) + 1);
-    s->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (s->fd < 0)
-        return err_errno(err, errno, "cannot serve on %s", path);
     /* The socket of a killed predecessor is removed first. */
     if (unlink(path) < 0 && errno == EROFS)
         return err_errno(err, errno, "cannot serve on %s", path);
-    if (bind(s->fd, (struct sockaddr *)&address, sizeof(address)) < 0)
-        return err_errno(err, errno, "cannot serve on %s", path);
+    const int fd = unix_listen_at(AT_FDCWD, path, SOCK_STREAM | SOCK_NONBLOCK, 0600, NULL);
+    if (fd < 0)
+        return err_errno(err, -fd, "cannot serve on %s", path);
+    s->fd = fd;
     s->path = xstrdup(path);
-    if (chmod(path, 0600) < 0)
-        return err_errno(err, errno, "cannot serve on %s", path);
-    if (listen(s->fd, GRPC_BACKLOG) < 0)
-        return err_errno(err, errno, "cannot serve on %s", path);
     return 0;
 }
 

@@ -3,13 +3,12 @@
  * queue. */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -17,6 +16,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "httpd_private.h"
 
 /* The client chooses the group, and a large finite field costs far more than any curve. Go has none of them. */
@@ -28,7 +28,6 @@ union any_address {
     struct sockaddr any;
     struct sockaddr_in v4;
     struct sockaddr_in6 v6;
-    struct sockaddr_un local;
 };
 
 /* A peer that vanishes without a word is noticed by the kernel. */
@@ -112,13 +111,7 @@ void httpd_listener_watch(struct httpd_listener *l)
 static int make_address(const struct httpd_listen *o, union any_address *ret, socklen_t *ret_len, struct err *err)
 {
     memset(ret, 0, sizeof(*ret));
-    if (o->path) {
-        ret->local.sun_family = AF_UNIX;
-        *ret_len = sizeof(ret->local);
-        if (strlen(o->path) >= sizeof(ret->local.sun_path))
-            return err_set(err, -ENAMETOOLONG, "%s: too long for a socket", o->path);
-        memcpy(ret->local.sun_path, o->path, strlen(o->path) + 1);
-    } else if (inet_pton(AF_INET, o->address, &ret->v4.sin_addr) == 1) {
+    if (inet_pton(AF_INET, o->address, &ret->v4.sin_addr) == 1) {
         ret->v4.sin_family = AF_INET;
         ret->v4.sin_port = htons(o->port);
         *ret_len = sizeof(ret->v4);
@@ -153,10 +146,8 @@ static int create_listening_socket(union any_address *at, socklen_t *len)
     return socket(AF_INET, type, 0);
 }
 
-static int open_socket(struct httpd_listener *l, const struct httpd_listen *o, struct err *err)
+static int listen_on_port(struct httpd_listener *l, const struct httpd_listen *o, struct err *err)
 {
-    AUTO(free)
-    char *where = o->path ? xstrdup(o->path) : xasprintf("%s port %u", o->address, o->port);
     const int on = 1, off = 0;
     union any_address at;
     socklen_t len;
@@ -165,20 +156,25 @@ static int open_socket(struct httpd_listener *l, const struct httpd_listen *o, s
         return err->code;
     l->fd = create_listening_socket(&at, &len);
     if (l->fd < 0)
-        return err_errno(err, errno, "cannot serve on %s", where);
-    if (o->path && unlink(o->path) < 0 && errno == EROFS) /* of a predecessor that was killed */
-        return err_errno(err, errno, "cannot serve on %s", where);
-    if (!o->path)
-        (void)setsockopt(l->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+        return err_errno(err, errno, "cannot serve on %s port %u", o->address, o->port);
+    (void)setsockopt(l->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     if (at.any.sa_family == AF_INET6)
         (void)setsockopt(l->fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-    if (bind(l->fd, &at.any, len) < 0 || (o->path && chmod(o->path, 0600) < 0) || listen(l->fd, BACKLOG) < 0 ||
-        getsockname(l->fd, &at.any, &len) < 0)
-        return err_errno(err, errno, "cannot serve on %s", where);
-    l->path = xstrdup(o->path);
-    l->port = at.any.sa_family == AF_INET    ? ntohs(at.v4.sin_port)
-              : at.any.sa_family == AF_INET6 ? ntohs(at.v6.sin6_port)
-                                             : 0;
+    if (bind(l->fd, &at.any, len) < 0 || listen(l->fd, BACKLOG) < 0 || getsockname(l->fd, &at.any, &len) < 0)
+        return err_errno(err, errno, "cannot serve on %s port %u", o->address, o->port);
+    l->port = ntohs(at.any.sa_family == AF_INET ? at.v4.sin_port : at.v6.sin6_port);
+    return 0;
+}
+
+static int listen_on_path(struct httpd_listener *l, const char *path, struct err *err)
+{
+    if (unlink(path) < 0 && errno == EROFS) /* of a predecessor that was killed */
+        return err_errno(err, errno, "cannot serve on %s", path);
+    const int fd = unix_listen_at(AT_FDCWD, path, SOCK_STREAM | SOCK_NONBLOCK, 0600, NULL);
+    if (fd < 0)
+        return err_errno(err, -fd, "cannot serve on %s", path);
+    l->fd = fd;
+    l->path = xstrdup(path);
     return 0;
 }
 
@@ -241,7 +237,7 @@ int httpd_listen(struct httpd *h, const struct httpd_listen *o, struct err *err)
     loop_timer_init(&l->pause, h->loop, "httpd.accept", httpd_listener_on_pause);
     int r = o->cert_pem ? set_credentials(l, o->cert_pem, o->key_pem, err) : 0;
     if (r == 0)
-        r = open_socket(l, o, err);
+        r = o->path ? listen_on_path(l, o->path, err) : listen_on_port(l, o, err);
     if (r < 0)
         return r;
     httpd_listener_watch(l);

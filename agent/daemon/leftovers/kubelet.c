@@ -16,7 +16,6 @@
 #include <signal.h>
 #include <sys/fanotify.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -25,6 +24,7 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/unix_socket.h"
 #include "leftovers_private.h"
 
 #define INITIAL_PID_NS_INODE 0xeffffffcU
@@ -38,24 +38,18 @@ enum { WATCH_PODS_MS = 5000, WATCH_LOGS_MS = 15000 };
 static int socket_has_listener(const char *dir, struct ucred *ret, struct err *err)
 {
     AUTO(free) char *path = xasprintf("%s/kubelet.sock", dir);
-    AUTO(close) int path_fd = open(path, O_PATH | O_CLOEXEC); /* The path may be too long for an address. */
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    AUTO(close) int fd = unix_connect_at(AT_FDCWD, path, SOCK_STREAM | SOCK_NONBLOCK, NULL);
     socklen_t len = sizeof(*ret);
 
     *ret = (struct ucred){ .pid = 0 };
-    if (path_fd < 0)
-        return errno_is_transient(-errno) ? err_errno(err, errno, "%s", path) : 0;
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d", path_fd);
-    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd == -EAGAIN) /* The listener's backlog is full. */
+        return 1;
+    if (fd == -ECONNREFUSED || fd == -ENOENT)
+        return 0;
+    if (fd < 0 && !errno_is_transient(fd) && path_presence(path, NULL) != PATH_PRESENT)
+        return 0;
     if (fd < 0)
-        return err_errno(err, errno, "connect to %s", path);
-    if (connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0) {
-        if (errno == EAGAIN) /* The listener's backlog is full. */
-            return 1;
-        if (errno == ECONNREFUSED)
-            return 0;
-        return err_errno(err, errno, "connect to %s", path);
-    }
+        return err_errno(err, -fd, "connect to %s", path);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ret, &len) < 0)
         return err_errno(err, errno, "%s", path);
     return 1;

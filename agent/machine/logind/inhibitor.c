@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/backoff.h"
@@ -24,6 +23,7 @@
 #include "base/loop.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "logind/dbus.h"
 
 #define SYSTEM_BUS     "unix:path=/run/dbus/system_bus_socket"
@@ -142,24 +142,19 @@ static int bus_connect(struct inhibitor *i, struct err *err)
 {
     static const char prefix[] = "unix:path=";
     const char *address = str_or(getenv("DBUS_SYSTEM_BUS_ADDRESS"), SYSTEM_BUS);
-    struct sockaddr_un to = { .sun_family = AF_UNIX };
 
     if (!str_has_prefix(address, prefix))
         return err_set(err, -EINVAL, "DBUS_SYSTEM_BUS_ADDRESS: \"%s\" does not start with %s", address, prefix);
-    const char *path = address + strlen(prefix);
-    const size_t len = strcspn(path, ",;");
-    if (len >= sizeof(to.sun_path))
-        return err_set(err, -ENAMETOOLONG, "DBUS_SYSTEM_BUS_ADDRESS: the path is too long for a socket");
-    memcpy(to.sun_path, path, len);
+    address += strlen(prefix);
+    AUTO(free) char *path = xstrndup(address, strcspn(address, ",;"));
 
-    i->bus_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (i->bus_fd < 0)
-        return err_errno(err, errno, "create a socket");
-    if (connect(i->bus_fd, (const struct sockaddr *)&to, sizeof(to)) < 0)
-        return err_errno(err, errno, "connect to %s", to.sun_path);
+    const int fd = unix_connect_at(AT_FDCWD, path, SOCK_STREAM | SOCK_NONBLOCK, err);
+    if (fd < 0)
+        return fd;
+    i->bus_fd = fd;
     const int r = loop_fd_start(&i->readable, i->bus_fd, LOOP_READ);
     if (r < 0)
-        return err_errno(err, -r, "watch %s", to.sun_path);
+        return err_errno(err, -r, "watch %s", path);
     return bus_send_greeting(i, err);
 }
 
@@ -276,34 +271,24 @@ static int handle_bus_message(struct inhibitor *i, struct err *err)
 
 /* ---- receiving ---- */
 
-/* Adds at most len bytes to the input. The kernel closes all descriptors but the first. */
+/* Adds at most len bytes to the input. A message with several descriptors is an error. */
 static int bus_receive(struct inhibitor *i, size_t len, struct err *err)
 {
-    union {
-        struct cmsghdr header;
-        char bytes[CMSG_SPACE(sizeof(int))];
-    } control = { .bytes = { 0 } };
-    struct iovec data = { .iov_base = buf_reserve(&i->input, len), .iov_len = len };
-    struct msghdr message = {
-        .msg_iov = &data, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = CMSG_LEN(sizeof(int))
-    };
+    char *data = buf_reserve(&i->input, len);
+    int fd;
 
-    if (!data.iov_base)
+    if (!data)
         return err_set(err, -ENOMEM, "there is no memory for a D-Bus message");
-    const ssize_t received = recvmsg(i->bus_fd, &message, MSG_CMSG_CLOEXEC);
+    const ssize_t received = unix_receive(i->bus_fd, data, len, &fd, 1, 0);
+    if (received == -EAGAIN || received == -EINTR)
+        return 0;
     if (received < 0)
-        return errno == EAGAIN || errno == EINTR ? 0 : err_errno(err, errno, "read from the system bus");
+        return err_errno(err, (int)-received, "read from the system bus");
     if (received == 0)
         return err_set(err, -ECONNRESET, "the system bus has closed the connection");
     buf_commit(&i->input, (size_t)received);
-
-    const struct cmsghdr *header = CMSG_FIRSTHDR(&message);
-    if (header && header->cmsg_type == SCM_RIGHTS && header->cmsg_len == CMSG_LEN(sizeof(int))) {
-        int fd;
-
-        memcpy(&fd, CMSG_DATA(header), sizeof(fd));
+    if (fd >= 0)
         replace_descriptor(&i->input_fd, fd);
-    }
     return 0;
 }
 

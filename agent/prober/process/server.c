@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/minmax.h"
 #include "base/subject.h"
+#include "base/unix_socket.h"
 #include "job.h"
 #include "probe/stall_meter.h"
 #include "suspect.h"
@@ -207,32 +208,23 @@ static int prober_server_take_commands(struct prober_server *s, struct err *err)
 
 static int prober_server_receive(struct prober_server *s, struct err *err)
 {
-    union {
-        struct cmsghdr header;
-        char bytes[CMSG_SPACE(PROBER_FDS_PER_SEND * sizeof(int))];
-    } control;
     char data[PROBER_READ_BYTES];
-    struct iovec part = { data, sizeof(data) };
-    struct msghdr message = {
-        .msg_iov = &part,
-        .msg_iovlen = 1,
-        .msg_control = control.bytes,
-        .msg_controllen = sizeof(control.bytes),
-    };
+    int fds[PROBER_FDS_PER_SEND];
 
-    const ssize_t len = recvmsg(PROBER_CHANNEL_FD, &message, MSG_DONTWAIT);
+    const ssize_t len = unix_receive(PROBER_CHANNEL_FD, data, sizeof(data), fds, ARRAY_LEN(fds), MSG_DONTWAIT);
+    if (len == -EAGAIN || len == -EINTR)
+        return 0;
+    if (len == -EMFILE)
+        return err_errno(err, EMFILE, "receive a connection");
     if (len < 0)
-        return errno == EAGAIN || errno == EINTR ? 0 : err_errno(err, errno, "read from the agent");
+        return err_errno(err, (int)-len, "read from the agent");
     if (len == 0) {
         loop_stop(s->loop);
         return 0;
     }
-    if (message.msg_flags & MSG_CTRUNC)
-        return err_errno(err, EMFILE, "receive a connection");
 
-    const struct cmsghdr *rights = CMSG_FIRSTHDR(&message);
-    if (rights)
-        buf_add(&s->fds, CMSG_DATA(rights), rights->cmsg_len - CMSG_LEN(0));
+    for (size_t i = 0; i < ARRAY_LEN(fds) && fds[i] >= 0; i++)
+        buf_add(&s->fds, &fds[i], sizeof(fds[i]));
     buf_add(&s->in, data, (size_t)len);
     return prober_server_take_commands(s, err);
 }

@@ -14,7 +14,7 @@
 
 struct err;
 
-enum { UNIX_FDS_MAX = 8 }; /* in one message */
+enum { UNIX_FDS_MAX = 64 }; /* in one message */
 
 /* These two return a descriptor. */
 int unix_connect_at(int dir_fd, const char *path, int type, struct err *err);
