@@ -4,11 +4,11 @@
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/transient.h"
+#include "base/unix_socket.h"
 #include "devices_private.h"
 
 static void device_socket_register(void *user, struct grpc_call *call, const void *request)
@@ -55,16 +55,13 @@ static int device_socket_open(struct device_socket *s, const struct grpc_server_
 /* A kubelet or a second agent that serves the standard directory keeps it. */
 static int device_socket_open_standard(struct device_socket *s, struct err *err)
 {
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    AUTO(free) char *path = xasprintf("%s/kubelet.sock", s->dir);
+    AUTO(close) int fd = unix_connect_at(AT_FDCWD, path, SOCK_STREAM | SOCK_NONBLOCK, NULL);
 
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/kubelet.sock", s->dir);
-    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd >= 0) {
-        if (connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0)
-            return err_set(err, -EADDRINUSE, "the socket %s is already in use", address.sun_path);
-    }
-    if (errno != ENOENT && errno != ECONNREFUSED)
-        return err_errno(err, errno, "connect to %s", address.sun_path);
+    if (fd >= 0)
+        return err_set(err, -EADDRINUSE, "the socket %s is already in use", path);
+    if (fd != -ENOENT && fd != -ECONNREFUSED)
+        return err_errno(err, -fd, "connect to %s", path);
     return device_socket_open(s, NULL, err);
 }
 

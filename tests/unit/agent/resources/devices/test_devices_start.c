@@ -9,6 +9,7 @@ static struct loop *loop;
 static struct arena *arena;
 static struct devices *d;
 static struct k8s_object *object;
+static const char *standard_dir;
 
 static void ignore_change(void *user)
 {
@@ -30,7 +31,7 @@ static struct devices *open_devices(const char *root)
 {
     const struct devices_opts opts = { .root_dir = arena_strdup(arena, fact_path("%s", root)),
                                        .checkpoint_path = fact_path("devices.json"),
-                                       .plugin_dir = arena_strdup(arena, fact_path("standard/device-plugins")),
+                                       .plugin_dir = arena_strdup(arena, fact_path("%s", standard_dir)),
                                        .changed = ignore_change };
     struct devices *ret = NULL;
 
@@ -46,6 +47,7 @@ static void begin(void)
                                 "{'a.b/c':'1'},'claims':[{'name':'mine'}]},'volumeMounts':[{'mountPath':'/own'}]}]}}");
 
     arena = arena_new(MIB);
+    standard_dir = "standard/device-plugins";
     assert_int_equal(loop_new(&loop, NULL), 0);
     assert_int_equal(k8s_decode(&k8s_pod_type, pod, strlen(pod), &object, NULL), 0);
 }
@@ -133,4 +135,12 @@ FACT(the_standard_directory_is_served_unless_another_agent_does)
     assert_true(path_exists(fact_path("standard/device-plugins/kubelet.sock")));
     d = devices_free(d);
     assert_false(path_exists(fact_path("standard/device-plugins/kubelet.sock")));
+}
+
+FACT(another_agent_keeps_a_standard_directory_with_a_long_path)
+{
+    standard_dir = arena_printf(arena, "%0120d/device-plugins", 0);
+    d = open_devices("root");
+    devices_free(open_devices("second"));
+    assert_true(path_exists(fact_path("%s/kubelet.sock", standard_dir)));
 }
