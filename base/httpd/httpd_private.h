@@ -125,7 +125,6 @@ struct httpd {
 enum httpd_response_stage { RESPONSE_HEAD, RESPONSE_BODY, RESPONSE_DONE }; /* what is formatted next */
 
 struct httpd_request {
-    struct httpd *httpd;
     struct httpd_connection *connection;
     void (*on_end)(void *user);
     void *on_end_user;

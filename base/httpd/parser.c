@@ -19,7 +19,7 @@ static int parser_refuse(struct httpd_request *r, unsigned status, const char *r
 static bool head_may_grow(struct httpd_request *r, size_t len)
 {
     const size_t total = r->target.len + r->headers.len + len;
-    struct httpd *h = r->httpd;
+    struct httpd *h = r->connection->listener->httpd;
 
     if (total <= LIMIT_HTTPD_HEAD_BYTES)
         return true;

@@ -14,8 +14,7 @@ struct httpd_request *httpd_request_new(struct httpd_connection *c)
     struct httpd_request *r = NEW(struct httpd_request);
     struct httpd *h = c->listener->httpd;
 
-    *r = (struct httpd_request){ .httpd = h,
-                                 .connection = c,
+    *r = (struct httpd_request){ .connection = c,
                                  .target = BUF_TEXT,
                                  .headers = BUF_TEXT,
                                  .path = BUF_TEXT,
@@ -29,7 +28,7 @@ struct httpd_request *httpd_request_new(struct httpd_connection *c)
 
 void httpd_request_serve(struct httpd_request *r)
 {
-    const struct httpd_opts *opts = &r->httpd->opts;
+    const struct httpd_opts *opts = &r->connection->listener->httpd->opts;
 
     if (r->refusal_status)
         httpd_answer_text(r, r->refusal_status, "invalid request: %s\n", r->refusal_reason);
@@ -55,7 +54,7 @@ struct httpd_request *httpd_request_free(struct httpd_request *r)
     if (r->on_end)
         r->on_end(r->on_end_user);
     if (r->has_long_head)
-        r->httpd->long_heads--;
+        r->connection->listener->httpd->long_heads--;
     if (r->headers.data)
         explicit_bzero(r->headers.data, r->headers.len); /* They contain tokens. */
     buf_done(&r->target);

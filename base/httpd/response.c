@@ -3,7 +3,6 @@
  * response.c - stores the owner's response in its request, and formats it piece by piece when the connection asks.
  * So the owner's call never reaches the network, and never ends the request.
  */
-#include <errno.h>
 #include <time.h>
 
 #include "base/clock.h"
