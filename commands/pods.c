@@ -163,7 +163,7 @@ const char *pod_sleeps_find(struct pod_sleeps *s, const char *socket, const stru
     if (!str_eq(s->socket, socket)) {
         AUTO(buf_done) struct buf page = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
 
-        if (agent_socket_get(socket, "/sleeps", &page, NULL) < 0) /* An older agent has no such page. */
+        if (agent_socket_get(socket, "/sleeps", &page, NULL) < 0) /* The process may have exited by now. */
             buf_clear(&page);
         pod_sleeps_done(s);
         *s = (struct pod_sleeps){ xstrdup(socket), strv_split(buf_str(&page), '\n') };

@@ -26,10 +26,13 @@ struct diagnosis {
 static void put_wait(const char *socket, const char *uid, struct buf *text)
 {
     AUTO(buf_done) struct buf waits = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
+    struct err err = ERR_INIT;
     size_t len = strlen(uid);
 
-    if (agent_socket_get(socket, "/waits", &waits, NULL) < 0) /* an older agent has no such page */
+    if (agent_socket_get(socket, "/waits", &waits, &err) < 0) {
+        buf_printf(text, "now: cannot query the agent: %s\n", err.msg);
         return;
+    }
     AUTO(strv_free) char **lines = strv_split(buf_str(&waits), '\n');
     for (char **line = lines; *line; line++)
         if (strncmp(*line, uid, len) == 0 && (*line)[len] == ' ')
@@ -41,7 +44,7 @@ static void print_timeline(const char *socket, const char *uid)
     AUTO(buf_done) struct buf timeline = BUF_INIT(LIMIT_SERVER_PODS_BYTES);
     AUTO(free) char *path = xasprintf("/timeline/%s", uid);
 
-    if (agent_socket_get(socket, path, &timeline, NULL) == 0) /* An older agent has no such page. */
+    if (agent_socket_get(socket, path, &timeline, NULL) == 0) /* The pod may be gone by now. */
         (void)fputs(buf_str(&timeline), stdout);
 }
 
@@ -148,10 +151,13 @@ static size_t diagnose_firewall(const char *socket, struct buf *text)
 static size_t diagnose_backends(const char *socket, struct buf *text)
 {
     AUTO(buf_done) struct buf problems = BUF_INIT(LIMIT_CONFIG_BYTES);
+    struct err err = ERR_INIT;
     size_t found = 0;
 
-    if (agent_socket_get(socket, "/backends", &problems, NULL) < 0) /* An older agent has no such page. */
-        return 0;
+    if (agent_socket_get(socket, "/backends", &problems, &err) < 0) {
+        buf_printf(text, "runtime: cannot query the agent: %s\n", err.msg);
+        return 1;
+    }
     AUTO(strv_free) char **lines = strv_split(buf_str(&problems), '\n');
     for (char **line = lines; !str_empty(*line); line++, found++)
         buf_printf(

@@ -55,7 +55,7 @@ static int socket_has_listener(const char *dir, struct ucred *ret, struct err *e
     return 1;
 }
 
-/* An agent holds a shared lock on the directory while it serves the socket. Release 0.2.0 does not. */
+/* An agent holds a shared lock on the directory while it serves the socket. */
 static int kubelet_serves(const char *dir, struct kubelet_use *ret, struct err *err)
 {
     AUTO(close) int lock_fd = -1;
@@ -70,10 +70,7 @@ static int kubelet_serves(const char *dir, struct kubelet_use *ret, struct err *
     if (errno_is_transient(r))
         return err_errno(err, -r, "lock %s", dir);
     *ret = (struct kubelet_use){ .dir = KUBELET_USES_ROOT, .pid = peer.pid };
-    if (peer.pid == 0) /* An agent may have exited since the first connection. */
-        return socket_has_listener(dir, &peer, err);
-    AUTO(free) char *pid = xasprintf("%d", (int)peer.pid);
-    return process_is_foreign(pid, err);
+    return socket_has_listener(dir, &peer, err); /* An agent may have exited since the first connection. */
 }
 
 static int kubelet_find_socket(const char *root_dir, struct kubelet_use *ret, struct err *err)

@@ -36,7 +36,8 @@ static void kubelet_process_done(struct kubelet_process *k)
 }
 DEFINE_CLEANUP_DONE(struct kubelet_process, kubelet_process_done)
 
-int process_is_foreign(const char *pid, struct err *err)
+/* Whether the process runs, and its program is not oarsman. The name "kubelet" can be a link to oarsman. */
+static int process_is_foreign(const char *pid, struct err *err)
 {
     AUTO(free) char *link = xasprintf("/proc/%s/exe", pid);
     char target[LIMIT_PATH_BYTES] = "";

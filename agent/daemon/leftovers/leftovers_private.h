@@ -46,7 +46,7 @@ void leftovers_remove(struct leftovers *l, const char *dir, const char *name, bo
 /* Sets *failed, so that its search is repeated later. err is reported once; it may be NULL. */
 void leftovers_fail(struct leftovers *l, bool *failed, const struct err *err);
 
-/* ---- kubelet_process.c: both return 1, 0 or an error ---- */
+/* ---- kubelet_process.c: returns 1, 0 or an error ---- */
 
 #define KUBELET_ROOT_DIR "/var/lib/kubelet"
 
@@ -56,8 +56,6 @@ struct kubelet_use {
 };
 int kubelet_find_process(const struct config *config, enum leftovers_dirs dirs, struct kubelet_use *ret,
                          struct err *err);
-/* Whether the process runs, and its program is not oarsman. The name "kubelet" can be a link to oarsman. */
-int process_is_foreign(const char *pid, struct err *err);
 
 int kubelet_listens_in(const char *root_dir, struct err *err); /* kubelet.c: 1, 0 or an error */
 void layers_collect(struct leftovers *l);                      /* layers.c */

@@ -57,7 +57,7 @@ static bool is_cgroup_of_pods(const struct config *config, const char *cgroup)
 {
     if (str_eq(cgroup, config->cgroup_root) || rt_slice_is_name(cgroup))
         return true;
-    return cgroup[0] == '/' && (root_is_legacy_unit(cgroup) || may_have_kubepods(cgroup));
+    return cgroup[0] == '/' && may_have_kubepods(cgroup);
 }
 
 /* A torn path is still a path, so one that the settings do not explain must hold the pods' cgroup. */
@@ -85,7 +85,6 @@ static int read_root_record(const struct config *config, unsigned flags, char **
     return r < 0 ? r : 0;
 }
 
-/* The first releases wrote no record, and knew only cgroupRoot. */
 int node_cgroups_find_root(const struct config *config, char **ret, struct err *err)
 {
     const int r = read_root_record(config, STATE_FILE_READ_ONLY, ret, err);
@@ -95,13 +94,9 @@ int node_cgroups_find_root(const struct config *config, char **ret, struct err *
     return r;
 }
 
-/* Finds the root of running pods without a record. They may be from a release that did not use slices. */
+/* Finds the root of running pods whose record is lost. They may have started without the systemd driver. */
 static char *guess_cgroup_root(const struct config *config, const char *configured)
 {
-    AUTO(free) char *legacy = rt_cgroup_name_below(configured, "/" LEGACY_UNIT);
-
-    if (rt_slice_is_name(configured) && may_have_kubepods(legacy))
-        return TAKE_PTR(legacy);
     return xstrdup(may_have_kubepods(config->cgroup_root) ? config->cgroup_root : configured);
 }
 

@@ -263,7 +263,7 @@ static int remove_root_cgroup(const struct node_cgroups *c, struct err *err)
     AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
     const struct rt_cgroups_config config = { .prefix = NULL };
 
-    if (!c->root || rt_slice_is_name(c->root) || root_is_legacy_unit(c->root))
+    if (!c->root || rt_slice_is_name(c->root))
         return 0;
     if (rt_cgroups_open(&config, &all, err) < 0)
         return err->code;

@@ -80,13 +80,8 @@ struct pods_unit *pods_unit_new(struct loop *loop, const char *root)
 
 void pods_unit_set_limits(struct pods_unit *u, const struct rt_resources *limits)
 {
-    /* The legacy unit also holds the supervisors, so it gets only what the pods need of their parent. */
-    const struct rt_resources of_parent = { .cpu_shares = limits->cpu_shares,
-                                            .memory_min_bytes = limits->memory_min_bytes,
-                                            .memory_low_bytes = limits->memory_low_bytes };
-
     if (!u)
         return;
-    u->wanted = str_eq(u->name, LEGACY_UNIT) ? of_parent : *limits;
+    u->wanted = *limits;
     pods_unit_schedule(u);
 }

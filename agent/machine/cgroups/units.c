@@ -19,15 +19,10 @@ int units_are_used(const struct config *config, struct err *err)
     return r < 0 ? r : r == PATH_PRESENT;
 }
 
-bool root_is_legacy_unit(const char *root)
-{
-    return root && str_has_suffix(root, "/" LEGACY_UNIT);
-}
-
 char *unit_of_root(const char *root)
 {
     if (!rt_slice_is_name(root))
-        return root_is_legacy_unit(root) ? xstrdup(LEGACY_UNIT) : NULL;
+        return NULL;
     AUTO(free) char *pods = rt_cgroup_name_below(root, RT_CGROUP_PODS);
     return xstrdup(strrchr(pods, '/') + 1);
 }
@@ -60,34 +55,6 @@ int unit_start_for_root(const char *root, struct err *err)
     return rt_unit_start(unit, err);
 }
 
-/* systemd refuses to stop a service that has no file. The first releases created a transient one. */
-static int remove_legacy_unit(struct err *err)
-{
-    static const char file[] = "/run/systemd/system/" LEGACY_UNIT;
-
-    if (path_presence(file, NULL) == PATH_ABSENT &&
-        path_presence("/run/systemd/transient/" LEGACY_UNIT, NULL) == PATH_ABSENT)
-        return 0;
-    if (rt_unit_remove(LEGACY_UNIT, err) < 0)
-        return err->code;
-    return path_unlink(file, err);
-}
-
-/* systemd forgets the cgroup of a unit that it has stopped while pods still ran there. */
-static int remove_legacy_cgroup(const char *root, struct err *err)
-{
-    AUTO(rt_cgroups_free) struct rt_cgroups *all = NULL;
-
-    if (rt_cgroups_open(&(struct rt_cgroups_config){ .prefix = NULL }, &all, err) < 0)
-        return err->code;
-    if (rt_cgroups_version(all) == 1) /* It cannot tell whether a whole tree is unused. */
-        return rt_cgroup_remove_unused(all, root, 0, err);
-    const int populated = rt_cgroup_is_populated(all, root);
-    if (populated < 0)
-        return err_errno(err, -populated, "check whether cgroup %s is in use", root);
-    return populated ? 0 : rt_cgroup_remove(all, root, 0, err);
-}
-
 /* Stopping a slice stops all units in it, so the unit stays if another program still has cgroups there. */
 int unit_remove_for_root(const char *root, struct err *err)
 {
@@ -100,11 +67,6 @@ int unit_remove_for_root(const char *root, struct err *err)
         return err->code;
     if (rt_cgroup_remove_unused(tree, RT_CGROUP_PODS, 0, err) < 0)
         return err->code;
-    if (root_is_legacy_unit(root)) {
-        if (remove_legacy_unit(err) < 0)
-            return err->code;
-        return remove_legacy_cgroup(root, err);
-    }
     return rt_cgroup_check(tree, RT_CGROUP_PODS, NULL) == -ENOENT ? rt_unit_remove(unit, err) : 0;
 }
 

@@ -15,12 +15,8 @@
 struct config;
 struct err;
 
-/* Releases up to 0.2 kept "kubepods" in this delegated unit. It remains the root while the node has pods. */
-#define LEGACY_UNIT "oarsman-pods.service"
-
 /* Returns 1 if the driver is systemd and systemd runs on this machine, 0 if not, or an error. Blocking. */
 int units_are_used(const struct config *config, struct err *err);
-bool root_is_legacy_unit(const char *root); /* Pure. */
 /* Returns the name of the unit that holds all pods below this root, or NULL. The caller frees it. Pure. */
 char *unit_of_root(const char *root);
 /* These two do nothing if the root has no unit. Blocking. */

@@ -12,7 +12,6 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "decide/run_stop.h"
 
 /* The first release wrote the legacy_ fields under these keys, with the same format version. They are only read. */
 #define RECORD_RUN_FIELDS(F)                                  \
@@ -45,7 +44,7 @@ JSON_STRUCT(record_resources, RECORD_RESOURCES_FIELDS);
     F(value, int64_t, backoff_attempt, "backoffAttempt", 0)  \
     F(value, const char *, backoff_image, "backoffImage", 0) \
     F(value, const char *, stop, "stop", 0)                  \
-    F(value, bool, replaced, "replaced", 0)                  \
+    F(value, bool, legacy_replaced, "replaced", 0)           \
     F(value, bool, restarts_to_resize, "outgrown", 0)        \
     F(value, bool, before_restart_all, "past", 0)            \
     F(object, record_resources, applied, "applied", 0)       \
@@ -147,7 +146,6 @@ static struct record_container container_to_file(const struct container_record *
         .backoff_attempt = c->backoff_attempt,
         .backoff_image = c->backoff_image,
         .stop = run_stop_words[c->stop],
-        .replaced = run_is_replaced(c),
         .restarts_to_resize = c->restarts_to_resize,
         .before_restart_all = c->before_restart_all,
         .applied = resources_to_file(&c->applied, arena),
@@ -249,7 +247,7 @@ static const struct rt_container *run_from_file(const struct record_file_run *fr
     return rt_container_keep(&run);
 }
 
-/* Earlier releases did not store the reason. They read "replaced", so that is still written. */
+/* The first releases did not store the reason. */
 static enum run_stop run_stop_from_file(const struct record_container *from)
 {
     const char *failed = probe_words[PROBE_FAILED];
@@ -257,7 +255,7 @@ static enum run_stop run_stop_from_file(const struct record_container *from)
 
     if (stop != RUN_STOP_NONE)
         return stop;
-    if (from->replaced)
+    if (from->legacy_replaced)
         return from->before_restart_all ? RUN_STOP_RESTART_ALL : RUN_STOP_REPLACED;
     return str_eq(from->liveness, failed) || str_eq(from->startup, failed) ? RUN_STOP_PROBE : RUN_STOP_NONE;
 }
