@@ -185,7 +185,7 @@ static void apply_file_check(struct daemon *d, struct file_check *f)
     }
 }
 
-static void check_files(void *user)
+static void check_certificate_files(void *user)
 {
     struct daemon *d = user;
     struct daemon_certificates *t = &d->cluster.certificates;
@@ -217,7 +217,7 @@ void daemon_check_certificates(void *user)
     SUBJECT_SCOPE(0);
 
     if (d->server.kubelet_api && fiber_group_is_empty(&t->file_check))
-        fiber_spawn(&t->file_check, d->loop, "certificate files", check_files, d);
+        fiber_spawn(&t->file_check, d->loop, "certificate files", check_certificate_files, d);
 }
 
 /* ---- certificates that the cluster signs ----

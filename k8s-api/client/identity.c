@@ -105,7 +105,7 @@ static const struct identity_copy *copy_of(const struct k8s_identity *i, enum id
     return is_file(o) && str_eq(i->copies[part].path, o->path) ? &i->copies[part] : NULL;
 }
 
-static void check_files(void *user)
+static void check_identity_files(void *user)
 {
     AUTO(identity_check_done) struct identity_check check = *(const struct identity_check *)user;
     struct k8s_identity *i = check.identity;
@@ -140,7 +140,7 @@ void identity_check_in_background(struct k8s_identity *i, struct loop *loop, voi
 
     struct identity_check check = { .identity = i, .done = done, .user = user };
     SUBJECT_SCOPE(0);
-    fiber_spawn(&i->check, loop, "identity files", check_files, &check);
+    fiber_spawn(&i->check, loop, "identity files", check_identity_files, &check);
 }
 
 static struct file_stamp current_stamp(const struct k8s_identity *i, enum identity_part part)

@@ -5,8 +5,8 @@
  *   check ─▶ valid ─▶ check again when it is to be renewed
  *     └────▶ else: key ─▶ PATH.next ─▶ request ─▶ signed ─▶ PATH ─▶ check
  *
- * Each check reads the certificate again; a failed or refused request leads to another check, later. Checks go on while a
- * request is pending, and may abandon it. Workers access the files.
+ * Each check reads the certificate again; a failed or refused request leads to another check, later. Checks go on while
+ * a request is pending, and may abandon it. Workers access the files.
  */
 #include "pki/pki.h"
 

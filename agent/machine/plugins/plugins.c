@@ -219,12 +219,12 @@ struct scan {
     unsigned depth;
 };
 
-static void scan_done(struct scan *s)
+static void socket_scan_done(struct scan *s)
 {
     arena_unref(s->arena);
     free(s->sockets);
 }
-DEFINE_CLEANUP_DONE(struct scan, scan_done)
+DEFINE_CLEANUP_DONE(struct scan, socket_scan_done)
 
 static int scan_plugin_dir(struct scan *s, const char *dir, struct err *err);
 
@@ -327,7 +327,7 @@ static void plugins_apply_scan(struct plugins *all, const struct scan *s)
 static void plugins_scan(void *user)
 {
     struct plugins *all = user;
-    AUTO(scan_done) struct scan s = { .arena = arena_new(SIZE_MAX), .all = all };
+    AUTO(socket_scan_done) struct scan s = { .arena = arena_new(SIZE_MAX), .all = all };
     struct err err = ERR_INIT;
 
     const int r = fiber_run_on_worker(WORKER_READ, scan_run, &s, &err);
