@@ -211,8 +211,9 @@ def main():
         threading.Thread(target=server.serve_forever, daemon=True).start()
     nobody = socket.socket()
     nobody.bind(("127.0.0.1", 0))
-    print(plain.server_port, secure.server_port, grpc_listen(), nobody.getsockname()[1], grpc_listen(http2_context),
-          flush=True)
+    ports = (plain.server_port, secure.server_port, grpc_listen(), nobody.getsockname()[1], grpc_listen(http2_context))
+    # One write, because a test closes the pipe as soon as it has the ports that it needs.
+    print(" ".join(map(str, ports)) + "\n", end="", flush=True)
     sys.stdin.read()
 
 
