@@ -14,6 +14,7 @@
 #include "base/file.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "init/init.h"
 
 enum { EXIT_NOT_RUN = 126 };
@@ -139,10 +140,10 @@ static int await_process(struct init_process *init, struct err *err)
     for (int r = 0; r == 0;) {
         char text[ERR_MSG_MAX];
         int fd;
-        const ssize_t n = init_receive_message(init->sync_fd, text, sizeof(text) - 1, &fd);
+        const ssize_t n = unix_receive(init->sync_fd, text, sizeof(text) - 1, &fd, 1, 0);
 
         if (n < 0)
-            return err_errno(err, errno, "wait for the container's process");
+            return err_errno(err, (int)-n, "wait for the container's process");
         if (n == 0)
             return explain_early_exit(init, err);
         text[n] = '\0';

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <sys/file.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include "base/clock.h"
 #include "base/file.h"
@@ -14,6 +14,7 @@
 #include "base/state_file.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/unix_socket.h"
 #include "nri_private.h"
 
 #define SOCKET_RECORD "%s/nri-socket"
@@ -45,13 +46,11 @@ static void nri_listener_on_connect(struct loop_fd *watch, int events)
         log_warn(LOG_MODULE, "plugin refused", "reason=" LOG_Q, LOG_QUOTE(refusal));
 }
 
-static int remove_socket_if_stale(const struct sockaddr_un *address, struct err *err)
+static int remove_socket_if_stale(const char *path, struct err *err)
 {
-    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    const char *path = address->sun_path;
     struct stat st;
 
-    if (fd < 0 || lstat(path, &st) < 0)
+    if (lstat(path, &st) < 0)
         return errno == ENOENT ? 0 : err_errno(err, errno, "%s", path);
     if (S_ISDIR(st.st_mode)) { /* A hostPath volume has created it. */
         if (rmdir(path) == 0)
@@ -59,21 +58,19 @@ static int remove_socket_if_stale(const struct sockaddr_un *address, struct err 
     }
     if (!S_ISSOCK(st.st_mode))
         return err_set(err, -ENOTSOCK, "%s exists and is not a socket", path);
-    if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 || errno == EAGAIN)
+
+    AUTO(close) int fd = unix_connect_at(AT_FDCWD, path, SOCK_STREAM | SOCK_NONBLOCK, NULL);
+    if (fd >= 0 || fd == -EAGAIN)
         return err_set(err, -EADDRINUSE, "another runtime serves %s; disable its NRI, or set nri.socket", path);
-    return errno == ECONNREFUSED ? path_unlink(path, err) : err_errno(err, errno, "connect to %s", path);
+    return fd == -ECONNREFUSED ? path_unlink(path, err) : err_errno(err, -fd, "connect to %s", path);
 }
 
 static int nri_listener_bind(struct nri_listener *l, const struct nri_config *config, struct err *err)
 {
     AUTO(free) char *record = xasprintf(SOCKET_RECORD, config->run_dir);
     const char *path = config->socket;
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
     AUTO(free) char *copy = xstrdup(path);
 
-    if (strlen(path) >= sizeof(address.sun_path))
-        return err_set(err, -ENAMETOOLONG, "%s is too long for a socket", path);
-    memcpy(address.sun_path, path, strlen(path));
     if (path_mkdirs_parent(path, 0700, err) < 0)
         return err->code;
     /* Between bind() and listen(), another agent would take the socket for a stale one. */
@@ -82,23 +79,17 @@ static int nri_listener_bind(struct nri_listener *l, const struct nri_config *co
         return err_errno(err, errno, "lock the directory of %s", path);
     if (flock(lock, LOCK_EX | LOCK_NB) < 0)
         return err_errno(err, errno, "lock the directory of %s", path);
-    if (remove_socket_if_stale(&address, err) < 0)
+    if (remove_socket_if_stale(path, err) < 0)
         return err->code;
     if (path_unlink(record, err) < 0)
         return err->code;
     if (symlink(path, record) < 0)
         return err_errno(err, errno, "create %s", record);
-    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    int r = fd;
-    if (r >= 0)
-        r = fchmod(fd, 0600);
-    if (r >= 0)
-        r = bind(fd, (const struct sockaddr *)&address, sizeof(address));
-    if (r >= 0)
-        r = listen(fd, LIMIT_NRI_PLUGINS);
-    if (r >= 0)
-        r = lstat(path, &l->file);
-    if (r < 0)
+
+    AUTO(close) int fd = unix_listen_at(AT_FDCWD, path, SOCK_STREAM | SOCK_NONBLOCK, 0600, err);
+    if (fd < 0)
+        return fd;
+    if (lstat(path, &l->file) < 0)
         return err_errno(err, errno, "listen on %s", path);
     l->fd = TAKE_FD(fd);
     return 0;
@@ -153,10 +144,10 @@ void nri_listener_stop(struct nri *nri)
 void nri_remove_socket(const char *run_dir)
 {
     AUTO(free) char *record = xasprintf(SOCKET_RECORD, run_dir);
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    char path[PATH_MAX] = "";
 
-    if (readlink(record, address.sun_path, sizeof(address.sun_path) - 1) > 0) {
-        if (remove_socket_if_stale(&address, NULL) == 0 && str_has_prefix(address.sun_path, NRI_USUAL_DIR "/"))
+    if (readlink(record, path, sizeof(path) - 1) > 0) {
+        if (remove_socket_if_stale(path, NULL) == 0 && str_has_prefix(path, NRI_USUAL_DIR "/"))
             (void)rmdir(NRI_USUAL_DIR);
     }
     (void)unlink(record);

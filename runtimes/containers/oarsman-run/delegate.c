@@ -7,7 +7,6 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -17,6 +16,7 @@
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "run.h"
 
 /* These files are in the bundle, which is the working directory. */
@@ -27,16 +27,8 @@ enum { GVISOR_CREATE_MS = 50 * 1000 };
 
 static int listen_for_terminal(int *ret_fd, struct err *err)
 {
-    const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = CONSOLE };
-
-    *ret_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (*ret_fd < 0)
-        return err_errno(err, errno, "console socket");
-    if (bind(*ret_fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
-        return err_errno(err, errno, "console socket");
-    if (listen(*ret_fd, 1) < 0)
-        return err_errno(err, errno, "console socket");
-    return 0;
+    *ret_fd = unix_listen_at(AT_FDCWD, CONSOLE, SOCK_STREAM | SOCK_NONBLOCK, 0777, err);
+    return *ret_fd < 0 ? *ret_fd : 0;
 }
 
 /* The runtime has exited, so its message is already queued. */
@@ -47,7 +39,7 @@ static int accept_terminal(int listen_fd, int *ret_fd, struct err *err)
 
     if (fd < 0)
         return err_set(err, -EIO, "the runtime did not send a terminal");
-    if (init_receive_message(fd, name, sizeof(name), ret_fd) < 0 || *ret_fd < 0)
+    if (unix_receive(fd, name, sizeof(name), ret_fd, 1, 0) < 0 || *ret_fd < 0)
         return err_set(err, -EIO, "the runtime did not send a terminal");
     return 0;
 }

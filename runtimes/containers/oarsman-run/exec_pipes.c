@@ -10,17 +10,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <string.h>
 #include <sys/ioctl.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/proc.h"
+#include "base/unix_socket.h"
 #include "run.h"
 
 /* The supervisor is outside the container's cgroup, so a pause after each round bounds what the writers can cost. */
@@ -29,14 +26,11 @@ enum { ABANDONED_CHECK_MS = 1000 }; /* the pause after data that turned out to b
 
 int run_exec_pipes_open(struct run_exec_pipes *pipes, struct err *err)
 {
-    const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = RT_EXEC_PIPES_SOCKET };
-    AUTO(close) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    const int fd = unix_listen_at(AT_FDCWD, RT_EXEC_PIPES_SOCKET, SOCK_DGRAM | SOCK_NONBLOCK, 0600, err);
 
-    if (fd < 0 || fchmod(fd, 0600) < 0) /* bind() gives this mode to the file. */
-        return err_errno(err, errno, "create the socket " RT_EXEC_PIPES_SOCKET);
-    if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
-        return err_errno(err, errno, "create the socket " RT_EXEC_PIPES_SOCKET);
-    pipes->socket_fd = TAKE_FD(fd);
+    if (fd < 0)
+        return fd;
+    pipes->socket_fd = fd;
     return 0;
 }
 
@@ -61,19 +55,10 @@ size_t run_exec_pipes_watch(const struct run_exec_pipes *pipes, struct pollfd *p
 
 static void receive_exec_pipe(struct run_exec_pipes *pipes)
 {
-    int fds[RT_EXEC_PIPE_FDS] = { -1, -1 };
-    union {
-        struct cmsghdr header;
-        char bytes[CMSG_SPACE(sizeof(fds))];
-    } control = { .bytes = { 0 } };
-    struct msghdr message = { .msg_control = &control, .msg_controllen = CMSG_LEN(sizeof(fds)) };
+    int fds[RT_EXEC_PIPE_FDS];
 
-    if (recvmsg(pipes->socket_fd, &message, MSG_CMSG_CLOEXEC) < 0)
+    if (unix_receive(pipes->socket_fd, NULL, 0, fds, ARRAY_LEN(fds), 0) < 0)
         return;
-    const struct cmsghdr *header = CMSG_FIRSTHDR(&message);
-    if (!header || header->cmsg_level != SOL_SOCKET || header->cmsg_type != SCM_RIGHTS)
-        return;
-    (void)memcpy(fds, CMSG_DATA(header), header->cmsg_len - CMSG_LEN(0));
 
     AUTO(close) int fd = fds[RT_EXEC_PIPE_OUTPUT];
     AUTO(close) int agent_fd = fds[RT_EXEC_PIPE_AGENT];

@@ -17,7 +17,6 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -26,6 +25,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "init/runtime_log.h"
 #include "rt/gvisor.h"
 #include "run.h"
@@ -249,15 +249,10 @@ static int proxy_main(const struct run_supervisor *s, const int streams[3], int 
 
 int run_gvisor_spawn(const struct run_supervisor *s, const int streams[3], struct init_process *init, struct err *err)
 {
-    const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = RT_GVISOR_START_SOCKET };
-    AUTO(close) int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    AUTO(close) int fd = unix_listen_at(AT_FDCWD, RT_GVISOR_START_SOCKET, SOCK_STREAM, 0777, err);
 
     if (fd < 0)
-        return err_errno(err, errno, "create the start socket");
-    if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
-        return err_errno(err, errno, "create the start socket");
-    if (listen(fd, SOMAXCONN) < 0)
-        return err_errno(err, errno, "create the start socket");
+        return fd;
     if (file_write_atomic(AT_FDCWD, STARTING, "", 0, 0600, 0, err) < 0)
         return err->code;
     kernel_fd = (int)syscall(SYS_pidfd_open, (pid_t)s->gvisor_pid, 0);

@@ -38,6 +38,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/unix_socket.h"
 #include "rt/attach.h"
 #include "run.h"
 
@@ -533,18 +534,14 @@ static void forward_signals(int pidfd)
 /* Creates the FIFO ctl and the sockets in the bundle, which is the working directory. */
 static int open_sockets(struct supervisor *v, struct err *err)
 {
-    const struct sockaddr_un address = { .sun_family = AF_UNIX, .sun_path = "attach" };
-
     if (mkfifo("ctl", 0600) < 0 && errno != EEXIST)
         return err_errno(err, errno, "create the FIFO ctl");
     v->control_fd = open("ctl", O_RDWR | O_NONBLOCK | O_CLOEXEC); /* O_RDWR avoids an EOF after each writer. */
-    v->attach_fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (v->control_fd < 0 || v->attach_fd < 0)
-        return err_errno(err, errno, "open ctl and attach");
-    if (bind(v->attach_fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
-        return err_errno(err, errno, "open ctl and attach");
-    if (listen(v->attach_fd, CLIENTS_MAX) < 0)
-        return err_errno(err, errno, "open ctl and attach");
+    if (v->control_fd < 0)
+        return err_errno(err, errno, "open the FIFO ctl");
+    v->attach_fd = unix_listen_at(AT_FDCWD, "attach", SOCK_SEQPACKET | SOCK_NONBLOCK, 0777, err);
+    if (v->attach_fd < 0)
+        return v->attach_fd;
     return run_exec_pipes_open(&v->exec_pipes, err);
 }
 
