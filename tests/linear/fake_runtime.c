@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "bundle/capability.h"
+#include "bundle/config.h"
 #include "bundle/mounts.h"
 #include "bundle/rootfs.h"
 #include "counter.h"
@@ -69,7 +70,11 @@ static void write_oci_bundle(const struct rt_container_config *config, bool oars
         .oarsman_run = oarsman_run,
     };
 
-    (void)spec_write(&in, &text, &err);
+    AUTO(arena_unref) struct arena *scratch = arena_new(SIZE_MAX);
+    struct oci_config spec;
+
+    if (spec_build(&in, scratch, &spec, &err) == 0)
+        (void)bundle_config_encode(&spec, &text, &err);
 }
 
 static void write_cri_request(const struct rt_container_config *config)

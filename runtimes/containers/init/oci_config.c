@@ -19,6 +19,8 @@ JSON_TYPE(oci_process, OCI_PROCESS_FIELDS);
 JSON_TYPE(oci_root, OCI_ROOT_FIELDS);
 JSON_TYPE(oci_mount, OCI_MOUNT_FIELDS);
 JSON_TYPE(oci_namespace, OCI_NAMESPACE_FIELDS);
+JSON_TYPE(oci_memory_tuning, OCI_MEMORY_TUNING_FIELDS);
+JSON_TYPE(oci_realtime, OCI_REALTIME_FIELDS);
 JSON_TYPE(oci_memory, OCI_MEMORY_FIELDS);
 JSON_TYPE(oci_cpu, OCI_CPU_FIELDS);
 JSON_TYPE(oci_pids, OCI_PIDS_FIELDS);
@@ -70,12 +72,15 @@ int oci_mounts_check(const struct oci_config *c, struct err *err)
     return 0;
 }
 
-bool oci_has_hooks(const struct oci_config *c)
+size_t oci_hooks_len(const struct oci_hooks *h)
 {
-    const struct oci_hooks *h = &c->hooks;
-
     return h->prestart.len + h->create_runtime.len + h->create_container.len + h->start_container.len +
            h->poststart.len + h->poststop.len;
+}
+
+bool oci_has_hooks(const struct oci_config *c)
+{
+    return oci_hooks_len(&c->hooks) > 0;
 }
 
 struct oci_stage_hooks oci_hooks_of_stage(const struct oci_hooks *h, enum oci_stage stage)

@@ -29,7 +29,8 @@ static int parse_capability_set(const char *const *items, size_t len, uint64_t *
 int run_privileges_read(const struct oci_process *p, const struct run_filter *seccomp, struct run_privileges *ret,
                         struct err *err)
 {
-    const struct oci_capabilities *c = &p->capabilities;
+    static const struct oci_capabilities none;
+    const struct oci_capabilities *c = p->capabilities ? p->capabilities : &none;
     struct run_privileges r = { .no_new_privileges = p->no_new_privileges,
                                 .app_armor = str_empty(p->app_armor_profile) ? NULL : p->app_armor_profile,
                                 .seccomp = *seccomp };
@@ -135,12 +136,28 @@ static int check_oci_hooks(const struct oci_config *c, struct err *err)
     return 0;
 }
 
+/* Rejects every field of a table that exists only for other runtimes. */
+static int check_resources_unset(const char *object, const struct json_type *type, const void *record, struct err *err)
+{
+    size_t len;
+    const struct json_field *fields = type->fields(&len);
+
+    for (size_t i = 0; i < len; i++)
+        if (!json_field_is_blank(&fields[i], (const char *)record + fields[i].offset))
+            return err_set(err, -EOPNOTSUPP, "linux.resources.%s.%s is not supported", object, fields[i].key);
+    return 0;
+}
+
 static int check_bundle_config(struct run_bundle *b, struct err *err)
 {
     struct oci_config *c = &b->config;
     const struct oci_resources *r = &c->linux_.resources;
     struct run_filter seccomp;
 
+    if (check_resources_unset("memory", &oci_memory_tuning_type, &r->memory.tuning, err) < 0)
+        return err->code;
+    if (check_resources_unset("cpu", &oci_realtime_type, &r->cpu.realtime, err) < 0)
+        return err->code;
     if (oci_process_check(&c->process, err) < 0)
         return err->code;
     if (oci_mounts_check(c, err) < 0)

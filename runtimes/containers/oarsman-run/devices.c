@@ -55,7 +55,7 @@ static int create_device(const struct oci_config *c, int root_fd, const char *pa
 
     (void)umask(mask);
     if (r == 0) /* an id without a mapping becomes -1, which leaves the node's root as the owner */
-        r = fchownat(at, name, oci_host_uid(c, d->uid), oci_host_gid(c, d->gid), AT_SYMLINK_NOFOLLOW);
+        r = fchownat(at, name, oci_host_uid(c, d->uid.value), oci_host_gid(c, d->gid.value), AT_SYMLINK_NOFOLLOW);
     return r < 0 && errno != EEXIST ? err_errno(err, errno, "create %s", d->path) : 0;
 }
 

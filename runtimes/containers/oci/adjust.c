@@ -203,26 +203,6 @@ int adjust_mounts(const struct rt_bundle *b, const struct mount_context *context
 
 /* ---- seccomp ---- */
 
-int adjust_describe_seccomp(struct rt_bundle *b, const struct spec_input *in, struct err *err)
-{
-    const struct rt_security *security = &b->config->security;
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_SECCOMP_PROFILE_BYTES);
-    struct json_writer w = JSON_WRITER(&text);
-
-    if (!b->has_plugins || in->seccomp.kind != SPEC_SECCOMP_PROGRAM)
-        return 0;
-    if (security->seccomp != RT_SECCOMP_LOCALHOST) {
-        rt_seccomp_write(in->capabilities, &w);
-    } else {
-        if (file_read(AT_FDCWD, security->seccomp_localhost_path, &text, err) < 0)
-            return err_wrap(err, "seccomp profile");
-        if (rt_seccomp_normalize(&text, err) < 0)
-            return err_wrap(err, "seccomp profile");
-    }
-    b->seccomp_policy = arena_strdup(b->arena, buf_str(&text));
-    return b->seccomp_policy ? 0 : err_set(err, -E2BIG, "the seccomp profile is too large");
-}
-
 int adjust_seccomp(struct nri_container *spec, bool oarsman_run, struct arena *a, struct err *err)
 {
     AUTO(buf_done) struct buf text = BUF_TEXT, program = BUF_INIT(LIMIT_SECCOMP_PROFILE_BYTES);

@@ -155,7 +155,6 @@ const struct rt_device_rule *adjust_device_rules(const struct nri_resources *r, 
 /* Checks the adjustment's mounts, and applies them again at the paths that the bundle uses. */
 int adjust_mounts(const struct rt_bundle *b, const struct mount_context *context, struct nri_container *spec,
                   const struct nri_adjustment *by, struct arena *a, struct err *err);
-int adjust_describe_seccomp(struct rt_bundle *b, const struct spec_input *in, struct err *err);
 int adjust_seccomp(struct nri_container *spec, bool oarsman_run, struct arena *a, struct err *err);
 
 /* ---- cdi.c ---- */

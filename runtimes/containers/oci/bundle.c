@@ -23,6 +23,7 @@
 #include "base/str.h"
 #include "base/transient.h"
 #include "bundle/capability.h"
+#include "bundle/config.h"
 #include "bundle/mounts.h"
 #include "bundle/precreate.h"
 #include "bundle/process.h"
@@ -45,7 +46,7 @@ struct request {
     struct spec_input spec;
     struct user_ids user;
     struct rt_user rt_user; /* the same, for the container manager */
-    struct buf seccomp;     /* the program, or the text of a localhost profile */
+    struct buf seccomp;     /* the program, or the text of the profile */
 };
 
 /* ---- on the loop ---- */
@@ -144,7 +145,7 @@ int bundle_prepare(void *user, struct rt_bundle *b, struct err *err)
         q->spec.selinux = b->selinux;
     q->spec.oom_group = oci->oom_group;
     q->spec.writable_cgroup = target->writable_cgroup && !q->config->security.privileged;
-    q->spec.masked_paths = (const char *const *)oci->masked_paths;
+    q->spec.masked_paths = oci->masked_paths;
     const int r = choose_all(oci, q, b, err);
     if (r < 0)
         bundle_free(user, b);
@@ -414,25 +415,49 @@ static void adapt_spec_to_runtime(const struct rt_bundle *b, struct request *q)
     else if (security->seccomp == RT_SECCOMP_LOCALHOST)
         q->spec.seccomp.kind = q->spec.oarsman_run ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_TEXT;
     else
-        q->spec.seccomp.kind = found->seccomp_program ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_DEFAULT;
+        q->spec.seccomp.kind = found->seccomp_program ? SPEC_SECCOMP_PROGRAM : SPEC_SECCOMP_TEXT;
+}
+
+/* Returns the container's profile as the value of linux.seccomp. */
+static int read_seccomp_profile(const struct request *q, struct buf *ret, struct err *err)
+{
+    const char *path = str_or(q->config->security.seccomp_localhost_path, "");
+
+    if (!has_localhost_seccomp(q->config)) {
+        rt_seccomp_write(q->spec.capabilities, &(struct json_writer)JSON_WRITER(ret));
+        return 0;
+    }
+    if (file_read(AT_FDCWD, path, ret, err) < 0)
+        return err->code;
+    return rt_seccomp_normalize(ret, err) < 0 ? err_wrap(err, "%s", path) : 0;
 }
 
 /* A Localhost profile for oarsman-run has been compiled by bundle_inspect(). */
 static int make_seccomp(struct request *q, struct err *err)
 {
-    const char *path = str_or(q->config->security.seccomp_localhost_path, "");
     struct spec_seccomp *s = &q->spec.seccomp;
     int r = 0;
 
     if (s->kind == SPEC_SECCOMP_PROGRAM && !has_localhost_seccomp(q->config))
         r = rt_seccomp_program(q->spec.capabilities, &q->seccomp, err);
     else if (s->kind == SPEC_SECCOMP_TEXT)
-        r = file_read(AT_FDCWD, path, &q->seccomp, err);
-    if (r == 0 && s->kind == SPEC_SECCOMP_TEXT && rt_seccomp_normalize(&q->seccomp, err) < 0)
-        r = err_wrap(err, "%s", path);
+        r = read_seccomp_profile(q, &q->seccomp, err);
     s->data = buf_str(&q->seccomp);
     s->len = q->seccomp.len;
     return r < 0 ? err_wrap(err, "seccomp profile") : 0;
+}
+
+/* NRI plugins see the profile of a compiled program, which config.json does not have. */
+static int describe_seccomp(struct rt_bundle *b, const struct request *q, struct err *err)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_SECCOMP_PROFILE_BYTES);
+
+    if (!b->has_plugins || q->spec.seccomp.kind != SPEC_SECCOMP_PROGRAM)
+        return 0;
+    if (read_seccomp_profile(q, &text, err) < 0)
+        return err_wrap(err, "seccomp profile");
+    b->seccomp_policy = arena_strdup(b->arena, buf_str(&text));
+    return b->seccomp_policy ? 0 : err_set(err, -E2BIG, "the seccomp profile is too large");
 }
 
 /* What a device plugin names, or a hostPath of no type, may not be there yet: as with other runtimes it is a folder
@@ -612,8 +637,7 @@ static const char *fallback_home(const struct request *q)
 
 static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q, struct err *err)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
-    AUTO(free) char *path = xasprintf("%s/config.json", b->dir);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     struct process_env_input env_input = {
         .image = &q->image.run->env,
         .container = q->config->envs,
@@ -623,6 +647,7 @@ static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q,
         .tty = q->config->tty,
     };
     AUTO(strv_free) char **env = process_env(&env_input);
+    struct oci_config config;
     int r;
 
     q->spec.place = &q->place;
@@ -635,12 +660,11 @@ static int oci_bundle_write_config(const struct rt_bundle *b, struct request *q,
     q->spec.pid = b->pid;
     q->spec.target_pid = b->target_pid;
     q->spec.swap_limit = q->oci->cgroups && rt_cgroup_counts_swap(q->oci->cgroups, q->place.cgroup_parent);
-    r = spec_write(&q->spec, &text, err);
+    r = spec_build(&q->spec, arena, &config, err);
     if (r < 0)
         return r;
     effect("config.json");
-    /* A createContainer hook reads it as the pod's root user. The bundle's mode keeps all other users out. */
-    return file_write_atomic(AT_FDCWD, path, text.data, text.len, q->spec.hooks_len ? 0644 : 0600, 0, err);
+    return bundle_config_write(b->dir, &config, err);
 }
 
 static int complete_bundle(struct rt_bundle *b, struct request *q, int root_fd, struct err *err)
@@ -678,7 +702,7 @@ int bundle_make(struct rt_bundle *b, struct err *err)
         (q->cdi.mounts_len && cdi_add_mounts(&q->cdi, b->dir, users->len, b->arena, &q->with_devices, err) < 0))
         return err->code;
     AUTO(close) int root_fd = -1;
-    if (make_seccomp(q, err) < 0 || adjust_describe_seccomp(b, &q->spec, err) < 0 ||
+    if (make_seccomp(q, err) < 0 || describe_seccomp(b, q, err) < 0 ||
         rootfs_mount(q->rootfs, &q->image.lowerdirs, q->layer_dir, users, b->selinux.file, err) < 0 ||
         open_rootfs(q, &root_fd, err) < 0 || look_inside(b, q, root_fd, err) < 0 || relabel_own_mounts(b, q, err) < 0)
         return err->code;

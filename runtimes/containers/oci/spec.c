@@ -1,61 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include <errno.h>
-#include <stdio.h>
+#include <inttypes.h>
 
-#include "base/limits.h"
+#include "base/array.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "bundle/capability.h"
-#include "bundle/config_json.h"
-#include "bundle/mounts.h"
+#include "bundle/config.h"
 #include "rt/masked_paths.h"
-#include "seccomp/seccomp.h"
 #include "spec.h"
 
 /* ---- process ---- */
 
-static void write_capabilities(uint64_t mask, struct json_writer *w)
+/* The inheritable and ambient sets stay empty, so that a non-root process gets no capabilities through execve. */
+static const struct oci_capabilities *spec_capabilities(uint64_t mask, struct arena *arena)
 {
-    /* The inheritable and ambient sets stay empty, so that a non-root process gets no capabilities through execve. */
-    static const char *const sets[] = { "bounding", "effective", "permitted" };
+    const char **names = arena_alloc(arena, CAPABILITY_NR * sizeof(*names));
+    size_t len = 0;
 
-    json_write_key_object(w, "capabilities");
-    for (size_t i = 0; i < ARRAY_LEN(sets); i++) {
-        json_write_key_array(w, sets[i]);
-        for (int cap = 0; cap < CAPABILITY_NR; cap++)
-            if (mask & (UINT64_C(1) << cap))
-                json_write_string(w, capability_name(cap));
-        json_write_end(w);
-    }
-    json_write_end(w);
+    for (int cap = 0; cap < CAPABILITY_NR; cap++)
+        if (mask & (UINT64_C(1) << cap))
+            names[len++] = capability_name(cap);
+
+    const struct oci_capabilities sets = { .bounding = { names, len },
+                                           .effective = { names, len },
+                                           .permitted = { names, len } };
+    return arena_copy(arena, &sets, sizeof(sets));
 }
 
-static void spec_write_process(const struct spec_input *in, struct json_writer *w)
+static void spec_set_process(const struct spec_input *in, struct oci_config *c, struct arena *arena)
 {
-    json_write_key_object(w, "process");
-    json_write_key_bool(w, "terminal", in->config->tty);
-    json_write_key_object(w, "user");
-    json_write_key_int(w, "uid", in->user->uid);
-    json_write_key_int(w, "gid", in->user->gid);
-    if (in->user->groups_len > 0) {
-        json_write_key_array(w, "additionalGids");
-        for (size_t i = 0; i < in->user->groups_len; i++)
-            json_write_int(w, in->user->groups[i]);
-        json_write_end(w);
-    }
-    json_write_end(w);
-    bundle_write_strings(w, "args", (const char *const *)in->args, strv_len(in->args));
-    bundle_write_strings(w, "env", (const char *const *)in->env, strv_len(in->env));
-    json_write_key_string(w, "cwd", in->cwd);
-    write_capabilities(in->capabilities, w);
-    bundle_write_rlimits(w, &in->config->rlimits, in->nofile_soft, in->nofile_hard);
-    if (in->app_armor)
-        json_write_key_string(w, "apparmorProfile", in->app_armor);
-    if (in->selinux.process && !in->config->security.privileged) /* The policy labels privileged containers. */
-        json_write_key_string(w, "selinuxLabel", in->selinux.process);
-    json_write_key_bool(w, "noNewPrivileges", in->config->security.no_new_privs);
-    json_write_key_int(w, "oomScoreAdj", in->oom_score_adj);
-    json_write_end(w);
+    const struct rt_security *security = &in->config->security;
+
+    c->process = (struct oci_process){
+        .terminal = in->config->tty,
+        .user = bundle_user(in->user),
+        .args = { (const char *const *)in->args, strv_len(in->args) },
+        .env = { (const char *const *)in->env, strv_len(in->env) },
+        .cwd = in->cwd,
+        .capabilities = spec_capabilities(in->capabilities, arena),
+        .app_armor_profile = in->app_armor,
+        .selinux_label = security->privileged ? NULL : in->selinux.process, /* The policy labels privileged ones. */
+        .no_new_privileges = security->no_new_privs,
+        .oom_score_adj = { true, in->oom_score_adj },
+    };
+    bundle_set_rlimits(c, &in->config->rlimits, in->nofile_soft, in->nofile_hard, arena);
 }
 
 /* ---- mounts ---- */
@@ -73,7 +61,7 @@ static bool guards_null(const struct spec_input *in)
     return in->user->uid || in->user->gid;
 }
 
-static int spec_write_mounts(const struct spec_input *in, struct json_writer *w, struct err *err)
+static int spec_set_mounts(const struct spec_input *in, struct oci_config *c, struct arena *arena, struct err *err)
 {
     const struct rt_sandbox_place *p = in->place;
     bool privileged = in->config->security.privileged;
@@ -110,38 +98,73 @@ static int spec_write_mounts(const struct spec_input *in, struct json_writer *w,
         { "/etc/hostname", "bind", p->hostname_file, file },
         { "/dev/null", "bind", null_source, "bind,rprivate,ro,nosuid,noexec" },
     };
-    AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };
 
-    if (mount_plan(common, ARRAY_LEN(common), in->config, &plan, err) < 0)
-        return err->code;
-    json_write_key(w, "mounts");
-    mount_plan_write(&plan, w);
-    return 0;
+    return bundle_set_mounts(c, common, ARRAY_LEN(common), in->config, arena, err);
 }
 
-/* ---- linux ---- */
+static const char *rootfs_propagation(const struct rt_container_config *config)
+{
+    enum rt_mount_propagation widest = RT_PROPAGATION_PRIVATE;
 
-static void spec_write_namespaces(const struct spec_input *in, struct json_writer *w)
+    for (size_t i = 0; i < config->mounts_len; i++)
+        if (config->mounts[i].propagation > widest)
+            widest = config->mounts[i].propagation;
+    return widest == RT_PROPAGATION_PRIVATE ? NULL : mount_propagation_option(widest);
+}
+
+static void spec_mask_paths(const struct spec_input *in, struct oci_linux *l, struct arena *arena)
+{
+    const size_t usual_len = ARRAY_LEN(rt_masked_paths);
+    const size_t more_len = strv_len(in->masked_paths);
+
+    l->masked_paths.items = array_join(arena, rt_masked_paths, usual_len, in->masked_paths, more_len, sizeof(char *));
+    l->masked_paths.len = usual_len + more_len;
+    l->readonly_paths.items = rt_readonly_paths;
+    l->readonly_paths.len = ARRAY_LEN(rt_readonly_paths);
+}
+
+/* ---- namespaces ---- */
+
+static void spec_add_pid_namespace(const struct spec_input *in, struct oci_config *c, struct arena *arena)
 {
     const struct rt_sandbox_place *p = in->place;
-    AUTO(free) char *target = xasprintf("/proc/%lld/ns/pid", (long long)in->target_pid);
 
-    json_write_key_array(w, "namespaces");
-    bundle_write_namespace(w, "mount", NULL);
-    /* For gVisor, a path only names a namespace inside the sandbox. Without one, it uses the sandbox container's. */
-    if (p->gvisor_pid && p->pid == RT_NS_CONTAINER)
-        bundle_write_namespace(w, "pid", in->pid == RT_NS_TARGET ? in->config->security.target_container_id : in->id);
-    else if (!p->gvisor_pid && in->pid == RT_NS_POD)
-        bundle_write_namespace(w, "pid", p->pid_ns);
-    else if (!p->gvisor_pid && in->pid != RT_NS_NODE)
-        bundle_write_namespace(w, "pid", in->pid == RT_NS_TARGET ? target : NULL);
-    bundle_write_pod_namespaces(w, p->net_ns, p->ipc_ns, p->uts_ns);
-    if (p->user_ns)
-        bundle_write_namespace(w, "user", p->user_ns);
-    if (in->cgroup_version == 2 && !in->config->security.privileged)
-        bundle_write_namespace(w, "cgroup", NULL);
-    json_write_end(w);
+    if (p->gvisor_pid) {
+        /* A path only names a namespace inside the sandbox. Without one, gVisor uses the sandbox container's. */
+        const char *name = in->pid == RT_NS_TARGET ? in->config->security.target_container_id : in->id;
+
+        if (p->pid == RT_NS_CONTAINER)
+            bundle_add_namespace(c, "pid", name, arena);
+    } else if (in->pid == RT_NS_POD) {
+        bundle_add_namespace(c, "pid", p->pid_ns, arena);
+    } else if (in->pid == RT_NS_TARGET) {
+        bundle_add_namespace(c, "pid", arena_printf(arena, "/proc/%" PRId64 "/ns/pid", in->target_pid), arena);
+    } else if (in->pid != RT_NS_NODE) {
+        bundle_add_namespace(c, "pid", NULL, arena);
+    }
 }
+
+static void spec_set_namespaces(const struct spec_input *in, struct oci_config *c, struct arena *arena)
+{
+    const struct rt_sandbox_place *p = in->place;
+
+    bundle_add_namespace(c, "mount", NULL, arena);
+    spec_add_pid_namespace(in, c, arena);
+    bundle_add_pod_namespaces(c, p->net_ns, p->ipc_ns, p->uts_ns, arena);
+    if (p->user_ns)
+        bundle_add_namespace(c, "user", p->user_ns, arena);
+    if (in->cgroup_version == 2 && !in->config->security.privileged)
+        bundle_add_namespace(c, "cgroup", NULL, arena);
+
+    if (p->user_ns && in->id_mappings) {
+        const struct oci_id_mapping users = { .host_id = p->users.first, .size = p->users.len };
+
+        c->linux_.uid_mappings.items = c->linux_.gid_mappings.items = arena_copy(arena, &users, sizeof(users));
+        c->linux_.uid_mappings.len = c->linux_.gid_mappings.len = 1;
+    }
+}
+
+/* ---- devices ---- */
 
 /* OCI runtimes add default device rules themselves, but their lists differ. crun before 1.20 and runc 1.2.0 omit the
  * last rule, which tunnel interfaces need. */
@@ -176,35 +199,67 @@ size_t spec_device_rules(const struct spec_input *in, struct rt_device_rule *ret
     return len;
 }
 
-static void write_device_rule(const struct rt_device_rule *rule, struct json_writer *w)
+struct oci_device_rule spec_device_rule(const struct rt_device_rule *rule, struct arena *arena)
 {
-    const char type[2] = { rule->type, '\0' };
-
-    json_write_object(w);
-    json_write_key_bool(w, "allow", rule->allow);
-    if (rule->type != 'a')
-        json_write_key_string(w, "type", type);
-    if (rule->major >= 0)
-        json_write_key_int(w, "major", rule->major);
-    if (rule->minor >= 0)
-        json_write_key_int(w, "minor", rule->minor);
-    json_write_key_string(w, "access", rule->access);
-    json_write_end(w);
+    return (struct oci_device_rule){
+        .allow = rule->allow,
+        .type = rule->type == 'a' ? NULL : arena_strndup(arena, &rule->type, 1),
+        .major = { rule->major >= 0, rule->major },
+        .minor = { rule->minor >= 0, rule->minor },
+        .access = rule->access,
+    };
 }
 
-static void write_device_rules(const struct spec_input *in, struct json_writer *w)
+static void spec_set_device_rules(const struct spec_input *in, struct oci_resources *r, struct arena *arena)
 {
-    struct rt_device_rule *rules = xcalloc(SPEC_DEVICE_RULES + in->devices_len, sizeof(*rules));
-    size_t len = spec_device_rules(in, rules);
+    struct rt_device_rule *rules = arena_alloc(arena, (SPEC_DEVICE_RULES + in->devices_len) * sizeof(*rules));
+    const size_t len = spec_device_rules(in, rules);
+    struct oci_device_rule *items = arena_alloc(arena, len * sizeof(*items));
 
-    json_write_key_array(w, "devices");
     for (size_t i = 0; i < len; i++)
-        write_device_rule(&rules[i], w);
-    json_write_end(w);
-    free(rules);
+        items[i] = spec_device_rule(&rules[i], arena);
+    r->devices.items = items;
+    r->devices.len = len;
 }
 
-static void write_unified(const struct spec_input *in, struct json_writer *w)
+struct oci_device spec_device_node(const struct spec_device *d, const struct oci_user *user, struct arena *arena)
+{
+    return (struct oci_device){
+        .path = d->path,
+        .type = arena_strndup(arena, &d->type, 1),
+        .major = d->major,
+        .minor = d->minor,
+        .file_mode = { true, d->mode },
+        .uid = { true, d->uid_of_user ? user->uid : d->uid },
+        .gid = { true, d->gid_of_user ? user->gid : d->gid },
+    };
+}
+
+static void spec_set_devices(const struct spec_input *in, struct oci_config *c, struct arena *arena)
+{
+    struct oci_device *items = arena_alloc(arena, (in->devices_len + 1) * sizeof(*items));
+
+    for (size_t i = 0; i < in->devices_len; i++) {
+        items[i] = spec_device_node(&in->devices[i], &c->process.user, arena);
+        /* The root of a user namespace must not own the node's disks. Other runtimes bind-mount the node's files.
+         * oarsman-run creates new ones, and leaves those with an unmapped owner to the node's root. */
+        if (in->devices[i].of_node && in->place->user_ns && in->oarsman_run)
+            items[i].uid.value = items[i].gid.value = UINT32_MAX;
+    }
+    c->linux_.devices.items = items;
+    c->linux_.devices.len = in->devices_len;
+}
+
+/* ---- the cgroup ---- */
+
+static const char *spec_cgroups_path(const struct spec_input *in, struct arena *arena)
+{
+    if (in->place->gvisor_pid) /* runsc would create a cgroup that stays empty. */
+        return NULL;
+    return in->writable_cgroup ? arena_printf(arena, "%s" RT_CGROUP_DELEGATED, in->cgroup_path) : in->cgroup_path;
+}
+
+static struct json_map spec_unified(const struct spec_input *in, struct arena *arena)
 {
     const struct rt_resources *r = &in->config->resources;
     const struct {
@@ -218,240 +273,129 @@ static void write_unified(const struct spec_input *in, struct json_writer *w)
         { "memory.min", r->memory_min_bytes > 0, r->memory_min_bytes },
         { "memory.low", r->memory_low_bytes > 0, r->memory_low_bytes },
     };
-    bool opened = false;
+    struct json_pair *items = arena_alloc(arena, ARRAY_LEN(files) * sizeof(*items));
+    size_t len = 0;
 
-    for (size_t i = 0; i < ARRAY_LEN(files); i++) {
-        if (!files[i].is_set)
-            continue;
-        AUTO(free) char *value = xasprintf("%lld", (long long)files[i].value);
-        if (!opened)
-            json_write_key_object(w, "unified");
-        opened = true;
-        json_write_key_string(w, files[i].file, value);
-    }
-    if (opened)
-        json_write_end(w);
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        if (files[i].is_set)
+            items[len++] = (struct json_pair){ files[i].file, arena_printf(arena, "%" PRId64, files[i].value) };
+    return (struct json_map){ items, len };
 }
 
-static void write_resources(const struct spec_input *in, struct json_writer *w)
+static struct oci_resources spec_resources(const struct spec_input *in, struct arena *arena)
 {
     const struct rt_resources *r = &in->config->resources;
-
-    json_write_key_object(w, "resources");
-    write_device_rules(in, w);
-    /* An unlimited value is omitted, because it is the default of a new cgroup, and crun before 1.9 writes -1 as a huge
-     * number. */
-    if (r->cpu_shares || r->cpu_quota_us > 0 || r->cpu_period_us || r->cpuset_cpus || r->cpuset_mems) {
-        json_write_key_object(w, "cpu");
-        if (r->cpu_shares)
-            json_write_key_int(w, "shares", (int64_t)r->cpu_shares);
-        if (r->cpu_quota_us > 0)
-            json_write_key_int(w, "quota", r->cpu_quota_us);
-        if (r->cpu_period_us)
-            json_write_key_int(w, "period", (int64_t)r->cpu_period_us);
-        if (r->cpuset_cpus)
-            json_write_key_string(w, "cpus", r->cpuset_cpus);
-        if (r->cpuset_mems)
-            json_write_key_string(w, "mems", r->cpuset_mems);
-        json_write_end(w);
-    }
-    /* cgroup v1 limits memory and swap together, and only if memory is limited. cgroup v2 limits swap separately. */
-    if (r->memory_bytes > 0) {
-        json_write_key_object(w, "memory");
-        json_write_key_int(w, "limit", r->memory_bytes);
-        if (in->swap_limit && in->cgroup_version == 1)
-            json_write_key_int(w, "swap", r->memory_bytes);
-        json_write_end(w);
-    }
-    if (r->pids > 0) {
-        json_write_key_object(w, "pids");
-        json_write_key_int(w, "limit", r->pids);
-        json_write_end(w);
-    }
-    if (in->cgroup_version == 2)
-        write_unified(in, w);
-    json_write_end(w);
-}
-
-static void write_masked_paths(const struct spec_input *in, struct json_writer *w)
-{
-    json_write_key_array(w, "maskedPaths");
-    for (size_t i = 0; i < ARRAY_LEN(rt_masked_paths); i++)
-        json_write_string(w, rt_masked_paths[i]);
-    if (in->masked_paths) {
-        for (const char *const *path = in->masked_paths; *path; path++)
-            json_write_string(w, *path);
-    }
-    json_write_end(w);
-}
-
-static void spec_write_devices(const struct spec_input *in, struct json_writer *w)
-{
-    json_write_key_array(w, "devices");
-    for (size_t i = 0; i < in->devices_len; i++) {
-        const struct spec_device *d = &in->devices[i];
-        const char type[2] = { d->type, '\0' };
-        /* The root of a user namespace must not own the node's disks. Other runtimes bind-mount the node's files.
-         * oarsman-run creates new ones, and leaves those with an unmapped owner to the node's root. */
-        const bool unmapped = d->of_node && in->place->user_ns && in->oarsman_run;
-
-        json_write_object(w);
-        json_write_key_string(w, "path", d->path);
-        json_write_key_string(w, "type", type);
-        json_write_key_int(w, "major", d->major);
-        json_write_key_int(w, "minor", d->minor);
-        json_write_key_int(w, "fileMode", d->mode);
-        const int64_t uid = d->uid_of_user ? in->user->uid : d->uid;
-        const int64_t gid = d->gid_of_user ? in->user->gid : d->gid;
-        json_write_key_int(w, "uid", unmapped ? UINT32_MAX : uid);
-        json_write_key_int(w, "gid", unmapped ? UINT32_MAX : gid);
-        json_write_end(w);
-    }
-    json_write_end(w);
-}
-
-static void spec_write_linux(const struct spec_input *in, struct json_writer *w)
-{
-    const struct rt_security *security = &in->config->security;
-    bool unmasked = security->privileged || security->unmasked_proc;
-    enum rt_mount_propagation widest = RT_PROPAGATION_PRIVATE;
-
-    for (size_t i = 0; i < in->config->mounts_len; i++)
-        if (in->config->mounts[i].propagation > widest)
-            widest = in->config->mounts[i].propagation;
-
-    json_write_key_object(w, "linux");
-    spec_write_namespaces(in, w);
-    if (in->place->user_ns && in->id_mappings) {
-        static const char *const keys[] = { "uidMappings", "gidMappings" };
-        for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-            json_write_key_array(w, keys[i]);
-            json_write_object(w);
-            json_write_key_int(w, "containerID", 0);
-            json_write_key_int(w, "hostID", in->place->users.first);
-            json_write_key_int(w, "size", in->place->users.len);
-            json_write_end(w);
-            json_write_end(w);
-        }
-    }
-    if (!unmasked) {
-        write_masked_paths(in, w);
-        bundle_write_strings(w, "readonlyPaths", rt_readonly_paths, ARRAY_LEN(rt_readonly_paths));
-    }
-    if (in->selinux.file)
-        json_write_key_string(w, "mountLabel", in->selinux.file);
-    AUTO(free) char *delegated = in->writable_cgroup ? xasprintf("%s" RT_CGROUP_DELEGATED, in->cgroup_path) : NULL;
-    if (!in->place->gvisor_pid) /* runsc would create a cgroup that stays empty. */
-        json_write_key_string(w, "cgroupsPath", delegated ? delegated : in->cgroup_path);
-    write_resources(in, w);
-    if (in->devices_len > 0)
-        spec_write_devices(in, w);
-    if (widest != RT_PROPAGATION_PRIVATE)
-        json_write_key_string(w, "rootfsPropagation", mount_propagation_option(widest));
-    if (in->seccomp.kind == SPEC_SECCOMP_DEFAULT) {
-        json_write_key(w, "seccomp");
-        rt_seccomp_write(in->capabilities, w);
-    } else if (in->seccomp.kind == SPEC_SECCOMP_TEXT) {
-        json_write_key(w, "seccomp");
-        json_write_raw(w, in->seccomp.data, in->seccomp.len);
-    }
-    json_write_end(w);
-}
-
-static void spec_write_hooks(const struct spec_input *in, struct json_writer *w)
-{
-    json_write_key_object(w, "hooks");
-    for (size_t i = 0; i < in->hooks_len; i++) {
-        bool first = true;
-
-        for (size_t k = 0; k < i; k++)
-            first = first && !str_eq(in->hooks[k].name, in->hooks[i].name);
-        if (!first)
-            continue;
-        json_write_key_array(w, in->hooks[i].name);
-        for (size_t k = i; k < in->hooks_len; k++) {
-            const struct spec_hook *h = &in->hooks[k];
-
-            if (!str_eq(h->name, in->hooks[i].name))
-                continue;
-            json_write_object(w);
-            json_write_key_string(w, "path", h->path);
-            if (h->args.len)
-                bundle_write_strings(w, "args", h->args.items, h->args.len);
-            if (h->env.len)
-                bundle_write_strings(w, "env", h->env.items, h->env.len);
-            if (h->timeout)
-                json_write_key_int(w, "timeout", h->timeout);
-            json_write_end(w);
-        }
-        json_write_end(w);
-    }
-    json_write_end(w);
-}
-
-/* Hooks identify the pod by containerd's annotations. Other runtimes would take them as a request for a sandbox. */
-static void spec_write_hook_annotations(const struct spec_input *in, struct json_writer *w)
-{
-    const struct json_pair all[] = {
-        { "io.kubernetes.cri.container-type", "container" },
-        { "io.kubernetes.cri.container-name", in->config->name },
-        { "io.kubernetes.cri.image-name", in->config->image },
-        { "io.kubernetes.cri.sandbox-id", in->place->id },
-        { "io.kubernetes.cri.sandbox-namespace", in->place->namespace_ },
-        { "io.kubernetes.cri.sandbox-name", json_map_get(&in->config->labels, "io.kubernetes.pod.name") },
-        { "io.kubernetes.cri.sandbox-uid", json_map_get(&in->config->labels, RT_LABEL_POD_UID) },
+    struct oci_resources to = {
+        .cpu = { .shares = r->cpu_shares,
+                 .quota = oci_limit(r->cpu_quota_us),
+                 .period = r->cpu_period_us,
+                 .cpus = r->cpuset_cpus,
+                 .mems = r->cpuset_mems },
+        .memory.limit = oci_limit(r->memory_bytes),
+        .pids.limit = oci_limit(r->pids),
     };
 
-    for (size_t i = 0; i < ARRAY_LEN(all); i++)
-        if (all[i].value)
-            json_write_key_string(w, all[i].key, all[i].value);
+    /* cgroup v1 limits memory and swap together, and only if memory is limited. cgroup v2 limits swap separately. */
+    if (in->cgroup_version == 1 && in->swap_limit)
+        to.memory.swap = to.memory.limit;
+    if (in->cgroup_version == 2)
+        to.unified = spec_unified(in, arena);
+    spec_set_device_rules(in, &to, arena);
+    return to;
 }
 
-static void spec_write_annotations(const struct spec_input *in, struct json_writer *w)
-{
-    char number[16];
+/* ---- hooks and annotations ---- */
 
-    if (in->seccomp.kind != SPEC_SECCOMP_PROGRAM && !in->cgroup_procs && !in->mount_ns && !in->place->runtime)
-        return;
-    json_write_key_object(w, "annotations");
-    if (in->seccomp.kind == SPEC_SECCOMP_PROGRAM) {
-        json_write_key(w, "run.oci.seccomp_bpf_data");
-        json_write_base64(w, in->seccomp.data, in->seccomp.len);
+static const struct oci_hook *spec_select_hooks(const char *stage, const struct spec_hook *hooks, size_t len,
+                                                struct arena *arena, size_t *ret_len)
+{
+    struct oci_hook *items = arena_alloc(arena, (len + 1) * sizeof(*items));
+
+    *ret_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        const struct spec_hook *h = &hooks[i];
+
+        if (str_eq(h->name, stage))
+            items[(*ret_len)++] = (struct oci_hook){
+                .path = h->path,
+                .args = { h->args.items, h->args.len },
+                .env = { h->env.items, h->env.len },
+                .timeout = { h->timeout != 0, h->timeout },
+            };
     }
-    if (in->seccomp.flags) {
-        (void)snprintf(number, sizeof(number), "%u", in->seccomp.flags);
-        json_write_key_string(w, "dev.oarsman.run.seccomp-flags", number);
-    }
-    if (in->place->runtime) {
-        json_write_key_string(w, "io.kubernetes.cri.container-type", "container");
-        json_write_key_string(w, "io.kubernetes.cri.container-name", in->config->name);
-        json_write_key_string(w, "io.kubernetes.cri.sandbox-id", in->place->id);
-    }
-    if (in->cgroup_procs)
-        json_write_key_string(w, "dev.oarsman.run.cgroup-procs", in->cgroup_procs);
-    if (in->mount_ns)
-        json_write_key_string(w, "dev.oarsman.run.mount-namespace", in->mount_ns);
-    if (in->oarsman_run && in->hooks_len)
-        spec_write_hook_annotations(in, w);
-    json_write_end(w);
+    return items;
 }
 
-int spec_write(const struct spec_input *in, struct buf *out, struct err *err)
+struct oci_hooks spec_hooks_by_stage(const struct spec_hook *hooks, size_t len, struct arena *arena)
 {
-    struct json_writer w = JSON_WRITER(out);
-    int r;
+    struct oci_hooks h;
 
-    json_write_object(&w);
-    json_write_key_string(&w, "ociVersion", "1.0.2");
-    spec_write_process(in, &w);
-    bundle_write_root(&w, in->rootfs, in->config->security.readonly_rootfs);
-    r = spec_write_mounts(in, &w, err);
-    spec_write_linux(in, &w);
-    if (in->hooks_len)
-        spec_write_hooks(in, &w);
-    spec_write_annotations(in, &w);
-    json_write_end(&w);
-    if (r == 0 && buf_too_large(out))
-        r = err_set(err, -E2BIG, "config.json is larger than %llu bytes", LIMIT_CONTAINER_SPEC_BYTES);
-    return r;
+    h.prestart.items = spec_select_hooks("prestart", hooks, len, arena, &h.prestart.len);
+    h.create_runtime.items = spec_select_hooks("createRuntime", hooks, len, arena, &h.create_runtime.len);
+    h.create_container.items = spec_select_hooks("createContainer", hooks, len, arena, &h.create_container.len);
+    h.start_container.items = spec_select_hooks("startContainer", hooks, len, arena, &h.start_container.len);
+    h.poststart.items = spec_select_hooks("poststart", hooks, len, arena, &h.poststart.len);
+    h.poststop.items = spec_select_hooks("poststop", hooks, len, arena, &h.poststop.len);
+    return h;
+}
+
+/* Hooks identify the pod by containerd's annotations. A runtime other than oarsman-run takes them as a request to join
+ * a sandbox container. */
+static void spec_annotate_pod(const struct spec_input *in, struct json_map *to, struct arena *arena)
+{
+    const struct json_map *labels = &in->config->labels;
+    const bool is_for_hooks = in->oarsman_run && in->hooks_len > 0;
+
+    if (is_for_hooks || in->place->runtime) {
+        json_map_set(to, "io.kubernetes.cri.container-type", "container", arena);
+        json_map_set(to, "io.kubernetes.cri.container-name", in->config->name, arena);
+        json_map_set(to, "io.kubernetes.cri.sandbox-id", in->place->id, arena);
+    }
+    if (is_for_hooks) {
+        json_map_set(to, "io.kubernetes.cri.image-name", in->config->image, arena);
+        json_map_set(to, "io.kubernetes.cri.sandbox-namespace", in->place->namespace_, arena);
+        json_map_set(to, "io.kubernetes.cri.sandbox-name", json_map_get(labels, "io.kubernetes.pod.name"), arena);
+        json_map_set(to, "io.kubernetes.cri.sandbox-uid", json_map_get(labels, RT_LABEL_POD_UID), arena);
+    }
+}
+
+static void spec_set_seccomp(const struct spec_seccomp *s, struct oci_config *c, struct arena *arena)
+{
+    if (s->kind == SPEC_SECCOMP_TEXT)
+        c->linux_.seccomp = (struct json_raw){ s->data, s->len };
+    if (s->kind == SPEC_SECCOMP_PROGRAM) {
+        AUTO(free) char *program = str_base64_encode(s->data, s->len);
+
+        json_map_set(&c->annotations, "run.oci.seccomp_bpf_data", arena_strdup(arena, program), arena);
+    }
+    if (s->flags)
+        json_map_set(&c->annotations, "dev.oarsman.run.seccomp-flags", arena_printf(arena, "%u", s->flags), arena);
+}
+
+/* ---- the whole ---- */
+
+int spec_build(const struct spec_input *in, struct arena *arena, struct oci_config *ret, struct err *err)
+{
+    const struct rt_security *security = &in->config->security;
+
+    *ret = (struct oci_config){
+        .oci_version = OCI_VERSION,
+        .root = { .path = in->rootfs, .readonly = security->readonly_rootfs },
+        .linux_ = { .mount_label = in->selinux.file,
+                    .cgroups_path = spec_cgroups_path(in, arena),
+                    .resources = spec_resources(in, arena),
+                    .rootfs_propagation = rootfs_propagation(in->config) },
+        .hooks = spec_hooks_by_stage(in->hooks, in->hooks_len, arena),
+    };
+    spec_set_process(in, ret, arena);
+    spec_set_namespaces(in, ret, arena);
+    spec_set_devices(in, ret, arena);
+    spec_set_seccomp(&in->seccomp, ret, arena);
+    if (!security->privileged && !security->unmasked_proc)
+        spec_mask_paths(in, &ret->linux_, arena);
+
+    spec_annotate_pod(in, &ret->annotations, arena);
+    json_map_set(&ret->annotations, "dev.oarsman.run.cgroup-procs", in->cgroup_procs, arena);
+    json_map_set(&ret->annotations, "dev.oarsman.run.mount-namespace", in->mount_ns, arena);
+    return spec_set_mounts(in, ret, arena, err);
 }

@@ -11,12 +11,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/buf.h"
 #include "base/err.h"
 #include "base/json.h"
 #include "base/limits.h"
 #include "bundle/process.h"
 #include "cgroup/cgroup.h"
+#include "init/oci_config.h"
 #include "rt/runtime.h"
 #include "sandbox/sandbox.h"
 #include "selinux_labels/label.h"
@@ -35,8 +35,7 @@ struct spec_device {
 enum spec_seccomp_kind {
     SPEC_SECCOMP_NONE,
     SPEC_SECCOMP_PROGRAM, /* data: struct sock_filter[], for crun's annotation */
-    SPEC_SECCOMP_DEFAULT, /* the default profile as an object */
-    SPEC_SECCOMP_TEXT,    /* data: a linux.seccomp object, from a file */
+    SPEC_SECCOMP_TEXT,    /* data: a linux.seccomp object */
 };
 struct spec_seccomp {
     enum spec_seccomp_kind kind;
@@ -74,7 +73,7 @@ struct spec_input {
     enum rt_namespace_mode pid;
     int64_t target_pid; /* whose pid namespace; 0: none */
     int cgroup_version;
-    const char *const *masked_paths;     /* NULL-terminated, beside the usual ones; may be NULL */
+    char *const *masked_paths;           /* NULL-terminated, beside the usual ones; may be NULL */
     bool oarsman_run;                    /* the runtime is oarsman-run */
     bool guards_null;                    /* /dev/null, which the runtime would give to the container's user */
     bool swap_limit;                     /* the kernel counts swap, so it can be limited */
@@ -87,5 +86,9 @@ struct spec_input {
 /* What a container may do with devices. ret: room for SPEC_DEVICE_RULES and one for each device. Their number. Pure. */
 enum { SPEC_DEVICE_RULES = 16 };
 size_t spec_device_rules(const struct spec_input *in, struct rt_device_rule *ret);
-/* Pure. -E2BIG beyond LIMIT_CONTAINER_SPEC_BYTES. */
-int spec_write(const struct spec_input *in, struct buf *out, struct err *err);
+
+/* The results of these borrow from the arguments. The arena must have no maximum. Pure. */
+int spec_build(const struct spec_input *in, struct arena *arena, struct oci_config *ret, struct err *err);
+struct oci_device spec_device_node(const struct spec_device *d, const struct oci_user *user, struct arena *arena);
+struct oci_device_rule spec_device_rule(const struct rt_device_rule *rule, struct arena *arena);
+struct oci_hooks spec_hooks_by_stage(const struct spec_hook *hooks, size_t len, struct arena *arena);

@@ -84,8 +84,9 @@ struct wasm_spec_input {
     const char *cgroup_procs; /* the files for joining the cgroup, separated by colons */
 };
 
-/* Returns -E2BIG beyond LIMIT_CONTAINER_SPEC_BYTES, and -EINVAL for an invalid pod annotation. */
-int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct err *err);
+struct oci_config;
+/* The result borrows from in, and the arena must have no maximum. Returns -EINVAL for an invalid pod annotation. */
+int wasm_spec_build(const struct wasm_spec_input *in, struct arena *arena, struct oci_config *ret, struct err *err);
 
 /* ---- settings.c. Pure ---- */
 

@@ -30,6 +30,7 @@
 #include "base/proc.h"
 #include "base/str.h"
 #include "bundle/capability.h"
+#include "bundle/config.h"
 #include "bundle/layers.h"
 #include "bundle/precreate.h"
 #include "bundle/process.h"
@@ -638,8 +639,7 @@ static int relabel_guest_files(const struct wasm_spec_input *spec, struct err *e
 
 static int wasm_bundle_write_config(struct wasm_request *q, struct err *err)
 {
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
-    AUTO(free) char *path = xasprintf("%s/config.json", q->bundle->dir);
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     const struct rt_container_config *config = q->bundle->config;
     const struct process_env_input env_input = {
         .image = &q->detail->run.env,
@@ -650,16 +650,17 @@ static int wasm_bundle_write_config(struct wasm_request *q, struct err *err)
         .tty = config->tty,
     };
     AUTO(strv_free) char **env = process_env(&env_input);
+    struct oci_config spec;
     int r;
 
     q->spec.args = q->args;
     q->spec.env = env;
     q->spec.user = &q->user;
-    r = wasm_spec_write(&q->spec, &text, err);
+    r = wasm_spec_build(&q->spec, arena, &spec, err);
     if (r < 0)
         return r;
     effect("config.json");
-    return file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, err);
+    return bundle_config_write(q->bundle->dir, &spec, err);
 }
 
 static int wasm_bundle_make(struct rt_bundle *b, struct err *err)

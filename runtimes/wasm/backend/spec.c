@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
-#include <stdio.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "backend_private.h"
 #include "base/file.h"
-#include "base/json_write.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "bundle/config_json.h"
-#include "bundle/mounts.h"
-#include "bundle/process.h"
+#include "bundle/config.h"
 #include "wasm/wasm.h"
 
 #define TERMINATION_PATH "io.kubernetes.container.terminationMessagePath"
@@ -44,78 +41,42 @@ char **wasm_argv(const struct wasm_argv_input *in)
 
 /* ---- config.json ---- */
 
-static void wasm_write_process(const struct wasm_spec_input *in, struct json_writer *w)
+static void wasm_set_process(const struct wasm_spec_input *in, struct oci_config *c, struct arena *arena)
 {
-    json_write_key_object(w, "process");
-    json_write_key_bool(w, "terminal", in->config->tty);
-    json_write_key_object(w, "user");
-    json_write_key_int(w, "uid", in->user->uid);
-    json_write_key_int(w, "gid", in->user->gid);
-    json_write_key_array(w, "additionalGids");
-    for (size_t i = 0; i < in->user->groups_len; i++)
-        json_write_int(w, in->user->groups[i]);
-    json_write_end(w);
-    json_write_end(w);
-    bundle_write_strings(w, "args", (const char *const *)in->args, strv_len(in->args));
-    bundle_write_strings(w, "env", (const char *const *)in->env, strv_len(in->env));
-    json_write_key_string(w, "cwd", in->cwd);
-    bundle_write_rlimits(w, &in->config->rlimits, in->nofile, in->nofile);
-    if (in->selinux.process)
-        json_write_key_string(w, "selinuxLabel", in->selinux.process);
-    json_write_key_bool(w, "noNewPrivileges", true);
-    json_write_key_int(w, "oomScoreAdj", in->oom_score_adj);
-    json_write_end(w);
+    c->process = (struct oci_process){
+        .terminal = in->config->tty,
+        .user = bundle_user(in->user),
+        .args = { (const char *const *)in->args, strv_len(in->args) },
+        .env = { (const char *const *)in->env, strv_len(in->env) },
+        .cwd = in->cwd,
+        .selinux_label = in->selinux.process,
+        .no_new_privileges = true,
+        .oom_score_adj = { true, in->oom_score_adj },
+    };
+    bundle_set_rlimits(c, &in->config->rlimits, in->nofile, in->nofile, arena);
 }
 
-static int write_mounts(const struct wasm_spec_input *in, struct json_writer *w, struct err *err)
+static int wasm_set_mounts(const struct wasm_spec_input *in, struct oci_config *c, struct arena *arena, struct err *err)
 {
     const char *options = in->config->security.readonly_rootfs ? "rbind,rprivate,ro" : "rbind,rprivate,rw";
     const char *files_options = in->files_have_volumes ? "rbind,rprivate,rw" : "rbind,rprivate,ro";
     const struct mount_line common[] = {
         { "/etc/resolv.conf", "bind", in->place->resolv_conf, options },
         { "/etc/hostname", "bind", in->place->hostname_file, options },
-        { WASM_FILES, "bind", in->files, files_options }, /* the last: there may be none */
+        { WASM_FILES, "bind", in->files, files_options },
     };
-    size_t common_len = ARRAY_LEN(common) - !in->files;
-    AUTO(mount_plan_done) struct mount_plan plan = { .len = 0 };
 
-    if (mount_plan(common, common_len, in->config, &plan, err) < 0)
-        return err->code;
-    json_write_key(w, "mounts");
-    mount_plan_write(&plan, w);
-    return 0;
+    return bundle_set_mounts(c, common, ARRAY_LEN(common), in->config, arena, err);
 }
 
-static void wasm_write_linux(const struct wasm_spec_input *in, struct json_writer *w)
+static void wasm_set_namespaces(const struct wasm_spec_input *in, struct oci_config *c, struct arena *arena)
 {
-    AUTO(free) char *target = xasprintf("/proc/%lld/ns/pid", (long long)in->target_pid);
-
-    json_write_key_object(w, "linux");
-    json_write_key_array(w, "namespaces");
-    bundle_write_pod_namespaces(w, in->place->net_ns, in->place->ipc_ns, in->place->uts_ns);
+    bundle_add_pod_namespaces(c, in->place->net_ns, in->place->ipc_ns, in->place->uts_ns, arena);
     /* A guest sees no processes, so only a pid namespace that others look into matters. */
     if (in->pid == RT_NS_POD && in->place->pid_ns)
-        bundle_write_namespace(w, "pid", in->place->pid_ns);
+        bundle_add_namespace(c, "pid", in->place->pid_ns, arena);
     if (in->pid == RT_NS_TARGET)
-        bundle_write_namespace(w, "pid", target);
-    json_write_end(w);
-    if (in->selinux.file)
-        json_write_key_string(w, "mountLabel", in->selinux.file);
-    json_write_key_string(w, "cgroupsPath", in->cgroup_path);
-    json_write_key_object(w, "resources");
-    if (in->config->resources.memory_bytes > 0) {
-        json_write_key_object(w, "memory");
-        json_write_key_int(w, "limit", in->config->resources.memory_bytes);
-        json_write_end(w);
-    }
-    json_write_end(w);
-    json_write_end(w);
-}
-
-static void write_annotation(const char *key, const char *value, struct json_writer *w)
-{
-    if (value)
-        json_write_key_string(w, key, value);
+        bundle_add_namespace(c, "pid", arena_printf(arena, "/proc/%" PRId64 "/ns/pid", in->target_pid), arena);
 }
 
 /* Our own annotation of the pod wins over Krustlet's. */
@@ -126,56 +87,66 @@ static const char *of_pod(const struct wasm_spec_input *in, const char *ours, co
     return value ? value : json_map_get(&in->config->annotations, krustlets);
 }
 
-static void write_annotations(const struct wasm_spec_input *in, struct json_writer *w)
+static const char *application_annotation(const struct wasm_application *application, struct arena *arena)
 {
-    const char *path = json_map_get(&in->config->annotations, TERMINATION_PATH);
-    AUTO(free) char *termination = path ? path_clean(path) : NULL; /* as its mount has it */
-    AUTO(buf_done) struct buf application = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
-    char port[8], idle[16];
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
 
-    (void)snprintf(port, sizeof(port), "%u", in->port);
-    (void)snprintf(idle, sizeof(idle), "%u", in->config->idle_ms);
-    json_write_key_object(w, "annotations");
-    write_annotation(WASM_BUNDLE_ARTIFACT, in->artifact, w);
-    if (in->application)
-        (void)json_encode(&wasm_application_type, in->application, &application);
-    write_annotation(WASM_BUNDLE_APPLICATION, in->application ? buf_str(&application) : NULL, w);
-    write_annotation(WASM_BUNDLE_KIND, wasm_kind_name(in->kind), w);
-    write_annotation(WASM_BUNDLE_FUNCTION, in->function, w);
-    write_annotation(WASM_BUNDLE_PORT, port, w);
-    write_annotation(WASM_BUNDLE_ALLOWED_HOSTS, of_pod(in, WASM_POD_ALLOWED_HOSTS, WASM_POD_KRUSTLET_ALLOWED_DOMAINS),
-                     w);
-    write_annotation(WASM_BUNDLE_MAX_OUTBOUND, of_pod(in, WASM_POD_MAX_OUTBOUND, WASM_POD_KRUSTLET_MAX_REQUESTS), w);
-    write_annotation(WASM_BUNDLE_MAX_REQUESTS, json_map_get(&in->config->annotations, WASM_POD_MAX_REQUESTS), w);
-    write_annotation(WASM_BUNDLE_PATHS, json_map_get(&in->config->annotations, WASM_POD_PATHS), w);
-    write_annotation(WASM_BUNDLE_ADDRESS, in->address, w);
-    write_annotation(WASM_BUNDLE_DATABASES, in->databases ? "1" : NULL, w);
-    write_annotation(WASM_BUNDLE_SLEEP_AFTER, in->kind == WASM_HTTP && in->config->idle_ms ? idle : NULL, w);
-    write_annotation(WASM_BUNDLE_TERMINATION_LOG, termination, w);
-    write_annotation(WASM_BUNDLE_MOUNT_NS, in->mount_ns, w);
-    write_annotation(WASM_BUNDLE_CGROUP_PROCS, in->cgroup_procs, w);
-    json_write_end(w);
+    if (!application)
+        return NULL;
+    (void)json_encode(&wasm_application_type, application, &text);
+    return arena_strdup(arena, buf_str(&text));
 }
 
-int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct err *err)
+static struct json_map wasm_annotations(const struct wasm_spec_input *in, struct arena *arena)
 {
-    struct json_writer w = JSON_WRITER(out);
+    const struct json_map *pod = &in->config->annotations;
+    const char *path = json_map_get(pod, TERMINATION_PATH);
+    AUTO(free) char *termination = path ? path_clean(path) : NULL; /* as its mount has it */
+    const bool sleeps = in->kind == WASM_HTTP && in->config->idle_ms;
+    const struct json_pair all[] = {
+        { WASM_BUNDLE_ARTIFACT, in->artifact },
+        { WASM_BUNDLE_APPLICATION, application_annotation(in->application, arena) },
+        { WASM_BUNDLE_KIND, wasm_kind_name(in->kind) },
+        { WASM_BUNDLE_FUNCTION, in->function },
+        { WASM_BUNDLE_PORT, arena_printf(arena, "%u", in->port) },
+        { WASM_BUNDLE_ALLOWED_HOSTS, of_pod(in, WASM_POD_ALLOWED_HOSTS, WASM_POD_KRUSTLET_ALLOWED_DOMAINS) },
+        { WASM_BUNDLE_MAX_OUTBOUND, of_pod(in, WASM_POD_MAX_OUTBOUND, WASM_POD_KRUSTLET_MAX_REQUESTS) },
+        { WASM_BUNDLE_MAX_REQUESTS, json_map_get(pod, WASM_POD_MAX_REQUESTS) },
+        { WASM_BUNDLE_PATHS, json_map_get(pod, WASM_POD_PATHS) },
+        { WASM_BUNDLE_ADDRESS, in->address },
+        { WASM_BUNDLE_DATABASES, in->databases ? "1" : NULL },
+        { WASM_BUNDLE_SLEEP_AFTER, sleeps ? arena_printf(arena, "%u", in->config->idle_ms) : NULL },
+        { WASM_BUNDLE_TERMINATION_LOG, arena_strdup(arena, termination) },
+        { WASM_BUNDLE_MOUNT_NS, in->mount_ns },
+        { WASM_BUNDLE_CGROUP_PROCS, in->cgroup_procs },
+    };
+    struct json_pair *items = arena_alloc(arena, sizeof(all));
+    size_t len = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (all[i].value)
+            items[len++] = all[i];
+    return (struct json_map){ items, len };
+}
+
+int wasm_spec_build(const struct wasm_spec_input *in, struct arena *arena, struct oci_config *ret, struct err *err)
+{
     const char *max_requests = json_map_get(&in->config->annotations, WASM_POD_MAX_REQUESTS);
     int64_t number;
-    int r;
 
     if (max_requests && str_to_i64(max_requests, 1, WASM_MAX_REQUESTS_MAX, &number) < 0)
         return err_set(err, -EINVAL, "annotation " WASM_POD_MAX_REQUESTS ": \"%s\" is not a number from 1 to %d",
                        max_requests, WASM_MAX_REQUESTS_MAX);
-    json_write_object(&w);
-    json_write_key_string(&w, "ociVersion", "1.0.2");
-    wasm_write_process(in, &w);
-    bundle_write_root(&w, in->rootfs, in->config->security.readonly_rootfs);
-    r = write_mounts(in, &w, err);
-    wasm_write_linux(in, &w);
-    write_annotations(in, &w);
-    json_write_end(&w);
-    if (r == 0 && buf_too_large(out))
-        r = err_set(err, -E2BIG, "config.json is larger than %llu bytes", LIMIT_CONTAINER_SPEC_BYTES);
-    return r;
+
+    *ret = (struct oci_config){
+        .oci_version = OCI_VERSION,
+        .root = { .path = in->rootfs, .readonly = in->config->security.readonly_rootfs },
+        .linux_ = { .mount_label = in->selinux.file,
+                    .cgroups_path = in->cgroup_path,
+                    .resources.memory.limit = oci_limit(in->config->resources.memory_bytes) },
+        .annotations = wasm_annotations(in, arena),
+    };
+    wasm_set_process(in, ret, arena);
+    wasm_set_namespaces(in, ret, arena);
+    return wasm_set_mounts(in, ret, arena, err);
 }

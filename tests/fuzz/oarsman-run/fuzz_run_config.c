@@ -20,9 +20,10 @@ static void must(bool fact)
 static void check_privileges(const struct run_bundle *b)
 {
     const struct run_privileges *r = &b->privileges;
+    const struct oci_capabilities *capabilities = b->config.process.capabilities;
 
     must(b->config.process.args.len > 0 && b->config.process.args.items[0] && b->config.process.cwd[0] == '/');
-    must(b->config.process.capabilities.ambient.len == 0 && b->config.process.capabilities.inheritable.len == 0);
+    must(!capabilities || (capabilities->ambient.len == 0 && capabilities->inheritable.len == 0));
     must(!r->seccomp.program.len == !r->seccomp.program.filter);
     for (unsigned i = 0; i < r->seccomp.program.len; i++) /* The whole program must be readable. */
         must(r->seccomp.program.filter[i].code <= UINT16_MAX);

@@ -113,6 +113,32 @@ FACT(a_working_directory_through_another_process_is_refused)
     assert_contains(message, "working directory /proc/");
 }
 
+/* The table of config.json has these fields for other runtimes. */
+FACT(oarsman_run_refuses_the_limits_that_it_would_not_apply)
+{
+    static const char *const cases[][2] = {
+        { "{'memory':{'swappiness':0}}", "linux.resources.memory.swappiness is not supported" },
+        { "{'memory':{'disableOOMKiller':false}}", "linux.resources.memory.disableOOMKiller is not supported" },
+        { "{'cpu':{'realtimePeriod':0}}", "linux.resources.cpu.realtimePeriod is not supported" },
+        { "{'cpu':{'idle':1}}", "linux.resources.cpu.idle is not supported" },
+    };
+    const char *bundle = node_dir("limits"), *state = node_path("state"), *log = node_path("limits.log");
+    AUTO(free) char *program = xasprintf("%s/bin/oarsman-run", w.run_dir);
+    const char *const create[] = { program, "--root", state, "--log", log, "create", "--bundle", bundle, "c", NULL };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        AUTO(free) char *config = xasprintf("{'ociVersion':'1.0.2','linux':{'resources':%s}}", cases[i][0]);
+        struct proc_exit exit;
+
+        (void)node_file("limits/config.json", fact_json(config), 0644);
+        assert_int_equal(proc_run(&(struct proc_spec){ .path = program, .argv = create }, 0, NULL, NULL, &exit, NULL),
+                         0);
+        AUTO(free) char *message = world_read(log);
+        assert_int_equal(exit.code, 1);
+        assert_contains(message, cases[i][1]);
+    }
+}
+
 FACT(no_mount_point_is_created_in_a_read_only_volume)
 {
     const char *const pods[] = { w.pod_id, userns_pod };

@@ -7,6 +7,7 @@
 
 #include "base/file.h"
 #include "bundle/capability.h"
+#include "bundle/config.h"
 #include "fact.h"
 #include "spec.h"
 
@@ -55,6 +56,15 @@ static void fill(struct fixture *f)
         .cgroup_version = 1,
         .swap_limit = true,
     };
+}
+
+static int spec_write(const struct spec_input *in, struct buf *out, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct oci_config config;
+    const int r = spec_build(in, arena, &config, err);
+
+    return r < 0 ? r : bundle_config_encode(&config, out, err);
 }
 
 static void compare(const struct fixture *f, const char *name)
@@ -147,6 +157,27 @@ FACT(swap_and_memory_qos_are_unified_values)
     assert_int_equal(spec_write(&f.in, &text, NULL), 0);
     assert_non_null(
         strstr(buf_str(&text), fact_json("'unified':{'memory.swap.max':'1','memory.high':'3','memory.low':'2'}")));
+}
+
+/* runc would take an absent object for a request to keep all capabilities. */
+FACT(empty_capability_sets_are_written)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
+    struct fixture f;
+    fill(&f);
+    f.in.capabilities = 0;
+    assert_int_equal(spec_write(&f.in, &text, NULL), 0);
+    assert_non_null(strstr(buf_str(&text), fact_json("'capabilities':{'bounding':[],'effective':[],'permitted':[]}")));
+}
+
+FACT(an_unlimited_resource_is_not_written)
+{
+    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
+    struct fixture f;
+    fill(&f);
+    f.config.resources = (struct rt_resources){ .cpu_shares = 2, .cpu_quota_us = -1, .memory_bytes = -1, .pids = -1 };
+    assert_int_equal(spec_write(&f.in, &text, NULL), 0);
+    assert_non_null(strstr(buf_str(&text), fact_json("],'cpu':{'shares':2}}")));
 }
 
 FACT(shared_processes)

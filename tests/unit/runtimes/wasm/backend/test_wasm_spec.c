@@ -8,6 +8,7 @@
 #include "backend_private.h"
 #include "base/file.h"
 #include "bundle.h"
+#include "bundle/config.h"
 #include "fact.h"
 
 #include "wasm/wasm.h"
@@ -49,6 +50,15 @@ static void fill(struct fixture *f)
         .mount_ns = "/proc/7/fd/9",
         .cgroup_procs = "/sys/fs/cgroup/pids/g/cgroup.procs",
     };
+}
+
+static int wasm_spec_write(const struct wasm_spec_input *in, struct buf *out, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct oci_config config;
+    const int r = wasm_spec_build(in, arena, &config, err);
+
+    return r < 0 ? r : bundle_config_encode(&config, out, err);
 }
 
 static void compare(const struct fixture *f, const char *name, struct arena *arena, struct bundle *ret)
