@@ -46,6 +46,10 @@ const struct protobuf_type protobuf_nothing_message = { .name = "protobuf_nothin
     F(2, value, const char *, value)
 PROTOBUF_TYPE(json_pair, PAIR_FIELDS);
 
+/* The presence of this message is its member "has". */
+#define OPT_I64_FIELDS(F) F(1, value, int64_t, value)
+PROTOBUF_TYPE(opt_i64, OPT_I64_FIELDS);
+
 struct items { /* Every list and map begins with this layout. */
     const void *items;
     size_t len;
@@ -183,6 +187,8 @@ static int protobuf_read_value(struct reader *r, const struct protobuf_type *typ
 
     if (raw->wire != (type->shape >= PROTOBUF_BOOL ? WIRE_VARINT : WIRE_BYTES))
         return err_set(r->err, -EINVAL, "expected %s, got wire type %u", type->name, raw->wire);
+    if (type == &opt_i64_message)
+        ((struct opt_i64 *)dest)->has = true;
     if (type->shape == PROTOBUF_MESSAGE)
         return read_message(r, type, raw->payload, dest);
     if (type->shape == PROTOBUF_STRING) {
@@ -389,7 +395,7 @@ static bool has_value(const struct protobuf_type *type, const void *value)
     case PROTOBUF_BYTES:
         return ((const struct json_bytes *)value)->len > 0;
     case PROTOBUF_MESSAGE:
-        return true;
+        return type != &opt_i64_message || ((const struct opt_i64 *)value)->has;
     default:
         return protobuf_number(type, value) != 0;
     }

@@ -19,7 +19,8 @@
  *   objects   stem   struct { const struct stem *items; size_t len; }
  *
  * T says how a value is read and written: const char * (string), struct json_bytes (bytes), struct json_map
- * (map<string, string>), bool, int32_t (also enums), uint32_t, int64_t, uint64_t. Any other does not compile.
+ * (map<string, string>), bool, int32_t (also enums), uint32_t, int64_t, uint64_t, struct opt_i64 (a message with
+ * one number in field 1, such as Int64Value). Any other does not compile.
  *
  * A decoded message is allocated in the arena and does not point into the input. Unknown fields are skipped. If a
  * field occurs twice, the last value wins, and messages are merged. A map keeps the wire order and duplicate keys. A
@@ -67,7 +68,7 @@ struct protobuf_type {
 };
 
 extern const struct protobuf_type protobuf_string, protobuf_bytes, protobuf_map, protobuf_bool, protobuf_i32,
-    protobuf_u32, protobuf_i64, protobuf_u64;
+    protobuf_u32, protobuf_i64, protobuf_u64, opt_i64_message;
 
 /* This message has no fields, or only ignored ones. */
 struct protobuf_nothing {
@@ -153,6 +154,7 @@ void protobuf_encode(const struct protobuf_type *type, const void *message, stru
         const char *: &protobuf_string,     \
         struct json_bytes: &protobuf_bytes, \
         struct json_map: &protobuf_map,     \
+        struct opt_i64: &opt_i64_message,   \
         bool: &protobuf_bool,               \
         int32_t: &protobuf_i32,             \
         uint32_t: &protobuf_u32,            \

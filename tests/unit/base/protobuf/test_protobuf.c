@@ -92,6 +92,27 @@ FACT(a_message_survives_a_round_trip)
     assert_null(back.gift);
 }
 
+#define SHOP_OFFER_FIELDS(F)            \
+    F(1, value, struct opt_i64, absent) \
+    F(2, value, struct opt_i64, zero)   \
+    F(3, value, struct opt_i64, seven)
+PROTOBUF_DEFINE(shop_offer, SHOP_OFFER_FIELDS);
+
+FACT(an_optional_number_differs_from_zero)
+{
+    const struct shop_offer offer = { .absent = { false, 1 }, .zero = { true, 0 }, .seven = { true, 7 } };
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+    struct shop_offer back;
+
+    protobuf_encode(&shop_offer_message, &offer, &out);
+    assert_int_equal(out.len, 6);
+    assert_memory_equal(out.data, "\x12\0\x1a\x02\x08\x07", out.len);
+    assert_int_equal(protobuf_decode(&shop_offer_message, out.data, out.len, arena, &back, NULL), 0);
+    assert_false(back.absent.has);
+    assert_true(back.zero.has && back.zero.value == 0);
+    assert_true(back.seven.has && back.seven.value == 7);
+}
+
 FACT(unknown_fields_of_all_wire_types_are_skipped)
 {
     struct shop_order order;
