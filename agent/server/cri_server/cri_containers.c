@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "cri_private.h"
 #include "images/image.h"
+#include "init/oci_config.h"
 
 /* Returns the CRI's ContainerState value. A container whose creation was interrupted is UNKNOWN. */
 static int32_t cri_state_of(const struct rt_container *c)
@@ -77,53 +78,28 @@ static void respond_with_containers(void *user, struct grpc_call *call, const vo
 
 /* ---- details from the bundle's config.json ---- */
 
-#define SPEC_MOUNT_FIELDS(F)                              \
-    F(value, const char *, destination, "destination", 0) \
-    F(value, const char *, type, "type", 0)               \
-    F(value, const char *, source, "source", 0)           \
-    F(values, const char *, options, "options", 0)
-JSON_DEFINE(spec_mount, SPEC_MOUNT_FIELDS);
-
-#define SPEC_PROCESS_FIELDS(F)               \
-    F(values, const char *, args, "args", 0) \
-    F(values, const char *, env, "env", 0)
-JSON_DEFINE(spec_process, SPEC_PROCESS_FIELDS);
-
-#define SPEC_DEVICE_FIELDS(F) F(value, bool, allow, "allow", 0)
-JSON_DEFINE(spec_device_rule, SPEC_DEVICE_FIELDS);
-#define SPEC_RESOURCES_FIELDS(F) F(objects, spec_device_rule, devices, "devices", 0)
-JSON_DEFINE(spec_resources, SPEC_RESOURCES_FIELDS);
-#define SPEC_LINUX_FIELDS(F) F(embed, spec_resources, resources, "resources", 0)
-JSON_DEFINE(spec_linux, SPEC_LINUX_FIELDS);
-
-#define SPEC_BUNDLE_FIELDS(F)                     \
-    F(embed, spec_process, process, "process", 0) \
-    F(objects, spec_mount, mounts, "mounts", 0)   \
-    F(embed, spec_linux, linux_, "linux", 0)
-JSON_DEFINE(spec_bundle, SPEC_BUNDLE_FIELDS);
-
 /* text receives the raw JSON, for clients that parse it. Both results are empty if the bundle is being removed. */
 static void cri_read_spec(const struct cri *c, const struct rt_container *x, struct arena *arena, struct buf *text,
-                          struct spec_bundle *ret)
+                          struct oci_config *ret)
 {
     AUTO(free) char *path = xasprintf("%s/containers/%s/config.json", c->opts.config->run_dir, x->id);
 
     if (file_read(AT_FDCWD, path, text, NULL) == 0) {
-        if (json_decode(&spec_bundle_type, buf_str(text), text->len, NULL, arena, ret, NULL) == 0)
+        if (json_decode(&oci_config_type, buf_str(text), text->len, NULL, arena, ret, NULL) == 0)
             return;
     }
     buf_clear(text);
-    *ret = (struct spec_bundle){ .mounts = { .len = 0 } };
+    *ret = (struct oci_config){ .mounts = { .len = 0 } };
 }
 
 /* The first device rule of a privileged container allows all devices. */
-static bool spec_is_privileged(const struct spec_bundle *spec)
+static bool spec_is_privileged(const struct oci_config *spec)
 {
     return spec->linux_.resources.devices.len && spec->linux_.resources.devices.items[0].allow;
 }
 
 /* The value of the CRI's enum MountPropagation. */
-static int32_t cri_mount_propagation(const struct spec_mount *m)
+static int32_t cri_mount_propagation(const struct oci_mount *m)
 {
     enum { PRIVATE = 0, HOST_TO_CONTAINER = 1, BIDIRECTIONAL = 2 };
 
@@ -134,7 +110,7 @@ static int32_t cri_mount_propagation(const struct spec_mount *m)
     return PRIVATE;
 }
 
-static void list_mounts(const struct spec_bundle *spec, struct arena *arena, struct cri_container_status *status)
+static void list_mounts(const struct oci_config *spec, struct arena *arena, struct cri_container_status *status)
 {
     struct cri_mount *items = arena_alloc(arena, (spec->mounts.len + 1) * sizeof(*items));
 
@@ -142,7 +118,7 @@ static void list_mounts(const struct spec_bundle *spec, struct arena *arena, str
     if (!items)
         return;
     for (size_t i = 0; i < spec->mounts.len; i++) {
-        const struct spec_mount *m = &spec->mounts.items[i];
+        const struct oci_mount *m = &spec->mounts.items[i];
         if (STRINGS_HAVE(m->options, "bind") || STRINGS_HAVE(m->options, "rbind") || str_eq(m->type, "bind"))
             items[status->mounts.len++] = (struct cri_mount){
                 .container_path = m->destination,
@@ -163,7 +139,7 @@ static void cri_write_strings(struct json_writer *w, const char *key, const char
     json_write_end(w);
 }
 
-static void write_envs(struct json_writer *w, const struct spec_process *process)
+static void write_envs(struct json_writer *w, const struct oci_process *process)
 {
     json_write_key_array(w, "envs");
     for (size_t i = 0; i < process->env.len; i++) {
@@ -177,7 +153,7 @@ static void write_envs(struct json_writer *w, const struct spec_process *process
     json_write_end(w);
 }
 
-static void write_container_info(const struct rt_container *x, const struct spec_bundle *spec, const struct buf *text,
+static void write_container_info(const struct rt_container *x, const struct oci_config *spec, const struct buf *text,
                                  struct buf *out)
 {
     struct json_writer w = JSON_WRITER(out);
@@ -215,7 +191,7 @@ struct cri_container_status cri_describe_container(struct cri *c, const struct r
                                                    struct buf *info)
 {
     AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
-    struct spec_bundle spec;
+    struct oci_config spec;
 
     cri_read_spec(c, x, arena, &text, &spec);
     const struct rt_resources *r = &x->resources;
