@@ -306,11 +306,12 @@ static int kill_if_stray(int dirfd, const char *name, void *user)
     return errno_is_transient(r) ? err_errno(strays->err, -r, "check process %s", name) : 0;
 }
 
-void rt_object_kill_strays(struct rt_operation *o)
+int rt_object_kill_strays(void *object, struct err *err)
 {
-    struct strays strays = { .dir = ((const struct rt_object *)o->object)->dir, .err = &o->err };
+    const struct rt_object *x = object;
+    struct strays strays = { .dir = x->dir, .err = err };
 
-    (void)path_each("/proc", kill_if_stray, &strays, &o->err);
+    return path_each("/proc", kill_if_stray, &strays, err);
 }
 
 /* If the record and its backup are both damaged, the object may still have processes. They are killed, because they
@@ -341,150 +342,93 @@ static void operation_free(struct rt_task *t)
     free(o);
 }
 
-static void operation_begin(struct rt_task *t)
+static int operation_run(struct rt_task *t, struct err *err)
 {
     struct rt_operation *o = container_of(t, struct rt_operation, task);
+    const struct rt_object *x = o->object;
 
-    if (o->object && ((struct rt_object *)o->object)->gone)
+    if (x && x->gone)
         o->object = NULL;
-    o->run(o);
+    return o->run(o, err);
 }
 
-static struct rt_operation *operation_alloc(struct rt_objects *all, struct rt_object *x, const struct rt_call *call,
-                                            int64_t bound_ms, rt_operation_fn run)
+static struct rt_operation *operation_new(struct rt_objects *all, struct rt_object *x, const struct rt_call *call,
+                                          int64_t bound_ms, rt_operation_fn run, size_t arena_bytes)
 {
-    struct rt_operation *o = xcalloc(1, all->kind->operation_bytes);
+    struct rt_operation *o = NEW(struct rt_operation);
     SUBJECT_SCOPE(x ? rt_object_subject(x) : subject_current());
 
     (void)rt_task_init(&o->task, all->loop, call, bound_ms, operation_free);
     o->all = all;
     o->object = x;
+    o->arena = arena_new(arena_bytes);
     o->run = run;
     return o;
 }
 
-void *rt_operation_new(struct rt_objects *all, const char *id, const struct rt_call *call, int64_t bound_ms,
-                       rt_operation_fn run)
+struct rt_operation *rt_operation_start(struct rt_objects *all, const char *id, const struct rt_call *call,
+                                        int64_t bound_ms, rt_operation_fn run)
 {
     struct rt_object *x = id ? map_get(&all->by_id, id) : NULL;
-    struct rt_operation *o = operation_alloc(all, x, call, bound_ms, run);
+    struct rt_operation *o = operation_new(all, x, call, bound_ms, run, SIZE_MAX);
 
-    rt_task_start(&o->task, x ? &x->lane : NULL, operation_begin);
+    rt_task_run(&o->task, x ? &x->lane : NULL, operation_run);
     return o;
 }
 
-struct rt_op *rt_operation_start(struct rt_objects *all, const char *id, const struct rt_call *call,
-                                 rt_operation_fn run)
-{
-    struct rt_operation *o = rt_operation_new(all, id, call, RT_OPERATION_BOUND_MS, run);
-
-    return &o->task.op;
-}
-
-struct rt_op *rt_operation_start_concurrent(struct rt_objects *all, const char *id, const struct rt_call *call,
-                                            rt_operation_fn run)
+struct rt_operation *rt_operation_start_concurrent(struct rt_objects *all, const char *id, const struct rt_call *call,
+                                                   rt_operation_fn run)
 {
     struct rt_object *x = map_get(&all->by_id, id);
-    struct rt_operation *o = operation_alloc(all, x, call, 0, run);
+    struct rt_operation *o = operation_new(all, x, call, 0, run, SIZE_MAX);
 
-    rt_task_start_beside(&o->task, x ? &x->lane : NULL, operation_begin);
-    return &o->task.op;
-}
-
-void rt_operation_end(struct rt_operation *o)
-{
-    rt_task_end(&o->task, &o->err, NULL);
-}
-
-static void operation_on_worker(struct worker_job *job)
-{
-    struct rt_operation *o = container_of(job, struct rt_operation, job);
-
-    o->work(o);
-}
-
-static void operation_on_worker_done(struct worker_job *job)
-{
-    struct rt_operation *o = container_of(job, struct rt_operation, job);
-
-    o->then(o);
-}
-
-void rt_operation_worker(struct rt_operation *o, enum worker_class class_, rt_operation_fn work, rt_operation_fn then)
-{
-    o->work = work;
-    o->then = then;
-    SUBJECT_SCOPE(o->task.subject); /* The previous step may have ended in a batch or on a shared connection. */
-    worker_submit(o->all->loop, class_, &o->job, operation_on_worker, operation_on_worker_done);
+    rt_task_run_beside(&o->task, x ? &x->lane : NULL, operation_run);
+    return o;
 }
 
 /* ---- remove ---- */
 
-static void object_destroy(struct rt_operation *o, rt_operation_fn destroyed)
+static int object_destroy(struct rt_object *x, struct err *err)
 {
-    o->destroyed = destroyed;
-    err_clear(&o->err);
-    o->all->kind->destroy(o);
+    FIBER_UNCANCELLABLE;
+
+    if (!x->has_dir)
+        return 0;
+    const int r = x->all->kind->destroy(x, err);
+    if (r < 0)
+        return r;
+    x->has_dir = false;
+    return 0;
 }
 
-static void remove_on_destroyed(struct rt_operation *o)
+/* After a failure the object stays listed, so that its removal can be repeated. */
+static int object_remove(struct rt_operation *o, struct err *err)
 {
-    if (o->err.code == 0)
-        object_drop(o->object);
-    rt_operation_end(o);
+    if (!o->object)
+        return 0;
+    const int r = object_destroy(o->object, err);
+    if (r < 0)
+        return r;
+    object_drop(o->object);
+    return 0;
 }
 
-static void remove_run(struct rt_operation *o)
+struct rt_operation *rt_object_remove(struct rt_objects *all, const char *id, const struct rt_call *call)
 {
-    if (o->object)
-        object_destroy(o, remove_on_destroyed);
-    else
-        rt_operation_end(o);
-}
-
-struct rt_op *rt_object_remove(struct rt_objects *all, const char *id, const struct rt_call *call)
-{
-    return rt_operation_start(all, id, call, remove_run);
+    return rt_operation_start(all, id, call, RT_OPERATION_BOUND_MS, object_remove);
 }
 
 /* ---- create ---- */
 
-static void create_report(struct rt_operation *o)
+int rt_object_begin(void *object, struct err *err)
 {
-    (void)err_reason_default(&o->err, o->all->kind->create_reason);
-    rt_operation_end(o);
-}
-
-static void create_on_rolled_back(struct rt_operation *o)
-{
-    if (o->err.code == 0)
-        object_drop(o->object); /* Otherwise it stays listed, so that it can be removed. */
-    err_copy(&o->err, &o->cause);
-    create_report(o);
-}
-
-void rt_create_fail(struct rt_operation *o)
-{
-    const struct rt_object *x = o->object;
-
-    err_copy(&o->cause, &o->err);
-    if (x->has_dir) {
-        object_destroy(o, create_on_rolled_back);
-    } else { /* Nothing has been created yet. */
-        err_clear(&o->err);
-        create_on_rolled_back(o);
-    }
-}
-
-int rt_object_begin(struct rt_operation *o)
-{
-    struct rt_object *x = o->object;
+    struct rt_object *x = object;
 
     effect(x->all->kind->folder_effect);
     if (mkdir(x->dir, x->all->kind->dir_mode) < 0)
-        return err_errno(&o->err, errno, "create %s", x->dir);
+        return err_errno(err, errno, "create %s", x->dir);
     x->has_dir = true;
-    return rt_object_save(x, &o->err);
+    return rt_object_save(x, err);
 }
 
 /* Fills in a new record. The id is preserved, because it names the directory. */
@@ -503,35 +447,47 @@ static int object_describe(struct rt_objects *all, const void *config, struct ar
                            : 0;
 }
 
-static void object_recreate(struct rt_operation *o)
+/* Undoes an earlier creation that has not completed. */
+static int object_reset(struct rt_object *x, const void *config, struct err *err)
+{
+    const int r = object_destroy(x, err);
+
+    if (r < 0)
+        return r;
+    return object_describe(x->all, config, x->arena, x->record, err);
+}
+
+static int object_ensure_created(struct rt_operation *o, struct err *err)
 {
     struct rt_object *x = o->object;
 
-    x->has_dir = o->err.code < 0;
-    if (o->err.code < 0) {
-        create_report(o);
-        return;
-    }
-    if (object_describe(o->all, o->config, x->arena, x->record, &o->err) < 0)
-        create_report(o);
-    else
-        o->all->kind->create(o);
+    if (!x)
+        return err_set(err, -EAGAIN, "the %s was removed concurrently", o->all->kind->name);
+    if (x->record->made)
+        return 0;
+
+    int r = x->has_dir ? object_reset(x, o->request, err) : 0;
+    if (r < 0)
+        return r;
+
+    r = o->all->kind->create(x, o->request, o, err);
+    if (r < 0)
+        (void)object_remove(o, &(struct err)ERR_INIT); /* The caller needs the cause, not the rollback's error. */
+    return r;
 }
 
-static void create_run(struct rt_operation *o)
+static int object_create_and_report(struct rt_operation *o, struct err *err)
 {
-    const struct rt_object *x = o->object;
+    if (object_ensure_created(o, err) < 0)
+        return err_reason_default(err, o->all->kind->create_reason);
+    return o->all->kind->report(o->object, &o->task);
+}
 
-    if (!x && !o->err.code)
-        (void)err_set(&o->err, -EAGAIN, "the %s was removed concurrently", o->all->kind->name);
-    if (!x || o->err.code)
-        create_report(o);
-    else if (x->record->made)
-        o->all->kind->view(o);
-    else if (x->has_dir)
-        object_destroy(o, object_recreate);
-    else
-        o->all->kind->create(o);
+/* The request is the error, because a call never reports from within. */
+static int object_refuse_creation(struct rt_operation *o, struct err *err)
+{
+    err_copy(err, o->request);
+    return err_reason_default(err, o->all->kind->create_reason);
 }
 
 /* Finds the object with this identity, or allocates one. Its id names the directory, the cgroup and the network. */
@@ -555,20 +511,22 @@ static int object_find_or_add(struct rt_objects *all, const void *config, struct
     return 0;
 }
 
-struct rt_op *rt_object_create(struct rt_objects *all, const void *config, const struct rt_call *call)
+struct rt_operation *rt_object_create(struct rt_objects *all, const void *config, const struct rt_call *call)
 {
-    struct arena *arena = arena_new(OBJECT_BYTES);
     struct rt_object *x = NULL;
-    struct rt_operation *o;
     struct err err = ERR_INIT;
+    int r = object_find_or_add(all, config, &x, &err);
+    struct rt_operation *o = operation_new(all, x, call, RT_OPERATION_BOUND_MS, object_create_and_report, OBJECT_BYTES);
 
-    (void)object_find_or_add(all, config, &x, &err);
-    o = operation_alloc(all, x, call, RT_OPERATION_BOUND_MS, create_run);
-    o->arena = arena;
-    o->config = all->kind->copy(arena, config);
-    err_copy(&o->err, &err);
-    if (!err.code && arena_failed(arena))
-        (void)err_set(&o->err, -E2BIG, "the %s's configuration is too large", all->kind->name);
-    rt_task_start(&o->task, x ? &x->lane : NULL, operation_begin);
-    return &o->task.op;
+    o->request = all->kind->copy(o->arena, config);
+    if (r == 0 && arena_failed(o->arena))
+        r = err_set(&err, -E2BIG, "the %s's configuration is too large", all->kind->name);
+    if (r < 0) {
+        arena_unref(o->arena);
+        o->arena = arena_new(SIZE_MAX);
+        o->request = arena_copy(o->arena, &err, sizeof(err));
+        o->run = object_refuse_creation;
+    }
+    rt_task_run(&o->task, x ? &x->lane : NULL, operation_run);
+    return o;
 }

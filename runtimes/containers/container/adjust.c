@@ -39,10 +39,9 @@ static void annotate_for_hooks(struct nri_container *spec, const struct nri_merg
     }
 }
 
-static int adjust_bundle(struct container_operation *o, struct err *err)
+static int adjust_bundle(struct container_creation *creation, const struct nri_merge *m, struct err *err)
 {
-    const struct container *c = o->op.object;
-    const struct nri_merge *m = o->nri.result;
+    const struct container *c = creation->container;
     struct nri_adjustment adjustment = m->adjustment;
     AUTO(free) char *path = xasprintf("%s/config.json", c->object.dir);
     struct nri_container spec;
@@ -51,8 +50,8 @@ static int adjust_bundle(struct container_operation *o, struct err *err)
     if (container_read_spec(c, m->arena, &text, &spec, err) < 0)
         return err->code;
     nri_container_adjust(&spec, &adjustment, m->arena);
-    if (o->bundler->adjust) {
-        if (o->bundler->adjust(&o->bundle, &spec, &adjustment, m->arena, err) < 0)
+    if (creation->bundler->adjust) {
+        if (creation->bundler->adjust(&creation->bundle, &spec, &adjustment, m->arena, err) < 0)
             return err->code;
     }
     if (container_prepare_overrides(c, &adjustment.linux_.resources, &spec.linux_.resources, m->arena, err) < 0)
@@ -61,62 +60,51 @@ static int adjust_bundle(struct container_operation *o, struct err *err)
     const bool has_hooks = nri_hooks_len(&spec.hooks) > 0;
     if (has_hooks) {
         annotate_for_hooks(&spec, m);
-        o->bundle.method = rt_method_with_hooks(o->bundle.method);
+        creation->bundle.method = rt_method_with_hooks(creation->bundle.method);
     }
-    if (nri_spec_write(&text, &spec, &adjustment, o->bundle.method->cgroup == RT_CGROUP_BY_AGENT, m->arena, err) < 0)
+    if (nri_spec_write(&text, &spec, &adjustment, creation->bundle.method->cgroup == RT_CGROUP_BY_AGENT, m->arena,
+                       err) < 0)
         return err->code;
     effect("adjusted config.json");
     return file_write_atomic(AT_FDCWD, path, text.text, text.len, has_hooks ? 0644 : 0600, 0, err);
 }
 
-static void adjust_bundle_run(struct rt_operation *op)
-{
-    struct container_operation *o = container_of(op, struct container_operation, op);
+struct adjust_job {
+    struct container_creation *creation;
+    const struct nri_merge *merge;
+};
 
-    if (adjust_bundle(o, &op->err) < 0)
-        (void)err_wrap(&op->err, "NRI: apply the adjustments of %s", o->nri.result->adjusted_by);
+static int adjust_bundle_on_worker(void *user, struct err *err)
+{
+    const struct adjust_job *job = user;
+
+    if (adjust_bundle(job->creation, job->merge, err) < 0)
+        return err_wrap(err, "NRI: apply the adjustments of %s", job->merge->adjusted_by);
+    return 0;
 }
 
-static void adjust_bundle_done(struct rt_operation *op)
+static int record_adjustment(struct container *c, const struct rt_method *method, const struct nri_linux_adjustment *a,
+                             struct err *err)
 {
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    const struct nri_linux_adjustment *a = &o->nri.result->adjustment.linux_;
-    struct container *c = op->object;
-
     container_record_resources(c, &a->resources);
     for (size_t i = 0; i < a->namespaces.len; i++)
         c->record.shares_pids |= str_has_suffix(a->namespaces.items[i].type, "pid");
-    if (op->err.code == 0 && container_method(c) != o->bundle.method) {
-        c->record.method = o->bundle.method->name;
-        (void)rt_object_save(c, &op->err);
-    }
-    arena_unref(o->nri.result->arena);
-    o->nri.next(op);
+    if (container_method(c) == method)
+        return 0;
+    c->record.method = method->name;
+    return rt_object_save(c, err);
 }
 
-static void adjust_on_plugins_done(void *user, const struct err *err, const struct nri_merge *result)
+static int offer_to_plugins(const struct container_creation *creation, struct arena *arena,
+                            const struct nri_merge **ret, struct err *err)
 {
-    struct container_operation *o = user;
+    const struct container *c = creation->container;
+    struct nri_event event = { .type = NRI_CREATE_CONTAINER, .arena = arena };
+    const char *policy = creation->bundle.seccomp_policy;
+    const int r = container_fill_event(c, &event, err);
 
-    err_copy(&o->op.err, err);
-    if (err || !result->adjusted_by) {
-        o->nri.next(&o->op);
-        return;
-    }
-    o->nri.result = result;
-    (void)arena_ref(result->arena);
-    rt_operation_worker(&o->op, WORKER_RUNTIME, adjust_bundle_run, adjust_bundle_done);
-}
-
-static int send_creation_event(struct container_operation *o, struct err *err)
-{
-    const struct container *c = o->op.object;
-    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
-    struct nri_event event = { NRI_CREATE_CONTAINER, arena, .done = adjust_on_plugins_done, .user = o };
-    const char *policy = o->bundle.seccomp_policy;
-
-    if (container_fill_event(c, &event, err) < 0)
-        return err->code;
+    if (r < 0)
+        return r;
     if (policy) {
         struct nri_seccomp *seccomp = ARENA_NEW(arena, struct nri_seccomp);
 
@@ -124,21 +112,30 @@ static int send_creation_event(struct container_operation *o, struct err *err)
             return err_wrap(err, "seccomp profile");
         event.container->linux_.seccomp_policy = seccomp;
     }
-    nri_send(c->s->nri, &event);
-    return 0;
+    return rt_plugins_call(c->s->nri, &event, ret, err);
 }
 
-void container_adjust(struct container_operation *o, rt_operation_fn next)
+int container_adjust(struct container_creation *creation, struct err *err)
 {
-    struct container *c = o->op.object;
+    struct container *c = creation->container;
+    struct adjust_job job = { .creation = creation };
 
-    o->nri.next = next;
-    if (o->op.err.code == 0 && !o->op.task.reported) {
-        c->nri_phase = NRI_ANNOUNCED;
-        if (rt_sandboxes_need_adjustments(c->s->sandboxes, c->record.sandbox_id)) {
-            if (send_creation_event(o, &o->op.err) == 0)
-                return;
-        }
-    }
-    next(&o->op);
+    int r = fiber_check_cancelled(err);
+    if (r < 0)
+        return r;
+    c->nri_phase = NRI_ANNOUNCED;
+    if (!rt_sandboxes_need_adjustments(c->s->sandboxes, c->record.sandbox_id))
+        return 0;
+
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    r = offer_to_plugins(creation, arena, &job.merge, err);
+    if (r < 0)
+        return r;
+    if (!job.merge->adjusted_by)
+        return 0;
+
+    r = fiber_run_on_worker(WORKER_RUNTIME, adjust_bundle_on_worker, &job, err);
+    if (r < 0)
+        return r;
+    return record_adjustment(c, creation->bundle.method, &job.merge->adjustment.linux_, err);
 }

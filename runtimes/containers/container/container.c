@@ -18,7 +18,6 @@
 #include "base/subject.h"
 #include "base/transient.h"
 #include "container_private.h"
-#include "init/state.h"
 
 #define EXIT_START_ERROR 128
 #define EXIT_UNKNOWN     137
@@ -93,19 +92,19 @@ struct rt_container container_show(const struct container *c)
     return v;
 }
 
-static void container_view(struct rt_operation *o)
+static int container_report(const void *object, struct rt_task *t)
 {
-    const struct rt_container view = container_show(o->object);
+    const struct rt_container view = container_show(object);
 
-    rt_task_end(&o->task, NULL, &view);
+    return rt_task_succeed(t, &view);
 }
 
-void container_wait_for_exit(struct rt_operation *o, rt_operation_fn next)
+int container_wait_for_exit(struct container *c, struct err *err)
 {
-    struct container *c = o->object;
-
-    o->next = next;
-    list_push_back(&c->for_exit, &o->task.node);
+    while (!c->exited)
+        if (fiber_queue_wait(&c->exit_waiters) < 0)
+            return fiber_check_cancelled(err);
+    return 0;
 }
 
 /* A container that has exited can be removed while its pod sleeps. */
@@ -118,9 +117,9 @@ static bool container_operation_is_ready(struct rt_task *t)
     return rt_sandboxes_hold_awake(c->s->sandboxes, c->record.sandbox_id, &t->hold_fd);
 }
 
-struct rt_op *container_once_awake(struct rt_op *op)
+struct rt_op *container_once_awake(struct rt_operation *o)
 {
-    return rt_op_when_ready(op, container_operation_is_ready);
+    return rt_op_when_ready(&o->task.op, container_operation_is_ready);
 }
 
 /* ---- signals ---- */
@@ -361,7 +360,7 @@ static void container_init(void *object)
     c->s = container_of(c->object.all, struct rt_container_manager, objects);
     c->watch_fd = c->init_fd = -1;
     c->nri_phase = c->record.made ? NRI_ANNOUNCED : NRI_UNANNOUNCED;
-    list_init(&c->for_exit);
+    fiber_queue_init(&c->exit_waiters);
     list_init(&c->jobs);
     loop_timer_init(&c->retry_timer, c->s->loop, "container retry", container_on_retry_timer);
     loop_timer_init(&c->kill_timer, c->s->loop, "container kill", container_on_kill_timer);
@@ -437,7 +436,6 @@ const struct rt_kind container_kind = {
     .create_reason = "CreateContainerError",
     .object_bytes = sizeof(struct container),
     .record_offset = offsetof(struct container, record),
-    .operation_bytes = sizeof(struct container_operation),
     .record_type = &container_record_type,
     .record_version = 1,
     .dir_mode = 0700,
@@ -451,211 +449,19 @@ const struct rt_kind container_kind = {
     .clean = container_clean,
     .copy = container_copy_config,
     .describe = container_describe,
-    .create = container_build,
-    .destroy = container_destroy,
-    .view = container_view,
+    .create = rt_container_create,
+    .destroy = rt_container_destroy,
+    .report = container_report,
 };
 
-/* ---- start and stop ---- */
-
 /*
- * Start releases a created container. The attempt is recorded first, so that a restarted agent queries the runtime and
- * starts nothing twice. A runtime error during create or start counts as a failed start: the container is EXITED with
- * code 128 (StartError), as with other runtimes. An error of the agent's own, such as a lack of descriptors, fails only
- * the call: the container stays CREATED, and can be started again.
+ * ---- stop ----
  *
  * Stop blocks other operations only while it sends its signal, and then waits for the exit. A second stop does not
  * repeat the stop signal, even after a restart of the agent, because many programs then abort their shutdown. It can
  * shorten the time until SIGKILL, and repeats that once it is due. A container that has not been started is killed
  * immediately, because its only process is the runtime's init, which waits for the start.
  */
-
-/* ---- start ---- */
-
-static void start_end(struct rt_operation *o)
-{
-    (void)err_reason_default(&o->err, "RunContainerError");
-    rt_operation_end(o);
-}
-
-static void start_refuse(struct rt_operation *o)
-{
-    struct container *c = o->object;
-
-    container_notify_plugins(c, NRI_STOP_CONTAINER);
-    err_clear(&o->err);
-    (void)err_set(&o->err, -EIO, "%s", c->record.refused);
-    start_end(o);
-}
-
-static void start_succeeded(struct rt_operation *o)
-{
-    struct container *c = o->object;
-
-    c->record.started_wall_ns = clock_wall_ns();
-    if (c->exited && c->finished_wall_ns < c->record.started_wall_ns)
-        c->record.started_wall_ns = c->record.starting_wall_ns;
-    err_clear(&o->err);
-    container_save(c);
-    container_notify_plugins(c, NRI_POST_START_CONTAINER);
-    start_end(o);
-}
-
-static void start_failed(struct rt_operation *o)
-{
-    struct container *c = o->object;
-
-    c->record.refused = str_or(arena_strdup(c->object.arena, o->err.msg), "the runtime failed to start the container");
-    container_kill(c);
-    container_save(c);
-    start_refuse(o);
-}
-
-static void start_query_runtime(struct rt_operation *op)
-{
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    const struct container *c = o->op.object;
-
-    o->has_started = runtime_command_has_started(c->s, c->record.runtime, c->record.id);
-}
-
-/* Decides whether a start that has reported an error has really failed. */
-static void start_evaluate(struct rt_operation *op)
-{
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    struct container *c = o->op.object;
-    const int exit_file = c->exited ? PATH_PRESENT : exits_collect(c);
-
-    /* Some runtimes report an error if the process has already run and exited. */
-    if (o->has_started > 0 || exit_file == PATH_PRESENT)
-        start_succeeded(&o->op);
-    else if (o->has_started < 0 || exit_file < 0)
-        start_end(&o->op);
-    else
-        start_failed(&o->op);
-}
-
-static void start_done(struct container_operation *o, const struct err *err)
-{
-    if (!err) {
-        start_succeeded(&o->op);
-        return;
-    }
-    err_copy(&o->op.err, err);
-    if (o->begun_before)
-        rt_operation_worker(&o->op, WORKER_RUNTIME, start_query_runtime, start_evaluate);
-    else
-        start_evaluate(&o->op);
-}
-
-static void start_on_command(struct runtime_command *command, const struct err *err)
-{
-    start_done(container_of(command, struct container_operation, command), err);
-}
-
-static void start_on_socket(struct rt_operation *o)
-{
-    const int r = gvisor_has_started(o->object, &o->err);
-
-    if (r > 0)
-        start_succeeded(o);
-    else if (r == 0)
-        start_failed(o);
-    else
-        start_end(o);
-}
-
-static void start_through_socket(struct rt_operation *o)
-{
-    if (o->err.code < 0) {
-        start_end(o);
-        return;
-    }
-    if (gvisor_start(container_of(o, struct container_operation, op), start_on_socket) < 0)
-        start_end(o);
-}
-
-/* Returns -EALREADY if the container was started before. */
-static int start_through_fifo(const struct container *c, struct err *err)
-{
-    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-    struct init_state state;
-    int r = init_state_read(c->s->state_dir, c->record.id, arena, &state, err);
-
-    effect("start");
-    return r < 0 ? r : init_state_start(c->s->state_dir, &state, err);
-}
-
-static int start_begin(struct container_operation *o)
-{
-    struct container *c = o->op.object;
-    const char *args[] = { c->record.id, NULL };
-    const int64_t earlier_wall_ns = c->record.starting_wall_ns;
-    struct err err = ERR_INIT;
-
-    o->begun_before = earlier_wall_ns;
-    c->record.starting_wall_ns = clock_wall_ns();
-    if (rt_object_save(c, &o->op.err) < 0) {
-        c->record.starting_wall_ns = earlier_wall_ns;
-        return o->op.err.code;
-    }
-    if (container_method(c)->start == RT_START_COMMAND)
-        return runtime_command_start(&o->command, c->s, c->record.runtime, "start", args, start_on_command, &o->op.err);
-    if (container_method(c)->start == RT_START_SOCKET) {
-        gvisor_pin(&o->op, start_through_socket);
-        return 0;
-    }
-    int r = start_through_fifo(c, &err);
-    if (errno_is_transient(r)) {
-        err_copy(&o->op.err, &err);
-        return r;
-    }
-    start_done(o, r < 0 && !(r == -EALREADY && o->begun_before) ? &err : NULL);
-    return 0;
-}
-
-static void start_after_plugins(struct rt_operation *o)
-{
-    struct container *c = o->object;
-
-    if (o->err.code < 0) {
-        c->record.starting_wall_ns = clock_wall_ns();
-        start_failed(o);
-    } else if (c->exited || o->task.reported) {
-        (void)err_set(&o->err, -ESRCH, "the container exited before it was started");
-        start_end(o);
-    } else if (start_begin(container_of(o, struct container_operation, op)) < 0) {
-        start_end(o);
-    }
-}
-
-static void start_run(struct rt_operation *o)
-{
-    struct container *c = o->object;
-
-    if (!c || !c->record.made) {
-        (void)err_set(&o->err, -ENOENT, "no such container");
-        start_end(o);
-    } else if (c->record.refused) {
-        c->start_requested = true;
-        if (!c->record.starting_wall_ns) {
-            c->record.starting_wall_ns = clock_wall_ns();
-            container_save(c);
-        }
-        start_refuse(o);
-    } else if (c->record.started_wall_ns) {
-        rt_operation_end(o);
-    } else {
-        container_announce_start(o, start_after_plugins);
-    }
-}
-
-struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
-{
-    return container_once_awake(rt_operation_start(&manager_of(cs)->objects, id, call, start_run));
-}
-
-/* ---- stop ---- */
 
 static void stop_with_grace_period(struct container *c, int64_t grace_ms)
 {
@@ -681,27 +487,27 @@ static void stop_with_grace_period(struct container *c, int64_t grace_ms)
         container_kill(c);
 }
 
-static void stop_run(struct rt_operation *o)
+/* A cancellation ends only the wait. SIGKILL still follows in its time. */
+static int container_stop(struct rt_operation *o, struct err *err)
 {
     struct container *c = o->object;
+    const int64_t *grace_ms = o->request;
 
-    if (!c || !container_is_alive(c)) {
-        rt_operation_end(o);
-        return;
-    }
-    stop_with_grace_period(c,
-                           c->record.started_wall_ns ? container_of(o, struct container_operation, op)->grace_ms : 0);
-    container_wait_for_exit(o, rt_operation_end);
+    if (!c || !container_is_alive(c))
+        return 0;
+    stop_with_grace_period(c, c->record.started_wall_ns ? *grace_ms : 0);
     rt_task_give_turn(&o->task);
+    return container_wait_for_exit(c, err);
 }
 
 struct rt_op *container_stop_call(struct rt_containers *cs, const char *id, int64_t grace_ms,
                                   const struct rt_call *call)
 {
-    struct container_operation *o;
+    if (grace_ms < 0)
+        grace_ms = 0;
+    struct rt_operation *o =
+        rt_operation_start(&manager_of(cs)->objects, id, call, grace_ms + RT_OPERATION_BOUND_MS, container_stop);
 
-    grace_ms = grace_ms < 0 ? 0 : grace_ms;
-    o = rt_operation_new(&manager_of(cs)->objects, id, call, grace_ms + RT_OPERATION_BOUND_MS, stop_run);
-    o->grace_ms = grace_ms;
-    return container_once_awake(&o->op.task.op);
+    o->request = arena_copy(o->arena, &grace_ms, sizeof(grace_ms));
+    return container_once_awake(o);
 }

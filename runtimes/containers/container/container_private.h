@@ -3,7 +3,7 @@
  * container_private.h - a container, its record, and the manager that holds them all.
  *
  * Operations that change a container run one at a time. A stop sends its signal, and then waits for the exit without
- * blocking later operations. container_state() derives a container's state:
+ * blocking later operations. Functions that are marked "Fiber" wait. container_state() derives a container's state:
  *
  *   record.made   refused  started  exited    state
  *   no            -        -        -         NONE     (remains of an unfinished creation)
@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "base/isolate.h"
+#include "base/fiber_child.h"
 #include "base/loop.h"
 #include "base/proc.h"
 #include "container/manager.h"
@@ -108,8 +108,8 @@ struct container {
         struct loop_fd watch; /* of init_fd */
         struct loop_timer timer;
         unsigned checks;
-    } stuck;              /* stuck_supervisor.c */
-    struct list for_exit; /* the operations that wait for the exit */
+    } stuck; /* stuck_supervisor.c */
+    struct fiber_queue exit_waiters;
     struct loop_timer kill_timer;
     int64_t kill_at_ms; /* the time of the SIGKILL on the boot clock; 0: no stop is in progress */
     struct container_retries retries;
@@ -118,21 +118,21 @@ struct container {
 };
 
 /* ---- supervisor.c: one command of the OCI runtime, called without a supervisor ---- */
-struct runtime_command;
-/* err is set if the command could not be run, timed out or failed. It holds the runtime's own message. */
-typedef void (*runtime_command_fn)(struct runtime_command *c, const struct err *err);
-struct runtime_command {
-    struct proc proc;
-    runtime_command_fn fn;
+struct runtime_command { /* It starts zeroed. */
+    struct fiber_child child;
     const char *verb;
 };
 /* Builds the command line from the runtime, its options, the verb and args, which may be NULL. The caller owns it.
  * Pure. */
 char **runtime_command_line(const struct rt_container_manager *s, const char *runtime, const char *verb,
                             const char *const *args);
-/* args is NULL-terminated and follows the verb. fn is not called if this returns an error. */
+/* Fiber. args is NULL-terminated and follows the verb. An error means that the command was not run. */
 int runtime_command_start(struct runtime_command *c, const struct rt_container_manager *s, const char *runtime,
-                          const char *verb, const char *const *args, runtime_command_fn fn, struct err *err);
+                          const char *verb, const char *const *args, struct err *err);
+/* Fiber. Returns -ETIMEDOUT, or -EIO with the runtime's own message if the command has failed. */
+int runtime_command_wait(struct runtime_command *c, struct err *err);
+void runtime_command_done(struct runtime_command *c); /* Kills the command if it still runs. */
+DEFINE_CLEANUP_DONE(struct runtime_command, runtime_command_done)
 /* Returns 1 if the runtime reports the container as started or exited, 0 if it does not, and an error if it could not
  * be queried. Blocking. */
 int runtime_command_has_started(const struct rt_container_manager *s, const char *runtime, const char *id);
@@ -156,34 +156,26 @@ int signal_name_print(int signum, char ret[SIGNAL_NAME_BYTES]);
  * oarsman-run first waits for one byte on _OCI_STARTPIPE, and exits if none comes. It can therefore be spawned while
  * the bundle is still being written.
  */
-struct supervisor_launch;
 struct supervisor_result {
-    int64_t pid;         /* the container's pid; -1: the runtime refused it */
-    const char *message; /* the runtime's error if pid is -1 */
-    pid_t conmon_pid;    /* 0: the supervisor has already exited */
-    bool in_cgroup;      /* The supervisor is in its v2 cgroup already. */
+    int64_t pid;      /* the container's pid; -1: the runtime refused it */
+    char *message;    /* the runtime's error if pid is -1 */
+    pid_t conmon_pid; /* 0: the supervisor has already exited */
+    bool in_cgroup;   /* The supervisor is in its v2 cgroup already. */
 };
-/* Exactly one of result and err is set. Both are borrowed. */
-typedef void (*supervisor_fn)(struct supervisor_launch *l, const struct supervisor_result *result,
-                              const struct err *err);
-struct supervisor_launch {
-    struct proc proc;
-    struct loop_fd sync;
-    struct loop_timer deadline;
+struct supervisor_launch { /* It starts zeroed. */
+    bool is_spawned;
+    bool has_start_pipe;
+    struct fiber_child child;
     int sync_fd;
-    struct buf line;
-    bool waits, exited, responded;
-    struct proc_exit exit;
-    char *pid_path; /* NULL: nothing is spawned */
-    supervisor_fn fn;
+    struct loop_timer deadline;
+    struct supervisor_result result; /* after supervisor_proceed() */
 };
-/* program: the absolute path of the supervisor of the bundle's method. */
+/* Fiber. program: the absolute path of the supervisor of the bundle's method. */
 int supervisor_spawn(struct supervisor_launch *l, const struct container *c, const struct rt_bundle *b,
                      const char *program, struct err *err);
-/* Call this when the bundle is complete. After an error, l has been released and fn is not called. */
-int supervisor_proceed(struct supervisor_launch *l, supervisor_fn fn, struct err *err);
-/* Releases l instead of proceeding. It does nothing if no supervisor was spawned. */
-void supervisor_launch_done(struct supervisor_launch *l);
+/* Fiber: lets the supervisor create the container from the complete bundle, and waits for the result. */
+int supervisor_proceed(struct supervisor_launch *l, const struct container *c, struct err *err);
+void supervisor_launch_done(struct supervisor_launch *l); /* Kills a supervisor that has not forked yet. */
 /* Writes the request to DIR/ctl without blocking. Returns -ENXIO if no supervisor is reading. */
 int supervisor_reopen_log(const char *dir, struct err *err);
 /* Gives a running oarsman-run the current limit, which may have changed since the container was created. */
@@ -192,43 +184,21 @@ void supervisor_send_log_limit(const struct container *c);
  * only the agent has the pipe. fd is borrowed, and may be -1. */
 void supervisor_share_pipe(const struct container *c, int fd);
 
-/* ---- operations ---- */
+/* ---- create.c ---- */
 
-struct container_operation {
-    struct rt_operation op; /* first */
-    struct runtime_command command;
-    struct supervisor_launch launch;
-    /* create */
+/* What the steps of a creation share. It is on the fiber's stack. */
+struct container_creation {
+    struct container *container;
+    const struct rt_container_config *config;
+    struct rt_task *task;
+    struct arena *arena;
     struct rt_bundle bundle;
+    const struct rt_bundler *bundler; /* the backend that holds data in the bundle; NULL: none does */
+    struct fiber_event ready;         /* the end of the bundler's await() */
+    struct err ready_err;
     struct rt_sandbox_limits pod_limits;
-    const struct rt_bundler *bundler; /* the backend that has accepted the container */
-    const char *supervisor;           /* absolute path */
-    const char *attached;             /* the output of the bundler's attach() */
-    /* create, remove */
-    struct isolated child; /* for external mounts, and for relabelling */
-    rt_operation_fn after_child;
-    /* remove */
-    struct err command_err;
-    unsigned pending; /* the number of parallel steps that have not finished */
-    /* start */
-    bool begun_before; /* An earlier agent has called start, which may still be running. */
-    int has_started;   /* the result of runtime_command_has_started() */
-    struct {           /* RT_START_SOCKET */
-        int fd;
-        struct loop_fd watch;
-    } start_socket;
-    /* stop */
-    int64_t grace_ms;
-    /* update, stats */
-    struct rt_resources resources;
-    struct rt_container_stats stats;
-    const char *gvisor_cgroup;
-    struct {
-        rt_operation_fn next;
-        const struct nri_merge *result;     /* create */
-        const struct nri_resources *update; /* a plugin's; NULL: the update is the agent's */
-        struct nri_resources overrides;     /* after the update */
-    } nri;
+    const char *supervisor; /* absolute path */
+    struct supervisor_launch launch;
 };
 
 /* ---- plugins.c, adjust.c: NRI. All arenas are unbounded ---- */
@@ -238,10 +208,10 @@ int container_read_spec(const struct container *c, struct arena *a, struct json_
 /* Describes the container and its pod. After an error, only the contents of config.json are missing. */
 int container_fill_event(const struct container *c, struct nri_event *e, struct err *err);
 void container_notify_plugins(struct container *c, enum nri_event_type type); /* A stop is sent once. */
-/* These call next() with the result in the operation's err, and do so at once if there are no plugins. */
-void container_announce_start(struct rt_operation *o, rt_operation_fn next);
-void container_announce_removal(struct container_operation *o, rt_operation_fn next);
-void container_adjust(struct container_operation *o, rt_operation_fn next);
+/* Fiber: these wait for the plugins, if there are any. */
+int container_announce_start(const struct container *c, struct err *err);
+int container_announce_removal(struct container *c, struct err *err);
+int container_adjust(struct container_creation *creation, struct err *err);
 
 /* ---- update.c ---- */
 struct rt_op *container_update_call(struct rt_containers *cs, const char *id, const struct rt_resources *r,
@@ -254,11 +224,11 @@ void container_record_resources(struct container *c, const struct nri_resources 
 int container_prepare_overrides(const struct container *c, const struct nri_resources *overrides,
                                 struct nri_resources *spec, struct arena *arena, struct err *err);
 
-/* ---- external.c ---- */
-/* Runs the bundler's attach() and finish() if the container has external mounts, and then calls next(). */
-void container_attach_external(struct container_operation *o, rt_operation_fn next);
-/* Unmounts the volumes in the bundle, and then calls next(). A failure ends the removal instead. */
-void container_release_external(struct container_operation *o, rt_operation_fn next);
+/* ---- external.c, relabel.c: steps of a fiber, which do nothing for most containers ---- */
+/* Runs the bundler's attach() and finish() if the container has external mounts. */
+int container_attach_external(struct container_creation *creation, struct err *err);
+int container_release_external(struct container *c, struct err *err);        /* Unmounts the volumes in the bundle. */
+int container_relabel(struct container_creation *creation, struct err *err); /* if it has SELinux labels */
 
 /* ---- container.c ---- */
 extern const struct rt_kind container_kind;
@@ -266,8 +236,7 @@ enum rt_container_state container_state(const struct container *c);  /* Pure */
 bool container_is_alive(const struct container *c);                  /* It was created and has not exited. Pure. */
 struct rt_container container_show(const struct container *c);       /* The strings are borrowed from c. */
 const struct rt_method *container_method(const struct container *c); /* Pure */
-/* Calls next() when the container has exited. */
-void container_wait_for_exit(struct rt_operation *o, rt_operation_fn next);
+int container_wait_for_exit(struct container *c, struct err *err);   /* Fiber */
 /* Sends a signal to the init process. Returns -ESRCH if it has exited. */
 int container_signal(const struct container *c, int signum);
 void container_kill(struct container *c); /* Sends SIGKILL immediately, and retries that until it succeeds. */
@@ -279,9 +248,9 @@ void container_save(struct container *c); /* Writes the record, and retries that
 void container_chown_pipes(const struct container *c, pid_t pid);
 /* Kills all remaining processes of the container's cgroup, on a worker. */
 void container_kill_cgroup(struct container *c);
-struct rt_op *container_once_awake(struct rt_op *op);     /* Makes a new operation wake the pod first. Returns op. */
-void container_update_sandbox(const struct container *c); /* after container_is_alive() has changed */
-void container_move_supervisor(struct container *c);      /* Moves the supervisor into its v2 cgroup, on a worker. */
+struct rt_op *container_once_awake(struct rt_operation *o); /* Makes a new operation wake the pod first. */
+void container_update_sandbox(const struct container *c);   /* after container_is_alive() has changed */
+void container_move_supervisor(struct container *c);        /* Moves the supervisor into its v2 cgroup, on a worker. */
 
 /* ---- manager.c: detects the exit of a container or of its supervisor ---- */
 void exits_watch(struct rt_container_manager *s);
@@ -301,16 +270,16 @@ void stuck_supervisor_init(struct container *c);
 int stuck_supervisor_watch(struct container *c); /* watch_fd must be the supervisor's pidfd until the next function. */
 void stuck_supervisor_unwatch(struct container *c);
 
-/* ---- create.c, remove.c: the callbacks that struct rt_kind documents ---- */
+/* ---- config.c, create.c, remove.c: the functions that struct rt_kind documents ---- */
 const void *container_copy_config(struct arena *a, const void *config);
 void container_describe(struct rt_objects *all, const void *config, struct arena *a, void *record);
-void container_build(struct rt_operation *o);
-void container_destroy(struct rt_operation *o);
+int rt_container_create(void *object, const void *config, struct rt_operation *o, struct err *err);
+int rt_container_destroy(void *object, struct err *err);
 int container_clean(struct rt_objects *all, const char *id, struct err *err);
 
 /* ---- manager.c ---- */
 struct rt_container_manager *manager_of(struct rt_containers *cs);
-bool container_refuse_unless_alive(struct rt_operation *o); /* Returns true if it has ended the operation. */
+int container_check_alive(const struct container *c, struct err *err); /* c may be NULL. */
 
 /* ---- the entries of struct rt_containers_ops, which rt/runtime.h documents ---- */
 struct rt_op *container_start_call(struct rt_containers *cs, const char *id, const struct rt_call *call);
@@ -326,35 +295,19 @@ struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id
 void exec_end_all(struct rt_container_manager *s); /* Kills all streaming execs, and reports their end. */
 
 /* ---- gvisor.c ---- */
-bool container_is_in_gvisor(const struct container *c); /* c may be NULL. Pure. */
-/* Requests the start, and calls next() once it has a result, unless this returns an error. */
-int gvisor_start(struct container_operation *o, rt_operation_fn next);
+bool container_is_in_gvisor(const struct container *c);       /* c may be NULL. Pure. */
+int gvisor_start(const struct container *c, struct err *err); /* Fiber. gvisor_has_started() has the result. */
 /* Returns 1 after a successful start. Otherwise it sets err, and returns 0, or an error if the result is unknown. */
 int gvisor_has_started(const struct container *c, struct err *err);
 /* Kills a process, by its pid in the sandbox, or all processes of the container (0), in the background. */
 int gvisor_kill(const struct container *c, int64_t pid);
 void gvisor_abandon_kills(struct rt_container_manager *s);
 int gvisor_remove_state(const struct container *c, struct err *err); /* for any container. Blocking. */
-/* Confines the sandbox to the union of its containers' cpusets, and calls next(). An error is left in o. */
-void gvisor_pin(struct rt_operation *o, rt_operation_fn next);
-void gvisor_release_cpus(struct container *c);             /* for any container that has exited */
-void gvisor_report_ignored(struct container_operation *o); /* during a creation, once pod_limits is set */
+/* Fiber: confines the sandbox to the union of its containers' cpusets. */
+int gvisor_pin(const struct container *c, struct err *err);
+void gvisor_release_cpus(struct container *c); /* for any container that has exited */
+void gvisor_report_ignored(struct rt_bundle *b, const struct rt_resources *pod_limits);
 struct rt_container_usage gvisor_usage(struct rt_containers *cs, const char *id);
-
-struct gvisor_forward;
-/* The callback owns fd, a non-blocking socket. It is -1 if err is set. */
-typedef void (*gvisor_forward_fn)(struct gvisor_forward *f, int fd, const struct err *err);
-struct gvisor_forward {
-    struct runtime_command command;
-    int dir_fd, listen_fd;
-    char name[48];
-    gvisor_forward_fn fn;
-};
-/* Connects to a port on the sandbox's own localhost. fn is called once, possibly from within. */
-void gvisor_forward(struct gvisor_forward *f, const struct rt_container_manager *s,
-                    const struct rt_sandbox_place *sandbox, uint16_t port, gvisor_forward_fn fn);
-
-/* ---- relabel.c ---- */
-
-/* Calls next() at once if the container has no SELinux labels. An error is left in the operation. */
-void container_relabel(struct container_operation *o, rt_operation_fn next);
+/* Fiber: returns a non-blocking socket that is connected to a port on the sandbox's own localhost. */
+int gvisor_forward(const struct rt_container_manager *s, const struct rt_sandbox_place *sandbox, uint16_t port,
+                   struct err *err);

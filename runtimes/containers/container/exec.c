@@ -15,7 +15,6 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -25,6 +24,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
+#include "base/unix_socket.h"
 #include "container_private.h"
 #include "init/init.h"
 
@@ -88,26 +88,19 @@ static void on_console(struct loop_fd *f, int events)
 static int console_listen(struct console *c, struct loop *loop, const char *dir, console_fn fn, struct err *err)
 {
     static unsigned count;
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
 
-    *c = (struct console){ .fn = fn, .fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0) };
-    c->dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    (void)snprintf(c->name, sizeof(c->name), "console.%u", count++);
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/%s", c->dir_fd, c->name);
+    *c = (struct console){ .fn = fn, .fd = -1 };
     loop_fd_init(&c->source, loop, "console", on_console);
+    c->dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (c->dir_fd < 0)
+        return err_errno(err, errno, "create the console socket in %s", dir);
+
+    (void)snprintf(c->name, sizeof(c->name), "console.%u", count++);
     (void)unlinkat(c->dir_fd, c->name, 0); /* An earlier agent may have left a socket of this name. */
-    int r = -1;
-    if (c->fd >= 0 && c->dir_fd >= 0)
-        r = bind(c->fd, (const struct sockaddr *)&address, sizeof(address));
-    if (r >= 0)
-        r = listen(c->fd, 1);
-    if (r >= 0)
-        r = loop_fd_start(&c->source, c->fd, LOOP_READ);
-    if (r < 0) {
-        (void)err_errno(err, errno, "create the console socket in %s", dir);
-        console_done(c);
-        return err ? err->code : -EIO;
-    }
+    c->fd = unix_listen_at(c->dir_fd, c->name, SOCK_STREAM | SOCK_NONBLOCK, 0600, NULL);
+    const int r = c->fd < 0 ? c->fd : loop_fd_start(&c->source, c->fd, LOOP_READ);
+    if (r < 0)
+        return err_errno(err, -r, "create the console socket in %s", dir);
     return 0;
 }
 
@@ -356,6 +349,8 @@ static int exec_command_start(struct exec_command *x, const struct proc_fd *fds,
 {
     const struct container *c = map_get(&x->s->objects.by_id, x->id);
 
+    if (fiber_is_cancelled())
+        return fiber_check_cancelled(err);
     if (!c || container_state(c) != RT_CONTAINER_RUNNING)
         return err_set(err, -ENOENT, "container not running (%s)", x->id);
     if (!(container_method(c)->features & RT_FEATURE_EXEC))
@@ -454,6 +449,8 @@ static void exec_command_on_kill_retry(struct loop_timer *t)
 struct exec_sync {
     struct rt_task task; /* first */
     struct exec_command x;
+    struct proc_exit exit;
+    struct fiber_event end;
 };
 
 static void exec_sync_free(struct rt_task *t)
@@ -467,36 +464,49 @@ static void exec_sync_free(struct rt_task *t)
 static void exec_sync_on_exit(struct proc *p, const struct proc_exit *exit)
 {
     struct exec_sync *e = container_of(p, struct exec_sync, x.proc);
-    AUTO(buf_done) struct buf output = BUF_TEXT;
-    struct err err = ERR_INIT;
 
-    (void)exec_command_error(&e->x, exit, &err);
-    buf_add(&output, p->out.data, p->out.len);
-    buf_add(&output, p->error_out.data, p->error_out.len);
-    rt_task_end(&e->task, &err,
-                &(struct rt_exec_result){
-                    .exit_code = exit->code,
-                    .output = buf_str(&output),
-                    .output_len = output.len < RT_EXEC_OUTPUT_BYTES ? output.len : RT_EXEC_OUTPUT_BYTES,
-                });
+    e->exit = *exit;
+    fiber_event_set(&e->end);
 }
 
 /* Kills the command if the call is cancelled or times out. */
-static void exec_sync_abandon(struct rt_task *t)
+static int exec_sync_wait(struct exec_sync *e, struct err *err)
 {
-    exec_command_kill(&container_of(t, struct exec_sync, task)->x);
+    if (fiber_event_wait(&e->end) < 0) {
+        FIBER_UNCANCELLABLE;
+
+        exec_command_kill(&e->x);
+        (void)fiber_event_wait(&e->end);
+    }
+    return fiber_check_cancelled(err);
 }
 
-static void exec_sync_run(struct rt_task *t)
+static int exec_sync_run(struct rt_task *t, struct err *err)
 {
     struct exec_sync *e = container_of(t, struct exec_sync, task);
     const struct proc_opts opts = {
         .capture_out = true, .capture_error = true, .capture_max_bytes = RT_EXEC_OUTPUT_BYTES, .discard_for = e->x.id
     };
-    struct err err = ERR_INIT;
+    AUTO(buf_done) struct buf output = BUF_TEXT;
 
-    if (exec_command_start(&e->x, NULL, 0, false, &opts, &err) < 0)
-        rt_task_end(&e->task, &err, NULL);
+    int r = exec_command_start(&e->x, NULL, 0, false, &opts, err);
+    if (r < 0)
+        return r;
+    r = exec_sync_wait(e, err);
+    if (r < 0)
+        return r;
+    r = exec_command_error(&e->x, &e->exit, err);
+    if (r < 0)
+        return r;
+
+    buf_add(&output, e->x.proc.out.data, e->x.proc.out.len);
+    buf_add(&output, e->x.proc.error_out.data, e->x.proc.error_out.len);
+    const struct rt_exec_result result = {
+        .exit_code = e->exit.code,
+        .output = buf_str(&output),
+        .output_len = output.len < RT_EXEC_OUTPUT_BYTES ? output.len : RT_EXEC_OUTPUT_BYTES,
+    };
+    return rt_task_succeed(t, &result);
 }
 
 static bool exec_sync_is_ready(struct rt_task *t)
@@ -512,8 +522,7 @@ struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const str
 
     exec_command_init(&e->x, s, id, command, exec_sync_on_exit);
     (void)rt_task_init(&e->task, s->loop, call, 0, exec_sync_free);
-    e->task.early = exec_sync_abandon;
-    rt_task_start(&e->task, NULL, exec_sync_run);
+    rt_task_run(&e->task, NULL, exec_sync_run);
     return rt_op_when_ready(&e->task.op, exec_sync_is_ready);
 }
 
@@ -523,6 +532,8 @@ struct rt_op *exec_sync_call(struct rt_containers *cs, const char *id, const str
  * The streams are pipes, or the terminal that the runtime creates in the container (see above). If the runtime cannot
  * send that terminal, the agent opens one of its own, and the runtime relays between the two. The exec ends with the
  * agent, as the client's connection does.
+ *
+ * Only the start has a fiber. A session can last for days, and its end must be reported at once by exec_end_all().
  */
 
 struct exec {
@@ -531,32 +542,34 @@ struct exec {
     struct exec_command x;
     bool wants[3], tty;
     struct console console; /* The start completes when the terminal has been received. */
+    struct fiber_event has_terminal;
     struct loop_timer deadline;
     int64_t timeout_ms; /* 0: none */
     void (*exited)(void *user, int exit_code, const struct err *err);
     void *user;
     bool timed_out;
-    bool running, reported; /* The command is running; its start has been reported. */
+    bool running, task_has_ended;
 };
 
 static void exec_free_if_done(struct exec *e)
 {
-    if (e->running || !e->reported)
+    if (e->running || !e->task_has_ended)
         return;
     exec_command_done(&e->x);
     console_done(&e->console);
     free(e);
 }
 
-static void exec_on_reported(struct rt_task *t)
+static void exec_on_task_end(struct rt_task *t)
 {
     struct exec *e = container_of(t, struct exec, task);
 
-    e->reported = true;
+    e->task_has_ended = true;
     exec_free_if_done(e);
 }
 
-/* Completes the start. terminal is -1 if the command exited before it had a terminal; its exit is reported next. */
+/* Reports the start here and not in the fiber, because the report of the exit may follow at once. terminal is -1 if the
+ * command exited before it had a terminal. */
 static void exec_on_terminal(struct console *c, int terminal)
 {
     struct exec *e = container_of(c, struct exec, console);
@@ -571,7 +584,8 @@ static void exec_on_terminal(struct console *c, int terminal)
         s.stdin_fd = fcntl(terminal, F_DUPFD_CLOEXEC, 3);
         s.stdout_fd = fcntl(terminal, F_DUPFD_CLOEXEC, 3);
     }
-    rt_task_end(&e->task, NULL, &s);
+    (void)rt_task_succeed(&e->task, &s);
+    fiber_event_set(&e->has_terminal);
 }
 
 static void exec_end(struct exec *e, int exit_code, const struct err *err)
@@ -690,41 +704,71 @@ static void close_fds(const int *fds, size_t len)
             (void)close(fds[i]);
 }
 
-static void exec_run(struct rt_task *t)
+/* theirs holds the command's descriptors 0 to 2, or -1. */
+static int exec_start(struct exec *e, const int theirs[3], struct err *err)
 {
-    struct exec *e = container_of(t, struct exec, task);
-    struct rt_streams s = { -1, -1, -1, -1, false };
-    int theirs[3] = { -1, -1, -1 };
+    const struct proc_opts opts = { .deadline_ms = 0 }; /* This deadline would kill the runtime but not the command. */
     struct proc_fd fds[3];
     size_t fds_len = 0;
-    /* This deadline would kill only the runtime, and not the command. */
-    const struct proc_opts opts = { .deadline_ms = 0 };
-    struct err err = ERR_INIT;
-    const struct container *c = map_get(&e->x.s->objects.by_id, e->x.id);
-    bool console = e->tty && c && runtime_supports_console(c->record.runtime);
-    int r = console ? console_listen(&e->console, e->x.s->loop, c->object.dir, exec_on_terminal, &err)
-                    : open_streams(e, &s, theirs, &err);
 
-    e->x.console = console ? &e->console : NULL;
     for (int i = 0; i < 3; i++)
         if (theirs[i] >= 0)
             fds[fds_len++] = (struct proc_fd){ theirs[i], i };
+    const int r = exec_command_start(&e->x, fds, fds_len, e->tty, &opts, err);
+    if (r < 0)
+        return r;
+
+    e->running = true;
+    list_push_back(&e->x.s->execs, &e->node);
+    if (e->timeout_ms)
+        loop_timer_start(&e->deadline, e->timeout_ms);
+    return 0;
+}
+
+static int exec_with_console(struct exec *e, const struct container *c, struct err *err)
+{
+    int r = console_listen(&e->console, fiber_loop(), c->object.dir, exec_on_terminal, err);
+
+    if (r < 0)
+        return r;
+    e->x.console = &e->console;
+    r = exec_start(e, (const int[]){ -1, -1, -1 }, err);
+    if (r < 0)
+        return r;
+
+    FIBER_UNCANCELLABLE; /* exec_on_terminal() hangs up after a cancellation. */
+    return fiber_event_wait(&e->has_terminal);
+}
+
+static int exec_with_streams(struct exec *e, const struct container *c, struct err *err)
+{
+    struct rt_streams s = { -1, -1, -1, -1, false };
+    int theirs[3] = { -1, -1, -1 };
+
+    int r = open_streams(e, &s, theirs, err);
     if (r == 0)
-        r = exec_command_start(&e->x, fds, fds_len, e->tty, &opts, &err);
+        r = exec_start(e, theirs, err);
     close_fds(theirs, 3);
-    if (r == 0 && !e->tty) {
+    if (r < 0) {
+        close_fds((const int[]){ s.stdin_fd, s.stdout_fd, s.stderr_fd, s.terminal_fd }, 4);
+        return r;
+    }
+
+    if (!e->tty) {
         supervisor_share_pipe(c, s.stdout_fd);
         supervisor_share_pipe(c, s.stderr_fd);
     }
-    e->running = r == 0;
-    if (r == 0)
-        list_push_back(&e->x.s->execs, &e->node);
-    if (r == 0 && e->timeout_ms)
-        loop_timer_start(&e->deadline, e->timeout_ms);
-    if (r < 0)
-        close_fds((const int[]){ s.stdin_fd, s.stdout_fd, s.stderr_fd, s.terminal_fd }, 4);
-    if (r < 0 || !console)
-        rt_task_end(t, &err, r < 0 ? NULL : &s);
+    return rt_task_succeed(&e->task, &s);
+}
+
+static int exec_run(struct rt_task *t, struct err *err)
+{
+    struct exec *e = container_of(t, struct exec, task);
+    const struct container *c = map_get(&e->x.s->objects.by_id, e->x.id);
+
+    if (e->tty && c && runtime_supports_console(c->record.runtime))
+        return exec_with_console(e, c, err);
+    return exec_with_streams(e, c, err);
 }
 
 static bool exec_is_ready(struct rt_task *t)
@@ -746,7 +790,7 @@ struct rt_op *exec_call(struct rt_containers *cs, const struct rt_exec_request *
     loop_timer_init(&e->deadline, s->loop, "exec", exec_on_deadline);
     e->exited = req->exited;
     e->user = call->user;
-    (void)rt_task_init(&e->task, s->loop, call, 0, exec_on_reported);
-    rt_task_start(&e->task, NULL, exec_run);
+    (void)rt_task_init(&e->task, s->loop, call, 0, exec_on_task_end);
+    rt_task_run(&e->task, NULL, exec_run);
     return rt_op_when_ready(&e->task.op, exec_is_ready);
 }

@@ -15,16 +15,6 @@
 #include "bundle/mounts.h"
 #include "container_private.h"
 
-static void external_step_start(struct container_operation *o, isolated_run_fn run, isolated_done_fn done,
-                                rt_operation_fn next)
-{
-    struct err err = ERR_INIT;
-
-    o->after_child = next;
-    if (isolated_start(&o->child, o->op.all->loop, ISOLATED_DEADLINE_MS, run, done, &err) < 0)
-        done(&o->child, &(struct isolated_result){ .err = &err });
-}
-
 /* ---- creation ---- */
 
 /* Any response will do. The runtime reports what else is wrong with a source. */
@@ -45,85 +35,83 @@ static int check_sources(const struct rt_container_config *config, struct err *e
 }
 
 /* The first byte of the output says that the sources have responded. The rest is the bundler's. */
-static int attach_in_child(struct isolated *child, struct err *err)
+static int attach_in_child(void *user, struct err *err)
 {
-    struct container_operation *o = container_of(child, struct container_operation, child);
-    const struct container *c = o->op.object;
+    struct container_creation *creation = user;
 
-    if (check_sources(o->bundle.external, err) < 0)
+    if (check_sources(creation->bundle.external, err) < 0)
         return err->code;
     isolated_write("", 1);
-    if (!o->bundler->attach)
+    if (!creation->bundler->attach)
         return 0;
     /* It is unknown which source hangs from here on. The log path is the same for each retry of this container, so it
      * stands in for that source, and only one child gets stuck. */
-    return isolated_enter(c->record.log_path, err) < 0 ? err->code : o->bundler->attach(&o->bundle, err);
+    if (isolated_enter(creation->container->record.log_path, err) < 0)
+        return err->code;
+    return creation->bundler->attach(&creation->bundle, err);
 }
 
-static void finish_bundle_run(struct rt_operation *op)
+/* A cancellation would kill the child without waiting for it, so a mount could appear after the rollback. */
+static int attach_sources(struct container_creation *creation, struct buf *output, struct err *err)
 {
-    struct container_operation *o = container_of(op, struct container_operation, op);
+    FIBER_UNCANCELLABLE;
+    const int r = fiber_run_isolated(ISOLATED_DEADLINE_MS, attach_in_child, creation, output, err);
 
-    (void)o->bundler->finish(&o->bundle, o->attached, &op->err);
+    if (r == -ETIMEDOUT && output->len > 0)
+        return err_set(err, r, "a file system in one of the container's volumes does not respond");
+    return r;
 }
 
-static void external_on_attached(struct isolated *child, const struct isolated_result *r)
-{
-    struct container_operation *o = container_of(child, struct container_operation, child);
+struct finish_job {
+    struct container_creation *creation;
+    const char *attached; /* the output of the bundler's attach() */
+};
 
-    err_copy(&o->op.err, r->err);
-    if (r->err && r->err->code == -ETIMEDOUT && r->output_len > 0)
-        (void)err_set(&o->op.err, -ETIMEDOUT, "a file system in one of the container's volumes does not respond");
-    if (!r->err && o->bundler->finish) {
-        o->attached = arena_copy(o->op.arena, (const char *)r->output + 1, r->output_len - 1);
-        if (o->attached) {
-            rt_operation_worker(&o->op, WORKER_RUNTIME, finish_bundle_run, o->after_child);
-            return;
-        }
-        (void)err_set(&o->op.err, -E2BIG, "the container's configuration is too large");
-    }
-    o->after_child(&o->op);
+static int finish_bundle_on_worker(void *user, struct err *err)
+{
+    const struct finish_job *job = user;
+
+    return job->creation->bundler->finish(&job->creation->bundle, job->attached, err);
 }
 
-void container_attach_external(struct container_operation *o, rt_operation_fn next)
+int container_attach_external(struct container_creation *creation, struct err *err)
 {
-    if (!o->bundle.external && mounts_have_external(o->bundle.config))
-        o->bundle.external = o->bundle.config;
-    if (o->bundle.external && o->op.err.code == 0 && !o->op.task.reported)
-        external_step_start(o, attach_in_child, external_on_attached, next);
-    else
-        next(&o->op);
+    struct rt_bundle *b = &creation->bundle;
+    AUTO(buf_done) struct buf output = BUF_INIT(SIZE_MAX); /* base/isolate.h limits it. */
+
+    if (!b->external && mounts_have_external(b->config))
+        b->external = b->config;
+    if (!b->external)
+        return 0;
+
+    int r = fiber_check_cancelled(err);
+    if (r < 0)
+        return r;
+    r = attach_sources(creation, &output, err);
+    if (r < 0)
+        return r;
+    if (!creation->bundler->finish)
+        return 0;
+
+    struct finish_job job = { creation, arena_copy(creation->arena, output.data + 1, output.len - 1) };
+    if (!job.attached)
+        return err_set(err, -E2BIG, "the container's configuration is too large");
+    return fiber_run_on_worker(WORKER_RUNTIME, finish_bundle_on_worker, &job, err);
 }
 
 /* ---- removal ---- */
 
-static int release_in_child(struct isolated *child, struct err *err)
+static int release_in_child(void *user, struct err *err)
 {
-    const struct container_operation *o = container_of(child, struct container_operation, child);
-    const struct container *c = o->op.object;
+    const struct container *c = user;
 
     return mount_release(c->object.dir, err);
 }
 
-static void external_on_released(struct isolated *child, const struct isolated_result *r)
-{
-    struct container_operation *o = container_of(child, struct container_operation, child);
-
-    if (r->err) {
-        err_copy(&o->op.err, r->err);
-        o->op.destroyed(&o->op);
-    } else {
-        o->after_child(&o->op);
-    }
-}
-
 /* Dropping the last mount of a network file system waits for its server. */
-void container_release_external(struct container_operation *o, rt_operation_fn next)
+int container_release_external(struct container *c, struct err *err)
 {
-    const struct container *c = o->op.object;
-
-    if (mount_has_volumes(c->object.dir))
-        external_step_start(o, release_in_child, external_on_released, next);
-    else
-        next(&o->op);
+    if (!mount_has_volumes(c->object.dir))
+        return 0;
+    return fiber_run_isolated(ISOLATED_DEADLINE_MS, release_in_child, c, NULL, err);
 }

@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -24,6 +23,7 @@
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "container_private.h"
 
 enum { KILL_DEADLINE_MS = 30 * 1000 };
@@ -49,18 +49,18 @@ int gvisor_remove_state(const struct container *c, struct err *err)
 
 /* ---- limits ---- */
 
-void gvisor_report_ignored(struct container_operation *o)
+void gvisor_report_ignored(struct rt_bundle *b, const struct rt_resources *pod_limits)
 {
-    const struct rt_container_config *config = o->bundle.config;
-    const struct rt_resources *own = &config->resources, *pod = &o->pod_limits.pod.limits;
-    const bool ignores_memory = own->memory_bytes > 0 && pod->memory_bytes <= 0;
-    const bool ignores_cpu = own->cpu_quota_us > 0 && pod->cpu_quota_us <= 0;
+    const struct rt_container_config *config = b->config;
+    const struct rt_resources *own = &config->resources;
+    const bool ignores_memory = own->memory_bytes > 0 && pod_limits->memory_bytes <= 0;
+    const bool ignores_cpu = own->cpu_quota_us > 0 && pod_limits->cpu_quota_us <= 0;
 
     if (ignores_memory || ignores_cpu)
-        rt_bundle_report(&o->bundle, RT_EVENT_SETTING_IGNORED,
+        rt_bundle_report(b, RT_EVENT_SETTING_IGNORED,
                          "resources.limits: gVisor limits only whole pods; set limits for every container or the pod");
     if (config->security.selinux.type || config->security.app_armor == RT_APP_ARMOR_LOCALHOST)
-        rt_bundle_report(&o->bundle, RT_EVENT_SETTING_IGNORED,
+        rt_bundle_report(b, RT_EVENT_SETTING_IGNORED,
                          "securityContext: gVisor applies neither seLinuxOptions nor appArmorProfile");
 }
 
@@ -80,49 +80,55 @@ static void add_container_cpusets(void *user, void *item)
         all->mems = cpuset_union(&all->mems, &set);
 }
 
-static void gvisor_pin_write(struct rt_operation *op)
-{
-    const struct container_operation *o = container_of(op, struct container_operation, op);
+struct pin_job {
+    struct rt_cgroups *cgroups;
+    const char *cgroup;
+    struct rt_resources cpusets;
+};
 
-    (void)rt_cgroup_update(((struct container *)op->object)->s->cgroups, o->gvisor_cgroup, &o->resources, &op->err);
+static int pin_on_worker(void *user, struct err *err)
+{
+    const struct pin_job *job = user;
+
+    return rt_cgroup_update(job->cgroups, job->cgroup, &job->cpusets, err);
 }
 
-/* The operations of a pod's containers overlap, so this repeats until what it has written is current. */
-static void gvisor_pin_reconcile(struct rt_operation *op)
+static struct rt_resources wanted_cpusets(const struct container *c, struct arena *arena)
 {
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    const struct container *c = op->object;
-    const struct rt_sandbox_place *sandbox = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
     struct pod_cpusets all = { CPUSET_EMPTY, CPUSET_EMPTY };
 
     rt_by_pod_each(&c->s->objects.by_pod, container_kind.pod_uid(&c->record), add_container_cpusets, &all);
     AUTO(free) char *cpus = cpuset_format(&all.cpus), *mems = cpuset_format(&all.mems);
     const struct rt_resources wanted = { .cpuset_cpus = str_or(cpus, NULL), .cpuset_mems = str_or(mems, NULL) };
-    if (op->err.code < 0 || !sandbox || json_equal(&rt_resources_type, &wanted, &o->resources)) {
-        op->next(op);
-        return;
+    return rt_resources_copy(arena, &wanted);
+}
+
+/* The operations of a pod's containers overlap, so this repeats until what it has written is current. */
+int gvisor_pin(const struct container *c, struct err *err)
+{
+    FIBER_UNCANCELLABLE;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct pin_job job = { .cgroups = c->s->cgroups };
+
+    for (;;) {
+        const struct rt_sandbox_place *sandbox = rt_sandboxes_place(c->s->sandboxes, c->record.sandbox_id);
+        const struct rt_resources wanted = wanted_cpusets(c, arena);
+
+        if (!sandbox || json_equal(&rt_resources_type, &wanted, &job.cpusets))
+            return 0;
+
+        AUTO(free) char *cgroup = rt_sandbox_gvisor_cgroup(c->s->cgroups, sandbox);
+        job.cgroup = cgroup;
+        job.cpusets = wanted;
+        const int r = fiber_run_on_worker(WORKER_RUNTIME, pin_on_worker, &job, err);
+        if (r < 0)
+            return r;
     }
-    if (!op->arena)
-        op->arena = arena_new(SIZE_MAX);
-    AUTO(free) char *cgroup = rt_sandbox_gvisor_cgroup(c->s->cgroups, sandbox);
-    o->gvisor_cgroup = arena_strdup(op->arena, cgroup);
-    o->resources = rt_resources_copy(op->arena, &wanted);
-    rt_operation_worker(op, WORKER_RUNTIME, gvisor_pin_write, gvisor_pin_reconcile);
 }
 
-void gvisor_pin(struct rt_operation *o, rt_operation_fn next)
+static int gvisor_repin(struct rt_operation *o, struct err *err)
 {
-    container_of(o, struct container_operation, op)->resources = (struct rt_resources){ .cpuset_cpus = NULL };
-    o->next = next;
-    gvisor_pin_reconcile(o);
-}
-
-static void gvisor_repin_run(struct rt_operation *o)
-{
-    if (o->object)
-        gvisor_pin(o, rt_operation_end);
-    else
-        rt_operation_end(o);
+    return o->object ? gvisor_pin(o->object, err) : 0;
 }
 
 static void gvisor_repin_done(void *user, const struct err *err, const void *result)
@@ -137,7 +143,7 @@ void gvisor_release_cpus(struct container *c)
 {
     if (c->record.resources.cpuset_cpus && container_is_in_gvisor(c) && !c->s->objects.observed)
         (void)rt_operation_start(&c->s->objects, c->record.id, &(struct rt_call){ .done = gvisor_repin_done },
-                                 gvisor_repin_run);
+                                 RT_OPERATION_BOUND_MS, gvisor_repin);
 }
 
 /* ---- start ---- */
@@ -160,40 +166,19 @@ int gvisor_has_started(const struct container *c, struct err *err)
     return 0;
 }
 
-static void gvisor_on_start_result(struct loop_fd *f, int events)
-{
-    struct container_operation *o = container_of(f, struct container_operation, start_socket.watch);
-
-    (void)events;
-    loop_fd_stop(f);
-    cleanup_close(&o->start_socket.fd);
-    o->op.next(&o->op);
-}
-
 /* The proxy limits the time of the start. */
-int gvisor_start(struct container_operation *o, rt_operation_fn next)
+int gvisor_start(const struct container *c, struct err *err)
 {
-    const struct container *c = o->op.object;
-    AUTO(close) int dir_fd = open(c->object.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    AUTO(close) int fd = dir_fd < 0 ? -1 : socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    AUTO(free) char *path = xasprintf("%s/" RT_GVISOR_START_SOCKET, c->object.dir);
 
-    if (fd < 0)
-        return err_errno(&o->op.err, errno, "create the start socket");
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" RT_GVISOR_START_SOCKET, dir_fd);
-    loop_fd_init(&o->start_socket.watch, c->s->loop, "gVisor start", gvisor_on_start_result);
     effect("start");
-    const int r = connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0
-                      ? -errno
-                      : loop_fd_start(&o->start_socket.watch, fd, LOOP_READ);
-    if (r == -ECONNREFUSED) {
-        next(&o->op);
+    AUTO(close) int fd = unix_connect_at(AT_FDCWD, path, SOCK_STREAM | SOCK_NONBLOCK, NULL);
+    if (fd == -ECONNREFUSED) /* The start has a result already. */
         return 0;
-    }
+
+    const int r = fd < 0 ? fd : fiber_wait_fd(fd, LOOP_READ, -1);
     if (r < 0)
-        return err_errno(&o->op.err, -r, "request the container's start");
-    o->start_socket.fd = TAKE_FD(fd);
-    o->op.next = next;
+        return err_errno(err, -r, "request the container's start");
     return 0;
 }
 
@@ -287,46 +272,40 @@ struct rt_container_usage gvisor_usage(struct rt_containers *cs, const char *id)
 
 /* ---- port-forward: runsc connects to our socket, passes its end into the sandbox, and exits ---- */
 
-static void gvisor_forward_finish(struct runtime_command *command, const struct err *failure)
+static int run_runsc_port_forward(const struct rt_container_manager *s, const struct rt_sandbox_place *sandbox,
+                                  uint16_t port, const char *socket_path, struct err *err)
 {
-    struct gvisor_forward *f = container_of(command, struct gvisor_forward, command);
-    const int fd = failure ? -1 : accept4(f->listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    struct err err = ERR_INIT;
+    AUTO(runtime_command_done) struct runtime_command command = { 0 };
+    AUTO(free) char *number = xasprintf("%u", port);
+    const char *const args[] = { "--stream", socket_path, sandbox->id, number, NULL };
+    const int r = runtime_command_start(&command, s, sandbox->runtime, "port-forward", args, err);
 
-    if (fd < 0 && !failure) {
-        (void)err_errno(&err, errno, "accept runsc's connection");
-        failure = &err;
-    }
-    (void)unlinkat(f->dir_fd, f->name, 0);
-    cleanup_close(&f->listen_fd);
-    cleanup_close(&f->dir_fd);
-    f->fn(f, fd, failure);
+    if (r < 0)
+        return r;
+    return runtime_command_wait(&command, err);
 }
 
-void gvisor_forward(struct gvisor_forward *f, const struct rt_container_manager *s,
-                    const struct rt_sandbox_place *sandbox, uint16_t port, gvisor_forward_fn fn)
+int gvisor_forward(const struct rt_container_manager *s, const struct rt_sandbox_place *sandbox, uint16_t port,
+                   struct err *err)
 {
     AUTO(free) char *dir = xasprintf("%s/sandboxes/%s/ns", s->run_dir, sandbox->id); /* Only root can enter it. */
-    AUTO(free) char *number = xasprintf("%u", port);
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
-    const char *const args[] = { "--stream", address.sun_path, sandbox->id, number, NULL };
-    struct err err = ERR_INIT;
+    AUTO(close) int dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
-    f->fn = fn;
-    f->dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    f->listen_fd = f->dir_fd < 0 ? -1 : socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    (void)snprintf(f->name, sizeof(f->name), "port.%lld.%d", (long long)clock_wall_ns(), f->listen_fd);
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/%d/fd/%d/%s", (int)getpid(), f->dir_fd, f->name);
-    int r = -1;
-    if (f->listen_fd >= 0)
-        r = bind(f->listen_fd, (const struct sockaddr *)&address, sizeof(address));
-    if (r >= 0)
-        r = listen(f->listen_fd, 1);
+    if (dir_fd < 0)
+        return err_errno(err, errno, "create a socket in %s", dir);
+    AUTO(free) char *name = xasprintf("port.%lld.%d", (long long)clock_wall_ns(), dir_fd);
+    AUTO(close) int listen_fd = unix_listen_at(dir_fd, name, SOCK_STREAM | SOCK_NONBLOCK, 0600, NULL);
+    if (listen_fd < 0)
+        return err_errno(err, -listen_fd, "create a socket in %s", dir);
+
+    AUTO(free) char *short_path = xasprintf("/proc/%d/fd/%d/%s", (int)getpid(), dir_fd, name);
+    const int r = run_runsc_port_forward(s, sandbox, port, short_path, err);
+    (void)unlinkat(dir_fd, name, 0);
     if (r < 0)
-        (void)err_errno(&err, errno, "create a socket in %s", dir);
-    else
-        (void)runtime_command_start(&f->command, s, sandbox->runtime, "port-forward", args, gvisor_forward_finish,
-                                    &err);
-    if (err.code < 0)
-        gvisor_forward_finish(&f->command, &err);
+        return r;
+
+    const int fd = accept4(listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd < 0)
+        return err_errno(err, errno, "accept runsc's connection");
+    return fd;
 }

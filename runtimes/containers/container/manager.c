@@ -79,74 +79,78 @@ static const char *containers_next_pod(struct rt_containers *cs, size_t *i)
 
 /* ---- calls that are serialized, so that the container is not removed while a worker uses it ---- */
 
-bool container_refuse_unless_alive(struct rt_operation *o)
+int container_check_alive(const struct container *c, struct err *err)
 {
-    if (o->object && container_is_alive(o->object))
-        return false;
-    (void)err_set(&o->err, -ENOENT, "no such container, or it has exited");
-    rt_operation_end(o);
-    return true;
+    if (!c || !container_is_alive(c))
+        return err_set(err, -ENOENT, "no such container, or it has exited");
+    return 0;
 }
 
-static void container_stats_run(struct rt_operation *op)
-{
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    const struct container *c = o->op.object;
-    struct rt_cgroup_usage usage;
+struct stats_job {
+    const struct container *container;
+    struct rt_container_stats stats;
+};
 
-    if (rt_cgroup_usage(c->s->cgroups, c->record.cgroup_path, &usage, &o->op.err) < 0)
-        return;
+static int read_stats_on_worker(void *user, struct err *err)
+{
+    struct stats_job *job = user;
+    const struct container *c = job->container;
+    struct rt_cgroup_usage usage;
+    const int r = rt_cgroup_usage(c->s->cgroups, c->record.cgroup_path, &usage, err);
+
+    if (r < 0)
+        return r;
     /* A container without a share of the swap has pages there only from a sleep, and will need them back. */
     if (c->record.resources.swap_bytes <= 0)
         usage.memory_usage_bytes += usage.memory_swap_bytes;
-    o->stats = (struct rt_container_stats){
+    job->stats = (struct rt_container_stats){
         .cpu_usage_ns = usage.cpu_usage_ns,
         .memory_usage_bytes = usage.memory_usage_bytes,
         .memory_working_set_bytes = usage.memory_working_set_bytes,
         .memory_rss_bytes = usage.memory_rss_bytes,
         .pids = usage.pids,
     };
+    return 0;
 }
 
-static void container_stats_done(struct rt_operation *op)
-{
-    struct container_operation *o = container_of(op, struct container_operation, op);
-
-    rt_task_end(&o->op.task, &o->op.err, &o->stats);
-}
-
-static void container_stats(struct rt_operation *o)
+static int container_stats(struct rt_operation *o, struct err *err)
 {
     const struct container *c = o->object;
+    struct stats_job job = { .container = c };
+    int r = container_check_alive(c, err);
 
-    if (container_refuse_unless_alive(o))
-        return;
-    if (container_is_in_gvisor(c)) {
-        const struct rt_container_usage usage = gvisor_usage(&c->s->containers, c->record.id);
-
-        rt_task_end(&o->task, NULL, &usage.reported);
-        return;
-    }
-    rt_operation_worker(o, WORKER_RUNTIME, container_stats_run, container_stats_done);
+    if (r < 0)
+        return r;
+    if (container_is_in_gvisor(c))
+        job.stats = gvisor_usage(&c->s->containers, c->record.id).reported;
+    else
+        r = fiber_run_on_worker(WORKER_RUNTIME, read_stats_on_worker, &job, err);
+    if (r < 0)
+        return r;
+    return rt_task_succeed(&o->task, &job.stats);
 }
 
 static struct rt_op *container_stats_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
 {
-    return rt_operation_start(&manager_of(cs)->objects, id, call, container_stats);
+    return &rt_operation_start(&manager_of(cs)->objects, id, call, RT_OPERATION_BOUND_MS, container_stats)->task.op;
 }
 
-static void container_reopen_log(struct rt_operation *o)
+static int container_reopen_log(struct rt_operation *o, struct err *err)
 {
-    if (container_refuse_unless_alive(o))
-        return;
+    const struct container *c = o->object;
+    const int r = container_check_alive(c, err);
+
+    if (r < 0)
+        return r;
     effect("reopen log");
-    (void)supervisor_reopen_log(((const struct container *)o->object)->object.dir, &o->err);
-    rt_operation_end(o);
+    return supervisor_reopen_log(c->object.dir, err);
 }
 
 static struct rt_op *container_reopen_log_call(struct rt_containers *cs, const char *id, const struct rt_call *call)
 {
-    return rt_operation_start(&manager_of(cs)->objects, id, call, container_reopen_log);
+    struct rt_objects *all = &manager_of(cs)->objects;
+
+    return &rt_operation_start(all, id, call, RT_OPERATION_BOUND_MS, container_reopen_log)->task.op;
 }
 
 /* ---- creation, removal and setup ---- */
@@ -337,7 +341,7 @@ static void exits_report(const struct container *c, enum rt_event_kind kind, con
 
 void rt_bundle_report(struct rt_bundle *b, enum rt_event_kind kind, const char *message)
 {
-    exits_report(container_of(b, struct container_operation, bundle)->op.object, kind, message);
+    exits_report(container_of(b, struct container_creation, bundle)->container, kind, message);
 }
 
 void exits_report_log_error(struct container *c)
@@ -370,19 +374,8 @@ static void exits_report_full_log(struct container *c)
     exits_report(c, RT_EVENT_LOG_FULL, NULL);
 }
 
-/* Resumes an operation that has waited for the exit. */
-static void exits_resume_operation(struct rt_task *t)
-{
-    struct rt_operation *o = container_of(t, struct rt_operation, task);
-
-    list_remove(&t->node);
-    o->next(o);
-}
-
 static void exits_ended(struct container *c, bool quiet)
 {
-    struct rt_task *t;
-
     c->exited = true;
     c->kill_at_ms = 0;
     c->retries.signal = 0;
@@ -404,8 +397,7 @@ static void exits_ended(struct container *c, bool quiet)
             exits_report(c, RT_EVENT_CONTAINER_OOM, NULL);
         exits_report(c, RT_EVENT_CONTAINER_EXITED, NULL);
     }
-    list_each(t, &c->for_exit, struct rt_task, node)
-        rt_task_later(t, exits_resume_operation);
+    fiber_queue_wake_all(&c->exit_waiters);
 }
 
 static void exits_ended_without_code(struct container *c, bool quiet)

@@ -104,13 +104,29 @@ int container_fill_event(const struct container *c, struct nri_event *e, struct 
 
 /* ---- events ---- */
 
-static void container_send_event(const struct container *c, enum nri_event_type type, nri_done_fn done, void *user)
+/* An incomplete event is better than none. */
+static struct nri_event container_event(const struct container *c, enum nri_event_type type, struct arena *arena)
+{
+    struct nri_event event = { .type = type, .arena = arena };
+
+    (void)container_fill_event(c, &event, &(struct err)ERR_INIT);
+    return event;
+}
+
+static void container_send_event(const struct container *c, enum nri_event_type type)
 {
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
-    struct nri_event event = { type, arena, .done = done, .user = user };
+    const struct nri_event event = container_event(c, type, arena);
 
-    (void)container_fill_event(c, &event, &(struct err)ERR_INIT); /* An incomplete event is better than none. */
     nri_send(c->s->nri, &event);
+}
+
+static int container_call_plugins(const struct container *c, enum nri_event_type type, struct err *err)
+{
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    const struct nri_event event = container_event(c, type, arena);
+
+    return rt_plugins_call(c->s->nri, &event, NULL, err);
 }
 
 void container_notify_plugins(struct container *c, enum nri_event_type type)
@@ -123,53 +139,33 @@ void container_notify_plugins(struct container *c, enum nri_event_type type)
     if (type == NRI_STOP_CONTAINER) {
         c->nri_phase = NRI_STOPPED;
         if (is_starting && nri_wants(c->s->nri, NRI_POST_START_CONTAINER)) /* The exit has overtaken the result. */
-            container_send_event(c, NRI_POST_START_CONTAINER, NULL, NULL);
+            container_send_event(c, NRI_POST_START_CONTAINER);
     }
     if (nri_wants(c->s->nri, type))
-        container_send_event(c, type, NULL, NULL);
-}
-
-static void container_on_plugins_done(void *user, const struct err *err, const struct nri_merge *result)
-{
-    struct container_operation *o = user;
-
-    (void)result;
-    err_copy(&o->op.err, err);
-    o->nri.next(&o->op);
+        container_send_event(c, type);
 }
 
 /* The event waits behind PostCreateContainer, so the program runs only after the plugins have handled both. */
-void container_announce_start(struct rt_operation *op, rt_operation_fn next)
+int container_announce_start(const struct container *c, struct err *err)
 {
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    const struct container *c = op->object;
+    const bool is_wanted = nri_wants(c->s->nri, NRI_POST_CREATE_CONTAINER) || nri_wants(c->s->nri, NRI_START_CONTAINER);
 
-    o->nri.next = next;
-    if (c->nri_phase == NRI_ANNOUNCED &&
-        (nri_wants(c->s->nri, NRI_POST_CREATE_CONTAINER) || nri_wants(c->s->nri, NRI_START_CONTAINER)))
-        container_send_event(c, NRI_START_CONTAINER, container_on_plugins_done, o);
-    else
-        next(op);
+    if (c->nri_phase != NRI_ANNOUNCED || !is_wanted)
+        return 0;
+    return container_call_plugins(c, NRI_START_CONTAINER, err);
 }
 
 /* The event waits behind that of the stop, so a plugin can still read the cgroup in either. */
-void container_announce_removal(struct container_operation *o, rt_operation_fn next)
+int container_announce_removal(struct container *c, struct err *err)
 {
-    struct container *c = o->op.object;
     const bool is_wanted = nri_wants(c->s->nri, NRI_STOP_CONTAINER) || nri_wants(c->s->nri, NRI_REMOVE_CONTAINER);
 
     container_notify_plugins(c, NRI_STOP_CONTAINER);
-    o->nri.next = next;
-    if (o->op.err.code != 0) {
-        next(&o->op);
-        return;
-    }
     const bool was_stopped = c->nri_phase == NRI_STOPPED;
     c->nri_phase = NRI_UNANNOUNCED;
-    if (was_stopped && is_wanted)
-        container_send_event(c, NRI_REMOVE_CONTAINER, container_on_plugins_done, o);
-    else
-        next(&o->op);
+    if (!was_stopped || !is_wanted)
+        return 0;
+    return container_call_plugins(c, NRI_REMOVE_CONTAINER, err);
 }
 
 /* ---- struct nri_host ---- */

@@ -36,18 +36,18 @@ static int relabel_mount(const struct rt_mount *m, const char *label, struct err
     return m->managed ? selinux_relabel_tree(m->host_path, label, err) : 0;
 }
 
-static int relabel_in_child(struct isolated *child, struct err *err)
+static int relabel_in_child(void *user, struct err *err)
 {
-    const struct container_operation *o = container_of(child, struct container_operation, child);
-    const struct rt_container_config *config = o->bundle.config;
+    const struct container_creation *creation = user;
+    const struct rt_container_config *config = creation->bundle.config;
     AUTO(free) char *label = NULL;
 
     /* The policy chooses the process label of a privileged container. */
     if (!config->security.privileged) {
-        if (selinux_label_check(o->bundle.selinux.process, NULL, err) < 0)
+        if (selinux_label_check(creation->bundle.selinux.process, NULL, err) < 0)
             return err->code;
     }
-    if (selinux_label_check(o->bundle.selinux.file, &label, err) < 0)
+    if (selinux_label_check(creation->bundle.selinux.file, &label, err) < 0)
         return err->code;
     for (size_t i = 0; i < config->mounts_len; i++) {
         if (config->mounts[i].selinux_relabel) {
@@ -55,44 +55,16 @@ static int relabel_in_child(struct isolated *child, struct err *err)
                 return err_wrap(err, "mountPath %s", config->mounts[i].container_path);
         }
     }
-    return relabel_sandbox_files(o->op.object, label, err);
+    return relabel_sandbox_files(creation->container, label, err);
 }
 
-static void relabel_on_done(struct isolated *child, const struct isolated_result *r)
+int container_relabel(struct container_creation *creation, struct err *err)
 {
-    struct container_operation *o = container_of(child, struct container_operation, child);
+    if (!creation->bundle.selinux.file)
+        return 0;
 
-    o->op.task.early = NULL;
-    rt_task_wait_end(&o->op.task);
-    err_copy(&o->op.err, r->err);
-    o->after_child(&o->op);
-}
-
-static void relabel_on_cancel(struct rt_task *t)
-{
-    struct container_operation *o = container_of(t, struct container_operation, op.task);
-
-    t->early = NULL;
-    isolated_cancel(&o->child);
-    (void)err_set(&o->op.err, -ECANCELED, "cancelled");
-    o->after_child(&o->op);
-}
-
-void container_relabel(struct container_operation *o, rt_operation_fn next)
-{
-    struct rt_operation *op = &o->op;
-
-    if (!o->bundle.selinux.file || op->err.code < 0 || op->task.reported) {
-        next(op);
-        return;
-    }
-    const int r =
-        isolated_start(&o->child, op->all->loop, ISOLATED_DEADLINE_MS, relabel_in_child, relabel_on_done, &op->err);
-    if (r < 0) {
-        next(op);
-        return;
-    }
-    o->after_child = next;
-    op->task.early = relabel_on_cancel;
-    rt_task_wait_begin(&op->task, "relabelling volumes");
+    rt_task_wait_begin(creation->task, "relabelling volumes");
+    const int r = fiber_run_isolated(ISOLATED_DEADLINE_MS, relabel_in_child, creation, NULL, err);
+    rt_task_wait_end(creation->task);
+    return r;
 }

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * remove.c - removes all resources of a container, from any state in which its creation or removal was interrupted.
- *
- * The first step kills a supervisor that a crashed agent had just spawned. It is found by its command line, which names
- * the bundle. Then the runtime's delete removes the runtime's state, while a worker removes what the bundler created.
- * The last step kills a supervisor that is still there, and removes the record, the exit file and the bundle.
+ * rt_container_destroy(), at the end, names the steps.
  */
 #include <errno.h>
 #include <signal.h>
@@ -85,7 +82,77 @@ int container_clean(struct rt_objects *all, const char *id, struct err *err)
     return r < 0 ? r : remove_files(s, id, dir, err);
 }
 
-/* ---- last step: the files ---- */
+/* ---- the processes ---- */
+
+/* The removal blocks other operations while it waits, so no start can run. */
+static int kill_processes(struct container *c, struct err *err)
+{
+    if (!c->record.made) /* A crashed agent may just have spawned a supervisor. */
+        return fiber_run_on_worker(WORKER_RUNTIME, rt_object_kill_strays, c, err);
+    if (!container_is_alive(c))
+        return 0;
+    container_kill(c);
+    return container_wait_for_exit(c, err);
+}
+
+/* ---- the runtime's state and the bundle, in parallel ---- */
+
+/* Returns 1 if the command runs, and 0 if it is not needed. */
+static int start_runtime_delete(const struct container *c, struct runtime_command *command, struct err *err)
+{
+    const struct rt_method *method = container_method(c);
+    const char *args[] = { "--force", c->record.id, NULL };
+
+    /* delete runs the poststop hooks that a killed supervisor has left. */
+    if (method->cgroup == RT_CGROUP_BY_AGENT && !(method->features & RT_FEATURE_HOOKS))
+        return 0;
+    AUTO(free) char *path = xasprintf("%s/%s", c->s->state_dir, c->record.id);
+    int r = path_presence(path, err);
+    if (r != PATH_PRESENT)
+        return r < 0 ? r : 0;
+
+    r = runtime_command_start(command, c->s, c->record.runtime, "delete", args, err);
+    if (r == -ENOENT) /* The runtime was uninstalled. Its state is removed with the other files. */
+        return 0;
+    return r < 0 ? r : 1;
+}
+
+/* The runtime's delete fails on incomplete state that has no resources behind it. That is ignored, because the state
+ * directory is removed with the other files. A timeout is an error, because processes and cgroups may remain. */
+static int wait_for_runtime_delete(struct runtime_command *command, struct err *err)
+{
+    const int r = runtime_command_wait(command, err);
+
+    return r == -ETIMEDOUT ? r : 0;
+}
+
+static int destroy_bundle_on_worker(void *user, struct err *err)
+{
+    const struct container *c = user;
+
+    if (destroy_bundle(c->s, c->record.id, c->object.dir, c->record.cgroup_path, err) < 0)
+        return err_wrap(err, "remove container %s", c->record.id);
+    return 0;
+}
+
+static int remove_state_and_bundle(struct container *c, struct err *err)
+{
+    AUTO(runtime_command_done) struct runtime_command command = { 0 };
+    struct err delete_err = ERR_INIT;
+
+    int delete_result = start_runtime_delete(c, &command, &delete_err);
+    const int r = fiber_run_on_worker(WORKER_DISK, destroy_bundle_on_worker, c, err);
+    if (delete_result > 0)
+        delete_result = wait_for_runtime_delete(&command, &delete_err);
+
+    if (r < 0)
+        return r;
+    if (delete_result < 0)
+        err_copy(err, &delete_err);
+    return delete_result;
+}
+
+/* ---- the files ---- */
 
 /* A supervisor exits right after its report of the exit, unless the container has taken it over. */
 static int kill_supervisor(const struct container *c, struct err *err)
@@ -101,117 +168,39 @@ static int kill_supervisor(const struct container *c, struct err *err)
     return r < 0 && r != -ESRCH ? err_errno(err, -r, "kill the supervisor") : 0;
 }
 
-static void remove_files_run(struct rt_operation *o)
+static int remove_files_on_worker(void *user, struct err *err)
 {
-    const struct container *c = o->object;
+    const struct container *c = user;
 
-    int r = kill_supervisor(c, &o->err);
+    int r = kill_supervisor(c, err);
     if (r >= 0)
-        r = gvisor_remove_state(c, &o->err);
+        r = gvisor_remove_state(c, err);
     if (r >= 0)
-        r = remove_files(c->s, c->record.id, c->object.dir, &o->err);
+        r = remove_files(c->s, c->record.id, c->object.dir, err);
     if (r < 0)
-        (void)err_wrap(&o->err, "remove container %s", c->record.id);
+        return err_wrap(err, "remove container %s", c->record.id);
+    return 0;
 }
 
-static void remove_one_done(struct container_operation *o)
+/* ---- all steps ---- */
+
+int rt_container_destroy(void *object, struct err *err)
 {
-    o->pending--;
-    if (o->pending > 0)
-        return;
-    if (o->op.err.code == 0 && o->command_err.code < 0)
-        err_copy(&o->op.err, &o->command_err);
-    if (o->op.err.code < 0)
-        o->op.destroyed(&o->op);
-    else
-        rt_operation_worker(&o->op, WORKER_RUNTIME, remove_files_run, o->op.destroyed);
-}
+    struct container *c = object;
 
-/* ---- second step: the runtime's state and the bundle, in parallel ---- */
+    int r = kill_processes(c, err);
+    if (r < 0)
+        return r;
+    r = container_announce_removal(c, err);
+    if (r < 0)
+        return r;
+    r = container_release_external(c, err);
+    if (r < 0)
+        return r;
 
-static void remove_on_deleted(struct runtime_command *command, const struct err *err)
-{
-    struct container_operation *o = container_of(command, struct container_operation, command);
-
-    /* The runtime's delete fails on incomplete state that has no resources behind it. That is ignored, because the
-     * state directory is removed with the other files. A timeout is an error, because processes and cgroups may
-     * remain. */
-    if (err && err->code == -ETIMEDOUT)
-        err_copy(&o->command_err, err);
-    remove_one_done(o);
-}
-
-static void remove_state(struct container_operation *o)
-{
-    const struct container *c = o->op.object;
-    const char *args[] = { "--force", c->record.id, NULL };
-    char path[LIMIT_PATH_BYTES];
-
-    (void)snprintf(path, sizeof(path), "%s/%s", c->s->state_dir, c->record.id);
-    /* delete runs the poststop hooks that a killed supervisor has left. */
-    const struct rt_method *method = container_method(c);
-    if ((method->cgroup == RT_CGROUP_BY_AGENT && !(method->features & RT_FEATURE_HOOKS)) ||
-        path_presence(path, &o->command_err) != PATH_PRESENT)
-        return;
-    if (runtime_command_start(&o->command, c->s, c->record.runtime, "delete", args, remove_on_deleted,
-                              &o->command_err) == 0)
-        o->pending++;
-    else if (o->command_err.code == -ENOENT) /* The runtime was uninstalled. Its state is removed with the bundle. */
-        err_clear(&o->command_err);
-}
-
-static void destroy_bundle_run(struct rt_operation *o)
-{
-    const struct container *c = o->object;
-
-    if (destroy_bundle(c->s, c->record.id, c->object.dir, c->record.cgroup_path, &o->err) < 0)
-        (void)err_wrap(&o->err, "remove container %s", c->record.id);
-}
-
-static void destroy_bundle_done(struct rt_operation *op)
-{
-    remove_one_done(container_of(op, struct container_operation, op));
-}
-
-static void remove_in_parallel(struct rt_operation *op)
-{
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    struct container *c = op->object;
-
-    if (op->err.code < 0) {
-        op->destroyed(op);
-        return;
-    }
     c->retries.save = c->retries.write_exit_file = false; /* A retry would recreate a file that is being removed. */
-    err_clear(&o->command_err);
-    o->pending = 1;
-    remove_state(o);
-    rt_operation_worker(op, WORKER_DISK, destroy_bundle_run, destroy_bundle_done);
-}
-
-static void remove_external_mounts(struct rt_operation *op)
-{
-    container_release_external(container_of(op, struct container_operation, op), remove_in_parallel);
-}
-
-static void remove_parts(struct rt_operation *op)
-{
-    container_announce_removal(container_of(op, struct container_operation, op), remove_external_mounts);
-}
-
-/* ---- first step: the processes ---- */
-
-void container_destroy(struct rt_operation *o)
-{
-    struct container *c = o->object;
-
-    if (container_is_alive(c)) {
-        container_kill(c);
-        /* The removal blocks other operations while it waits, so no start can run. */
-        container_wait_for_exit(o, remove_parts);
-    } else if (c->record.made) {
-        remove_parts(o);
-    } else {
-        rt_operation_worker(o, WORKER_RUNTIME, rt_object_kill_strays, remove_parts);
-    }
+    r = remove_state_and_bundle(c, err);
+    if (r < 0)
+        return r;
+    return fiber_run_on_worker(WORKER_RUNTIME, remove_files_on_worker, c, err);
 }

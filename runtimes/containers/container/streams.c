@@ -24,7 +24,8 @@
  * stream, and received packets go to stdin. The terminal is resized through the FIFO "ctl".
  */
 
-/* The bundle's path may not fit into a socket address, so the directory is named through a descriptor. */
+/* unix_connect_at() cannot bind first. The bundle's path may not fit into a socket address, so the directory is named
+ * through a descriptor. */
 static int attach_connect(const char *dir, bool with_input, int *ret_fd, struct err *err)
 {
     AUTO(close) int dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -65,45 +66,43 @@ static bool attach_ends_with_input(const struct container *c)
            (command_line_contains(&line, "--leave-stdin-open") || command_line_contains(&line, "-t"));
 }
 
-static void attach_run(struct rt_operation *o, bool with_input)
+static int container_attach(struct rt_operation *o, struct err *err)
 {
-    struct rt_attach_result result = { .streams = {
-                                           .stdin_fd = -1, .stderr_fd = -1, .terminal_fd = -1, .packets = true } };
-    struct rt_streams *streams = &result.streams;
     const struct container *c = o->object;
+    const bool with_input = *(const bool *)o->request;
+    AUTO(close) int output_fd = -1;
+    int input_fd = -1;
 
-    if (!c || container_state(c) != RT_CONTAINER_RUNNING) {
-        (void)err_set(&o->err, -ENOENT, "container is not running");
-    } else if (attach_connect(c->object.dir, with_input, &streams->stdout_fd, &o->err) == 0) {
-        AUTO(free) char *control = xasprintf("%s/ctl", c->object.dir);
+    int r = fiber_check_cancelled(err); /* Nobody would close the descriptors. */
+    if (r < 0)
+        return r;
+    if (!c || container_state(c) != RT_CONTAINER_RUNNING)
+        return err_set(err, -ENOENT, "container is not running");
 
-        streams->stdin_fd = with_input ? fcntl(streams->stdout_fd, F_DUPFD_CLOEXEC, 3) : -1;
-        if (with_input && streams->stdin_fd < 0) {
-            (void)err_errno(&o->err, errno, "duplicate the attach socket");
-            (void)close(streams->stdout_fd);
-        } else {
-            streams->terminal_fd = open(control, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-            result.hold_fd = TAKE_FD(o->task.hold_fd);
-            result.ends_with_input = with_input && attach_ends_with_input(c);
-        }
+    r = attach_connect(c->object.dir, with_input, &output_fd, err);
+    if (r < 0)
+        return r;
+    if (with_input) {
+        input_fd = fcntl(output_fd, F_DUPFD_CLOEXEC, 3);
+        if (input_fd < 0)
+            return err_errno(err, errno, "duplicate the attach socket");
     }
-    rt_task_end(&o->task, &o->err, &result);
-}
 
-static void attach_run_with_input(struct rt_operation *o)
-{
-    attach_run(o, true);
-}
-
-static void attach_run_without_input(struct rt_operation *o)
-{
-    attach_run(o, false);
+    AUTO(free) char *control = xasprintf("%s/ctl", c->object.dir);
+    struct rt_attach_result result = { .streams = { .stdin_fd = input_fd, .stderr_fd = -1, .packets = true } };
+    result.streams.stdout_fd = TAKE_FD(output_fd);
+    result.streams.terminal_fd = open(control, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    result.hold_fd = TAKE_FD(o->task.hold_fd);
+    result.ends_with_input = with_input && attach_ends_with_input(c);
+    return rt_task_succeed(&o->task, &result);
 }
 
 struct rt_op *attach_call(struct rt_containers *cs, const char *id, bool with_input, const struct rt_call *call)
 {
-    return container_once_awake(rt_operation_start_concurrent(
-        &manager_of(cs)->objects, id, call, with_input ? attach_run_with_input : attach_run_without_input));
+    struct rt_operation *o = rt_operation_start_concurrent(&manager_of(cs)->objects, id, call, container_attach);
+
+    o->request = arena_copy(o->arena, &with_input, sizeof(with_input));
+    return container_once_awake(o);
 }
 
 /* A supervisor reaps the container's process before it closes its attach sockets. */
@@ -120,7 +119,7 @@ bool container_is_running(struct rt_containers *cs, const char *id)
  * ---- port-forward ----
  *
  * The connection goes to the sandbox's localhost, over IPv4 and then over IPv6. A child creates the socket in the
- * sandbox's network namespace, and the event loop connects it.
+ * sandbox's network namespace, and the fiber connects it.
  */
 
 enum { CONNECT_TIMEOUT_MS = 30 * 1000 };
@@ -130,19 +129,14 @@ struct dial {
     struct rt_container_manager *s;
     char *sandbox_id;
     uint16_t port;
-    int netns_fd;   /* -1: the node's network namespace */
-    int family, fd; /* the address family and the socket of the current attempt */
-    struct loop_fd source;
-    int refused_v4; /* the errno of the IPv4 attempt; 0: that attempt is in progress */
-    struct gvisor_forward gvisor;
+    int netns_fd; /* -1: the node's network namespace */
+    int family;   /* of the current attempt */
 };
 
 static void dial_free(struct rt_task *t)
 {
     struct dial *d = container_of(t, struct dial, task);
 
-    loop_fd_stop(&d->source);
-    cleanup_close(&d->fd);
     cleanup_close(&d->netns_fd);
     free(d->sandbox_id);
     free(d);
@@ -161,52 +155,30 @@ static int dial_socket(void *arg)
     return fd < 0 ? -errno : fd;
 }
 
-static void dial_end(struct dial *d)
+/* This function and the next two return the connected socket. */
+static int dial_address(struct dial *d, const struct sockaddr *address, socklen_t address_len)
 {
-    const struct rt_streams streams = { .stdin_fd = d->fd, .stdout_fd = d->fd, .stderr_fd = -1, .terminal_fd = -1 };
-
-    loop_fd_stop(&d->source);
-    if (!d->task.reported) /* Otherwise dial_free() closes it. */
-        d->fd = -1;
-    rt_task_end(&d->task, NULL, &streams);
-}
-
-static void dial_begin(struct dial *d);
-
-/* Handles a failed attempt; error is an errno value. */
-static void dial_refused(struct dial *d, int error)
-{
-    struct err err = ERR_INIT;
-
-    loop_fd_stop(&d->source);
-    if (d->fd >= 0)
-        (void)close(TAKE_FD(d->fd));
-    if (d->family == AF_INET) {
-        d->refused_v4 = error;
-        d->family = AF_INET6;
-        dial_begin(d);
-        return;
-    }
-    (void)err_set(&err, -error, "failed to connect to localhost:%u inside namespace \"%s\", IPv4: %s IPv6: %s", d->port,
-                  d->sandbox_id, strerror(d->refused_v4), strerror(error));
-    rt_task_end(&d->task, &err, NULL);
-}
-
-static void dial_on_socket(struct loop_fd *f, int events)
-{
-    struct dial *d = container_of(f, struct dial, source);
+    AUTO(close) int fd = -1;
     int error = 0;
-    socklen_t len = sizeof(error);
+    socklen_t error_len = sizeof(error);
 
-    (void)events;
-    (void)getsockopt(d->fd, SOL_SOCKET, SO_ERROR, &error, &len);
-    if (error)
-        dial_refused(d, error);
-    else
-        dial_end(d);
+    d->family = address->sa_family;
+    int r = proc_call(dial_socket, d, &fd, NULL);
+    if (r < 0)
+        return r;
+    if (fd < 0)
+        return fd;
+
+    if (connect(fd, address, address_len) < 0 && errno != EINPROGRESS)
+        return -errno;
+    r = fiber_wait_fd(fd, LOOP_WRITE, -1);
+    if (r < 0)
+        return r;
+    (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &error_len);
+    return error ? -error : TAKE_FD(fd);
 }
 
-static void dial_begin(struct dial *d)
+static int dial_localhost(struct dial *d, struct err *err)
 {
     const struct sockaddr_in v4 = { .sin_family = AF_INET,
                                     .sin_port = htons(d->port),
@@ -214,62 +186,55 @@ static void dial_begin(struct dial *d)
     const struct sockaddr_in6 v6 = { .sin6_family = AF_INET6,
                                      .sin6_port = htons(d->port),
                                      .sin6_addr = IN6ADDR_LOOPBACK_INIT };
-    int r = proc_call(dial_socket, d, &d->fd, NULL);
 
-    if (r < 0 || d->fd < 0) {
-        dial_refused(d, -(r < 0 ? r : TAKE_FD(d->fd)));
-        return;
-    }
-    r = d->family == AF_INET ? connect(d->fd, (const struct sockaddr *)&v4, sizeof(v4))
-                             : connect(d->fd, (const struct sockaddr *)&v6, sizeof(v6));
-    if (r < 0 && errno != EINPROGRESS) {
-        dial_refused(d, errno);
-        return;
-    }
-    r = loop_fd_start(&d->source, d->fd, LOOP_WRITE);
-    if (r < 0)
-        dial_refused(d, -r);
+    const int v4_fd = dial_address(d, (const struct sockaddr *)&v4, sizeof(v4));
+    if (v4_fd >= 0 || v4_fd == -ECANCELED)
+        return v4_fd;
+    const int v6_fd = dial_address(d, (const struct sockaddr *)&v6, sizeof(v6));
+    if (v6_fd >= 0)
+        return v6_fd;
+    return err_set(err, v6_fd, "failed to connect to localhost:%u inside namespace \"%s\", IPv4: %s IPv6: %s", d->port,
+                   d->sandbox_id, strerror(-v4_fd), strerror(-v6_fd));
 }
 
-static void dial_on_gvisor(struct gvisor_forward *f, int fd, const struct err *failure)
+static int dial_gvisor(struct dial *d, const struct rt_sandbox_place *sandbox, struct err *err)
 {
-    struct dial *d = container_of(f, struct dial, gvisor);
-    struct err err = ERR_INIT;
+    struct err failure = ERR_INIT;
+    const int fd = gvisor_forward(d->s, sandbox, d->port, &failure);
 
-    d->fd = fd;
-    if (!failure) {
-        dial_end(d);
-        return;
-    }
-    const bool is_unsupported = strstr(failure->msg, "hostinet") || strstr(failure->msg, "runsc flags");
-    if (failure->code == -EIO && d->netns_fd >= 0 && is_unsupported) {
-        dial_begin(d); /* With --network=host, this also reaches IPv6, and serves a runsc that lacks the command. */
-    } else {
-        (void)err_set(&err, failure->code, "failed to connect to localhost:%u inside sandbox \"%s\": %s", d->port,
-                      d->sandbox_id, failure->msg);
-        rt_task_end(&d->task, &err, NULL);
-    }
+    if (fd >= 0)
+        return fd;
+    /* With --network=host, this also reaches IPv6, and serves a runsc that lacks the command. */
+    const bool is_unsupported = strstr(failure.msg, "hostinet") || strstr(failure.msg, "runsc flags");
+    if (fd == -EIO && d->netns_fd >= 0 && is_unsupported)
+        return dial_localhost(d, err);
+    return err_set(err, fd, "failed to connect to localhost:%u inside sandbox \"%s\": %s", d->port, d->sandbox_id,
+                   failure.msg);
 }
 
-static void dial_run(struct rt_task *t)
+static int dial_run(struct rt_task *t, struct err *err)
 {
     struct dial *d = container_of(t, struct dial, task);
     const struct rt_sandbox_place *sandbox = rt_sandboxes_place(d->s->sandboxes, d->sandbox_id);
-    struct err err = ERR_INIT;
 
-    if (!sandbox || sandbox->state != RT_SANDBOX_READY) {
-        (void)err_set(&err, -ENOENT, "sandbox %s is not running", d->sandbox_id);
-    } else if (sandbox->net_ns) {
+    if (!sandbox || sandbox->state != RT_SANDBOX_READY)
+        return err_set(err, -ENOENT, "sandbox %s is not running", d->sandbox_id);
+    if (sandbox->net_ns) {
         d->netns_fd = open(sandbox->net_ns, O_RDONLY | O_CLOEXEC);
         if (d->netns_fd < 0)
-            (void)err_errno(&err, errno, "%s", sandbox->net_ns);
+            return err_errno(err, errno, "%s", sandbox->net_ns);
     }
-    if (err.code)
-        rt_task_end(t, &err, NULL);
-    else if (sandbox && sandbox->gvisor_pid)
-        gvisor_forward(&d->gvisor, d->s, sandbox, d->port, dial_on_gvisor);
-    else
-        dial_begin(d);
+
+    AUTO(close) int fd = sandbox->gvisor_pid ? dial_gvisor(d, sandbox, err) : dial_localhost(d, err);
+    if (fd < 0)
+        return fd;
+    const int r = fiber_check_cancelled(err); /* Nobody would close the socket. */
+    if (r < 0)
+        return r;
+
+    struct rt_streams streams = { .stderr_fd = -1, .terminal_fd = -1 };
+    streams.stdin_fd = streams.stdout_fd = TAKE_FD(fd);
+    return rt_task_succeed(t, &streams);
 }
 
 static bool dial_is_ready(struct rt_task *t)
@@ -289,9 +254,7 @@ struct rt_op *port_forward_call(struct rt_containers *cs, const char *sandbox_id
     d->s = s;
     d->sandbox_id = xstrdup(sandbox_id);
     d->port = port;
-    d->family = AF_INET;
-    d->fd = d->netns_fd = -1;
-    loop_fd_init(&d->source, s->loop, "port", dial_on_socket);
-    rt_task_start(&d->task, NULL, dial_run);
+    d->netns_fd = -1;
+    rt_task_run(&d->task, NULL, dial_run);
     return rt_op_when_ready(op, dial_is_ready);
 }

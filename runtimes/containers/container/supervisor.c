@@ -19,16 +19,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
+#include "base/unix_socket.h"
 #include "container_private.h"
 #include "init/init.h"
 #include "rt/exec_pipes.h"
@@ -98,117 +100,6 @@ static char **supervisor_command_line(const char *program, const struct containe
     return argv;
 }
 
-void supervisor_launch_done(struct supervisor_launch *l)
-{
-    if (!l->pid_path)
-        return;
-    loop_timer_stop(&l->deadline);
-    loop_fd_stop(&l->sync);
-    if (l->sync_fd >= 0)
-        (void)close(l->sync_fd);
-    l->sync_fd = -1;
-    proc_done(&l->proc);
-    buf_done(&l->line);
-    free(l->pid_path);
-    l->pid_path = NULL;
-}
-
-/* Leaves *ret unchanged if the supervisor has written no pid. */
-static int read_pid(const char *path, pid_t *ret, struct err *err)
-{
-    AUTO(buf_done) struct buf text = BUF_INIT(32);
-    const int r = file_read_optional(AT_FDCWD, path, &text, err);
-    int64_t pid;
-
-    if (r < 0)
-        return r;
-    while (text.len > 0 && text.data[text.len - 1] == '\n')
-        text.data[--text.len] = '\0';
-    if (str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) == 0)
-        *ret = (pid_t)pid;
-    return 0;
-}
-
-static int supervisor_parse_line(struct supervisor_launch *l, struct arena *a, struct supervisor_line *ret,
-                                 struct err *err)
-{
-    if (l->exit.code != 0)
-        return err_set(err, -EIO, "the container's supervisor failed with exit code %d: %s", l->exit.code,
-                       l->proc.error_out.len > 0 ? runtime_command_message(l->proc.error_out.data) : "no message");
-    if (l->line.len == 0)
-        return err_set(err, -EIO, "the container's supervisor exited without a message");
-    if (json_decode(&supervisor_line_type, l->line.data, l->line.len, NULL, a, ret, err) < 0)
-        return err_wrap(err, "parse the response of the container's supervisor");
-    /* A shortage on the machine fails only this attempt, whereas a refusal is the container's result. */
-    return ret->retry ? err_set(err, -EAGAIN, "%s", str_or(ret->message, "the runtime gave no reason")) : 0;
-}
-
-static void supervisor_finish(struct supervisor_launch *l)
-{
-    AUTO(arena_unref) struct arena *a = arena_new(2 * SYNC_MAX_BYTES);
-    struct supervisor_line line = { .data = -1 };
-    struct supervisor_result result = { .pid = -1 };
-    struct err err = ERR_INIT;
-    supervisor_fn fn = l->fn;
-
-    if (!fn || !l->exited || !l->responded)
-        return;
-    if (supervisor_parse_line(l, a, &line, &err) == 0) {
-        if (read_pid(l->pid_path, &result.conmon_pid, &err) == 0) {
-            result.pid = line.data > 0 ? line.data : -1;
-            result.in_cgroup = line.in_cgroup;
-            if (result.pid < 0)
-                result.message = str_empty(line.message) ? "the runtime gave no reason"
-                                                         : runtime_command_message((char *)(uintptr_t)line.message);
-        }
-    }
-    supervisor_launch_done(l);
-    if (err.code)
-        fn(l, NULL, &err);
-    else
-        fn(l, &result, NULL);
-}
-
-static void supervisor_on_sync(struct loop_fd *f, int events)
-{
-    struct supervisor_launch *l = container_of(f, struct supervisor_launch, sync);
-    char *space = buf_reserve(&l->line, 4096);
-    ssize_t n = space ? read(l->sync_fd, space, 4096) : 0;
-
-    (void)events;
-    if (n < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
-    if (n > 0)
-        buf_commit(&l->line, (size_t)n);
-    if (n > 0 && l->line.data[l->line.len - 1] != '\n')
-        return;
-    loop_fd_stop(&l->sync);
-    l->responded = true;
-    supervisor_finish(l);
-}
-
-static void supervisor_on_child_exit(struct proc *p, const struct proc_exit *exit)
-{
-    struct supervisor_launch *l = container_of(p, struct supervisor_launch, proc);
-
-    l->exited = true;
-    l->exit = *exit;
-    if (exit->code != 0)
-        l->responded = true; /* A supervisor that has failed sends no response. */
-    supervisor_finish(l);
-}
-
-static void supervisor_on_deadline(struct loop_timer *t)
-{
-    struct supervisor_launch *l = container_of(t, struct supervisor_launch, deadline);
-    struct err err = ERR_INIT;
-    supervisor_fn fn = l->fn;
-
-    (void)err_set(&err, -ETIMEDOUT, "the runtime's create took longer than %d s", LAUNCH_DEADLINE_MS / 1000);
-    supervisor_launch_done(l);
-    fn(l, NULL, &err);
-}
-
 static int supervisor_start_process(struct supervisor_launch *l, const struct container *c, const struct rt_bundle *b,
                                     const char *program, int sync_write_fd, struct err *err)
 {
@@ -221,7 +112,7 @@ static int supervisor_start_process(struct supervisor_launch *l, const struct co
     /* The last three variables are for oarsman-run. malloc's thread cache would never release freed pages. */
     const char *const env[] = { "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                                 "_OCI_SYNCPIPE=3",
-                                l->waits ? "_OCI_STARTPIPE=3" : NULL,
+                                l->has_start_pipe ? "_OCI_STARTPIPE=3" : NULL,
                                 "GLIBC_TUNABLES=glibc.malloc.tcache_count=0",
                                 cgroup,
                                 NULL };
@@ -240,53 +131,158 @@ static int supervisor_start_process(struct supervisor_launch *l, const struct co
     struct proc_opts opts = { .capture_error = true };
 
     effect("conmon");
-    int r = proc_start(&l->proc, &spec, &opts, err);
+    int r = fiber_child_start(&l->child, "conmon", &spec, &opts, err);
     if (r != -ENOENT || !s->supervisor_cgroup)
         return r;
     if (rt_cgroup_make(s->cgroups, s->supervisor_cgroup, NULL, NULL) < 0)
         return r;
     err_clear(err); /* The empty cgroup had been removed, and has now been recreated. */
-    return proc_start(&l->proc, &spec, &opts, err);
+    return fiber_child_start(&l->child, "conmon", &spec, &opts, err);
 }
 
 int supervisor_spawn(struct supervisor_launch *l, const struct container *c, const struct rt_bundle *b,
                      const char *program, struct err *err)
 {
     int fds[2];
-    int r;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
         return err_errno(err, errno, "socketpair");
-    *l = (struct supervisor_launch){ .sync_fd = fds[0], .waits = b->method->supervisor == RT_SUPERVISOR_OARSMAN_RUN };
-    buf_init(&l->line, SYNC_MAX_BYTES);
-    l->pid_path = xasprintf("%s/conmon.pid", c->object.dir);
-    proc_init(&l->proc, c->s->loop, "conmon", supervisor_on_child_exit);
-    loop_fd_init(&l->sync, c->s->loop, "conmon answer", supervisor_on_sync);
-    loop_timer_init(&l->deadline, c->s->loop, "conmon deadline", supervisor_on_deadline);
-    (void)fcntl(l->sync_fd, F_SETFL, O_NONBLOCK);
-    r = supervisor_start_process(l, c, b, program, fds[1], err);
-    (void)close(fds[1]);
+    AUTO(close) int ours = fds[0], theirs = fds[1];
+    (void)fcntl(ours, F_SETFL, O_NONBLOCK);
+
+    l->has_start_pipe = b->method->supervisor == RT_SUPERVISOR_OARSMAN_RUN;
+    const int r = supervisor_start_process(l, c, b, program, theirs, err);
     if (r < 0)
-        supervisor_launch_done(l);
-    return r;
+        return r;
+    l->sync_fd = TAKE_FD(ours);
+    l->is_spawned = true;
+    return 0;
 }
 
-int supervisor_proceed(struct supervisor_launch *l, supervisor_fn fn, struct err *err)
+void supervisor_launch_done(struct supervisor_launch *l)
 {
-    int r = loop_fd_start(&l->sync, l->sync_fd, LOOP_READ);
+    if (TAKE(l->is_spawned, false))
+        cleanup_close(&l->sync_fd);
+    fiber_child_done(&l->child);
+    free(TAKE_PTR(l->result.message));
+}
 
-    if (r < 0) {
-        supervisor_launch_done(l);
-        return err_errno(err, -r, "watch conmon");
-    }
-    l->fn = fn;
+static int supervisor_timed_out(struct err *err)
+{
+    return err_set(err, -ETIMEDOUT, "the runtime's create took longer than %d s", LAUNCH_DEADLINE_MS / 1000);
+}
+
+/* The wait ends without the child, because SIGKILL may not end a process that is stuck on a file system. */
+static void supervisor_on_deadline(struct loop_timer *t)
+{
+    struct fiber_child *child = &container_of(t, struct supervisor_launch, deadline)->child;
+
+    if (child->end.is_set)
+        return;
+    child->exit.timed_out = true;
+    fiber_event_set(&child->end);
+}
+
+/* The spawned process exits once it has forked. If it fails instead, no response follows. */
+static int supervisor_wait_for_fork(struct supervisor_launch *l, struct err *err)
+{
+    const struct fiber_child *child = &l->child;
+
+    loop_timer_init(&l->deadline, fiber_loop(), "conmon deadline", supervisor_on_deadline);
     loop_timer_start(&l->deadline, LAUNCH_DEADLINE_MS);
-    if (l->waits) {
-        effect("supervisor goes on");
-        /* If the supervisor has exited, the end of file on its socket shows that. */
-        (void)send(l->sync_fd, "s", 1, MSG_NOSIGNAL);
+    const int r = fiber_child_wait(&l->child, err);
+    loop_timer_stop(&l->deadline);
+
+    if (r < 0)
+        return r;
+    if (child->exit.timed_out)
+        return supervisor_timed_out(err);
+    if (child->exit.code == 0)
+        return 0;
+    return err_set(err, -EIO, "the container's supervisor failed with exit code %d: %s", child->exit.code,
+                   child->proc.error_out.len > 0 ? runtime_command_message(child->proc.error_out.data) : "no message");
+}
+
+/* Reads up to a newline or the end of the stream. */
+static int supervisor_read_line(int fd, int64_t deadline_boot_ms, struct buf *line, struct err *err)
+{
+    enum { CHUNK_BYTES = 4096 };
+
+    while (line->len == 0 || line->data[line->len - 1] != '\n') {
+        const int r = fiber_wait_fd(fd, LOOP_READ, MAX(deadline_boot_ms - clock_boot_ms(), 1));
+
+        if (r == -ETIMEDOUT)
+            return supervisor_timed_out(err);
+        if (r < 0)
+            return err_errno(err, -r, "watch conmon");
+
+        char *space = buf_reserve(line, CHUNK_BYTES);
+        const ssize_t n = space ? read(fd, space, CHUNK_BYTES) : 0;
+        if (n > 0)
+            buf_commit(line, (size_t)n);
+        else if (n == 0 || (errno != EAGAIN && errno != EINTR))
+            break;
     }
     return 0;
+}
+
+static int supervisor_parse_line(const struct buf *text, struct supervisor_result *ret, struct err *err)
+{
+    AUTO(arena_unref) struct arena *a = arena_new(2 * SYNC_MAX_BYTES);
+    struct supervisor_line line = { .data = -1 };
+
+    if (text->len == 0)
+        return err_set(err, -EIO, "the container's supervisor exited without a message");
+    if (json_decode(&supervisor_line_type, text->data, text->len, NULL, a, &line, err) < 0)
+        return err_wrap(err, "parse the response of the container's supervisor");
+
+    AUTO(free) char *message = xstrdup(str_or(line.message, "the runtime gave no reason"));
+    if (line.retry) /* A shortage on the machine fails only this attempt. A refusal is the container's result. */
+        return err_set(err, -EAGAIN, "%s", message);
+    ret->pid = line.data > 0 ? line.data : -1;
+    ret->in_cgroup = line.in_cgroup;
+    ret->message = xstrdup(runtime_command_message(message));
+    return 0;
+}
+
+/* Leaves *ret unchanged if the supervisor has written no pid. */
+static int supervisor_read_pid(const char *dir, pid_t *ret, struct err *err)
+{
+    AUTO(free) char *path = xasprintf("%s/conmon.pid", dir);
+    AUTO(buf_done) struct buf text = BUF_INIT(32);
+    const int r = file_read_optional(AT_FDCWD, path, &text, err);
+    int64_t pid;
+
+    if (r < 0)
+        return r;
+    while (text.len > 0 && text.data[text.len - 1] == '\n')
+        text.data[--text.len] = '\0';
+    if (str_to_i64(buf_str(&text), 1, INT32_MAX, &pid) == 0)
+        *ret = (pid_t)pid;
+    return 0;
+}
+
+int supervisor_proceed(struct supervisor_launch *l, const struct container *c, struct err *err)
+{
+    FIBER_UNCANCELLABLE;
+    const int64_t deadline_boot_ms = clock_boot_ms() + LAUNCH_DEADLINE_MS;
+    AUTO(buf_done) struct buf line = BUF_INIT(SYNC_MAX_BYTES);
+
+    if (l->has_start_pipe) {
+        effect("supervisor goes on");
+        (void)send(l->sync_fd, "s", 1, MSG_NOSIGNAL); /* The next step reports a supervisor that has exited. */
+    }
+
+    int r = supervisor_wait_for_fork(l, err);
+    if (r < 0)
+        return r;
+    r = supervisor_read_line(l->sync_fd, deadline_boot_ms, &line, err);
+    if (r < 0)
+        return r;
+    r = supervisor_parse_line(&line, &l->result, err);
+    if (r < 0)
+        return r;
+    return supervisor_read_pid(c->object.dir, &l->result.conmon_pid, err);
 }
 
 static int supervisor_send(const char *dir, const char *request, struct err *err)
@@ -321,27 +317,6 @@ void supervisor_send_log_limit(const struct container *c)
     (void)supervisor_send(c->object.dir, request, NULL);
 }
 
-static void send_exec_pipe(int socket_fd, int dir_fd, const int fds[RT_EXEC_PIPE_FDS])
-{
-    enum { FDS_BYTES = RT_EXEC_PIPE_FDS * sizeof(int) };
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
-    union {
-        struct cmsghdr header;
-        char bytes[CMSG_SPACE(FDS_BYTES)];
-    } control = { .bytes = { 0 } };
-    const struct msghdr message = {
-        .msg_name = &address, .msg_namelen = sizeof(address), .msg_control = &control, .msg_controllen = sizeof(control)
-    };
-
-    /* The bundle's path may not fit into a socket address. */
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" RT_EXEC_PIPES_SOCKET, dir_fd);
-    control.header.cmsg_level = SOL_SOCKET;
-    control.header.cmsg_type = SCM_RIGHTS;
-    control.header.cmsg_len = CMSG_LEN(FDS_BYTES);
-    (void)memcpy(CMSG_DATA(&control.header), fds, FDS_BYTES);
-    (void)sendmsg(socket_fd, &message, MSG_NOSIGNAL);
-}
-
 void supervisor_share_pipe(const struct container *c, int fd)
 {
     int *agent_pipe = c->s->agent_pipe;
@@ -352,12 +327,12 @@ void supervisor_share_pipe(const struct container *c, int fd)
         if (pipe2(agent_pipe, O_CLOEXEC) < 0)
             return;
     }
-    AUTO(close) int dir_fd = open(c->object.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    AUTO(close) int socket_fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    AUTO(free) char *path = xasprintf("%s/" RT_EXEC_PIPES_SOCKET, c->object.dir);
+    AUTO(close) int socket_fd = unix_connect_at(AT_FDCWD, path, SOCK_DGRAM | SOCK_NONBLOCK, NULL);
     const int fds[RT_EXEC_PIPE_FDS] = { [RT_EXEC_PIPE_OUTPUT] = fd, [RT_EXEC_PIPE_AGENT] = agent_pipe[0] };
 
-    if (dir_fd >= 0 && socket_fd >= 0)
-        send_exec_pipe(socket_fd, dir_fd, fds);
+    if (socket_fd >= 0)
+        (void)unix_send(socket_fd, "", 0, fds, RT_EXEC_PIPE_FDS, 0);
 }
 
 /* ---- commands of the OCI runtime ---- */
@@ -405,18 +380,6 @@ const char *runtime_command_refusal(struct arena *a, const char *program, const 
     return arena_printf(a, "exec %s: %c%s", program, tolower((unsigned char)message[0]), rest);
 }
 
-static int runtime_command_error(const char *verb, const struct proc_exit *exit, struct buf *text, struct err *err)
-{
-    if (exit->timed_out)
-        return err_set(err, -ETIMEDOUT, "the runtime's %s took longer than %d s", verb,
-                       runtime_command_deadline_ms(verb) / 1000);
-    if (exit->code == 0)
-        return 0;
-    if (text->len == 0)
-        return err_set(err, -EIO, "the runtime's %s failed with exit code %d", verb, exit->code);
-    return err_set(err, -EIO, "%s", runtime_command_message(text->data));
-}
-
 char **runtime_command_line(const struct rt_container_manager *s, const char *runtime, const char *verb,
                             const char *const *args)
 {
@@ -432,18 +395,8 @@ char **runtime_command_line(const struct rt_container_manager *s, const char *ru
     return argv;
 }
 
-static void runtime_command_on_child_exit(struct proc *p, const struct proc_exit *exit)
-{
-    struct runtime_command *c = container_of(p, struct runtime_command, proc);
-    struct err err = ERR_INIT;
-
-    (void)runtime_command_error(c->verb, exit, &p->error_out, &err);
-    proc_done(p);
-    c->fn(c, err.code ? &err : NULL);
-}
-
 int runtime_command_start(struct runtime_command *c, const struct rt_container_manager *s, const char *runtime,
-                          const char *verb, const char *const *args, runtime_command_fn fn, struct err *err)
+                          const char *verb, const char *const *args, struct err *err)
 {
     AUTO(strv_free) char **argv = runtime_command_line(s, runtime, verb, args);
     /* A command is killed with the agent, because it would otherwise race with the restarted agent. "start" is the
@@ -453,16 +406,33 @@ int runtime_command_start(struct runtime_command *c, const struct rt_container_m
                                     .argv = (const char *const *)argv,
                                     .death_signal = str_eq(verb, "start") ? 0 : SIGKILL };
     struct proc_opts opts = { .deadline_ms = runtime_command_deadline_ms(verb), .capture_error = true };
-    int r;
 
-    c->fn = fn;
     c->verb = verb;
-    proc_init(&c->proc, s->loop, "runtime command", runtime_command_on_child_exit);
     effect(verb);
-    r = proc_start(&c->proc, &spec, &opts, err);
+    return fiber_child_start(&c->child, "runtime command", &spec, &opts, err);
+}
+
+int runtime_command_wait(struct runtime_command *c, struct err *err)
+{
+    const struct proc_exit *exit = &c->child.exit;
+    const struct buf *text = &c->child.proc.error_out;
+    const int r = fiber_child_wait(&c->child, err);
+
     if (r < 0)
-        proc_done(&c->proc);
-    return r;
+        return r;
+    if (exit->timed_out)
+        return err_set(err, -ETIMEDOUT, "the runtime's %s took longer than %d s", c->verb,
+                       runtime_command_deadline_ms(c->verb) / 1000);
+    if (exit->code == 0)
+        return 0;
+    if (text->len == 0)
+        return err_set(err, -EIO, "the runtime's %s failed with exit code %d", c->verb, exit->code);
+    return err_set(err, -EIO, "%s", runtime_command_message(text->data));
+}
+
+void runtime_command_done(struct runtime_command *c)
+{
+    fiber_child_done(&c->child);
 }
 
 #define RUNTIME_STATE_FIELDS(F) F(value, const char *, status, "status", JSON_REQUIRED)

@@ -12,6 +12,7 @@
 #include "cgroup/files.h"
 #include "container_private.h"
 #include "nri/adjustment.h"
+#include "sandbox/plugins.h"
 
 struct nri_resources container_overrides(const struct container *c, struct arena *arena)
 {
@@ -100,123 +101,135 @@ int container_prepare_overrides(const struct container *c, const struct nri_reso
     return rt_cgroup_prepare_hugepages(cgroups, c->record.cgroup_path, &change.limits.hugepages, err);
 }
 
-static void container_update_run(struct rt_operation *op)
-{
-    const struct container_operation *o = container_of(op, struct container_operation, op);
-    struct limit_change change = { .limits = o->resources };
+struct container_update {
+    struct container *container;
+    struct arena *arena;
+    struct rt_resources limits;              /* the agent's changes */
+    const struct nri_resources *from_plugin; /* NULL: the update is the agent's */
+    struct nri_resources overrides;          /* after the update */
+};
 
-    if (container_is_in_gvisor(op->object)) /* Only the pod's cgroup has limits. */
-        return;
-    if (plan_limit_change(op->object, &o->nri.overrides, op->arena, &change, &op->err) < 0)
-        return;
+static int write_limits_on_worker(void *user, struct err *err)
+{
+    const struct container_update *u = user;
+    struct limit_change change = { .limits = u->limits };
+
+    if (container_is_in_gvisor(u->container)) /* Only the pod's cgroup has limits. */
+        return 0;
+    const int r = plan_limit_change(u->container, &u->overrides, u->arena, &change, err);
+    if (r < 0)
+        return r;
     /* Rewriting the memory limit briefly forbids swap, which cgroup v1 refuses while the container uses some. */
-    if (o->nri.update && !o->nri.update->memory.limit)
+    if (u->from_plugin && !u->from_plugin->memory.limit)
         change.limits.memory_bytes = 0;
-    (void)write_limit_change(op->object, &change, &op->err);
+    return write_limit_change(u->container, &change, err);
 }
 
-/* ---- on the loop ---- */
+/* ---- in the fiber ---- */
 
-static void container_update_done(struct rt_operation *op)
+static int record_update(struct container_update *u, struct err *err)
 {
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    struct container *c = op->object;
-
-    if (op->err.code == 0) {
-        rt_resources_change(&c->record.resources, &o->resources);
-        json_map_set(&o->nri.overrides.unified, "memory.reclaim", NULL, op->arena); /* It is a command. */
-        container_record_resources(c, &o->nri.overrides);
-        (void)rt_object_save(c, &op->err);
-        if (!o->nri.update)
-            container_notify_plugins(c, NRI_POST_UPDATE_CONTAINER);
-    }
-    if (container_is_in_gvisor(c))
-        gvisor_pin(op, rt_operation_end);
-    else
-        rt_operation_end(op);
+    rt_resources_change(&u->container->record.resources, &u->limits);
+    json_map_set(&u->overrides.unified, "memory.reclaim", NULL, u->arena); /* It is a command. */
+    container_record_resources(u->container, &u->overrides);
+    return rt_object_save(u->container, err);
 }
 
 /* The container's own update is also queued like any other, which puts it behind older ones that are waiting. */
-static void container_update_on_plugins(void *user, const struct err *err, const struct nri_merge *result)
+static int offer_update_to_plugins(struct container_update *u, struct err *err)
 {
-    struct container_operation *o = user;
-    const struct container *c = o->op.object;
+    const struct container *c = u->container;
+    struct nri_event event = { .type = NRI_UPDATE_CONTAINER, .arena = u->arena };
+    struct rt_resources requested = c->record.resources;
+    const struct nri_merge *result;
 
-    if (err) {
-        rt_task_end(&o->op.task, err, NULL);
-        return;
-    }
+    if (!nri_wants(c->s->nri, event.type))
+        return 0;
+    rt_resources_change(&requested, &u->limits);
+    event.resources = ARENA_NEW(u->arena, struct nri_resources);
+    *event.resources = nri_resources_from(&requested, u->arena);
+    (void)container_fill_event(c, &event, &(struct err)ERR_INIT);
+
+    const int r = rt_plugins_call(c->s->nri, &event, &result, err);
+    if (r < 0)
+        return r;
     for (size_t i = 0; i < result->changes.updates.len; i++) {
-        const struct nri_update *u = &result->changes.updates.items[i];
+        const struct nri_update *update = &result->changes.updates.items[i];
 
-        if (str_eq(u->container_id, c->record.id))
-            nri_resources_overlay(&o->nri.overrides, &u->linux_.resources, o->op.arena);
+        if (str_eq(update->container_id, c->record.id))
+            nri_resources_overlay(&u->overrides, &update->linux_.resources, u->arena);
     }
-    rt_operation_worker(&o->op, WORKER_RUNTIME, container_update_run, container_update_done);
+    return 0;
 }
 
-static void container_update(struct rt_operation *op)
+static int container_update(struct rt_operation *o, struct err *err)
 {
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    const struct container *c = op->object;
-    struct nri_event event = { NRI_UPDATE_CONTAINER, op->arena, .done = container_update_on_plugins, .user = o };
+    FIBER_UNCANCELLABLE; /* The cgroup, the record and the plugins must agree. */
+    struct container *c = o->object;
+    const struct rt_resources *limits = o->request;
+    struct container_update u = { .container = c, .arena = o->arena, .limits = *limits };
 
-    if (container_refuse_unless_alive(op))
-        return;
-    o->nri.overrides = container_overrides(c, op->arena);
-    nri_resources_unset_changed(&o->nri.overrides, &c->record.resources, &o->resources, op->arena);
-    if (!nri_wants(c->s->nri, event.type)) {
-        rt_operation_worker(op, WORKER_RUNTIME, container_update_run, container_update_done);
-        return;
-    }
-    struct rt_resources requested = c->record.resources;
-    rt_resources_change(&requested, &o->resources);
-    event.resources = ARENA_NEW(op->arena, struct nri_resources);
-    *event.resources = nri_resources_from(&requested, op->arena);
-    (void)container_fill_event(c, &event, &(struct err)ERR_INIT);
-    nri_send(c->s->nri, &event);
+    int r = container_check_alive(c, err);
+    if (r < 0)
+        return r;
+    u.overrides = container_overrides(c, u.arena);
+    nri_resources_unset_changed(&u.overrides, &c->record.resources, limits, u.arena);
+
+    r = offer_update_to_plugins(&u, err);
+    if (r < 0)
+        return r;
+    r = fiber_run_on_worker(WORKER_RUNTIME, write_limits_on_worker, &u, err);
+    if (r < 0)
+        return r;
+    r = record_update(&u, err);
+    container_notify_plugins(c, NRI_POST_UPDATE_CONTAINER); /* The limits are in force, even without the record. */
+    if (r < 0)
+        return r;
+    return container_is_in_gvisor(c) ? gvisor_pin(c, err) : 0;
 }
 
 struct rt_op *container_update_call(struct rt_containers *cs, const char *id, const struct rt_resources *r,
                                     const struct rt_call *call)
 {
-    struct container_operation *o =
-        rt_operation_new(&manager_of(cs)->objects, id, call, RT_OPERATION_BOUND_MS, container_update);
-
-    o->op.arena = arena_new(SIZE_MAX);
-    o->resources = rt_resources_copy(o->op.arena, r);
-    /* A change of the shared CPUs reaches every pod at once, and works on frozen processes. */
+    struct rt_operation *o =
+        rt_operation_start(&manager_of(cs)->objects, id, call, RT_OPERATION_BOUND_MS, container_update);
+    const struct rt_resources copy = rt_resources_copy(o->arena, r);
     const struct rt_resources cpuset = { .cpuset_cpus = r->cpuset_cpus, .cpuset_mems = r->cpuset_mems };
-    return json_equal(&rt_resources_type, r, &cpuset) ? &o->op.task.op : container_once_awake(&o->op.task.op);
+
+    o->request = arena_copy(o->arena, &copy, sizeof(copy));
+    /* A change of the shared CPUs reaches every pod at once, and works on frozen processes. */
+    if (json_equal(&rt_resources_type, r, &cpuset))
+        return &o->task.op;
+    return container_once_awake(o);
 }
 
-static void container_override(struct rt_operation *op)
+static int container_override(struct rt_operation *o, struct err *err)
 {
-    struct container_operation *o = container_of(op, struct container_operation, op);
-    const struct container *c = op->object;
+    struct container *c = o->object;
+    struct container_update u = { .container = c, .arena = o->arena, .from_plugin = o->request };
 
-    if (!c || !container_is_alive(c)) {
-        rt_operation_end(op);
-        return;
-    }
-    if (check_own_cgroup(c, &op->err) < 0) {
-        rt_operation_end(op);
-        return;
-    }
-    op->arena = arena_new(SIZE_MAX);
-    o->nri.overrides = container_overrides(c, op->arena);
-    nri_resources_overlay(&o->nri.overrides, o->nri.update, op->arena);
-    rt_operation_worker(op, WORKER_RUNTIME, container_update_run, container_update_done);
+    if (!c || !container_is_alive(c))
+        return 0;
+    int r = check_own_cgroup(c, err);
+    if (r < 0)
+        return r;
+    u.overrides = container_overrides(c, u.arena);
+    nri_resources_overlay(&u.overrides, u.from_plugin, u.arena);
+
+    r = fiber_run_on_worker(WORKER_RUNTIME, write_limits_on_worker, &u, err);
+    if (r < 0)
+        return r;
+    return record_update(&u, err);
 }
 
 void container_override_call(void *manager, const char *id, const struct nri_resources *r, const struct rt_call *call)
 {
     struct rt_container_manager *s = manager;
-    struct container_operation *o = rt_operation_new(&s->objects, id, call, 0, container_override);
+    struct rt_operation *o = rt_operation_start(&s->objects, id, call, 0, container_override);
     struct nri_resources beyond_cpu = *r;
 
-    o->nri.update = r;
+    o->request = r;
     beyond_cpu.cpu = (struct nri_cpu){ .cpus = NULL };
     if (nri_resources_are_set(&beyond_cpu))
-        (void)container_once_awake(&o->op.task.op);
+        (void)container_once_awake(o);
 }

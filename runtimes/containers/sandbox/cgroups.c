@@ -81,104 +81,105 @@ void sandbox_adopt_cgroup(const struct sandbox *b)
 
 /* ---- the pod's cgroup ---- */
 
-static void update_pod_run(struct rt_operation *op)
+struct pod_update {
+    const struct sandbox *sandbox;
+    const struct rt_resources *resources;
+    struct rt_sandbox_limits limits; /* those in force before */
+};
+
+static int update_pod_on_worker(void *user, struct err *err)
 {
-    const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    const struct sandbox *b = op->object;
+    const struct pod_update *u = user;
 
     effect("update pod group");
-    if (rt_sandbox_limits_restore(&o->limits, &op->err) == 0)
-        (void)rt_cgroup_update(o->limits.cgroups, o->limits.pod.path, &o->resources, &op->err);
-    if (op->err.code == 0 && b->record.is_gvisor)
-        (void)sandbox_forbid_gvisor_swap(b, o->resources.memory_bytes, &op->err);
+    int r = rt_sandbox_limits_restore(&u->limits, err);
+    if (r < 0)
+        return r;
+    r = rt_cgroup_update(u->limits.cgroups, u->limits.pod.path, u->resources, err);
+    if (r < 0)
+        return r;
+    if (!u->sandbox->record.is_gvisor)
+        return 0;
+    return sandbox_forbid_gvisor_swap(u->sandbox, u->resources->memory_bytes, err);
 }
 
-static void update_pod_done(struct rt_operation *op)
+static int update_pod(struct rt_operation *o, struct err *err)
 {
-    const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    struct sandbox *b = op->object;
+    FIBER_UNCANCELLABLE; /* The cgroup, the record and the plugins must agree. */
+    struct sandbox *b = o->object;
+    struct pod_update u = { .sandbox = b, .resources = o->request };
 
-    if (op->err.code == 0) {
-        rt_resources_change(&b->record.resources, &o->resources);
-        (void)rt_object_save(b, &op->err);
-        sandbox_notify_plugins(op, NRI_POST_UPDATE_POD, NULL);
-    }
-    rt_operation_end(op);
-}
+    if (!sandbox_has_cgroup(b))
+        return err_set(err, -ENOENT, "no such sandbox, or it has no cgroup");
+    sandbox_copy_limits(b, o->arena, &u.limits);
 
-static void update_pod_if_approved(struct rt_operation *op)
-{
-    if (op->err.code < 0)
-        rt_operation_end(op);
-    else
-        rt_operation_worker(op, WORKER_RUNTIME, update_pod_run, update_pod_done);
-}
+    int r = sandbox_call_plugins(b, NRI_UPDATE_POD, u.resources, err);
+    if (r < 0)
+        return r;
+    r = fiber_run_on_worker(WORKER_RUNTIME, update_pod_on_worker, &u, err);
+    if (r < 0)
+        return r;
 
-static void update_pod(struct rt_operation *op)
-{
-    if (!sandbox_has_cgroup(op->object)) {
-        (void)err_set(&op->err, -ENOENT, "no such sandbox, or it has no cgroup");
-        rt_operation_end(op);
-        return;
-    }
-    op->arena = arena_new(SIZE_MAX);
-    sandbox_copy_limits(op->object, op->arena, &container_of(op, struct sandbox_operation, op)->limits);
-    sandbox_notify_plugins(op, NRI_UPDATE_POD, update_pod_if_approved);
+    rt_resources_change(&b->record.resources, u.resources);
+    r = rt_object_save(b, err);
+    sandbox_notify_plugins(b, NRI_POST_UPDATE_POD); /* The limits are in force, even without the record. */
+    return r;
 }
 
 struct rt_op *sandbox_update_call(struct rt_sandboxes *h, const char *id, const struct rt_resources *r,
                                   const struct rt_call *call)
 {
     struct sandboxes *s = container_of(h, struct sandboxes, handle);
-    struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, RT_OPERATION_BOUND_MS, update_pod);
+    struct rt_operation *o = rt_operation_start(&s->objects, id, call, RT_OPERATION_BOUND_MS, update_pod);
 
-    o->resources = *r;
-    return sandbox_once_awake(&o->op.task.op);
+    o->request = arena_copy(o->arena, r, sizeof(*r));
+    return sandbox_once_awake(o);
 }
 
 /* ---- its parents ---- */
 
-static void update_parent_run(struct rt_operation *op)
+struct parent_update {
+    const struct rt_limited_cgroup *parent;
+    struct rt_sandbox_limits above;
+};
+
+static int update_parent_on_worker(void *user, struct err *err)
 {
-    const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
+    const struct parent_update *u = user;
 
     effect("update parent group");
-    if (sandbox_restore_parents(&o->limits, &op->err) == 0)
-        (void)rt_cgroup_make_parent(o->limits.cgroups, o->parent, &o->resources, &op->err);
+    const int r = sandbox_restore_parents(&u->above, err);
+    if (r < 0)
+        return r;
+    return rt_cgroup_make_parent(u->above.cgroups, u->parent->path, &u->parent->limits, err);
 }
 
-static void update_parent_done(struct rt_operation *op)
+static int update_parent(struct rt_operation *o, struct err *err)
 {
-    const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    struct map *known = &container_of(op->all, struct sandboxes, objects)->parent_limits;
+    struct sandboxes *s = container_of(o->all, struct sandboxes, objects);
+    const struct rt_limited_cgroup *parent = o->request;
+    struct parent_update u = { .parent = parent };
 
-    if (op->err.code == 0) {
-        if (!map_get(known, o->parent))
-            (void)map_put(known, o->parent, NEW(struct rt_resources));
-        rt_resources_change(map_get(known, o->parent), &o->resources);
-    }
-    rt_operation_end(op);
-}
+    if (!s->cgroups)
+        return 0;
+    copy_parent_limits(s, parent->path, o->arena, &u.above);
+    const int r = fiber_run_on_worker(WORKER_RUNTIME, update_parent_on_worker, &u, err);
+    if (r < 0)
+        return r;
 
-static void update_parent(struct rt_operation *op)
-{
-    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-
-    copy_parent_limits(container_of(op->all, struct sandboxes, objects), o->parent, op->arena, &o->limits);
-    if (o->limits.cgroups)
-        rt_operation_worker(op, WORKER_RUNTIME, update_parent_run, update_parent_done);
-    else
-        rt_operation_end(op);
+    if (!map_get(&s->parent_limits, parent->path))
+        (void)map_put(&s->parent_limits, parent->path, NEW(struct rt_resources));
+    rt_resources_change(map_get(&s->parent_limits, parent->path), &parent->limits);
+    return 0;
 }
 
 struct rt_op *sandbox_update_parent_call(struct rt_sandboxes *h, const char *cgroup, const struct rt_resources *r,
                                          const struct rt_call *call)
 {
     struct sandboxes *s = container_of(h, struct sandboxes, handle);
-    struct sandbox_operation *o = rt_operation_new(&s->objects, NULL, call, RT_OPERATION_BOUND_MS, update_parent);
+    struct rt_operation *o = rt_operation_start(&s->objects, NULL, call, RT_OPERATION_BOUND_MS, update_parent);
+    const struct rt_limited_cgroup parent = { arena_strdup(o->arena, cgroup), *r };
 
-    o->op.arena = arena_new(SIZE_MAX);
-    o->parent = arena_strdup(o->op.arena, cgroup);
-    o->resources = *r;
-    return &o->op.task.op;
+    o->request = arena_copy(o->arena, &parent, sizeof(parent));
+    return &o->task.op;
 }

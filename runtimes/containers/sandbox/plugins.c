@@ -70,42 +70,82 @@ static struct nri_pod *sandbox_nri_pod(const struct sandbox *b, struct arena *a)
     return arena_copy(a, &pod, sizeof(pod));
 }
 
-static void sandbox_on_plugins_done(void *user, const struct err *err, const struct nri_merge *result)
-{
-    struct sandbox_operation *o = user;
+struct plugins_call {
+    struct fiber_event end;
+    const struct nri_merge *result;
+    struct err err;
+};
 
-    (void)result;
-    err_copy(&o->op.err, err);
-    o->after_plugins(&o->op);
+static void plugins_on_done(void *user, const struct err *err, const struct nri_merge *result)
+{
+    struct plugins_call *call = user;
+
+    err_copy(&call->err, err);
+    call->result = result;
+    fiber_event_set(&call->end);
 }
 
-void sandbox_notify_plugins(struct rt_operation *op, enum nri_event_type type, rt_operation_fn next)
+int rt_plugins_call(struct nri *nri, const struct nri_event *event, const struct nri_merge **ret, struct err *err)
 {
-    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    struct sandbox *b = op->object;
+    FIBER_UNCANCELLABLE; /* An event cannot be withdrawn. */
+    struct plugins_call call = { .result = NULL };
+    struct nri_event awaited = *event;
+
+    awaited.done = plugins_on_done;
+    awaited.user = &call;
+    nri_send(nri, &awaited);
+    (void)fiber_event_wait(&call.end);
+
+    if (call.err.code < 0) {
+        err_copy(err, &call.err);
+        return call.err.code;
+    }
+    if (ret)
+        *ret = call.result;
+    return 0;
+}
+
+/* Returns true if the event has to be sent. */
+static bool sandbox_advance_nri_phase(struct sandbox *b, enum nri_event_type type)
+{
     const bool is_due = type == NRI_RUN_POD || b->nri_phase == (type == NRI_REMOVE_POD ? NRI_STOPPED : NRI_ANNOUNCED);
 
-    if (is_due && type == NRI_REMOVE_POD)
+    if (!is_due)
+        return false;
+    if (type == NRI_REMOVE_POD)
         b->nri_phase = NRI_UNANNOUNCED;
-    else if (is_due)
-        b->nri_phase = type == NRI_STOP_POD ? NRI_STOPPED : NRI_ANNOUNCED;
-    if (!is_due || !nri_wants(b->s->nri, type)) {
-        if (next)
-            next(op);
+    else if (type == NRI_STOP_POD)
+        b->nri_phase = NRI_STOPPED;
+    else
+        b->nri_phase = NRI_ANNOUNCED;
+    return nri_wants(b->s->nri, type);
+}
+
+void sandbox_notify_plugins(struct sandbox *b, enum nri_event_type type)
+{
+    if (!sandbox_advance_nri_phase(b, type))
         return;
-    }
     AUTO(arena_unref) struct arena *a = arena_new(SIZE_MAX);
-    struct nri_event event = { type, a, sandbox_nri_pod(b, a), .done = next ? sandbox_on_plugins_done : NULL,
-                               .user = o };
-    if (type == NRI_UPDATE_POD) {
+
+    nri_send(b->s->nri, &(struct nri_event){ .type = type, .arena = a, .pod = sandbox_nri_pod(b, a) });
+}
+
+int sandbox_call_plugins(struct sandbox *b, enum nri_event_type type, const struct rt_resources *update,
+                         struct err *err)
+{
+    if (!sandbox_advance_nri_phase(b, type))
+        return 0;
+    AUTO(arena_unref) struct arena *a = arena_new(SIZE_MAX);
+    struct nri_event event = { .type = type, .arena = a, .pod = sandbox_nri_pod(b, a) };
+
+    if (update) {
         struct rt_resources requested = b->record.resources;
 
-        rt_resources_change(&requested, &o->resources);
+        rt_resources_change(&requested, update);
         event.resources = ARENA_NEW(a, struct nri_resources);
         *event.resources = nri_resources_from(&requested, a);
     }
-    o->after_plugins = next;
-    nri_send(b->s->nri, &event);
+    return rt_plugins_call(b->s->nri, &event, NULL, err);
 }
 
 void rt_sandboxes_set_nri(struct rt_sandboxes *h, struct nri *nri)

@@ -167,11 +167,11 @@ static struct rt_sandbox sandbox_show(const struct sandbox *b)
     };
 }
 
-static void sandbox_view(struct rt_operation *o)
+static int sandbox_report(const void *object, struct rt_task *t)
 {
-    const struct rt_sandbox view = sandbox_show(o->object);
+    const struct rt_sandbox view = sandbox_show(object);
 
-    rt_task_end(&o->task, NULL, &view);
+    return rt_task_succeed(t, &view);
 }
 
 static void sandbox_report_change(const struct sandbox *b)
@@ -327,7 +327,6 @@ const struct rt_kind sandbox_kind = {
     .create_reason = "FailedCreatePodSandBox",
     .object_bytes = sizeof(struct sandbox),
     .record_offset = offsetof(struct sandbox, record),
-    .operation_bytes = sizeof(struct sandbox_operation),
     .record_type = &sandbox_record_type,
     .record_version = 2,
     .dir_mode = 0711,
@@ -340,9 +339,9 @@ const struct rt_kind sandbox_kind = {
     .clean = sandbox_clean,
     .copy = sandbox_copy_config,
     .describe = sandbox_describe,
-    .create = sandbox_build,
-    .destroy = sandbox_end,
-    .view = sandbox_view,
+    .create = rt_sandbox_create,
+    .destroy = rt_sandbox_destroy,
+    .report = sandbox_report,
 };
 
 /* ---- what there is ---- */
@@ -393,7 +392,7 @@ const struct rt_sandbox_place *rt_sandboxes_place(struct rt_sandboxes *h, const 
 static struct rt_op *sandbox_create_call(struct rt_sandboxes *h, const struct rt_sandbox_config *config,
                                          const struct rt_call *call)
 {
-    return rt_object_create(&container_of(h, struct sandboxes, handle)->objects, config, call);
+    return &rt_object_create(&container_of(h, struct sandboxes, handle)->objects, config, call)->task.op;
 }
 
 static struct rt_op *sandbox_remove_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)

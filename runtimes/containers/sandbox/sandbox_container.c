@@ -13,6 +13,7 @@
 #include <sys/mount.h>
 
 #include "base/effect.h"
+#include "base/fiber_child.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/presence.h"
@@ -24,6 +25,12 @@
 #include "sandbox_internal.h"
 
 enum { RUN_DEADLINE_MS = 100 * 1000, REMOVE_DEADLINE_MS = 10 * 1000, PAUSE_USER = 65535 };
+
+struct sandbox_container_job {
+    const struct sandbox *sandbox;
+    const struct rt_sandbox_config *config;
+    struct pause_process process;
+};
 
 void rt_sandboxes_set_runtime_lookup(struct rt_sandboxes *h, rt_sandbox_runtime_fn fn, void *user)
 {
@@ -118,26 +125,28 @@ static void sandbox_spec_write(const struct sandbox *b, const struct rt_sandbox_
 }
 
 /* The root is a mount of its own, because runsc cannot remount one with the run directory's flags. */
-static void sandbox_container_write_bundle(struct rt_operation *o)
+static int sandbox_container_write_bundle(void *user, struct err *err)
 {
-    const struct sandbox *b = o->object;
+    const struct sandbox_container_job *job = user;
+    const struct sandbox *b = job->sandbox;
     AUTO(free) char *root = xasprintf("%s/rootfs", b->object.dir), *path = xasprintf("%s/config.json", b->object.dir);
     AUTO(buf_done) struct buf text = BUF_TEXT;
     AUTO(strv_free) char **procs = NULL;
     struct json_writer w = JSON_WRITER(&text);
 
-    sandbox_spec_write(b, o->config, &w);
+    sandbox_spec_write(b, job->config, &w);
     effect("sandbox bundle");
-    if (file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, &o->err) != 0)
-        return;
-    if (b->record.is_gvisor && mount_hints_remove_old_storage(o->config, &o->err) < 0)
-        return;
-    if (pause_create_cgroup(b, &procs, &o->err) != 0)
-        return;
-    if (path_mkdirs(root, 0755, &o->err) != 0)
-        return;
+    if (file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, err) < 0)
+        return err->code;
+    if (b->record.is_gvisor && mount_hints_remove_old_storage(job->config, err) < 0)
+        return err->code;
+    if (pause_create_cgroup(b, &procs, err) < 0)
+        return err->code;
+    if (path_mkdirs(root, 0755, err) < 0)
+        return err->code;
     if (mount("oarsman", root, "tmpfs", 0, "mode=755,size=64k") < 0)
-        (void)err_errno(&o->err, errno, "mount %s", root);
+        return err_errno(err, errno, "mount %s", root);
+    return 0;
 }
 
 /* ---- start ---- */
@@ -182,68 +191,32 @@ static void report_ignored_by_gvisor(const struct sandbox *b, const struct rt_sa
     }
 }
 
-static void sandbox_container_complete(struct rt_operation *op)
+static int sandbox_container_find_process(void *user, struct err *err)
 {
-    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    const struct sandbox *b = op->object;
+    struct sandbox_container_job *job = user;
+    const struct sandbox *b = job->sandbox;
     AUTO(free) char *path = xasprintf("%s/pidfile", b->object.dir);
     AUTO(buf_done) struct buf text = BUF_INIT(32);
 
-    if (file_read(AT_FDCWD, path, &text, &op->err) < 0)
-        return;
+    if (file_read(AT_FDCWD, path, &text, err) < 0)
+        return err->code;
     if (b->record.is_gvisor) {
-        if (sandbox_forbid_gvisor_swap(b, b->record.resources.memory_bytes, &op->err) < 0)
-            return;
+        if (sandbox_forbid_gvisor_swap(b, b->record.resources.memory_bytes, err) < 0)
+            return err->code;
     }
-    int r = str_to_i64(buf_str(&text), 2, INT32_MAX, &o->pause.pid);
+
+    int r = str_to_i64(buf_str(&text), 2, INT32_MAX, &job->process.pid);
     if (r == 0)
-        r = proc_start_time((pid_t)o->pause.pid, &o->pause.start_ticks);
+        r = proc_start_time((pid_t)job->process.pid, &job->process.start_ticks);
     if (r < 0)
-        (void)err_errno(&op->err, -r, "find its process");
-    else if (b->record.shared_pid)
-        (void)pin_pid_namespace(b, o->pause.pid, &op->err);
+        return err_errno(err, -r, "find its process");
+    return b->record.shared_pid ? pin_pid_namespace(b, job->process.pid, err) : 0;
 }
 
-static void sandbox_container_finish(struct rt_operation *op)
+static int sandbox_container_run(const struct sandbox *b, int mount_ns_fd, struct err *err)
 {
-    const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    struct sandbox *b = op->object;
-
-    b->record.pause_pid = o->pause.pid;
-    b->record.pause_start_ticks = o->pause.start_ticks;
-    sandbox_fill_place(b);
-    if (op->err.code < 0)
-        (void)err_wrap(&op->err, "start the sandbox container with %s", o->runtime.path);
-    else if (b->record.is_gvisor)
-        report_ignored_by_gvisor(b, op->config);
-    op->next(op);
-}
-
-static void sandbox_container_on_run(struct proc *p, const struct proc_exit *exit)
-{
-    struct rt_operation *o = &container_of(p, struct sandbox_operation, runtime_proc)->op;
-    AUTO(free) char *log = xasprintf("%s/runtime.log", ((const struct sandbox *)o->object)->object.dir);
-    const int r = init_runtime_result("run", exit, log, &o->err);
-
-    o->task.early = NULL;
-    proc_done(p);
-    if (r < 0)
-        sandbox_container_finish(o);
-    else
-        rt_operation_worker(o, WORKER_RUNTIME, sandbox_container_complete, sandbox_container_finish);
-}
-
-static void sandbox_container_abandon(struct rt_task *t)
-{
-    proc_kill(&container_of(t, struct sandbox_operation, op.task)->runtime_proc, SIGKILL);
-}
-
-static void sandbox_container_run(struct rt_operation *op)
-{
-    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    const struct sandbox *b = op->object;
     AUTO(free) char *root = xasprintf("--root=%s/state", b->s->run_dir), *cgroup = pause_cgroup(b);
-    AUTO(free) char *log = xasprintf("--log=%s/runtime.log", b->object.dir);
+    AUTO(free) char *log_path = xasprintf("%s/runtime.log", b->object.dir), *log = xasprintf("--log=%s", log_path);
     AUTO(free) char *pid_file = xasprintf("--pid-file=%s/pidfile", b->object.dir);
     AUTO(strv_free) char **procs = rt_cgroup_join_files(b->s->cgroups, cgroup, RT_CGROUP_JOIN_ALL);
     const char *const argv[] = { b->record.runtime, root,       log,           "--log-format=json", "run", "--detach",
@@ -251,20 +224,24 @@ static void sandbox_container_run(struct rt_operation *op)
     const struct proc_spec spec = { .path = argv[0],
                                     .argv = argv,
                                     .death_signal = SIGKILL,
-                                    .mount_ns_fd = o->runtime.mount_ns_fd,
+                                    .mount_ns_fd = mount_ns_fd,
                                     .cgroup_procs = (const char *const *)procs };
     const struct proc_opts opts = { .deadline_ms = RUN_DEADLINE_MS };
+    AUTO(fiber_child_done) struct fiber_child child = { 0 };
 
-    proc_init(&o->runtime_proc, op->all->loop, "sandbox container", sandbox_container_on_run);
     effect("sandbox container");
-    if (op->err.code == 0) {
-        if (proc_start(&o->runtime_proc, &spec, &opts, &op->err) == 0) {
-            op->task.early = sandbox_container_abandon;
-            return;
-        }
+    int r = fiber_child_start(&child, "sandbox container", &spec, &opts, err);
+    if (r < 0)
+        return r;
+    r = fiber_child_wait(&child, err);
+    if (r < 0) {
+        FIBER_UNCANCELLABLE; /* The rollback must not race with the runtime. */
+
+        proc_kill(&child.proc, SIGKILL);
+        (void)fiber_child_wait(&child, NULL);
+        return r;
     }
-    proc_done(&o->runtime_proc);
-    sandbox_container_finish(op);
+    return init_runtime_result("run", &child.exit, log_path, err);
 }
 
 static int sandbox_container_record(struct sandbox *b, const struct rt_sandbox_runtime *runtime, struct err *err)
@@ -278,13 +255,38 @@ static int sandbox_container_record(struct sandbox *b, const struct rt_sandbox_r
     return b->record.runtime ? rt_object_save(b, err) : err_set(err, -E2BIG, "the pod's configuration is too large");
 }
 
-void sandbox_container_start(struct rt_operation *o, rt_operation_fn next)
+static int sandbox_container_create(struct sandbox *b, const struct rt_sandbox_config *config,
+                                    const struct rt_sandbox_runtime *runtime, struct err *err)
 {
-    o->next = next;
-    if (sandbox_container_record(o->object, &container_of(o, struct sandbox_operation, op)->runtime, &o->err) < 0)
-        sandbox_container_finish(o);
-    else
-        rt_operation_worker(o, WORKER_RUNTIME, sandbox_container_write_bundle, sandbox_container_run);
+    struct sandbox_container_job job = { .sandbox = b, .config = config };
+
+    int r = sandbox_container_record(b, runtime, err);
+    if (r < 0)
+        return r;
+    r = fiber_run_on_worker(WORKER_RUNTIME, sandbox_container_write_bundle, &job, err);
+    if (r < 0)
+        return r;
+    r = sandbox_container_run(b, runtime->mount_ns_fd, err);
+    if (r < 0)
+        return r;
+
+    r = fiber_run_on_worker(WORKER_RUNTIME, sandbox_container_find_process, &job, err);
+    b->record.pause_pid = job.process.pid;
+    b->record.pause_start_ticks = job.process.start_ticks;
+    sandbox_fill_place(b);
+    return r;
+}
+
+int sandbox_container_start(struct sandbox *b, const struct rt_sandbox_config *config,
+                            const struct rt_sandbox_runtime *runtime, struct err *err)
+{
+    if (!runtime->path)
+        return 0;
+    if (sandbox_container_create(b, config, runtime, err) < 0)
+        return err_wrap(err, "start the sandbox container with %s", runtime->path);
+    if (b->record.is_gvisor)
+        report_ignored_by_gvisor(b, config);
+    return 0;
 }
 
 /* ---- removal ---- */

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "base/buf.h"
+#include "base/fiber.h"
 #include "base/loop.h"
 #include "base/proc.h"
 #include "nri/nri.h"
@@ -77,9 +78,9 @@ enum standby_state { STANDBY_ABSENT, STANDBY_RUNNING, STANDBY_UNKNOWN };
 struct standby {
     enum standby_state state;
     bool is_enabled;
-    bool is_occupied;              /* The sandbox has a live container. */
-    bool is_busy;                  /* A worker is starting or killing the process. */
-    struct rt_operation *teardown; /* the operation that waits for that worker */
+    bool is_occupied;        /* The sandbox has a live container. */
+    bool is_busy;            /* A worker is starting or killing the process. */
+    struct fiber_queue idle; /* A teardown waits here for that worker. */
     struct loop_timer timer;
     int pidfd; /* -1 unless the process is running */
     struct loop_fd exit_watch;
@@ -89,12 +90,11 @@ struct sleeper {
     bool has_waker;    /* One may have been started. */
     bool has_reported; /* The result of the last activity() has reached its caller. */
     bool is_asleep;
-    bool is_trimming;             /* The request is a trim. */
     bool thaws_for_timers;        /* thaw() has been called since the freeze. */
     int64_t kill_at_ms;           /* when the waker has had its time to thaw the pod; 0: nobody is waiting */
     enum waker_cause cause;       /* for the next event */
     struct rt_operation *request; /* the sleep() that waits for the waker */
-    int connection;               /* It is open from that request until the wake-up. */
+    int connection;               /* It is open from a freeze until the thaw. */
     struct loop_fd watch;
     struct loop_timer wake_timer;
     int user_connection; /* It is open from a trim until a user's request. */
@@ -120,63 +120,44 @@ struct sandbox {
     enum nri_phase nri_phase;
 };
 
-struct sandbox_operation {
-    struct rt_operation op; /* first */
-    struct {                /* of oarsman-pause; pid 0: none */
-        int64_t pid;
-        uint64_t start_ticks;
-    } pause;
-    struct { /* This job of a creation runs in parallel with the operation's own job. */
-        struct worker_job job;
-        struct err err;
-    } files;
-    unsigned pending_jobs;
-    struct rt_sandbox_runtime runtime;
-    struct proc runtime_proc;
-    struct rt_sandbox_limits limits; /* those in force before the operation */
-    struct rt_resources resources;   /* of an update */
-    const char *parent;              /* the group that it is for, in the arena; NULL: the sandbox's */
-    struct rt_activity activity;
-    struct rt_monitoring monitoring;
-    enum rt_sleep_mode sleep_mode;
-    int64_t idle_ms;
-    rt_operation_fn after_plugins;
-};
-
 /* ---- sandbox.c ---- */
 extern const struct rt_kind sandbox_kind;
 void sandbox_fill_place(struct sandbox *b); /* from its record */
 /* Watches oarsman-pause, if there is one. */
 void sandbox_watch_pause(struct sandbox *b, bool quiet);
 
-/* ---- sandbox_life.c: what the loop does. struct rt_kind and struct rt_sandboxes_ops say what they are for ---- */
+/* ---- config.c, create.c, remove.c. struct rt_kind and struct rt_sandboxes_ops say what they are for ---- */
 const void *sandbox_copy_config(struct arena *a, const void *config);
 void sandbox_describe(struct rt_objects *all, const void *config, struct arena *a, void *record);
-void sandbox_build(struct rt_operation *o);
-void sandbox_end(struct rt_operation *o);
+int rt_sandbox_create(void *object, const void *config, struct rt_operation *o, struct err *err);
+int rt_sandbox_destroy(void *object, struct err *err);
 struct rt_op *sandbox_stop_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
-void sandbox_detach_and_release(struct rt_operation *o); /* The teardown continues here after a standby job. */
 
-/* ---- sandbox_life.c: what workers do ---- */
+/* ---- pause.c. Blocking ---- */
+struct pause_process {
+    int64_t pid; /* 0: none */
+    uint64_t start_ticks;
+};
 char *pause_cgroup(const struct sandbox *b); /* The caller frees it. Pure. */
 int pause_create_cgroup(const struct sandbox *b, char ***ret_procs, struct err *err);
 int pin_pid_namespace(const struct sandbox *b, int64_t pid, struct err *err);
 int pause_spawn(const struct sandbox *b, const char *selinux_label, int64_t *ret_pid, struct err *err);
+/* Starts the init process of a shared pid namespace. A process that runs is in *ret, even after a failure. */
+int pause_start(const struct sandbox *b, struct pause_process *ret, struct err *err);
+int pause_kill(struct sandbox *b, struct err *err);
 
-/* sandbox_release() and sandbox_erase() remove everything that these three functions leave after a failure. */
-void sandbox_create_namespaces(struct rt_operation *o);
-void sandbox_create_files_and_cgroup(struct worker_job *job); /* The job is sandbox_operation.files.job. */
-void sandbox_start_pause(struct rt_operation *o);
-
-void sandbox_release(struct rt_operation *o); /* namespaces, mounts, oarsman-pause; files and the group stay */
-void sandbox_erase(struct rt_operation *o);   /* the rest, the record last */
+/* ---- files.c. Blocking ---- */
+int sandbox_create_namespace_files(const struct sandbox *b, struct err *err);
+int sandbox_mount_shm(const struct sandbox *b, uint64_t bytes, struct err *err); /* 0 bytes: the default */
+int sandbox_mount_files(const struct sandbox *b, const struct rt_sandbox_config *config, struct err *err);
 /* "search …", "nameserver …", "options …", as resolv.conf(5) has it. Pure. */
 void sandbox_resolv_conf(const struct rt_strings *servers, const struct rt_strings *searches,
                          const struct rt_strings *options, struct buf *out);
 
 /* ---- sandbox_container.c ---- */
-/* Starts the container that sandbox_operation.runtime names, and calls next() with the result in o->err. */
-void sandbox_container_start(struct rt_operation *o, rt_operation_fn next);
+/* Fiber. It does nothing if the pod has no sandboxed runtime. */
+int sandbox_container_start(struct sandbox *b, const struct rt_sandbox_config *config,
+                            const struct rt_sandbox_runtime *runtime, struct err *err);
 int sandbox_container_remove(const struct sandbox *b, struct err *err); /* Blocking. */
 /* The part of that which needs no record. */
 int sandbox_container_remove_files(const struct sandboxes *s, const char *id, struct err *err);
@@ -203,15 +184,18 @@ struct rt_op *sandbox_update_parent_call(struct rt_sandboxes *h, const char *cgr
                                          const struct rt_call *call);
 
 /* ---- plugins.c ---- */
-/* Sends the event if it is due, and then calls next(), unless that is NULL. A refusal sets o->err. */
-void sandbox_notify_plugins(struct rt_operation *o, enum nri_event_type type, rt_operation_fn next);
+/* Both send the event if it is due. The second is for a fiber: it waits for the plugins, and returns a refusal. */
+void sandbox_notify_plugins(struct sandbox *b, enum nri_event_type type);
+/* update is for NRI_UPDATE_POD, and otherwise NULL. */
+int sandbox_call_plugins(struct sandbox *b, enum nri_event_type type, const struct rt_resources *update,
+                         struct err *err);
 
 /* ---- sleep.c ---- */
 void sleeper_init(struct sandbox *b);
 void sleeper_adopt(struct sandbox *b);
-void sleeper_done(struct sleeper *sleeper);         /* A sleeping pod sleeps on. */
-struct rt_op *sandbox_once_awake(struct rt_op *op); /* Makes a new operation wake the pod first. Returns op. */
-int sandbox_stop_waker(struct rt_operation *o);     /* Blocking. */
+void sleeper_done(struct sleeper *sleeper);                 /* A sleeping pod sleeps on. */
+struct rt_op *sandbox_once_awake(struct rt_operation *o);   /* Makes a new operation wake the pod first. */
+int sandbox_stop_waker(struct sandbox *b, struct err *err); /* Blocking. */
 struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_monitoring *monitoring,
                                     const struct rt_call *call);
 struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
@@ -223,8 +207,9 @@ struct rt_op *sandbox_wake_call(struct rt_sandboxes *h, const char *id, const st
 void standby_init(struct sandbox *b);
 void standby_enable(struct sandbox *b); /* for a new sandbox */
 void standby_adopt(struct sandbox *b);  /* for one that an earlier agent has created */
-/* These two leave running processes alone. The second also waits for the jobs in progress. */
+/* These three leave running processes alone. The last two also wait for the jobs in progress. */
 void standby_disable(struct sandbox *b);
+void standby_disable_and_wait(struct sandbox *b); /* Fiber. */
 void standby_disable_all(struct sandboxes *s);
 int standby_kill(const struct sandbox *b, struct err *err); /* Blocking. */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sleep.c - starts a sandbox's waker (lib/waker), passes requests to it, and follows whether the pod is asleep. */
+/* sleep.c - starts a sandbox's waker (../waker), passes requests to it, and follows whether the pod is asleep. */
 #include <errno.h>
 #include <fcntl.h>
 
@@ -79,30 +79,39 @@ static bool sandbox_operation_is_ready(struct rt_task *t)
     return sandbox_hold_awake(container_of(t, struct rt_operation, task)->object, &t->hold_fd);
 }
 
-struct rt_op *sandbox_once_awake(struct rt_op *op)
+struct rt_op *sandbox_once_awake(struct rt_operation *o)
 {
-    return rt_op_when_ready(op, sandbox_operation_is_ready);
-}
-
-static void sandbox_wake_run(struct rt_operation *op)
-{
-    (void)sandbox_call_waker(op->object, WAKER_QUIT, NULL);
+    return rt_op_when_ready(&o->task.op, sandbox_operation_is_ready);
 }
 
 /* The pod may never sleep again. If it may, the next activity() starts another waker. */
-static void sandbox_wake(struct rt_operation *op)
+static int quit_waker_on_worker(void *user, struct err *err)
 {
-    if (op->object)
-        rt_operation_worker(op, WORKER_RUNTIME, sandbox_wake_run, rt_operation_end);
-    else
-        rt_operation_end(op);
+    (void)err;
+    (void)sandbox_call_waker(user, WAKER_QUIT, NULL);
+    return 0;
+}
+
+static int sandbox_wake(struct rt_operation *o, struct err *err)
+{
+    if (!o->object)
+        return 0;
+    return fiber_run_on_worker(WORKER_RUNTIME, quit_waker_on_worker, o->object, err);
 }
 
 struct rt_op *sandbox_wake_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
 {
     struct sandboxes *s = container_of(h, struct sandboxes, handle);
 
-    return sandbox_once_awake(rt_operation_start(&s->objects, id, call, sandbox_wake));
+    return sandbox_once_awake(rt_operation_start(&s->objects, id, call, RT_OPERATION_BOUND_MS, sandbox_wake));
+}
+
+/* sandbox_once_awake() has thawed the pod before this runs. */
+static int sandbox_thaw(struct rt_operation *o, struct err *err)
+{
+    (void)o;
+    (void)err;
+    return 0;
 }
 
 struct rt_op *sandbox_thaw_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call)
@@ -112,7 +121,7 @@ struct rt_op *sandbox_thaw_call(struct rt_sandboxes *h, const char *id, const st
 
     if (b)
         b->sleeper.thaws_for_timers = true;
-    return sandbox_once_awake(rt_operation_start(&s->objects, id, call, rt_operation_end));
+    return sandbox_once_awake(rt_operation_start(&s->objects, id, call, RT_OPERATION_BOUND_MS, sandbox_thaw));
 }
 
 static void sleeper_on_wake_timer(struct loop_timer *t)
@@ -174,39 +183,22 @@ static void sleeper_await_user(struct sandbox *b)
 
 /* ---- falling asleep ---- */
 
-static void sleeper_on_response(struct loop_fd *f, int events)
+static void sleeper_on_thaw(struct loop_fd *f, int events)
 {
     struct sleeper *sleeper = container_of(f, struct sleeper, watch);
-    struct rt_operation *request = TAKE_PTR(sleeper->request);
-    const int r = waker_receive(sleeper->connection, 0, request ? &request->err : NULL);
+    const int r = waker_receive(sleeper->connection, 0, NULL);
 
     (void)events;
-    if (request && r == 0 && sleeper->is_trimming)
-        sleeper_await_user(container_of(sleeper, struct sandbox, sleeper));
-    if (request && r == 0 && !sleeper->is_trimming)
-        sleeper->is_asleep = true;
-    else
-        sleeper_end(sleeper, r < 0 || r > WAKER_BY_FAULT ? WAKER_BY_FAULT : (enum waker_cause)r);
-    if (request)
-        rt_operation_end(request);
+    sleeper_end(sleeper, r < 0 || r > WAKER_BY_FAULT ? WAKER_BY_FAULT : (enum waker_cause)r);
 }
 
-static int sleeper_connect(struct sandbox *b, enum waker_verb verb, int64_t idle_ms, struct err *err)
+/* Takes the connection on which the waker will report the thaw. Without one, the pod is thawed now. */
+static void sleeper_watch_frozen(struct sleeper *sleeper, int connection)
 {
-    struct sleeper *sleeper = &b->sleeper;
-
-    sleeper_disconnect(sleeper);
-    sleeper->cause = WAKER_BY_OPERATION;
-    sleeper->thaws_for_timers = false;
-    int r = sleeper->connection = waker_send(b->object.dir, verb, idle_ms, err);
-    if (r >= 0) {
-        r = loop_fd_start(&sleeper->watch, sleeper->connection, LOOP_READ);
-        if (r < 0)
-            (void)err_errno(err, -r, "watch the pod's waker");
-    }
-    if (r < 0)
+    sleeper->is_asleep = true;
+    sleeper->connection = connection;
+    if (connection < 0 || loop_fd_start(&sleeper->watch, connection, LOOP_READ) < 0)
         sleeper_end(sleeper, WAKER_BY_FAULT);
-    return r;
 }
 
 static int sandbox_check_can_sleep(const struct sandbox *b, struct err *err)
@@ -222,15 +214,13 @@ static int sandbox_check_can_sleep(const struct sandbox *b, struct err *err)
     return 0;
 }
 
-static void sandbox_sleep_abandon(struct rt_task *t)
-{
-    struct sandbox *b = container_of(t, struct rt_operation, task)->object;
+struct sleep_call {
+    enum rt_sleep_mode mode;
+    int64_t idle_ms;
+};
 
-    sleeper_end(&b->sleeper, WAKER_BY_OPERATION);
-    rt_operation_end(TAKE_PTR(b->sleeper.request));
-}
-
-static void sandbox_sleep(struct rt_operation *op)
+/* Returns the connection once the waker has trimmed or frozen the pod. */
+static int sleeper_request(struct sandbox *b, struct rt_operation *o, struct err *err)
 {
     static const enum waker_verb verbs[] = {
         [RT_SLEEP_TRIM] = WAKER_TRIM,
@@ -239,23 +229,55 @@ static void sandbox_sleep(struct rt_operation *op)
         [RT_SLEEP_FREEZE] = WAKER_FREEZE,
         [RT_SLEEP_FREEZE_CONNECTED] = WAKER_FREEZE_CONNECTED,
     };
-    const struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    struct sandbox *b = op->object;
+    const struct sleep_call *request = o->request;
+    AUTO(close) int connection = waker_send(b->object.dir, verbs[request->mode], request->idle_ms, err);
+
+    if (connection == -ESRCH) /* Nobody has observed the traffic. */
+        return err_set(err, -EBUSY, "the pod's waker does not run");
+    if (connection < 0)
+        return connection;
+
+    b->sleeper.request = o;
+    int r = fiber_wait_fd(connection, LOOP_READ, -1);
+    b->sleeper.request = NULL;
+    if (r < 0)
+        return err_errno(err, -r, "watch the pod's waker");
+
+    r = waker_receive(connection, 0, err);
+    if (r < 0)
+        return r;
+    return TAKE_FD(connection);
+}
+
+static int sandbox_sleep(struct rt_operation *o, struct err *err)
+{
+    const struct sleep_call *request = o->request;
+    struct sandbox *b = o->object;
 
     effect("sleep");
-    int r = sandbox_check_can_sleep(b, &op->err);
-    const bool needs_request = r >= 0 && !b->sleeper.is_asleep;
-    if (needs_request)
-        r = sleeper_connect(b, verbs[o->sleep_mode], o->idle_ms, &op->err);
-    if (!needs_request || r < 0) {
-        if (op->err.code == -ESRCH) /* Nobody has observed the traffic. */
-            op->err.code = -EBUSY;
-        rt_operation_end(op);
-        return;
+    const int r = sandbox_check_can_sleep(b, err);
+    if (r < 0)
+        return r;
+    struct sleeper *sleeper = &b->sleeper;
+    if (sleeper->is_asleep)
+        return 0;
+
+    sleeper_disconnect(sleeper);
+    sleeper->cause = WAKER_BY_OPERATION;
+    sleeper->thaws_for_timers = false;
+    AUTO(close) int connection = sleeper_request(b, o, err);
+    if (connection < 0) {
+        sleeper_end(sleeper, WAKER_BY_FAULT);
+        return connection;
     }
-    b->sleeper.request = op;
-    b->sleeper.is_trimming = o->sleep_mode < RT_SLEEP_FREEZE;
-    op->task.early = sandbox_sleep_abandon;
+
+    if (request->mode < RT_SLEEP_FREEZE) {
+        sleeper_await_user(b);
+        sleeper_end(sleeper, WAKER_BY_OPERATION);
+    } else {
+        sleeper_watch_frozen(sleeper, TAKE_FD(connection));
+    }
+    return 0;
 }
 
 struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
@@ -263,11 +285,11 @@ struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt
 {
     struct sandboxes *s = container_of(h, struct sandboxes, handle);
     const int timeout_ms = mode < RT_SLEEP_FREEZE ? TRIM_TIMEOUT_MS : 2 * WAKER_TIMEOUT_MS;
-    struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, timeout_ms, sandbox_sleep);
+    struct rt_operation *o = rt_operation_start(&s->objects, id, call, timeout_ms, sandbox_sleep);
+    const struct sleep_call request = { mode, idle_ms };
 
-    o->sleep_mode = mode;
-    o->idle_ms = idle_ms;
-    return &o->op.task.op;
+    o->request = arena_copy(o->arena, &request, sizeof(request));
+    return &o->task.op;
 }
 
 /* ---- the waker's process, on workers ---- */
@@ -305,75 +327,80 @@ static int sandbox_spawn_waker(const struct sandbox *b, struct err *err)
     return exit.code ? err_set(err, -EIO, "the pod's waker exited with code %d", exit.code) : 0;
 }
 
-int sandbox_stop_waker(struct rt_operation *o)
+int sandbox_stop_waker(struct sandbox *b, struct err *err)
 {
-    const struct sandbox *b = o->object;
-
     if (!b->sleeper.has_waker)
         return 0;
     effect("end waker");
     const int r = sandbox_call_waker(b, WAKER_QUIT, NULL);
-    if (r < 0 && r != -ESRCH)
-        rt_object_kill_strays(o);
-    return o->err.code < 0 ? o->err.code : waker_undo(b->object.dir, &o->err);
+    if (r < 0 && r != -ESRCH) {
+        if (rt_object_kill_strays(b, err) < 0)
+            return err->code;
+    }
+    return waker_undo(b->object.dir, err);
 }
 
-static void sandbox_activity_run(struct rt_operation *op)
+struct sample_job {
+    const struct sandbox *sandbox;
+    const struct rt_monitoring *monitoring;
+    struct rt_activity activity;
+};
+
+static int sample_on_worker(void *user, struct err *err)
 {
-    struct sandbox_operation *o = container_of(op, struct sandbox_operation, op);
-    const struct sandbox *b = op->object;
-    const int r = waker_sample(b->object.dir, &o->monitoring, WAKER_TIMEOUT_MS, &o->activity, &op->err);
+    struct sample_job *job = user;
+    const struct sandbox *b = job->sandbox;
+    int r = waker_sample(b->object.dir, job->monitoring, WAKER_TIMEOUT_MS, &job->activity, err);
 
     if (r != -ESRCH && r != -ECONNRESET && r != -ENOSYS)
-        return;
-    err_clear(&op->err);
-    o->activity.is_incomplete = true;
+        return r;
+    err_clear(err);
+    job->activity.is_incomplete = true;
     if (r == -ENOSYS) /* An earlier release has started the waker. */
         (void)sandbox_call_waker(b, WAKER_QUIT, NULL);
     if (r != -ESRCH) /* The waker is exiting, so the next call replaces it. */
-        return;
-    if (sandbox_spawn_waker(b, &op->err) == 0)
-        (void)waker_sample(b->object.dir, &o->monitoring, WAKER_TIMEOUT_MS, &o->activity, &op->err);
+        return 0;
+
+    r = sandbox_spawn_waker(b, err);
+    if (r < 0)
+        return r;
+    return waker_sample(b->object.dir, job->monitoring, WAKER_TIMEOUT_MS, &job->activity, err);
 }
 
-static void sandbox_activity_done(struct rt_operation *op)
+static int sandbox_activity(struct rt_operation *o, struct err *err)
 {
-    struct rt_activity *activity = &container_of(op, struct sandbox_operation, op)->activity;
-    struct sandbox *b = op->object;
+    struct sandbox *b = o->object;
+    struct sample_job job = { .sandbox = b, .monitoring = o->request };
+
+    int r = sandbox_check_can_sleep(b, err);
+    if (r < 0)
+        return r;
+    b->sleeper.has_waker = true;
+    r = fiber_run_on_worker(WORKER_RUNTIME, sample_on_worker, &job, err);
 
     if (!b->sleeper.has_reported)
-        activity->is_incomplete = true;
-    b->sleeper.has_reported = op->err.code == 0 && !op->task.reported;
-    rt_task_end(&op->task, &op->err, activity);
-}
-
-static void sandbox_activity(struct rt_operation *op)
-{
-    struct sandbox *b = op->object;
-
-    if (sandbox_check_can_sleep(b, &op->err) < 0) {
-        rt_operation_end(op);
-        return;
-    }
-    b->sleeper.has_waker = true;
-    rt_operation_worker(op, WORKER_RUNTIME, sandbox_activity_run, sandbox_activity_done);
+        job.activity.is_incomplete = true;
+    b->sleeper.has_reported = r >= 0 && !fiber_is_cancelled();
+    if (r < 0)
+        return r;
+    return rt_task_succeed(&o->task, &job.activity);
 }
 
 struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_monitoring *monitoring,
                                     const struct rt_call *call)
 {
     struct sandboxes *s = container_of(h, struct sandboxes, handle);
-    struct sandbox_operation *o = rt_operation_new(&s->objects, id, call, 2 * WAKER_TIMEOUT_MS, sandbox_activity);
+    struct rt_operation *o = rt_operation_start(&s->objects, id, call, 2 * WAKER_TIMEOUT_MS, sandbox_activity);
 
-    o->monitoring = *monitoring;
-    return &o->op.task.op;
+    o->request = arena_copy(o->arena, monitoring, sizeof(*monitoring));
+    return &o->task.op;
 }
 
 /* ---- the sandbox's lifetime ---- */
 
 void sleeper_init(struct sandbox *b)
 {
-    loop_fd_init(&b->sleeper.watch, b->object.all->loop, "waker", sleeper_on_response);
+    loop_fd_init(&b->sleeper.watch, b->object.all->loop, "waker", sleeper_on_thaw);
     loop_timer_init(&b->sleeper.wake_timer, b->object.all->loop, "wake", sleeper_on_wake_timer);
     loop_fd_init(&b->sleeper.user_watch, b->object.all->loop, "waker's user", sleeper_on_user);
     b->sleeper.connection = -1;
@@ -390,8 +417,10 @@ void sleeper_adopt(struct sandbox *b)
 {
     if (b->object.all->observed)
         return;
-    b->sleeper.is_asleep = waker_pod_is_asleep(b->object.dir);
-    b->sleeper.has_waker = b->sleeper.is_asleep || waker_was_started(b->object.dir);
-    if (b->sleeper.is_asleep)
-        (void)sleeper_connect(b, WAKER_WATCH, 0, NULL);
+    const bool is_asleep = waker_pod_is_asleep(b->object.dir);
+
+    b->sleeper.has_waker = is_asleep || waker_was_started(b->object.dir);
+    b->sleeper.cause = WAKER_BY_OPERATION;
+    if (is_asleep)
+        sleeper_watch_frozen(&b->sleeper, waker_send(b->object.dir, WAKER_WATCH, 0, NULL));
 }

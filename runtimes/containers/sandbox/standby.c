@@ -13,14 +13,17 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "base/work.h"
+#include "base/worker.h"
 #include "sandbox_internal.h"
 
 /* The delays spare the process in a pod whose next container follows at once, and in one that is finishing. */
 enum { AFTER_CREATION_MS = 5000, AFTER_EXIT_MS = 1000, RETRY_MS = 5000, KILL_TIMEOUT_MS = 5000 };
 
+/* It has one step and no fiber, so that worker_drain() can wait for it. */
 struct standby_job {
-    struct work work;
+    struct worker_job job;
+    struct arena *arena; /* holds the job */
+    struct err err;
     struct sandbox *sandbox; /* Its teardown waits for the job. */
     struct rt_sandbox_limits limits;
     enum standby_state from, to;
@@ -39,9 +42,8 @@ int standby_kill(const struct sandbox *b, struct err *err)
     return rt_cgroup_remove_recorded(b->s->cgroups, cgroup, KILL_TIMEOUT_MS, err);
 }
 
-static int standby_job_run(void *request, struct err *err)
+static int standby_change(struct standby_job *job, struct err *err)
 {
-    struct standby_job *job = request;
     int64_t pid;
 
     if (job->from != STANDBY_ABSENT) {
@@ -56,6 +58,13 @@ static int standby_job_run(void *request, struct err *err)
         return err->code;
     job->pidfd = (int)syscall(SYS_pidfd_open, (pid_t)pid, 0);
     return job->pidfd < 0 ? err_errno(err, errno, "watch oarsman-pause") : 0;
+}
+
+static void standby_job_run(struct worker_job *worker_job)
+{
+    struct standby_job *job = container_of(worker_job, struct standby_job, job);
+
+    (void)standby_change(job, &job->err);
 }
 
 static void standby_unwatch(struct standby *standby)
@@ -74,12 +83,15 @@ static void standby_on_exit(struct loop_fd *f, int events)
     loop_timer_start(&standby->timer, RETRY_MS);
 }
 
-static void standby_job_done(void *user, const struct err *err)
+static void standby_job_done(struct worker_job *worker_job)
 {
-    const struct standby_job *job = user;
+    const struct standby_job *job = container_of(worker_job, struct standby_job, job);
+    AUTO(arena_unref) struct arena *arena = job->arena;
+    const struct err *err = job->err.code ? &job->err : NULL;
     struct sandbox *b = job->sandbox;
     struct standby *standby = &b->standby;
 
+    (void)arena;
     standby->is_busy = false;
     standby->state = err ? STANDBY_UNKNOWN : job->to;
     standby->pidfd = job->pidfd;
@@ -88,8 +100,7 @@ static void standby_job_done(void *user, const struct err *err)
                  "pod=" LOG_Q " error=" LOG_Q, LOG_QUOTE(str_or(b->record.name, "")), LOG_QUOTE(err->msg));
     if (!standby->is_enabled) {
         standby_unwatch(standby);
-        if (standby->teardown)
-            sandbox_detach_and_release(TAKE_PTR(standby->teardown));
+        fiber_queue_wake_all(&standby->idle);
         return;
     }
     if (standby->pidfd >= 0) {
@@ -109,21 +120,20 @@ static void standby_reconcile(struct loop_timer *t)
 
     if (standby->is_busy || standby->state == wanted)
         return;
-    struct standby_job *job = work_new(sizeof(*job));
-    job->sandbox = b;
-    job->from = standby->state;
-    job->to = wanted;
-    job->pidfd = -1;
-    sandbox_copy_limits(b, job->work.arena, &job->limits);
+    struct arena *arena = arena_new(SIZE_MAX);
+    struct standby_job *job = ARENA_NEW(arena, struct standby_job);
+    *job = (struct standby_job){ .arena = arena, .sandbox = b, .from = standby->state, .to = wanted, .pidfd = -1 };
+    sandbox_copy_limits(b, arena, &job->limits);
     standby_unwatch(standby);
     standby->is_busy = true;
-    work_start(&job->work, b->object.all->loop, WORKER_RUNTIME, standby_job_run, standby_job_done, job);
+    worker_submit(b->object.all->loop, WORKER_RUNTIME, &job->job, standby_job_run, standby_job_done);
 }
 
 void standby_init(struct sandbox *b)
 {
     loop_timer_init(&b->standby.timer, b->object.all->loop, "standby process", standby_reconcile);
     loop_fd_init(&b->standby.exit_watch, b->object.all->loop, "standby process", standby_on_exit);
+    fiber_queue_init(&b->standby.idle);
     b->standby.pidfd = -1;
 }
 
@@ -149,6 +159,15 @@ void standby_disable(struct sandbox *b)
     b->standby.is_enabled = false;
     loop_timer_stop(&b->standby.timer);
     standby_unwatch(&b->standby);
+}
+
+void standby_disable_and_wait(struct sandbox *b)
+{
+    FIBER_UNCANCELLABLE;
+
+    standby_disable(b);
+    while (b->standby.is_busy)
+        (void)fiber_queue_wait(&b->standby.idle);
 }
 
 void standby_disable_all(struct sandboxes *s)

@@ -7,44 +7,24 @@
 #include <stddef.h>
 #include <sys/file.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include "base/file.h"
 #include "base/presence.h"
+#include "base/unix_socket.h"
 #include "waker_private.h"
-
-/* The directory's path may not fit into an address, so it is named through a descriptor. */
-static int waker_socket(const char *dir, bool listens)
-{
-    struct sockaddr_un address = { .sun_family = AF_UNIX };
-    AUTO(close) int dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    AUTO(close) int fd = dir_fd < 0 ? -1 : socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-
-    if (fd < 0)
-        return -errno;
-    (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/" WAKER_SOCKET_FILE, dir_fd);
-    if (!listens)
-        return connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : TAKE_FD(fd);
-    (void)unlinkat(dir_fd, WAKER_SOCKET_FILE, 0);
-    if (fchmod(fd, 0600) < 0)
-        return -errno;
-    if (bind(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
-        return -errno;
-    if (listen(fd, 16) < 0)
-        return -errno;
-    return TAKE_FD(fd);
-}
 
 int waker_listen(const char *dir, struct err *err)
 {
-    const int fd = waker_socket(dir, true);
+    AUTO(free) char *path = xasprintf("%s/" WAKER_SOCKET_FILE, dir);
 
-    return fd < 0 ? err_errno(err, -fd, "listen on %s/" WAKER_SOCKET_FILE, dir) : fd;
+    (void)unlink(path);
+    return unix_listen_at(AT_FDCWD, path, SOCK_SEQPACKET | SOCK_NONBLOCK, 0600, err);
 }
 
 static int waker_send_request(const char *dir, const struct waker_request *request, struct err *err)
 {
-    AUTO(close) int fd = waker_socket(dir, false);
+    AUTO(free) char *path = xasprintf("%s/" WAKER_SOCKET_FILE, dir);
+    AUTO(close) int fd = unix_connect_at(AT_FDCWD, path, SOCK_SEQPACKET | SOCK_NONBLOCK, NULL);
 
     if (fd == -ENOENT || fd == -ECONNREFUSED)
         return err_set(err, -ESRCH, "the pod's waker does not run");

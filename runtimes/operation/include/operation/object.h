@@ -2,11 +2,11 @@
 /*
  * object.h - the common base of sandboxes and containers: an identity, a record on disk, and serialized operations.
  *
- * Each kind of object supplies its record's field table and its create and destroy callbacks. The rest is shared:
+ * Each kind of object supplies its record's field table and its create and destroy functions. The rest is shared:
  *
- *   create ─▶ look up the identity ─┬─ complete ───▶ view
+ *   create ─▶ look up the identity ─┬─ complete ───▶ report
  *                                   ├─ incomplete ─▶ destroy ─▶ create
- *                                   └─ not found ──▶ create ─▶ view; on failure destroy
+ *                                   └─ not found ──▶ create ─▶ report; on failure destroy
  *   agent startup ─▶ read every record ─▶ adopt
  *
  * Each object has a directory, DIR/ID, which holds record.json. The record is written before anything else is created,
@@ -22,7 +22,6 @@
 #include "base/file.h"
 #include "base/json.h"
 #include "base/map.h"
-#include "base/worker.h"
 #include "operation/task.h"
 #include "rt/backend.h"
 
@@ -43,13 +42,12 @@ struct rt_record {
 struct rt_object;
 struct rt_objects;
 struct rt_operation;
-typedef void (*rt_operation_fn)(struct rt_operation *o);
 
 struct rt_kind {
-    const char *name;                                    /* "sandbox", for messages */
-    const char *folder_effect, *record_effect;           /* the names of two crash points, for effect() */
-    const char *create_reason;                           /* the default reason: "FailedCreatePodSandBox" */
-    size_t object_bytes, record_offset, operation_bytes; /* for the kind's structs, which extend those below */
+    const char *name;                          /* "sandbox", for messages */
+    const char *folder_effect, *record_effect; /* the names of two crash points, for effect() */
+    const char *create_reason;                 /* the default reason: "FailedCreatePodSandBox" */
+    size_t object_bytes, record_offset;        /* of the kind's struct, which begins with a struct rt_object */
     const struct json_type *record_type;
     int32_t record_version; /* Older versions can be read too. */
     unsigned dir_mode;
@@ -66,10 +64,13 @@ struct rt_kind {
     const void *(*copy)(struct arena *a, const void *config); /* Copies deeply; check arena_failed(). */
     /* Fills in the record from the configuration; check arena_failed(). */
     void (*describe)(struct rt_objects *all, const void *config, struct arena *a, void *record);
-    void (*create)(struct rt_operation *o); /* Calls rt_object_begin() first, and view() or rt_create_fail() last. */
-    /* Works from any state, and removes the record last. It then calls o->destroyed(), with the result in o->err. */
-    void (*destroy)(struct rt_operation *o);
-    void (*view)(struct rt_operation *o); /* Completes the operation with the caller's view of the object. */
+
+    /* The rest runs in the operation's fiber. */
+    /* Calls rt_object_begin() before it creates anything. After a failure, destroy() rolls it back. */
+    int (*create)(void *object, const void *config, struct rt_operation *o, struct err *err);
+    /* Works from any state, and removes the record last. It is never cancelled. */
+    int (*destroy)(void *object, struct err *err);
+    int (*report)(const void *object, struct rt_task *t); /* Passes the caller's view to rt_task_succeed(). */
 };
 
 struct rt_objects { /* all objects of one kind */
@@ -93,18 +94,16 @@ struct rt_object {
     struct rt_lane lane;
 };
 
+/* Runs in the task's fiber, as an rt_task_body_fn does. */
+typedef int (*rt_operation_fn)(struct rt_operation *o, struct err *err);
+
 struct rt_operation {
     struct rt_task task; /* first */
-    void *object;        /* begins with a struct rt_object; NULL: it does not exist */
     struct rt_objects *all;
-    rt_operation_fn run, next; /* next is the continuation of a step that has several parts. */
-    rt_operation_fn destroyed; /* the continuation of the kind's destroy() */
-    struct err err;            /* the result of the last step */
-    struct worker_job job;     /* job, work and then belong to the current worker step. */
-    rt_operation_fn work, then;
-    struct arena *arena; /* holds the operation's data; may be NULL */
-    const void *config;  /* create: the configuration */
-    struct err cause;    /* create: the error that caused the rollback */
+    void *object;        /* It stays allocated until the operation ends. NULL: it does not exist. */
+    const void *request; /* the arguments of the call, if it has any */
+    struct arena *arena; /* holds the request, and whatever else the operation needs until its end */
+    rt_operation_fn run;
 };
 
 /* Creates the directory, and takes ownership of dir. */
@@ -119,29 +118,20 @@ int rt_object_save(const void *object, struct err *err); /* writes the record */
 uint64_t rt_object_subject(const struct rt_object *x);   /* of its pod; see base/subject.h */
 
 enum { RT_OPERATION_BOUND_MS = 2 * 60 * 1000 };
-/* Calls run() after the object's earlier operations; it must end with rt_task_end(). If id is NULL or unknown,
- * o->object is NULL. */
-struct rt_op *rt_operation_start(struct rt_objects *all, const char *id, const struct rt_call *call,
-                                 rt_operation_fn run);
-/* Does the same for an operation with arguments. It returns the kind's struct, whose own members are zeroed and must
- * be filled in immediately. */
-void *rt_operation_new(struct rt_objects *all, const char *id, const struct rt_call *call, int64_t bound_ms,
-                       rt_operation_fn run);
+/* Calls run() after the object's earlier operations. id may be NULL. The caller sets the request immediately. */
+struct rt_operation *rt_operation_start(struct rt_objects *all, const char *id, const struct rt_call *call,
+                                        int64_t bound_ms, rt_operation_fn run);
 /* Starts a read-only operation, which is not serialized and has no default deadline. */
-struct rt_op *rt_operation_start_concurrent(struct rt_objects *all, const char *id, const struct rt_call *call,
-                                            rt_operation_fn run);
-void rt_operation_end(struct rt_operation *o); /* Reports o->err, or success without a result. */
-/* work() runs on a worker, then() on the loop. */
-void rt_operation_worker(struct rt_operation *o, enum worker_class class_, rt_operation_fn work, rt_operation_fn then);
+struct rt_operation *rt_operation_start_concurrent(struct rt_objects *all, const char *id, const struct rt_call *call,
+                                                   rt_operation_fn run);
 
-struct rt_op *rt_object_remove(struct rt_objects *all, const char *id, const struct rt_call *call);
-struct rt_op *rt_object_create(struct rt_objects *all, const void *config, const struct rt_call *call);
-int rt_object_begin(struct rt_operation *o); /* Creates the directory and the first record. A failure sets o->err. */
-void rt_create_fail(struct rt_operation *o); /* Rolls the creation back, and reports o->err. */
+struct rt_operation *rt_object_create(struct rt_objects *all, const void *config, const struct rt_call *call);
+struct rt_operation *rt_object_remove(struct rt_objects *all, const char *id, const struct rt_call *call);
+int rt_object_begin(void *object, struct err *err); /* Creates the directory and the first record. */
 
 /* Worker: kills the processes that a killed agent had started for the object but not yet recorded. They are found by
- * the object's directory, which is always one of their arguments. A failure sets o->err. */
-void rt_object_kill_strays(struct rt_operation *o);
+ * the object's directory, which is always one of their arguments. */
+int rt_object_kill_strays(void *object, struct err *err);
 
 /* These two access a record without an object. ret must have the size of the kind's record. A read returns the
  * results of state_file_load(). */
