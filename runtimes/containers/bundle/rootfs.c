@@ -42,8 +42,7 @@
 #include "selinux_labels/policy.h"
 
 #define OPTIONS_MAX_BYTES 4095
-#define LINKS_MAX         40                  /* as the kernel */
-#define EXACT_INODE_MAX   (UINT64_C(1) << 53) /* A double holds no larger number exactly. */
+#define LINKS_MAX         40 /* as the kernel */
 
 struct layers {
     int fds[LIMIT_IMAGE_LAYERS];
@@ -318,7 +317,6 @@ int rootfs_mount(const char *target, const struct rt_strings *lowerdirs, const c
     return r < 0 ? r : mount_overlay(&o, err);
 }
 
-/* A mount with xino, which an earlier release has left, is replaced. Running containers keep their binds of it. */
 static int mount_readonly_once(const char *target, const struct rt_strings *lowerdirs, const struct rt_ids *users,
                                struct err *err)
 {
@@ -332,17 +330,11 @@ static int mount_readonly_once(const char *target, const struct rt_strings *lowe
         return err_errno(err, errno, "create the directory %s", target);
     if (stat(target, &here) < 0 || stat(parent, &above) < 0)
         return err_errno(err, errno, "%s", target);
-    const bool is_mounted = here.st_dev != above.st_dev;
-    if (is_mounted && here.st_ino <= EXACT_INODE_MAX)
+    if (here.st_dev != above.st_dev) /* It is mounted already. */
         return 0;
     if (open_layers(lowerdirs, &layers, err) < 0 ||
         (users->len && proc_user_ns(users->first, users->len, &users_fd, err) < 0))
         return err->code;
-    if (is_mounted) {
-        effect("unmount image volume");
-        if (umount2(target, MNT_DETACH | UMOUNT_NOFOLLOW) < 0)
-            return err_errno(err, errno, "unmount %s", target);
-    }
     const struct overlay o = { .target = target,
                                .lowerdirs = { lowerdirs->items, layers.len },
                                .layers = &layers,

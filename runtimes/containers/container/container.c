@@ -47,7 +47,7 @@ bool container_is_alive(const struct container *c)
 
 const struct rt_method *container_method(const struct container *c)
 {
-    return rt_method_of_record(c->record.method, c->record.runtime);
+    return rt_method_of_record(c->record.method);
 }
 
 /* Fills in the exit status, with the reasons that the Kubernetes API uses. */
@@ -84,7 +84,8 @@ struct rt_container container_show(const struct container *c)
     struct rt_container v = *(const struct rt_container *)(const void *)&c->record.id;
 
     v.state = container_state(c);
-    v.unsupervised = v.state == RT_CONTAINER_RUNNING && c->supervisor_lost;
+    /* A container from before records named a method counts as unsupervised too, so that the agent restarts it. */
+    v.unsupervised = v.state == RT_CONTAINER_RUNNING && (c->supervisor_lost || !c->record.method);
     if (c->exited)
         v.pid = 0;
     if (v.state == RT_CONTAINER_EXITED)

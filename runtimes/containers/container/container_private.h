@@ -27,24 +27,23 @@
 
 /* The record is rewritten before each step that creates something (the bundle, the start), and after each step whose
  * result a restarted agent could not recover (the pids). A process is identified by its pid and start time. */
-#define CONTAINER_RECORD_FIELDS(F)                                                                      \
-    RT_RECORD_FIELDS(F)                                                                                 \
-    RT_CONTAINER_FIELDS(F)                                                                              \
-    F(value, const char *, cgroup_path, "cgroupPath", 0)                                                \
-    F(value, const char *, method, "method", 0) /* struct rt_method; NULL in older records */           \
-    F(value, const char *, runtime, "runtime", 0)                                                       \
-    F(value, bool, shares_pids, "sharesPIDs", 0)                                                        \
-    F(value, const char *, joins, "joins", 0)                /* older records: cgroup files for exec */ \
-    F(value, int64_t, starting_wall_ns, "startingWallNs", 0) /* set just before start is called */      \
-    F(value, const char *, refused, "refused", 0)            /* the runtime's create or start error */  \
-    F(value, uint64_t, pid_start_ticks, "pidStartTicks", 0)                                             \
-    F(value, int64_t, conmon_pid, "conmonPID", 0)                                                       \
-    F(value, uint64_t, conmon_start_ticks, "conmonStartTicks", 0)                                       \
-    F(value, struct json_bytes, overrides, "nriResources", 0) /* update.c: an nri_resources */          \
-    F(embed, rt_strings, cdi_devices, "cdiDevices", 0)        /* Only plugins read these three. */      \
-    F(value, bool, seccomp_default, "seccompDefault", 0)                                                \
-    F(value, const char *, seccomp_path, "seccompPath", 0)                                              \
-    F(value, bool, stop_signal_sent, "stopSignalSent", 0)                                               \
+#define CONTAINER_RECORD_FIELDS(F)                                                                     \
+    RT_RECORD_FIELDS(F)                                                                                \
+    RT_CONTAINER_FIELDS(F)                                                                             \
+    F(value, const char *, cgroup_path, "cgroupPath", 0)                                               \
+    F(value, const char *, method, "method", 0) /* struct rt_method; NULL in older records */          \
+    F(value, const char *, runtime, "runtime", 0)                                                      \
+    F(value, bool, shares_pids, "sharesPIDs", 0)                                                       \
+    F(value, int64_t, starting_wall_ns, "startingWallNs", 0) /* set just before start is called */     \
+    F(value, const char *, refused, "refused", 0)            /* the runtime's create or start error */ \
+    F(value, uint64_t, pid_start_ticks, "pidStartTicks", 0)                                            \
+    F(value, int64_t, conmon_pid, "conmonPID", 0)                                                      \
+    F(value, uint64_t, conmon_start_ticks, "conmonStartTicks", 0)                                      \
+    F(value, struct json_bytes, overrides, "nriResources", 0) /* update.c: an nri_resources */         \
+    F(embed, rt_strings, cdi_devices, "cdiDevices", 0)        /* Only plugins read these three. */     \
+    F(value, bool, seccomp_default, "seccompDefault", 0)                                               \
+    F(value, const char *, seccomp_path, "seccompPath", 0)                                             \
+    F(value, bool, stop_signal_sent, "stopSignalSent", 0)                                              \
     F(value, int64_t, lost_wall_ns, "lostWallNs", 0) /* It exited while its supervisor was dead. */
 JSON_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
 RT_RECORD_CHECK(container_record);

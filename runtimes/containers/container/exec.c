@@ -314,10 +314,7 @@ static int exec_launch(struct exec_command *x, const struct container *c, const 
     AUTO(strv_free)
     char **argv =
         through_oarsman_run(x->s, runtime_command_line(x->s, c->record.runtime, "--log=/proc/self/fd/3", args));
-    /* Older releases ran crun without a cgroup manager, so its exec has to start in the container's cgroups. */
-    AUTO(strv_free) char **cgroups = c->record.joins ? strv_split(c->record.joins, ':') : NULL;
     struct proc_spec spec = { .path = argv[0],
-                              .cgroup_procs = (const char *const *)cgroups,
                               .argv = (const char *const *)argv,
                               .fds = all,
                               .fds_len = 2 + fds_len,

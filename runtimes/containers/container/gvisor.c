@@ -33,13 +33,12 @@ bool container_is_in_gvisor(const struct container *c)
     return c && container_method(c)->runtime == RT_RUNTIME_GVISOR;
 }
 
-/* The state remains if the supervisor was killed, and in the pods of 0.2.0, where each container is a sandbox. */
+/* The state remains if the supervisor was killed. */
 int gvisor_remove_state(const struct container *c, struct err *err)
 {
-    if (container_method(c)->cgroup != RT_CGROUP_BY_RUNTIME)
+    if (!container_is_in_gvisor(c))
         return 0;
-    const char *sandbox_id = container_is_in_gvisor(c) ? c->record.sandbox_id : c->record.id;
-    AUTO(free) char *path = xasprintf("%s/%s_sandbox:%s.state", c->s->state_dir, c->record.id, sandbox_id);
+    AUTO(free) char *path = xasprintf("%s/%s_sandbox:%s.state", c->s->state_dir, c->record.id, c->record.sandbox_id);
     const int r = path_presence(path, err);
 
     if (r == PATH_PRESENT)

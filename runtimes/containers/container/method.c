@@ -43,13 +43,10 @@ const struct rt_method *rt_method_with_hooks(const struct rt_method *method)
     return method == &methods[METHOD_OARSMAN_RUN] ? &methods[METHOD_OARSMAN_RUN_HOOKS] : method;
 }
 
-/* An older record does not name the supervisor. That matters only while a container is created. */
-const struct rt_method *rt_method_of_record(const char *name, const char *runtime)
+const struct rt_method *rt_method_of_record(const char *name)
 {
     for (size_t i = 0; i < ARRAY_LEN(methods); i++)
         if (str_eq(methods[i].name, name))
             return &methods[i];
-    if (str_has_suffix(str_or(runtime, ""), "/oarsman-run"))
-        return &methods[METHOD_OARSMAN_RUN];
-    return &methods[str_has_suffix(str_or(runtime, ""), "/oarsman-wasm") ? METHOD_WASM : METHOD_OCI];
+    return &methods[METHOD_OCI];
 }

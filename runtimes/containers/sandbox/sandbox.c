@@ -247,14 +247,12 @@ static int sandbox_take_old_network(struct sandbox *b, struct err *err)
     return r < 0 ? r : 0;
 }
 
-/* The first release had them in the sandbox's folder itself. */
-static void sandbox_find_files(struct sandbox *b)
+/* A sandbox of the first release has its files elsewhere, so it cannot take new containers. */
+static bool sandbox_is_outdated(const struct sandbox *b)
 {
-    if (path_presence(b->resolv_path, NULL) != PATH_ABSENT)
-        return;
-    b->resolv_path = arena_printf(b->object.arena, "%s/resolv.conf", b->object.dir);
-    b->hostname_path = arena_printf(b->object.arena, "%s/hostname", b->object.dir);
-    sandbox_fill_place(b);
+    AUTO(free) char *path = xasprintf("%s/resolv.conf", b->object.dir);
+
+    return path_presence(path, NULL) == PATH_PRESENT;
 }
 
 /* The run directory outlives its mounts in a restarted container, and across systemd's soft reboot. */
@@ -285,10 +283,9 @@ static int sandbox_adopt(void *object, struct err *err)
         r = rt_network_adopt(b->s->network, b->record.id, &b->record.network, err);
     if (r < 0)
         return r;
-    sandbox_find_files(b);
     if (!str_eq(b->record.boot_id, clock_boot_id()))
         b->record.made = false; /* not on a tmpfs, and the machine has been restarted: only remains are left */
-    if (!b->object.all->observed && !b->record.stopped && sandbox_has_lost_mounts(b))
+    if (!b->object.all->observed && !b->record.stopped && (sandbox_has_lost_mounts(b) || sandbox_is_outdated(b)))
         b->record.made = false;
     sandbox_watch_pause(b, true);
     sandbox_adopt_cgroup(b);

@@ -352,13 +352,11 @@ static int sample_on_worker(void *user, struct err *err)
     const struct sandbox *b = job->sandbox;
     int r = waker_sample(b->object.dir, job->monitoring, WAKER_TIMEOUT_MS, &job->activity, err);
 
-    if (r != -ESRCH && r != -ECONNRESET && r != -ENOSYS)
+    if (r != -ESRCH && r != -ECONNRESET)
         return r;
     err_clear(err);
     job->activity.is_incomplete = true;
-    if (r == -ENOSYS) /* An earlier release has started the waker. */
-        (void)sandbox_call_waker(b, WAKER_QUIT, NULL);
-    if (r != -ESRCH) /* The waker is exiting, so the next call replaces it. */
+    if (r == -ECONNRESET) /* The waker is exiting, so the next call replaces it. */
         return 0;
 
     r = sandbox_spawn_waker(b, err);

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stddef.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 
@@ -44,7 +43,7 @@ static int waker_receive_response(int connection, int timeout_ms, struct waker_r
 {
     if (TEMP_FAILURE_RETRY(poll(&(struct pollfd){ .fd = connection, .events = POLLIN }, 1, timeout_ms)) <= 0)
         return err_set(err, -ETIMEDOUT, "the pod's waker does not respond");
-    if (recv(connection, response, sizeof(*response), 0) < (ssize_t)offsetof(struct waker_response, activity))
+    if (recv(connection, response, sizeof(*response), 0) < (ssize_t)sizeof(*response))
         return err_set(err, -ECONNRESET, "the pod's waker has closed the connection");
     if (response->code < 0)
         return err_set(err, response->code, "%.*s", (int)sizeof(response->message), response->message);

@@ -5,7 +5,6 @@
 #include <malloc.h>
 #include <poll.h>
 #include <signal.h>
-#include <stddef.h>
 #include <sys/file.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
@@ -236,8 +235,6 @@ static void waker_on_sample(struct waker *w, int connection, const struct waker_
     if (w->state != WAKER_FROZEN)
         waker_on_packets(w);
     response.activity = w->traffic.activity;
-    if (request->verb == WAKER_ACTIVITY)
-        response.code = response.activity.had_packets || response.activity.is_incomplete;
     if (send(connection, &response, sizeof(response), MSG_NOSIGNAL) >= 0)
         traffic_start_sample(&w->traffic, &request->monitoring);
 }
@@ -253,11 +250,10 @@ static void waker_serve(struct waker *w)
         return;
     if (poll(&(struct pollfd){ .fd = connection, .events = POLLIN }, 1, REQUEST_TIMEOUT_MS) <= 0)
         return;
-    if (recv(connection, &request, sizeof(request), 0) < (ssize_t)offsetof(struct waker_request, monitoring))
+    if (recv(connection, &request, sizeof(request), 0) < (ssize_t)sizeof(request))
         return;
     w->asked_boot_ms = clock_boot_ms();
     switch (request.verb) {
-    case WAKER_ACTIVITY:
     case WAKER_SAMPLE:
         waker_on_sample(w, connection, &request);
         break;

@@ -11,7 +11,6 @@
 #define WAKER_SOCKET_FILE "waker"
 #define WAKER_UNDO_FILE   "asleep"
 
-/* The messages of 0.3.0 lack the last field, and its programs discard that field. */
 struct waker_request {
     int64_t verb, idle_ms;
     struct rt_monitoring monitoring; /* for WAKER_SAMPLE */

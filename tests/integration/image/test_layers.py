@@ -278,11 +278,8 @@ class Formats(Case):
 
         def check(name):
             fresh, mapped = self.target(), self.target()
-            # An earlier release has mounted this volume.
-            lower = ":".join(self.mount("-t", "tmpfs", "none") for _ in range(2))
-            earlier = self.mount("-t", "overlay", "-o", f"ro,xino=on,lowerdir={lower}", "overlay")
             self.good("--format", name, "pull", registry.image)
-            for root, *users in ((fresh,), (mapped, "100000"), (earlier,)):
+            for root, *users in ((fresh,), (mapped, "100000")):
                 self.good("mount", registry.image, root, *users)
                 infos = [path.lstat() for path in [pathlib.Path(root), *pathlib.Path(root).rglob("*")]]
                 self.assertLess(max(info.st_ino for info in infos), 1 << 32)

@@ -60,5 +60,5 @@ const struct rt_method *rt_method_choose(const struct rt_method_input *in);
 const struct rt_method *rt_method_with_hooks(const struct rt_method *method);
 /* Returns false if the node or the handler rules oarsman-run out. The choice does not depend on in->needs then. */
 bool rt_method_prefers_oarsman_run(const struct rt_method_input *in);
-/* Returns the method of a recorded container. Records of older releases have no name, only the runtime's path. */
-const struct rt_method *rt_method_of_record(const char *name, const char *runtime);
+/* Returns the method of a recorded container. An unknown name, or NULL, gets that of any OCI runtime. */
+const struct rt_method *rt_method_of_record(const char *name);

@@ -17,12 +17,10 @@
 enum { WAKER_LISTENER_FD = 3 };
 
 enum waker_verb {
-    WAKER_ACTIVITY = 1, /* For agents of 0.3.0: the response is 1 if there was a packet since the last one, or 0. */
     WAKER_FREEZE_CONNECTED = 2, /* After the response 0, the connection continues as for WAKER_WATCH. */
     WAKER_WATCH = 3,            /* The response comes once the pod is thawed, and is an enum waker_cause. */
     WAKER_WAKE = 4,
     WAKER_QUIT = 5,
-    /* A waker of 0.3.0 responds to the rest with -ENOSYS. */
     WAKER_SAMPLE = 6,
     WAKER_FREEZE = 7, /* like WAKER_FREEZE_CONNECTED */
     WAKER_TRIM = 8,   /* The response comes at the end of the trim. Closing the connection ends it early. */

@@ -50,6 +50,15 @@ FACT(states_and_ends_are_derived)
     }
 }
 
+FACT(a_running_container_without_a_recorded_method_is_unsupervised)
+{
+    struct container c = { .record = { .made = true, .started_wall_ns = 1 } };
+
+    assert_true(container_show(&c).unsupervised);
+    c.record.method = "launcher";
+    assert_false(container_show(&c).unsupervised);
+}
+
 FACT(the_user_and_the_stop_signal_are_reported_where_known)
 {
     const int64_t groups[] = { 7, 9 };

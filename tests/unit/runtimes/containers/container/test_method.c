@@ -28,32 +28,6 @@ FACT(the_node_the_handler_and_the_container_choose_the_method)
 
         assert_string_equal(method->name, cases[i].name);
         assert_int_equal(method->features & cases[i].in.needs, cases[i].in.needs);
-        assert_ptr_equal(rt_method_of_record(method->name, "/opt/oarsman-run"), method);
-    }
-}
-
-FACT(the_runtime_of_an_older_record_gives_its_method)
-{
-    static const struct {
-        const char *runtime;
-        enum rt_start start;
-        enum rt_cgroup_owner cgroup;
-        bool exec;
-    } cases[] = {
-        { "/run/oarsman/bin/oarsman-run", RT_START_FIFO, RT_CGROUP_BY_AGENT, true },
-        { "/run/oarsman/bin/oarsman-wasm", RT_START_FIFO, RT_CGROUP_BY_AGENT, false },
-        { "/usr/lib/oarsman/oarsman-wasm", RT_START_FIFO, RT_CGROUP_BY_AGENT, false },
-        { "/run/oarsman/bin/crun", RT_START_COMMAND, RT_CGROUP_BY_RUNTIME, true },
-        { "/usr/sbin/runc", RT_START_COMMAND, RT_CGROUP_BY_RUNTIME, true },
-        { "/opt/not-oarsman-run", RT_START_COMMAND, RT_CGROUP_BY_RUNTIME, true },
-        { NULL, RT_START_COMMAND, RT_CGROUP_BY_RUNTIME, true },
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        const struct rt_method *method = rt_method_of_record(NULL, cases[i].runtime);
-
-        assert_int_equal(method->start, cases[i].start);
-        assert_int_equal(method->cgroup, cases[i].cgroup);
-        assert_int_equal((method->features & RT_FEATURE_EXEC) != 0, cases[i].exec);
+        assert_ptr_equal(rt_method_of_record(method->name), method);
     }
 }

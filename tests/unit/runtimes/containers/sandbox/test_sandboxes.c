@@ -179,7 +179,7 @@ FACT(an_observer_rereads_only_the_records_that_have_changed)
     loop_free(loop);
 }
 
-FACT(pods_of_the_first_releases_keep_their_addresses_and_ports)
+FACT(pods_of_the_first_release_keep_their_addresses_and_ports_until_they_are_replaced)
 {
     const struct rt_network_config network = { .cidr = NULL }; /* without a range it leaves this machine alone */
     struct rt_sandboxes_config config = { .name = "test", .run_dir = fact_folder() };
@@ -200,10 +200,9 @@ FACT(pods_of_the_first_releases_keep_their_addresses_and_ports)
         assert_int_equal(rt_network_set_cidr(config.network, "10.97.0.0/24", NULL), 0);
         const struct rt_sandbox_list list = sandboxes->ops->list(sandboxes, "web");
         assert_int_equal(list.len, 1);
-        assert_int_equal(list.items[0].state, RT_SANDBOX_READY);
+        assert_int_equal(list.items[0].state, RT_SANDBOX_NOTREADY); /* The agent replaces it. */
         assert_string_equal(list.items[0].ips.items[0], "10.97.0.2");
         assert_string_equal(rt_sandboxes_place(sandboxes, OLD_ID)->cgroup_parent, "/pods/web");
-        assert_true(path_exists(rt_sandboxes_place(sandboxes, OLD_ID)->resolv_conf));
         assert_int_equal(rt_network_plan(config.network, &pod, arena, &record, &err), -EADDRINUSE);
         assert_string_equal(err.msg, "host port 8080 is taken by pod default/web");
         pod.ports_len = 0;
