@@ -105,6 +105,7 @@ static void grpc_exchange_decode_response(struct grpc_exchange *x)
     size_t len = 0;
     int r = grpc_frame_read(&x->received, &message, &len, &err);
 
+    x->call->arena = arena;
     if (r == 0)
         r = protobuf_decode(x->response_type, message, len, arena, response, &err);
     if (r < 0)

@@ -64,7 +64,8 @@ typedef void (*grpc_done_fn)(struct grpc_client_call *a, const struct grpc_statu
 struct grpc_client_call {
     grpc_message_fn on_message; /* It is NULL for a unary call. */
     grpc_done_fn on_done;
-    void *impl; /* It is private, and NULL unless the call is in flight. */
+    struct arena *arena; /* It holds the response during on_done, which may keep it with arena_ref(). */
+    void *impl;          /* It is private, and NULL unless the call is in flight. */
 };
 void grpc_client_init(struct grpc_client_call *a, grpc_message_fn on_message, grpc_done_fn on_done);
 /* pool comes from grpc_pool_new(). After an error, no callback runs. */
