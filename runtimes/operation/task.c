@@ -87,8 +87,32 @@ static void lane_dispatch(struct rt_lane *lane)
         t->is_queued = false;
         t->has_turn = true;
         lane->taken++;
-        rt_task_later(t, task_begin);
+        if (t->fiber)
+            fiber_wake(t->fiber);
+        else
+            rt_task_later(t, task_begin);
     }
+}
+
+static void lane_enqueue(struct rt_lane *lane, struct rt_task *t)
+{
+    t->lane = lane;
+    lane->users++;
+    t->is_queued = true;
+    if (lane->shares)
+        fair_queue_push(lane->shares, t->subject, &t->node);
+    else
+        list_push_back(&lane->waiting, &t->node);
+    lane_dispatch(lane);
+}
+
+static void lane_unref(struct rt_lane *lane)
+{
+    if (!lane)
+        return;
+    lane->users--;
+    if (lane->users == 0 && lane->unused)
+        lane->unused(lane);
 }
 
 void rt_task_start(struct rt_task *t, struct rt_lane *lane, rt_task_fn run)
@@ -98,14 +122,7 @@ void rt_task_start(struct rt_task *t, struct rt_lane *lane, rt_task_fn run)
         return;
     }
     t->run = run;
-    t->lane = lane;
-    lane->users++;
-    t->is_queued = true;
-    if (lane->shares)
-        fair_queue_push(lane->shares, t->subject, &t->node);
-    else
-        list_push_back(&lane->waiting, &t->node);
-    lane_dispatch(lane);
+    lane_enqueue(lane, t);
 }
 
 void rt_task_start_beside(struct rt_task *t, struct rt_lane *lane, rt_task_fn run)
@@ -138,6 +155,17 @@ void rt_task_give_turn(struct rt_task *t)
     if (t->lane->shares)
         fair_queue_release(t->lane->shares, t->subject);
     lane_dispatch(t->lane);
+}
+
+int rt_task_change_lane(struct rt_task *t, struct rt_lane *lane, struct err *err)
+{
+    rt_task_give_turn(t);
+    lane_unref(t->lane);
+    lane_enqueue(lane, t);
+
+    while (!t->has_turn && !fiber_is_cancelled())
+        (void)fiber_wait();
+    return fiber_check_cancelled(err);
 }
 
 /* ---- completion: each task reports exactly once ---- */
@@ -254,9 +282,5 @@ void rt_task_end(struct rt_task *t, const struct err *err, const void *result)
     list_remove(&t->node);
     rt_task_give_turn(t);
     t->free(t);
-    if (!lane)
-        return;
-    lane->users--;
-    if (lane->users == 0 && lane->unused)
-        lane->unused(lane);
+    lane_unref(lane);
 }

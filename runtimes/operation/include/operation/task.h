@@ -84,5 +84,7 @@ void rt_task_wait_end(struct rt_task *t);
 /* step() comes in this round or the next, never from within. */
 void rt_task_later(struct rt_task *t, rt_task_fn step);
 void rt_task_give_turn(struct rt_task *t); /* to the next, before the end: what follows must not change the thing */
+/* A body leaves its lane, if it has one, and waits for a turn on another. t->node must be unused. */
+int rt_task_change_lane(struct rt_task *t, struct rt_lane *lane, struct err *err);
 /* Calls done() unless that has happened, and frees. err NULL or empty: success; err and result may be the owner's. */
 void rt_task_end(struct rt_task *t, const struct err *err, const void *result);
