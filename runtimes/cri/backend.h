@@ -5,7 +5,6 @@
 #include "base/grpc.h"
 #include "base/map.h"
 #include "base/rate_limit.h"
-#include "base/worker.h"
 #include "cri/client.h"
 #include "grants.h"
 #include "operation/task.h"
@@ -58,7 +57,7 @@ struct cri_cache {
 
 struct cri_monitor {
     struct loop_timer tick;
-    struct grpc_client_call poll, events, cidr_update;
+    struct grpc_client_call events, cidr_update;
     unsigned idle_ticks;
     bool is_polling, is_due;
     bool is_identified; /* The version and the cgroup driver are those of the running process. */
@@ -121,22 +120,18 @@ int cri_status_error(const struct grpc_status *status, struct err *err);
 /* ---- task.c ---- */
 
 struct cri_task;
-typedef void (*cri_step_fn)(struct cri_task *t);
-/* After a failure, the response is NULL and t->err is set. */
-typedef void (*cri_response_fn)(struct cri_task *t, const void *response);
+/* Runs in the task's fiber. -ERESTART, which only the functions below produce, makes it start again after a pause. */
+typedef int (*cri_task_fn)(struct cri_task *t, struct err *err);
 
 struct cri_task_kind {
     size_t bytes;       /* of a struct that begins with struct cri_task; 0 means that struct alone */
     const char *reason; /* the default reason of an error */
     int64_t bound_ms;
-    /* A task that is idempotent waits while the runtime is away, and starts again with run() if it loses the
-     * connection. Other tasks fail in both cases. */
+    /* A task that is idempotent waits while the runtime is away, and starts again if it loses the connection. Other
+     * tasks fail in both cases. */
     bool is_idempotent;
-    /* A cancellation or a deadline aborts the request. Other tasks report early, and let the runtime finish. */
-    bool is_abortable;
-    bool is_local; /* The task does not need the runtime. */
-    cri_step_fn run;
-    cri_step_fn cleanup; /* It may be NULL. */
+    bool skips_health_check; /* The task runs even while the runtime is away. */
+    cri_task_fn run;
 };
 
 struct cri_task {
@@ -145,36 +140,41 @@ struct cri_task {
     struct cri_client *client;
     struct arena *arena; /* It holds the task, and has no maximum. */
     const char *id;
-    struct err err;
+    struct err rejection;      /* If it is set before the start, the task fails with it and does not run. */
+    struct grpc_status status; /* of the last call */
+    unsigned retries;
 
     /* private */
     struct list node, wait_node;
     struct grpc_client_call call;
-    struct loop_timer retry;
-    struct worker_job job;
-    cri_response_fn on_response;
-    cri_step_fn work, next;
-    unsigned retries;
+    struct arena *response_arena;
+    const void *response;
+    bool is_waiting;
 };
 
-extern const struct rt_call cri_background_call; /* It discards the result. */
 void *cri_task_new(struct cri_client *client, const struct cri_task_kind *kind, const char *id,
                    const struct rt_call *call); /* call may be NULL. */
-/* Tasks with the same lane name are serialized; NULL means no lane. A task whose err is set fails without running. */
+/* Tasks with the same lane name are serialized; NULL means no lane. */
 struct rt_op *cri_task_start(struct cri_task *t, const char *lane);
-void *cri_task_copy(struct cri_task *t, const struct protobuf_type *type, const void *message); /* It can set t->err. */
-void cri_task_call(struct cri_task *t, const struct grpc_rpc *rpc, const void *request, cri_response_fn on_response);
-void cri_task_work(struct cri_task *t, enum worker_class class_, cri_step_fn work, cri_step_fn next);
-/* Continues with next() once the cache has a status of t->id that is newer than this call. t->err is preserved. */
-void cri_task_refresh(struct cri_task *t, enum cri_kind kind, cri_step_fn next);
-void cri_task_resume(struct cri_task *t, const struct grpc_status *failure); /* The cache ends that wait with this. */
-/* Retries run() after a delay. Returns false unless t->err reports that an earlier call is still in progress. */
-bool cri_task_retry_if_busy(struct cri_task *t);
-void cri_task_ignore_absence(struct cri_task *t);
-void cri_task_end(struct cri_task *t, const void *result);
-void cri_task_finish(struct cri_task *t); /* This is cri_task_end() without a result. */
-void cri_task_fail(struct cri_task *t, int code, const char *subject, const char *problem); /* "SUBJECT ID PROBLEM" */
-void cri_tasks_abandon(struct cri_client *client);
+/* Copies a message deeply, into the task's arena. */
+int cri_task_copy(struct cri_task *t, const struct protobuf_type *type, const void *message, void *ret,
+                  struct err *err);
+/* The cache ends the wait of cri_task_refresh() with this. status is NULL after a success. */
+void cri_task_resume(struct cri_task *t, const struct grpc_status *status);
+void cri_tasks_abandon(struct cri_client *client); /* Runs the loop until all have ended. */
+
+/* The others are for a task's fiber. Closing the backend ends their waits even under FIBER_UNCANCELLABLE. */
+
+/* ret_response is NULL or the address of a pointer. The response is valid until the task's next response arrives. */
+int cri_call(struct cri_task *t, const struct grpc_rpc *rpc, const void *request, void *ret_response, struct err *err);
+/* Waits until the cache has a status of t->id that is newer than this call. */
+int cri_task_refresh(struct cri_task *t, enum cri_kind kind, struct err *err);
+/* Does the same after a call that may have had an effect despite its error. That error takes precedence. */
+int cri_task_refresh_after(struct cri_task *t, enum cri_kind kind, int call_result, struct err *err);
+/* Returns the result of the last call, or -ERESTART if it has failed because an earlier one is still in progress. */
+int cri_task_retry_if_busy(struct cri_task *t, int call_result);
+/* Repeats run() while it returns -ERESTART. A task uses this to keep its earlier steps from being repeated too. */
+int cri_task_repeat(struct cri_task *t, cri_task_fn run, struct err *err);
 
 /* ---- cache.c ---- */
 
@@ -230,7 +230,6 @@ extern const struct rt_images_ops cri_images_ops;
 extern const struct rt_sandboxes_ops cri_sandboxes_ops;
 extern const struct rt_containers_ops cri_containers_ops;
 void cri_sandboxes_collect_cgroups(struct cri_client *client);
-/* Returns the container t->id. If it is not running, this ends the task with -ENOENT and returns NULL. */
-struct cri_entry *cri_require_running(struct cri_task *t);
+int cri_check_running(struct cri_task *t, struct err *err); /* -ENOENT unless the container t->id is running */
 
 #define CLIENT_OF(pointer, member) container_of(pointer, struct cri_client, member)

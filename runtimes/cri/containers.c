@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* containers.c - the lifecycle of containers. Each operation reports after the cache has its effect. */
+/*
+ * containers.c - the lifecycle of containers. Each operation reports after the cache has its effect.
+ *
+ * A call that changes a container is not cancelled, because the runtime would abort it halfway.
+ */
 #include <errno.h>
 
 #include "backend.h"
@@ -14,7 +18,7 @@
 
 struct container_task {
     struct cri_task t;
-    struct cri_create_container_request *request;
+    struct cri_create_container_request request;
     bool not_root;
     bool start_was_sent;
     int64_t kill_boot_ms;
@@ -45,12 +49,11 @@ static bool cri_op_is_running(struct rt_containers *s, const char *id)
     return entry && entry->container->state == RT_CONTAINER_RUNNING;
 }
 
-struct cri_entry *cri_require_running(struct cri_task *t)
+int cri_check_running(struct cri_task *t, struct err *err)
 {
-    if (cri_op_is_running(&t->client->containers, t->id))
-        return entry_of_task(t);
-    cri_task_fail(t, -ENOENT, "container", "is not running");
-    return NULL;
+    if (!cri_op_is_running(&t->client->containers, t->id))
+        return err_set(err, -ENOENT, "container %s is not running", t->id);
+    return 0;
 }
 
 static struct cri_target target_in_sandbox(const struct cri_entry *sandbox)
@@ -64,118 +67,37 @@ static struct cri_target target_in_sandbox(const struct cri_entry *sandbox)
 
 /* ---- Remove ---- */
 
-/* Returns false if the task has ended or will start again. */
-static bool removal_succeeded(struct cri_task *t)
+static int remote_remove_container(struct cri_task *t, struct err *err)
 {
-    cri_task_ignore_absence(t);
-    if (!t->err.code) {
-        cri_cache_forget(t->client, CRI_CONTAINER, t->id);
-        return true;
-    }
-    if (!cri_task_retry_if_busy(t))
-        cri_task_finish(t);
-    return false;
-}
+    FIBER_UNCANCELLABLE;
 
-static void remove_container_send(struct cri_task *t, cri_response_fn on_response)
-{
+    if (!entry_of_task(t))
+        return 0;
+
     effect("RemoveContainer");
-    cri_task_call(t, RUNTIME_RPC("RemoveContainer", cri_id, protobuf_nothing, CRI_OPERATION_MS),
-                  &(struct cri_id){ t->id }, on_response);
-}
+    const int r = cri_call(t, RUNTIME_RPC("RemoveContainer", cri_id, protobuf_nothing, CRI_OPERATION_MS),
+                           &(struct cri_id){ t->id }, NULL, err);
+    if (r < 0 && r != -ENOENT)
+        return cri_task_retry_if_busy(t, r);
 
-static void remove_container_on_response(struct cri_task *t, const void *response)
-{
-    (void)response;
-    if (removal_succeeded(t))
-        cri_task_finish(t);
-}
-
-static void remove_container_begin(struct cri_task *t)
-{
-    if (entry_of_task(t))
-        remove_container_send(t, remove_container_on_response);
-    else
-        cri_task_finish(t);
+    cri_cache_forget(t->client, CRI_CONTAINER, t->id);
+    return 0;
 }
 
 static struct rt_op *cri_op_remove_container(struct rt_containers *s, const char *id, const struct rt_call *call)
 {
     static const struct cri_task_kind kind =
-        CONTAINER_KIND(.bound_ms = CRI_OPERATION_MS, .run = remove_container_begin);
+        CONTAINER_KIND(.bound_ms = CRI_OPERATION_MS, .run = remote_remove_container);
 
     return cri_task_start(cri_task_new(CLIENT_OF(s, containers), &kind, id, call), id);
 }
 
 /* ---- Create ---- */
 
-static void create_container_report(struct cri_task *t)
+/* Returns the container that has the request's name and attempt, if it is in the same sandbox or has never run. */
+static const struct rt_container *find_namesake(struct cri_task *t)
 {
-    const struct cri_entry *entry = entry_of_task(t);
-
-    if (entry || t->err.code)
-        cri_task_end(t, entry ? entry->container : NULL);
-    else
-        cri_task_fail(t, -EIO, "container", "disappeared after its creation");
-}
-
-static void create_container_on_response(struct cri_task *t, const void *response)
-{
-    if (response) {
-        t->id = arena_strdup(t->arena, ((const struct cri_id *)response)->id);
-        cri_task_refresh(t, CRI_CONTAINER, create_container_report);
-    } else if (!cri_task_retry_if_busy(t)) {
-        cri_task_finish(t);
-    }
-}
-
-static void create_container_send(struct cri_task *t)
-{
-    if (t->err.code || t->task.reported) {
-        cri_task_finish(t);
-        return;
-    }
-    effect("CreateContainer");
-    cri_task_call(t, RUNTIME_RPC("CreateContainer", cri_create_container_request, cri_id, CRI_OPERATION_MS),
-                  CONTAINER_TASK(t)->request, create_container_on_response);
-}
-
-static void create_container_log_directory(struct cri_task *t)
-{
-    const struct cri_create_container_request *request = CONTAINER_TASK(t)->request;
-    AUTO(free) char *path = xasprintf("%s/%s", request->sandbox_config.log_directory, request->config.log_path);
-
-    if (!str_empty(request->sandbox_config.log_directory))
-        (void)path_mkdirs_parent(path, 0755, &t->err);
-}
-
-static void create_container_on_image(struct cri_task *t, const void *response)
-{
-    const struct cri_image_status_response *status = response;
-    struct cri_container_config *config = &CONTAINER_TASK(t)->request->config;
-
-    if (status && !status->image)
-        (void)err_set(&t->err, -ENOENT, "image %s is not present", config->image.image);
-    else if (status)
-        (void)cri_resolve_user(&config->linux_.security_context, cri_task_copy(t, &cri_image_message, status->image),
-                               CONTAINER_TASK(t)->not_root, &t->err);
-    if (t->err.code)
-        cri_task_finish(t);
-    else
-        cri_task_work(t, WORKER_RUNTIME, create_container_log_directory, create_container_send);
-}
-
-static void create_container_on_cleared(struct cri_task *t, const void *response)
-{
-    (void)response;
-    if (removal_succeeded(t))
-        t->kind->run(t);
-}
-
-/* A runtime reserves a name and attempt for the pod, so an unused container in an older sandbox would conflict. */
-static void create_container_begin(struct cri_task *t)
-{
-    const struct cri_create_container_request *request = CONTAINER_TASK(t)->request;
+    const struct cri_create_container_request *request = &CONTAINER_TASK(t)->request;
     const struct cri_container_config *config = &request->config;
     const struct rt_of_pod existing =
         cri_cache_of_pod(t->client, CRI_CONTAINER, str_or(json_map_get(&config->labels, RT_LABEL_POD_UID), ""));
@@ -185,37 +107,112 @@ static void create_container_begin(struct cri_task *t)
 
         if (!str_eq(c->name, config->metadata.name) || c->attempt != config->metadata.attempt)
             continue;
-        if (c->state != RT_CONTAINER_NONE && str_eq(c->sandbox_id, request->pod_sandbox_id)) {
-            cri_task_end(t, c);
-            return;
-        }
-        if (c->state == RT_CONTAINER_NONE || c->state == RT_CONTAINER_CREATED) {
-            t->id = arena_strdup(t->arena, c->id);
-            remove_container_send(t, create_container_on_cleared);
-            return;
-        }
+        if (str_eq(c->sandbox_id, request->pod_sandbox_id))
+            return c;
+        if (c->state == RT_CONTAINER_NONE || c->state == RT_CONTAINER_CREATED)
+            return c;
     }
-    cri_task_call(t, IMAGE_RPC("ImageStatus", cri_image_status_request, cri_image_status_response, CRI_QUERY_MS),
-                  &(struct cri_image_status_request){ .image = config->image }, create_container_on_image);
+    return NULL;
+}
+
+static int resolve_user_from_image(struct cri_task *t, struct err *err)
+{
+    struct cri_container_config *config = &CONTAINER_TASK(t)->request.config;
+    const struct cri_image_status_response *status = NULL;
+
+    int r = cri_call(t, IMAGE_RPC("ImageStatus", cri_image_status_request, cri_image_status_response, CRI_QUERY_MS),
+                     &(struct cri_image_status_request){ .image = config->image }, &status, err);
+    if (r < 0)
+        return r;
+    if (!status->image)
+        return err_set(err, -ENOENT, "image %s is not present", config->image.image);
+
+    struct cri_image *image = ARENA_NEW(t->arena, struct cri_image); /* The request will point into it. */
+    r = cri_task_copy(t, &cri_image_message, status->image, image, err);
+    if (r < 0)
+        return r;
+    return cri_resolve_user(&config->linux_.security_context, image, CONTAINER_TASK(t)->not_root, err);
+}
+
+static int create_log_directory(void *user, struct err *err)
+{
+    const struct cri_create_container_request *request = user;
+    AUTO(free) char *path = xasprintf("%s/%s", request->sandbox_config.log_directory, request->config.log_path);
+
+    if (str_empty(request->sandbox_config.log_directory))
+        return 0;
+    return path_mkdirs_parent(path, 0755, err);
+}
+
+static int create_container_in_runtime(struct cri_task *t, struct err *err)
+{
+    const struct cri_id *created = NULL;
+    int r = fiber_check_cancelled(err);
+    if (r < 0)
+        return r;
+
+    FIBER_UNCANCELLABLE;
+    effect("CreateContainer");
+    r = cri_call(t, RUNTIME_RPC("CreateContainer", cri_create_container_request, cri_id, CRI_OPERATION_MS),
+                 &CONTAINER_TASK(t)->request, &created, err);
+    if (r < 0)
+        return cri_task_retry_if_busy(t, r);
+
+    t->id = arena_strdup(t->arena, created->id);
+    return cri_task_refresh(t, CRI_CONTAINER, err);
+}
+
+static int remote_create_container(struct cri_task *t, struct err *err)
+{
+    struct cri_create_container_request *request = &CONTAINER_TASK(t)->request;
+    int r;
+
+    for (const struct rt_container *c = find_namesake(t); c; c = find_namesake(t)) {
+        if (c->state != RT_CONTAINER_NONE && str_eq(c->sandbox_id, request->pod_sandbox_id))
+            return rt_task_succeed(&t->task, c);
+
+        /* A runtime reserves a name and attempt for the pod, so an unused container in an older sandbox conflicts. */
+        t->id = arena_strdup(t->arena, c->id);
+        r = remote_remove_container(t, err);
+        if (r < 0)
+            return r;
+    }
+
+    r = resolve_user_from_image(t, err);
+    if (r < 0)
+        return r;
+
+    r = fiber_run_on_worker(WORKER_RUNTIME, create_log_directory, request, err);
+    if (r < 0)
+        return r;
+
+    r = create_container_in_runtime(t, err);
+    if (r < 0)
+        return r;
+
+    const struct cri_entry *entry = entry_of_task(t);
+    if (!entry)
+        return err_set(err, -EIO, "container %s disappeared after its creation", t->id);
+    return rt_task_succeed(&t->task, entry->container);
 }
 
 static struct rt_op *cri_op_create_container(struct rt_containers *s, const struct rt_container_config *config,
                                              const struct rt_call *call)
 {
     static const struct cri_task_kind kind =
-        CONTAINER_KIND(.reason = "CreateContainerError", .bound_ms = CRI_OPERATION_MS, .run = create_container_begin);
+        CONTAINER_KIND(.reason = "CreateContainerError", .bound_ms = CRI_OPERATION_MS, .run = remote_create_container);
     struct container_task *c = cri_task_new(CLIENT_OF(s, containers), &kind, NULL, call);
     struct cri_task *t = &c->t;
     const struct cri_entry *sandbox = cri_cache_find(t->client, CRI_SANDBOX, config->sandbox_id);
     struct cri_create_container_request request;
 
     if (!sandbox || sandbox->view.sandbox.state != RT_SANDBOX_READY) {
-        (void)err_set(&t->err, -ESRCH, "sandbox %s is not ready", config->sandbox_id);
+        (void)err_set(&t->rejection, -ESRCH, "sandbox %s is not ready", config->sandbox_id);
         return cri_task_start(t, NULL);
     }
     const struct cri_target target = target_in_sandbox(sandbox);
-    if (cri_translate_container(config, &sandbox->view.sandbox_config, &target, t->arena, &request, &t->err) == 0)
-        c->request = cri_task_copy(t, &cri_create_container_request_message, &request);
+    if (cri_translate_container(config, &sandbox->view.sandbox_config, &target, t->arena, &request, &t->rejection) == 0)
+        (void)cri_task_copy(t, &cri_create_container_request_message, &request, &c->request, &t->rejection);
     c->not_root = config->security.not_root;
     /* containerd relies on the kubelet creating a pod's containers one at a time. Concurrent requests mount a shared
      * image volume twice, which makes it unusable for the rest of the sandbox's lifetime. */
@@ -225,82 +222,76 @@ static struct rt_op *cri_op_create_container(struct rt_containers *s, const stru
 /* ---- Start ---- */
 
 /* The status decides, because a response can be lost, and the request of a killed agent can win. */
-static void start_container_report(struct cri_task *t)
+static int start_container_result(struct cri_task *t, int call_result, struct err *err)
 {
     const struct cri_entry *entry = entry_of_task(t);
 
     if (entry && entry->container->started_wall_ns && !entry->container->unsupervised)
-        err_clear(&t->err);
-    else if (!t->err.code)
-        (void)err_set(&t->err, -EIO, "%s",
-                      str_or(entry ? entry->container->message : NULL, "the start was interrupted"));
-    cri_task_finish(t);
+        return 0;
+    if (call_result < 0)
+        return call_result;
+    return err_set(err, -EIO, "%s", str_or(entry ? entry->container->message : NULL, "the start was interrupted"));
 }
 
-static void start_container_on_response(struct cri_task *t, const void *response)
+static int remote_start_container(struct cri_task *t, struct err *err)
 {
-    (void)response;
-    if (!cri_task_retry_if_busy(t))
-        cri_task_refresh(t, CRI_CONTAINER, start_container_report);
-}
-
-static void start_container_begin(struct cri_task *t)
-{
+    FIBER_UNCANCELLABLE;
     const struct cri_entry *entry = entry_of_task(t);
 
-    if (!entry) {
-        cri_task_fail(t, -ENOENT, "container", "does not exist");
-    } else if (entry->container->state == RT_CONTAINER_CREATED) {
-        CONTAINER_TASK(t)->start_was_sent = true;
-        effect("StartContainer");
-        cri_task_call(t, RUNTIME_RPC("StartContainer", cri_id, protobuf_nothing, CRI_OPERATION_MS),
-                      &(struct cri_id){ t->id }, start_container_on_response);
-    } else if (CONTAINER_TASK(t)->start_was_sent) {
-        start_container_report(t);
-    } else {
-        cri_task_fail(t, -EALREADY, "container", "has already been started");
+    if (!entry)
+        return err_set(err, -ENOENT, "container %s does not exist", t->id);
+    if (entry->container->state != RT_CONTAINER_CREATED) {
+        if (CONTAINER_TASK(t)->start_was_sent)
+            return start_container_result(t, 0, err);
+        return err_set(err, -EALREADY, "container %s has already been started", t->id);
     }
+
+    CONTAINER_TASK(t)->start_was_sent = true;
+    effect("StartContainer");
+    int r = cri_call(t, RUNTIME_RPC("StartContainer", cri_id, protobuf_nothing, CRI_OPERATION_MS),
+                     &(struct cri_id){ t->id }, NULL, err);
+    r = cri_task_retry_if_busy(t, r);
+    r = cri_task_refresh_after(t, CRI_CONTAINER, r, err);
+    if (r == -ERESTART)
+        return r;
+    return start_container_result(t, r, err);
 }
 
 static struct rt_op *cri_op_start_container(struct rt_containers *s, const char *id, const struct rt_call *call)
 {
     static const struct cri_task_kind kind =
-        CONTAINER_KIND(.reason = "RunContainerError", .bound_ms = CRI_OPERATION_MS, .run = start_container_begin);
+        CONTAINER_KIND(.reason = "RunContainerError", .bound_ms = CRI_OPERATION_MS, .run = remote_start_container);
 
     return cri_task_start(cri_task_new(CLIENT_OF(s, containers), &kind, id, call), id);
 }
 
 /* ---- Stop ---- */
 
-static void stop_container_on_response(struct cri_task *t, const void *response)
+static int remote_stop_container(struct cri_task *t, struct err *err)
 {
-    (void)response;
-    cri_task_ignore_absence(t);
-    cri_task_refresh(t, CRI_CONTAINER, cri_task_finish);
-}
-
-static void stop_container_begin(struct cri_task *t)
-{
+    FIBER_UNCANCELLABLE;
     const int64_t left_ms = CONTAINER_TASK(t)->kill_boot_ms - clock_boot_ms();
     /* The stop signal is sent only with a timeout, so a grace period that an outage has used up becomes one second. */
     const int64_t seconds = left_ms > 0 ? (left_ms + 999) / 1000 : CONTAINER_TASK(t)->kill_boot_ms != 0;
 
-    if (!entry_of_task(t)) {
-        cri_task_finish(t);
-        return;
-    }
+    if (!entry_of_task(t))
+        return 0;
+
     rt_task_give_turn(&t->task); /* A later stop may have a shorter grace period. */
     effect("StopContainer");
-    cri_task_call(
+    int r = cri_call(
         t,
         RUNTIME_RPC("StopContainer", cri_stop_container_request, protobuf_nothing, seconds * 1000 + CRI_OPERATION_MS),
-        &(struct cri_stop_container_request){ t->id, seconds }, stop_container_on_response);
+        &(struct cri_stop_container_request){ t->id, seconds }, NULL, err);
+    if (r == -ENOENT)
+        r = 0;
+    return cri_task_refresh_after(t, CRI_CONTAINER, r, err);
 }
 
 static struct rt_op *cri_op_stop_container(struct rt_containers *s, const char *id, int64_t grace_ms,
                                            const struct rt_call *call)
 {
-    static const struct cri_task_kind kind = CONTAINER_KIND(.run = stop_container_begin);
+    static const struct cri_task_kind kind = CONTAINER_KIND(.run = remote_stop_container);
     const int64_t limited_ms = grace_ms > GRACE_MAX_MS ? GRACE_MAX_MS : grace_ms;
     struct rt_call bounded = *call;
 
@@ -313,46 +304,44 @@ static struct rt_op *cri_op_stop_container(struct rt_containers *s, const char *
 
 /* ---- Resize ---- */
 
-static void resize_container_on_response(struct cri_task *t, const void *response)
-{
-    struct cri_entry *entry = entry_of_task(t);
-
-    if (response && entry)
-        (void)cri_cache_resize(entry, &CONTAINER_TASK(t)->change, &t->err);
-    cri_task_finish(t);
-}
-
 /* The request has all resources, because runtimes differ in how they treat those that are absent. */
-static void resize_container_begin(struct cri_task *t)
+static int remote_resize_container(struct cri_task *t, struct err *err)
 {
-    const struct cri_entry *entry = entry_of_task(t);
+    FIBER_UNCANCELLABLE;
+    struct cri_entry *entry = entry_of_task(t);
     const struct cri_entry *sandbox = entry ? cri_cache_find(t->client, CRI_SANDBOX, entry->container->sandbox_id)
                                             : NULL;
     struct cri_update_container_resources_request request = { .container_id = t->id };
 
-    if (!sandbox) {
-        cri_task_fail(t, -ENOENT, "container", "does not exist");
-        return;
-    }
+    if (!sandbox)
+        return err_set(err, -ENOENT, "container %s does not exist", t->id);
+
     const struct cri_target target = target_in_sandbox(sandbox);
     struct rt_resources resources = *cri_entry_resources(entry);
     rt_resources_change(&resources, &CONTAINER_TASK(t)->change);
-    if (cri_translate_resources(&resources, &target, t->arena, &request.linux_, &t->err) < 0) {
-        cri_task_finish(t);
-        return;
-    }
+    int r = cri_translate_resources(&resources, &target, t->arena, &request.linux_, err);
+    if (r < 0)
+        return r;
+
     effect("UpdateContainerResources");
-    cri_task_call(t,
-                  RUNTIME_RPC("UpdateContainerResources", cri_update_container_resources_request, protobuf_nothing,
-                              CRI_OPERATION_MS),
-                  &request, resize_container_on_response);
+    r = cri_call(t,
+                 RUNTIME_RPC("UpdateContainerResources", cri_update_container_resources_request, protobuf_nothing,
+                             CRI_OPERATION_MS),
+                 &request, NULL, err);
+    if (r < 0)
+        return r;
+
+    entry = entry_of_task(t);
+    if (!entry)
+        return 0;
+    return cri_cache_resize(entry, &CONTAINER_TASK(t)->change, err);
 }
 
 static struct rt_op *cri_op_resize_container(struct rt_containers *s, const char *id, const struct rt_resources *r,
                                              const struct rt_call *call)
 {
     static const struct cri_task_kind kind =
-        CONTAINER_KIND(.bound_ms = CRI_OPERATION_MS, .run = resize_container_begin);
+        CONTAINER_KIND(.bound_ms = CRI_OPERATION_MS, .run = remote_resize_container);
     struct container_task *c = cri_task_new(CLIENT_OF(s, containers), &kind, id, call);
 
     c->change = rt_resources_copy(c->t.arena, r);
@@ -361,22 +350,20 @@ static struct rt_op *cri_op_resize_container(struct rt_containers *s, const char
 
 /* ---- Logs ---- */
 
-static void reopen_log_on_response(struct cri_task *t, const void *response)
+static int remote_reopen_log(struct cri_task *t, struct err *err)
 {
-    (void)response;
-    cri_task_finish(t);
-}
+    FIBER_UNCANCELLABLE;
+    const int r = cri_check_running(t, err);
 
-static void reopen_log_begin(struct cri_task *t)
-{
-    if (cri_require_running(t))
-        cri_task_call(t, RUNTIME_RPC("ReopenContainerLog", cri_id, protobuf_nothing, CRI_OPERATION_MS),
-                      &(struct cri_id){ t->id }, reopen_log_on_response);
+    if (r < 0)
+        return r;
+    return cri_call(t, RUNTIME_RPC("ReopenContainerLog", cri_id, protobuf_nothing, CRI_OPERATION_MS),
+                    &(struct cri_id){ t->id }, NULL, err);
 }
 
 static struct rt_op *cri_op_reopen_log(struct rt_containers *s, const char *id, const struct rt_call *call)
 {
-    static const struct cri_task_kind kind = CONTAINER_KIND(.bound_ms = CRI_OPERATION_MS, .run = reopen_log_begin);
+    static const struct cri_task_kind kind = CONTAINER_KIND(.bound_ms = CRI_OPERATION_MS, .run = remote_reopen_log);
 
     return cri_task_start(cri_task_new(CLIENT_OF(s, containers), &kind, id, call), NULL);
 }

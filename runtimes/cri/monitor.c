@@ -2,9 +2,8 @@
 /*
  * monitor.c - watches the runtime: its identity, its health, its events and its lists.
  *
- * A poll is the chain Version, RuntimeConfig, Status, ListPodSandbox, ListContainers. The first two are needed only
- * after a failure. Some runtimes accept GetContainerEvents and send nothing, and others drop events. So the runtime is
- * polled every second until an event arrives, and again after a list has shown a change that no event announced.
+ * Some runtimes accept GetContainerEvents and send nothing, and others drop events. So the runtime is polled every
+ * second until an event arrives, and again after a list has shown a change that no event announced.
  */
 #include <errno.h>
 
@@ -193,75 +192,55 @@ static bool update_handlers(struct cri_client *client, const struct cri_status_r
     return changed;
 }
 
-/* ---- The poll, from its last step to its first ---- */
+/* ---- The poll. The message of its error is the cause of an outage. ---- */
 
-static void poll_request(struct cri_client *client, const struct grpc_rpc *rpc, const void *request, grpc_done_fn done)
+static int poll_failed(struct cri_task *t, int code, struct err *err)
 {
-    client->monitor.is_polling = true;
-    grpc_client_start_unix(&client->monitor.poll, client->pool, client->socket, rpc, request, done);
+    t->client->monitor.is_identified = false;
+    return err_set(err, code, "%s", str_or(t->status.message, ""));
 }
 
-/* Returns NULL if the poll has failed. */
-static struct cri_client *poll_continue(struct grpc_client_call *call, const struct grpc_status *status, bool succeeded)
+/* Two clients of one runtime would both list its pods. Links can be compared only once the socket exists. */
+static const char *find_socket_alias(const struct cri_client *client)
 {
-    struct cri_client *client = CLIENT_OF(call, monitor.poll);
+    const struct rt_strings *others = &client->config.other_sockets;
+    struct stat own, other;
 
-    client->monitor.is_polling = false;
-    if (succeeded)
-        return client;
-    client->monitor.is_identified = false;
-    report_outage(client, status->message);
+    for (size_t i = 0; i < others->len; i++)
+        if (stat(client->socket, &own) == 0 && stat(others->items[i], &other) == 0 && file_is_same(&own, &other))
+            return others->items[i];
     return NULL;
 }
 
-static void poll_on_containers(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
+static int poll_identity(struct cri_task *t, struct err *err)
 {
-    struct cri_client *client = poll_continue(call, status, response);
-    const struct cri_list_containers_response *list = response;
-    bool missed = false;
+    struct cri_client *client = t->client;
+    const struct cri_version_response *version = NULL;
+    const struct cri_runtime_config_response *config = NULL;
 
-    if (!client)
-        return;
-    cri_cache_list_begin(client, CRI_CONTAINER);
-    for (size_t i = 0; i < list->containers.len; i++) {
-        const struct cri_container *c = &list->containers.items[i];
+    int r =
+        cri_call(t, RUNTIME_RPC("Version", protobuf_nothing, cri_version_response, CRI_QUERY_MS), NULL, &version, NULL);
+    if (r < 0)
+        return poll_failed(t, r, err);
+    if (str_eq(version->runtime_name, "oarsman"))
+        return err_set(err, -EINVAL, "this is oarsman's own CRI socket, which cannot create pods");
+    const char *alias = find_socket_alias(client);
+    if (alias)
+        return err_set(err, -EINVAL, "it is the same socket as %s; use one path in all settings", alias);
 
-        if (cri_is_owned(&c->labels, client->config.owner))
-            missed |= cri_cache_list_item(client, CRI_CONTAINER, c->id, c->state);
-    }
-    if (cri_cache_list_end(client, CRI_CONTAINER) || missed)
-        client->monitor.events_work = false;
-    client->monitor.has_listed = true;
-    if (client->monitor.is_current) {
-        cri_cache_remove_orphans(client);
-        cri_sandboxes_collect_cgroups(client);
-    }
-    cri_monitor_check_cache(client);
-}
+    (void)snprintf(client->name, sizeof(client->name), "%s",
+                   cri_id_is_valid(version->runtime_name) ? version->runtime_name : "cri");
+    (void)snprintf(client->version, sizeof(client->version), "%s", version->runtime_version);
+    client->monitor.lacks_events = client->monitor.cidrs_sent = false;
 
-static void poll_on_sandboxes(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
-{
-    struct cri_client *client = poll_continue(call, status, response);
-    const struct cri_list_pod_sandbox_response *list = response;
-    bool missed = false;
+    r = cri_call(t, RUNTIME_RPC("RuntimeConfig", protobuf_nothing, cri_runtime_config_response, CRI_QUERY_MS), NULL,
+                 &config, NULL);
+    if (r < 0 && r != -ENOTSUP)
+        return poll_failed(t, r, err);
 
-    if (!client)
-        return;
-    cri_cache_list_begin(client, CRI_SANDBOX);
-    for (size_t i = 0; i < list->items.len; i++) {
-        const struct cri_pod_sandbox *s = &list->items.items[i];
-
-        if (cri_is_owned(&s->labels, client->config.owner))
-            missed |= cri_cache_list_item(client, CRI_SANDBOX, s->id, s->state);
-    }
-    if (cri_cache_list_end(client, CRI_SANDBOX) || missed)
-        client->monitor.events_work = false;
-
-    const struct json_pair owner = { CRI_LABEL_OWNER, client->config.owner };
-    const struct cri_container_filter filter = { .label_selector = { &owner, 1 } };
-    poll_request(client,
-                 RUNTIME_RPC("ListContainers", cri_list_containers_request, cri_list_containers_response, CRI_QUERY_MS),
-                 &(struct cri_list_containers_request){ &filter }, poll_on_containers);
+    client->runtime.uses_slices = config && config->linux_ ? config->linux_->cgroup_driver == CRI_DRIVER_SYSTEMD
+                                                           : client->config.systemd_cgroups;
+    return 0;
 }
 
 /* Returns NULL if the condition is true, and otherwise a message, which the caller frees. */
@@ -278,96 +257,121 @@ static char *unmet_condition(const struct cri_runtime_status *status, const char
     return xasprintf("the runtime does not report the condition %s", type);
 }
 
-static void poll_on_status(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
+static int poll_status(struct cri_task *t, struct err *err)
 {
-    struct cri_client *client = poll_continue(call, status, response);
-    const struct cri_status_response *reported = response;
-
-    if (!client)
-        return;
+    struct cri_client *client = t->client;
     struct cri_monitor *m = &client->monitor;
+    const struct cri_status_response *reported = NULL;
+
+    const int r =
+        cri_call(t, RUNTIME_RPC("Status", protobuf_nothing, cri_status_response, CRI_QUERY_MS), NULL, &reported, NULL);
+    if (r < 0)
+        return poll_failed(t, r, err);
     AUTO(free) char *problem = unmet_condition(reported->status, "RuntimeReady");
-    if (problem) {
-        report_outage(client, problem);
-        return;
-    }
+    if (problem)
+        return err_set(err, -EIO, "%s", problem);
+
     bool changed = update_handlers(client, reported);
     changed |= swap_message(&m->network_message, unmet_condition(reported->status, "NetworkReady"));
     m->network_ready = !m->network_message;
     m->is_identified = true;
     client->features = reported->features ? *reported->features
                                           : (struct cri_runtime_features){ .mount_options = false };
+
     subscribe_to_events(client);
     send_pod_cidrs(client);
-
-    const struct json_pair owner = { CRI_LABEL_OWNER, client->config.owner };
-    const struct cri_pod_sandbox_filter filter = { .label_selector = { &owner, 1 } };
-    poll_request(
-        client,
-        RUNTIME_RPC("ListPodSandbox", cri_list_pod_sandbox_request, cri_list_pod_sandbox_response, CRI_QUERY_MS),
-        &(struct cri_list_pod_sandbox_request){ &filter }, poll_on_sandboxes);
     if (changed)
         emit_health_change(client);
+    return 0;
 }
 
-static void poll_status(struct cri_client *client)
+static int poll_sandboxes(struct cri_task *t, struct err *err)
 {
-    poll_request(client, RUNTIME_RPC("Status", protobuf_nothing, cri_status_response, CRI_QUERY_MS), NULL,
-                 poll_on_status);
-}
+    struct cri_client *client = t->client;
+    const struct json_pair owner = { CRI_LABEL_OWNER, client->config.owner };
+    const struct cri_pod_sandbox_filter filter = { .label_selector = { &owner, 1 } };
+    const struct cri_list_pod_sandbox_response *list = NULL;
+    bool missed = false;
 
-static void poll_on_config(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
-{
-    struct cri_client *client = poll_continue(call, status, response || status->code == GRPC_UNIMPLEMENTED);
-    const struct cri_runtime_config_response *config = response;
+    const int r = cri_call(
+        t, RUNTIME_RPC("ListPodSandbox", cri_list_pod_sandbox_request, cri_list_pod_sandbox_response, CRI_QUERY_MS),
+        &(struct cri_list_pod_sandbox_request){ &filter }, &list, NULL);
+    if (r < 0)
+        return poll_failed(t, r, err);
 
-    if (!client)
-        return;
-    client->runtime.uses_slices = config && config->linux_ ? config->linux_->cgroup_driver == CRI_DRIVER_SYSTEMD
-                                                           : client->config.systemd_cgroups;
-    poll_status(client);
-}
+    cri_cache_list_begin(client, CRI_SANDBOX);
+    for (size_t i = 0; i < list->items.len; i++) {
+        const struct cri_pod_sandbox *s = &list->items.items[i];
 
-/* Two clients of one runtime would both list its pods. Links can be compared only once the socket exists. */
-static const char *find_socket_alias(const struct cri_client *client)
-{
-    const struct rt_strings *others = &client->config.other_sockets;
-    struct stat own, other;
-
-    for (size_t i = 0; i < others->len; i++)
-        if (stat(client->socket, &own) == 0 && stat(others->items[i], &other) == 0 && file_is_same(&own, &other))
-            return others->items[i];
-    return NULL;
-}
-
-static void poll_on_version(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
-{
-    struct cri_client *client = poll_continue(call, status, response);
-    const struct cri_version_response *version = response;
-
-    if (!client)
-        return;
-    if (str_eq(version->runtime_name, "oarsman")) {
-        report_outage(client, "this is oarsman's own CRI socket, which cannot create pods");
-        return;
+        if (cri_is_owned(&s->labels, client->config.owner))
+            missed |= cri_cache_list_item(client, CRI_SANDBOX, s->id, s->state);
     }
-    const char *alias = find_socket_alias(client);
-    if (alias) {
-        AUTO(free) char *problem = xasprintf("it is the same socket as %s; use one path in all settings", alias);
+    if (cri_cache_list_end(client, CRI_SANDBOX) || missed)
+        client->monitor.events_work = false;
+    return 0;
+}
 
-        report_outage(client, problem);
-        return;
+static int poll_containers(struct cri_task *t, struct err *err)
+{
+    struct cri_client *client = t->client;
+    const struct json_pair owner = { CRI_LABEL_OWNER, client->config.owner };
+    const struct cri_container_filter filter = { .label_selector = { &owner, 1 } };
+    const struct cri_list_containers_response *list = NULL;
+    bool missed = false;
+
+    const int r = cri_call(
+        t, RUNTIME_RPC("ListContainers", cri_list_containers_request, cri_list_containers_response, CRI_QUERY_MS),
+        &(struct cri_list_containers_request){ &filter }, &list, NULL);
+    if (r < 0)
+        return poll_failed(t, r, err);
+
+    cri_cache_list_begin(client, CRI_CONTAINER);
+    for (size_t i = 0; i < list->containers.len; i++) {
+        const struct cri_container *c = &list->containers.items[i];
+
+        if (cri_is_owned(&c->labels, client->config.owner))
+            missed |= cri_cache_list_item(client, CRI_CONTAINER, c->id, c->state);
     }
-    (void)snprintf(client->name, sizeof(client->name), "%s",
-                   cri_id_is_valid(version->runtime_name) ? version->runtime_name : "cri");
-    (void)snprintf(client->version, sizeof(client->version), "%s", version->runtime_version);
-    client->monitor.lacks_events = client->monitor.cidrs_sent = false;
-    poll_request(client, RUNTIME_RPC("RuntimeConfig", protobuf_nothing, cri_runtime_config_response, CRI_QUERY_MS),
-                 NULL, poll_on_config);
+    if (cri_cache_list_end(client, CRI_CONTAINER) || missed)
+        client->monitor.events_work = false;
+    return 0;
+}
+
+static int poll_runtime(struct cri_task *t, struct err *err)
+{
+    struct cri_client *client = t->client;
+    struct cri_monitor *m = &client->monitor;
+    int r = 0;
+
+    if (!m->is_identified)
+        r = poll_identity(t, err);
+    if (r == 0)
+        r = poll_status(t, err);
+    if (r == 0)
+        r = poll_sandboxes(t, err);
+    if (r == 0)
+        r = poll_containers(t, err);
+
+    m->is_polling = false;
+    if (r == -ECANCELED) /* The backend is closing. */
+        return r;
+    if (r < 0) {
+        report_outage(client, err->msg);
+        return r;
+    }
+
+    m->has_listed = true;
+    if (m->is_current) {
+        cri_cache_remove_orphans(client);
+        cri_sandboxes_collect_cgroups(client);
+    }
+    cri_monitor_check_cache(client);
+    return 0;
 }
 
 static void cri_monitor_on_tick(struct loop_timer *timer)
 {
+    static const struct cri_task_kind poll = { .skips_health_check = true, .run = poll_runtime };
     struct cri_client *client = CLIENT_OF(timer, monitor.tick);
     struct cri_monitor *m = &client->monitor;
     const bool needs_lists = !m->events_work && map_len(&client->cache.entries[CRI_SANDBOX]) > 0;
@@ -383,11 +387,8 @@ static void cri_monitor_on_tick(struct loop_timer *timer)
     }
     m->is_due = false;
     m->idle_ticks = 0;
-    if (m->is_identified)
-        poll_status(client);
-    else
-        poll_request(client, RUNTIME_RPC("Version", protobuf_nothing, cri_version_response, CRI_QUERY_MS), NULL,
-                     poll_on_version);
+    m->is_polling = true;
+    (void)cri_task_start(cri_task_new(client, &poll, NULL, NULL), NULL);
 }
 
 void cri_monitor_start(struct cri_client *client)
@@ -403,7 +404,6 @@ void cri_monitor_stop(struct cri_client *client)
     struct cri_monitor *m = &client->monitor;
 
     loop_timer_stop(&m->tick);
-    grpc_client_cancel(&m->poll);
     grpc_client_cancel(&m->events);
     grpc_client_cancel(&m->cidr_update);
     m->has_listed = false;

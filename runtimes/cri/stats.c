@@ -100,30 +100,28 @@ struct rt_container_usage cri_op_usage(struct rt_containers *s, const char *id)
     return entry->usage;
 }
 
-static void on_one_container_stats(struct cri_task *t, const void *response)
+static int request_container_stats(struct cri_task *t, struct err *err)
 {
-    const struct cri_container_stats_response *result = response;
+    const struct cri_container_stats_response *response = NULL;
 
-    if (!result) {
-        cri_task_finish(t);
-    } else if (!result->stats) {
-        cri_task_fail(t, -ENODATA, "container", "has no statistics");
-    } else {
-        const struct rt_container_stats stats = cri_view_stats(result->stats);
-        cri_task_end(t, &stats);
-    }
-}
+    int r = cri_check_running(t, err);
+    if (r < 0)
+        return r;
 
-static void request_container_stats(struct cri_task *t)
-{
-    if (cri_require_running(t))
-        cri_task_call(t, RUNTIME_RPC("ContainerStats", cri_id, cri_container_stats_response, CRI_QUERY_MS),
-                      &(struct cri_id){ t->id }, on_one_container_stats);
+    r = cri_call(t, RUNTIME_RPC("ContainerStats", cri_id, cri_container_stats_response, CRI_QUERY_MS),
+                 &(struct cri_id){ t->id }, &response, err);
+    if (r < 0)
+        return r;
+    if (!response->stats)
+        return err_set(err, -ENODATA, "container %s has no statistics", t->id);
+
+    const struct rt_container_stats stats = cri_view_stats(response->stats);
+    return rt_task_succeed(&t->task, &stats);
 }
 
 struct rt_op *cri_op_stats(struct rt_containers *s, const char *id, const struct rt_call *call)
 {
-    static const struct cri_task_kind kind = { .is_abortable = true, .run = request_container_stats };
+    static const struct cri_task_kind kind = { .run = request_container_stats };
 
     return cri_task_start(cri_task_new(CLIENT_OF(s, containers), &kind, id, call), NULL);
 }
