@@ -7,6 +7,8 @@ struct merged_images {
     struct rt_task task;
     struct arena *arena;
     size_t pending, succeeded;
+    struct fiber_event end;
+    struct err last_err;
     struct map ids;
     struct rt_image *items;
     size_t len, cap;
@@ -37,26 +39,38 @@ static void merged_images_add(struct merged_images *merged, const struct rt_imag
     copy->grants = rt_strings_copy(merged->arena, &image->grants);
 }
 
-/* The list fails only if it fails in all backends. */
 static void merged_images_on_list(void *user, const struct err *err, const void *result)
 {
     struct merged_images *merged = user;
     const struct rt_image_list *list = result;
 
-    if (!err) {
+    if (err) {
+        err_copy(&merged->last_err, err);
+    } else {
         for (size_t i = 0; i < list->len; i++)
             merged_images_add(merged, &list->items[i]);
         merged->succeeded++;
     }
     merged->pending--;
-    if (merged->pending > 0)
-        return;
-    if (merged->succeeded)
-        rt_task_end(&merged->task, NULL, &(struct rt_image_list){ merged->items, merged->len });
-    else
-        rt_task_end(&merged->task, err, NULL);
+    if (merged->pending == 0)
+        fiber_event_set(&merged->end);
 }
 
+/* The list fails only if it fails in all backends. */
+static int merged_images_run(struct rt_task *task, struct err *err)
+{
+    FIBER_UNCANCELLABLE;
+    struct merged_images *merged = container_of(task, struct merged_images, task);
+
+    (void)fiber_event_wait(&merged->end);
+    if (merged->succeeded)
+        return rt_task_succeed(task, &(struct rt_image_list){ merged->items, merged->len });
+
+    err_copy(err, &merged->last_err);
+    return err->code;
+}
+
+/* The requests start here and not in the fiber, because the backends may have been freed by the time that it runs. */
 static struct rt_op *router_list_images(struct rt_images *s, const struct rt_call *call)
 {
     struct router *r = container_of(s, struct router, images);
@@ -71,6 +85,7 @@ static struct rt_op *router_list_images(struct rt_images *s, const struct rt_cal
     router_each_backend(b, r) {
         (void)b->runtime->images->ops->list(b->runtime->images, &each);
     }
+    rt_task_run(&merged->task, NULL, merged_images_run);
     return op;
 }
 

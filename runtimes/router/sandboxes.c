@@ -26,9 +26,10 @@ static void routed_failure_free(struct rt_task *task)
     free(container_of(task, struct routed_failure, task));
 }
 
-static void routed_failure_report(struct rt_task *task)
+static int routed_failure_run(struct rt_task *task, struct err *err)
 {
-    rt_task_end(task, &container_of(task, struct routed_failure, task)->err, NULL);
+    err_copy(err, &container_of(task, struct routed_failure, task)->err);
+    return err->code;
 }
 
 static struct rt_op *router_fail(struct router *r, const struct rt_call *call, const struct err *err)
@@ -37,7 +38,7 @@ static struct rt_op *router_fail(struct router *r, const struct rt_call *call, c
     struct rt_op *op = rt_task_init(&failure->task, r->loop, call, 0, routed_failure_free);
 
     err_copy(&failure->err, err);
-    rt_task_start(&failure->task, NULL, routed_failure_report);
+    rt_task_run(&failure->task, NULL, routed_failure_run);
     return op;
 }
 
