@@ -7,13 +7,12 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "bundle/layers.h"
 #include "images/image.h"
 
 /* The job owns or references all its inputs, because the bundle may be freed while it runs. */
 struct application_job {
-    struct work work;
+    struct arena *arena; /* It holds the job and its inputs. */
     const struct rt_image_detail *detail;
     const char *compile, *description;
     struct rt_strings env, volumes;
@@ -85,13 +84,13 @@ static int find_module(const struct application_job *job, const struct wasm_imag
     return 0;
 }
 
-static int application_job_run(void *request, struct err *err)
+static int application_read(void *user, struct err *err)
 {
-    struct application_job *job = request;
+    struct application_job *job = user;
     struct application *a = &job->result;
     struct wasm_image image;
 
-    if (wasm_image_of(job->detail, job->work.arena, &image, err) < 0)
+    if (wasm_image_of(job->detail, job->arena, &image, err) < 0)
         return err->code;
     if ((job->description ? read_locked(job, err) : read_manifest(job, &image, err)) < 0)
         return err->code;
@@ -101,31 +100,35 @@ static int application_job_run(void *request, struct err *err)
     return 0;
 }
 
-static void application_job_done(void *user, const struct err *err)
+static void application_job_run(void *user)
 {
     struct application_job *job = user;
+    struct err err = ERR_INIT;
+    const int r = fiber_run_on_worker(job->description ? WORKER_RUNTIME : WORKER_DISK, application_read, job, &err);
 
     if (job->done)
-        job->done(job->user, err, &job->result);
+        job->done(job->user, r < 0 ? &err : NULL, &job->result);
     (void)arena_unref(job->result.arena);
     (void)rt_image_detail_unref(job->detail);
+    (void)arena_unref(job->arena);
 }
 
 struct application_job *application_load(struct loop *loop, const struct application_input *in, application_fn done,
                                          void *user)
 {
-    struct application_job *job = work_new(sizeof(*job));
+    struct arena *arena = arena_new(SIZE_MAX);
+    struct application_job *job = ARENA_NEW(arena, struct application_job);
 
+    job->arena = arena;
     job->detail = rt_image_detail_ref(in->detail);
-    job->compile = arena_strdup(job->work.arena, in->compile);
-    job->description = arena_strdup(job->work.arena, in->description);
-    job->env = rt_strings_copy(job->work.arena, &in->env);
-    job->volumes = rt_strings_copy(job->work.arena, &in->volumes);
+    job->compile = arena_strdup(arena, in->compile);
+    job->description = arena_strdup(arena, in->description);
+    job->env = rt_strings_copy(arena, &in->env);
+    job->volumes = rt_strings_copy(arena, &in->volumes);
     job->result.arena = arena_new(LIMIT_SPIN_MEMORY_BYTES);
     job->done = done;
     job->user = user;
-    work_start(&job->work, loop, in->description ? WORKER_RUNTIME : WORKER_DISK, application_job_run,
-               application_job_done, job);
+    fiber_spawn(NULL, loop, "Spin application", application_job_run, job);
     return job;
 }
 

@@ -4,7 +4,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/list.h"
+#include "base/fiber.h"
 #include "bundle/capability.h"
 #include "bundle/process.h"
 #include "rt/runtime.h"
@@ -25,8 +25,8 @@ struct wasm_backend {
     struct rt_images *images;
     struct own_power own;
     int mount_ns_fd;
-    char *mount_ns;          /* path by which others find it */
-    struct list renewals;    /* struct renewal */
+    char *mount_ns; /* path by which others find it */
+    struct fiber_group renewals;
     struct rt_op *images_op; /* the list that wasm_backend_renew() asks for; NULL: none under way */
 };
 

@@ -735,7 +735,6 @@ int wasm_backend_new(struct loop *loop, const struct wasm_backend_config *config
     int r;
 
     b->loop = loop;
-    list_init(&b->renewals);
     b->program = xstrdup(config->program);
     b->compile = xstrdup(config->compile);
     b->unpack = xstrdup(config->unpack);

@@ -2,7 +2,6 @@
 /* renew.c - compiles the modules of the node's images again after an upgrade of the engine. */
 #include "backend_private.h"
 #include "base/limits.h"
-#include "base/work.h"
 #include "bundle/layers.h"
 
 #define IMAGES_TIMEOUT_MS 10000
@@ -48,35 +47,26 @@ static void renew_image(struct wasm_backend *b, const struct rt_image_detail *de
 }
 
 struct renewal {
-    struct work work;
-    struct list node;
-    struct wasm_backend *backend; /* It is NULL once the backend is freed. */
-    const struct rt_image_detail *detail;
+    struct wasm_backend *backend;
+    const struct rt_image_detail *detail; /* a reference */
 };
 
-static int renewal_mount(void *request, struct err *err)
+static int renewal_mount(void *user, struct err *err)
 {
-    return layers_mount(&((struct renewal *)request)->detail->lower_dirs, err);
+    const struct renewal *renewal = user;
+
+    return layers_mount(&renewal->detail->lower_dirs, err);
 }
 
-static void renewal_on_mounted(void *user, const struct err *err)
+static void renewal_run(void *user)
 {
-    struct renewal *r = user;
+    struct renewal renewal = *(const struct renewal *)user;
+    struct err err = ERR_INIT;
 
-    list_remove(&r->node);
-    if (r->backend && !err)
-        renew_image(r->backend, r->detail);
-    (void)rt_image_detail_unref(r->detail);
-}
-
-static void renewal_start(struct wasm_backend *b, const struct rt_image_detail *detail)
-{
-    struct renewal *r = work_new(sizeof(*r));
-
-    r->backend = b;
-    r->detail = rt_image_detail_ref(detail);
-    list_push_back(&b->renewals, &r->node);
-    work_start(&r->work, b->loop, WORKER_DISK, renewal_mount, renewal_on_mounted, r);
+    const int r = fiber_run_on_worker(WORKER_DISK, renewal_mount, &renewal, &err);
+    if (r == 0 && !fiber_is_cancelled())
+        renew_image(renewal.backend, renewal.detail);
+    (void)rt_image_detail_unref(renewal.detail);
 }
 
 static void wasm_on_images(void *user, const struct err *err, const void *result)
@@ -91,7 +81,8 @@ static void wasm_on_images(void *user, const struct err *err, const void *result
         const struct rt_image_detail *detail = rt_images_get(b->images, list->items[i].id);
 
         if (detail && has_outdated_module(b, detail))
-            renewal_start(b, detail);
+            fiber_spawn(&b->renewals, b->loop, "wasm renewal", renewal_run,
+                        &(struct renewal){ b, rt_image_detail_ref(detail) });
     }
 }
 
@@ -104,10 +95,7 @@ void wasm_backend_renew(struct wasm_backend *b)
 
 void wasm_renewals_cancel(struct wasm_backend *b)
 {
-    for (struct renewal *r; (r = list_first(&b->renewals, struct renewal, node));) {
-        list_remove(&r->node);
-        r->backend = NULL;
-    }
+    fiber_group_cancel(&b->renewals);
     if (b->images_op)
         rt_op_cancel(b->images_op);
 }

@@ -2,28 +2,19 @@
 /*
  * cache_private.h - the parts of the cache: waiting requests, and one task for each key that is being worked on.
  *
- *            get() ── in a volume ─▶ COPY: a task of its own, which then asks for the copy
- *              │ known, or failed lately: answered
- *              ▼
- *   collect() LOAD ──────────── there, and verified ───────────────▶ answered
- *      │       │ not there, or of no use
- *      ▼       ▼
- *    REMOVE   QUEUE ─ a slot is free ─▶ PREPARE ──▶ COMPILE ──▶ FINISH ──▶ answered
- *      └─ a request waits by then ─▶ LOAD
- *
- * COPY, LOAD, PREPARE, FINISH and REMOVE are jobs of workers, COMPILE is a process, QUEUE is waiting for a slot. A key
- * has one task at most, so no two steps of one entry ever run at once.
+ * A request that the cache cannot answer from memory joins the task of its key. The task is a fiber that loads the
+ * entry, or else waits for a slot and compiles the module. A key has one task at most, so no two steps of one entry
+ * ever run at once.
  */
 #pragma once
 
 #include <sys/stat.h>
 
+#include "base/fiber_child.h"
 #include "base/limits.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/map.h"
-#include "base/proc.h"
-#include "base/worker.h"
 #include "description.h"
 #include "digest.h"
 #include "wasm/cache.h"
@@ -183,16 +174,17 @@ struct compilation {
     int64_t deadline_ms; /* for this module's size */
     int module_fd, out_fd, description_fd;
     struct entry_temp code;
+    struct fiber_child compiler; /* of compilation_start() */
 };
 /* group: its name below the configured one; NULL: none. */
 struct compilation compilation_create(const struct cache_settings *s, const char *group);
-void compilation_done(struct compilation *c); /* also removes unfinished files. A few system calls */
+void compilation_done(struct compilation *c); /* Kills the compiler, and removes unfinished files. */
 DEFINE_CLEANUP_DONE(struct compilation, compilation_done)
 
 /* Opens the module, makes the group and the files. Blocking. */
 int compilation_prepare(struct compilation *c, struct err *err);
-/* On the loop: p is initialised and calls back with the compiler's end. */
-int compilation_start(struct compilation *c, struct proc *p, struct err *err);
+/* Starts c->compiler, in a fiber. */
+int compilation_start(struct compilation *c, struct err *err);
 /* The result, and the entry when it is good. Blocking. */
 int compilation_finish(struct compilation *c, const struct proc_exit *exit, const char *error_output, struct entry *ret,
                        struct err *err);
@@ -260,7 +252,6 @@ struct wasm_cache {
     struct list waits;
     struct wasm_cache_counters counters;
     uint64_t copies; /* begun so far: each has a name of its own */
-    bool closing;
 };
 
 struct wasm_cache_wait {
@@ -283,28 +274,21 @@ void cache_remember(void *cache, const char *key, const char *identity, enum was
 /* By req->identity: answers, or lets a task do so. */
 void wait_ask(struct wasm_cache_wait *w, const struct wasm_cache_request *req);
 
-enum task_state { TASK_COPY, TASK_LOAD, TASK_REMOVE, TASK_QUEUE, TASK_PREPARE, TASK_COMPILE, TASK_FINISH };
 struct task {
     struct wasm_cache *cache;
-    enum task_state state;
+    struct fiber *fiber;
     char key[KEY_BYTES];
     char *identity, *path;  /* NULL while it removes and no request waits */
     char *layer;            /* The image layer that path is in, or NULL. */
-    char *volume;           /* of a TASK_COPY */
+    char *volume;           /* It is set in a task that copies a module. */
     struct entry_temp copy; /* that path names; none: it is not ours to remove */
     enum wasm_role role;
     struct list waits;
     struct queue_item queued;
-    struct worker_job job;
-    struct proc proc;
-    bool proc_started;
-    struct loop_timer overtime; /* fires after each base time limit of a compilation */
-    struct proc_exit exit;
     struct compilation compilation;
+    bool is_compiler_running;
+    struct loop_timer overtime; /* fires after each base time limit of a compilation */
     struct entry found;
-    int64_t started_ms;
-    int rc; /* of the job: 0, < 0, or ENTRY_… of a load */
-    struct err err;
 };
 /* The task of this key, begun if there is none; the wait is among those it will answer. */
 void task_join(struct wasm_cache *c, const char *key, const struct wasm_cache_request *req, struct wasm_cache_wait *w);
@@ -312,4 +296,4 @@ void task_join(struct wasm_cache *c, const char *key, const struct wasm_cache_re
 void task_copy(struct wasm_cache *c, const struct wasm_cache_request *req, struct wasm_cache_wait *w);
 void task_remove_entry(struct wasm_cache *c, const char *key); /* unless there is a task */
 void task_left(struct task *t);       /* a request was cancelled: a task in the queue without requests ends */
-void tasks_end(struct wasm_cache *c); /* all, without an answer. Blocks for as long as a job takes */
+void tasks_end(struct wasm_cache *c); /* Cancels all, and runs the loop until they have ended. */

@@ -43,6 +43,7 @@ static void close_fd(int *fd)
 
 void compilation_done(struct compilation *c)
 {
+    fiber_child_done(&c->compiler); /* before its files go */
     close_fd(&c->module_fd);
     close_fd(&c->out_fd);
     close_fd(&c->description_fd);
@@ -135,13 +136,13 @@ static void compilation_launch_done(struct launch *l)
     (void)strv_free(l->groups);
 }
 
-int compilation_start(struct compilation *c, struct proc *p, struct err *err)
+int compilation_start(struct compilation *c, struct err *err)
 {
     struct proc_opts opts = { .deadline_ms = c->deadline_ms, .capture_error = true };
     struct launch l;
     launch_init(&l, c);
     effect("wasm.compile");
-    int rc = proc_start(p, &l.spec, &opts, err);
+    int rc = fiber_child_start(&c->compiler, "oarsman-wasm-compile", &l.spec, &opts, err);
     compilation_launch_done(&l);
     return rc;
 }
