@@ -43,6 +43,33 @@ void cri_fail(struct grpc_call *call, const struct err *err)
     grpc_fail(call, cri_grpc_code(err->code), "%s", err->msg);
 }
 
+struct cri_handler {
+    struct cri *cri;
+    struct grpc_call *call;
+    const void *request;
+    cri_handler_fn run;
+};
+
+static void cri_handler_on_cancel(void *fiber)
+{
+    fiber_cancel(fiber);
+}
+
+static void cri_handler_run(void *user)
+{
+    const struct cri_handler h = *(const struct cri_handler *)user;
+    struct err err = ERR_INIT;
+
+    grpc_call_on_cancel(h.call, cri_handler_on_cancel, fiber_current());
+    if (h.run(h.cri, h.call, h.request, &err) < 0)
+        cri_fail(h.call, &err);
+}
+
+void cri_serve_in_fiber(struct cri *c, struct grpc_call *call, const void *request, cri_handler_fn handler)
+{
+    fiber_spawn(&c->handlers, c->loop, "cri call", cri_handler_run, &(struct cri_handler){ c, call, request, handler });
+}
+
 bool cri_labels_match(const struct json_map *labels, const struct json_map *selector)
 {
     for (size_t i = 0; i < selector->len; i++)
@@ -393,11 +420,13 @@ struct cri *cri_free(struct cri *c)
 {
     if (!c)
         return NULL;
-    grpc_server_free(c->grpc);
+    grpc_server_free(c->grpc); /* This cancels the handlers. */
     loop_timer_stop(&c->idle_timer);
+    while (!fiber_group_is_empty(&c->handlers))
+        (void)loop_once(c->loop, -1);
     cri_exec_sessions_done(c);
     credentials_free(c->credentials);
-    rt_images_close(c->images); /* This runs the loop until all workers are done. They still need the views. */
+    rt_images_close(c->images); /* This runs the loop, and a scan for events still needs the views. */
     cri_events_free(c->events);
     map_done(&c->signalled);
     cri_views_free(c->view);

@@ -10,6 +10,7 @@
 #include "cri_private.h"
 #include "images/image.h"
 #include "init/oci_config.h"
+#include "rt/wait.h"
 
 /* Returns the CRI's ContainerState value. A container whose creation was interrupted is UNKNOWN. */
 static int32_t cri_state_of(const struct rt_container *c)
@@ -40,22 +41,34 @@ static bool container_matches(const struct rt_container *x, const struct cri_con
     return cri_labels_match(&x->labels, &f->label_selector);
 }
 
-static void respond_with_containers(void *user, struct grpc_call *call, const void *request)
+/* Listing the images reloads their index if the agent has pulled one since. Only a cancellation is an error. */
+static int reload_images(struct cri *c, struct err *err)
+{
+    struct rt_wait wait;
+
+    rt_wait_init(&wait, 0, NULL, NULL);
+    const int r = rt_wait(&wait, c->images->ops->list(c->images, &wait.call), err);
+    return r == -ECANCELED ? r : 0;
+}
+
+static int serve_container_list(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
 {
     const struct cri_list_containers_request *q = request;
-    struct cri *c = user;
-    struct err err = ERR_INIT;
 
-    if (cri_refresh(c, &err) < 0) {
-        cri_fail(call, &err);
-        return;
-    }
+    int r = reload_images(c, err);
+    if (r < 0)
+        return r;
+
+    r = cri_refresh(c, err);
+    if (r < 0)
+        return r;
+
     struct rt_container_list list = c->containers->ops->list(c->containers, NULL);
     struct cri_container *items = arena_alloc(grpc_call_arena(call), (list.len + 1) * sizeof(*items));
     struct cri_list_containers_response response = { .containers = { items, 0 } };
     if (!items) { /* The arena records the failure. */
         grpc_respond(call, &response);
-        return;
+        return 0;
     }
     for (size_t i = 0; i < list.len; i++) {
         const struct rt_container *x = list.items[i];
@@ -74,6 +87,12 @@ static void respond_with_containers(void *user, struct grpc_call *call, const vo
             };
     }
     grpc_respond(call, &response);
+    return 0;
+}
+
+void cri_list_containers(void *user, struct grpc_call *call, const void *request)
+{
+    cri_serve_in_fiber(user, call, request, serve_container_list);
 }
 
 /* ---- details from the bundle's config.json ---- */
@@ -233,59 +252,29 @@ struct cri_container_status cri_describe_container(struct cri *c, const struct r
     return status;
 }
 
-static void respond_with_container_status(void *user, struct grpc_call *call, const void *request)
+static int serve_container_status(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
 {
     const struct cri_container_status_request *q = request;
     struct arena *arena = grpc_call_arena(call);
     AUTO(buf_done) struct buf info = BUF_TEXT;
-    struct err err = ERR_INIT;
 
-    const struct rt_container *x = cri_find_container(user, q->container_id, &err);
-    if (!x) {
-        cri_fail(call, &err);
-        return;
-    }
-    const struct cri_container_status status = cri_describe_container(user, x, arena, q->verbose ? &info : NULL);
+    const int r = reload_images(c, err);
+    if (r < 0)
+        return r;
+
+    const struct rt_container *x = cri_find_container(c, q->container_id, err);
+    if (!x)
+        return err->code;
+
+    const struct cri_container_status status = cri_describe_container(c, x, arena, q->verbose ? &info : NULL);
     struct cri_container_status_response response = { .status = &status };
     if (q->verbose)
         response.info = cri_info(arena, "info", &info);
     grpc_respond(call, &response);
-}
-
-/* ---- Both methods list the images first. That reloads the index if the agent has pulled an image since. ---- */
-
-struct container_call {
-    struct cri *cri;
-    struct grpc_call *call;
-    const void *request;
-    void (*respond)(void *user, struct grpc_call *call, const void *request);
-};
-
-static void container_call_on_images(void *user, const struct err *err, const void *result)
-{
-    AUTO(free) struct container_call *a = user;
-
-    (void)result;
-    if (err && err->code == -ECANCELED)
-        cri_fail(a->call, err);
-    else
-        a->respond(a->cri, a->call, a->request);
-}
-
-static void container_call_start(struct container_call call)
-{
-    struct container_call *a = NEW(struct container_call);
-
-    *a = call;
-    (void)a->cri->images->ops->list(a->cri->images, &(struct rt_call){ .done = container_call_on_images, .user = a });
-}
-
-void cri_list_containers(void *user, struct grpc_call *call, const void *request)
-{
-    container_call_start((struct container_call){ user, call, request, respond_with_containers });
+    return 0;
 }
 
 void cri_container_status(void *user, struct grpc_call *call, const void *request)
 {
-    container_call_start((struct container_call){ user, call, request, respond_with_container_status });
+    cri_serve_in_fiber(user, call, request, serve_container_status);
 }

@@ -11,6 +11,7 @@
 #include "images/image.h"
 #include "images/keyring.h"
 #include "k8s/pod.h"
+#include "rt/wait.h"
 
 /* The result borrows its strings from the image. */
 static struct cri_image image_message(const struct rt_image *i, struct arena *arena)
@@ -132,102 +133,114 @@ void cri_image_status(void *user, struct grpc_call *call, const void *request)
 
 /* ---- pulling ---- */
 
-struct image_pull_call {
-    struct cri *cri;
-    struct grpc_call *call;
-    const char *image; /* borrowed from the request */
-    struct rt_op *op;  /* NULL before the start and after the result */
-    struct rt_auth auth;
-    unsigned char *pair; /* user and password, decoded */
+struct image_pull {
+    struct arena *arena;
+    struct rt_pull_request request;
+    const char *image_id;
 };
 
-static void image_pull_call_free(struct image_pull_call *p)
+static const struct rt_auth *image_pull_copy_auths(struct arena *arena, const struct rt_auth *from, size_t len)
 {
-    free(p->pair);
-    free(p);
+    struct rt_auth *items = arena_alloc(arena, (len + 1) * sizeof(*items));
+
+    for (size_t i = 0; i < len; i++)
+        items[i] = rt_auth_copy(arena, &from[i]);
+    return items;
 }
 
-static void cri_on_pulled(void *user, const struct err *err, const void *result)
+static void image_pull_copy_credentials(void *user, const void *result)
 {
-    struct image_pull_call *p = user;
+    struct image_pull *p = user;
+    struct rt_auths *auths = &p->request.auths;
 
-    if (err)
-        grpc_fail(p->call, GRPC_UNKNOWN, "%s", err->msg);
-    else
-        grpc_respond(p->call, &(struct cri_pull_image_response){ .image_ref = ((const struct rt_image *)result)->id });
-    image_pull_call_free(p);
+    *auths = *(const struct rt_auths *)result;
+    auths->items = image_pull_copy_auths(p->arena, auths->items, auths->len);
+    auths->others = image_pull_copy_auths(p->arena, auths->others, auths->others_len);
 }
 
-/* The pull is cancelled when its client disconnects. */
-static void cri_on_pull_cancelled(void *user)
+static void image_pull_on_credentials(void *wait, const struct err *err, const struct rt_auths *auths)
 {
-    rt_op_cancel(((struct image_pull_call *)user)->op);
+    rt_wait_on_done(wait, err, auths);
 }
 
-static void cri_pull_with(struct image_pull_call *p, const struct rt_auths *auths)
+static int image_pull_find_credentials(struct cri *c, struct image_pull *p, struct err *err)
 {
-    const struct rt_pull_request request = { .image = p->image, .auths = *auths, .for_files = true };
+    static const struct k8s_pod empty_pod;
+    struct rt_wait wait;
 
-    p->op = p->cri->images->ops->pull(p->cri->images, &request, &(struct rt_call){ .done = cri_on_pulled, .user = p });
-}
-
-static void cri_on_credentials(void *user, const struct err *err, const struct rt_auths *auths)
-{
-    if (err) /* There is no pod, so the cause is never an unreadable secret. The client may have disconnected. */
-        cri_on_pulled(user, err, NULL);
-    else
-        cri_pull_with(user, auths);
+    rt_wait_init(&wait, 0, image_pull_copy_credentials, p);
+    struct rt_op *op =
+        credentials_find(c->credentials, &empty_pod, p->request.image, NULL, image_pull_on_credentials, &wait);
+    return rt_wait(&wait, op, err);
 }
 
 /* "auth" is base64 of USER:PASSWORD. */
-static int cri_decode_auth(struct image_pull_call *p, const struct cri_auth_config *a)
+static int image_pull_decode_auth(struct image_pull *p, const struct cri_auth_config *a)
 {
+    AUTO(free) unsigned char *pair = NULL;
+    struct rt_auth *auth = ARENA_NEW(p->arena, struct rt_auth);
     size_t len;
 
-    p->auth = (struct rt_auth){ .username = str_or(a->username, NULL),
-                                .password = str_or(a->password, NULL),
-                                .identity_token = str_or(a->identity_token, NULL),
-                                .registry_token = str_or(a->registry_token, NULL) };
+    *auth = (struct rt_auth){ .username = str_or(a->username, NULL),
+                              .password = str_or(a->password, NULL),
+                              .identity_token = str_or(a->identity_token, NULL),
+                              .registry_token = str_or(a->registry_token, NULL) };
+    p->request.auths = (struct rt_auths){ .items = auth, .len = 1 };
     if (str_empty(a->auth))
         return 0;
-    if (str_base64_decode(a->auth, strlen(a->auth), &p->pair, &len) < 0)
+
+    if (str_base64_decode(a->auth, strlen(a->auth), &pair, &len) < 0 || memchr(pair, '\0', len))
         return -EINVAL;
-    char *text = (char *)p->pair, *colon = memchr(text, ':', len);
-    if (!colon || memchr(text, '\0', len))
+    char *text = arena_strndup(p->arena, (const char *)pair, len);
+    char *colon = strchr(text, ':');
+    if (!colon)
         return -EINVAL;
-    char *copy = xstrndup(text, len);
-    free(p->pair);
-    p->pair = (unsigned char *)copy;
-    copy[colon - text] = '\0';
-    p->auth.username = copy;
-    p->auth.password = copy + (colon - text) + 1;
+
+    *colon = '\0';
+    auth->username = text;
+    auth->password = colon + 1;
+    return 0;
+}
+
+static void image_pull_copy_id(void *user, const void *result)
+{
+    struct image_pull *p = user;
+
+    p->image_id = arena_strdup(p->arena, ((const struct rt_image *)result)->id);
+}
+
+static int serve_image_pull(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
+{
+    const struct cri_pull_image_request *q = request;
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
+    struct image_pull p = { .arena = arena, .request = { .image = q->image.image, .for_files = true } };
+    struct rt_wait wait;
+    int r = 0;
+
+    if (str_empty(q->image.image))
+        return err_set(err, -EINVAL, "the image name is missing");
+
+    if (q->auth) {
+        if (image_pull_decode_auth(&p, q->auth) < 0)
+            return err_set(err, -EINVAL, "auth: expected base64 of USER:PASSWORD");
+    } else {
+        r = image_pull_find_credentials(c, &p, err);
+    }
+
+    if (r == 0) {
+        rt_wait_init(&wait, 0, image_pull_copy_id, &p);
+        r = rt_wait(&wait, c->images->ops->pull(c->images, &p.request, &wait.call), err);
+    }
+    if (r < 0) /* The code is Unknown for any cause. */
+        grpc_fail(call, GRPC_UNKNOWN, "%s", err->msg);
+    else
+        grpc_respond(call, &(struct cri_pull_image_response){ .image_ref = p.image_id });
     return 0;
 }
 
 void cri_pull_image(void *user, struct grpc_call *call, const void *request)
 {
-    static const struct k8s_pod empty_pod;
-    const struct cri_pull_image_request *q = request;
-    struct cri *c = user;
-
-    if (str_empty(q->image.image)) {
-        grpc_fail(call, GRPC_INVALID_ARGUMENT, "the image name is missing");
-        return;
-    }
-    struct image_pull_call *p = NEW(struct image_pull_call);
-    *p = (struct image_pull_call){ .cri = c, .call = call, .image = q->image.image };
-    if (q->auth) {
-        if (cri_decode_auth(p, q->auth) < 0) {
-            grpc_fail(call, GRPC_INVALID_ARGUMENT, "auth: expected base64 of USER:PASSWORD");
-            image_pull_call_free(p);
-            return;
-        }
-    }
-    grpc_call_on_cancel(call, cri_on_pull_cancelled, p);
-    if (q->auth)
-        cri_pull_with(p, &(struct rt_auths){ .items = &p->auth, .len = 1 });
-    else
-        p->op = credentials_find(c->credentials, &empty_pod, p->image, NULL, cri_on_credentials, p);
+    cri_serve_in_fiber(user, call, request, serve_image_pull);
 }
 
 /* ---- removing ---- */

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "base/fiber.h"
 #include "base/grpc_server.h"
 #include "base/list.h"
 #include "base/loop.h"
@@ -45,9 +46,15 @@ struct cri {
     struct cri_events *events; /* NULL until first used */
     struct map signalled;      /* the IDs of the running containers to which StopContainer has sent their stop signal */
     struct list tickets;
+    struct fiber_group handlers;
     struct list teardowns;        /* the queue of struct cri_teardown */
     struct loop_timer idle_timer; /* runs while no client is connected */
 };
+
+/* A handler that waits. It responds as its last step, or else returns an error. */
+typedef int (*cri_handler_fn)(struct cri *c, struct grpc_call *call, const void *request, struct err *err);
+/* The fiber is cancelled when the client stops waiting. */
+void cri_serve_in_fiber(struct cri *c, struct grpc_call *call, const void *request, cri_handler_fn handler);
 
 int cri_refresh(struct cri *c, struct err *err); /* Reloads the lists of sandboxes and containers. */
 /* These refresh the lists and find an entry by its ID or a unique prefix. They return NULL after an error, such as

@@ -4,9 +4,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/fiber_child.h"
 #include "base/json_write.h"
 #include "base/mem.h"
-#include "base/proc.h"
 #include "cri_private.h"
 
 enum { NAMESPACE_POD = 0, NAMESPACE_CONTAINER = 1, NAMESPACE_NODE = 2 };
@@ -161,8 +161,6 @@ void cri_sandbox_status(void *user, struct grpc_call *call, const void *request)
  * two seconds, waits for the same teardown. */
 struct cri_teardown {
     struct list link; /* in cri.teardowns; the first one is running */
-    struct proc proc;
-    struct cri *cri;
     struct grpc_call **calls;
     size_t calls_len, calls_cap;
     const char *action; /* static */
@@ -177,50 +175,48 @@ static void cri_teardown_free(struct cri_teardown *e)
     free(e);
 }
 
-static void cri_teardown_on_exit(struct proc *p, const struct proc_exit *exit);
-
-static void cri_teardown_start_next(struct cri *c)
+static int cri_teardown_run(const struct cri *c, const struct cri_teardown *e, struct err *err)
 {
-    struct err err = ERR_INIT;
+    AUTO(fiber_child_done) struct fiber_child child = { 0 };
+    AUTO(strv_free) char **argv = strv_copy(c->opts.end_command);
+
+    strv_push(&argv, e->action);
+    strv_push(&argv, e->id);
+    const struct proc_spec spec = { .path = argv[0],
+                                    .argv = (const char *const *)argv,
+                                    .env = (const char *const *)environ };
+    const struct proc_opts opts = { .deadline_ms = TEARDOWN_TIMEOUT_MS,
+                                    .capture_error = true,
+                                    .capture_max_bytes = TEARDOWN_STDERR_BYTES };
+    const int r = fiber_child_run(&child, "sandbox teardown", &spec, &opts, err);
+    if (r < 0)
+        return r;
+
+    const char *text = str_or(buf_str(&child.proc.error_out), "the sandbox teardown failed without an error message");
+    if (child.exit.timed_out)
+        return err_set(err, -ETIMEDOUT, "timed out waiting for the pod to terminate");
+    if (child.exit.code)
+        return err_set(err, -EIO, "%.*s", (int)strcspn(text, "\n"), text);
+    return 0;
+}
+
+static void cri_teardowns_run(void *user)
+{
+    struct cri *c = user;
 
     while (!list_empty(&c->teardowns)) {
         struct cri_teardown *e = container_of(c->teardowns.next, struct cri_teardown, link);
-        AUTO(strv_free) char **argv = strv_copy(c->opts.end_command);
-        strv_push(&argv, e->action);
-        strv_push(&argv, e->id);
-        const struct proc_spec spec = { .path = argv[0],
-                                        .argv = (const char *const *)argv,
-                                        .env = (const char *const *)environ };
-        const struct proc_opts opts = { .deadline_ms = TEARDOWN_TIMEOUT_MS,
-                                        .capture_error = true,
-                                        .capture_max_bytes = TEARDOWN_STDERR_BYTES };
-        proc_init(&e->proc, c->loop, "sandbox teardown", cri_teardown_on_exit);
-        if (proc_start(&e->proc, &spec, &opts, &err) == 0)
-            return;
-        for (size_t i = 0; i < e->calls_len; i++)
-            cri_fail(e->calls[i], &err);
-        proc_done(&e->proc);
+        struct err err = ERR_INIT;
+        const int r = cri_teardown_run(c, e, &err);
+
+        for (size_t i = 0; i < e->calls_len; i++) {
+            if (r < 0)
+                cri_fail(e->calls[i], &err);
+            else
+                grpc_respond(e->calls[i], &(struct protobuf_nothing){ .unused = false });
+        }
         cri_teardown_free(e);
     }
-}
-
-static void cri_teardown_on_exit(struct proc *p, const struct proc_exit *exit)
-{
-    struct cri_teardown *e = container_of(p, struct cri_teardown, proc);
-    const char *text = buf_str(&p->error_out);
-    struct cri *c = e->cri;
-
-    for (size_t i = 0; i < e->calls_len; i++)
-        if (exit->timed_out)
-            grpc_fail(e->calls[i], GRPC_DEADLINE_EXCEEDED, "timed out waiting for the pod to terminate");
-        else if (exit->code)
-            grpc_fail(e->calls[i], GRPC_UNKNOWN, "%.*s", (int)strcspn(text, "\n"),
-                      *text ? text : "the sandbox teardown failed without an error message");
-        else
-            grpc_respond(e->calls[i], &(struct protobuf_nothing){ .unused = false });
-    proc_done(&e->proc);
-    cri_teardown_free(e);
-    cri_teardown_start_next(c);
 }
 
 /* Returns true if the sandbox and all its containers have stopped. */
@@ -255,7 +251,6 @@ static void cri_tear_down_sandbox(struct cri *c, struct grpc_call *call, const c
             e = other;
     if (!e) {
         e = NEW(struct cri_teardown);
-        e->cri = c;
         e->action = action;
         e->id = xstrdup(s->id);
         list_push_back(&c->teardowns, &e->link);
@@ -263,7 +258,7 @@ static void cri_tear_down_sandbox(struct cri *c, struct grpc_call *call, const c
     e->calls = xgrow(e->calls, &e->calls_cap, e->calls_len + 1, sizeof(struct grpc_call *));
     e->calls[e->calls_len++] = call;
     if (idle)
-        cri_teardown_start_next(c);
+        fiber_spawn(NULL, c->loop, "sandbox teardown", cri_teardowns_run, c);
 }
 
 void cri_stop_sandbox(void *user, struct grpc_call *call, const void *request)

@@ -6,7 +6,6 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/work.h"
 #include "cri_private.h"
 #include "oci/oci.h"
 #include "sandbox/usage.h"
@@ -17,30 +16,15 @@ struct container_sample {
     char *layer;                          /* the path of the writable layer */
     int64_t layer_bytes;
 };
-struct stats_call {
-    struct cri *cri;
-    struct grpc_call *call;
-    void (*respond)(struct stats_call *m);
-    struct worker_job job;
+struct cri_measurement {
     struct arena *arena;
     struct rt_usage *usage;
     struct container_sample *items;
     size_t len;
-    struct cri_pod_sandbox_attributes *pods; /* NULL: the call is only for containers */
-    size_t pods_len;
+    bool includes_pods;
 };
 
-static struct stats_call *stats_call_new(struct cri *c, struct grpc_call *call, void (*respond)(struct stats_call *m))
-{
-    struct stats_call *m = NEW(struct stats_call);
-
-    *m = (struct stats_call){ .cri = c, .call = call, .respond = respond, .arena = arena_new(SIZE_MAX) };
-    m->usage = rt_usage_list(m->arena, c->view->cgroups,
-                             &(struct rt_runtime){ .sandboxes = c->sandboxes, .containers = c->containers });
-    return m;
-}
-
-static void stats_call_free(struct stats_call *m)
+static void cri_measurement_done(struct cri_measurement *m)
 {
     for (size_t i = 0; i < m->len; i++) {
         rt_container_unref(m->items[i].container);
@@ -48,9 +32,8 @@ static void stats_call_free(struct stats_call *m)
     }
     arena_unref(m->arena);
     free(m->items);
-    free(m->pods);
-    free(m);
 }
+DEFINE_CLEANUP_DONE(struct cri_measurement, cri_measurement_done)
 
 /* ---- the statistics of one container ---- */
 
@@ -121,21 +104,15 @@ static struct cri_container_stats stats_of(const struct container_sample *u, str
 
 /* ---- measuring ---- */
 
-static void cri_measure(struct worker_job *job)
+static int measure_on_worker(void *user, struct err *err)
 {
-    struct stats_call *m = container_of(job, struct stats_call, job);
+    struct cri_measurement *m = user;
 
-    rt_usage_measure(m->usage, RT_USAGE_CONTAINERS | (m->pods ? RT_USAGE_PODS | RT_USAGE_NETWORK : 0));
+    (void)err;
+    rt_usage_measure(m->usage, RT_USAGE_CONTAINERS | (m->includes_pods ? RT_USAGE_PODS | RT_USAGE_NETWORK : 0));
     for (size_t i = 0; i < m->len; i++)
         m->items[i].layer_bytes = path_disk_use(m->items[i].layer, NULL);
-}
-
-static void cri_measured(struct worker_job *job)
-{
-    struct stats_call *m = container_of(job, struct stats_call, job);
-
-    m->respond(m);
-    stats_call_free(m);
+    return 0;
 }
 
 static const struct rt_usage_container *find_container_usage(const struct rt_usage *u, const char *id)
@@ -148,17 +125,21 @@ static const struct rt_usage_container *find_container_usage(const struct rt_usa
 }
 
 /* Measures the running containers. A container that the filter selects by ID is included even if it has exited. */
-static void stats_call_start(struct stats_call *m, const struct cri_container_stats_filter *f)
+static int measure(struct cri *c, const struct cri_container_stats_filter *f, struct cri_measurement *m,
+                   struct err *err)
 {
-    struct rt_containers *containers = m->cri->containers;
-    struct rt_container_list list = containers->ops->list(containers, NULL);
+    m->arena = arena_new(SIZE_MAX);
+    m->usage = rt_usage_list(m->arena, c->view->cgroups,
+                             &(struct rt_runtime){ .sandboxes = c->sandboxes, .containers = c->containers });
+
     struct rt_usage *usage = m->usage;
     size_t pods = 0;
-
     for (size_t i = 0; i < usage->len; i++)
         if (cri_id_matches(usage->pods[i].sandbox_id, f->pod_sandbox_id))
             usage->pods[pods++] = usage->pods[i];
     usage->len = pods;
+
+    const struct rt_container_list list = c->containers->ops->list(c->containers, NULL);
     m->items = xcalloc(list.len + 1, sizeof(*m->items));
     for (size_t i = 0; i < list.len; i++) {
         const struct rt_container *x = list.items[i];
@@ -170,55 +151,62 @@ static void stats_call_start(struct stats_call *m, const struct cri_container_st
         m->items[m->len++] = (struct container_sample){
             .container = rt_container_ref(x),
             .now = find_container_usage(usage, x->id),
-            .layer = xasprintf("%s/" RT_OCI_LAYER "/upper", m->cri->opts.config->state_dir, x->id),
+            .layer = xasprintf("%s/" RT_OCI_LAYER "/upper", c->opts.config->state_dir, x->id),
         };
     }
-    worker_submit(m->cri->loop, WORKER_DISK, &m->job, cri_measure, cri_measured);
+    return fiber_run_on_worker(WORKER_DISK, measure_on_worker, m, err);
 }
 
 /* ---- containers ---- */
 
-static void send_container_stats(struct stats_call *m)
+static int serve_container_stats(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
 {
-    const struct cri_container_stats stats = stats_of(&m->items[0], grpc_call_arena(m->call));
+    const struct cri_container_stats_request *q = request;
+    AUTO(cri_measurement_done) struct cri_measurement m = { .includes_pods = false };
 
-    grpc_respond(m->call, &(struct cri_container_stats_response){ .stats = &stats });
+    const struct rt_container *x = cri_find_container(c, q->container_id, err);
+    if (!x)
+        return err->code;
+
+    const int r =
+        measure(c, &(struct cri_container_stats_filter){ .id = x->id, .pod_sandbox_id = x->sandbox_id }, &m, err);
+    if (r < 0)
+        return r;
+
+    const struct cri_container_stats stats = stats_of(&m.items[0], grpc_call_arena(call));
+    grpc_respond(call, &(struct cri_container_stats_response){ .stats = &stats });
+    return 0;
 }
 
 void cri_container_stats(void *user, struct grpc_call *call, const void *request)
 {
-    const struct cri_container_stats_request *q = request;
-    struct err err = ERR_INIT;
-    const struct rt_container *x = cri_find_container(user, q->container_id, &err);
-
-    if (x)
-        stats_call_start(stats_call_new(user, call, send_container_stats),
-                         &(struct cri_container_stats_filter){ .id = x->id, .pod_sandbox_id = x->sandbox_id });
-    else
-        cri_fail(call, &err);
+    cri_serve_in_fiber(user, call, request, serve_container_stats);
 }
 
-static void send_container_stats_list(struct stats_call *m)
+static int serve_container_stats_list(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
 {
-    struct arena *arena = grpc_call_arena(m->call);
-    struct cri_container_stats *items = arena_alloc(arena, (m->len + 1) * sizeof(*items));
-    struct cri_list_container_stats_response response = { .stats = { items, items ? m->len : 0 } };
+    static const struct cri_container_stats_filter all;
+    const struct cri_list_container_stats_request *q = request;
+    struct arena *arena = grpc_call_arena(call);
+    AUTO(cri_measurement_done) struct cri_measurement m = { .includes_pods = false };
 
+    int r = cri_refresh(c, err);
+    if (r == 0)
+        r = measure(c, q->filter ? q->filter : &all, &m, err);
+    if (r < 0)
+        return r;
+
+    struct cri_container_stats *items = arena_alloc(arena, (m.len + 1) * sizeof(*items));
+    const struct cri_list_container_stats_response response = { .stats = { items, items ? m.len : 0 } };
     for (size_t i = 0; i < response.stats.len; i++)
-        items[i] = stats_of(&m->items[i], arena);
-    grpc_respond(m->call, &response);
+        items[i] = stats_of(&m.items[i], arena);
+    grpc_respond(call, &response);
+    return 0;
 }
 
 void cri_list_container_stats(void *user, struct grpc_call *call, const void *request)
 {
-    static const struct cri_container_stats_filter all;
-    const struct cri_list_container_stats_request *q = request;
-    struct err err = ERR_INIT;
-
-    if (cri_refresh(user, &err) == 0)
-        stats_call_start(stats_call_new(user, call, send_container_stats_list), q->filter ? q->filter : &all);
-    else
-        cri_fail(call, &err);
+    cri_serve_in_fiber(user, call, request, serve_container_stats_list);
 }
 
 /* ---- pods ---- */
@@ -258,7 +246,7 @@ static struct cri_network_usage *network_usage(struct arena *arena, const struct
 }
 
 static struct cri_pod_sandbox_stats
-stats_of_pod(const struct stats_call *m, const struct cri_pod_sandbox_attributes *attributes, struct arena *arena)
+stats_of_pod(const struct cri_measurement *m, const struct cri_pod_sandbox_attributes *attributes, struct arena *arena)
 {
     struct cri_linux_pod_sandbox_stats *stats = ARENA_NEW(arena, struct cri_linux_pod_sandbox_stats);
     struct cri_container_stats *items = arena_alloc(arena, (m->len + 1) * sizeof(*items));
@@ -284,102 +272,104 @@ stats_of_pod(const struct stats_call *m, const struct cri_pod_sandbox_attributes
     return (struct cri_pod_sandbox_stats){ .attributes = *attributes, .linux_ = stats };
 }
 
-static void send_pod_stats(struct stats_call *m)
+static int serve_pod_stats(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
 {
-    const struct cri_pod_sandbox_stats stats = stats_of_pod(m, m->pods, grpc_call_arena(m->call));
+    const struct cri_pod_sandbox_stats_request *q = request;
+    struct arena *arena = grpc_call_arena(call);
+    AUTO(cri_measurement_done) struct cri_measurement m = { .includes_pods = true };
 
-    grpc_respond(m->call, &(struct cri_pod_sandbox_stats_response){ .stats = &stats });
-}
+    const struct rt_sandbox *s = cri_find_sandbox(c, q->pod_sandbox_id, err);
+    if (!s)
+        return err->code;
 
-static void send_pod_stats_list(struct stats_call *m)
-{
-    struct arena *arena = grpc_call_arena(m->call);
-    struct cri_pod_sandbox_stats *items = arena_alloc(arena, (m->pods_len + 1) * sizeof(*items));
-    struct cri_list_pod_sandbox_stats_response response = { .stats = { items, items ? m->pods_len : 0 } };
+    const struct cri_pod_sandbox_attributes pod = copy_attributes(s, arena);
+    const int r = measure(c, &(struct cri_container_stats_filter){ .pod_sandbox_id = pod.id }, &m, err);
+    if (r < 0)
+        return r;
 
-    for (size_t i = 0; i < response.stats.len; i++)
-        items[i] = stats_of_pod(m, &m->pods[i], arena);
-    grpc_respond(m->call, &response);
+    const struct cri_pod_sandbox_stats stats = stats_of_pod(&m, &pod, arena);
+    grpc_respond(call, &(struct cri_pod_sandbox_stats_response){ .stats = &stats });
+    return 0;
 }
 
 void cri_sandbox_stats(void *user, struct grpc_call *call, const void *request)
 {
-    const struct cri_pod_sandbox_stats_request *q = request;
-    struct err err = ERR_INIT;
-    const struct rt_sandbox *s = cri_find_sandbox(user, q->pod_sandbox_id, &err);
-
-    if (!s) {
-        cri_fail(call, &err);
-        return;
-    }
-    struct stats_call *m = stats_call_new(user, call, send_pod_stats);
-    m->pods = NEW(struct cri_pod_sandbox_attributes);
-    *m->pods = copy_attributes(s, grpc_call_arena(call));
-    stats_call_start(m, &(struct cri_container_stats_filter){ .pod_sandbox_id = m->pods->id });
+    cri_serve_in_fiber(user, call, request, serve_pod_stats);
 }
 
-void cri_list_sandbox_stats(void *user, struct grpc_call *call, const void *request)
+static int serve_pod_stats_list(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
 {
     static const struct cri_pod_sandbox_stats_filter all;
     const struct cri_list_pod_sandbox_stats_request *q = request;
     const struct cri_pod_sandbox_stats_filter *f = q->filter ? q->filter : &all;
-    struct cri *c = user;
-    struct err err = ERR_INIT;
+    struct arena *arena = grpc_call_arena(call);
+    AUTO(cri_measurement_done) struct cri_measurement m = { .includes_pods = true };
 
-    if (cri_refresh(c, &err) < 0) {
-        cri_fail(call, &err);
-        return;
-    }
-    struct rt_sandbox_list list = c->sandboxes->ops->list(c->sandboxes, NULL);
-    struct stats_call *m = stats_call_new(c, call, send_pod_stats_list);
-    m->pods = xcalloc(list.len + 1, sizeof(*m->pods));
+    int r = cri_refresh(c, err);
+    if (r < 0)
+        return r;
+
+    const struct rt_sandbox_list list = c->sandboxes->ops->list(c->sandboxes, NULL);
+    AUTO(free) struct cri_pod_sandbox_stats *pods = xcalloc(list.len + 1, sizeof(*pods));
+    size_t len = 0;
     for (size_t i = 0; i < list.len; i++)
         if (list.items[i].state == RT_SANDBOX_READY && cri_id_matches(list.items[i].id, f->id) &&
             cri_labels_match(&list.items[i].labels, &f->label_selector))
-            m->pods[m->pods_len++] = copy_attributes(&list.items[i], grpc_call_arena(call));
-    stats_call_start(m, &(struct cri_container_stats_filter){ .pod_sandbox_id = f->id });
+            pods[len++].attributes = copy_attributes(&list.items[i], arena);
+
+    r = measure(c, &(struct cri_container_stats_filter){ .pod_sandbox_id = f->id }, &m, err);
+    if (r < 0)
+        return r;
+
+    for (size_t i = 0; i < len; i++)
+        pods[i] = stats_of_pod(&m, &pods[i].attributes, arena);
+    grpc_respond(call, &(struct cri_list_pod_sandbox_stats_response){ .stats = { pods, len } });
+    return 0;
+}
+
+void cri_list_sandbox_stats(void *user, struct grpc_call *call, const void *request)
+{
+    cri_serve_in_fiber(user, call, request, serve_pod_stats_list);
 }
 
 /* ---- images ---- */
 
-struct image_fs_call {
-    struct work work;
-    struct grpc_call *call;
-    const char *path, *layers;
-    int64_t bytes, layers_bytes;
+struct image_filesystems {
+    const char *images_dir, *layers_dir;
+    int64_t images_bytes, layers_bytes;
 };
 
-static int measure_images(void *request, struct err *err)
+static int measure_images_on_worker(void *user, struct err *err)
 {
-    struct image_fs_call *m = request;
+    struct image_filesystems *fs = user;
+    AUTO(free) char *images = xasprintf("%s/.", fs->images_dir);
+    AUTO(free) char *layers = xasprintf("%s/.", fs->layers_dir);
 
     (void)err;
-    m->bytes = path_disk_use(arena_printf(m->work.arena, "%s/.", m->path), NULL);
-    m->layers_bytes = path_disk_use(arena_printf(m->work.arena, "%s/.", m->layers), NULL);
+    fs->images_bytes = path_disk_use(images, NULL);
+    fs->layers_bytes = path_disk_use(layers, NULL);
     return 0;
 }
 
-static void send_image_fs_info(void *user, const struct err *err)
+static int serve_image_fs_info(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
 {
-    const struct image_fs_call *m = user;
-    struct arena *arena = grpc_call_arena(m->call);
-    const struct cri_filesystem_usage *images = disk_usage(arena, m->path, m->bytes),
-                                      *containers = disk_usage(arena, m->layers, m->layers_bytes);
+    AUTO(free) char *images_dir = xasprintf("%s/images", c->opts.config->state_dir);
+    AUTO(free) char *layers_dir = xasprintf("%s/containers", c->opts.config->state_dir);
+    struct image_filesystems fs = { .images_dir = images_dir, .layers_dir = layers_dir };
 
-    (void)err;
-    grpc_respond(m->call,
-                 &(struct cri_image_fs_info_response){ .image_filesystems = { images, images != NULL },
-                                                       .container_filesystems = { containers, containers != NULL } });
+    (void)request;
+    const int r = fiber_run_on_worker(WORKER_DISK, measure_images_on_worker, &fs, err);
+    if (r < 0)
+        return r;
+
+    const struct cri_filesystem_usage *images = disk_usage(grpc_call_arena(call), images_dir, fs.images_bytes);
+    const struct cri_filesystem_usage *layers = disk_usage(grpc_call_arena(call), layers_dir, fs.layers_bytes);
+    grpc_respond(call, &(struct cri_image_fs_info_response){ .image_filesystems = { images, images != NULL },
+                                                             .container_filesystems = { layers, layers != NULL } });
+    return 0;
 }
 
 void cri_image_fs_info(void *user, struct grpc_call *call, const void *request)
 {
-    const struct cri *c = user;
-    struct image_fs_call *m = work_new(sizeof(*m));
-
-    (void)request;
-    m->call = call;
-    m->path = arena_printf(m->work.arena, "%s/images", c->opts.config->state_dir);
-    m->layers = arena_printf(m->work.arena, "%s/containers", c->opts.config->state_dir);
-    work_start(&m->work, c->loop, WORKER_DISK, measure_images, send_image_fs_info, m);
+    cri_serve_in_fiber(user, call, request, serve_image_fs_info);
 }

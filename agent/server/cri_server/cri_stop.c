@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * cri_stop.c - StopContainer. It only sends signals, so it needs neither the agent nor the agent's lock.
- *
- *   stop signal ─▶ SIGKILL after the timeout ─▶ the process exits ─▶ its supervisor records the exit ─▶ response
- */
+/* cri_stop.c - StopContainer. It only sends signals, so it needs neither the agent nor the agent's lock. */
 #include <errno.h>
 #include <signal.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "container/manager.h"
@@ -19,134 +16,132 @@ enum { EXIT_CHECK_MS = 50, WAKE_RETRY_MS = 50 };
 
 struct cri_stop {
     struct cri *cri;
-    struct grpc_call *call;
-    char *id;
+    const char *id;
+    const struct rt_container *container; /* It is valid until the next wait. */
     int pidfd, hold_fd;
-    struct loop_fd exit;
-    struct loop_timer wake, kill, check;
+    bool is_awake;
 };
 
-/* The method is idempotent, so a container that has gone is no error. */
-static void cri_stop_end(struct cri_stop *s, const struct err *err)
+/* Refreshes s->container. Returns -ENOENT unless it is running. */
+static int cri_stop_find(struct cri_stop *s, struct err *err)
 {
-    if (err->code && err->code != -ENOENT)
-        cri_fail(s->call, err);
-    else
-        grpc_respond(s->call, &(struct protobuf_nothing){ .unused = false });
-    loop_fd_stop(&s->exit);
-    loop_timer_stop(&s->wake);
-    loop_timer_stop(&s->kill);
-    loop_timer_stop(&s->check);
-    cleanup_close(&s->pidfd);
-    cleanup_close(&s->hold_fd);
-    free(s->id);
-    free(s);
-}
+    s->container = cri_find_container(s->cri, s->id, err);
+    if (s->container && s->container->state == RT_CONTAINER_RUNNING)
+        return 0;
 
-static void cri_stop_fail(struct cri_stop *s, int errnum)
-{
-    struct err err = ERR_INIT;
-
-    (void)err_errno(&err, errnum, "stop container %s", s->id);
-    cri_stop_end(s, &err);
-}
-
-/* Returns the container if it is running. Otherwise it ends the call, frees s and returns NULL. */
-static const struct rt_container *cri_stop_find(struct cri_stop *s)
-{
-    struct err err = ERR_INIT;
-    const struct rt_container *x = cri_find_container(s->cri, s->id, &err);
-
-    if (x && x->state == RT_CONTAINER_RUNNING)
-        return x;
-    if (x)
-        err_clear(&err);
     (void)map_remove(&s->cri->signalled, s->id);
-    cri_stop_end(s, &err);
-    return NULL;
+    return s->container ? -ENOENT : err->code;
 }
 
-static void cri_stop_signal(struct cri_stop *s, int signum)
+static int cri_stop_signal(struct cri_stop *s, int signum, struct err *err)
 {
     if (syscall(SYS_pidfd_send_signal, s->pidfd, signum, NULL, 0) < 0 && errno != ESRCH)
-        cri_stop_fail(s, errno);
+        return err_errno(err, errno, "stop container %s", s->id);
+    return 0;
+}
+
+/* Many programs abort their shutdown at a second stop signal. */
+static int cri_stop_signal_once(struct cri_stop *s, struct err *err)
+{
+    int signum = SIGTERM;
+
+    if (rt_container_stop_signal_was_sent(s->cri->view->manager, s->id))
+        return 0;
+    const bool was_signalled = map_put(&s->cri->signalled, s->id, s->cri);
+    if (was_signalled)
+        return 0;
+
+    (void)signal_name_parse(str_or(s->container->stop_signal, "SIGTERM"), &signum);
+    return cri_stop_signal(s, signum, err);
 }
 
 /* A signal stays pending while the pod sleeps, so the pod is held awake until the call ends. */
-static void cri_stop_on_wake(struct loop_timer *t)
+static int cri_stop_wait_for_exit(struct cri_stop *s, int64_t deadline_boot_ms, struct err *err)
 {
-    struct cri_stop *s = container_of(t, struct cri_stop, wake);
-    const struct rt_container *x = cri_stop_find(s);
+    for (;;) {
+        if (!s->is_awake) {
+            const int r = cri_stop_find(s, err);
+            if (r < 0)
+                return r;
+            s->is_awake = rt_sandboxes_hold_awake(s->cri->sandboxes, s->container->sandbox_id, &s->hold_fd);
+        }
 
-    if (x && !rt_sandboxes_hold_awake(s->cri->sandboxes, x->sandbox_id, &s->hold_fd))
-        loop_timer_start(t, WAKE_RETRY_MS);
+        int64_t wait_ms = deadline_boot_ms - clock_boot_ms();
+        if (wait_ms <= 0)
+            return -ETIMEDOUT;
+        if (wait_ms > WAKE_RETRY_MS && !s->is_awake)
+            wait_ms = WAKE_RETRY_MS;
+
+        const int r = fiber_wait_fd(s->pidfd, LOOP_READ, wait_ms);
+        if (r == 0)
+            return 0;
+        if (r != -ETIMEDOUT)
+            return err_errno(err, -r, "stop container %s", s->id);
+    }
 }
 
-static void cri_stop_on_timeout(struct loop_timer *t)
+static int cri_stop_process(struct cri_stop *s, int64_t timeout_s, struct err *err)
 {
-    cri_stop_signal(container_of(t, struct cri_stop, kill), SIGKILL);
+    const int64_t endless_ms = clock_boot_ms() + INT64_C(1000) * INT32_MAX;
+
+    s->pidfd = (int)syscall(SYS_pidfd_open, (pid_t)s->container->pid, 0);
+    if (s->pidfd < 0)
+        return errno == ESRCH ? 0 : err_errno(err, errno, "stop container %s", s->id);
+
+    int r = cri_stop_find(s, err); /* A second check guards against the reuse of the pid. */
+    if (r < 0)
+        return r;
+
+    if (timeout_s > 0) {
+        r = cri_stop_signal_once(s, err);
+        if (r < 0)
+            return r;
+        r = cri_stop_wait_for_exit(s, timeout_s < INT32_MAX ? clock_boot_ms() + timeout_s * 1000 : endless_ms, err);
+        if (r != -ETIMEDOUT)
+            return r;
+    }
+
+    r = cri_stop_signal(s, SIGKILL, err);
+    if (r < 0)
+        return r;
+    return cri_stop_wait_for_exit(s, endless_ms, err);
 }
 
-static void cri_stop_on_check(struct loop_timer *t)
+/* Returns -ENOENT once the supervisor has recorded the exit. */
+static int cri_stop_wait_for_record(struct cri_stop *s, struct err *err)
 {
-    if (cri_stop_find(container_of(t, struct cri_stop, check)))
-        loop_timer_start(t, EXIT_CHECK_MS);
+    for (;;) {
+        const int r = cri_stop_find(s, err);
+        if (r < 0)
+            return r;
+        if (fiber_sleep(EXIT_CHECK_MS) < 0)
+            return fiber_check_cancelled(err);
+    }
 }
 
-static void cri_stop_on_exit(struct loop_fd *f, int events)
+static int serve_container_stop(struct cri *c, struct grpc_call *call, const void *request, struct err *err)
 {
-    (void)events;
-    loop_fd_stop(f);
-    loop_timer_start(&container_of(f, struct cri_stop, exit)->check, 0);
-}
+    const struct cri_stop_container_request *q = request;
+    struct cri_stop s = { .cri = c, .id = q->container_id, .pidfd = -1, .hold_fd = -1 };
+    AUTO(free) char *full_id = NULL;
 
-static void cri_stop_on_cancel(void *user)
-{
-    cri_stop_fail(user, ECANCELED);
+    int r = cri_stop_find(&s, err);
+    if (r == 0) {
+        s.id = full_id = xstrdup(s.container->id);
+        r = cri_stop_process(&s, q->timeout, err);
+    }
+    if (r == 0)
+        r = cri_stop_wait_for_record(&s, err);
+
+    cleanup_close(&s.pidfd);
+    cleanup_close(&s.hold_fd);
+    if (r != -ENOENT) /* The method is idempotent, so a container that has gone is no error. */
+        return r;
+    grpc_respond(call, &(struct protobuf_nothing){ .unused = false });
+    return 0;
 }
 
 void cri_stop_container(void *user, struct grpc_call *call, const void *request)
 {
-    const struct cri_stop_container_request *q = request;
-    struct cri_stop *s = NEW(struct cri_stop);
-
-    *s = (struct cri_stop){ .cri = user, .call = call, .id = xstrdup(q->container_id), .pidfd = -1, .hold_fd = -1 };
-    loop_fd_init(&s->exit, s->cri->loop, "cri stop", cri_stop_on_exit);
-    loop_timer_init(&s->wake, s->cri->loop, "cri stop", cri_stop_on_wake);
-    loop_timer_init(&s->kill, s->cri->loop, "cri stop", cri_stop_on_timeout);
-    loop_timer_init(&s->check, s->cri->loop, "cri stop", cri_stop_on_check);
-    grpc_call_on_cancel(call, cri_stop_on_cancel, s);
-    const struct rt_container *x = cri_stop_find(s);
-    if (!x)
-        return;
-    free(s->id); /* It may be a prefix. */
-    s->id = xstrdup(x->id);
-    s->pidfd = (int)syscall(SYS_pidfd_open, (pid_t)x->pid, 0);
-    const int r = s->pidfd < 0 ? -errno : loop_fd_start(&s->exit, s->pidfd, LOOP_READ);
-    if (r == -ESRCH) {
-        loop_timer_start(&s->check, 0);
-        return;
-    }
-    if (r < 0) {
-        cri_stop_fail(s, -r);
-        return;
-    }
-    x = cri_stop_find(s); /* A second check guards against the reuse of the pid. */
-    if (!x)
-        return;
-    loop_timer_start(&s->wake, 0);
-    if (q->timeout > 0 && q->timeout < INT32_MAX)
-        loop_timer_start(&s->kill, q->timeout * 1000);
-    int signum = SIGTERM;
-    (void)signal_name_parse(str_or(x->stop_signal, "SIGTERM"), &signum);
-    if (q->timeout <= 0) {
-        cri_stop_signal(s, SIGKILL);
-        return;
-    }
-    /* Many programs abort their shutdown at a second stop signal. */
-    if (rt_container_stop_signal_was_sent(s->cri->view->manager, s->id))
-        return;
-    const bool was_signalled = map_put(&s->cri->signalled, s->id, s->cri);
-    if (!was_signalled)
-        cri_stop_signal(s, signum);
+    cri_serve_in_fiber(user, call, request, serve_container_stop);
 }
