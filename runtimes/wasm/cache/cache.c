@@ -240,7 +240,7 @@ static int load_or_compile(const struct cache_settings *s, const char *identity,
     effect("wasm.mkdir");
     int rc = path_mkdirs(s->dir, 0700, err);
     if (rc == 0)
-        rc = entry_find(s, identity, req->role, ret, err);
+        rc = entry_load(s, key, ret, err);
     if (rc <= 0)
         return rc;
     AUTO(compilation_done) struct compilation c = compilation_create(s, "once");

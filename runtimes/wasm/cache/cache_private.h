@@ -93,9 +93,6 @@ void entry_done(struct entry *e);
 enum entry_outcome { ENTRY_FOUND, ENTRY_ABSENT, ENTRY_BROKEN };
 /* 0, ENTRY_ABSENT, ENTRY_BROKEN (err says why: it is of no use, and may be written anew), -errno. */
 int entry_load(const struct cache_settings *s, const char *key, struct entry *ret, struct err *err);
-/* Loads the entry for a role, or else the module's plain entry if that holds the same code. Returns as entry_load(). */
-int entry_find(const struct cache_settings *s, const char *identity, enum wasm_role role, struct entry *ret,
-               struct err *err);
 /* Is it the same file, neither replaced, removed nor written to since it was verified? Pure. */
 bool entry_same(const struct stat *verified, const struct stat *now);
 /* The digest of a whole file. */

@@ -166,23 +166,6 @@ int entry_load(const struct cache_settings *s, const char *key, struct entry *re
     return 0;
 }
 
-int entry_find(const struct cache_settings *s, const char *identity, enum wasm_role role, struct entry *ret,
-               struct err *err)
-{
-    char key[KEY_BYTES];
-    key_of(identity, role, s->engine, s->cpu, key);
-    int rc = entry_load(s, key, ret, err);
-    if (rc != ENTRY_ABSENT || role != WASM_ROLE_SPIN_HTTP)
-        return rc;
-    /* Earlier releases compiled Spin's HTTP components without a role, and an upgrade must not delay their restart. */
-    key_of(identity, WASM_ROLE_PLAIN, s->engine, s->cpu, key);
-    rc = entry_load(s, key, ret, err);
-    if (rc != 0 || ret->module.kind == WASM_HTTP)
-        return rc;
-    entry_done(ret);
-    return ENTRY_ABSENT;
-}
-
 /* ---- writing ---- */
 
 int entry_temp_make(const struct cache_settings *s, const char *key, const char *kind, struct entry_temp *ret,

@@ -183,7 +183,7 @@ static int task_load_on_worker(void *user, struct err *err)
     struct task *t = user;
     AUTO(close) int fd = -1;
     struct stat st;
-    const int r = entry_find(&t->cache->settings, t->identity, t->role, &t->found, err);
+    const int r = entry_load(&t->cache->settings, t->key, &t->found, err);
 
     t->queued.large = r > 0 && layer_file_open(t->layer, t->path, &fd, NULL) == 0 && fstat(fd, &st) == 0 &&
                       st.st_size > (off_t)LIMIT_WASM_SMALL_BYTES;

@@ -437,17 +437,6 @@ FACT(each_role_has_its_own_entry_and_all_are_collected)
         (void)loop_once(w.loop, 10);
 }
 
-FACT(a_spin_handler_reuses_code_that_was_compiled_without_a_role)
-{
-    AUTO(free)
-    char *path =
-        world_text_module(&w, "handler", "(component (instance (export \"wasi:http/incoming-handler@0.2.0\")))");
-    struct answer plain = get_in_role(path, WASM_ROLE_PLAIN);
-    compiled(&plain);
-    assert_string_equal(get_in_role(path, WASM_ROLE_SPIN_HTTP).path, plain.path);
-    assert_int_equal(compilations(), 1);
-}
-
 FACT(outdated_code_is_recompiled_in_its_role)
 {
     AUTO(free) char *path = world_text_module(&w, "hello", HELLO);
