@@ -372,6 +372,28 @@ FACT(an_unwanted_module_is_not_compiled)
     assert_int_equal(gone.calls, 0);
 }
 
+FACT(a_request_that_follows_a_cancelled_one_keeps_waiting)
+{
+    struct answer slow[LIMIT_WASM_COMPILE_LARGE] = { { .calls = 0 } }, a = { .calls = 0 };
+    AUTO(free) char *slow_path = ask_large(slow);
+    const struct wasm_cache_request req = { .path = slow_path, .identity = "sha256:one more" };
+    struct wasm_cache_wait *wait = wasm_cache_get(w.cache, &req, answer_take, &a);
+
+    for (int round = 0; round < 2; round++) {
+        while (a.calls == 0 && !wasm_cache_wait_progress(wait).queued)
+            (void)loop_once(w.loop, 5);
+        assert_int_equal(a.calls, 0);
+        wasm_cache_wait_cancel(wait);
+        wait = wasm_cache_get(w.cache, &req, answer_take, &a);
+    }
+
+    assert_int_equal(rt_cgroup_kill(w.cgroups, "/oarsman-compile/0", 5000, NULL), 0);
+    while (a.calls == 0 && compilations() == LIMIT_WASM_COMPILE_LARGE)
+        (void)loop_once(w.loop, 5);
+    assert_int_equal(a.calls, 0);
+    assert_true(wasm_cache_wait_progress(wait).deadline_ms > 0);
+}
+
 /* ---- collecting ---- */
 
 static bool is_used(void *user, const char *identity)
