@@ -29,7 +29,7 @@ struct context {
 
 struct fiber {
     struct context context;
-    struct context *caller; /* where it goes at its next wait */
+    struct context *caller; /* where it goes at its next wait; NULL while it waits */
     struct list node;       /* in its group */
     char *mapping;          /* the guard and the stack; NULL before the start and after the end */
     struct loop_defer resume;
@@ -159,6 +159,7 @@ static void fiber_enter(struct fiber *f)
     current = f;
     context_switch(f->caller, &f->context);
     current = previous;
+    f->caller = NULL;
     f->subject = subject_current();
     if (!fiber_is_done(f))
         return;
@@ -246,6 +247,14 @@ void fiber_wake(struct fiber *f)
         loop_defer_start(&f->resume);
 }
 
+void fiber_wake_now(struct fiber *f)
+{
+    if (f->caller || fiber_is_done(f))
+        return;
+    loop_defer_stop(&f->resume);
+    fiber_enter(f);
+}
+
 struct fiber *fiber_current(void)
 {
     assert(current);
@@ -284,6 +293,17 @@ void fiber_group_cancel(struct fiber_group *group)
 
         list_remove(&f->node);
         fiber_cancel(f);
+    }
+}
+
+void fiber_group_cancel_now(struct fiber_group *group)
+{
+    while (!fiber_group_is_empty(group)) {
+        struct fiber *f = list_entry(group->fibers.next, struct fiber, node);
+
+        list_remove(&f->node);
+        fiber_cancel(f);
+        fiber_wake_now(f);
     }
 }
 

@@ -41,6 +41,9 @@ struct fiber *fiber_free(struct fiber *f);
 DEFINE_CLEANUP(struct fiber *, fiber_free)
 /* Ends the fiber's fiber_wait(), in this or the next round of the loop. */
 void fiber_wake(struct fiber *f);
+/* Runs the fiber at once, until its next wait. So it can use a result that a callback has only borrowed, or unwind
+ * before its owner is freed. It does nothing if the fiber is running. */
+void fiber_wake_now(struct fiber *f);
 
 /*
  * The fibers of an owner that may be freed at any time. It starts zeroed. The owner cancels the group when it is freed,
@@ -67,6 +70,8 @@ void fiber_spawn(struct fiber_group *group, struct loop *loop, const char *name,
 bool fiber_group_is_empty(const struct fiber_group *group);
 /* Cancels the fibers and removes them from the group. Does not wait. One of them may be the caller. */
 void fiber_group_cancel(struct fiber_group *group);
+/* The same with fiber_wake_now(), for an owner after which the loop may not run again. */
+void fiber_group_cancel_now(struct fiber_group *group);
 
 /* ---- only for fibers ---- */
 

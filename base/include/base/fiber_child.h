@@ -25,6 +25,6 @@ void fiber_child_done(struct fiber_child *c);
 DEFINE_CLEANUP_DONE(struct fiber_child, fiber_child_done)
 
 /* Runs a function in a fork, under the rules of base/isolate.h. A cancellation kills it. What it writes is appended to
- * output, also after a failure. output may be NULL. */
+ * output, also after a failure. output may be NULL. An empty one gets no memory if the fork cannot start. */
 int fiber_run_isolated(int64_t deadline_ms, int (*run)(void *user, struct err *err), void *user, struct buf *output,
                        struct err *err);

@@ -241,6 +241,27 @@ FACT(a_fork_gives_its_output_and_error)
     assert_string_equal(buf_str(&trace), "output failed:timeout ");
 }
 
+static void wait_and_sleep(void *user)
+{
+    *(struct fiber **)user = fiber_current();
+    fiber_wake_now(fiber_current());
+    trace_result("wait", fiber_wait());
+    trace_result("sleep", fiber_sleep(FOR_EVER_MS));
+}
+
+FACT(a_fiber_can_be_woken_and_ended_without_the_loop)
+{
+    struct fiber_group group = { .fibers.next = NULL };
+    struct fiber *f = NULL;
+
+    fiber_spawn(&group, loop, "test", wait_and_sleep, &f);
+    assert_string_equal(buf_str(&trace), "");
+    fiber_wake_now(f);
+    assert_string_equal(buf_str(&trace), "wait:0 ");
+    fiber_group_cancel_now(&group);
+    assert_string_equal(buf_str(&trace), "wait:0 sleep:cancelled ");
+}
+
 /* Its stack is 1 MiB. Without the guard, it would write into whatever is mapped below. */
 static void write_below_the_stack(void *user)
 {
