@@ -21,6 +21,10 @@
 #define STACK_BYTES ((size_t)(1 * MIB)) /* Only the pages that are used cost memory. */
 #define GUARD_BYTES ((size_t)(64 * KIB))
 
+/* A guarded stack takes two of the process's 65530 mappings, and users decide how many fibers there are: a pod can
+ * have a thousand containers. So further stacks get no guard, and the kernel merges their mappings. */
+enum { GUARDED_STACKS_MAX = 8192 };
+
 struct context {
     ucontext_t registers;
     const void *stack; /* The sanitizer needs these two. */
@@ -69,6 +73,7 @@ struct fiber_waiter {
 
 static _Thread_local struct context loop_context;
 static _Thread_local struct fiber *current;
+static _Thread_local size_t stacks_len;
 
 /* ---- switching ---- */
 
@@ -117,14 +122,16 @@ static void fiber_main(void)
 
 static void fiber_allocate_stack(struct fiber *f)
 {
-    f->mapping = mmap(NULL, GUARD_BYTES + STACK_BYTES, PROT_NONE,
+    f->mapping = mmap(NULL, GUARD_BYTES + STACK_BYTES, PROT_READ | PROT_WRITE,
                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK | MAP_NORESERVE, -1, 0);
     if (f->mapping == MAP_FAILED)
         out_of_memory();
 
     char *stack = f->mapping + GUARD_BYTES;
-    if (mprotect(stack, STACK_BYTES, PROT_READ | PROT_WRITE) < 0)
+    if (stacks_len++ < GUARDED_STACKS_MAX && mprotect(f->mapping, GUARD_BYTES, PROT_NONE) < 0)
         out_of_memory();
+    if (stacks_len > GUARDED_STACKS_MAX) /* Before Linux 6.7, merged stacks would get huge pages. */
+        (void)madvise(f->mapping, GUARD_BYTES + STACK_BYTES, MADV_NOHUGEPAGE);
 #if ADDRESS_SANITIZED
     __lsan_register_root_region(stack, STACK_BYTES); /* A program may exit while a fiber waits. */
 #endif
@@ -143,6 +150,7 @@ static void fiber_release_stack(struct fiber *f)
     __lsan_unregister_root_region(f->context.stack, STACK_BYTES);
     __asan_unpoison_memory_region(f->context.stack, STACK_BYTES);
 #endif
+    stacks_len--;
     (void)munmap(TAKE_PTR(f->mapping), GUARD_BYTES + STACK_BYTES);
 }
 

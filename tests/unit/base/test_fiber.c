@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 
 #include "base/fiber_child.h"
+#include "base/sanitizer.h"
 #include "base/subject.h"
 #include "fact.h"
 
@@ -260,6 +261,24 @@ FACT(a_fiber_can_be_woken_and_ended_without_the_loop)
     assert_string_equal(buf_str(&trace), "wait:0 ");
     fiber_group_cancel_now(&group);
     assert_string_equal(buf_str(&trace), "wait:0 sleep:cancelled ");
+}
+
+static void count_and_wait(void *user)
+{
+    ++*(size_t *)user;
+    (void)fiber_wait();
+}
+
+FACT(the_number_of_mappings_does_not_limit_the_fibers)
+{
+    enum { FIBERS = ADDRESS_SANITIZED ? 100 : 34000 }; /* The sanitizer is slow with many stacks. */
+    struct fiber_group group = { .fibers.next = NULL };
+    size_t started = 0;
+
+    for (size_t i = 0; i < FIBERS; i++)
+        fiber_spawn(&group, loop, "test", count_and_wait, &started);
+    assert_int_equal(started, FIBERS);
+    fiber_group_cancel_now(&group);
 }
 
 /* Its stack is 1 MiB. Without the guard, it would write into whatever is mapped below. */
