@@ -6,8 +6,8 @@
 #include "vol_data.h"
 
 #include "base/arena.h"
+#include "base/fiber.h"
 #include "base/grpc.h"
-#include "base/isolate.h"
 #include "base/map.h"
 #include "base/pass.h"
 #include "csi/csi.h"
@@ -79,12 +79,13 @@ struct csi {
     char **node_in_use, **node_attached;  /* These are NULL until the Node is known. */
     struct map volumes, pods;             /* by the name in volumesInUse, and by UID */
     struct csi_node_volume *unidentified; /* It has the paths whose volume is unknown. Its name is empty. */
-    struct list mounts, works;
+    struct list mounts;
     struct loop_timer scan_retry;
     struct err scan_err;    /* While this is set, the records are unknown and nothing is changed. */
     struct err release_err; /* the error of the last failed teardown */
     int64_t registration_ms;
     bool pods_known, may_identify; /* The latter is set when there is news about unidentified paths. */
+    bool is_stopped;
 };
 void csi_volumes_init(struct csi *c);
 void csi_volumes_done(struct csi *c);
@@ -153,49 +154,44 @@ struct csi_mount *csi_find_target(const struct csi *c, const char *uid, const ch
 
 /* ---- operation.c ---- */
 
-struct csi_operation {
+struct csi_operation { /* It lies on the stack of its fiber. */
     struct csi_action action;
     struct csi_node_volume *volume;
-    struct csi_mount *mount, *target;         /* These contain the action's paths. */
-    const struct k8s_csi_driver_spec *driver; /* It is set for a target, and is valid only during a step. */
-    size_t step;
-    bool is_committed;   /* It may have had an effect, so it cannot be abandoned. */
-    enum grpc_code code; /* the status of the driver call */
+    struct csi_mount *mount, *target; /* These contain the action's paths. */
+    struct fiber *fiber;
+    bool is_committed;        /* It may have had an effect, so it cannot be abandoned. */
+    enum grpc_code code;      /* the status of the driver call */
+    const char *driver_error; /* its text, in the arena; NULL after a success */
     struct err err;
     struct k8s_call request;
     struct grpc_client_call call;
-    struct isolated child;
-    struct arena *arena; /* It holds the results of earlier steps, which follow. */
+    struct fiber_event has_response;
+    const void *response; /* of the request or the call; borrowed until the next wait */
+    struct arena *arena;
     struct csi_secret *secrets;
-    size_t secrets_len, tokens_len;
-    const char *secret_field, *tokens, *expand_error;
-    int64_t token_life_ms;                           /* the shortest of the tokens so far */
-    const struct k8s_persistent_volume_claim *claim; /* It is set if the file system may have to grow. */
-    const struct k8s_quantity *size;                 /* the new size */
-    bool has_grown_elsewhere;                        /* Another node has already updated the claim. */
-    bool is_unrequested; /* No resizer has requested an expansion, so only a larger PersistentVolume causes one. */
-    bool node_is_full;
+    size_t secrets_len;
 };
 
 void csi_operation_start(struct csi_node_volume *v, const struct csi_action *action);
-void csi_operation_free(struct csi_operation *op);
-void csi_volume_on_outcome(const struct csi_operation *op); /* volumes.c gets the result, before op is freed. */
+/* The operation reports no outcome. It ends before this returns, unless it waits for a worker. */
+void csi_operation_abandon(struct csi_operation *op);
+void csi_volume_on_outcome(const struct csi_operation *op); /* volumes.c gets the result, before op ends. */
 
-/* A step returns one of these, or an error in op->err. After CSI_PENDING, a callback calls csi_resume(). */
-enum { CSI_CONTINUE, CSI_PENDING, CSI_FINISHED };
-void csi_resume(struct csi_operation *op);
-int csi_request(struct csi_operation *op, k8s_done_fn done, const struct k8s_request *request);
+/* The functions from here on are for the operation's fiber, and their errors are in op->err. */
+
+/* These return the result, which is borrowed until the next wait, or NULL if there is none. */
+const struct k8s_result *csi_request(struct csi_operation *op, const struct k8s_request *request);
+const struct k8s_result *csi_get(struct csi_operation *op, enum k8s_kind_id kind, const char *namespace,
+                                 const char *name);
+const struct k8s_result *csi_request_token(struct csi_operation *op, const struct k8s_token_want *want);
 int csi_call(struct csi_operation *op, const char *method, const struct protobuf_type *type, const void *message);
-int csi_get(struct csi_operation *op, k8s_done_fn done, enum k8s_kind_id kind, const char *namespace, const char *name);
+int csi_get_secrets(struct csi_operation *op); /* Sets op->secrets. */
+/* The result is valid until the next wait. */
+const struct k8s_csi_driver_spec *csi_operation_driver(const struct csi_operation *op);
 const char *csi_staging_path(const struct csi_node_volume *v); /* NULL: the driver does not stage. */
 bool csi_has_access_mode(const struct csi_mount *target, const char *mode);
 struct csi_volume_capability csi_capability_of(const struct csi_operation *op);
 
-int csi_get_tokens(struct csi_operation *op); /* a step that sets op->tokens (tokens.c) */
-
-/* These are the steps of CSI_EXPAND (expand.c). */
-int csi_expand_get_claim(struct csi_operation *op);
-int csi_expand_get_size(struct csi_operation *op);
-int csi_expand_mark_in_progress(struct csi_operation *op);
-int csi_expand_call(struct csi_operation *op);
-int csi_expand_report(struct csi_operation *op);
+/* tokens.c. *ret has the members of a JSON object, in the arena, and is NULL if the driver requests no tokens. */
+int csi_get_tokens(struct csi_operation *op, const char **ret);
+int csi_expand(struct csi_operation *op); /* expand.c */

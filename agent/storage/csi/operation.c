@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * operation.c - executes one action of plan.h as a fixed list of steps.
+ * operation.c - executes one action of plan.h in a fiber.
  *
  * The first steps only fetch the inputs of a call, and are abandoned if the plan changes.
  */
@@ -8,52 +8,65 @@
 
 #include "base/array.h"
 #include "base/effect.h"
+#include "base/fiber_child.h"
 #include "base/file.h"
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/utf8.h"
-#include "base/work.h"
 #include "csi_private.h"
 #include "k8s/secret.h"
 #include "volume/mount_point.h"
 
 #define POD_INFO "csi.storage.k8s.io/"
 
-int csi_request(struct csi_operation *op, k8s_done_fn done, const struct k8s_request *request)
+/* ---- requests to the API server, and calls of the driver ---- */
+
+const struct k8s_csi_driver_spec *csi_operation_driver(const struct csi_operation *op)
 {
-    k8s_call_init(&op->request, done);
-    const int r = k8s_call_start(&op->request, op->volume->csi->opts.client, request, &op->err);
-    return r < 0 ? r : CSI_PENDING;
+    return csi_driver_spec(op->volume->csi, op->volume->driver);
 }
 
-int csi_get(struct csi_operation *op, k8s_done_fn done, enum k8s_kind_id kind, const char *namespace, const char *name)
+static void resume_with(struct csi_operation *op, const void *response)
+{
+    op->response = response;
+    fiber_event_set(&op->has_response);
+    fiber_wake_now(op->fiber);
+}
+
+static int wait_for_response(struct csi_operation *op)
+{
+    (void)fiber_event_wait(&op->has_response);
+    op->has_response.is_set = false;
+    return fiber_check_cancelled(&op->err);
+}
+
+static void on_api_result(struct k8s_call *request, const struct k8s_result *result)
+{
+    resume_with(container_of(request, struct csi_operation, request), result);
+}
+
+const struct k8s_result *csi_request(struct csi_operation *op, const struct k8s_request *request)
+{
+    k8s_call_init(&op->request, on_api_result);
+    if (k8s_call_start(&op->request, op->volume->csi->opts.client, request, &op->err) < 0)
+        return NULL;
+    return wait_for_response(op) < 0 ? NULL : op->response;
+}
+
+const struct k8s_result *csi_get(struct csi_operation *op, enum k8s_kind_id kind, const char *namespace,
+                                 const char *name)
 {
     const struct k8s_request request = { .verb = K8S_GET, .kind = kind, .namespace = namespace, .name = name };
 
-    return csi_request(op, done, &request);
+    return csi_request(op, &request);
 }
 
-static void store_capabilities(struct csi_volume_state *v, const struct csi_capabilities *list)
+const struct k8s_result *csi_request_token(struct csi_operation *op, const struct k8s_token_want *want)
 {
-    uint32_t bits = 0;
-
-    for (size_t i = 0; i < list->items.len; i++)
-        if (list->items.items[i].rpc && (uint32_t)list->items.items[i].rpc->type < 32)
-            bits |= 1U << list->items.items[i].rpc->type;
-    csi_apply_capabilities(v, bits);
-}
-
-static void store_stats(struct csi_mount *t, const struct csi_stats_response *stats)
-{
-    struct csi_usage bytes = { -1, -1, -1, 0 }, inodes = bytes;
-
-    for (size_t i = 0; i < stats->usage.len; i++) {
-        bytes = stats->usage.items[i].unit == CSI_BYTES ? stats->usage.items[i] : bytes;
-        inodes = stats->usage.items[i].unit == CSI_INODES ? stats->usage.items[i] : inodes;
-    }
-    t->stats =
-        (struct volume_room){ bytes.total, bytes.available, bytes.used, inodes.total, inodes.available, inodes.used };
-    t->has_stats = true;
+    k8s_call_init(&op->request, on_api_result);
+    if (k8s_call_for_token(&op->request, op->volume->csi->opts.client, want, &op->err) < 0)
+        return NULL;
+    return wait_for_response(op) < 0 ? NULL : op->response;
 }
 
 static void on_driver_response(struct grpc_client_call *call, const struct grpc_status *status, const void *response)
@@ -62,15 +75,8 @@ static void on_driver_response(struct grpc_client_call *call, const struct grpc_
     AUTO(free) char *text = response ? NULL : grpc_status_text(status);
 
     op->code = status->code;
-    if (!response && op->action.op == CSI_EXPAND) /* The next step reports it. */
-        op->expand_error = arena_strdup(op->arena, text);
-    else if (!response)
-        err_set(&op->err, -EIO, "%s", text);
-    else if (op->action.op == CSI_GET_CAPABILITIES)
-        store_capabilities(&op->volume->state, response);
-    else if (op->action.op == CSI_GET_STATS)
-        store_stats(op->target, response);
-    csi_resume(op);
+    op->driver_error = arena_strdup(op->arena, text);
+    resume_with(op, response);
 }
 
 int csi_call(struct csi_operation *op, const char *method, const struct protobuf_type *type, const void *message)
@@ -93,78 +99,123 @@ int csi_call(struct csi_operation *op, const char *method, const struct protobuf
     if (op->is_committed)
         effect(method);
     grpc_client_start_unix(&op->call, c->pool, socket, &rpc, message, on_driver_response);
-    return CSI_PENDING;
+
+    const int r = wait_for_response(op);
+    if (r == 0 && op->driver_error)
+        return err_set(&op->err, -EIO, "%s", op->driver_error);
+    return r;
 }
+
+/* ---- operations that only read ---- */
 
 static int get_capabilities(struct csi_operation *op)
 {
-    return csi_call(op, "NodeGetCapabilities", NULL, NULL);
+    const int r = csi_call(op, "NodeGetCapabilities", NULL, NULL);
+    if (r < 0)
+        return r;
+
+    const struct csi_capabilities *list = op->response;
+    uint32_t bits = 0;
+
+    for (size_t i = 0; i < list->items.len; i++)
+        if (list->items.items[i].rpc && (uint32_t)list->items.items[i].rpc->type < 32)
+            bits |= 1U << list->items.items[i].rpc->type;
+    csi_apply_capabilities(&op->volume->state, bits);
+    return 0;
 }
 
-static void on_attachment(struct k8s_call *request, const struct k8s_result *r)
+static int get_stats(struct csi_operation *op)
 {
-    struct csi_operation *op = container_of(request, struct csi_operation, request);
-    struct csi_node_volume *v = op->volume;
-    const struct k8s_volume_attachment *a = K8S_OBJECT_AS(r->object, k8s_volume_attachment);
-    const char *name = op->target->record.data.attachment;
-    const struct k8s_volume_error *error = a ? a->status.attach_error : NULL;
+    const struct csi_stats_request request = { op->volume->id, op->target->record.path, csi_staging_path(op->volume) };
+    const int r = csi_call(op, "NodeGetVolumeStats", &csi_stats_request_message, &request);
+    if (r < 0)
+        return r;
 
-    if (op->action.op == CSI_FAIL_TIMEOUT) {
-        op->node_is_full = error && error->error_code.value == GRPC_RESOURCE_EXHAUSTED;
-    } else if (!a) {
-        err_set(&op->err, -EIO, "volume %s has GET error for volume attachment %s: %s", v->id, name, r->err.msg);
-    } else if (a->metadata.deletion_timestamp.has) {
-        err_set(&op->err, -EIO, "volume attachment is being deleted");
-    } else if (!a->status.attached && error) {
-        err_set(&op->err, -EIO, "%s", str_or(error->message, ""));
-    } else if (!a->status.attached) {
-        err_set(&op->err, -EIO, "volume %s is not attached for volume attachment %s", v->id, name);
-    } else {
-        k8s_object_unref(TAKE(v->attachment, k8s_object_ref(r->object)));
-        v->publish_context = a->status.attachment_metadata;
-        const uint64_t context = json_hash(&json_map_type, &v->publish_context);
-        csi_apply_attachment(&v->state, json_hash_mix(context, json_hash_string(a->metadata.uid)) | 1);
+    const struct csi_stats_response *stats = op->response;
+    struct csi_usage bytes = { -1, -1, -1, 0 }, inodes = bytes;
+
+    for (size_t i = 0; i < stats->usage.len; i++) {
+        bytes = stats->usage.items[i].unit == CSI_BYTES ? stats->usage.items[i] : bytes;
+        inodes = stats->usage.items[i].unit == CSI_INODES ? stats->usage.items[i] : inodes;
     }
-    if (op->err.code && (a || r->outcome == K8S_NOT_FOUND))
-        csi_apply_attachment(&v->state, 0);
-    csi_resume(op);
+    op->target->stats =
+        (struct volume_room){ bytes.total, bytes.available, bytes.used, inodes.total, inodes.available, inodes.used };
+    op->target->has_stats = true;
+    return 0;
 }
 
-/* A timeout needs it only if the driver's volume limit can change: the scheduler may have sent one pod too many. */
+static int check_attachment(struct csi_operation *op, const struct k8s_volume_attachment *a, const char *name)
+{
+    if (a->metadata.deletion_timestamp.has)
+        return err_set(&op->err, -EIO, "volume attachment is being deleted");
+    if (a->status.attached)
+        return 0;
+    if (a->status.attach_error)
+        return err_set(&op->err, -EIO, "%s", str_or(a->status.attach_error->message, ""));
+    return err_set(&op->err, -EIO, "volume %s is not attached for volume attachment %s", op->volume->id, name);
+}
+
 static int get_attachment(struct csi_operation *op)
 {
-    if (op->action.op == CSI_FAIL_TIMEOUT && op->driver->node_allocatable_update_period_seconds.value <= 0)
-        return CSI_CONTINUE;
-    return csi_get(op, on_attachment, K8S_KIND_VOLUME_ATTACHMENT, NULL, op->target->record.data.attachment);
+    struct csi_node_volume *v = op->volume;
+    const char *name = op->target->record.data.attachment;
+    const struct k8s_result *result = csi_get(op, K8S_KIND_VOLUME_ATTACHMENT, NULL, name);
+    if (!result)
+        return op->err.code;
+
+    const struct k8s_volume_attachment *a = K8S_OBJECT_AS(result->object, k8s_volume_attachment);
+    if (!a) {
+        if (result->outcome == K8S_NOT_FOUND)
+            csi_apply_attachment(&v->state, 0);
+        return err_set(&op->err, -EIO, "volume %s has GET error for volume attachment %s: %s", v->id, name,
+                       result->err.msg);
+    }
+
+    const int r = check_attachment(op, a, name);
+    if (r < 0) {
+        csi_apply_attachment(&v->state, 0);
+        return r;
+    }
+
+    k8s_object_unref(TAKE(v->attachment, k8s_object_ref(result->object)));
+    v->publish_context = a->status.attachment_metadata;
+    const uint64_t context = json_hash(&json_map_type, &v->publish_context);
+    csi_apply_attachment(&v->state, json_hash_mix(context, json_hash_string(a->metadata.uid)) | 1);
+    return 0;
 }
 
 /* ---- secrets ---- */
 
 static void add_secret(struct csi_operation *op, const char *key, const unsigned char *value, size_t len)
 {
-    if (!op->err.code && !utf8_is_valid(value, len))
-        err_set(&op->err, -EINVAL, "key \"%s\" of %s is not valid UTF-8, which CSI requires", key, op->secret_field);
     op->secrets = xrealloc(op->secrets, (op->secrets_len + 1) * sizeof(*op->secrets));
     op->secrets[op->secrets_len++] =
         (struct csi_secret){ arena_strdup(op->arena, key), { len ? arena_copy(op->arena, value, len) : NULL, len } };
 }
 
-static void on_driver_secret(struct k8s_call *request, const struct k8s_result *r)
+static int fetch_secrets(struct csi_operation *op, const struct k8s_secret_reference *ref, const char *field)
 {
-    struct csi_operation *op = container_of(request, struct csi_operation, request);
-    const struct k8s_secret *secret = K8S_OBJECT_AS(r->object, k8s_secret);
+    const struct k8s_result *result = csi_get(op, K8S_KIND_SECRET, ref->namespace, ref->name);
+    if (!result)
+        return op->err.code;
 
-    if (!secret) {
-        err_set(&op->err, -EIO, "fetching %s failed: %s", op->secret_field, r->err.msg);
-        csi_resume(op);
-        return;
+    const struct k8s_secret *secret = K8S_OBJECT_AS(result->object, k8s_secret);
+    if (!secret)
+        return err_set(&op->err, -EIO, "fetching %s failed: %s", field, result->err.msg);
+
+    for (size_t i = 0; i < secret->data.len; i++) {
+        const char *key = secret->data.items[i].key;
+        const unsigned char *value = secret->data.items[i].value.data;
+        const size_t len = secret->data.items[i].value.len;
+
+        if (!utf8_is_valid(value, len))
+            return err_set(&op->err, -EINVAL, "key \"%s\" of %s is not valid UTF-8, which CSI requires", key, field);
+        add_secret(op, key, value, len);
     }
-    for (size_t i = 0; i < secret->data.len; i++)
-        add_secret(op, secret->data.items[i].key, secret->data.items[i].value.data, secret->data.items[i].value.len);
-    csi_resume(op);
+    return 0;
 }
 
-static int get_driver_secret(struct csi_operation *op)
+int csi_get_secrets(struct csi_operation *op)
 {
     const struct k8s_csi_persistent_volume_source *source = &op->target->source;
     const enum csi_op kind = op->action.op;
@@ -179,17 +230,16 @@ static int get_driver_secret(struct csi_operation *op)
         field = "Publish";
     }
     if (!ref || str_empty(ref->name))
-        return CSI_CONTINUE;
+        return 0;
     if (kind == CSI_STAGE && !csi_staging_path(op->volume))
-        return CSI_CONTINUE;
-    op->secret_field = arena_printf(op->arena, "Node%sSecretRef %s/%s", field, str_or(ref->namespace, ""), ref->name);
-    return csi_get(op, on_driver_secret, K8S_KIND_SECRET, ref->namespace, ref->name);
+        return 0;
+    return fetch_secrets(
+        op, ref, arena_printf(op->arena, "Node%sSecretRef %s/%s", field, str_or(ref->namespace, ""), ref->name));
 }
 
 /* ---- records ---- */
 
 struct record_work { /* Its strings belong to mounts, which outlive their operation. */
-    struct work work;
     struct csi_record record;
     struct csi_data data;            /* Without a driver, the record is removed. */
     const char *const *stale_proofs; /* files to remove; in the operation's arena */
@@ -206,9 +256,9 @@ static int record_work_run(void *request, struct err *err)
     return w->data.driver ? csi_record_write(&w->record, &w->data, err) : csi_record_remove(&w->record, err);
 }
 
-static int clean_up_in_child(struct isolated *child, struct err *err)
+static int clean_up_in_child(void *user, struct err *err)
 {
-    const struct csi_operation *op = container_of(child, struct csi_operation, child);
+    const struct csi_operation *op = user;
     const struct csi_record *record = &op->mount->record;
 
     /* Drivers rely on the kubelet to delete their files in the staging path of a block volume. No mount is entered. */
@@ -225,43 +275,21 @@ static int clean_up_in_child(struct isolated *child, struct err *err)
     return err->code;
 }
 
-static void on_record_updated(struct isolated *child, const struct isolated_result *r)
-{
-    struct csi_operation *op = container_of(child, struct csi_operation, child);
-
-    if (r->err)
-        op->err = *r->err;
-    csi_resume(op);
-}
-
 /* The agent unmounts what NodeUnpublishVolume has left. If NodeUnstageVolume leaves a mount, it is called again. */
-static void on_record_work(void *user, const struct err *err)
+static bool needs_clean_up(const struct csi_operation *op, int code)
 {
-    struct csi_operation *op = user;
-    struct loop *loop = op->volume->csi->opts.loop;
     const bool may_unmount = op->action.op == CSI_UNPUBLISH || op->action.op == CSI_UNMOUNT;
     const bool may_delete = op->action.op == CSI_UNSTAGE && op->mount->record.is_block;
 
-    bool needs_child = false;
-    if (err && err->code == -EBUSY)
-        needs_child = may_unmount;
-    else if (err && err->code == -ENOTEMPTY)
-        needs_child = may_unmount || may_delete;
-    if (!needs_child) {
-        on_record_updated(&op->child, &(struct isolated_result){ .err = err });
-        return;
-    }
-    int r = isolated_check_path(loop, op->mount->record.path, &op->err);
-    if (r >= 0)
-        r = isolated_start(&op->child, loop, ISOLATED_DEADLINE_MS, clean_up_in_child, on_record_updated, &op->err);
-    if (r < 0)
-        csi_resume(op);
+    if (code == -EBUSY)
+        return may_unmount;
+    return code == -ENOTEMPTY && (may_unmount || may_delete);
 }
 
 static bool agent_applies_fs_group(const struct csi_operation *op)
 {
     const struct csi_mount *t = op->target;
-    const char *policy = op->driver->fs_group_policy;
+    const char *policy = csi_operation_driver(op)->fs_group_policy;
     const bool is_local = !t->spec || csi_has_access_mode(t, "ReadWriteOnce") ||
                           csi_has_access_mode(t, "ReadWriteOncePod");
 
@@ -279,7 +307,7 @@ static void add_stale_proofs(const struct csi_operation *op, struct record_work 
 {
     const struct csi_mount *t = op->target;
 
-    if (!t || op->action.op != CSI_PUBLISH || t->record.source || !agent_applies_fs_group(op))
+    if (op->action.op != CSI_PUBLISH || t->record.source || !agent_applies_fs_group(op))
         return;
     const size_t len = strv_len(t->group_proofs);
     const char **paths = arena_alloc(op->arena, (len + 1) * sizeof(*paths));
@@ -290,20 +318,37 @@ static void add_stale_proofs(const struct csi_operation *op, struct record_work 
     w->stale_proofs_len = len;
 }
 
-/* A set-up writes the path's record, and a teardown removes it. */
-static int update_record(struct csi_operation *op)
+static int run_record_work(struct csi_operation *op, struct record_work *w)
 {
-    if (op->target && op->action.path->state == CSI_MOUNTED)
-        return CSI_CONTINUE;
-    struct record_work *w = work_new(sizeof(*w));
-    w->record = op->mount->record;
-    w->data = op->target ? op->target->record.data : (struct csi_data){ .driver = NULL };
-    w->data.label = op->volume->state.label;
-    add_stale_proofs(op, w);
     op->is_committed = true;
-    list_push_back(&op->volume->csi->works, &w->work.node);
-    work_start(&w->work, op->volume->csi->opts.loop, WORKER_RUNTIME, record_work_run, on_record_work, op);
-    return CSI_PENDING;
+    (void)fiber_run_on_worker(WORKER_RUNTIME, record_work_run, w, &op->err);
+    return fiber_is_cancelled() ? fiber_check_cancelled(&op->err) : op->err.code;
+}
+
+static int write_mount_record(struct csi_operation *op)
+{
+    struct record_work w = { .record = op->mount->record, .data = op->target->record.data };
+
+    if (op->action.path->state == CSI_MOUNTED)
+        return 0;
+    w.data.label = op->volume->state.label;
+    add_stale_proofs(op, &w);
+    return run_record_work(op, &w);
+}
+
+static int remove_mount_record(struct csi_operation *op)
+{
+    struct record_work w = { .record = op->mount->record };
+
+    int r = run_record_work(op, &w);
+    if (!needs_clean_up(op, r))
+        return r;
+
+    err_clear(&op->err);
+    r = isolated_check_path(fiber_loop(), op->mount->record.path, &op->err);
+    if (r < 0)
+        return r;
+    return fiber_run_isolated(ISOLATED_DEADLINE_MS, clean_up_in_child, op, NULL, &op->err);
 }
 
 /* ---- the calls of the Node service ---- */
@@ -366,20 +411,35 @@ static int call_stage(struct csi_operation *op)
                                                .secrets = { op->secrets, op->secrets_len },
                                                .volume_context = op->target->source.volume_attributes };
 
-    return request.staging_target_path ? csi_call(op, "NodeStageVolume", &csi_stage_request_message, &request)
-                                       : CSI_CONTINUE;
+    if (!request.staging_target_path)
+        return 0;
+    return csi_call(op, "NodeStageVolume", &csi_stage_request_message, &request);
+}
+
+static int stage(struct csi_operation *op)
+{
+    int r = csi_get_secrets(op);
+    if (r < 0)
+        return r;
+
+    r = write_mount_record(op);
+    if (r < 0)
+        return r;
+
+    return call_stage(op);
 }
 
 static int check_lifecycle_mode(struct csi_operation *op)
 {
+    const struct k8s_csi_driver_spec *driver = csi_operation_driver(op);
     const char *wanted = op->target->record.data.lifecycle, *modes = NULL;
 
-    for (size_t i = 0; i < op->driver->volume_lifecycle_modes.len; i++) {
-        const char *mode = op->driver->volume_lifecycle_modes.items[i];
+    for (size_t i = 0; i < driver->volume_lifecycle_modes.len; i++) {
+        const char *mode = driver->volume_lifecycle_modes.items[i];
         modes = arena_printf(op->arena, "%s%s\"%s\"", str_or(modes, ""), i ? " " : "", mode);
     }
     if (strstr(str_or(modes, "Persistent"), wanted) || op->target->record.is_block)
-        return CSI_CONTINUE;
+        return 0;
     return err_set(&op->err, -EINVAL,
                    CSI_LOG "mounter.SetupAt failed to check volume lifecycle mode: volume mode \"%s\" not "
                            "supported by driver %s (%s)",
@@ -387,11 +447,11 @@ static int check_lifecycle_mode(struct csi_operation *op)
                    modes ? arena_printf(op->arena, "only supports [%s]", modes) : "no CSIDriver object");
 }
 
-static int call_publish(struct csi_operation *op)
+static int call_publish(struct csi_operation *op, const char *token_members)
 {
     struct csi_mount *t = op->target;
     const struct k8s_pod *pod = K8S_OBJECT_AS(t->pod, k8s_pod);
-    const char *tokens = op->tokens ? arena_printf(op->arena, "{%s}", op->tokens) : NULL;
+    const char *tokens = token_members ? arena_printf(op->arena, "{%s}", token_members) : NULL;
     struct json_map context = t->source.volume_attributes;
     const struct json_pair info[] = { { POD_INFO "pod.name", pod->metadata.name },
                                       { POD_INFO "pod.namespace", pod->metadata.namespace },
@@ -399,11 +459,11 @@ static int call_publish(struct csi_operation *op)
                                       { POD_INFO "serviceAccount.name", str_or(pod->spec.service_account_name, "") },
                                       { POD_INFO "ephemeral", op->volume->is_inline ? "true" : "false" } };
 
-    if (op->driver->pod_info_on_mount.value) {
+    if (csi_operation_driver(op)->pod_info_on_mount.value) {
         for (size_t i = 0; i < ARRAY_LEN(info); i++)
             json_map_set(&context, info[i].key, info[i].value, op->arena);
     }
-    if (tokens && op->driver->service_account_token_in_secrets.value)
+    if (tokens && csi_operation_driver(op)->service_account_token_in_secrets.value)
         add_secret(op, POD_INFO "serviceAccount.tokens", (const unsigned char *)tokens, strlen(tokens));
     else if (tokens)
         json_map_set(&context, POD_INFO "serviceAccount.tokens", tokens, op->arena);
@@ -419,33 +479,62 @@ static int call_publish(struct csi_operation *op)
     return csi_call(op, "NodePublishVolume", &csi_publish_request_message, &request);
 }
 
-static int call_get_stats(struct csi_operation *op)
+static int publish(struct csi_operation *op)
 {
-    const struct csi_stats_request request = { op->volume->id, op->target->record.path, csi_staging_path(op->volume) };
+    const char *tokens = NULL;
 
-    return csi_call(op, "NodeGetVolumeStats", &csi_stats_request_message, &request);
+    int r = check_lifecycle_mode(op);
+    if (r < 0)
+        return r;
+
+    r = csi_get_tokens(op, &tokens);
+    if (r < 0)
+        return r;
+
+    r = csi_get_secrets(op);
+    if (r < 0)
+        return r;
+
+    r = write_mount_record(op);
+    if (r < 0)
+        return r;
+
+    return call_publish(op, tokens);
 }
 
-static int call_release(struct csi_operation *op)
+static int release(struct csi_operation *op, const char *method)
 {
-    if (op->action.op == CSI_UNSTAGE && !csi_staging_path(op->volume))
-        return CSI_CONTINUE;
-    return csi_call(op, op->action.op == CSI_UNSTAGE ? "NodeUnstageVolume" : "NodeUnpublishVolume",
-                    &csi_release_request_message,
-                    &(struct csi_release_request){ op->volume->id, op->mount->record.path });
+    const struct csi_release_request request = { op->volume->id, op->mount->record.path };
+
+    const int r = csi_call(op, method, &csi_release_request_message, &request);
+    if (r < 0)
+        return r;
+    return remove_mount_record(op);
+}
+
+static int unpublish(struct csi_operation *op)
+{
+    return release(op, "NodeUnpublishVolume");
+}
+
+static int unstage(struct csi_operation *op)
+{
+    if (!csi_staging_path(op->volume))
+        return remove_mount_record(op);
+    return release(op, "NodeUnstageVolume");
 }
 
 /* ---- SELinux ---- */
 
 static const char *wanted_mount_label(const struct csi_operation *op)
 {
-    return op->driver->se_linux_mount.value ? op->target->path.label : NULL;
+    return csi_operation_driver(op)->se_linux_mount.value ? op->target->path.label : NULL;
 }
 
 static int set_mount_label(struct csi_operation *op)
 {
     free(TAKE(op->volume->state.label, xstrdup(wanted_mount_label(op))));
-    return CSI_CONTINUE;
+    return 0;
 }
 
 /* ---- failures that the plan has decided ---- */
@@ -470,15 +559,34 @@ static int fail_label(struct csi_operation *op)
                    op->target->record.name, str_or(op->volume->state.label, ""), str_or(wanted_mount_label(op), ""));
 }
 
+static bool reports_full_node(const struct k8s_result *result)
+{
+    const struct k8s_volume_attachment *a = K8S_OBJECT_AS(result->object, k8s_volume_attachment);
+
+    return a && a->status.attach_error && a->status.attach_error->error_code.value == GRPC_RESOURCE_EXHAUSTED;
+}
+
 static int fail_timeout(struct csi_operation *op)
 {
-    struct csi_driver *d = csi_driver_find(op->volume->csi, op->volume->driver);
+    bool node_is_full = false;
 
-    if (op->node_is_full && d)
+    /* If the driver's volume limit can change, the scheduler may have sent one pod too many. */
+    if (csi_operation_driver(op)->node_allocatable_update_period_seconds.value > 0) {
+        const struct k8s_result *result =
+            csi_get(op, K8S_KIND_VOLUME_ATTACHMENT, NULL, op->target->record.data.attachment);
+
+        if (!result)
+            return op->err.code;
+        node_is_full = reports_full_node(result);
+    }
+
+    struct csi_driver *d = csi_driver_find(op->volume->csi, op->volume->driver);
+    if (node_is_full && d)
         csi_driver_get_info(d);
+
     const char *reason = "FailedMount";
     const char *summary = "Unable to attach or mount volumes:";
-    if (op->node_is_full) {
+    if (node_is_full) {
         reason = "VolumeAttachmentLimitExceeded";
         summary = "Node has reached its volume attachment limit, rejecting pod.";
     }
@@ -490,23 +598,22 @@ static int fail_timeout(struct csi_operation *op)
 
 /* ---- the operations ---- */
 
-static int (*const operation_steps[CSI_OP_NR][7])(struct csi_operation *op) = {
-    [CSI_GET_CAPABILITIES] = { get_capabilities },
-    [CSI_GET_ATTACHMENT] = { get_attachment },
-    [CSI_SET_LABEL] = { set_mount_label },
-    [CSI_STAGE] = { get_driver_secret, update_record, call_stage },
-    [CSI_PUBLISH] = { check_lifecycle_mode, csi_get_tokens, get_driver_secret, update_record, call_publish },
-    [CSI_EXPAND] = { csi_expand_get_claim, csi_expand_get_size, csi_expand_mark_in_progress, get_driver_secret,
-                     csi_expand_call, csi_expand_report },
-    [CSI_GET_STATS] = { call_get_stats },
-    [CSI_UNPUBLISH] = { call_release, update_record },
-    [CSI_UNSTAGE] = { call_release, update_record },
-    [CSI_UNMOUNT] = { update_record },
-    [CSI_REMOVE_RECORD] = { update_record },
-    [CSI_FAIL_UNREGISTERED] = { fail_unregistered },
-    [CSI_FAIL_IN_USE] = { fail_in_use },
-    [CSI_FAIL_LABEL] = { fail_label },
-    [CSI_FAIL_TIMEOUT] = { get_attachment, fail_timeout },
+static int (*const operations[CSI_OP_NR])(struct csi_operation *op) = {
+    [CSI_GET_CAPABILITIES] = get_capabilities,
+    [CSI_GET_ATTACHMENT] = get_attachment,
+    [CSI_SET_LABEL] = set_mount_label,
+    [CSI_STAGE] = stage,
+    [CSI_PUBLISH] = publish,
+    [CSI_EXPAND] = csi_expand,
+    [CSI_GET_STATS] = get_stats,
+    [CSI_UNPUBLISH] = unpublish,
+    [CSI_UNSTAGE] = unstage,
+    [CSI_UNMOUNT] = remove_mount_record,
+    [CSI_REMOVE_RECORD] = remove_mount_record,
+    [CSI_FAIL_UNREGISTERED] = fail_unregistered,
+    [CSI_FAIL_IN_USE] = fail_in_use,
+    [CSI_FAIL_LABEL] = fail_label,
+    [CSI_FAIL_TIMEOUT] = fail_timeout,
 };
 
 /* The messages have the kubelet's form, such as: MountVolume.SetUp failed for volume "x" : cause */
@@ -536,38 +643,40 @@ static void describe_failure(struct csi_operation *op)
     }
 }
 
-void csi_resume(struct csi_operation *op)
+static void csi_operation_run(void *user)
 {
-    int r = op->err.code;
+    struct csi_operation op = *(const struct csi_operation *)user;
 
-    op->driver = op->target ? csi_driver_spec(op->volume->csi, op->volume->driver) : NULL;
-    while (r == CSI_CONTINUE && operation_steps[op->action.op][op->step])
-        r = operation_steps[op->action.op][op->step++](op);
-    if (r == CSI_PENDING)
-        return;
-    if (r < 0)
-        describe_failure(op);
-    csi_volume_on_outcome(op);
-    csi_operation_free(op);
+    op.fiber = fiber_current();
+    op.arena = arena_new(SIZE_MAX);
+    op.volume->operation = &op;
+
+    const int r = operations[op.action.op](&op);
+
+    if (!fiber_is_cancelled()) {
+        if (r < 0)
+            describe_failure(&op);
+        csi_volume_on_outcome(&op);
+    }
+
+    op.volume->operation = NULL;
+    k8s_call_cancel(&op.request);
+    grpc_client_cancel(&op.call);
+    arena_unref(op.arena);
+    free(op.secrets);
 }
 
 void csi_operation_start(struct csi_node_volume *v, const struct csi_action *action)
 {
-    struct csi_operation *op = v->operation = NEW(struct csi_operation);
+    struct csi_operation op = { .action = *action, .volume = v };
 
-    *op = (struct csi_operation){ .action = *action, .volume = v, .arena = arena_new(SIZE_MAX) };
-    op->mount = container_of(action->path, struct csi_mount, path);
-    op->target = action->target ? container_of(action->target, struct csi_mount, path) : NULL;
-    csi_resume(op);
+    op.mount = container_of(action->path, struct csi_mount, path);
+    op.target = action->target ? container_of(action->target, struct csi_mount, path) : NULL;
+    fiber_spawn(NULL, v->csi->opts.loop, "csi operation", csi_operation_run, &op);
 }
 
-void csi_operation_free(struct csi_operation *op)
+void csi_operation_abandon(struct csi_operation *op)
 {
-    op->volume->operation = NULL;
-    k8s_call_cancel(&op->request);
-    grpc_client_cancel(&op->call);
-    isolated_cancel(&op->child);
-    arena_unref(op->arena);
-    free(op->secrets);
-    free(op);
+    fiber_cancel(op->fiber);
+    fiber_wake_now(op->fiber);
 }

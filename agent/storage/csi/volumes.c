@@ -11,7 +11,6 @@
 #include "base/log.h"
 #include "base/state_file.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "csi_private.h"
 #include "events/events.h"
 
@@ -224,8 +223,6 @@ static void drop_released_paths(struct csi_node_volume *v)
 static void node_volume_free(struct csi_node_volume *v)
 {
     (void)map_remove(&v->csi->volumes, v->name);
-    if (v->operation)
-        csi_operation_free(v->operation);
     pass_stop(&v->pass);
     k8s_object_unref(v->attachment);
     if (!v->is_inline)
@@ -242,11 +239,13 @@ static void node_volume_on_pass(struct pass *pass)
     struct csi_node_volume *v = container_of(pass, struct csi_node_volume, pass);
     struct csi_operation *op = v->operation;
 
+    if (v->csi->is_stopped)
+        return;
     identify_paths(v->csi);
     if (op && !op->is_committed) {
         const struct csi_action now = plan_node_volume(v);
         if (now.op != op->action.op || now.path != op->action.path || now.target != op->action.target)
-            csi_operation_free(op);
+            csi_operation_abandon(op);
     }
     drop_released_paths(v);
     if (!has_paths(v) && v->driver) {
@@ -285,7 +284,7 @@ static void count_publication(const struct csi_operation *op)
     t->publication.number++;
     if (is_first && !t->record.source)
         t->publication.kind = VOLUME_NEW_MOUNT;
-    else if (is_first && !op->driver->requires_republish.value)
+    else if (is_first && !csi_operation_driver(op)->requires_republish.value)
         t->publication.kind = VOLUME_OLD_MOUNT;
     else
         t->publication.kind = VOLUME_REPUBLISHED;
@@ -479,7 +478,6 @@ static void recover_paths(struct loop_timer *t)
 void csi_volumes_init(struct csi *c)
 {
     list_init(&c->mounts);
-    list_init(&c->works);
     loop_timer_init(&c->scan_retry, c->opts.loop, "csi scan", recover_paths);
     c->registration_ms = clock_boot_ms() + REGISTRATION_MS;
     c->unidentified = node_volume_get(c, &(struct csi_data){ .driver = NULL });
@@ -488,9 +486,14 @@ void csi_volumes_init(struct csi *c)
 
 void csi_volumes_done(struct csi *c)
 {
+    const struct csi_node_volume *v;
+
+    c->is_stopped = true;
     c->opts.in_use_changed = NULL;
     c->opts.retry = NULL;
-    works_forget(&c->works);
+    map_each(v, &c->volumes)
+        if (v->operation)
+            csi_operation_abandon(v->operation);
     worker_drain(c->opts.loop);
     loop_timer_stop(&c->scan_retry);
     c->unidentified = NULL;

@@ -5,7 +5,7 @@ oarsman_sim(sim_csi_random "base_sim;base_protobuf;k8s_types;rt_images_digest")
 target_sources(sim_csi_random PRIVATE cluster.c disk.c driver.c
   ${csi}/csi_messages.c ${csi}/drivers.c ${csi}/expand.c ${csi}/operation.c ${csi}/plan.c
   ${csi}/targets.c ${csi}/tokens.c ${csi}/vol_data.c ${csi}/volumes.c
-  ${PROJECT_SOURCE_DIR}/base/src/work.c ${PROJECT_SOURCE_DIR}/base/state_file/state_file.c
+  ${PROJECT_SOURCE_DIR}/base/src/fiber_child.c ${PROJECT_SOURCE_DIR}/base/state_file/state_file.c
   ${PROJECT_SOURCE_DIR}/k8s-api/client/backoff.c ${PROJECT_SOURCE_DIR}/k8s-api/client/patch.c)
 target_include_directories(sim_csi_random PRIVATE ${csi} $<TARGET_PROPERTY:agent_csi,INCLUDE_DIRECTORIES>)
 # The sanitizers call mkdir() before main(), and the linker's --wrap would redirect that too.
