@@ -81,6 +81,34 @@ struct answer *answer_new(struct world *w, enum port_call call, uint64_t max_ms,
     return a;
 }
 
+struct answer_waiter {
+    struct fiber_event end;
+    struct err err;
+};
+
+static void on_awaited_answer(void *user, const struct err *err)
+{
+    struct answer_waiter *waiter = user;
+
+    err_copy(&waiter->err, err);
+    fiber_event_set(&waiter->end);
+    fiber_wake_now(waiter->end.waiter); /* as after a worker's job */
+}
+
+/* Only the agent's death cancels the fiber, and that drops all answers. */
+int answer_wait(struct answer *a, struct err *err)
+{
+    struct answer_waiter waiter = { .err = ERR_INIT };
+
+    a->done = on_awaited_answer;
+    a->user = &waiter;
+    (void)fiber_event_wait(&waiter.end);
+    if (fiber_is_cancelled() || !waiter.err.code)
+        return fiber_check_cancelled(err);
+    err_copy(err, &waiter.err);
+    return waiter.err.code;
+}
+
 void answer_cancel(struct answer *a)
 {
     if (a->applied)
@@ -215,7 +243,7 @@ void world_kill_agent(struct world *w)
             answer_apply(a);
         answer_free(a);
     }
-    w->pods = pods_free(w->pods);
+    w->pods = pods_free(w->pods); /* The fibers of its tasks return here, without any further call. */
     oracle_agent_died(w->oracle);
     w->listed = w->dying = false;
     loop_timer_stop(&w->hear);

@@ -2,6 +2,7 @@
 /* world_private.h - what the parts of the world share: answers that take a moment. */
 #pragma once
 
+#include "base/fiber.h"
 #include "world.h"
 
 struct answer {
@@ -20,8 +21,6 @@ struct answer {
     struct k8s_object *object;
     const struct k8s_pod_status *before, *after;
     struct pod_volumes_request *volumes;
-    void (*read)(void *user, const char *text);
-    void (*resolved)(void *user, const struct err *err, const char *text);
     check_done_fn checked; /* of a probe or a hook, uid is the container's id */
     enum probe_kind kind;
     bool is_extra; /* See oracle_asks(). */
@@ -31,6 +30,8 @@ struct answer {
 };
 /* An answer within max_ms, if fault_draw() lets it. */
 struct answer *answer_new(struct world *w, enum port_call call, uint64_t max_ms, pod_done_fn done, void *user);
+/* Waits in a fiber for an answer without a callback. */
+int answer_wait(struct answer *a, struct err *err);
 void answer_free(struct answer *a);   /* nobody waits for it any more */
 void answer_cancel(struct answer *a); /* no effect, if it has had none yet, and -ECANCELED */
 

@@ -239,31 +239,29 @@ NO_DEVICES int pod_devices_pre_start(struct devices *d, const struct k8s_pod *po
     return 0;
 }
 
-void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
-                             void *user)
+int pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, struct err *err)
 {
-    (void)v, (void)parts, (void)len;
-    done(user, NULL);
+    (void)v, (void)parts, (void)len, (void)err;
+    return 0;
 }
 
-void pod_volumes_make_image_directory(struct pod_volumes *v, struct k8s_object *pod, const char *volume,
-                                      const char *dir, pod_done_fn done, void *user)
+int pod_volumes_make_image_directory(struct pod_volumes *v, const struct k8s_pod *pod, const char *volume,
+                                     const char *dir, struct err *err)
 {
-    (void)v, (void)pod, (void)volume, (void)dir;
-    done(user, NULL);
+    (void)v, (void)pod, (void)volume, (void)dir, (void)err;
+    return 0;
 }
 
-void pod_volumes_resize(struct pod_volumes *v, struct k8s_object *pod, bool grows, pod_done_fn done, void *user)
+int pod_volumes_resize(struct pod_volumes *v, const struct k8s_pod *pod, bool grows, struct err *err)
 {
-    (void)v, (void)pod, (void)grows;
-    done(user, NULL);
+    (void)v, (void)pod, (void)grows, (void)err;
+    return 0;
 }
 
-void pod_volumes_read(struct pod_volumes *v, const char *folder, bool external, const char *path, bool optional,
-                      void (*done)(void *user, const char *text), void *user)
+char *pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path, bool optional)
 {
-    (void)v, (void)folder, (void)external, (void)path, (void)optional;
-    done(user, NULL);
+    (void)v, (void)dir, (void)external, (void)path, (void)optional;
+    return NULL;
 }
 
 const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, const char *volume, struct arena *arena)
@@ -284,11 +282,10 @@ static struct world *world_of_files(struct pod_files *f)
     return container_of(f, struct world, files);
 }
 
-void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *folder,
-                     pod_done_fn done, void *user)
+int pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *dir, struct err *err)
 {
-    (void)files, (void)len, (void)folder;
-    (void)answer_new(world_of_files(f), CALL_FILES_WRITE, 3, done, user);
+    (void)files, (void)len, (void)dir;
+    return answer_wait(answer_new(world_of_files(f), CALL_FILES_WRITE, 3, NULL, NULL), err);
 }
 
 void pod_files_change_links(struct pod_files *f, enum pod_link_change change, const struct pod_link *links, size_t len,
@@ -309,52 +306,40 @@ bool pod_files_had_directory(struct pod_files *f, const char *uid)
     return map_get(&world_of_files(f)->mounted, uid);
 }
 
-void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user)
+int pod_files_remove_tree(struct pod_files *f, const char *path, struct err *err)
 {
     (void)path;
-    (void)answer_new(world_of_files(f), CALL_FILES_REMOVE, 5, done, user);
+    return answer_wait(answer_new(world_of_files(f), CALL_FILES_REMOVE, 5, NULL, NULL), err);
 }
 
-static void tell_text(struct answer *a)
+int pod_files_read_resolver(struct pod_files *f, const char *path, char **ret_text, struct err *err)
 {
-    a->read(a->user, a->err.code ? NULL : str_or(map_get(&a->world->texts, a->uid), ""));
+    struct world *w = world_of_files(f);
+    const int r = answer_wait(answer_new(w, CALL_FILES_READ, 3, NULL, NULL), err);
+
+    if (r == 0)
+        *ret_text = xstrdup(str_or(map_get(&w->texts, path), ""));
+    return r;
 }
 
-void pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes,
-                         void (*done)(void *user, const char *text), void *user)
+int pod_files_read_hosts(struct pod_files *f, char **ret_text, struct err *err)
 {
+    return pod_files_read_resolver(f, "/etc/hosts", ret_text, err);
+}
+
+char *pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes)
+{
+    char *text = NULL;
+
     (void)max_bytes;
-    struct answer *a = answer_new(world_of_files(f), CALL_FILES_READ, 3, NULL, user);
-    a->tell = tell_text;
-    a->read = done;
-    a->uid = xstrdup(path);
+    (void)pod_files_read_resolver(f, path, &text, NULL);
+    return text;
 }
 
-static void tell_resolver(struct answer *a)
-{
-    a->resolved(a->user, a->err.code ? &a->err : NULL, str_or(map_get(&a->world->texts, a->uid), ""));
-}
-
-void pod_files_read_resolver(struct pod_files *f, const char *path,
-                             void (*done)(void *user, const struct err *err, const char *text), void *user)
-{
-    struct answer *a = answer_new(world_of_files(f), CALL_FILES_READ, 3, NULL, user);
-    a->tell = tell_resolver;
-    a->resolved = done;
-    a->uid = xstrdup(path);
-}
-
-void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const struct err *err, const char *text),
-                          void *user)
-{
-    pod_files_read_resolver(f, "/etc/hosts", done, user);
-}
-
-void pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines, size_t max_bytes,
-                        void (*done)(void *user, const char *text), void *user)
+char *pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines, size_t max_bytes)
 {
     (void)max_lines;
-    pod_files_read_tail(f, path, max_bytes, done, user);
+    return pod_files_read_tail(f, path, max_bytes);
 }
 
 void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, int64_t max_files, pod_done_fn done,

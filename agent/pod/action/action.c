@@ -8,41 +8,49 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/subject.h"
 #include "decide/prefetch.h"
 #include "decide/update.h"
-#include "image.h"
 #include "worker/events.h"
 
-static const struct action_kind *const kinds[ACT_NR] = {
-    [ACT_IMAGE_CHECK] = &action_image_check,
-    [ACT_IMAGE_PULL] = &action_image_pull,
-    [ACT_CONTAINER_CREATE] = &action_container_create,
-    [ACT_CONTAINER_START] = &action_container_start,
-    [ACT_CONTAINER_PRE_STOP] = &action_container_pre_stop,
-    [ACT_CONTAINER_STOP] = &action_container_stop,
-    [ACT_CONTAINER_REMOVE] = &action_container_remove,
-    [ACT_PREFETCH_CHECK] = &action_image_check,
-    [ACT_PREFETCH_PULL] = &action_image_pull,
-    [ACT_SANDBOX_CREATE] = &action_sandbox_create,
-    [ACT_SANDBOX_STOP] = &action_sandbox_stop,
-    [ACT_SANDBOX_REMOVE] = &action_sandbox_remove,
-    [ACT_RESIZE] = &action_resize,
-    [ACT_VOLUMES_PREPARE_EARLY] = &action_volumes_prepare,
-    [ACT_VOLUMES_PREPARE] = &action_volumes_prepare,
-    [ACT_VOLUMES_TEARDOWN] = &action_volumes_teardown,
-    [ACT_VOLUMES_REFRESH] = &action_volumes_refresh,
-    [ACT_DIRECTORY_REMOVE] = &action_directory_remove,
-    [ACT_API_DELETE] = &action_api_delete,
-    [ACT_FORGET] = &action_forget,
+struct action_kind {
+    int (*run)(struct action *a, struct err *err);
+    const char *operation;            /* its label in the metrics of runtime operations, or NULL */
+    void (*cancel)(struct action *a); /* see actions_cancel(); may be NULL */
+};
+
+static void cancel_operation(struct action *a)
+{
+    if (a->task.op)
+        rt_op_cancel(a->task.op);
+}
+
+static const struct action_kind kinds[ACT_NR] = {
+    [ACT_IMAGE_CHECK] = { action_check_image, "image_status", cancel_operation },
+    [ACT_IMAGE_PULL] = { action_pull_image, "pull_image", cancel_operation },
+    [ACT_CONTAINER_CREATE] = { action_create_container, "create_container", NULL },
+    [ACT_CONTAINER_START] = { action_start_container, "start_container", action_cancel_start },
+    [ACT_CONTAINER_PRE_STOP] = { action_stop_container, NULL, NULL },
+    [ACT_CONTAINER_STOP] = { action_stop_container, "stop_container", NULL },
+    [ACT_CONTAINER_REMOVE] = { action_remove_container, "remove_container", NULL },
+    [ACT_PREFETCH_CHECK] = { action_check_image, "image_status", cancel_operation },
+    [ACT_PREFETCH_PULL] = { action_pull_image, "pull_image", cancel_operation },
+    [ACT_SANDBOX_CREATE] = { action_create_sandbox, "run_podsandbox", NULL },
+    [ACT_SANDBOX_STOP] = { action_stop_sandbox, "stop_podsandbox", NULL },
+    [ACT_SANDBOX_REMOVE] = { action_remove_sandbox, "remove_podsandbox", NULL },
+    [ACT_RESIZE] = { action_resize, NULL, NULL },
+    [ACT_VOLUMES_PREPARE_EARLY] = { action_prepare_volumes, NULL, action_cancel_prepare },
+    [ACT_VOLUMES_PREPARE] = { action_prepare_volumes, NULL, action_cancel_prepare },
+    [ACT_VOLUMES_TEARDOWN] = { action_tear_down_volumes, NULL, NULL },
+    [ACT_VOLUMES_REFRESH] = { action_refresh_volumes, NULL, NULL },
+    [ACT_DIRECTORY_REMOVE] = { action_remove_directory, NULL, NULL },
+    [ACT_API_DELETE] = { action_delete_object, NULL, NULL },
+    [ACT_FORGET] = { action_forget, NULL, NULL },
 };
 
 static void action_release(struct pod_task *task)
 {
     struct action *a = container_of(task, struct action, task);
 
-    if (a->kind->release)
-        a->kind->release(a);
     arena_unref(a->arena);
     free((char *)(uintptr_t)a->planned.container);
     free((char *)(uintptr_t)a->planned.id);
@@ -53,28 +61,7 @@ struct action *action_of_task(struct pod_task *task)
     return task->release == action_release ? container_of(task, struct action, task) : NULL;
 }
 
-/* ---- Start and cancellation ---- */
-
-void action_start(struct pod_worker *w, const struct pod_action *planned)
-{
-    const struct action_kind *kind = kinds[planned->act];
-    struct action *a = pod_task_new(w, kind->size, action_release);
-
-    a->kind = kind;
-    a->planned = *planned;
-    a->planned.container = xstrdup(planned->container);
-    a->planned.id = xstrdup(planned->id);
-    a->request_boot_ns = a->task.begin_boot_ns;
-    log_debug("pod", "action", "pod=%s/%s action=%s container=%s", w->record->namespace_, w->record->name,
-              act_name(planned->act), str_or(planned->container, ""));
-    kind->start(a);
-}
-
-void action_cancel_operation(struct action *a)
-{
-    if (a->op)
-        rt_op_cancel(a->op);
-}
+/* ---- Cancellation ---- */
 
 void actions_cancel(struct pod_worker *w)
 {
@@ -83,10 +70,12 @@ void actions_cancel(struct pod_worker *w)
     list_each(task, &w->tasks, struct pod_task, node) {
         struct action *a = action_of_task(task);
 
-        if (a && a->op && rt_op_is_waiting(a->op)) /* It waits for long work, such as a compilation. */
-            rt_op_cancel(a->op);
-        if (a && a->kind->cancel)
-            a->kind->cancel(a);
+        if (!a)
+            continue;
+        if (task->op && rt_op_is_waiting(task->op)) /* It waits for long work, such as a compilation. */
+            rt_op_cancel(task->op);
+        if (kinds[a->planned.act].cancel)
+            kinds[a->planned.act].cancel(a);
     }
 }
 
@@ -115,19 +104,19 @@ void actions_cancel_outdated_pulls(struct pod_worker *w)
         struct action *a = action_of_task(task);
 
         if (a && action_fetches_outdated_image(w, a))
-            action_cancel_operation(a);
+            cancel_operation(a);
     }
 }
 
-/* ---- End ---- */
+/* ---- Start and end ---- */
 
-void action_count_operation(struct action *a, const struct err *err)
+void action_count_operation(struct action *a, bool has_failed)
 {
-    const int64_t request_ns = a->request_boot_ns;
+    const char *operation = kinds[a->planned.act].operation;
+    const int64_t request_ns = TAKE(a->request_boot_ns, 0);
 
-    a->request_boot_ns = 0;
-    if (request_ns && a->kind->operation)
-        rt_call_note(a->kind->operation, clock_boot_ns() - request_ns, err && err->code);
+    if (request_ns && operation)
+        rt_call_note(operation, clock_boot_ns() - request_ns, has_failed);
 }
 
 /* The first start of a pod with a user namespace counts as failed once, whichever of its steps fails. */
@@ -153,7 +142,6 @@ static void apply_action_result(struct action *a, const struct pod_result *resul
     const struct now now = clock_now();
     AUTO(arena_unref) struct arena *arena = arena_new(MIB);
     struct pod_events events = { .arena = arena };
-    SUBJECT_SCOPE(subject_of(w->record->uid)); /* The result may have come through a shared connection. */
 
     if (result->code)
         count_user_namespace_failure(a);
@@ -166,34 +154,36 @@ static void apply_action_result(struct action *a, const struct pod_result *resul
     worker_dirty(w);
 }
 
-void action_end_with(struct action *a, const struct err *err, struct pod_result result)
+static void action_run(struct pod_task *task)
 {
-    result.act = a->planned.act;
-    result.container = a->planned.container;
-    result.image = a->planned.image.image;
-    if (err && err->code) {
-        result.code = err->code;
-        result.reason = err->reason;
-        result.message = err->msg;
+    struct action *a = container_of(task, struct action, task);
+    struct err err = ERR_INIT;
+
+    const int r = kinds[a->planned.act].run(a, &err);
+    if (!task->worker)
+        return;
+
+    a->result.act = a->planned.act;
+    a->result.container = a->planned.container;
+    a->result.image = a->planned.image.image;
+    if (r < 0) {
+        a->result.code = r;
+        a->result.reason = err.reason;
+        a->result.message = err.msg;
     }
-    action_count_operation(a, err);
-    if (a->task.worker)
-        apply_action_result(a, &result);
-    pod_task_free(&a->task);
+    action_count_operation(a, r < 0);
+    apply_action_result(a, &a->result);
 }
 
-void action_end(struct action *a, const struct err *err)
+void action_start(struct pod_worker *w, const struct pod_action *planned)
 {
-    action_end_with(a, err, (struct pod_result){ .code = 0 });
-}
+    struct action *a = pod_task_new(w, sizeof(*a), action_release);
 
-void action_on_result(void *user, const struct err *err)
-{
-    action_end(user, err);
-}
-
-void action_on_runtime_result(void *user, const struct err *err, const void *result)
-{
-    (void)result;
-    action_end(user, err);
+    a->planned = *planned;
+    a->planned.container = xstrdup(planned->container);
+    a->planned.id = xstrdup(planned->id);
+    a->request_boot_ns = a->task.begin_boot_ns;
+    log_debug("pod", "action", "pod=%s/%s action=%s container=%s", w->record->namespace_, w->record->name,
+              act_name(planned->act), str_or(planned->container, ""));
+    pod_task_run(&a->task, act_name(planned->act), action_run);
 }

@@ -15,8 +15,6 @@ struct log_link {
     struct pod_task task;
     char *id;
     enum pod_link_change change;
-    struct loop_timer retry;
-    bool has_warned;
 };
 
 static struct pod_link log_link_of(const struct pod_worker *w, const char *container, const struct rt_container *run,
@@ -28,45 +26,33 @@ static struct pod_link log_link_of(const struct pod_worker *w, const char *conta
 
 static void log_link_release(struct pod_task *task)
 {
-    struct log_link *l = container_of(task, struct log_link, task);
-
-    loop_timer_stop(&l->retry);
-    free(l->id);
+    free(container_of(task, struct log_link, task)->id);
 }
 
-static void on_log_linked(void *user, const struct err *err)
-{
-    struct log_link *l = user;
-
-    if (err && !l->has_warned) {
-        l->has_warned = true;
-        log_warn("pod", "cannot create the link for log collectors", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    }
-    if (err && errno_is_transient(err->code)) {
-        if (pod_task_retry(&l->task, &l->retry, INT64_MAX))
-            return;
-    }
-    pod_task_free(&l->task);
-}
-
-static void log_link_try(struct log_link *l)
+static int log_link_try(struct log_link *l, struct err *err)
 {
     const struct pod_worker *w = l->task.worker;
-    const struct rt_container *c = w ? worker_find_container(w, l->id) : NULL;
+    const struct rt_container *c = worker_find_container(w, l->id);
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
 
-    if (!c || !c->log_path) {
-        pod_task_free(&l->task);
-        return;
-    }
+    if (!c || !c->log_path)
+        return 0;
     const struct pod_link link = log_link_of(w, c->name, c, arena);
 
-    pod_files_change_links(w->pods->providers->files, l->change, &link, 1, on_log_linked, l);
+    pod_files_change_links(w->pods->providers->files, l->change, &link, 1, pod_task_on_done, l);
+    return pod_task_wait(&l->task, err);
 }
 
-static void on_log_link_retry(struct loop_timer *t)
+static void log_link_run(struct pod_task *task)
 {
-    log_link_try(container_of(t, struct log_link, retry));
+    struct log_link *l = container_of(task, struct log_link, task);
+    struct err err = ERR_INIT;
+    int r = log_link_try(l, &err);
+
+    if (r < 0 && task->worker)
+        log_warn("pod", "cannot create the link for log collectors", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    while (errno_is_transient(r) && pod_task_wait_for_retry(task, INT64_MAX))
+        r = log_link_try(l, &err);
 }
 
 static void log_link_start(struct pod_worker *w, const char *id, enum pod_link_change change)
@@ -75,8 +61,7 @@ static void log_link_start(struct pod_worker *w, const char *id, enum pod_link_c
 
     l->id = xstrdup(id);
     l->change = change;
-    loop_timer_init(&l->retry, w->pods->providers->loop, "retry of a log link", on_log_link_retry);
-    log_link_try(l);
+    pod_task_run(&l->task, "log link", log_link_run);
 }
 
 void container_log_link(struct pod_worker *w, const char *id)

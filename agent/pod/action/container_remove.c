@@ -7,64 +7,32 @@
 #include "decide/plan.h"
 #include "worker/observe.h"
 
-struct remove_action {
-    struct action base;
-    const struct rt_container *run; /* as it was before the removal; counted; NULL if the runtime lacked it */
-};
-
-static bool drops_log(const struct remove_action *r)
+static bool drops_log(const struct pod_worker *w, const struct rt_container *run)
 {
-    const struct pod_worker *w = r->base.task.worker;
-
-    return w && r->run && !pod_keeps_log(w->record, r->run, &w->pods->settings->policy);
+    return run && !pod_keeps_log(w->record, run, &w->pods->settings->policy);
 }
 
-static void remove_on_removed(void *user, const struct err *err, const void *result)
+int action_remove_container(struct action *a, struct err *err)
 {
-    struct remove_action *r = user;
-
-    (void)result;
-    if (!err && drops_log(r))
-        container_files_remove(r->base.task.worker, r->run);
-    action_end(&r->base, err);
-}
-
-static void remove_container(void *user, const struct err *err)
-{
-    struct remove_action *r = user;
-    struct action *a = &r->base;
-
-    if (err || !a->task.worker) {
-        action_end(a, err);
-        return;
-    }
+    const struct pod_worker *w = a->task.worker;
     struct rt_containers *containers = action_providers(a)->runtime->containers;
+    AUTO(rt_container_unref) const struct rt_container *run = rt_container_ref(worker_find_container(w, a->planned.id));
+    int r;
+
+    /* The link is removed first, because nothing names it once the container has gone. */
+    if (drops_log(w, run)) {
+        container_log_unlink(w, run, pod_task_on_done, a);
+        r = pod_task_wait(&a->task, err);
+        if (r < 0)
+            return r;
+    }
 
     effect("container remove");
-    a->op =
-        containers->ops->remove(containers, a->planned.id, &(struct rt_call){ .done = remove_on_removed, .user = r });
+    r = pod_task_wait_op(&a->task, containers->ops->remove(containers, a->planned.id, &a->task.call), err);
+    if (r < 0)
+        return r;
+
+    if (drops_log(w, run))
+        container_files_remove(w, run);
+    return 0;
 }
-
-/* The link is removed first, because nothing names it once the container has gone. */
-static void remove_start(struct action *a)
-{
-    struct remove_action *r = container_of(a, struct remove_action, base);
-
-    r->run = rt_container_ref(worker_find_container(a->task.worker, a->planned.id));
-    if (drops_log(r))
-        container_log_unlink(a->task.worker, r->run, remove_container, r);
-    else
-        remove_container(r, NULL);
-}
-
-static void remove_release(struct action *a)
-{
-    rt_container_unref(container_of(a, struct remove_action, base)->run);
-}
-
-const struct action_kind action_container_remove = {
-    .size = sizeof(struct remove_action),
-    .operation = "remove_container",
-    .start = remove_start,
-    .release = remove_release,
-};

@@ -13,95 +13,87 @@
 #include "base/effect.h"
 #include "base/mem.h"
 #include "container_logs.h"
-#include "container_stop.h"
 #include "worker/events.h"
 #include "worker/observe.h"
 
-struct start_action {
-    struct action base;
-    bool has_sent_event; /* "Started" */
-    bool hook_is_running;
-    struct graceful_stop stop; /* after a failed hook */
-};
-
-static void start_action_end(struct action *a, const struct err *err)
+/* Sets result.reported if this call has started the container. */
+static int start_in_runtime(struct action *a, struct err *err)
 {
-    const struct start_action *s = container_of(a, struct start_action, base);
+    struct pod_worker *w = a->task.worker;
+    struct rt_containers *containers = action_providers(a)->runtime->containers;
 
-    if (a->task.worker && err)
-        a->task.pods->starts.failed++;
-    else if (a->task.worker)
-        a->task.pods->starts.good++;
-    action_end_with(a, err, (struct pod_result){ .reported = s->has_sent_event });
+    effect("container start");
+    int r = pod_task_wait_op(&a->task, containers->ops->start(containers, a->planned.id, &a->task.call), err);
+    if (!a->task.worker)
+        return r;
+
+    const struct rt_container *c = worker_find_container(w, a->planned.id);
+    const bool is_running = c && c->state == RT_CONTAINER_RUNNING;
+    const bool has_failed = r < 0 && r != -EALREADY;
+
+    a->result.reported = r == 0 || (has_failed && is_running);
+    action_count_operation(a, has_failed);
+    if (!has_failed ||
+        (c && c->started_wall_ns)) /* The runtime can return an error for a container that has started. */
+        r = 0;
+
+    if (c && r == 0)
+        container_log_link(w, a->planned.id);
+    if (a->result.reported)
+        worker_container_event(w, a->planned.container, REASON_STARTED, NULL);
+    return r;
 }
 
 static void on_post_start_ended(void *user, const struct err *err)
 {
-    struct start_action *s = user;
-    struct action *a = &s->base;
+    struct action *a = user;
 
-    s->hook_is_running = false;
-    if (!err || err->code == -ECANCELED || !a->task.worker) {
-        start_action_end(a, NULL);
-        return;
-    }
-    action_report_hook_failure(a, REASON_POST_START_FAILED, err);
+    a->hook_is_running = false;
+    pod_task_on_done(a, err);
+}
+
+static int run_post_start_hook(struct action *a, const struct k8s_lifecycle_handler *handler, struct err *err)
+{
+    struct err failure = ERR_INIT;
+
+    action_start_hook(a, handler, on_post_start_ended);
+    int r = pod_task_wait(&a->task, &failure);
+    if (r == 0 || r == -ECANCELED)
+        return 0;
+
+    action_report_hook_failure(a, REASON_POST_START_FAILED, &failure);
     worker_container_event(a->task.worker, a->planned.container, REASON_KILLING_POST_START, NULL);
-    (void)err_set_reason(&a->err, err->code, reason_name(REASON_POST_START_ERROR), "%s", err->msg);
-    graceful_stop_begin(&s->stop, spec_grace_ms(action_pod(a)));
+
+    r = action_stop_gracefully(a, spec_grace_ms(action_pod(a)), err);
+    if (r < 0)
+        return r;
+    return err_set_reason(err, failure.code, reason_name(REASON_POST_START_ERROR), "%s", failure.msg);
 }
 
-static void on_stopped_after_hook(struct action *a, const struct err *err)
+int action_start_container(struct action *a, struct err *err)
 {
-    start_action_end(a, err ? err : &a->err);
-}
-
-static void start_on_started(void *user, const struct err *err, const void *result)
-{
-    struct start_action *s = user;
-    struct action *a = &s->base;
-    const struct err *failure = err && err->code != -EALREADY ? err : NULL;
     const struct k8s_lifecycle *lifecycle = action_lifecycle(a);
-    const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
-    const bool is_running = c && c->state == RT_CONTAINER_RUNNING;
-    const bool has_started = !err || (failure && is_running);
+    int r = start_in_runtime(a, err);
 
-    (void)result;
-    a->op = NULL;
-    action_count_operation(a, failure);
-    if (c && c->started_wall_ns) /* The runtime can return an error for a container that has started. */
-        failure = NULL;
-    if (c && !failure)
-        container_log_link(a->task.worker, a->planned.id);
-    s->has_sent_event = has_started;
-    if (has_started && a->task.worker)
-        worker_container_event(a->task.worker, a->planned.container, REASON_STARTED, NULL);
-    if (!has_started || !lifecycle || !lifecycle->post_start) {
-        start_action_end(a, failure);
-        return;
-    }
-    s->hook_is_running = true;
-    action_run_hook(a, lifecycle->post_start, on_post_start_ended, s);
+    if (a->result.reported && lifecycle && lifecycle->post_start)
+        r = run_post_start_hook(a, lifecycle->post_start, err);
+    if (!a->task.worker)
+        return r;
+
+    if (r < 0)
+        a->task.pods->starts.failed++;
+    else
+        a->task.pods->starts.good++;
+    return r;
 }
 
-static void start_action_start(struct action *a)
+void action_cancel_start(struct action *a)
 {
-    struct start_action *s = container_of(a, struct start_action, base);
-    struct rt_containers *containers = action_providers(a)->runtime->containers;
+    const struct pod_record *r = a->task.worker->record;
 
-    graceful_stop_init(&s->stop, a, on_stopped_after_hook);
-    effect("container start");
-    a->op = containers->ops->start(containers, a->planned.id, &(struct rt_call){ .done = start_on_started, .user = s });
-}
-
-static void start_cancel(struct action *a)
-{
-    struct start_action *s = container_of(a, struct start_action, base);
-
-    if (s->hook_is_running)
-        hooks_cancel(action_providers(a)->hooks, s);
-    graceful_stop_follow_pod(&s->stop);
-    graceful_stop_cancel_hook(&s->stop);
+    if (r->stop != STOP_NONE)
+        action_shorten_stop(a, grace_period_end_ns(r->live.ending_boot_ns, r->stop_grace_ms) / NS_PER_MS);
+    action_cancel_hook(a);
 }
 
 void actions_end_starts(struct pod_worker *w, int64_t grace_ms)
@@ -111,22 +103,9 @@ void actions_end_starts(struct pod_worker *w, int64_t grace_ms)
     list_each(task, &w->tasks, struct pod_task, node) {
         struct action *a = action_of_task(task);
 
-        if (!a || a->kind != &action_container_start)
+        if (!a || a->planned.act != ACT_CONTAINER_START)
             continue;
-        graceful_stop_shorten(&container_of(a, struct start_action, base)->stop, clock_boot_ms() + grace_ms);
-        start_cancel(a);
+        action_shorten_stop(a, clock_boot_ms() + grace_ms);
+        action_cancel_start(a);
     }
 }
-
-static void start_release(struct action *a)
-{
-    graceful_stop_done(&container_of(a, struct start_action, base)->stop);
-}
-
-const struct action_kind action_container_start = {
-    .size = sizeof(struct start_action),
-    .operation = "start_container",
-    .start = start_action_start,
-    .cancel = start_cancel,
-    .release = start_release,
-};

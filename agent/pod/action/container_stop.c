@@ -7,10 +7,10 @@
  * A hook that outlasts the grace period gets no more time before the signal, but runs on until the container exits.
  * If the grace period is shortened while the hook runs, the hook is cancelled and runs again, as with a kubelet.
  */
-#include "container_stop.h"
-
 #include <errno.h>
+#include <sys/param.h>
 
+#include "action.h"
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/log.h"
@@ -21,23 +21,18 @@
 
 enum { MIN_GRACE_MS = 2000 }; /* between the stop signal and SIGKILL, however long the hook has taken */
 
-struct stop_action {
-    struct action base;
-    struct graceful_stop stop;
-};
-
 /* ---- Hooks ---- */
 
 const struct k8s_lifecycle *action_lifecycle(const struct action *a)
 {
     struct container_ref c;
 
-    return a->task.worker && action_pod(a) && containers_find(action_pod(a), a->planned.container, &c)
-               ? c.spec->lifecycle
-               : NULL;
+    if (!action_pod(a) || !containers_find(action_pod(a), a->planned.container, &c))
+        return NULL;
+    return c.spec->lifecycle;
 }
 
-void action_run_hook(struct action *a, const struct k8s_lifecycle_handler *handler, pod_done_fn done, void *user)
+void action_start_hook(struct action *a, const struct k8s_lifecycle_handler *handler, pod_done_fn done)
 {
     struct container_ref c = { .spec = NULL };
 
@@ -49,7 +44,14 @@ void action_run_hook(struct action *a, const struct k8s_lifecycle_handler *handl
         .address = pod_address(action_pod(a), a->task.worker->record, &a->task.pods->settings->policy),
     };
 
-    hooks_run(action_providers(a)->hooks, a->task.object, &hook, done, user);
+    a->hook_is_running = true;
+    hooks_run(action_providers(a)->hooks, a->task.object, &hook, done, a);
+}
+
+void action_cancel_hook(struct action *a)
+{
+    if (a->hook_is_running && a->task.worker)
+        hooks_cancel(action_providers(a)->hooks, a);
 }
 
 /* The hook's output may contain secrets, so it is not part of the event. */
@@ -60,114 +62,7 @@ void action_report_hook_failure(struct action *a, enum pod_reason reason_id, con
         worker_container_event(a->task.worker, a->planned.container, reason_id, NULL);
 }
 
-/* ---- The graceful stop ---- */
-
-/* Reports s->err, as soon as the hooks of s and of the stops that it has replaced have ended. */
-static void graceful_stop_end(struct graceful_stop *s)
-{
-    while (s) {
-        struct graceful_stop *replaced = TAKE_PTR(s->replaced);
-
-        if (replaced)
-            err_copy(&replaced->err, &s->err);
-        s->step = STOP_STEP_ENDED;
-        if (s->hook_is_running)
-            graceful_stop_cancel_hook(s);
-        else
-            s->done(s->action, s->err.code ? &s->err : NULL);
-        s = replaced;
-    }
-}
-
-/* A container that still runs counts as a failure. Otherwise, the plan would stop it again at once. */
-static void stop_on_stopped(void *user, const struct err *err, const void *result)
-{
-    struct graceful_stop *s = user;
-    struct action *a = s->action;
-    const struct rt_container *c = a->task.worker ? worker_find_container(a->task.worker, a->planned.id) : NULL;
-
-    (void)result;
-    a->op = NULL;
-    if (err)
-        err_copy(&s->err, err);
-    else if (c && c->state == RT_CONTAINER_RUNNING)
-        (void)err_set(&s->err, -EBUSY, "container %s is still running after it was stopped", a->planned.container);
-    graceful_stop_end(s);
-}
-
-static void send_stop_signal(struct graceful_stop *s, int64_t grace_ms)
-{
-    struct action *a = s->action;
-    struct rt_containers *containers = action_providers(a)->runtime->containers;
-
-    s->step = STOP_STEP_SIGNALLED;
-    a->request_boot_ns = clock_boot_ns();
-    effect("container stop");
-    a->op = containers->ops->stop(containers, a->planned.id, grace_ms > MIN_GRACE_MS ? grace_ms : MIN_GRACE_MS,
-                                  &(struct rt_call){ .done = stop_on_stopped, .user = s });
-}
-
-static void continue_after_hook(struct graceful_stop *s, int64_t grace_ms)
-{
-    if (s->action->planned.act == ACT_CONTAINER_PRE_STOP)
-        graceful_stop_end(s);
-    else
-        send_stop_signal(s, grace_ms);
-}
-
-static void on_pre_stop_ended(void *user, const struct err *err)
-{
-    struct graceful_stop *s = user;
-
-    s->hook_is_running = false;
-    loop_timer_stop(&s->hook_deadline);
-    if (err && (err->code != -ECANCELED || s->step == STOP_STEP_ENDED))
-        action_report_hook_failure(s->action, REASON_PRE_STOP_FAILED, err);
-    if (s->step == STOP_STEP_HOOK)
-        continue_after_hook(s, s->deadline_boot_ms - clock_boot_ms());
-    else if (s->step == STOP_STEP_ENDED)
-        s->done(s->action, s->err.code ? &s->err : NULL);
-}
-
-void graceful_stop_cancel_hook(struct graceful_stop *s)
-{
-    if (s->hook_is_running)
-        hooks_cancel(action_providers(s->action)->hooks, s);
-}
-
-/* The first request reports the exit, or its own failure. */
-static void on_shortened(void *user, const struct err *err, const void *result)
-{
-    (void)user, (void)err, (void)result;
-}
-
-void graceful_stop_shorten(struct graceful_stop *s, int64_t end_ms)
-{
-    const struct action *a = s->action;
-    struct rt_containers *containers = action_providers(a)->runtime->containers;
-    const int64_t left_ms = end_ms - clock_boot_ms();
-
-    if (!s->deadline_boot_ms || end_ms >= s->deadline_boot_ms)
-        return;
-    s->deadline_boot_ms = end_ms;
-    if (s->step == STOP_STEP_SIGNALLED)
-        (void)containers->ops->stop(containers, a->planned.id, left_ms > MIN_GRACE_MS ? left_ms : MIN_GRACE_MS,
-                                    &(struct rt_call){ .done = on_shortened });
-}
-
-void graceful_stop_follow_pod(struct graceful_stop *s)
-{
-    const struct pod_record *r = s->action->task.worker->record;
-
-    if (s->deadline_boot_ms && r->stop != STOP_NONE)
-        graceful_stop_shorten(s, grace_period_end_ns(r->live.ending_boot_ns, r->stop_grace_ms) / NS_PER_MS);
-}
-
-/* A sidecar no longer waits for its turn either. */
-static void on_hook_deadline(struct loop_timer *t)
-{
-    send_stop_signal(container_of(t, struct graceful_stop, hook_deadline), 0);
-}
+/* ---- Repeated stops ---- */
 
 static size_t count_stops(const struct action *a)
 {
@@ -186,99 +81,157 @@ static void set_stop_count(const struct action *a, size_t count)
         map_done(stops);
 }
 
+static bool stops_same_container(const struct action *a, const struct action *other)
+{
+    if (other->planned.act != ACT_CONTAINER_STOP && other->planned.act != ACT_CONTAINER_PRE_STOP)
+        return false;
+    return str_eq(other->planned.container, a->planned.container);
+}
+
 /* A stop is repeated when its grace period is shortened. Returns true if there is an earlier one. If its hook still
- * runs and may_replace is set, it becomes s->replaced. */
-static bool shorten_earlier_stops(struct graceful_stop *s, bool may_replace)
+ * runs and may_replace is set, it becomes a->stop.replaced. */
+static bool shorten_earlier_stops(struct action *a, bool may_replace)
 {
     struct pod_task *task;
     bool found = false;
 
-    if (count_stops(s->action) == 1) /* This spares the search when all containers of a pod stop in one pass. */
+    if (count_stops(a) == 1) /* This spares the search when all containers of a pod stop in one pass. */
         return false;
-    list_each(task, &s->action->task.worker->tasks, struct pod_task, node) {
-        struct action *a = action_of_task(task);
+    list_each(task, &a->task.worker->tasks, struct pod_task, node) {
+        struct action *earlier = action_of_task(task);
 
-        if (!a || a == s->action)
+        if (!earlier || earlier == a || !stops_same_container(a, earlier))
             continue;
-        if (a->kind != &action_container_stop && a->kind != &action_container_pre_stop)
-            continue;
-        if (!str_eq(a->planned.container, s->action->planned.container))
-            continue;
-        struct graceful_stop *earlier = &container_of(a, struct stop_action, base)->stop;
-
-        earlier->deadline_boot_ms = s->deadline_boot_ms;
-        if (may_replace && earlier->step == STOP_STEP_HOOK && earlier->hook_is_running) {
-            earlier->step = STOP_STEP_REPLACED;
-            loop_timer_stop(&earlier->hook_deadline);
-            s->replaced = earlier;
+        earlier->stop.deadline_boot_ms = a->stop.deadline_boot_ms;
+        if (may_replace && earlier->stop.step == STOP_STEP_HOOK) {
+            earlier->stop.step = STOP_STEP_REPLACED;
+            loop_timer_stop(&earlier->stop.hook_deadline);
+            a->stop.replaced = earlier;
         }
-        graceful_stop_cancel_hook(earlier);
+        action_cancel_hook(earlier);
         found = true;
     }
     return found;
 }
 
-void graceful_stop_begin(struct graceful_stop *s, int64_t grace_ms)
+/* ---- The graceful stop ---- */
+
+static void on_pre_stop_ended(void *user, const struct err *err)
 {
-    struct action *a = s->action;
+    struct action *a = user;
+    const bool has_outlived_container = a->stop.step == STOP_STEP_ENDED;
+
+    a->hook_is_running = false;
+    if (err && (err->code != -ECANCELED || has_outlived_container))
+        action_report_hook_failure(a, REASON_PRE_STOP_FAILED, err);
+    if (a->stop.step == STOP_STEP_HOOK || has_outlived_container)
+        pod_task_on_done(a, NULL);
+}
+
+static void on_hook_deadline(struct loop_timer *t)
+{
+    pod_task_on_done(container_of(t, struct action, stop.hook_deadline), NULL);
+}
+
+/* Returns when the hook or the grace period has ended. If a later stop replaces this one, it returns that result. */
+static int run_pre_stop_hook(struct action *a, int64_t grace_ms, struct err *err)
+{
+    a->stop.step = STOP_STEP_HOOK;
+    loop_timer_init(&a->stop.hook_deadline, fiber_loop(), "preStop", on_hook_deadline);
+    loop_timer_start(&a->stop.hook_deadline, grace_ms);
+    action_start_hook(a, action_lifecycle(a)->pre_stop, on_pre_stop_ended);
+
+    const int r = pod_task_wait(&a->task, err);
+    loop_timer_stop(&a->stop.hook_deadline);
+    return r;
+}
+
+static struct rt_op *request_stop(const struct action *a, int64_t grace_ms, const struct rt_call *call)
+{
+    struct rt_containers *containers = action_providers(a)->runtime->containers;
+
+    return containers->ops->stop(containers, a->planned.id, MAX(grace_ms, MIN_GRACE_MS), call);
+}
+
+static int stop_in_runtime(struct action *a, int64_t grace_ms, struct err *err)
+{
+    a->stop.step = STOP_STEP_SIGNALLED;
+    a->request_boot_ns = clock_boot_ns();
+    effect("container stop");
+    const int r = pod_task_wait_op(&a->task, request_stop(a, grace_ms, &a->task.call), err);
+    if (r < 0)
+        return r;
+
+    /* A container that still runs counts as a failure. Otherwise, the plan would stop it again at once. */
+    const struct rt_container *c = worker_find_container(a->task.worker, a->planned.id);
+    if (c && c->state == RT_CONTAINER_RUNNING)
+        return err_set(err, -EBUSY, "container %s is still running after it was stopped", a->planned.container);
+    return 0;
+}
+
+static int run_hook_and_stop(struct action *a, int64_t grace_ms, struct err *err)
+{
     const struct k8s_lifecycle *lifecycle = action_lifecycle(a);
     const struct container_record *rec = action_container(a);
-    const bool hook_has_run = rec && rec->live.pre_stop_has_run && a->planned.act != ACT_CONTAINER_PRE_STOP;
+    const bool is_only_hook = a->planned.act == ACT_CONTAINER_PRE_STOP;
+    const bool hook_has_run = rec && rec->live.pre_stop_has_run && !is_only_hook;
     const bool may_run_hook = lifecycle && lifecycle->pre_stop && grace_ms > 0;
 
-    s->deadline_boot_ms = clock_boot_ms() + grace_ms;
     /* A sleep that began again would take the time in which the program saves its data. */
-    const bool is_repeated = shorten_earlier_stops(s, may_run_hook && !lifecycle->pre_stop->sleep);
-    const bool runs_hook = may_run_hook && (is_repeated ? s->replaced != NULL : !hook_has_run);
+    const bool is_repeated = shorten_earlier_stops(a, may_run_hook && !lifecycle->pre_stop->sleep);
+    const bool needs_hook = is_repeated ? a->stop.replaced != NULL : !hook_has_run;
 
-    if (!runs_hook) {
-        continue_after_hook(s, grace_ms);
-        return;
+    if (may_run_hook && needs_hook) {
+        const int r = run_pre_stop_hook(a, grace_ms, err);
+
+        if (r < 0 || a->stop.step == STOP_STEP_REPLACED)
+            return r;
+        grace_ms = a->stop.deadline_boot_ms - clock_boot_ms();
     }
-    s->hook_is_running = true;
-    loop_timer_start(&s->hook_deadline, grace_ms);
-    action_run_hook(a, lifecycle->pre_stop, on_pre_stop_ended, s);
+
+    /* A sidecar whose hook has outlasted the grace period no longer waits for its turn. */
+    if (is_only_hook && !a->hook_is_running)
+        return 0;
+    return stop_in_runtime(a, grace_ms, err);
 }
 
-void graceful_stop_init(struct graceful_stop *s, struct action *a,
-                        void (*done)(struct action *a, const struct err *err))
+int action_stop_gracefully(struct action *a, int64_t grace_ms, struct err *err)
 {
-    *s = (struct graceful_stop){ .action = a, .done = done, .err = ERR_INIT };
-    loop_timer_init(&s->hook_deadline, action_providers(a)->loop, "preStop", on_hook_deadline);
+    a->stop.deadline_boot_ms = clock_boot_ms() + grace_ms;
     set_stop_count(a, count_stops(a) + 1);
+
+    const int r = run_hook_and_stop(a, grace_ms, err);
+
+    a->stop.step = STOP_STEP_ENDED;
+    if (a->stop.replaced && a->task.worker)
+        pod_task_on_done(a->stop.replaced, r < 0 ? err : NULL);
+    if (a->hook_is_running) {
+        action_cancel_hook(a);
+        (void)pod_task_wait(&a->task, NULL);
+    }
+
+    if (a->task.worker)
+        set_stop_count(a, count_stops(a) - 1);
+    return r;
 }
 
-void graceful_stop_done(struct graceful_stop *s)
+int action_stop_container(struct action *a, struct err *err)
 {
-    if (s->action && s->action->task.worker)
-        set_stop_count(s->action, count_stops(s->action) - 1);
-    loop_timer_stop(&s->hook_deadline);
+    return action_stop_gracefully(a, a->planned.grace_ms, err);
 }
 
-/* ---- The actions ---- */
-
-static void stop_start(struct action *a)
+/* The first request reports the exit, or its own failure. */
+static void on_shortened(void *user, const struct err *err, const void *result)
 {
-    struct graceful_stop *s = &container_of(a, struct stop_action, base)->stop;
-
-    graceful_stop_init(s, a, action_end);
-    graceful_stop_begin(s, a->planned.grace_ms);
+    (void)user, (void)err, (void)result;
 }
 
-static void stop_release(struct action *a)
+void action_shorten_stop(struct action *a, int64_t end_boot_ms)
 {
-    graceful_stop_done(&container_of(a, struct stop_action, base)->stop);
+    if (!a->stop.deadline_boot_ms || end_boot_ms >= a->stop.deadline_boot_ms)
+        return;
+
+    a->stop.deadline_boot_ms = end_boot_ms;
+    if (a->stop.step == STOP_STEP_SIGNALLED)
+        (void)request_stop(a, end_boot_ms - clock_boot_ms(), &(struct rt_call){ .done = on_shortened });
 }
-
-const struct action_kind action_container_stop = {
-    .size = sizeof(struct stop_action),
-    .operation = "stop_container",
-    .start = stop_start,
-    .release = stop_release,
-};
-
-const struct action_kind action_container_pre_stop = {
-    .size = sizeof(struct stop_action),
-    .start = stop_start,
-    .release = stop_release,
-};

@@ -15,6 +15,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "base/arena.h"
 #include "base/clock.h"
 #include "base/effect.h"
 #include "base/err.h"
@@ -27,33 +28,21 @@
 #include "base/str.h"
 #include "base/subject.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "files_private.h"
 #include "logs/log_stream.h"
 #include "rt/log_limit.h"
 
-struct file_work { /* strings lie in its arena */
-    struct work work;
-    const char *path;
-    struct pod_file *files;
-    size_t files_len;
-    size_t max_bytes, max_lines;
-    int64_t max_log_bytes, max_log_files;
-    const char *text; /* read */
-    void (*read)(void *user, const char *text);
-    void (*resolved)(void *user, const struct err *err, const char *text);
-    void *user;       /* of read and resolved */
-    uint64_t subject; /* of resolved */
+struct file_write {
+    const char *dir;
+    const struct pod_file *files;
+    size_t len;
 };
 
-static struct file_work *file_work_new(struct pod_files *f, const char *path)
-{
-    struct file_work *w = work_new(sizeof(*w));
-
-    w->path = arena_strdup(w->work.arena, path);
-    list_push_back(&f->works, &w->work.node);
-    return w;
-}
+struct file_read {
+    const char *path;
+    size_t max_bytes, max_lines;
+    char *text; /* the result; NULL counts as empty */
+};
 
 /* ---- write ---- */
 
@@ -65,42 +54,36 @@ static int files_write_one(const struct pod_file *f, struct err *err)
     const int presence = f->only_if_absent ? path_presence(f->path, err) : PATH_ABSENT;
     if (presence != PATH_ABSENT)
         return presence;
-    const size_t len = strlen(f->text);
+    const char *text = str_or(f->text, "");
+    const size_t len = strlen(text);
     AUTO(close) int fd = open(f->path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, (mode_t)f->mode);
 
     if (fd < 0 || fchmod(fd, (mode_t)f->mode) < 0)
         return err_errno(err, errno, "write %s", f->path);
-    if (file_write_all(fd, f->text, len, err) < 0)
+    if (file_write_all(fd, text, len, err) < 0)
         return err_wrap(err, "%s", f->path);
     return ftruncate(fd, (off_t)len) < 0 ? err_errno(err, errno, "write %s", f->path) : 0;
 }
 
-static int files_run_write(void *request, struct err *err)
+static int files_run_write(void *user, struct err *err)
 {
-    struct file_work *w = request;
+    const struct file_write *w = user;
 
     effect("write pod files");
-    if (path_mkdirs(w->path, 0755, err) < 0)
+    if (path_mkdirs(w->dir, 0755, err) < 0)
         return err->code;
-    for (size_t i = 0; i < w->files_len; i++)
+    for (size_t i = 0; i < w->len; i++)
         if (files_write_one(&w->files[i], err) < 0)
             return err->code;
     return 0;
 }
 
-void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *folder,
-                     pod_done_fn done, void *user)
+int pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *dir, struct err *err)
 {
-    struct file_work *w = file_work_new(f, folder);
-    struct arena *arena = w->work.arena;
+    struct file_write request = { .dir = dir, .files = files, .len = len };
 
-    w->files = arena_alloc(arena, (len + 1) * sizeof(*files));
-    for (; w->files_len < len; w->files_len++) {
-        w->files[w->files_len] = files[w->files_len];
-        w->files[w->files_len].path = arena_strdup(arena, files[w->files_len].path);
-        w->files[w->files_len].text = arena_strdup(arena, str_or(files[w->files_len].text, ""));
-    }
-    work_start(&w->work, f->loop, WORKER_RUNTIME, files_run_write, done, user);
+    (void)f;
+    return files_run_on_worker(WORKER_RUNTIME, files_run_write, &request, err);
 }
 
 /* ---- trees ---- */
@@ -126,34 +109,35 @@ bool pod_files_had_directory(struct pod_files *f, const char *uid)
     return !f->has_found_all || map_get(&f->found_uids, uid);
 }
 
-static int run_remove_tree(void *request, struct err *err)
+static int run_remove_tree(void *path, struct err *err)
 {
-    struct file_work *w = request;
-
     effect("remove folder");
-    return path_remove_tree(w->path, err);
+    return path_remove_tree(path, err);
 }
 
-void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user)
+int pod_files_remove_tree(struct pod_files *f, const char *path, struct err *err)
 {
-    work_start(&file_work_new(f, path)->work, f->loop, WORKER_RUNTIME, run_remove_tree, done, user);
+    (void)f;
+    return files_run_on_worker(WORKER_RUNTIME, run_remove_tree, (char *)(uintptr_t)path, err);
 }
 
 /* ---- reading ---- */
 
-static void files_on_read(void *request, const struct err *err)
+static int files_read_on_worker(fiber_worker_fn run, struct file_read request, char **ret_text, struct err *err)
 {
-    const struct file_work *w = request;
+    const int r = files_run_on_worker(WORKER_RUNTIME, run, &request, err);
 
-    if (w->read)
-        w->read(w->user, err ? NULL : str_or(w->text, ""));
-    else
-        w->resolved(w->user, err, str_or(w->text, ""));
+    if (r < 0) {
+        free(request.text);
+        return r;
+    }
+    *ret_text = request.text ? request.text : xstrdup("");
+    return 0;
 }
 
-static int run_read_tail(void *request, struct err *err)
+static int run_read_tail(void *user, struct err *err)
 {
-    struct file_work *w = request;
+    struct file_read *w = user;
     AUTO(close) int fd = open(w->path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     struct stat st;
 
@@ -162,7 +146,7 @@ static int run_read_tail(void *request, struct err *err)
     if (!S_ISREG(st.st_mode)) /* what a container put there instead says nothing */
         return 0;
     size_t len = (size_t)st.st_size < w->max_bytes ? (size_t)st.st_size : w->max_bytes;
-    char *text = arena_alloc(w->work.arena, len + 1);
+    char *text = w->text = xcalloc(len + 1, 1);
     if (pread(fd, text, len, st.st_size - (off_t)len) < 0)
         return err_errno(err, errno, "read %s", w->path);
     size_t kept = 0;
@@ -170,40 +154,35 @@ static int run_read_tail(void *request, struct err *err)
         if (text[i])
             text[kept++] = text[i];
     text[kept] = '\0';
-    w->text = text;
     return 0;
 }
 
-static int run_read_log(void *request, struct err *err)
+static int run_read_log(void *user, struct err *err)
 {
-    struct file_work *w = request;
-    AUTO(free) char *text = log_tail(w->path, (int64_t)w->max_lines, w->max_bytes);
+    struct file_read *w = user;
 
-    w->text = arena_strdup(w->work.arena, text);
-    return text ? 0 : err_set(err, -EAGAIN, "cannot read %s", w->path);
+    w->text = log_tail(w->path, (int64_t)w->max_lines, w->max_bytes);
+    return w->text ? 0 : err_set(err, -EAGAIN, "cannot read %s", w->path);
 }
 
-void pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes,
-                         void (*done)(void *user, const char *text), void *user)
+char *pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes)
 {
-    struct file_work *w = file_work_new(f, path);
+    const struct file_read request = { .path = path, .max_bytes = max_bytes };
+    char *text = NULL;
 
-    w->max_bytes = max_bytes;
-    w->read = done;
-    w->user = user;
-    work_start(&w->work, f->loop, WORKER_RUNTIME, run_read_tail, files_on_read, w);
+    (void)f;
+    (void)files_read_on_worker(run_read_tail, request, &text, NULL);
+    return text;
 }
 
-void pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines, size_t max_bytes,
-                        void (*done)(void *user, const char *text), void *user)
+char *pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines, size_t max_bytes)
 {
-    struct file_work *w = file_work_new(f, path);
+    const struct file_read request = { .path = path, .max_lines = max_lines, .max_bytes = max_bytes };
+    char *text = NULL;
 
-    w->max_lines = max_lines;
-    w->max_bytes = max_bytes;
-    w->read = done;
-    w->user = user;
-    work_start(&w->work, f->loop, WORKER_RUNTIME, run_read_log, files_on_read, w);
+    (void)f;
+    (void)files_read_on_worker(run_read_log, request, &text, NULL);
+    return text;
 }
 
 /* ---- the node's resolver and hosts ---- */
@@ -237,62 +216,46 @@ static char *read_resolver_file(const char *path, struct err *err)
 }
 
 /* Where systemd-resolved serves on loopback, the servers behind it stand in a file of its own. */
-static int run_read_resolver(void *request, struct err *err)
+static int run_read_resolver(void *user, struct err *err)
 {
-    struct file_work *w = request;
-    AUTO(free) char *text = read_resolver_file(w->path, err);
+    struct file_read *w = user;
     AUTO(buf_done) struct buf behind = BUF_INIT(LIMIT_RESOLV_CONF_BYTES);
-    const int r = text && strstr(text, "nameserver 127.0.0.53")
-                      ? file_read_optional(AT_FDCWD, "/run/systemd/resolve/resolv.conf", &behind, err)
-                      : PATH_ABSENT;
 
-    w->text = arena_strdup(w->work.arena, r == PATH_PRESENT ? buf_str(&behind) : text);
+    w->text = read_resolver_file(w->path, err);
+    if (!w->text || !strstr(w->text, "nameserver 127.0.0.53"))
+        return err->code;
+    if (file_read_optional(AT_FDCWD, "/run/systemd/resolve/resolv.conf", &behind, err) == PATH_PRESENT)
+        free(TAKE(w->text, buf_take(&behind)));
     return err->code;
 }
 
-static void files_on_node_file_read(void *request, const struct err *err)
+static int run_read_hosts(void *user, struct err *err)
 {
-    const struct file_work *w = request;
-    SUBJECT_SCOPE(w->subject);
+    struct file_read *w = user;
 
-    files_on_read(request, err);
+    w->text = files_of_node(w->path, LIMIT_HOSTS_BYTES, err);
+    return err->code;
 }
 
 /* If a file of the node hangs, that is not the pod's fault, and the blocked workers must make the node unhealthy. */
-static void start_node_file_read(struct pod_files *f, struct file_work *w, work_run_fn run)
+static int files_read_of_node(fiber_worker_fn run, const char *path, char **ret_text, struct err *err)
 {
-    w->subject = subject_current();
     SUBJECT_SCOPE(0);
-    work_start(&w->work, f->loop, WORKER_RUNTIME, run, files_on_node_file_read, w);
+
+    err_clear(err);
+    return files_read_on_worker(run, (struct file_read){ .path = path }, ret_text, err);
 }
 
-void pod_files_read_resolver(struct pod_files *f, const char *path,
-                             void (*done)(void *user, const struct err *err, const char *text), void *user)
+int pod_files_read_resolver(struct pod_files *f, const char *path, char **ret_text, struct err *err)
 {
-    struct file_work *w = file_work_new(f, path);
-
-    w->resolved = done;
-    w->user = user;
-    start_node_file_read(f, w, run_read_resolver);
+    (void)f;
+    return files_read_of_node(run_read_resolver, path, ret_text, err);
 }
 
-static int run_read_hosts(void *request, struct err *err)
+int pod_files_read_hosts(struct pod_files *f, char **ret_text, struct err *err)
 {
-    struct file_work *w = request;
-    AUTO(free) char *text = files_of_node(w->path, LIMIT_HOSTS_BYTES, err);
-
-    w->text = arena_strdup(w->work.arena, text);
-    return err->code;
-}
-
-void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const struct err *err, const char *text),
-                          void *user)
-{
-    struct file_work *w = file_work_new(f, "/etc/hosts");
-
-    w->resolved = done;
-    w->user = user;
-    start_node_file_read(f, w, run_read_hosts);
+    (void)f;
+    return files_read_of_node(run_read_hosts, "/etc/hosts", ret_text, err);
 }
 
 /* ---- rotation of logs ---- */
@@ -501,100 +464,126 @@ int log_files_restore(const char *path, struct err *err)
     return rename(rotated.paths[len - 1], path) < 0 ? err_errno(err, errno, "rename %s", rotated.paths[len - 1]) : 0;
 }
 
-static int run_rotate(void *request, struct err *err)
-{
-    const struct file_work *w = request;
+/* ---- jobs on a log that their caller does not wait for ---- */
 
-    return log_files_rotate(w->path, w->max_log_bytes, w->max_log_files, err);
-}
-
-static int run_restore(void *request, struct err *err)
-{
-    return log_files_restore(((const struct file_work *)request)->path, err);
-}
-
-void pod_files_restore_log(struct pod_files *f, const char *path, pod_done_fn done, void *user)
-{
-    work_start(&file_work_new(f, path)->work, f->loop, WORKER_DISK, run_restore, done, user);
-}
-
-/* Nearly all logs are too small to be rotated. One job finds that out for all of them, instead of one job for each. */
-struct size_check {
-    struct list node;
+struct log_job {
+    struct list node; /* in a batch of size checks */
+    fiber_worker_fn run;
     const char *path;
     int64_t max_bytes, max_files;
     bool is_small;
     uint64_t subject;
-    pod_done_fn done;
+    pod_done_fn done; /* may be NULL */
     void *user;
 };
 
-struct size_checks { /* The checks lie in its arena. */
-    struct work work;
-    struct pod_files *files;
-    struct list items;
+static void log_job_run(void *user)
+{
+    struct log_job job = *(const struct log_job *)user;
+    AUTO(free) char *path = xstrdup(job.path);
+    struct err err = ERR_INIT;
+
+    job.path = path;
+    const int r = fiber_run_on_worker(WORKER_DISK, job.run, &job, &err);
+    if (job.done && !fiber_is_cancelled())
+        job.done(job.user, r < 0 ? &err : NULL);
+}
+
+static void log_job_start(struct pod_files *f, struct log_job *job)
+{
+    fiber_spawn(&f->fibers, f->loop, "log files", log_job_run, job);
+}
+
+static int run_rotate(void *user, struct err *err)
+{
+    const struct log_job *job = user;
+
+    return log_files_rotate(job->path, job->max_bytes, job->max_files, err);
+}
+
+static int run_restore(void *user, struct err *err)
+{
+    return log_files_restore(((const struct log_job *)user)->path, err);
+}
+
+void pod_files_restore_log(struct pod_files *f, const char *path, pod_done_fn done, void *user)
+{
+    log_job_start(f, &(struct log_job){ .run = run_restore, .path = path, .done = done, .user = user });
+}
+
+/* Nearly all logs are too small to be rotated. One job finds that out for all of them, instead of one job for each. */
+struct size_checks { /* It lies in its arena, with its jobs. */
+    struct arena *arena;
+    struct list jobs;
 };
 
-static int run_size_checks(void *request, struct err *err)
+static void size_checks_free(struct size_checks *checks)
 {
-    struct size_checks *checks = request;
-    struct size_check *c;
+    arena_unref(checks->arena);
+}
+DEFINE_CLEANUP(struct size_checks *, size_checks_free)
+
+static int run_size_checks(void *user, struct err *err)
+{
+    struct size_checks *checks = user;
+    struct log_job *job;
     struct stat st;
 
     (void)err;
-    list_each(c, &checks->items, struct size_check, node)
-        c->is_small = stat(c->path, &st) == 0 && st.st_size <= c->max_bytes;
+    list_each(job, &checks->jobs, struct log_job, node)
+        job->is_small = stat(job->path, &st) == 0 && st.st_size <= job->max_bytes;
     return 0;
 }
 
-static void on_size_checks(void *user, const struct err *err)
+static void rotate_large_logs(void *user)
 {
-    struct size_checks *checks = user;
+    struct pod_files *f = user;
+    AUTO(size_checks_free) struct size_checks *checks = TAKE_PTR(f->checks);
     struct err small = ERR_INIT;
-    struct size_check *c;
+    struct log_job *job;
 
-    (void)err;
+    if (files_run_on_worker(WORKER_DISK, run_size_checks, checks, NULL) < 0)
+        return;
+
     (void)err_set(&small, -EAGAIN, "the log is too small to rotate");
-    list_each(c, &checks->items, struct size_check, node) {
-        SUBJECT_SCOPE(c->subject);
+    list_each(job, &checks->jobs, struct log_job, node) {
+        SUBJECT_SCOPE(job->subject);
 
-        if (c->is_small) {
-            c->done(c->user, &small);
-            continue;
-        }
-        struct file_work *w = file_work_new(checks->files, c->path);
-        w->max_log_bytes = c->max_bytes;
-        w->max_log_files = c->max_files;
-        work_start(&w->work, checks->files->loop, WORKER_DISK, run_rotate, c->done, c->user);
+        if (job->is_small)
+            job->done(job->user, &small);
+        else
+            log_job_start(f, job);
     }
 }
 
 static void start_size_checks(struct loop_defer *d)
 {
     struct pod_files *f = container_of(d, struct pod_files, start_checks);
-    struct size_checks *checks = TAKE_PTR(f->checks);
 
-    list_push_back(&f->works, &checks->work.node);
-    work_start(&checks->work, f->loop, WORKER_DISK, run_size_checks, on_size_checks, checks);
+    fiber_spawn(&f->fibers, f->loop, "log sizes", rotate_large_logs, f);
 }
 
 void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, int64_t max_files, pod_done_fn done,
                       void *user)
 {
     if (!f->checks) {
-        f->checks = work_new(sizeof(*f->checks));
-        f->checks->files = f;
-        list_init(&f->checks->items);
+        struct arena *arena = arena_new(SIZE_MAX);
+
+        f->checks = ARENA_NEW(arena, struct size_checks);
+        f->checks->arena = arena;
+        list_init(&f->checks->jobs);
         loop_defer_start(&f->start_checks);
     }
-    struct size_check *c = ARENA_NEW(f->checks->work.arena, struct size_check);
-    *c = (struct size_check){ .path = arena_strdup(f->checks->work.arena, path),
-                              .max_bytes = max_bytes,
-                              .max_files = max_files,
-                              .subject = subject_current(),
-                              .done = done,
-                              .user = user };
-    list_push_back(&f->checks->items, &c->node);
+
+    struct log_job *job = ARENA_NEW(f->checks->arena, struct log_job);
+    *job = (struct log_job){ .run = run_rotate,
+                             .path = arena_strdup(f->checks->arena, path),
+                             .max_bytes = max_bytes,
+                             .max_files = max_files,
+                             .subject = subject_current(),
+                             .done = done,
+                             .user = user };
+    list_push_back(&f->checks->jobs, &job->node);
 }
 
 /* ---- logs of runs that are long over ---- */
@@ -663,21 +652,18 @@ void log_files_prune(const char *path, int64_t max_bytes)
     free(logs.items);
 }
 
-static int run_prune(void *request, struct err *err)
+static int run_prune(void *user, struct err *err)
 {
-    const struct file_work *w = request;
+    const struct log_job *job = user;
 
     (void)err;
-    log_files_prune(w->path, w->max_log_bytes);
+    log_files_prune(job->path, job->max_bytes);
     return 0;
 }
 
 void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes)
 {
-    struct file_work *w = file_work_new(f, path);
-
-    w->max_log_bytes = max_bytes;
-    work_start(&w->work, f->loop, WORKER_DISK, run_prune, NULL, NULL);
+    log_job_start(f, &(struct log_job){ .run = run_prune, .path = path, .max_bytes = max_bytes });
 }
 
 struct pod_files *pod_files_new(struct loop *loop)
@@ -685,7 +671,6 @@ struct pod_files *pod_files_new(struct loop *loop)
     struct pod_files *f = NEW(struct pod_files);
 
     f->loop = loop;
-    list_init(&f->works);
     list_init(&f->link_requests);
     loop_defer_init(&f->start_checks, loop, "log sizes", start_size_checks);
     return f;
@@ -697,9 +682,9 @@ struct pod_files *pod_files_free(struct pod_files *f)
         return NULL;
     loop_defer_stop(&f->start_checks);
     if (f->checks)
-        arena_unref(f->checks->work.arena);
+        size_checks_free(f->checks);
     link_requests_drop(f);
-    works_forget(&f->works);
+    fiber_group_cancel(&f->fibers);
     worker_drain(f->loop);
     map_done(&f->found_uids);
     free(f);

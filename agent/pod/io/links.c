@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/arena.h"
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/limits.h"
@@ -15,13 +16,11 @@
 #include "base/str.h"
 #include "base/subject.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "files_private.h"
 
-struct link_request {
-    struct work work;
-    struct list queue_node;
-    struct pod_files *files;
+struct link_request { /* It lies in its arena. */
+    struct arena *arena;
+    struct list node;
     enum pod_link_change change;
     struct pod_link *links;
     size_t len;
@@ -29,6 +28,13 @@ struct link_request {
     pod_done_fn done;
     void *user;
 };
+
+static void link_request_free(struct link_request *r)
+{
+    list_remove(&r->node);
+    arena_unref(r->arena);
+}
+DEFINE_CLEANUP(struct link_request *, link_request_free)
 
 static int log_link_create(const struct pod_link *link, struct err *err)
 {
@@ -83,63 +89,55 @@ static int run_request(void *request, struct err *err)
     return err->code;
 }
 
-static void on_request_done(void *user, const struct err *err);
-
-/* All pods share the directory, so it is no pod's fault if it hangs. */
-static void start_first_request(struct pod_files *f)
+static void run_requests(void *user)
 {
-    struct link_request *r = list_entry(f->link_requests.next, struct link_request, queue_node);
-    SUBJECT_SCOPE(0);
+    struct pod_files *f = user;
 
-    list_push_back(&f->works, &r->work.node);
-    work_start(&r->work, f->loop, WORKER_RUNTIME, run_request, on_request_done, r);
-}
+    while (!list_empty(&f->link_requests)) {
+        AUTO(link_request_free) struct link_request *r = list_entry(f->link_requests.next, struct link_request, node);
+        struct err err = ERR_INIT;
 
-static void on_request_done(void *user, const struct err *err)
-{
-    struct link_request *r = user;
-    SUBJECT_SCOPE(r->subject);
+        list_remove(&r->node);
+        const int result = fiber_run_on_worker(WORKER_RUNTIME, run_request, r, &err);
+        if (fiber_is_cancelled())
+            return;
 
-    list_remove(&r->queue_node);
-    if (!list_empty(&r->files->link_requests))
-        start_first_request(r->files);
-    if (r->done)
-        r->done(r->user, err);
+        SUBJECT_SCOPE(r->subject);
+        if (r->done)
+            r->done(r->user, result < 0 ? &err : NULL);
+    }
+    f->is_changing_links = false;
 }
 
 void pod_files_change_links(struct pod_files *f, enum pod_link_change change, const struct pod_link *links, size_t len,
                             pod_done_fn done, void *user)
 {
-    struct link_request *r = work_new(sizeof(*r));
-    const bool is_first = list_empty(&f->link_requests);
+    struct arena *arena = arena_new(SIZE_MAX);
+    struct link_request *r = ARENA_NEW(arena, struct link_request);
 
-    r->files = f;
+    r->arena = arena;
     r->change = change;
     r->subject = subject_current();
     r->done = done;
     r->user = user;
-    r->links = arena_alloc(r->work.arena, (len + 1) * sizeof(*links));
+    r->links = arena_alloc(arena, (len + 1) * sizeof(*links));
     for (size_t i = 0; i < len; i++) {
         if (!links[i].path)
             continue;
-        r->links[r->len].path = arena_strdup(r->work.arena, links[i].path);
-        r->links[r->len].target = arena_strdup(r->work.arena, links[i].target);
+        r->links[r->len].path = arena_strdup(arena, links[i].path);
+        r->links[r->len].target = arena_strdup(arena, links[i].target);
         r->len++;
     }
-    list_push_back(&f->link_requests, &r->queue_node);
-    if (is_first)
-        start_first_request(f);
+    list_push_back(&f->link_requests, &r->node);
+    if (f->is_changing_links)
+        return;
+
+    SUBJECT_SCOPE(0); /* All pods share the directory, so it is no pod's fault if it hangs. */
+    f->is_changing_links = true;
+    fiber_spawn(&f->fibers, f->loop, "log links", run_requests, f);
 }
 
 void link_requests_drop(struct pod_files *f)
 {
-    struct link_request *r;
-    bool is_running = true;
-
-    list_each(r, &f->link_requests, struct link_request, queue_node) {
-        list_remove(&r->queue_node);
-        if (!is_running)
-            arena_unref(r->work.arena);
-        is_running = false;
-    }
+    list_destroy(&f->link_requests, struct link_request, node, link_request_free);
 }

@@ -14,15 +14,16 @@
 
 #include "base/clock.h"
 #include "base/effect.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/loop.h"
 #include "base/map.h"
+#include "base/mem.h"
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "io/local.h"
 #include "logs/deleted_logs.h"
 #include "pod/providers.h"
@@ -38,8 +39,7 @@ struct log_grace {
     int64_t period_ms;
     struct map dirs; /* path → struct grace_dir */
     struct list due; /* the directories that wait for their removal */
-    struct list works;
-    bool is_stopped;
+    struct fiber_group fibers;
 };
 
 struct grace_waiter {
@@ -55,11 +55,6 @@ struct grace_dir {
     struct loop_timer timer; /* runs unless the directory is due or a step is in flight */
     struct list due_node;
     struct grace_waiter *waiters;
-};
-
-struct grace_work {
-    struct work work;
-    const struct grace_dir *dir;
 };
 
 /* Ends the wait for the timer or in the queue. Returns false if a step is in flight instead. */
@@ -106,15 +101,6 @@ static void grace_wake_waiters(struct grace_waiter *next)
     }
 }
 
-static void grace_start_work(struct grace_dir *d, work_run_fn run, work_done_fn done)
-{
-    struct grace_work *w = work_new(sizeof(*w));
-
-    w->dir = d;
-    list_push_back(&d->owner->works, &w->work.node);
-    work_start(&w->work, d->timer.loop, WORKER_RUNTIME, run, done, d);
-}
-
 /* Returns the directory POD of a link to POD/CONTAINER/N.log, or "" for anything else. */
 static int read_linked_pod_dir(const char *link, char ret[LIMIT_PATH_BYTES], struct err *err)
 {
@@ -135,30 +121,10 @@ static int read_linked_pod_dir(const char *link, char ret[LIMIT_PATH_BYTES], str
 
 static void grace_remove_due(struct log_grace *g);
 
-static void grace_on_removed(void *user, const struct err *err)
-{
-    struct grace_dir *d = user;
-
-    d->owner->port.removals--;
-    if (d->owner->is_stopped)
-        return;
-    grace_remove_due(d->owner);
-    if (err && log_is_news(clock_boot_ms(), "remove deleted logs %d", err->code))
-        log_warn("pod", "cannot remove the logs of a deleted pod", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    if (err && errno_is_transient(err->code)) {
-        loop_timer_start(&d->timer, GRACE_RETRY_MS);
-        return;
-    }
-    struct grace_waiter *waiters = TAKE_PTR(d->waiters);
-
-    grace_dir_free(d);
-    grace_wake_waiters(waiters);
-}
-
 /* A link whose name was too long may belong to a later pod by now. */
-static int grace_run_unlink(void *request, struct err *err)
+static int grace_run_unlink(void *user, struct err *err)
 {
-    const struct grace_dir *d = ((struct grace_work *)request)->dir;
+    const struct grace_dir *d = user;
     char dir[LIMIT_PATH_BYTES];
 
     for (char **link = d->links; *link; link++) {
@@ -176,24 +142,48 @@ static int grace_run_unlink(void *request, struct err *err)
     return path_unlink(d->marker, err);
 }
 
-static void grace_on_unlinked(void *user, const struct err *err)
+static int grace_remove_files(struct grace_dir *d, struct err *err)
+{
+    const struct pod_providers *providers = d->owner->providers;
+    const int r = fiber_run_on_worker(WORKER_RUNTIME, grace_run_unlink, d, err);
+
+    if (errno_is_transient(r) || fiber_is_cancelled())
+        return r;
+
+    err_clear(err);
+    if (providers->log_retention)
+        return providers->log_retention->add(providers->log_retention, d->path, d->deleted_wall_ns, err);
+    return pod_files_remove_tree(providers->files, d->path, err);
+}
+
+static void grace_run_removal(void *user)
 {
     struct grace_dir *d = user;
-    const struct pod_providers *providers = d->owner->providers;
+    struct err err = ERR_INIT;
 
-    if (err && errno_is_transient(err->code))
-        grace_on_removed(d, err);
-    else if (providers->log_retention)
-        providers->log_retention->add(providers->log_retention, d->path, d->deleted_wall_ns, grace_on_removed, d);
-    else
-        pod_files_remove_tree(providers->files, d->path, grace_on_removed, d);
+    d->owner->port.removals++;
+    const int r = grace_remove_files(d, &err);
+    if (fiber_is_cancelled())
+        return;
+    d->owner->port.removals--;
+    grace_remove_due(d->owner);
+
+    if (r < 0 && log_is_news(clock_boot_ms(), "remove deleted logs %d", r))
+        log_warn("pod", "cannot remove the logs of a deleted pod", "error=" LOG_Q, LOG_QUOTE(err.msg));
+    if (errno_is_transient(r)) {
+        loop_timer_start(&d->timer, GRACE_RETRY_MS);
+        return;
+    }
+
+    struct grace_waiter *waiters = TAKE_PTR(d->waiters);
+    grace_dir_free(d);
+    grace_wake_waiters(waiters);
 }
 
 static void grace_remove(struct grace_dir *d)
 {
     (void)grace_stop_waiting(d);
-    d->owner->port.removals++;
-    grace_start_work(d, grace_run_unlink, grace_on_unlinked);
+    fiber_spawn(&d->owner->fibers, d->timer.loop, "removal of logs", grace_run_removal, d);
 }
 
 static void grace_remove_due(struct log_grace *g)
@@ -261,9 +251,9 @@ static struct grace_dir *grace_dir_new(struct log_grace *g, const char *path, in
     return d;
 }
 
-static int grace_run_mark(void *request, struct err *err)
+static int grace_run_mark(void *user, struct err *err)
 {
-    const char *marker = ((struct grace_work *)request)->dir->marker;
+    const char *marker = ((const struct grace_dir *)user)->marker;
 
     effect("mark logs");
     AUTO(close) int fd = open(marker, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -271,12 +261,16 @@ static int grace_run_mark(void *request, struct err *err)
     return fd < 0 ? err_errno(err, errno, "create %s", marker) : 0;
 }
 
-/* The usual errors mean that the pod has no logs, or that the disk is full. */
-static void grace_on_marked(void *user, const struct err *err)
+static void grace_mark(void *user)
 {
     struct grace_dir *d = user;
+    const int r = fiber_run_on_worker(WORKER_RUNTIME, grace_run_mark, d, NULL);
 
-    if (err || d->owner->settings->policy.disk_is_short) {
+    if (fiber_is_cancelled())
+        return;
+
+    /* The usual errors mean that the pod has no logs, or that the disk is full. */
+    if (r < 0 || d->owner->settings->policy.disk_is_short) {
         grace_remove(d);
         return;
     }
@@ -293,7 +287,7 @@ static bool grace_begin(struct pod_log_grace *port, const char *pod_dir, char *c
     if (d) { /* The record has outlived an agent, or a static pod has come and gone again without a container. */
         grace_add_waiter(d, done, user);
         if (grace_stop_waiting(d))
-            grace_start_work(d, grace_run_mark, grace_on_marked);
+            fiber_spawn(&g->fibers, g->providers->loop, "marker of logs", grace_mark, d);
         return true;
     }
     if (g->settings->policy.disk_is_short || map_len(&g->dirs) >= GRACE_PODS_MAX)
@@ -302,7 +296,7 @@ static bool grace_begin(struct pod_log_grace *port, const char *pod_dir, char *c
     for (; *links; links++)
         strv_push(&d->links, *links);
     grace_add_waiter(d, done, user);
-    grace_start_work(d, grace_run_mark, grace_on_marked);
+    fiber_spawn(&g->fibers, g->providers->loop, "marker of logs", grace_mark, d);
     return true;
 }
 
@@ -367,7 +361,6 @@ struct pod_log_grace *log_grace_new(const struct pod_providers *providers, const
         .period_ms = period_ms,
     };
     list_init(&g->due);
-    list_init(&g->works);
     return &g->port;
 }
 
@@ -378,8 +371,7 @@ void log_grace_stop(struct pod_log_grace *port)
     struct log_grace *g = container_of(port, struct log_grace, port);
     struct grace_dir *d;
 
-    g->is_stopped = true;
-    works_forget(&g->works);
+    fiber_group_cancel(&g->fibers);
     map_each(d, &g->dirs)
         loop_timer_stop(&d->timer);
 }

@@ -4,9 +4,10 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/loop.h"
+#include "base/mem.h"
 #include "base/presence.h"
-#include "base/work.h"
 #include "config/config.h"
+#include "files_private.h"
 #include "io/local.h"
 #include "logs/deleted_logs.h"
 
@@ -16,66 +17,60 @@ struct log_retention {
     struct pod_log_retention port;
     const struct pod_settings *settings;
     struct deleted_logs_limits limits;
-    struct list works;
+    struct fiber_group pruning;
     struct loop_timer timer;
-    bool is_pruning;
     bool is_stale; /* Something has changed since the last pruning began. */
 };
 
-struct retention_work {
-    struct work work;
-    struct log_retention *owner;
+struct retention_job {
     const char *logs_dir, *pod_dir;
     struct deleted_logs_limits limits;
     int64_t deleted_wall_ns, next_ms;
-    pod_done_fn done;
-    void *user;
 };
 
-static struct retention_work *retention_work_new(struct log_retention *r)
+static struct retention_job retention_job_of(const struct log_retention *r)
 {
-    struct retention_work *w = work_new(sizeof(*w));
+    struct retention_job job = { .logs_dir = r->settings->logs_dir };
 
-    w->owner = r;
-    w->logs_dir = arena_strdup(w->work.arena, r->settings->logs_dir);
     if (!r->settings->policy.disk_is_short)
-        w->limits = r->limits;
-    list_push_back(&r->works, &w->work.node);
-    return w;
+        job.limits = r->limits;
+    return job;
 }
 
-static int retention_run_prune(void *request, struct err *err)
+static int retention_run_prune(void *user, struct err *err)
 {
-    struct retention_work *w = request;
+    struct retention_job *job = user;
 
-    w->next_ms = deleted_logs_prune(w->logs_dir, &w->limits, clock_wall_ns(), err);
-    return w->next_ms < 0 ? err->code : 0;
+    job->next_ms = deleted_logs_prune(job->logs_dir, &job->limits, clock_wall_ns(), err);
+    return job->next_ms < 0 ? err->code : 0;
 }
 
-static void retention_on_pruned(void *user, const struct err *err)
+static void retention_prune(void *user)
 {
-    const struct retention_work *w = user;
-    struct log_retention *r = w->owner;
-    const int64_t next_ms = err ? PRUNE_RETRY_MS : w->next_ms;
+    struct log_retention *r = user;
+    struct retention_job job = retention_job_of(r);
+    struct err err = ERR_INIT;
 
-    r->is_pruning = false;
-    if (err)
-        log_warn("pod", "cannot prune the logs of deleted pods, retrying", "error=" LOG_Q, LOG_QUOTE(err->msg));
-    if (r->is_stale || next_ms)
-        loop_timer_start(&r->timer, r->is_stale || next_ms < PRUNE_DELAY_MS ? PRUNE_DELAY_MS : next_ms);
+    const int result = fiber_run_on_worker(WORKER_DISK, retention_run_prune, &job, &err);
+    if (fiber_is_cancelled())
+        return;
+
+    if (result < 0) {
+        log_warn("pod", "cannot prune the logs of deleted pods, retrying", "error=" LOG_Q, LOG_QUOTE(err.msg));
+        job.next_ms = PRUNE_RETRY_MS;
+    }
+    if (r->is_stale || job.next_ms)
+        loop_timer_start(&r->timer, r->is_stale || job.next_ms < PRUNE_DELAY_MS ? PRUNE_DELAY_MS : job.next_ms);
 }
 
 static void retention_on_timer(struct loop_timer *t)
 {
     struct log_retention *r = container_of(t, struct log_retention, timer);
+    const bool is_pruning = !fiber_group_is_empty(&r->pruning);
 
-    r->is_stale = r->is_pruning;
-    if (r->is_pruning)
-        return;
-    r->is_pruning = true;
-    struct retention_work *w = retention_work_new(r);
-
-    work_start(&w->work, t->loop, WORKER_DISK, retention_run_prune, retention_on_pruned, w);
+    r->is_stale = is_pruning;
+    if (!is_pruning)
+        fiber_spawn(&r->pruning, t->loop, "logs of deleted pods", retention_prune, r);
 }
 
 static void retention_reclaim(struct pod_log_retention *port)
@@ -83,9 +78,9 @@ static void retention_reclaim(struct pod_log_retention *port)
     loop_timer_start(&container_of(port, struct log_retention, port)->timer, 0);
 }
 
-static int retention_run_add(void *request, struct err *err)
+static int retention_run_add(void *user, struct err *err)
 {
-    const struct retention_work *w = request;
+    const struct retention_job *w = user;
 
     if (w->limits.max_age_ms) {
         if (deleted_logs_add(w->logs_dir, w->pod_dir, w->deleted_wall_ns, err) == 0)
@@ -96,28 +91,21 @@ static int retention_run_add(void *request, struct err *err)
     return path_remove_tree(w->pod_dir, err);
 }
 
-static void retention_on_added(void *user, const struct err *err)
-{
-    const struct retention_work *w = user;
-
-    if (w->limits.max_age_ms && !w->owner->is_stale) {
-        w->owner->is_stale = true;
-        loop_timer_start(&w->owner->timer, PRUNE_DELAY_MS);
-    }
-    w->done(w->user, err);
-}
-
-static void retention_add(struct pod_log_retention *port, const char *pod_dir, int64_t deleted_wall_ns,
-                          pod_done_fn done, void *user)
+/* The callers are cancelled before the provider is freed. */
+static int retention_add(struct pod_log_retention *port, const char *pod_dir, int64_t deleted_wall_ns, struct err *err)
 {
     struct log_retention *r = container_of(port, struct log_retention, port);
-    struct retention_work *w = retention_work_new(r);
+    struct retention_job job = retention_job_of(r);
 
-    w->pod_dir = arena_strdup(w->work.arena, pod_dir);
-    w->deleted_wall_ns = deleted_wall_ns;
-    w->done = done;
-    w->user = user;
-    work_start(&w->work, r->timer.loop, WORKER_RUNTIME, retention_run_add, retention_on_added, w);
+    job.pod_dir = pod_dir;
+    job.deleted_wall_ns = deleted_wall_ns;
+    const int result = files_run_on_worker(WORKER_RUNTIME, retention_run_add, &job, err);
+
+    if (!fiber_is_cancelled() && job.limits.max_age_ms && !r->is_stale) {
+        r->is_stale = true;
+        loop_timer_start(&r->timer, PRUNE_DELAY_MS);
+    }
+    return result;
 }
 
 struct pod_log_retention *log_retention_new(struct loop *loop, const struct pod_settings *settings,
@@ -135,7 +123,6 @@ struct pod_log_retention *log_retention_new(struct loop *loop, const struct pod_
         .settings = settings,
         .limits = { .max_age_ms = config->deleted_logs_ms, .max_bytes = config->deleted_logs_bytes },
     };
-    list_init(&r->works);
     loop_timer_init(&r->timer, loop, "logs of deleted pods", retention_on_timer);
     loop_timer_start(&r->timer, 0);
     return &r->port;
@@ -148,6 +135,6 @@ void log_retention_free(struct pod_log_retention *port)
     struct log_retention *r = container_of(port, struct log_retention, port);
 
     loop_timer_stop(&r->timer);
-    works_forget(&r->works);
+    fiber_group_cancel(&r->pruning);
     free(r);
 }

@@ -18,10 +18,10 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/fiber.h"
 #include "base/mem.h"
 #include "base/proc.h"
 #include "base/str.h"
-#include "base/work.h"
 #include "rt/runtime.h"
 
 enum net_file { NET_SNMP, NET_DEV, NET_SOCKSTAT, NET_SOCKSTAT6, NET_TCP, NET_TCP6, NET_FILE_NR };
@@ -36,11 +36,10 @@ struct kernel_sockets {
     struct pod_sockets base;
     struct loop *loop;
     struct rt_sandboxes *sandboxes;
-    struct list requests;
+    struct fiber_group samples;
 };
 
 struct sample_request {
-    struct work work;
     int netns_fd; /* or -errno */
     int fds[NET_FILE_NR];
     bool counts_unsent;
@@ -193,27 +192,26 @@ static int sample_run(void *arg, struct err *err)
     return r < 0 ? err_errno(err, -r, "read the pod's sockets") : 0;
 }
 
-static void sample_on_done(void *user, const struct err *err)
+static void sample_fiber(void *user)
 {
-    const struct sample_request *request = user;
+    struct sample_request request = *(const struct sample_request *)user;
+    const int r = fiber_run_on_worker(WORKER_RUNTIME, sample_run, &request, NULL);
 
-    request->done(request->user, err ? NULL : &request->sample);
+    if (!fiber_is_cancelled())
+        request.done(request.user, r < 0 ? NULL : &request.sample);
 }
 
 static void sample_start(struct pod_sockets *base, const char *sandbox_id, bool counts_unsent, pod_sample_fn done,
                          void *user)
 {
     struct kernel_sockets *s = container_of(base, struct kernel_sockets, base);
-    struct sample_request *request = work_new(sizeof(*request));
+    struct sample_request request = {
+        .netns_fd = -ENOTSUP, .counts_unsent = counts_unsent, .done = done, .user = user
+    };
 
-    request->netns_fd = -ENOTSUP;
     if (s->sandboxes->ops->open_network)
-        request->netns_fd = s->sandboxes->ops->open_network(s->sandboxes, sandbox_id);
-    request->counts_unsent = counts_unsent;
-    request->done = done;
-    request->user = user;
-    list_push_back(&s->requests, &request->work.node);
-    work_start(&request->work, s->loop, WORKER_RUNTIME, sample_run, sample_on_done, request);
+        request.netns_fd = s->sandboxes->ops->open_network(s->sandboxes, sandbox_id);
+    fiber_spawn(&s->samples, s->loop, "sample of sockets", sample_fiber, &request);
 }
 
 struct pod_sockets *pod_sockets_new(struct loop *loop, struct rt_sandboxes *sandboxes)
@@ -223,7 +221,6 @@ struct pod_sockets *pod_sockets_new(struct loop *loop, struct rt_sandboxes *sand
     s->base.sample = sample_start;
     s->loop = loop;
     s->sandboxes = sandboxes;
-    list_init(&s->requests);
     return &s->base;
 }
 
@@ -233,7 +230,7 @@ struct pod_sockets *pod_sockets_free(struct pod_sockets *base)
         return NULL;
     struct kernel_sockets *s = container_of(base, struct kernel_sockets, base);
 
-    works_forget(&s->requests);
+    fiber_group_cancel(&s->samples);
     free(s);
     return NULL;
 }

@@ -17,7 +17,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/arena.h"
 #include "base/effect.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/list.h"
@@ -30,7 +32,6 @@
 #include "base/str.h"
 #include "base/subject.h"
 #include "base/transient.h"
-#include "base/work.h"
 #include "decide/record.h"
 #include "io/store.h"
 
@@ -54,16 +55,23 @@ struct pod_store {
     struct loop_timer sync;
 };
 
-struct store_work { /* strings lie in its arena */
-    struct work work;
+struct store_work { /* It lies in its arena, with its strings. It has no fiber, because thousands may be waiting. */
+    struct arena *arena;
+    struct list node;
+    struct worker_job job;
+    struct err err;
     struct pod_store *store;
     const char *uid, *pod_dir;
     const char *object, *record, *refs;
-    struct map directories; /* The keys are the directories to sync. The work owns the map. */
-    work_run_fn run;
+    fiber_worker_fn run;
     pod_done_fn done; /* of a save */
     pod_store_refs_fn read;
     void *user;
+};
+
+struct store_sync {
+    const struct pod_store *store;
+    struct map directories; /* The keys are the directories to sync. */
 };
 
 /* ---- on a worker ---- */
@@ -100,7 +108,7 @@ static int parse_refs(void *user, const char *text, size_t len, struct err *err)
 {
     struct store_work *w = user;
     struct json_raw checked;
-    int r = json_decode(&json_raw_type, text, len, NULL, w->work.arena, &checked, err);
+    int r = json_decode(&json_raw_type, text, len, NULL, w->arena, &checked, err);
     w->refs = r == 0 ? checked.text : NULL;
     return r;
 }
@@ -147,7 +155,7 @@ static int run_save_synced(void *request, struct err *err)
 
 static int run_sync(void *request, struct err *err)
 {
-    const struct store_work *w = request;
+    const struct store_sync *w = request;
     const char *directory;
     if (map_len(&w->directories) >= SYNCFS_FROM_DIRECTORIES) {
         AUTO(close) int fd = open(w->store->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -172,23 +180,33 @@ static void remember_unsynced(struct pod_store *s, const char *pod_dir)
         loop_timer_start(&s->sync, SYNC_DELAY_MS);
 }
 
-static void store_on_done(void *request, const struct err *err);
+static void store_run(struct worker_job *job)
+{
+    struct store_work *w = container_of(job, struct store_work, job);
+
+    (void)w->run(w, &w->err);
+}
+
+static void store_on_done(struct worker_job *job);
 
 /* Starts the operation at the head of the pod's queue, or frees the queue if it is empty. */
 static void store_start_first(struct pod_store *s, const char *uid)
 {
     struct list *queue = map_get(&s->queues, uid);
-    struct store_work *w = list_first(queue, struct store_work, work.node);
+    struct store_work *w = list_first(queue, struct store_work, node);
     SUBJECT_SCOPE(subject_of(uid));
     if (w)
-        work_start(&w->work, s->loop, WORKER_DISK, w->run, store_on_done, w);
+        worker_submit(s->loop, WORKER_DISK, &w->job, store_run, store_on_done);
     else
         free(map_remove(&s->queues, uid));
 }
 
-static void store_on_done(void *request, const struct err *err)
+static void store_on_done(struct worker_job *job)
 {
-    const struct store_work *w = request;
+    struct store_work *w = container_of(job, struct store_work, job);
+    const struct err *err = w->err.code ? &w->err : NULL;
+
+    list_remove(&w->node);
     store_start_first(w->store, w->uid);
     if (err && !w->done && !(w->run == run_keep_refs && map_get(&w->store->unwritten, w->uid)))
         log_error("record",
@@ -208,15 +226,18 @@ static void store_on_done(void *request, const struct err *err)
         w->done(w->user, err);
     if (w->read)
         w->read(w->user, w->uid, w->refs);
+    arena_unref(w->arena);
 }
 
-static struct store_work *store_work_new(struct pod_store *s, const char *uid, work_run_fn run)
+static struct store_work *store_work_new(struct pod_store *s, const char *uid, fiber_worker_fn run)
 {
-    struct store_work *w = work_new(sizeof(*w));
+    struct arena *arena = arena_new(SIZE_MAX);
+    struct store_work *w = ARENA_NEW(arena, struct store_work);
+    w->arena = arena;
     w->store = s;
     w->run = run;
-    w->uid = arena_strdup(w->work.arena, uid);
-    w->pod_dir = arena_printf(w->work.arena, "%s/%s", s->dir, uid);
+    w->uid = arena_strdup(w->arena, uid);
+    w->pod_dir = arena_printf(w->arena, "%s/%s", s->dir, uid);
     return w;
 }
 
@@ -230,7 +251,7 @@ static void store_queue(struct store_work *w)
         list_init(queue);
         (void)map_put(&w->store->queues, w->uid, queue);
     }
-    list_push_back(queue, &w->work.node);
+    list_push_back(queue, &w->node);
     if (!busy)
         store_start_first(w->store, w->uid);
 }
@@ -238,8 +259,8 @@ static void store_queue(struct store_work *w)
 static void store_queue_save(struct store_work *w, const char *pod_json, const char *record_json, pod_done_fn done,
                              void *user)
 {
-    w->object = arena_strdup(w->work.arena, pod_json);
-    w->record = arena_strdup(w->work.arena, record_json);
+    w->object = arena_strdup(w->arena, pod_json);
+    w->record = arena_strdup(w->arena, record_json);
     w->done = done;
     w->user = user;
     store_queue(w);
@@ -270,7 +291,7 @@ void pod_store_remove_refs(struct pod_store *s, const char *uid)
 void pod_store_save_refs(struct pod_store *s, const char *uid, const char *text)
 {
     struct store_work *w = store_work_new(s, uid, run_keep_refs);
-    w->refs = arena_strdup(w->work.arena, text);
+    w->refs = arena_strdup(w->arena, text);
     store_queue(w);
 }
 
@@ -282,14 +303,19 @@ void pod_store_read_refs(struct pod_store *s, const char *uid, pod_store_refs_fn
     store_queue(w);
 }
 
-static void store_on_synced(void *request, const struct err *err)
+static void store_sync_directories(void *user)
 {
-    struct store_work *w = request;
-    struct pod_store *s = w->store;
+    struct pod_store *s = user;
+    struct store_sync sync = { .store = s, .directories = TAKE(s->unsynced, (struct map)MAP_INIT) };
+    struct err err = ERR_INIT;
     const char *directory;
-    for (size_t i = 0; err && errno_is_transient(err->code) && map_next(&w->directories, &i, &directory, NULL);)
+
+    s->syncing = true;
+    const int r = fiber_run_on_worker(WORKER_DISK, run_sync, &sync, &err);
+
+    for (size_t i = 0; errno_is_transient(r) && map_next(&sync.directories, &i, &directory, NULL);)
         remember_unsynced(s, directory);
-    map_done(&w->directories);
+    map_done(&sync.directories);
     s->syncing = false;
     if ((map_len(&s->unsynced) || map_len(&s->unwritten)) && !loop_timer_running(&s->sync))
         loop_timer_start(&s->sync, SYNC_DELAY_MS);
@@ -309,11 +335,7 @@ static void store_on_sync(struct loop_timer *t)
     for (size_t i = 0; map_next(&s->unwritten, &i, &uid, &text);)
         if (!map_get(&s->queues, uid)) /* Otherwise a newer text may be on its way. */
             pod_store_save_refs(s, uid, text);
-    struct store_work *w = work_new(sizeof(*w));
-    w->store = s;
-    w->directories = TAKE(s->unsynced, (struct map)MAP_INIT);
-    s->syncing = true;
-    work_start(&w->work, s->loop, WORKER_DISK, run_sync, store_on_synced, w);
+    fiber_spawn(NULL, s->loop, "fsync of records", store_sync_directories, s); /* pod_store_free() waits for its job. */
 }
 
 /* ---- reading ---- */

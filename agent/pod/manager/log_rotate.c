@@ -28,17 +28,12 @@ enum { FLOOD_CHECK_MS = 1000 };
 struct rotation {
     struct pod_task task;
     const struct rt_container *run; /* counted */
+    bool log_is_missing;
 };
 
 static void rotation_release(struct pod_task *task)
 {
     rt_container_unref(container_of(task, struct rotation, task)->run);
-}
-
-static void rotation_end(void *user, const struct err *err)
-{
-    (void)err;
-    pod_task_free(&((struct rotation *)user)->task);
 }
 
 static void check_again_soon(struct pods *p)
@@ -56,49 +51,57 @@ void log_rotation_undo(struct pod_worker *w, const struct rt_container *c)
         pod_files_restore_log(w->pods->providers->files, c->log_path, NULL, NULL);
 }
 
-/* A container that has exited meanwhile creates no new log, so its old one gets its name back. */
-static void on_reopened(void *user, const struct err *err, const void *result)
+static int restore_log_directory(const struct rotation *r)
 {
-    struct rotation *r = user;
-    struct pods *p = r->task.pods;
+    const struct rt_container *c = worker_find_container(r->task.worker, r->run->id);
+    const char *path = r->run->log_path;
+    const char *slash = strrchr(path, '/');
+    struct err err = ERR_INIT;
 
-    (void)result;
-    if (r->task.worker && err) {
-        pod_files_restore_log(p->providers->files, r->run->log_path, rotation_end, r);
+    if (!c || c->state != RT_CONTAINER_RUNNING || !slash)
+        return -ENOENT;
+
+    AUTO(free) char *dir = xstrndup(path, (size_t)(slash - path));
+    return pod_files_write(r->task.pods->providers->files, NULL, 0, dir, &err);
+}
+
+static void rotation_reopen(struct pod_task *task)
+{
+    const struct rotation *r = container_of(task, struct rotation, task);
+    const struct pod_providers *providers = task->pods->providers;
+    struct rt_containers *containers = providers->runtime->containers;
+
+    if (r->log_is_missing && restore_log_directory(r) < 0)
+        return;
+    if (!containers->ops->reopen_log)
+        return;
+
+    if (pod_task_wait_op(task, containers->ops->reopen_log(containers, r->run->id, &task->call), NULL) == 0) {
+        check_again_soon(task->pods);
         return;
     }
-    if (r->task.worker)
-        check_again_soon(p);
-    pod_task_free(&r->task);
+    if (!task->worker)
+        return;
+
+    /* A container that has exited meanwhile creates no new log, so its old one gets its name back. */
+    pod_files_restore_log(providers->files, r->run->log_path, pod_task_on_done, task);
+    (void)pod_task_wait(task, NULL);
 }
 
-static void rotation_reopen(void *user, const struct err *err)
-{
-    struct rotation *r = user;
-    struct rt_containers *containers = r->task.pods->providers->runtime->containers;
-
-    if (err || !r->task.worker || !containers->ops->reopen_log)
-        pod_task_free(&r->task);
-    else
-        (void)containers->ops->reopen_log(containers, r->run->id, &(struct rt_call){ .done = on_reopened, .user = r });
-}
-
+/* Nearly all checks end here, so they have no fiber. */
 static void on_rotated(void *user, const struct err *err)
 {
     struct rotation *r = user;
-    const struct pod_worker *w = r->task.worker;
-    const struct rt_container *c = w && err && err->code == -ENOENT ? worker_find_container(w, r->run->id) : NULL;
-    const char *slash = strrchr(r->run->log_path, '/');
+    const int code = err ? err->code : 0;
 
-    if (w && err && err->code == -EBUSY)
-        check_again_soon(w->pods);
-    if (!c || c->state != RT_CONTAINER_RUNNING || !slash) {
-        rotation_reopen(r, err);
-        return;
-    }
-    AUTO(free) char *dir = xstrndup(r->run->log_path, (size_t)(slash - r->run->log_path));
+    if (r->task.worker && code == -EBUSY)
+        check_again_soon(r->task.pods);
 
-    pod_files_write(w->pods->providers->files, NULL, 0, dir, rotation_reopen, r);
+    r->log_is_missing = code == -ENOENT;
+    if (r->task.worker && (code == 0 || r->log_is_missing))
+        pod_task_run(&r->task, "log rotation", rotation_reopen);
+    else
+        pod_task_free(&r->task);
 }
 
 /* A compression can take longer than the interval of the checks. */

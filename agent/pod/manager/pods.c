@@ -377,7 +377,7 @@ struct pods *pods_free(struct pods *p)
     struct pod_worker *w;
     for (size_t i = 0; (w = worker_next(p, &i));)
         worker_free(w);
-    list_destroy(&p->detached_tasks, struct pod_task, node, pod_task_free);
+    list_destroy(&p->detached_tasks, struct pod_task, node, pod_task_abandon);
     pods_quarantine_done(p);
     map_done(&p->workers);
     map_done(&p->active);

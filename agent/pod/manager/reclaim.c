@@ -11,31 +11,31 @@
 
 /* ---- Logs ---- */
 
-static void reclaim_on_logs_removed(void *user, const struct err *err)
+static void remove_all_logs(struct pod_task *task)
 {
-    struct pod_task *task = user;
     struct pod_worker *w = task->worker;
+    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+    struct err err = ERR_INIT;
 
+    container_log_unlink_all(w, NULL, NULL); /* A link that stays is removed with the pod. */
+
+    task->pods->log_removals++;
+    const int r = pod_files_remove_tree(task->pods->providers->files, path_of_log_directory(w, arena), &err);
     task->pods->log_removals--;
-    if (w && err) {
+
+    if (r < 0 && task->worker) {
         log_warn("pod", "cannot remove the logs of a finished pod", "pod=%s/%s error=" LOG_Q, w->record->namespace_,
-                 w->record->name, LOG_QUOTE(err->msg));
+                 w->record->name, LOG_QUOTE(err.msg));
         w->logs_are_reclaimed = false;
     }
-    pod_task_free(task);
 }
 
 static void reclaim_all_logs(struct pod_worker *w)
 {
-    AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
-
     if (w->logs_are_reclaimed)
         return;
     w->logs_are_reclaimed = true;
-    container_log_unlink_all(w, NULL, NULL); /* A link that stays is removed with the pod. */
-    w->pods->log_removals++;
-    pod_files_remove_tree(w->pods->providers->files, path_of_log_directory(w, arena), reclaim_on_logs_removed,
-                          pod_task_new(w, sizeof(struct pod_task), NULL));
+    pod_task_run(pod_task_new(w, sizeof(struct pod_task), NULL), "removal of logs", remove_all_logs);
 }
 
 static void reclaim_old_logs(const struct pod_worker *w, const struct container_record *c)

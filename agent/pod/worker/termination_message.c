@@ -14,7 +14,6 @@ enum { RETRY_MAX_MS = 10 * 60 * 1000, RETRY_MAX_STOPPING_MS = 10 * 1000 };
 struct message_read {
     struct pod_task task;
     const struct rt_container *container; /* counted */
-    struct loop_timer retry;
 };
 
 static void message_read_release(struct pod_task *task)
@@ -23,7 +22,6 @@ static void message_read_release(struct pod_task *task)
 
     if (m->task.worker)
         (void)map_remove(&m->task.worker->exits.reads, m->container->id);
-    loop_timer_stop(&m->retry);
     rt_container_unref(m->container);
 }
 
@@ -36,22 +34,6 @@ static void cache_exit(struct pod_worker *w, const struct rt_container *c, const
     rt_container_unref(map_put(&w->exits.known, c->id, (void *)(uintptr_t)rt_container_keep(&exited)));
 }
 
-/* text is NULL after a transient error. */
-static void on_message(void *user, const char *text)
-{
-    struct message_read *m = user;
-    struct pod_worker *w = m->task.worker;
-
-    if (w && !text &&
-        pod_task_retry(&m->task, &m->retry, w->record->stop == STOP_NONE ? RETRY_MAX_MS : RETRY_MAX_STOPPING_MS))
-        return;
-    if (w) {
-        cache_exit(w, m->container, text);
-        worker_dirty(w);
-    }
-    pod_task_free(&m->task);
-}
-
 static bool falls_back_to_log(const struct k8s_pod *pod, const struct rt_container *c)
 {
     struct container_ref ref;
@@ -60,34 +42,38 @@ static bool falls_back_to_log(const struct k8s_pod *pod, const struct rt_contain
            str_eq(ref.spec->termination_message_policy, "FallbackToLogsOnError");
 }
 
-static void on_message_file(void *user, const char *text)
+/* Returns NULL after a transient error, and if the task is detached. */
+static char *read_termination_message(const struct message_read *m)
 {
-    struct message_read *m = user;
-
-    if (text && !*text && m->task.worker && falls_back_to_log(worker_pod(m->task.worker), m->container))
-        pod_files_read_log(m->task.pods->providers->files, m->container->log_path, TERMINATION_LOG_LINES,
-                           TERMINATION_LOG_BYTES, on_message, m);
-    else
-        on_message(m, text);
-}
-
-static void read_message_file(struct message_read *m)
-{
+    const struct pod_worker *w = m->task.worker;
+    const struct rt_container *c = m->container;
+    struct pod_files *files = w->pods->providers->files;
     AUTO(arena_unref) struct arena *arena = arena_new(64 * KIB);
+    const char *path = path_of_termination_log(w, c->name, c->attempt, arena);
+    AUTO(free) char *text = pod_files_read_tail(files, path, TERMINATION_FILE_BYTES);
 
-    pod_files_read_tail(m->task.pods->providers->files,
-                        path_of_termination_log(m->task.worker, m->container->name, m->container->attempt, arena),
-                        TERMINATION_FILE_BYTES, on_message_file, m);
+    if (text && !*text && falls_back_to_log(worker_pod(w), c))
+        return pod_files_read_log(files, c->log_path, TERMINATION_LOG_LINES, TERMINATION_LOG_BYTES);
+    return TAKE_PTR(text);
 }
 
-static void on_read_retry(struct loop_timer *t)
+static void message_read_run(struct pod_task *task)
 {
-    struct message_read *m = container_of(t, struct message_read, retry);
+    const struct message_read *m = container_of(task, struct message_read, task);
+    AUTO(free) char *text = read_termination_message(m);
 
-    if (m->task.worker)
-        read_message_file(m);
-    else
-        pod_task_free(&m->task);
+    while (!text && task->worker) {
+        const bool is_stopping = task->worker->record->stop != STOP_NONE;
+
+        if (!pod_task_wait_for_retry(task, is_stopping ? RETRY_MAX_STOPPING_MS : RETRY_MAX_MS))
+            break;
+        text = read_termination_message(m);
+    }
+    if (!task->worker)
+        return;
+
+    cache_exit(task->worker, m->container, text);
+    worker_dirty(task->worker);
 }
 
 static void start_message_read(struct pod_worker *w, const struct rt_container *c)
@@ -98,8 +84,7 @@ static void start_message_read(struct pod_worker *w, const struct rt_container *
 
     m->container = rt_container_ref(c);
     (void)map_put(&w->exits.reads, c->id, m);
-    loop_timer_init(&m->retry, w->pods->providers->loop, "retry of a termination message", on_read_retry);
-    read_message_file(m);
+    pod_task_run(&m->task, "termination message", message_read_run);
 }
 
 static bool exit_is_recorded(const struct pod_record *r, const struct rt_container *c)

@@ -2,7 +2,7 @@
 /*
  * manager.c - the queue of steps, and the teardown. set_up.c has the stages of a prepare and a refresh.
  *
- * A step has these stages:
+ * A step runs in a fiber, and has these stages:
  *
  *   prepare:  a worker sets up the agent's own volumes → CSI drivers → a child process sets up the external volumes
  *             → programs mount disks and NFS (programs.h), after which the child runs once more
@@ -20,6 +20,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/fiber_child.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
@@ -34,14 +35,11 @@ static const char mod[] = "volumes";
 
 enum { PROGRAM_DEADLINE_MS = 120 * 1000 };
 
-static void volumes_work(struct step *s);
-
 static void step_free(struct step *s)
 {
     for (size_t i = 0; i < s->brought_len; i++)
         free(s->brought[i].path);
     free(s->brought);
-    isolated_cancel(&s->child);
     free(s->results);
     free(s->pending);
     free(s->task_numbers);
@@ -49,7 +47,6 @@ static void step_free(struct step *s)
     free(s->is_reported);
     if (s->waiting.loop)
         loop_timer_stop(&s->waiting);
-    loop_defer_stop(&s->answer);
     programs_done(&s->programs);
     volume_tasks_done(&s->found);
     list_remove(&s->node);
@@ -61,8 +58,9 @@ static void step_free(struct step *s)
     free(s);
 }
 
-static void volumes_finish(struct step *s)
+static void step_answer(void *step)
 {
+    struct step *s = step;
     pod_done_fn done = s->done;
     void *user = s->user;
     struct err err = s->err;
@@ -76,15 +74,10 @@ static void volumes_finish(struct step *s)
     steps_start_queued(port);
 }
 
-static void volumes_on_answer(struct loop_defer *d)
-{
-    volumes_finish(container_of(d, struct step, answer));
-}
-
-void step_finish_soon(struct step *s)
+void step_answer_soon(struct step *s)
 {
     s->stage = STEP_ANSWERING;
-    loop_defer_start(&s->answer);
+    s->fiber = fiber_start_detached(s->port->loop, "volumes", step_answer, s);
 }
 
 /* ---- one step after the other, for each pod and for each folder that programs mount on ---- */
@@ -127,169 +120,44 @@ static bool is_busy(const struct pod_volumes *v, const struct step *than)
     return false;
 }
 
-/* ---- the job ---- */
-
-static void run_teardown(struct worker_job *job)
-{
-    struct step *s = container_of(job, struct step, job);
-    const char *root_dir = s->port->settings->root_dir;
-
-    s->released = !s->taken_down && volumes_have_drivers(root_dir, s->uid);
-    const int r = s->released ? volumes_unmount(root_dir, s->uid, VOLUMES_KEEP_DRIVERS, &s->err)
-                              : volumes_teardown(root_dir, s->uid, &s->err);
-    s->has_external = r == VOLUMES_EXTERNAL_MOUNTS;
-    if (r == 0 && !s->released)
-        volumes_unused(root_dir, &s->found);
-}
-
-/* What was at work has come to its end. */
-void step_end(struct step *s)
-{
-    if (s->cancelled && !s->err.code)
-        err_set(&s->err, -ECANCELED, "cancelled");
-    prepared_pod_update(s);
-    volumes_finish(s);
-}
-
-static void volumes_on_programs(struct programs *p)
-{
-    struct step *s = container_of(p, struct step, programs);
-
-    for (size_t i = 0; s->teardown && i < p->todo.len; i++)
-        if (p->todo.items[i].err.code) /* The next teardown retries, because nothing of this pod is left. */
-            log_warn(mod, "cannot unmount a disk", "error=" LOG_Q, LOG_QUOTE(p->todo.items[i].err.msg));
-    s->mounted = true;
-    if (s->is_detached)
-        mounts_store_late_results(s);
-    if (s->teardown || s->cancelled || s->is_detached)
-        step_end(s);
-    else
-        set_up_after_tasks(s);
-}
-
-/* ---- drivers ---- */
-
-static void volumes_on_taken_down(void *user, const struct err *err)
-{
-    struct step *s = user;
-
-    s->taken_down = true;
-    s->unmounted = false;
-    if (err) {
-        err_copy(&s->err, err);
-        step_end(s);
-    } else {
-        volumes_work(s);
-    }
-}
-
-/* A pod may have been about to get volumes, and none is there. */
-static bool is_to_take_down(struct step *s)
-{
-    return s->teardown && s->port->csi && !s->taken_down && !s->err.code &&
-           (s->released || csi_knows(s->port->csi, s->uid));
-}
-
-/* ---- programs ---- */
-
-void step_run_tasks(struct step *s)
-{
-    for (size_t i = s->found.len; s->teardown && i > 0; i--) /* whoever is at a disk needs it, and takes it away */
-        if (is_place_taken(s, s->found.items[i - 1].place))
-            volume_tasks_remove(&s->found, i - 1);
-    if (s->mounted && s->found.len && !s->err.code)
-        err_set_reason(&s->err, -EAGAIN, "FailedMount", "%s is not mounted any more", s->found.items[0].place);
-    if (s->err.code || s->cancelled || !s->found.len) {
-        step_end(s);
-    } else if (is_busy(s->port, s)) {
-        s->stage = STEP_QUEUED;
-    } else {
-        s->stage = STEP_MOUNTING;
-        s->programs =
-            (struct programs){ .todo = s->found, .deadline_ms = PROGRAM_DEADLINE_MS, .done = volumes_on_programs };
-        s->found = (struct volume_tasks){ .len = 0 };
-        programs_start(&s->programs, s->port->loop);
-    }
-}
-
-/* ---- external volumes, in a child process ---- */
-
-static int external_unmount_run(struct isolated *child, struct err *err)
-{
-    const struct step *s = container_of(child, struct step, child);
-
-    return volumes_unmount(s->port->settings->root_dir, s->uid,
-                           VOLUMES_ALSO_EXTERNAL | (s->released ? VOLUMES_KEEP_DRIVERS : 0), err);
-}
-
-static void external_on_unmounted(struct isolated *child, const struct isolated_result *r)
-{
-    struct step *s = container_of(child, struct step, child);
-
-    s->unmounted = true;
-    if (!r->err) {
-        volumes_work(s);
-        return;
-    }
-    log_warn(mod, "cannot unmount a pod's volumes, retrying", "uid=%s error=" LOG_Q, s->uid, LOG_QUOTE(r->err->msg));
-    err_copy(&s->err, r->err);
-    step_end(s);
-}
-
-void step_start_child(struct step *s, isolated_run_fn run, isolated_done_fn done)
-{
-    struct err err = ERR_INIT;
-
-    s->stage = STEP_ISOLATED;
-    s->child_started_ms = clock_boot_ms();
-    if (isolated_start(&s->child, s->port->loop, ISOLATED_DEADLINE_MS, run, done, &err) < 0)
-        done(&s->child, &(struct isolated_result){ .err = &err });
-}
-
-/* ---- the worker's part ---- */
-
-static void volumes_on_torn_down(struct worker_job *job)
-{
-    struct step *s = container_of(job, struct step, job);
-
-    if (s->has_external && s->unmounted)
-        err_set(&s->err, -EBUSY, "file systems keep being mounted in the directory of pod %s", s->uid);
-    if (s->has_external && !s->unmounted) {
-        step_start_child(s, external_unmount_run, external_on_unmounted);
-    } else if (is_to_take_down(s)) {
-        s->stage = STEP_DRIVERS;
-        csi_tear_down(s->port->csi, s->uid, volumes_on_taken_down, s);
-    } else {
-        step_run_tasks(s);
-    }
-}
-
-static void volumes_work(struct step *s)
-{
-    SUBJECT_SCOPE(subject_of(s->uid)); /* Another pod's step may have started this one. */
-    s->stage = STEP_WORKING;
-    volume_tasks_done(&s->found);
-    if (s->teardown)
-        worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, run_teardown, volumes_on_torn_down);
-    else
-        set_up_start(s);
-}
-
 void steps_start_queued(struct pod_volumes *v)
 {
     struct step *s;
 
     list_each(s, &v->steps, struct step, node) {
-        if (s->stage == STEP_QUEUED && !is_busy(v, s))
-            volumes_work(s);
+        if (s->stage == STEP_QUEUED && !is_busy(v, s)) {
+            s->stage = STEP_WORKING;
+            fiber_wake(s->fiber);
+        }
     }
 }
 
-void step_queue(struct step *s)
+static int wait_for_turn(struct step *s)
 {
-    s->stage = STEP_QUEUED;
-    if (!is_busy(s->port, s))
-        volumes_work(s);
+    s->stage = is_busy(s->port, s) ? STEP_QUEUED : STEP_WORKING;
+    while (s->stage == STEP_QUEUED && !fiber_is_cancelled())
+        (void)fiber_wait();
+    return fiber_check_cancelled(&s->err);
+}
+
+static void step_main(void *user)
+{
+    struct step *s = user;
+
+    s->fiber = fiber_current();
+    if (wait_for_turn(s) == 0 && s->run(s) >= 0)
+        (void)fiber_check_cancelled(&s->err);
+
+    prepared_pod_update(s);
+    step_answer(s);
+}
+
+void step_start(struct step *s, int (*run)(struct step *s))
+{
+    SUBJECT_SCOPE(subject_of(s->uid));
+
+    s->run = run;
+    fiber_spawn(NULL, s->port->loop, "volumes", step_main, s);
 }
 
 struct step *step_new(struct pod_volumes *v, const char *uid, pod_done_fn done, void *user)
@@ -297,22 +165,185 @@ struct step *step_new(struct pod_volumes *v, const char *uid, pod_done_fn done, 
     struct step *s = NEW(struct step);
 
     *s = (struct step){ .port = v, .uid = xstrdup(uid), .done = done, .user = user };
-    loop_defer_init(&s->answer, v->loop, "volumes", volumes_on_answer);
     list_push_back(&v->steps, &s->node);
     return s;
 }
 
+/* ---- children, drivers and programs ---- */
+
+int step_run_child(struct step *s, fiber_worker_fn run, struct buf *output, struct err *err)
+{
+    s->stage = STEP_ISOLATED;
+    s->child_started_ms = clock_boot_ms();
+    steps_start_queued(s->port); /* A refresh waits only while a step is in STEP_WORKING. */
+    return fiber_run_isolated(ISOLATED_DEADLINE_MS, run, s, output, err);
+}
+
+/* The step continues at once, while the state that the callback reports is current. */
+static void step_resume(struct step *s)
+{
+    fiber_event_set(&s->callback);
+    fiber_wake_now(s->fiber);
+}
+
+/* Drivers and programs are cancelled through their own functions, and then still call back. */
+static void step_wait_for_callback(struct step *s)
+{
+    FIBER_UNCANCELLABLE;
+
+    (void)fiber_event_wait(&s->callback);
+    s->callback.is_set = false;
+}
+
+void step_on_drivers(void *user, const struct err *err)
+{
+    struct step *s = user;
+
+    err_copy(&s->drivers_err, err);
+    step_resume(s);
+}
+
+void step_wait_for_drivers(struct step *s)
+{
+    s->stage = STEP_DRIVERS;
+    step_wait_for_callback(s);
+}
+
+static void step_on_programs(struct programs *p)
+{
+    step_resume(container_of(p, struct step, programs));
+}
+
+int step_run_programs(struct step *s)
+{
+    int r = fiber_check_cancelled(&s->err);
+    if (r < 0)
+        return r;
+
+    if (is_busy(s->port, s)) {
+        r = wait_for_turn(s);
+        return r < 0 ? r : STEP_HAS_WAITED;
+    }
+
+    s->stage = STEP_MOUNTING;
+    s->programs = (struct programs){ .todo = s->found, .deadline_ms = PROGRAM_DEADLINE_MS, .done = step_on_programs };
+    s->found = (struct volume_tasks){ .len = 0 };
+    programs_start(&s->programs, s->port->loop);
+    step_wait_for_callback(s);
+
+    if (s->is_detached)
+        mounts_store_late_results(s);
+    return fiber_check_cancelled(&s->err);
+}
+
+/* ---- the teardown ---- */
+
+/* Returns VOLUMES_EXTERNAL_MOUNTS, and does nothing, if there are any. */
+static int remove_own_volumes(void *user, struct err *err)
+{
+    struct step *s = user;
+    const char *root_dir = s->port->settings->root_dir;
+
+    s->has_released = !s->has_taken_down && volumes_have_drivers(root_dir, s->uid);
+    if (s->has_released)
+        return volumes_unmount(root_dir, s->uid, VOLUMES_KEEP_DRIVERS, err);
+
+    const int r = volumes_teardown(root_dir, s->uid, err);
+    if (r == 0)
+        volumes_unused(root_dir, &s->found);
+    return r;
+}
+
+static int unmount_external_volumes(void *user, struct err *err)
+{
+    const struct step *s = user;
+    const unsigned flags = VOLUMES_ALSO_EXTERNAL | (s->has_released ? VOLUMES_KEEP_DRIVERS : 0);
+
+    return volumes_unmount(s->port->settings->root_dir, s->uid, flags, err);
+}
+
+static int remove_on_worker(struct step *s)
+{
+    s->stage = STEP_WORKING;
+    volume_tasks_done(&s->found);
+    return fiber_run_on_worker(WORKER_RUNTIME, remove_own_volumes, s, &s->err);
+}
+
+static int remove_volumes(struct step *s)
+{
+    int r = remove_on_worker(s);
+    if (r != VOLUMES_EXTERNAL_MOUNTS)
+        return r;
+
+    r = step_run_child(s, unmount_external_volumes, NULL, &s->err);
+    if (r < 0) {
+        log_warn(mod, "cannot unmount a pod's volumes, retrying", "uid=%s error=" LOG_Q, s->uid, LOG_QUOTE(s->err.msg));
+        return r;
+    }
+
+    r = remove_on_worker(s);
+    if (r == VOLUMES_EXTERNAL_MOUNTS)
+        return err_set(&s->err, -EBUSY, "file systems keep being mounted in the directory of pod %s", s->uid);
+    return r;
+}
+
+/* A pod may have been about to get volumes, and none is there. */
+static bool needs_drivers(const struct step *s)
+{
+    return s->port->csi && !s->has_taken_down && (s->has_released || csi_knows(s->port->csi, s->uid));
+}
+
+static int remove_volumes_with_drivers(struct step *s)
+{
+    const int r = remove_volumes(s);
+    if (r < 0 || fiber_is_cancelled() || !needs_drivers(s))
+        return r;
+
+    csi_tear_down(s->port->csi, s->uid, step_on_drivers, s);
+    step_wait_for_drivers(s);
+    err_copy(&s->err, &s->drivers_err);
+    if (s->err.code)
+        return s->err.code;
+
+    s->has_taken_down = true;
+    return remove_volumes(s);
+}
+
+static int tear_down(struct step *s)
+{
+    int r;
+
+    do {
+        r = remove_volumes_with_drivers(s);
+        if (r < 0)
+            return r;
+
+        for (size_t i = s->found.len; i > 0; i--) /* Another step that uses a disk needs it, and will unmount it. */
+            if (is_place_taken(s, s->found.items[i - 1].place))
+                volume_tasks_remove(&s->found, i - 1);
+        if (s->found.len == 0)
+            return 0;
+
+        r = step_run_programs(s);
+    } while (r == STEP_HAS_WAITED);
+
+    for (size_t i = 0; i < s->programs.todo.len; i++) {
+        const struct err *err = &s->programs.todo.items[i].err;
+
+        if (err->code) /* The next teardown retries, because nothing of this pod is left. */
+            log_warn(mod, "cannot unmount a disk", "error=" LOG_Q, LOG_QUOTE(err->msg));
+    }
+    return r;
+}
+
+/* ---- the provider ---- */
+
 static void cancel_step(struct step *s)
 {
     s->cancelled = true;
+    fiber_cancel(s->fiber);
     if (s->stage == STEP_MOUNTING)
         programs_cancel(&s->programs);
-    if (s->stage != STEP_QUEUED && s->stage != STEP_ISOLATED)
-        return;
-    isolated_cancel(&s->child);
-    err_set(&s->err, -ECANCELED, "cancelled");
-    prepared_pod_update(s);
-    step_finish_soon(s);
 }
 
 void pod_volumes_cancel(struct pod_volumes *v, const char *uid)
@@ -344,7 +375,7 @@ void pod_volumes_teardown(struct pod_volumes *v, const char *uid, pod_done_fn do
     pod_volumes_cancel(v, uid);
     struct step *s = step_new(v, uid, done, user);
     s->teardown = true;
-    step_queue(s);
+    step_start(s, tear_down);
 }
 
 bool pod_volumes_need_drivers(const struct pod_volumes *v, const char *uid)
@@ -383,9 +414,6 @@ struct pod_volumes *pod_volumes_new(struct loop *loop, const struct pod_settings
 
     *v = (struct pod_volumes){ .loop = loop, .settings = settings, .csi = csi };
     list_init(&v->steps);
-    list_init(&v->isolated);
-    list_init(&v->works);
-    list_init(&v->expiries);
     content_check_init(v);
     return v;
 }
@@ -402,15 +430,17 @@ struct pod_volumes *pod_volumes_free(struct pod_volumes *v)
 
     if (!v)
         return NULL;
-    list_each(s, &v->steps, struct step, node)
+    list_each(s, &v->steps, struct step, node) {
         s->done = NULL;
+        fiber_cancel(s->fiber);
+    }
     v->on_damaged = NULL;
     loop_timer_stop(&v->content_check);
-    volume_accesses_cancel(v);
     worker_drain(v->loop);
-    content_expiries_free(v);
-    list_each(s, &v->steps, struct step, node)
-        step_free(s);
+
+    list_each(s, &v->steps, struct step, node) /* It stops waiting for drivers and programs, and frees itself. */
+        step_resume(s);
+    fiber_group_cancel_now(&v->fibers);
     map_destroy(&v->prepared, prepared_pod_free);
     free(v);
     return NULL;

@@ -2,6 +2,7 @@
 /* manager_private.h - the state that the files of the volume manager share. */
 #pragma once
 
+#include "base/fiber.h"
 #include "base/list.h"
 #include "base/loop.h"
 #include "base/map.h"
@@ -23,9 +24,7 @@ struct pod_volumes {
     const struct pod_settings *settings;
     struct csi *csi; /* NULL: there is no cluster, and no driver */
     struct list steps;
-    struct list works;    /* the requests of access.c that are on a worker */
-    struct list isolated; /* the requests of access.c that are in a child process */
-    struct list expiries;
+    struct fiber_group fibers; /* those of expiry.c and repair.c */
     struct loop_timer content_check;
     void (*on_damaged)(void *user, const char *uid); /* NULL: nothing is checked. */
     void *damaged_user;
@@ -33,11 +32,9 @@ struct pod_volumes {
 
 /* Returns the pod's memory limit or the node's allocatable memory, whichever is less. No volume in memory is larger. */
 int64_t volumes_memory_limit(const struct pod_settings *settings, const struct k8s_pod *pod);
-void volume_accesses_cancel(struct pod_volumes *v); /* No callback runs afterwards. */
 
 /* Removes these old versions of content after a short delay. It takes the list, which may be empty. */
 void content_expiry_start(struct pod_volumes *v, char **paths);
-void content_expiries_free(struct pod_volumes *v); /* The workers must have been drained. */
 
 void content_check_init(struct pod_volumes *v);
 void content_check_schedule(struct pod_volumes *v); /* The checks repeat for as long as a pod has content. */

@@ -9,7 +9,6 @@
 
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/worker.h"
 #include "manager_private.h"
 #include "volume/volume.h"
 
@@ -23,48 +22,16 @@ struct checked_pod {
 };
 
 struct content_check {
-    struct pod_volumes *port;
-    struct worker_job job;
     size_t len;
     struct checked_pod pods[];
 };
 
-static void content_check_run(struct worker_job *job)
+static struct content_check *content_check_new(const struct pod_volumes *v)
 {
-    struct content_check *c = container_of(job, struct content_check, job);
-
-    for (struct checked_pod *p = c->pods; p < c->pods + c->len; p++)
-        for (char **dir = p->dirs; *dir && !p->is_changed; dir++)
-            p->is_changed = volume_content_is_changed(*dir, p->written_wall_ns);
-}
-
-static void content_check_done(struct worker_job *job)
-{
-    AUTO(free) struct content_check *c = container_of(job, struct content_check, job);
-    struct pod_volumes *v = c->port;
-
-    for (struct checked_pod *p = c->pods; p < c->pods + c->len; p++) {
-        struct prepared_pod *prepared = map_get(&v->prepared, p->uid);
-
-        if (p->is_changed && prepared && v->on_damaged) {
-            prepared->content = 0;
-            v->on_damaged(v->damaged_user, p->uid);
-        }
-        strv_free(p->dirs);
-        free(p->uid);
-    }
-    if (c->len > 0)
-        content_check_schedule(v);
-}
-
-static void content_check_on_timer(struct loop_timer *t)
-{
-    struct pod_volumes *v = container_of(t, struct pod_volumes, content_check);
     struct content_check *c = xcalloc(1, sizeof(*c) + map_len(&v->prepared) * sizeof(*c->pods));
     const struct prepared_pod *p;
     const char *uid;
 
-    c->port = v;
     map_each_entry(uid, p, &v->prepared) {
         if (map_len(&p->content_dirs) == 0)
             continue;
@@ -75,7 +42,56 @@ static void content_check_on_timer(struct loop_timer *t)
         for (size_t i = 0; map_next_value(&p->content_dirs, &i, &dir);)
             strv_push(&checked->dirs, dir);
     }
-    worker_submit(v->loop, WORKER_RUNTIME, &c->job, content_check_run, content_check_done);
+    return c;
+}
+
+static void content_check_free(struct content_check *c)
+{
+    for (struct checked_pod *p = c->pods; p < c->pods + c->len; p++) {
+        strv_free(p->dirs);
+        free(p->uid);
+    }
+    free(c);
+}
+DEFINE_CLEANUP(struct content_check *, content_check_free)
+
+static int find_changed_pods(void *user, struct err *err)
+{
+    struct content_check *c = user;
+
+    (void)err;
+    for (struct checked_pod *p = c->pods; p < c->pods + c->len; p++)
+        for (char **dir = p->dirs; *dir && !p->is_changed; dir++)
+            p->is_changed = volume_content_is_changed(*dir, p->written_wall_ns);
+    return 0;
+}
+
+static void check_contents(void *user)
+{
+    struct pod_volumes *v = user;
+    AUTO(content_check_free) struct content_check *c = content_check_new(v);
+
+    (void)fiber_run_on_worker(WORKER_RUNTIME, find_changed_pods, c, NULL);
+    if (fiber_is_cancelled())
+        return;
+
+    for (const struct checked_pod *p = c->pods; p < c->pods + c->len; p++) {
+        struct prepared_pod *prepared = map_get(&v->prepared, p->uid);
+
+        if (p->is_changed && prepared && v->on_damaged) {
+            prepared->content = 0;
+            v->on_damaged(v->damaged_user, p->uid);
+        }
+    }
+    if (c->len > 0)
+        content_check_schedule(v);
+}
+
+static void content_check_on_timer(struct loop_timer *t)
+{
+    struct pod_volumes *v = container_of(t, struct pod_volumes, content_check);
+
+    fiber_spawn(&v->fibers, v->loop, "volume content check", check_contents, v);
 }
 
 void content_check_schedule(struct pod_volumes *v)

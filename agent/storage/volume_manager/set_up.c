@@ -12,15 +12,14 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/isolate.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/str.h"
-#include "base/subject.h"
 #include "csi/csi.h"
 #include "decide/containers.h"
 #include "decide/node_selector.h"
-#include "decide/resources.h"
 #include "k8s/persistent_volume.h"
 #include "k8s/pod_index.h"
 #include "k8s/token_request.h"
@@ -171,8 +170,6 @@ struct set_up_result { /* The child writes one for each volume that it has tried
     struct err err;
 };
 
-static void set_up_external(struct step *s);
-
 static void find_host_to_container_volumes(const struct k8s_pod *pod, struct map *ret)
 {
     for (size_t i = 0; i < containers_len(pod); i++) {
@@ -198,9 +195,9 @@ static void warn_of_private_mount(const struct step *s, const char *volume)
     s->warn(s->user, &warning);
 }
 
-static int external_set_up_run(struct isolated *child, struct err *err)
+static int external_set_up_run(void *user, struct err *err)
 {
-    const struct step *s = container_of(child, struct step, child);
+    const struct step *s = user;
     AUTO(nested_mounts_done) struct nested_mounts nested = { .by_volume = MAP_INIT };
     AUTO(map_done) struct map host_to_container = MAP_INIT;
     struct volume_request request = step_request(s);
@@ -246,12 +243,9 @@ static bool mount_is_broken(const struct err *err)
     return err->code == -ENOTCONN || err->code == -ESTALE || err->code == -EHOSTDOWN || err->code == -EIO;
 }
 
-static void external_on_set_up(struct isolated *child, const struct isolated_result *r)
+static void store_external_results(struct step *s, const struct set_up_result *results, size_t len)
 {
-    struct step *s = container_of(child, struct step, child);
     const struct volume_request request = step_request(s);
-    const struct set_up_result *results = r->output;
-    const size_t len = r->output_len / sizeof(*results);
 
     for (size_t i = 0; i < len; i++) {
         struct volume_result *volume = pending_at(s, i);
@@ -268,39 +262,73 @@ static void external_on_set_up(struct isolated *child, const struct isolated_res
         else if (!volume->err.code)
             mark_volume_set_up(s, volume);
     }
-    if (!r->err || len == s->pending_len) {
-        step_run_tasks(s);
-        return;
-    }
-    /* The child has hung or died on the next volume. If it could not start, all of them fail. */
-    for (size_t i = len; i < (r->output ? len + 1 : s->pending_len); i++) {
+}
+
+static void fail_pending(struct step *s, size_t begin, size_t end, const struct err *cause)
+{
+    const struct volume_request request = step_request(s);
+
+    for (size_t i = begin; i < end; i++) {
         struct volume_result *failed = pending_at(s, i);
 
         volume_set_up_observe(failed->spec, (clock_boot_ms() - s->child_started_ms) * NS_PER_MS, true);
-        err_copy(&failed->err, r->err);
+        err_copy(&failed->err, cause);
         (void)volume_set_up_failed(&request, failed->spec, &failed->err);
     }
-    set_up_external(s); /* Another child continues with the remaining volumes. */
 }
 
-static void set_up_external(struct step *s)
+/* Afterwards s->found has the programs that the volumes need. */
+static int set_up_in_children(struct step *s)
 {
-    volume_tasks_done(&s->found);
-    memset(s->task_numbers, 0, s->results_len * sizeof(*s->task_numbers));
-    mounts_take_late_results(s);
-    select_pending(s, true);
-    if (s->pending_len > 0)
-        step_start_child(s, external_set_up_run, external_on_set_up);
-    else
-        step_end(s);
+    for (;;) {
+        AUTO(buf_done) struct buf output = BUF_TEXT;
+        struct err cause = ERR_INIT;
+
+        volume_tasks_done(&s->found);
+        memset(s->task_numbers, 0, s->results_len * sizeof(*s->task_numbers));
+        mounts_take_late_results(s);
+        select_pending(s, true);
+        if (s->pending_len == 0)
+            return 0;
+
+        const int r = step_run_child(s, external_set_up_run, &output, &cause);
+        if (fiber_is_cancelled())
+            return fiber_check_cancelled(&s->err);
+
+        const size_t len = output.len / sizeof(struct set_up_result);
+        store_external_results(s, (const void *)output.data, len);
+        if (r >= 0 || len == s->pending_len)
+            return 0;
+
+        /* The child has hung or died on the next volume, and another one continues after that. If it could not start,
+         * all volumes fail. */
+        fail_pending(s, len, output.data ? len + 1 : s->pending_len, &cause);
+    }
 }
 
-void set_up_after_tasks(struct step *s)
+static int set_up_external(struct step *s)
 {
+    int r;
+
+    do {
+        r = set_up_in_children(s);
+        if (r < 0 || s->found.len == 0)
+            return r;
+
+        r = step_run_programs(s);
+    } while (r == STEP_HAS_WAITED);
+    if (r < 0 || s->is_detached)
+        return r;
+
     for (size_t i = 0; i < s->results_len; i++)
         if (s->task_numbers[i])
             s->results[i].err = s->programs.todo.items[s->task_numbers[i] - 1].err;
-    set_up_external(s);
+
+    /* The child finishes the volumes that the programs have mounted. */
+    r = set_up_in_children(s);
+    if (r < 0 || s->found.len == 0)
+        return r;
+    return err_set_reason(&s->err, -EAGAIN, "FailedMount", "%s is not mounted any more", s->found.items[0].place);
 }
 
 /* ---- 2. CSI drivers ---- */
@@ -313,14 +341,8 @@ static bool awaits_driver(const struct step *s, const struct volume_result *r)
     return s->port->csi && !r->err.code && (r->spec->csi || (pv && pv->spec.csi));
 }
 
-static void drivers_on_set_up(void *user, const struct err *err)
+static void store_driver_results(struct step *s)
 {
-    struct step *s = user;
-
-    if (s->cancelled) {
-        step_end(s);
-        return;
-    }
     s->brought = xcalloc(s->results_len, sizeof(*s->brought));
     for (struct volume_result *r = s->results; r < s->results + s->results_len; r++) {
         struct volume_brought *b = &s->brought[s->brought_len];
@@ -341,11 +363,10 @@ static void drivers_on_set_up(void *user, const struct err *err)
             err_copy(&r->err, own);
         } else if (csi_is_setting_up(s->port->csi, s->uid, b->name)) {
             err_set(&r->err, -EINPROGRESS, "volume \"%s\" is waiting for its CSI driver", b->name);
-        } else if (err) {
-            err_copy(&r->err, err);
+        } else if (s->drivers_err.code) {
+            err_copy(&r->err, &s->drivers_err);
         }
     }
-    set_up_external(s);
 }
 
 /* Malformed options yield no label. They keep the pod's containers from being created. */
@@ -375,7 +396,8 @@ static int check_driver_volume(const struct step *s, const struct k8s_volume *v,
     return 0;
 }
 
-static void set_up_by_drivers(struct step *s)
+/* Returns false if no volume needs a driver. */
+static bool start_drivers(struct step *s)
 {
     const struct k8s_pod *pod = K8S_OBJECT_AS(s->pod, k8s_pod);
     const struct k8s_pod_security_context *psc = pod->spec.security_context;
@@ -401,19 +423,29 @@ static void set_up_by_drivers(struct step *s)
         if (pv && psc && psc->fs_group.has) /* That is the claim's link. */
             volume->group_proof = pod_volume_path(s->port->settings->root_dir, pod, r->spec->name, arena);
     }
-    if (len == 0) {
-        set_up_external(s);
-        return;
-    }
-    s->stage = STEP_DRIVERS;
-    csi_set_up(s->port->csi, s->pod, wanted, len, drivers_on_set_up, s);
+    if (len > 0)
+        csi_set_up(s->port->csi, s->pod, wanted, len, step_on_drivers, s);
+    return len > 0;
+}
+
+static int set_up_by_drivers(struct step *s)
+{
+    if (!start_drivers(s))
+        return 0;
+
+    step_wait_for_drivers(s);
+    if (fiber_is_cancelled())
+        return fiber_check_cancelled(&s->err);
+
+    store_driver_results(s);
+    return 0;
 }
 
 /* ---- 1. The agent's own volumes, on a worker ---- */
 
-static void own_set_up_run(struct worker_job *job)
+static int own_set_up_run(void *user, struct err *err)
 {
-    struct step *s = container_of(job, struct step, job);
+    struct step *s = user;
     struct volume_request request = step_request(s);
     struct k8s_pod pod = *request.pod;
     AUTO(free) struct k8s_volume *volumes = xcalloc(s->pending_len + 1, sizeof(*volumes));
@@ -423,13 +455,13 @@ static void own_set_up_run(struct worker_job *job)
         volumes[i] = *pending_at(s, i)->spec;
     pod.spec.volumes.items = volumes;
     pod.spec.volumes.len = s->pending_len;
-    s->old_contents = strv_new();
     request.pod = &pod;
     request.errors = errors;
     request.old_contents = &s->old_contents;
-    (void)volumes_prepare(&request, &s->err);
+    (void)volumes_prepare(&request, err);
     for (size_t i = 0; i < s->pending_len; i++)
         pending_at(s, i)->err = errors[i];
+    return err->code;
 }
 
 static void watch_content(const struct step *s)
@@ -450,39 +482,38 @@ static void watch_content(const struct step *s)
     content_check_schedule(s->port);
 }
 
-static void own_on_set_up(struct worker_job *job)
+/* This is all of a refresh. */
+static int set_up_own(struct step *s)
 {
-    struct step *s = container_of(job, struct step, job);
-    struct pod_volumes *port = s->port;
+    select_pending(s, false);
+    prepared_pod_of(s)->content = 0;
+    s->old_contents = strv_new();
 
-    content_expiry_start(port, TAKE_PTR(s->old_contents));
-    for (size_t i = 0; i < s->pending_len && !s->err.code; i++)
+    const int r = fiber_run_on_worker(WORKER_RUNTIME, own_set_up_run, s, &s->err);
+
+    content_expiry_start(s->port, TAKE_PTR(s->old_contents));
+    for (size_t i = 0; i < s->pending_len && r == 0; i++)
         if (!pending_at(s, i)->err.code)
             mark_volume_set_up(s, pending_at(s, i));
     if (s->pending_len > 0)
         watch_content(s);
-    if (s->cancelled || s->is_refresh || s->err.code) {
-        step_end(s);
-    } else if (s->has_own) {
-        set_up_external(s);
-    } else {
-        s->has_own = true;
-        set_up_by_drivers(s);
-    }
-    steps_start_queued(port); /* A refresh may have waited for the worker. */
+    return r < 0 ? r : fiber_check_cancelled(&s->err);
 }
 
-void set_up_start(struct step *s)
+static int set_up_volumes(struct step *s)
 {
-    /* A step that has waited for a disk resumes here. A refresh may have written newer contents meanwhile. */
-    if (s->has_own) {
-        s->pending_len = 0;
-    } else {
-        select_pending(s, false);
-        prepared_pod_of(s)->content = 0;
-    }
-    SUBJECT_SCOPE(subject_of(s->uid)); /* A driver's response may have resumed the step. */
-    worker_submit(s->port->loop, WORKER_RUNTIME, &s->job, own_set_up_run, own_on_set_up);
+    int r = set_up_own(s);
+    if (r < 0)
+        return r;
+
+    s->stage = STEP_DRIVERS;
+    steps_start_queued(s->port); /* A refresh may have waited for the worker. */
+
+    r = set_up_by_drivers(s);
+    if (r < 0)
+        return r;
+
+    return set_up_external(s);
 }
 
 /* ---- a prepare that takes long ---- */
@@ -577,16 +608,6 @@ static void note_elsewhere(struct step *s)
     }
 }
 
-int64_t volumes_memory_limit(const struct pod_settings *settings, const struct k8s_pod *pod)
-{
-    const struct k8s_resource_list *list = settings->facts.node_allocatable;
-    const struct k8s_quantity *allocatable = list ? k8s_resource_list_get(list, "memory") : NULL;
-    const int64_t node_bytes = allocatable ? k8s_quantity_value(allocatable) : settings->compute.memory_capacity_bytes;
-    const int64_t pod_bytes = pod_compute(pod, &settings->compute).memory_bytes;
-
-    return pod_bytes > 0 && (pod_bytes < node_bytes || node_bytes <= 0) ? pod_bytes : node_bytes;
-}
-
 static struct step *set_up_step_new(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done,
                                     void *user)
 {
@@ -621,12 +642,12 @@ void pod_volumes_prepare(struct pod_volumes *v, struct pod_volumes_request *requ
     if (!s->content || s->content != prepared_pod_of(s)->content) {
         loop_timer_init(&s->waiting, v->loop, "slow volumes", on_prepare_waiting);
         loop_timer_start(&s->waiting, WAITING_CHECK_MS);
-        step_queue(s);
+        step_start(s, set_up_volumes);
         return;
     }
     for (size_t i = 0; i < s->results_len; i++) /* No source has changed, so no file needs to be compared. */
         s->results[i].is_set_up = true;
-    step_finish_soon(s);
+    step_answer_soon(s);
 }
 
 void pod_volumes_refresh(struct pod_volumes *v, struct pod_volumes_request *request, pod_done_fn done, void *user)
@@ -638,5 +659,5 @@ void pod_volumes_refresh(struct pod_volumes *v, struct pod_volumes_request *requ
         if (str_eq(other->uid, s->uid)) /* The hash of a waiting prepare no longer describes the files. */
             other->content = 0;
     }
-    step_queue(s);
+    step_start(s, set_up_own);
 }

@@ -2,9 +2,6 @@
 /* step.h - one prepare, refresh or teardown of a pod's volumes. */
 #pragma once
 
-#include "base/isolate.h"
-#include "base/loop.h"
-#include "base/worker.h"
 #include "decide/volume_readiness.h"
 #include "manager_private.h"
 #include "pod/volumes.h"
@@ -18,13 +15,13 @@ struct step {
     enum step_stage stage;
     bool teardown, is_refresh, cancelled;
     char *uid;
-    struct worker_job job;
-    struct isolated child;
+    struct fiber *fiber;
+    int (*run)(struct step *s);
+    struct fiber_event callback; /* of the drivers or the programs */
+    struct err drivers_err;
     int64_t child_started_ms;
     struct volume_tasks found; /* by the worker or the child */
     struct programs programs;
-    bool mounted; /* The programs have run. */
-    struct loop_defer answer;
     struct err err;   /* It belongs to no single volume. */
     pod_done_fn done; /* NULL: there is no callback any more. */
     void *user;
@@ -43,7 +40,6 @@ struct step {
     int64_t memory_limit_bytes;
     char **elsewhere;               /* PersistentVolumes that are for other nodes */
     uintptr_t content;              /* the hash of all sources of the volumes; 0 if some are missing */
-    bool has_own;                   /* The worker has set up the agent's own volumes. */
     char **old_contents;            /* The worker adds the versions of content that it has replaced. */
     struct volume_brought *brought; /* by drivers */
     size_t brought_len;
@@ -54,26 +50,30 @@ struct step {
     bool is_detached; /* It has been answered, and only its programs go on. */
 
     /* A teardown */
-    bool released;     /* All but the volumes of drivers are unmounted. */
-    bool has_external; /* The worker has found external mounts, and has done nothing. */
-    bool unmounted;    /* A child has unmounted them. */
-    bool taken_down;   /* The drivers have removed theirs. */
+    bool has_released;   /* The worker has unmounted all but the volumes of drivers. */
+    bool has_taken_down; /* The drivers have removed theirs. */
 };
 
 /* ---- manager.c ---- */
 
 struct step *step_new(struct pod_volumes *v, const char *uid, pod_done_fn done, void *user);
-void step_queue(struct step *s);
+/* Calls run() in a fiber when it is the step's turn. Then it calls done() with s->err, and frees the step. */
+void step_start(struct step *s, int (*run)(struct step *s));
+void step_answer_soon(struct step *s); /* Only calls done(), in a later round of the loop. */
 void steps_start_queued(struct pod_volumes *v);
-void step_start_child(struct step *s, isolated_run_fn run, isolated_done_fn done);
-void step_run_tasks(struct step *s);   /* Runs the programs in s->found, or ends the step if there are none. */
-void step_end(struct step *s);         /* Calls done() and frees the step. */
-void step_finish_soon(struct step *s); /* The same in a later round of the loop, and without prepared_pod_update(). */
+
+/* The following functions wait, in the step's fiber. */
+int step_run_child(struct step *s, fiber_worker_fn run, struct buf *output, struct err *err);
+/* The callback for csi.h, whose user is the step. Its error goes to s->drivers_err. */
+void step_on_drivers(void *user, const struct err *err);
+void step_wait_for_drivers(struct step *s);
+/* Runs the programs in s->found. If another step is in the way, it only waits for that one and returns
+ * STEP_HAS_WAITED. The caller must then look for its tasks again. */
+enum { STEP_HAS_WAITED = 1 };
+int step_run_programs(struct step *s);
 
 /* ---- set_up.c ---- */
 
-void set_up_start(struct step *s);
-void set_up_after_tasks(struct step *s);
 void prepared_pod_update(const struct step *s); /* at the end of a step */
 struct prepared_pod *prepared_pod_of(const struct step *s);
 

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/fiber.h"
 #include "base/json_write.h"
 #include "base/loop.h"
 #include "base/now.h"
@@ -34,12 +35,19 @@ static void check_message(const char *text, size_t max_bytes)
     assert(utf8_is_valid((const unsigned char *)json.data, json.len));
 }
 
-static void on_message(void *user, const char *text)
+struct message_file {
+    struct pod_files *files;
+    const char *path;
+    bool is_checked;
+};
+
+static void check_message_file(void *user)
 {
-    bool *done = user;
+    struct message_file *m = user;
+    AUTO(free) char *text = pod_files_read_tail(m->files, m->path, TERMINATION_FILE_BYTES);
 
     check_message(text, TERMINATION_FILE_BYTES);
-    *done = true;
+    m->is_checked = true;
 }
 
 static void check_termination_messages(const char *path)
@@ -47,15 +55,16 @@ static void check_termination_messages(const char *path)
     static struct loop *loop;
     static struct pod_files *files;
     AUTO(free) char *tail = log_tail(path, TERMINATION_LOG_LINES, TERMINATION_LOG_BYTES);
-    bool done = false;
 
     check_message(tail, TERMINATION_LOG_BYTES);
     if (!loop && loop_new(&loop, NULL) < 0)
         abort();
     if (!files)
         files = pod_files_new(loop);
-    pod_files_read_tail(files, path, TERMINATION_FILE_BYTES, on_message, &done);
-    while (!done)
+
+    struct message_file m = { .files = files, .path = path };
+    fiber_spawn(NULL, loop, "fuzz", check_message_file, &m);
+    while (!m.is_checked)
         (void)loop_once(loop, -1);
 }
 

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * callback.h - the calling convention of all providers (ports.h).
+ * callback.h - the calling convention of all providers (providers.h).
  *
  * Their functions are called on the event loop and never block. A function with a callback runs it exactly once, on the
  * loop, and never before it has returned.
+ *
+ * A function that is said to wait is only for fibers. It borrows its arguments, which a worker may read meanwhile. If
+ * the fiber is cancelled, it fails with -ECANCELED, even if its work has been done.
  */
 #pragma once
 

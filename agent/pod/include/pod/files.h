@@ -16,9 +16,8 @@ struct pod_file {
     uint32_t mode;
     bool only_if_absent; /* An existing file stays, because a container may have written to it. */
 };
-/* Creates the directory dir with mode 0755, and then writes the files, which are copied. */
-void pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *dir, pod_done_fn done,
-                     void *user);
+/* Creates the directory dir with mode 0755, and then writes the files. It waits. */
+int pod_files_write(struct pod_files *f, const struct pod_file *files, size_t len, const char *dir, struct err *err);
 
 struct pod_link {
     const char *path; /* NULL: the entry is skipped */
@@ -37,20 +36,16 @@ void pod_files_change_links(struct pod_files *f, enum pod_link_change change, co
 
 /* Returns false only if the pod is known to have had no directory when the agent started. */
 bool pod_files_had_directory(struct pod_files *f, const char *uid);
-void pod_files_remove_tree(struct pod_files *f, const char *path, pod_done_fn done, void *user);
+int pod_files_remove_tree(struct pod_files *f, const char *path, struct err *err); /* It waits. */
 
-/* These two read the last max_bytes of a file, and the last lines of a container's log. text is borrowed. It is NULL
- * after a transient error. */
-void pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes,
-                         void (*done)(void *user, const char *text), void *user);
-void pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines, size_t max_bytes,
-                        void (*done)(void *user, const char *text), void *user);
-/* Reads the node's resolv.conf. err and text are borrowed. */
-void pod_files_read_resolver(struct pod_files *f, const char *path,
-                             void (*done)(void *user, const struct err *err, const char *text), void *user);
-/* Reads the node's /etc/hosts. text is borrowed, and empty if the file is missing. Only a transient error is passed. */
-void pod_files_read_hosts(struct pod_files *f, void (*done)(void *user, const struct err *err, const char *text),
-                          void *user);
+/* These four wait, and the caller frees the text. The first two read the last max_bytes of a file, and the last lines
+ * of a container's log. They return NULL after a transient error or a cancellation. */
+char *pod_files_read_tail(struct pod_files *f, const char *path, size_t max_bytes);
+char *pod_files_read_log(struct pod_files *f, const char *path, size_t max_lines, size_t max_bytes);
+/* Reads the node's resolv.conf. */
+int pod_files_read_resolver(struct pod_files *f, const char *path, char **ret_text, struct err *err);
+/* Reads the node's /etc/hosts. The text is empty if the file is missing. Only a transient error is returned. */
+int pod_files_read_hosts(struct pod_files *f, char **ret_text, struct err *err);
 
 /* path is the log of one run. Removes the logs of that run and of earlier ones, except for the newest max_bytes. */
 void pod_files_prune_logs(struct pod_files *f, const char *path, int64_t max_bytes);
@@ -62,9 +57,8 @@ void pod_files_rotate(struct pod_files *f, const char *path, int64_t max_bytes, 
 void pod_files_restore_log(struct pod_files *f, const char *path, pod_done_fn done, void *user);
 
 struct pod_log_retention { /* for the logs of deleted pods */
-    /* Moves a pod's log directory away, or removes it if it cannot be retained. */
-    void (*add)(struct pod_log_retention *r, const char *pod_dir, int64_t deleted_wall_ns, pod_done_fn done,
-                void *user);
+    /* Moves a pod's log directory away, or removes it if it cannot be retained. It waits. */
+    int (*add)(struct pod_log_retention *r, const char *pod_dir, int64_t deleted_wall_ns, struct err *err);
     void (*reclaim)(struct pod_log_retention *r); /* The node has disk pressure. */
 };
 

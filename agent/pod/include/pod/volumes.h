@@ -53,19 +53,20 @@ struct pod_volume_part { /* the source of one volume mount of one container */
     bool has_content;              /* see volume_has_content() */
     bool is_image;
 };
-/* Mounts each subPath on its target, and creates missing directories. parts is copied. */
-void pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, pod_done_fn done,
-                             void *user);
+
+/* These four wait. */
+
+/* Mounts each subPath on its target, and creates missing directories. */
+int pod_volumes_mount_parts(struct pod_volumes *v, const struct pod_volume_part *parts, size_t len, struct err *err);
 /* Creates the directory on which an image of this volume will be mounted. It holds the mount points of nested volumes,
  * which show through the image. */
-void pod_volumes_make_image_directory(struct pod_volumes *v, struct k8s_object *pod, const char *volume,
-                                      const char *dir, pod_done_fn done, void *user);
+int pod_volumes_make_image_directory(struct pod_volumes *v, const struct k8s_pod *pod, const char *volume,
+                                     const char *dir, struct err *err);
 /* Gives the mounted memory-backed volumes the sizes that follow from the pod: those that grow, or those that shrink. */
-void pod_volumes_resize(struct pod_volumes *v, struct k8s_object *pod, bool grows, pod_done_fn done, void *user);
-/* Reads a file that a container has written to the volume in dir. text is borrowed, and NULL if it cannot be read. An
- * optional file that does not exist reads as empty. */
-void pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path, bool optional,
-                      void (*done)(void *user, const char *text), void *user);
+int pod_volumes_resize(struct pod_volumes *v, const struct k8s_pod *pod, bool grows, struct err *err);
+/* Reads a file that a container has written to the volume in dir. The caller frees the text, which is NULL after an
+ * error. An optional file that does not exist reads as empty. */
+char *pod_volumes_read(struct pod_volumes *v, const char *dir, bool external, const char *path, bool optional);
 
 /* Returns the host path of a prepared volume in the arena, or NULL if the pod has no such volume. Pure. */
 const char *pod_volume_path(const char *root_dir, const struct k8s_pod *pod, const char *volume, struct arena *arena);

@@ -4,20 +4,28 @@
 #include <fcntl.h>
 
 #include "base/err.h"
+#include "base/fiber.h"
 #include "base/file.h"
 #include "base/loop.h"
 #include "fact.h"
 
 struct read_result {
     struct loop *loop;
+    struct pod_files *files;
+    const char *path;
     char text[2 * ERR_MSG_MAX];
 };
 
-static void on_resolver(void *user, const struct err *err, const char *text)
+static void read_resolver(void *user)
 {
     struct read_result *a = user;
-    (void)snprintf(a->text, sizeof(a->text), "%s%s", err ? "failed: " : "", err ? err->msg : text);
-    loop_stop(a->loop);
+    AUTO(free) char *text = NULL;
+    struct err err = ERR_INIT;
+
+    if (pod_files_read_resolver(a->files, a->path, &text, &err) < 0)
+        (void)snprintf(a->text, sizeof(a->text), "failed: %s", err.msg);
+    else
+        (void)snprintf(a->text, sizeof(a->text), "%s", text);
 }
 
 FACT(a_missing_resolv_conf_is_reported_with_the_kubelets_message)
@@ -25,34 +33,37 @@ FACT(a_missing_resolv_conf_is_reported_with_the_kubelets_message)
     AUTO(free) char *path = xstrdup(fact_path("resolv.conf"));
     AUTO(free) char *missing = xasprintf("failed: open %s: no such file or directory", path);
     const char *const wanted[] = { missing, "nameserver 192.0.2.1\n" };
-    struct read_result a = { .loop = NULL };
+    struct read_result a = { .path = path };
     assert_int_equal(loop_new(&a.loop, NULL), 0);
-    struct pod_files *files = pod_files_new(a.loop);
+    a.files = pod_files_new(a.loop);
     for (size_t i = 0; i < ARRAY_LEN(wanted); i++) {
-        pod_files_read_resolver(files, path, on_resolver, &a);
+        fiber_spawn(NULL, a.loop, "test", read_resolver, &a);
         loop_run(a.loop);
         assert_string_equal(a.text, wanted[i]);
         assert_int_equal(file_write_atomic(AT_FDCWD, path, wanted[1], strlen(wanted[1]), 0600, 0, NULL), 0);
     }
-    pod_files_free(files);
+    pod_files_free(a.files);
     loop_free(a.loop);
 }
 
-static void on_tail(void *user, const char *text)
+static void read_tail(void *user)
 {
-    on_resolver(user, NULL, text);
+    struct read_result *a = user;
+    AUTO(free) char *text = pod_files_read_tail(a->files, a->path, 4096);
+
+    (void)snprintf(a->text, sizeof(a->text), "%s", text ? text : "failed");
 }
 
 FACT(a_nul_byte_does_not_truncate_a_termination_message)
 {
-    struct read_result a = { .loop = NULL };
+    struct read_result a = { .path = fact_path("message") };
     assert_int_equal(loop_new(&a.loop, NULL), 0);
     assert_int_equal(file_write_atomic(AT_FDCWD, fact_path("message"), "\0out of\0 luck", 13, 0600, 0, NULL), 0);
-    struct pod_files *files = pod_files_new(a.loop);
-    pod_files_read_tail(files, fact_path("message"), 4096, on_tail, &a);
+    a.files = pod_files_new(a.loop);
+    fiber_spawn(NULL, a.loop, "test", read_tail, &a);
     loop_run(a.loop);
     assert_string_equal(a.text, "out of luck");
-    pod_files_free(files);
+    pod_files_free(a.files);
     loop_free(a.loop);
 }
 
