@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* adjust.c - offers a complete bundle to NRI plugins, and applies their adjustments before the runtime reads it. */
 #include <errno.h>
-#include <fcntl.h>
 
 #include "base/effect.h"
 #include "base/file.h"
 #include "base/str.h"
-#include "bundle/mounts.h"
+#include "bundle/config.h"
 #include "container_private.h"
 #include "nri/adjustment.h"
 #include "sandbox/plugins.h"
 
 static void sort_adjusted_mounts(struct nri_container *spec, struct arena *arena)
 {
-    struct nri_mount *sorted = arena_alloc(arena, (spec->mounts.len + 1) * sizeof(*sorted));
+    struct oci_mount *sorted = arena_alloc(arena, (spec->mounts.len + 1) * sizeof(*sorted));
 
     for (size_t i = 0; i < spec->mounts.len; i++) {
         AUTO(free) char *path = path_clean(spec->mounts.items[i].destination);
@@ -43,11 +42,10 @@ static int adjust_bundle(struct container_creation *creation, const struct nri_m
 {
     const struct container *c = creation->container;
     struct nri_adjustment adjustment = m->adjustment;
-    AUTO(free) char *path = xasprintf("%s/config.json", c->object.dir);
     struct nri_container spec;
-    struct json_raw text;
+    struct oci_config config;
 
-    if (container_read_spec(c, m->arena, &text, &spec, err) < 0)
+    if (container_read_spec(c, m->arena, &config, &spec, err) < 0)
         return err->code;
     nri_container_adjust(&spec, &adjustment, m->arena);
     if (creation->bundler->adjust) {
@@ -57,16 +55,15 @@ static int adjust_bundle(struct container_creation *creation, const struct nri_m
     if (container_prepare_overrides(c, &adjustment.linux_.resources, &spec.linux_.resources, m->arena, err) < 0)
         return err->code;
     sort_adjusted_mounts(&spec, m->arena);
-    const bool has_hooks = nri_hooks_len(&spec.hooks) > 0;
-    if (has_hooks) {
+    if (oci_hooks_len(&spec.hooks) > 0) {
         annotate_for_hooks(&spec, m);
         creation->bundle.method = rt_method_with_hooks(creation->bundle.method);
     }
-    if (nri_spec_write(&text, &spec, &adjustment, creation->bundle.method->cgroup == RT_CGROUP_BY_AGENT, m->arena,
-                       err) < 0)
+    const bool own_cgroup = creation->bundle.method->cgroup == RT_CGROUP_BY_AGENT;
+    if (nri_spec_write(&config, &spec, &adjustment, own_cgroup, m->arena, err) < 0)
         return err->code;
     effect("adjusted config.json");
-    return file_write_atomic(AT_FDCWD, path, text.text, text.len, has_hooks ? 0644 : 0600, 0, err);
+    return bundle_config_write(c->object.dir, &config, err);
 }
 
 struct adjust_job {

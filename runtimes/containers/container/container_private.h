@@ -202,7 +202,7 @@ struct container_creation {
 
 /* ---- plugins.c, adjust.c: NRI. All arenas are unbounded ---- */
 /* ret_text may be NULL. */
-int container_read_spec(const struct container *c, struct arena *a, struct json_raw *ret_text,
+int container_read_spec(const struct container *c, struct arena *a, struct oci_config *ret_config,
                         struct nri_container *ret, struct err *err);
 /* Describes the container and its pod. After an error, only the contents of config.json are missing. */
 int container_fill_event(const struct container *c, struct nri_event *e, struct err *err);

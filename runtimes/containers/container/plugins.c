@@ -2,28 +2,20 @@
 /* plugins.c - describes containers to NRI plugins, and sends their events. */
 #include "container/plugins.h"
 
-#include <fcntl.h>
-
-#include "base/file.h"
-#include "base/limits.h"
 #include "base/str.h"
+#include "bundle/config.h"
 #include "container_private.h"
 #include "nri/adjustment.h"
 #include "sandbox/plugins.h"
 
 #define SPIN_ANNOTATION "dev.oarsman.wasm.application" /* The backend has resolved its variables and files. */
 
-int container_read_spec(const struct container *c, struct arena *a, struct json_raw *ret_text,
+int container_read_spec(const struct container *c, struct arena *a, struct oci_config *ret_config,
                         struct nri_container *ret, struct err *err)
 {
-    AUTO(free) char *path = xasprintf("%s/config.json", c->object.dir);
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
+    const int r = bundle_config_read(c->object.dir, a, ret_config, err);
 
-    if (file_read(AT_FDCWD, path, &text, err) < 0)
-        return err->code;
-    if (ret_text)
-        *ret_text = (struct json_raw){ arena_strndup(a, buf_str(&text), text.len), text.len };
-    return nri_spec_read((struct json_raw){ buf_str(&text), text.len }, a, ret, err);
+    return r < 0 ? r : nri_spec_read(ret_config, a, ret, err);
 }
 
 static void describe_annotations(const struct rt_container *v, struct nri_event *e)
@@ -85,6 +77,7 @@ int container_fill_event(const struct container *c, struct nri_event *e, struct 
 {
     const enum rt_runtime_kind runtime = container_method(c)->runtime;
     struct nri_pod *pod = rt_sandboxes_nri_pod(c->s->sandboxes, c->record.sandbox_id, e->arena);
+    struct oci_config config;
 
     if (!pod) {
         pod = ARENA_NEW(e->arena, struct nri_pod);
@@ -92,7 +85,7 @@ int container_fill_event(const struct container *c, struct nri_event *e, struct 
     }
     e->pod = pod;
     e->container = ARENA_NEW(e->arena, struct nri_container);
-    const int r = container_read_spec(c, e->arena, NULL, e->container, err);
+    const int r = container_read_spec(c, e->arena, &config, e->container, err);
     if (runtime == RT_RUNTIME_WASM)
         e->target = json_map_get(&e->container->annotations, SPIN_ANNOTATION) ? NRI_TARGET_SPIN : NRI_TARGET_WASM;
     else

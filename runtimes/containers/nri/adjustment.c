@@ -54,7 +54,7 @@ static bool special_field_is_set(const struct nri_field *f, const struct nri_adj
     const struct nri_rdt *rdt = &a->linux_.rdt;
 
     if (f->number == NRI_FIELD_HOOKS)
-        return nri_hooks_len(&a->hooks) > 0;
+        return oci_hooks_len(&a->hooks) > 0;
     if (f->number == NRI_FIELD_ARGS)
         return a->args.len > 0;
     const bool enables_monitoring = rdt->enable_monitoring && rdt->enable_monitoring->value;
@@ -110,15 +110,9 @@ void nri_field_apply(const struct nri_field *f, const void *message, void *to, b
     memcpy(to, &list, sizeof(list));
 }
 
-/* ---- hooks ---- */
+/* ---- adjustments ---- */
 
-size_t nri_hooks_len(const struct nri_hooks *h)
-{
-    return h->prestart.len + h->create_runtime.len + h->create_container.len + h->start_container.len +
-           h->poststart.len + h->poststop.len;
-}
-
-static void append_all_hooks(struct nri_hooks *to, const struct nri_hooks *more, struct arena *arena)
+static void append_all_hooks(struct oci_hooks *to, const struct oci_hooks *more, struct arena *arena)
 {
     NRI_APPEND(arena, to->prestart, more->prestart.items, more->prestart.len);
     NRI_APPEND(arena, to->create_runtime, more->create_runtime.items, more->create_runtime.len);
@@ -127,22 +121,6 @@ static void append_all_hooks(struct nri_hooks *to, const struct nri_hooks *more,
     NRI_APPEND(arena, to->poststart, more->poststart.items, more->poststart.len);
     NRI_APPEND(arena, to->poststop, more->poststop.items, more->poststop.len);
 }
-
-void nri_hooks_add(struct nri_hooks *hooks, const char *stage, const struct nri_hook *hook, struct arena *arena)
-{
-    const struct nri_hooks one = {
-        .prestart = { hook, str_eq(stage, "prestart") },
-        .create_runtime = { hook, str_eq(stage, "createRuntime") },
-        .create_container = { hook, str_eq(stage, "createContainer") },
-        .start_container = { hook, str_eq(stage, "startContainer") },
-        .poststart = { hook, str_eq(stage, "poststart") },
-        .poststop = { hook, str_eq(stage, "poststop") },
-    };
-
-    append_all_hooks(hooks, &one, arena);
-}
-
-/* ---- adjustments ---- */
 
 static void adjust_environment(struct nri_container *c, const struct json_map *edits, struct arena *arena)
 {

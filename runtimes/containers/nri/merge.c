@@ -94,7 +94,7 @@ static int check_adjusted_values(const struct nri_adjustment *a, struct err *err
             return err_set(err, -EINVAL, "the annotation %s is reserved", key);
     }
     for (size_t i = 0; i < a->linux_.devices.len; i++) {
-        const struct nri_device *d = &a->linux_.devices.items[i];
+        const struct oci_device *d = &a->linux_.devices.items[i];
 
         if (d->path[0] == '-') /* a removal */
             continue;
@@ -104,7 +104,7 @@ static int check_adjusted_values(const struct nri_adjustment *a, struct err *err
     if (a->linux_.resources.devices.len > LIMIT_NRI_LIST)
         return err_set(err, -E2BIG, "there are more than %d device rules", LIMIT_NRI_LIST);
     for (size_t i = 0; i < a->linux_.resources.devices.len; i++) {
-        const struct nri_device_rule *r = &a->linux_.resources.devices.items[i];
+        const struct oci_device_rule *r = &a->linux_.resources.devices.items[i];
 
         if (!is_device_type(str_or(r->type, "a"), "abc") || strlen(r->access) > 3 ||
             r->access[strspn(r->access, "rwm")])

@@ -1,70 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * spec.c - reads a container from its config.json, and writes adjustments into that file. Pure.
- *
- * NRI's messages mirror the OCI specification, so their structs get JSON tables here. An edit replaces single members
- * of the document, and leaves the text of the others as the backend wrote it.
- */
+/* spec.c - converts between a container's config.json and NRI's description of it. Pure. */
 #include <errno.h>
 
-#include "base/json_write.h"
-#include "base/limits.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "nri/adjustment.h"
 
-static const struct json_type nri_int_type = { .name = "nri_int", .shape = JSON_I64, .size = sizeof(struct nri_int) };
+#define COPY_LIST(to, from) ((to).items = (from).items, (to).len = (from).len)
 
-#define MOUNT_JSON(F)                                                 \
-    F(value, const char *, destination, "destination", JSON_REQUIRED) \
-    F(value, const char *, type, "type", 0)                           \
-    F(value, const char *, source, "source", 0)                       \
-    F(values, const char *, options, "options", 0)
-JSON_TYPE(nri_mount, MOUNT_JSON);
-#define HOOK_JSON(F)                                  \
-    F(value, const char *, path, "path", JSON_ALWAYS) \
-    F(values, const char *, args, "args", 0)          \
-    F(values, const char *, env, "env", 0)            \
-    F(object, nri_int, timeout, "timeout", 0)
-JSON_TYPE(nri_hook, HOOK_JSON);
-#define HOOKS_JSON(F)                                            \
-    F(objects, nri_hook, prestart, "prestart", 0)                \
-    F(objects, nri_hook, create_runtime, "createRuntime", 0)     \
-    F(objects, nri_hook, create_container, "createContainer", 0) \
-    F(objects, nri_hook, start_container, "startContainer", 0)   \
-    F(objects, nri_hook, poststart, "poststart", 0)              \
-    F(objects, nri_hook, poststop, "poststop", 0)
-JSON_TYPE(nri_hooks, HOOKS_JSON);
-#define NAMESPACE_JSON(F)                               \
-    F(value, const char *, type, "type", JSON_REQUIRED) \
-    F(value, const char *, path, "path", 0)
-JSON_TYPE(nri_namespace, NAMESPACE_JSON);
-#define DEVICE_JSON(F)                                  \
-    F(value, const char *, path, "path", JSON_REQUIRED) \
-    F(value, const char *, type, "type", 0)             \
-    F(value, int64_t, major, "major", JSON_ALWAYS)      \
-    F(value, int64_t, minor, "minor", JSON_ALWAYS)      \
-    F(object, nri_int, file_mode, "fileMode", 0)        \
-    F(object, nri_int, uid, "uid", 0)                   \
-    F(object, nri_int, gid, "gid", 0)
-JSON_TYPE(nri_device, DEVICE_JSON);
-#define DEVICE_RULE_JSON(F)                     \
-    F(value, bool, allow, "allow", JSON_ALWAYS) \
-    F(value, const char *, type, "type", 0)     \
-    F(object, nri_int, major, "major", 0)       \
-    F(object, nri_int, minor, "minor", 0)       \
-    F(value, const char *, access, "access", 0)
-JSON_TYPE(nri_device_rule, DEVICE_RULE_JSON);
-#define RLIMIT_JSON(F)                                  \
-    F(value, const char *, type, "type", JSON_REQUIRED) \
-    F(value, uint64_t, hard, "hard", JSON_ALWAYS)       \
-    F(value, uint64_t, soft, "soft", JSON_ALWAYS)
-JSON_TYPE(nri_rlimit, RLIMIT_JSON);
-#define USER_JSON(F)                  \
-    F(value, uint32_t, uid, "uid", 0) \
-    F(value, uint32_t, gid, "gid", 0) \
-    F(values, uint32_t, additional_gids, "additionalGids", 0)
-JSON_TYPE(nri_user, USER_JSON);
+/* struct oci_config has linux.seccomp as text, because only plugins look into it. */
 #define SECCOMP_ARG_JSON(F)                         \
     F(value, uint32_t, index, "index", JSON_ALWAYS) \
     F(value, uint64_t, value, "value", JSON_ALWAYS) \
@@ -74,44 +18,18 @@ JSON_TYPE(nri_seccomp_arg, SECCOMP_ARG_JSON);
 #define SYSCALL_JSON(F)                                  \
     F(values, const char *, names, "names", JSON_ALWAYS) \
     F(value, const char *, action, "action", 0)          \
-    F(object, nri_int, errno_ret, "errnoRet", 0)         \
+    F(value, struct opt_i64, errno_ret, "errnoRet", 0)   \
     F(objects, nri_seccomp_arg, args, "args", 0)
 JSON_TYPE(nri_syscall, SYSCALL_JSON);
 #define SECCOMP_JSON(F)                                              \
     F(value, const char *, default_action, "defaultAction", 0)       \
-    F(object, nri_int, default_errno, "defaultErrnoRet", 0)          \
+    F(value, struct opt_i64, default_errno, "defaultErrnoRet", 0)    \
     F(values, const char *, architectures, "architectures", 0)       \
     F(values, const char *, flags, "flags", 0)                       \
     F(value, const char *, listener_path, "listenerPath", 0)         \
     F(value, const char *, listener_metadata, "listenerMetadata", 0) \
     F(objects, nri_syscall, syscalls, "syscalls", 0)
 JSON_TYPE(nri_seccomp, SECCOMP_JSON);
-#define RESOURCES_JSON(F)                              \
-    F(objects, nri_device_rule, devices, "devices", 0) \
-    F(value, struct json_map, unified, "unified", 0)
-JSON_TYPE(nri_resources, RESOURCES_JSON);
-#define LINUX_CONTAINER_JSON(F)                            \
-    F(objects, nri_namespace, namespaces, "namespaces", 0) \
-    F(objects, nri_device, devices, "devices", 0)          \
-    F(embed, nri_resources, resources, "resources", 0)     \
-    F(value, const char *, cgroups_path, "cgroupsPath", 0) \
-    F(object, nri_seccomp, seccomp_policy, "seccomp", 0)   \
-    F(value, struct json_map, sysctl, "sysctl", 0)
-JSON_TYPE(nri_linux_container, LINUX_CONTAINER_JSON);
-#define SPEC_PROCESS_JSON(F)                      \
-    F(values, const char *, args, "args", 0)      \
-    F(values, const char *, env, "env", 0)        \
-    F(embed, nri_user, user, "user", 0)           \
-    F(objects, nri_rlimit, rlimits, "rlimits", 0) \
-    F(object, nri_int, oom_score_adj, "oomScoreAdj", 0)
-JSON_DEFINE(nri_spec_process, SPEC_PROCESS_JSON);
-#define SPEC_JSON(F)                                  \
-    F(embed, nri_spec_process, process, "process", 0) \
-    F(objects, nri_mount, mounts, "mounts", 0)        \
-    F(embed, nri_hooks, hooks, "hooks", 0)            \
-    F(embed, nri_linux_container, linux_, "linux", 0) \
-    F(value, struct json_map, annotations, "annotations", 0)
-JSON_DEFINE(nri_spec, SPEC_JSON);
 
 bool nri_annotation_is_reserved(const char *key)
 {
@@ -127,286 +45,222 @@ void nri_annotate_like_containerd(struct json_map *to, const struct nri_pod *pod
     json_map_set(to, NRI_CRI_ANNOTATION "sandbox-uid", pod->uid, arena);
 }
 
-static const struct json_decode_opts spec_options = { .max_bytes = LIMIT_CONTAINER_SPEC_BYTES };
-
-int nri_spec_read(struct json_raw config, struct arena *arena, struct nri_container *ret, struct err *err)
+int nri_spec_read(const struct oci_config *config, struct arena *arena, struct nri_container *ret, struct err *err)
 {
-    struct nri_spec s;
+    const struct oci_process *p = &config->process;
+    const struct oci_linux *l = &config->linux_;
 
-    if (json_decode(&nri_spec_type, config.text, config.len, &spec_options, arena, &s, err) < 0)
-        return err_wrap(err, "config.json");
     *ret = (struct nri_container){
-        .annotations = s.annotations,
-        .args = { s.process.args.items, s.process.args.len },
-        .env = { s.process.env.items, s.process.env.len },
-        .mounts = { s.mounts.items, s.mounts.len },
-        .rlimits = { s.process.rlimits.items, s.process.rlimits.len },
-        .hooks = s.hooks,
-        .linux_ = s.linux_,
-        .user = s.process.user,
+        .annotations = config->annotations,
+        .args = { p->args.items, p->args.len },
+        .env = { p->env.items, p->env.len },
+        .mounts = { config->mounts.items, config->mounts.len },
+        .rlimits = { p->rlimits.items, p->rlimits.len },
+        .hooks = config->hooks,
+        .user = p->user,
+        .linux_ = { .namespaces = { l->namespaces.items, l->namespaces.len },
+                    .devices = { l->devices.items, l->devices.len },
+                    .resources.devices = { l->resources.devices.items, l->resources.devices.len },
+                    .resources.unified = l->resources.unified,
+                    .cgroups_path = l->cgroups_path,
+                    .sysctl = l->sysctl },
     };
-    ret->linux_.oom_score_adj = s.process.oom_score_adj;
+    if (p->oom_score_adj.has)
+        ret->linux_.oom_score_adj = nri_int_new(arena, p->oom_score_adj.value);
+    if (!l->seccomp.text)
+        return 0;
+
+    struct nri_seccomp *policy = ARENA_NEW(arena, struct nri_seccomp);
+    if (json_decode(&nri_seccomp_type, l->seccomp.text, l->seccomp.len, NULL, arena, policy, err) < 0)
+        return err_wrap(err, "config.json: linux.seccomp");
+    ret->linux_.seccomp_policy = policy;
     return 0;
 }
 
-/* ---- editing JSON objects ---- */
-
-struct raw_member {
-    const char *key;
-    struct json_raw value;
-};
-struct spec_object {
-    struct {
-        const struct raw_member *items;
-        size_t len;
-    } members;
-    struct arena *arena;
-    struct err *err; /* An edit that fails leaves its error here. */
-};
-static const struct json_type raw_members_type = { .name = "raw_members",
-                                                   .shape = JSON_MAPPING,
-                                                   .size = 2 * sizeof(size_t),
-                                                   .elem = &json_raw_type,
-                                                   .elem_size = sizeof(struct raw_member),
-                                                   .value_offset = offsetof(struct raw_member, value) };
-
-static struct spec_object spec_object_open(const struct spec_object *parent, const char *key)
-{
-    struct spec_object o = { .arena = parent->arena, .err = parent->err };
-
-    for (size_t i = 0; o.err->code == 0 && i < parent->members.len; i++) {
-        const struct raw_member *m = &parent->members.items[i];
-
-        if (str_eq(m->key, key) && m->value.text)
-            (void)json_decode(&raw_members_type, m->value.text, m->value.len, &spec_options, o.arena, &o.members,
-                              o.err);
-    }
-    return o;
-}
-
-/* A NULL value removes the member. */
-static void spec_object_set(struct spec_object *o, const char *key, const struct json_type *type, const void *value)
-{
-    struct raw_member *items = arena_alloc(o->arena, (o->members.len + 1) * sizeof(*items));
-    AUTO(buf_done) struct buf text = BUF_INIT(LIMIT_CONTAINER_SPEC_BYTES);
-    size_t len = 0;
-
-    for (size_t i = 0; i < o->members.len; i++)
-        if (!str_eq(o->members.items[i].key, key))
-            items[len++] = o->members.items[i];
-    if (value) {
-        if (json_encode(type, value, &text) < 0)
-            (void)err_set(o->err, -E2BIG, "config.json is larger than %llu bytes", LIMIT_CONTAINER_SPEC_BYTES);
-        else
-            items[len++] = (struct raw_member){ key, { arena_strdup(o->arena, buf_str(&text)), text.len } };
-    }
-    o->members.items = items;
-    o->members.len = len;
-}
-
-static void spec_object_close(struct spec_object *parent, const char *key, const struct spec_object *o)
-{
-    spec_object_set(parent, key, &raw_members_type, o->members.len ? &o->members : NULL);
-}
-
-static void spec_set_list(struct spec_object *o, const char *key, const struct json_type *element, const void *list)
-{
-    const struct json_type type = {
-        .name = key, .shape = JSON_SEQUENCE, .size = 2 * sizeof(size_t), .elem = element, .elem_size = element->size
-    };
-
-    spec_object_set(o, key, &type, list);
-}
-
-static void spec_set_string(struct spec_object *o, const char *key, const char *value)
-{
-    if (!str_empty(value))
-        spec_object_set(o, key, &json_string_type, &value);
-}
-
-/* An unlimited value is omitted, because old runtimes misread -1. */
-static void spec_set_limit(struct spec_object *o, const char *key, const struct nri_int *limit)
-{
-    if (limit)
-        spec_object_set(o, key, &nri_int_type, limit->value < 0 ? NULL : limit);
-}
-
-/* ---- scheduling ---- */
+/* ---- scheduling: NRI has numbers for the constants that config.json names. An unknown one sets err. ---- */
 
 /* names has the constants of an enum in order, separated by spaces. */
-static const char *spec_enum_name(const struct spec_object *o, const char *prefix, const char *names, int32_t value)
+static const char *constant_name(const char *prefix, const char *names, int32_t value, struct arena *arena,
+                                 struct err *err)
 {
     AUTO(strv_free) char **all = strv_split(names, ' ');
 
     if (value >= 0 && (size_t)value < strv_len(all))
-        return arena_printf(o->arena, "%s%s", prefix, all[value]);
-    (void)err_set(o->err, -EINVAL, "there is no constant %s* with the number %d", prefix, value);
+        return arena_printf(arena, "%s%s", prefix, all[value]);
+    (void)err_set(err, -EINVAL, "there is no constant %s* with the number %d", prefix, value);
     return "";
 }
 
-static void spec_set_flags(struct spec_object *o, const char *prefix, const char *names, const int32_t *flags,
-                           size_t len)
+static const char **flag_names(const char *prefix, const char *names, const int32_t *flags, size_t len,
+                               struct arena *arena, struct err *err)
 {
-    const char **items = arena_alloc(o->arena, (len + 1) * sizeof(*items));
+    const char **items = arena_alloc(arena, (len + 1) * sizeof(*items));
 
     for (size_t i = 0; i < len; i++)
-        items[i] = spec_enum_name(o, prefix, names, flags[i]);
-    spec_set_list(o, "flags", &json_string_type, &(struct json_strings){ items, len });
+        items[i] = constant_name(prefix, names, flags[i], arena, err);
+    return items;
 }
 
-static void spec_edit_scheduler(struct spec_object *process, const struct nri_scheduler *s)
+static const struct oci_scheduler *scheduler_for_spec(const struct nri_scheduler *s, struct arena *arena,
+                                                      struct err *err)
 {
-    struct spec_object o = spec_object_open(process, "scheduler");
+    const char *policies = "NONE OTHER FIFO RR BATCH ISO IDLE DEADLINE";
+    const char *flags = "RESET_ON_FORK RECLAIM DL_OVERRUN KEEP_POLICY KEEP_PARAMS UTIL_CLAMP_MIN UTIL_CLAMP_MAX";
+    const struct oci_scheduler to = {
+        .policy = constant_name("SCHED_", policies, s->policy, arena, err),
+        .nice = s->nice,
+        .priority = s->priority,
+        .flags = { flag_names("SCHED_FLAG_", flags, s->flags.items, s->flags.len, arena, err), s->flags.len },
+        .runtime = s->runtime,
+        .deadline = s->deadline,
+        .period = s->period,
+    };
 
-    spec_set_string(&o, "policy",
-                    spec_enum_name(&o, "SCHED_", "NONE OTHER FIFO RR BATCH ISO IDLE DEADLINE", s->policy));
-    spec_set_flags(&o, "SCHED_FLAG_",
-                   "RESET_ON_FORK RECLAIM DL_OVERRUN KEEP_POLICY KEEP_PARAMS UTIL_CLAMP_MIN UTIL_CLAMP_MAX",
-                   s->flags.items, s->flags.len);
-    spec_object_set(&o, "nice", &json_i32_type, &s->nice);
-    spec_object_set(&o, "priority", &json_i32_type, &s->priority);
-    spec_object_set(&o, "runtime", &json_u64_type, &s->runtime);
-    spec_object_set(&o, "deadline", &json_u64_type, &s->deadline);
-    spec_object_set(&o, "period", &json_u64_type, &s->period);
-    spec_object_close(process, "scheduler", &o);
+    return arena_copy(arena, &to, sizeof(to));
 }
 
-static void spec_edit_io_priority(struct spec_object *process, const struct nri_io_priority *p)
+static const struct oci_io_priority *io_priority_for_spec(const struct nri_io_priority *p, struct arena *arena,
+                                                          struct err *err)
 {
-    struct spec_object o = spec_object_open(process, "ioPriority");
+    const struct oci_io_priority to = {
+        .class_ = constant_name("IOPRIO_CLASS_", "NONE RT BE IDLE", p->class_, arena, err),
+        .priority = p->priority,
+    };
 
-    spec_set_string(&o, "class", spec_enum_name(&o, "IOPRIO_CLASS_", "NONE RT BE IDLE", p->class_));
-    spec_object_set(&o, "priority", &json_i32_type, &p->priority);
-    spec_object_close(process, "ioPriority", &o);
+    return arena_copy(arena, &to, sizeof(to));
 }
 
-static void spec_edit_memory_policy(struct spec_object *linux_, const struct nri_memory_policy *p)
+static const struct oci_memory_policy *memory_policy_for_spec(const struct nri_memory_policy *p, struct arena *arena,
+                                                              struct err *err)
 {
-    struct spec_object o = spec_object_open(linux_, "memoryPolicy");
+    const char *modes = "DEFAULT PREFERRED BIND INTERLEAVE LOCAL PREFERRED_MANY WEIGHTED_INTERLEAVE";
+    const char *flags = "STATIC_NODES RELATIVE_NODES NUMA_BALANCING";
+    const struct oci_memory_policy to = {
+        .mode = constant_name("MPOL_", modes, p->mode, arena, err),
+        .nodes = str_or(p->nodes, NULL),
+        .flags = { flag_names("MPOL_F_", flags, p->flags.items, p->flags.len, arena, err), p->flags.len },
+    };
 
-    spec_set_string(&o, "mode",
-                    spec_enum_name(&o, "MPOL_",
-                                   "DEFAULT PREFERRED BIND INTERLEAVE LOCAL PREFERRED_MANY WEIGHTED_INTERLEAVE",
-                                   p->mode));
-    spec_set_string(&o, "nodes", p->nodes);
-    spec_set_flags(&o, "MPOL_F_", "STATIC_NODES RELATIVE_NODES NUMA_BALANCING", p->flags.items, p->flags.len);
-    spec_object_close(linux_, "memoryPolicy", &o);
+    return arena_copy(arena, &to, sizeof(to));
 }
 
-/* ---- the sections ---- */
+/* ---- resources ---- */
 
-static void spec_edit_process(struct spec_object *root, const struct nri_container *c)
+static int64_t adjusted_limit(int64_t before, const struct nri_int *by)
 {
-    struct spec_object process = spec_object_open(root, "process"), user = spec_object_open(&process, "user");
-
-    spec_set_list(&process, "args", &json_string_type, &c->args);
-    spec_set_list(&process, "env", &json_string_type, &c->env);
-    spec_set_list(&process, "rlimits", &nri_rlimit_type, &c->rlimits);
-    spec_object_set(&process, "oomScoreAdj", &nri_int_type, c->linux_.oom_score_adj);
-    spec_set_list(&user, "additionalGids", &json_u32_type, &c->user.additional_gids);
-    spec_object_close(&process, "user", &user);
-    if (c->linux_.scheduler && c->linux_.scheduler->policy)
-        spec_edit_scheduler(&process, c->linux_.scheduler);
-    if (c->linux_.io_priority && c->linux_.io_priority->class_)
-        spec_edit_io_priority(&process, c->linux_.io_priority);
-    spec_object_close(root, "process", &process);
+    return by ? oci_limit(by->value) : before;
 }
 
-static void spec_edit_memory(struct spec_object *resources, const struct nri_memory *m, bool own_cgroup)
+/* Here, 0 is a value. An unlimited one is omitted, as by oci_limit(). */
+static struct opt_i64 optional_limit(const struct nri_int *n)
 {
-    struct spec_object o = spec_object_open(resources, "memory");
-
-    spec_set_limit(&o, "limit", m->limit);
-    spec_set_limit(&o, "swap", m->swap);
-    if (!own_cgroup) {
-        spec_set_limit(&o, "reservation", m->reservation);
-        spec_set_limit(&o, "kernel", m->kernel);
-        spec_set_limit(&o, "kernelTCP", m->kernel_tcp);
-        spec_set_limit(&o, "swappiness", m->swappiness);
-        if (m->disable_oom_killer)
-            spec_object_set(&o, "disableOOMKiller", &json_bool_type, &(bool){ m->disable_oom_killer->value != 0 });
-        if (m->use_hierarchy)
-            spec_object_set(&o, "useHierarchy", &json_bool_type, &(bool){ m->use_hierarchy->value != 0 });
-    }
-    spec_object_close(resources, "memory", &o);
+    return n && n->value >= 0 ? (struct opt_i64){ true, n->value } : (struct opt_i64){ .has = false };
 }
 
-/* oarsman-wasm sizes its memory by the limit, so that one is written in any case. */
-static void spec_edit_resources(struct spec_object *linux_, const struct nri_resources *r, bool own_cgroup)
+static struct opt_bool optional_flag(const struct nri_int *n)
 {
-    struct spec_object o = spec_object_open(linux_, "resources");
-    struct spec_object cpu = spec_object_open(&o, "cpu"), pids = spec_object_open(&o, "pids");
-
-    spec_set_list(&o, "devices", &nri_device_rule_type, r->devices.len ? &r->devices : NULL);
-    spec_edit_memory(&o, &r->memory, own_cgroup);
-    if (!own_cgroup) {
-        spec_set_limit(&cpu, "shares", r->cpu.shares);
-        spec_set_limit(&cpu, "quota", r->cpu.quota);
-        spec_set_limit(&cpu, "period", r->cpu.period);
-        spec_set_limit(&cpu, "realtimeRuntime", r->cpu.realtime_runtime);
-        spec_set_limit(&cpu, "realtimePeriod", r->cpu.realtime_period);
-        spec_set_string(&cpu, "cpus", r->cpu.cpus);
-        spec_set_string(&cpu, "mems", r->cpu.mems);
-        spec_object_close(&o, "cpu", &cpu);
-        spec_set_limit(&pids, "limit", r->pids);
-        spec_object_close(&o, "pids", &pids);
-        spec_object_set(&o, "unified", &json_map_type, r->unified.len ? &r->unified : NULL);
-    }
-    spec_object_close(linux_, "resources", &o);
+    return (struct opt_bool){ .has = n != NULL, .value = n && n->value };
 }
 
-static const char *widest_propagation(const struct nri_container *c)
+static void set_spec_resources(struct oci_resources *to, const struct nri_resources *r, bool own_cgroup)
+{
+    COPY_LIST(to->devices, r->devices);
+    /* oarsman-wasm sizes its memory by the limit, so that one is written in any case. */
+    to->memory.limit = adjusted_limit(to->memory.limit, r->memory.limit);
+    to->memory.swap = adjusted_limit(to->memory.swap, r->memory.swap);
+    if (own_cgroup)
+        return;
+
+    to->memory.tuning = (struct oci_memory_tuning){
+        .reservation = optional_limit(r->memory.reservation),
+        .kernel = optional_limit(r->memory.kernel),
+        .kernel_tcp = optional_limit(r->memory.kernel_tcp),
+        .swappiness = optional_limit(r->memory.swappiness),
+        .disable_oom_killer = optional_flag(r->memory.disable_oom_killer),
+        .use_hierarchy = optional_flag(r->memory.use_hierarchy),
+    };
+    to->cpu.shares = (uint64_t)adjusted_limit((int64_t)to->cpu.shares, r->cpu.shares);
+    to->cpu.quota = adjusted_limit(to->cpu.quota, r->cpu.quota);
+    to->cpu.period = (uint64_t)adjusted_limit((int64_t)to->cpu.period, r->cpu.period);
+    to->cpu.realtime.runtime = optional_limit(r->cpu.realtime_runtime);
+    to->cpu.realtime.period = optional_limit(r->cpu.realtime_period);
+    to->cpu.cpus = str_or(r->cpu.cpus, to->cpu.cpus);
+    to->cpu.mems = str_or(r->cpu.mems, to->cpu.mems);
+    to->pids.limit = adjusted_limit(to->pids.limit, r->pids);
+    to->unified = r->unified;
+}
+
+/* ---- the whole ---- */
+
+static void set_spec_process(struct oci_process *to, const struct nri_container *c, struct arena *arena,
+                             struct err *err)
+{
+    const struct nri_linux_container *l = &c->linux_;
+
+    COPY_LIST(to->args, c->args);
+    COPY_LIST(to->env, c->env);
+    COPY_LIST(to->rlimits, c->rlimits);
+    to->user = c->user;
+    if (l->oom_score_adj)
+        to->oom_score_adj = (struct opt_i64){ true, l->oom_score_adj->value };
+    if (l->scheduler && l->scheduler->policy)
+        to->scheduler = scheduler_for_spec(l->scheduler, arena, err);
+    if (l->io_priority && l->io_priority->class_)
+        to->io_priority = io_priority_for_spec(l->io_priority, arena, err);
+}
+
+static void set_spec_mounts(struct oci_config *to, const struct nri_container *c)
 {
     const char *widest = NULL;
 
     for (size_t i = 0; i < c->mounts.len; i++) {
         if (STRINGS_HAVE(c->mounts.items[i].options, "rshared"))
-            return "rshared";
-        if (STRINGS_HAVE(c->mounts.items[i].options, "rslave"))
+            widest = "rshared";
+        else if (!widest && STRINGS_HAVE(c->mounts.items[i].options, "rslave"))
             widest = "rslave";
     }
-    return widest;
+    COPY_LIST(to->mounts, c->mounts);
+    if (widest)
+        to->linux_.rootfs_propagation = widest;
 }
 
 /* A runtime takes an empty path for one that it has to open. */
-static void spec_edit_namespaces(struct spec_object *linux_, struct nri_linux_container c)
+static void set_spec_namespaces(struct oci_linux *to, const struct nri_linux_container *l, struct arena *arena)
 {
-    struct nri_namespace *all = array_join(linux_->arena, c.namespaces.items, c.namespaces.len, NULL, 0, sizeof(*all));
+    struct oci_namespace *all = array_join(arena, l->namespaces.items, l->namespaces.len, NULL, 0, sizeof(*all));
 
-    for (size_t i = 0; i < c.namespaces.len; i++)
+    for (size_t i = 0; i < l->namespaces.len; i++)
         all[i].path = str_or(all[i].path, NULL);
-    c.namespaces.items = all;
-    spec_set_list(linux_, "namespaces", &nri_namespace_type, &c.namespaces);
+    to->namespaces.items = all;
+    to->namespaces.len = l->namespaces.len;
 }
 
-int nri_spec_write(struct json_raw *config, const struct nri_container *c, const struct nri_adjustment *a,
+static struct json_raw seccomp_for_spec(const struct nri_seccomp *policy, struct arena *arena)
+{
+    AUTO(buf_done) struct buf text = BUF_TEXT;
+
+    (void)json_encode(&nri_seccomp_type, policy, &text);
+    return (struct json_raw){ arena_strndup(arena, text.data, text.len), text.len };
+}
+
+int nri_spec_write(struct oci_config *config, const struct nri_container *c, const struct nri_adjustment *a,
                    bool own_cgroup, struct arena *arena, struct err *err)
 {
-    struct spec_object file = { { &(struct raw_member){ "", *config }, 1 }, arena, err };
-    struct spec_object root = spec_object_open(&file, ""), linux_ = spec_object_open(&root, "linux");
+    struct oci_linux *l = &config->linux_;
 
-    spec_edit_process(&root, c);
-    spec_object_set(&root, "annotations", &json_map_type, &c->annotations);
-    if (nri_hooks_len(&a->hooks))
-        spec_object_set(&root, "hooks", &nri_hooks_type, &c->hooks);
-    if (a->mounts.len) {
-        spec_set_list(&root, "mounts", &nri_mount_type, &c->mounts);
-        spec_set_string(&linux_, "rootfsPropagation", widest_propagation(c));
-    }
-    if (a->linux_.devices.len)
-        spec_set_list(&linux_, "devices", &nri_device_type, &c->linux_.devices);
-    if (a->linux_.namespaces.len)
-        spec_edit_namespaces(&linux_, c->linux_);
-    if (a->linux_.sysctl.len)
-        spec_object_set(&linux_, "sysctl", &json_map_type, &c->linux_.sysctl);
+    set_spec_process(&config->process, c, arena, err);
+    config->hooks = c->hooks;
+    config->annotations = c->annotations;
+    if (a->mounts.len)
+        set_spec_mounts(config, c);
+
+    set_spec_namespaces(l, &c->linux_, arena);
+    set_spec_resources(&l->resources, &c->linux_.resources, own_cgroup);
+    COPY_LIST(l->devices, c->linux_.devices);
+    l->sysctl = c->linux_.sysctl;
     if (a->linux_.seccomp_policy)
-        spec_object_set(&linux_, "seccomp", &nri_seccomp_type, c->linux_.seccomp_policy);
+        l->seccomp = seccomp_for_spec(c->linux_.seccomp_policy, arena);
     if (a->linux_.memory_policy)
-        spec_edit_memory_policy(&linux_, a->linux_.memory_policy);
-    spec_edit_resources(&linux_, &c->linux_.resources, own_cgroup);
-    spec_object_close(&root, "linux", &linux_);
-    spec_object_close(&file, "", &root);
-    if (err->code == 0)
-        *config = file.members.items[0].value;
+        l->memory_policy = memory_policy_for_spec(a->linux_.memory_policy, arena, err);
     return err->code;
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* adjust.c - the parts of an NRI adjustment that need this backend: CDI devices, device rules and seccomp. Blocking. */
 #include <errno.h>
-#include <fcntl.h>
 
 #include "backend.h"
 #include "base/file.h"
@@ -15,13 +14,14 @@
 
 /* ---- devices ---- */
 
-static struct nri_device_rule rule_for_device(const struct nri_device *d, const char *access, struct arena *a)
+static struct oci_device_rule rule_for_device(const struct oci_device *d, const char *access, struct arena *a)
 {
-    return (struct nri_device_rule){ true, d->type[0] == 'b' ? "b" : "c", nri_int_new(a, d->major),
-                                     nri_int_new(a, d->minor), access };
+    const char type = d->type[0] == 'b' ? 'b' : 'c';
+
+    return spec_device_rule(&(struct rt_device_rule){ true, type, d->major, d->minor, access }, a);
 }
 
-static struct nri_mount cdi_mount_for_spec(const struct cdi_bind *bind, struct arena *a)
+static struct oci_mount cdi_mount_for_spec(const struct cdi_bind *bind, struct arena *a)
 {
     const struct rt_mount *m = &bind->mount;
     const char *readonly = "";
@@ -36,7 +36,7 @@ static struct nri_mount cdi_mount_for_spec(const struct cdi_bind *bind, struct a
     const char *text = arena_printf(a, "%s,%s,%s,%s,%s,%s", bind->tmpfs_options ? bind->tmpfs_options : "rbind",
                                     mount_propagation_option(m->propagation), readonly, noexec, nodev, nosuid);
     AUTO(strv_free) char **options = strv_split(text, ',');
-    struct nri_mount to = { m->container_path, bind->tmpfs_options ? "tmpfs" : "bind", .source = m->host_path };
+    struct oci_mount to = { m->container_path, bind->tmpfs_options ? "tmpfs" : "bind", .source = m->host_path };
 
     for (char **option = options; *option; option++)
         if (**option)
@@ -44,19 +44,11 @@ static struct nri_mount cdi_mount_for_spec(const struct cdi_bind *bind, struct a
     return to;
 }
 
-static void cdi_device_for_spec(const struct spec_device *d, const struct nri_user *user, struct arena *a,
+static void cdi_device_for_spec(const struct spec_device *d, const struct oci_user *user, struct arena *a,
                                 struct nri_adjustment *to)
 {
-    const int64_t uid = d->uid_of_user ? user->uid : d->uid;
-    const int64_t gid = d->gid_of_user ? user->gid : d->gid;
-    const struct nri_device device = { d->path,
-                                       arena_strndup(a, &d->type, 1),
-                                       d->major,
-                                       d->minor,
-                                       nri_int_new(a, d->mode),
-                                       nri_int_new(a, uid),
-                                       nri_int_new(a, gid) };
-    const struct nri_device_rule rule = rule_for_device(&device, d->permissions, a);
+    const struct oci_device device = spec_device_node(d, user, a);
+    const struct oci_device_rule rule = rule_for_device(&device, d->permissions, a);
 
     nri_adjustment_add(
         to,
@@ -66,36 +58,27 @@ static void cdi_device_for_spec(const struct spec_device *d, const struct nri_us
 }
 
 /* The edits are added one by one, so that a later one replaces an earlier one. */
-static void cdi_parts_for_spec(const struct cdi_parts *cdi, struct nri_user *user, struct arena *a,
+static void cdi_parts_for_spec(const struct cdi_parts *cdi, struct oci_user *user, struct arena *a,
                                struct nri_adjustment *to)
 {
     for (size_t i = 0; i < cdi->envs_len; i++)
         json_map_set(&to->env, cdi->envs[i].key, cdi->envs[i].value, a);
     for (size_t i = 0; i < cdi->mounts_len; i++) {
-        const struct nri_mount mount = cdi_mount_for_spec(&cdi->mounts[i], a);
+        const struct oci_mount mount = cdi_mount_for_spec(&cdi->mounts[i], a);
 
         nri_adjustment_add(to, &(struct nri_adjustment){ .mounts = { &mount, 1 } }, a);
     }
     for (size_t i = 0; i < cdi->devices_len; i++)
         cdi_device_for_spec(&cdi->devices[i], user, a, to);
-    for (size_t i = 0; i < cdi->hooks_len; i++) {
-        const struct spec_hook *h = &cdi->hooks[i];
-        const struct nri_hook hook = { h->path,
-                                       { h->args.items, h->args.len },
-                                       { h->env.items, h->env.len },
-                                       h->timeout ? nri_int_new(a, h->timeout) : NULL };
-
-        nri_hooks_add(&to->hooks, h->name, &hook, a);
-    }
-    for (size_t i = 0; i < cdi->groups_len; i++)
-        NRI_APPEND(a, user->additional_gids, &(uint32_t){ (uint32_t)cdi->groups[i] }, 1);
+    to->hooks = spec_hooks_by_stage(cdi->hooks, cdi->hooks_len, a);
+    NRI_APPEND(a, user->additional_gids, cdi->groups, cdi->groups_len);
 }
 
 int adjust_devices(const struct oci *oci, struct nri_container *spec, struct nri_adjustment *by, struct arena *a,
                    struct err *err)
 {
     const char **names = arena_alloc(a, (by->cdi_devices.len + 1) * sizeof(*names));
-    struct nri_device_rule *rules = arena_alloc(a, (by->linux_.devices.len + 1) * sizeof(*rules));
+    struct oci_device_rule *rules = arena_alloc(a, (by->linux_.devices.len + 1) * sizeof(*rules));
     struct nri_adjustment more = { .env.len = 0 };
     struct cdi_parts cdi = { .envs = NULL };
     size_t rules_len = 0;
@@ -110,7 +93,7 @@ int adjust_devices(const struct oci *oci, struct nri_container *spec, struct nri
     if (r < 0)
         return r;
     for (size_t i = 0; i < by->linux_.devices.len; i++) {
-        const struct nri_device *d = &by->linux_.devices.items[i];
+        const struct oci_device *d = &by->linux_.devices.items[i];
 
         if (d->path[0] != '-' && d->type[0] != 'p')
             rules[rules_len++] = rule_for_device(d, d->type[0] == 'b' ? "rwm" : "rw", a);
@@ -134,9 +117,9 @@ const struct rt_device_rule *adjust_device_rules(const struct nri_resources *r, 
     struct rt_device_rule *rules = arena_alloc(a, (r->devices.len + 1) * sizeof(*rules));
 
     for (size_t i = 0; i < r->devices.len; i++) {
-        const struct nri_device_rule *d = &r->devices.items[i];
-        const int64_t major_nr = d->major ? d->major->value : -1;
-        const int64_t minor_nr = d->minor ? d->minor->value : -1;
+        const struct oci_device_rule *d = &r->devices.items[i];
+        const int64_t major_nr = d->major.has ? d->major.value : -1;
+        const int64_t minor_nr = d->minor.has ? d->minor.value : -1;
 
         rules[i] =
             (struct rt_device_rule){ d->allow, str_or(d->type, "a")[0], major_nr, minor_nr, str_or(d->access, "rwm") };
@@ -157,7 +140,7 @@ static int check_mount_removal(const struct rt_bundle *b, const struct nri_conta
     if (!is_volume)
         return 0;
     for (size_t i = 0; i < spec->mounts.len; i++) {
-        const struct nri_mount *outer = &spec->mounts.items[i];
+        const struct oci_mount *outer = &spec->mounts.items[i];
 
         if (path_is_below(resolved, outer->destination) && path_is_below(str_or(outer->source, ""), b->dir))
             return err_set(err, -ENOTSUP, "the mount %s cannot be removed from inside the volume %s", requested,
@@ -169,11 +152,10 @@ static int check_mount_removal(const struct rt_bundle *b, const struct nri_conta
 int adjust_mounts(const struct rt_bundle *b, const struct mount_context *context, struct nri_container *spec,
                   const struct nri_adjustment *by, struct arena *a, struct err *err)
 {
-    struct nri_mount *edits = arena_alloc(a, (2 * by->mounts.len + 1) * sizeof(*edits));
+    struct oci_mount *edits = arena_alloc(a, (2 * by->mounts.len + 1) * sizeof(*edits));
 
     for (size_t i = 0; i < by->mounts.len; i++) {
-        const struct nri_mount *m = &by->mounts.items[i];
-        const struct oci_mount line = { m->destination, m->type, m->source, { m->options.items, m->options.len } };
+        const struct oci_mount *m = &by->mounts.items[i];
         const bool is_removal = m->destination[0] == '-';
         const char *path = is_removal ? m->destination + 1 : m->destination;
         struct rt_mount resolved = { .container_path = path, .host_path = m->source };
@@ -182,7 +164,7 @@ int adjust_mounts(const struct rt_bundle *b, const struct mount_context *context
         if (STRINGS_HAVE(m->options, "rshared"))
             resolved.propagation = RT_PROPAGATION_BIDIRECTIONAL;
         /* A plugin may replace the kernel's file systems, which a volume may not. */
-        const bool is_trusted = b->config->security.privileged || is_removal || mount_kind_of(&line) == MOUNT_KERNEL_FS;
+        const bool is_trusted = b->config->security.privileged || is_removal || mount_kind_of(m) == MOUNT_KERNEL_FS;
         if (mount_check_added(context, is_trusted, &resolved, a, err) < 0)
             return err->code;
         if (is_removal) {
@@ -190,7 +172,7 @@ int adjust_mounts(const struct rt_bundle *b, const struct mount_context *context
                 return err->code;
         }
         if (!is_removal && context->oarsman_run) {
-            if (mount_options_parse(&line, &options, err) < 0)
+            if (mount_options_parse(m, &options, err) < 0)
                 return err->code;
         }
         edits[2 * i].destination = arena_printf(a, "-%s", path);

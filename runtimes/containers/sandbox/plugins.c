@@ -28,7 +28,7 @@ static void describe_pod_namespaces(const struct sandbox *b, struct arena *a, st
 
     if (!b->record.stopped)
         net_ns = path_presence(named, NULL) == PATH_PRESENT ? named : p->net_ns;
-    const struct nri_namespace all[] = {
+    const struct oci_namespace all[] = {
         { "pid", p->pid == RT_NS_CONTAINER ? "" : p->pid_ns },
         { "ipc", p->ipc_ns },
         { "uts", p->uts_ns },
@@ -38,7 +38,7 @@ static void describe_pod_namespaces(const struct sandbox *b, struct arena *a, st
     };
 
     for (size_t i = 0; i < ARRAY_LEN(all); i++) {
-        const struct nri_namespace copy = { all[i].type, b->record.stopped ? "" : arena_strdup(a, all[i].path) };
+        const struct oci_namespace copy = { all[i].type, b->record.stopped ? "" : arena_strdup(a, all[i].path) };
 
         if (all[i].path)
             NRI_APPEND(a, to->namespaces, &copy, 1);

@@ -12,13 +12,22 @@
 #include "nri/merge.h"
 
 static const char config[] =
-    "{\"process\":{\"args\":[\"sh\"],\"env\":[\"A=1\"]},\"mounts\":[{\"destination\":\"/proc\"}],"
+    "{\"ociVersion\":\"1\",\"process\":{\"args\":[\"sh\"],\"env\":[\"A=1\"]},\"mounts\":[{\"destination\":\"/proc\"}],"
     "\"annotations\":{\"dev.oarsman.x\":\"kept\"}}";
 
-static void apply_merged(const struct nri_merge *m)
+static void read_spec(const char *text, struct arena *arena, struct oci_config *spec, struct nri_container *ret)
+{
+    int r = json_decode(&oci_config_type, text, strlen(text), NULL, arena, spec, NULL);
+
+    if (r == 0)
+        r = nri_spec_read(spec, arena, ret, NULL);
+    assert(r == 0);
+}
+
+static void apply_merged(const struct nri_merge *m, struct oci_config *spec)
 {
     const struct nri_owners owners = nri_merge_owners(m);
-    struct json_raw text = { config, sizeof(config) - 1 };
+    AUTO(buf_done) struct buf text = BUF_TEXT;
     struct rt_resources limits = { .pids = 0 };
     struct err err = ERR_INIT;
     struct nri_container again;
@@ -28,10 +37,11 @@ static void apply_merged(const struct nri_merge *m)
     nri_resources_to_limits(&m->adjustment.linux_.resources, &limits);
     (void)nri_resources_to_files(&m->adjustment.linux_.resources, 2, limits.memory_bytes, m->arena, &files,
                                  &(struct err)ERR_INIT);
-    if (nri_spec_write(&text, m->created, &m->adjustment, false, m->arena, &err) < 0)
+    if (nri_spec_write(spec, m->created, &m->adjustment, false, m->arena, &err) < 0)
         return;
-    const int r = nri_spec_read(text, m->arena, &again, &err);
-    assert(r == 0 && str_eq(json_map_get(&again.annotations, "dev.oarsman.x"), "kept"));
+    (void)json_encode(&oci_config_type, spec, &text);
+    read_spec(buf_str(&text), m->arena, spec, &again);
+    assert(str_eq(json_map_get(&again.annotations, "dev.oarsman.x"), "kept"));
     assert(again.mounts.len == m->created->mounts.len);
 }
 
@@ -70,14 +80,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     struct nri_container container;
     struct nri_merge m = { arena, NRI_TARGET_OARSMAN_RUN, .created = &container };
-    const int r = nri_spec_read((struct json_raw){ config, sizeof(config) - 1 }, arena, &container, NULL);
+    struct oci_config spec;
 
-    assert(r == 0);
+    read_spec(config, arena, &spec, &container);
     container.id = "created";
     const int whole = read_connection(data, len, len, &m), bytewise = read_connection(data, len, 1, NULL);
     assert(whole == bytewise);
     merge_payload(&m, (struct json_bytes){ data, len }, "30-c");
-    apply_merged(&m);
+    apply_merged(&m, &spec);
     nri_merge_done(&m);
     return 0;
 }

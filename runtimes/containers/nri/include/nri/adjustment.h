@@ -19,9 +19,6 @@
 void nri_container_adjust(struct nri_container *c, const struct nri_adjustment *by, struct arena *arena);
 /* Afterwards, sum has the effect of both adjustments in order. */
 void nri_adjustment_add(struct nri_adjustment *sum, const struct nri_adjustment *then, struct arena *arena);
-size_t nri_hooks_len(const struct nri_hooks *hooks);
-/* stage is a name of the OCI specification, such as "createRuntime". */
-void nri_hooks_add(struct nri_hooks *hooks, const char *stage, const struct nri_hook *hook, struct arena *arena);
 
 /* ---- resources.c ---- */
 
@@ -44,10 +41,11 @@ int nri_resources_to_files(const struct nri_resources *r, int cgroup_version, in
 #define NRI_SECCOMP_ANNOTATION "run.oci.seccomp_bpf_data"
 #define NRI_CRI_ANNOTATION     "io.kubernetes.cri." /* the prefix of containerd's annotations */
 
-/* Returns the parts of the container that the file describes, with all of its annotations. */
-int nri_spec_read(struct json_raw config, struct arena *arena, struct nri_container *ret, struct err *err);
-/* Rewrites those parts from c that the adjustment concerns. own_cgroup means that the caller applies the limits. */
-int nri_spec_write(struct json_raw *config, const struct nri_container *c, const struct nri_adjustment *a,
+/* Returns the parts of the container that config.json describes, with all of its annotations. */
+int nri_spec_read(const struct oci_config *config, struct arena *arena, struct nri_container *ret, struct err *err);
+/* Copies those parts back, after the adjustment has been applied to c. own_cgroup means that the caller applies the
+ * limits. */
+int nri_spec_write(struct oci_config *config, const struct nri_container *c, const struct nri_adjustment *a,
                    bool own_cgroup, struct arena *arena, struct err *err);
 /* Adds the annotations by which containerd names the pod. type is "sandbox" or "container". */
 void nri_annotate_like_containerd(struct json_map *to, const struct nri_pod *pod, const char *type,

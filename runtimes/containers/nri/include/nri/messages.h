@@ -7,8 +7,9 @@
 #pragma once
 
 #include "base/protobuf.h"
+#include "init/oci_config.h"
 
-/* All optional numbers and booleans, and LinuxPids. */
+/* The optional numbers and booleans that a plugin can own, and LinuxPids. */
 #define NRI_INT_FIELDS(F) F(1, value, int64_t, value)
 PROTOBUF_DECLARE(nri_int, NRI_INT_FIELDS);
 
@@ -18,63 +19,9 @@ PROTOBUF_DECLARE(nri_string, NRI_STRING_FIELDS);
 
 /* ---- the parts of a container ---- */
 
-#define NRI_MOUNT_FIELDS(F)                \
-    F(1, value, const char *, destination) \
-    F(2, value, const char *, type)        \
-    F(3, value, const char *, source)      \
-    F(4, values, const char *, options)
-PROTOBUF_DECLARE(nri_mount, NRI_MOUNT_FIELDS);
-
-#define NRI_HOOK_FIELDS(F)           \
-    F(1, value, const char *, path)  \
-    F(2, values, const char *, args) \
-    F(3, values, const char *, env)  \
-    F(4, object, nri_int, timeout)
-PROTOBUF_DECLARE(nri_hook, NRI_HOOK_FIELDS);
-
-#define NRI_HOOKS_FIELDS(F)                   \
-    F(1, objects, nri_hook, prestart)         \
-    F(2, objects, nri_hook, create_runtime)   \
-    F(3, objects, nri_hook, create_container) \
-    F(4, objects, nri_hook, start_container)  \
-    F(5, objects, nri_hook, poststart)        \
-    F(6, objects, nri_hook, poststop)
-PROTOBUF_DECLARE(nri_hooks, NRI_HOOKS_FIELDS);
-
-#define NRI_NAMESPACE_FIELDS(F)     \
-    F(1, value, const char *, type) \
-    F(2, value, const char *, path)
-PROTOBUF_DECLARE(nri_namespace, NRI_NAMESPACE_FIELDS);
-
-#define NRI_DEVICE_FIELDS(F)         \
-    F(1, value, const char *, path)  \
-    F(2, value, const char *, type)  \
-    F(3, value, int64_t, major)      \
-    F(4, value, int64_t, minor)      \
-    F(5, object, nri_int, file_mode) \
-    F(6, object, nri_int, uid)       \
-    F(7, object, nri_int, gid)
-PROTOBUF_DECLARE(nri_device, NRI_DEVICE_FIELDS);
-
-#define NRI_DEVICE_RULE_FIELDS(F)   \
-    F(1, value, bool, allow)        \
-    F(2, value, const char *, type) \
-    F(3, object, nri_int, major)    \
-    F(4, object, nri_int, minor)    \
-    F(5, value, const char *, access)
-PROTOBUF_DECLARE(nri_device_rule, NRI_DEVICE_RULE_FIELDS);
-
-#define NRI_RLIMIT_FIELDS(F)        \
-    F(1, value, const char *, type) \
-    F(2, value, uint64_t, hard)     \
-    F(3, value, uint64_t, soft)
-PROTOBUF_DECLARE(nri_rlimit, NRI_RLIMIT_FIELDS);
-
-#define NRI_USER_FIELDS(F)     \
-    F(1, value, uint32_t, uid) \
-    F(2, value, uint32_t, gid) \
-    F(3, values, uint32_t, additional_gids)
-PROTOBUF_DECLARE(nri_user, NRI_USER_FIELDS);
+/* These messages mirror the OCI specification, so they are the structs of config.json. messages.c has their tables. */
+extern const struct protobuf_type oci_mount_message, oci_hook_message, oci_hooks_message, oci_namespace_message,
+    oci_device_message, oci_device_rule_message, oci_rlimit_message, oci_user_message;
 
 #define NRI_IMAGE_FIELDS(F)         \
     F(1, value, const char *, name) \
@@ -114,7 +61,7 @@ PROTOBUF_DECLARE(nri_hugepage_limit, NRI_HUGEPAGE_LIMIT_FIELDS);
     F(4, object, nri_string, blockio_class)            \
     F(5, object, nri_string, rdt_class)                \
     F(6, value, struct json_map, unified)              \
-    F(7, objects, nri_device_rule, devices)            \
+    F(7, objects, oci_device_rule, devices)            \
     F(8, object, nri_int, pids)
 PROTOBUF_DECLARE(nri_resources, NRI_RESOURCES_FIELDS);
 
@@ -152,16 +99,16 @@ PROTOBUF_DECLARE(nri_security_profile, NRI_SECURITY_PROFILE_FIELDS);
     F(4, value, const char *, op)
 PROTOBUF_DECLARE(nri_seccomp_arg, NRI_SECCOMP_ARG_FIELDS);
 
-#define NRI_SYSCALL_FIELDS(F)         \
-    F(1, values, const char *, names) \
-    F(2, value, const char *, action) \
-    F(3, object, nri_int, errno_ret)  \
+#define NRI_SYSCALL_FIELDS(F)              \
+    F(1, values, const char *, names)      \
+    F(2, value, const char *, action)      \
+    F(3, value, struct opt_i64, errno_ret) \
     F(4, objects, nri_seccomp_arg, args)
 PROTOBUF_DECLARE(nri_syscall, NRI_SYSCALL_FIELDS);
 
 #define NRI_SECCOMP_FIELDS(F)                    \
     F(1, value, const char *, default_action)    \
-    F(2, object, nri_int, default_errno)         \
+    F(2, value, struct opt_i64, default_errno)   \
     F(3, values, const char *, architectures)    \
     F(4, values, const char *, flags)            \
     F(5, value, const char *, listener_path)     \
@@ -182,7 +129,7 @@ PROTOBUF_DECLARE(nri_rdt, NRI_RDT_FIELDS);
     F(2, object, nri_resources, pod_resources) \
     F(3, value, const char *, cgroup_parent)   \
     F(4, value, const char *, cgroups_path)    \
-    F(5, objects, nri_namespace, namespaces)   \
+    F(5, objects, oci_namespace, namespaces)   \
     F(6, embed, nri_resources, resources)
 PROTOBUF_DECLARE(nri_linux_pod, NRI_LINUX_POD_FIELDS);
 
@@ -200,8 +147,8 @@ PROTOBUF_DECLARE(nri_linux_pod, NRI_LINUX_POD_FIELDS);
 PROTOBUF_DECLARE(nri_pod, NRI_POD_FIELDS);
 
 #define NRI_LINUX_CONTAINER_FIELDS(F)                   \
-    F(1, objects, nri_namespace, namespaces)            \
-    F(2, objects, nri_device, devices)                  \
+    F(1, objects, oci_namespace, namespaces)            \
+    F(2, objects, oci_device, devices)                  \
     F(3, embed, nri_resources, resources)               \
     F(4, object, nri_int, oom_score_adj)                \
     F(5, value, const char *, cgroups_path)             \
@@ -222,31 +169,31 @@ enum { NRI_STATE_UNKNOWN, NRI_STATE_CREATED, NRI_STATE_PAUSED, NRI_STATE_RUNNING
     F(6, value, struct json_map, annotations) \
     F(7, values, const char *, args)          \
     F(8, values, const char *, env)           \
-    F(9, objects, nri_mount, mounts)          \
-    F(10, embed, nri_hooks, hooks)            \
+    F(9, objects, oci_mount, mounts)          \
+    F(10, embed, oci_hooks, hooks)            \
     F(11, embed, nri_linux_container, linux_) \
     F(12, value, uint32_t, pid)               \
-    F(13, objects, nri_rlimit, rlimits)       \
+    F(13, objects, oci_rlimit, rlimits)       \
     F(14, value, int64_t, created_wall_ns)    \
     F(15, value, int64_t, started_wall_ns)    \
     F(16, value, int64_t, finished_wall_ns)   \
     F(17, value, int32_t, exit_code)          \
     F(18, value, const char *, reason)        \
     F(20, objects, nri_string, cdi_devices)   \
-    F(21, embed, nri_user, user)              \
+    F(21, embed, oci_user, user)              \
     F(22, embed, nri_image, image)
 PROTOBUF_DECLARE(nri_container, NRI_CONTAINER_FIELDS);
 
 /* ---- the changes that plugins request ---- */
 
 #define NRI_LINUX_ADJUSTMENT_FIELDS(F)         \
-    F(1, objects, nri_device, devices)         \
+    F(1, objects, oci_device, devices)         \
     F(2, embed, nri_resources, resources)      \
     F(3, value, const char *, cgroups_path)    \
     F(4, object, nri_int, oom_score_adj)       \
     F(5, object, nri_io_priority, io_priority) \
     F(6, object, nri_seccomp, seccomp_policy)  \
-    F(7, objects, nri_namespace, namespaces)   \
+    F(7, objects, oci_namespace, namespaces)   \
     F(8, value, struct json_map, sysctl)       \
     F(9, objects, nri_string, net_devices)     \
     F(10, object, nri_scheduler, scheduler)    \
@@ -256,11 +203,11 @@ PROTOBUF_DECLARE(nri_linux_adjustment, NRI_LINUX_ADJUSTMENT_FIELDS);
 
 #define NRI_ADJUSTMENT_FIELDS(F)              \
     F(2, value, struct json_map, annotations) \
-    F(3, objects, nri_mount, mounts)          \
+    F(3, objects, oci_mount, mounts)          \
     F(4, value, struct json_map, env)         \
-    F(5, embed, nri_hooks, hooks)             \
+    F(5, embed, oci_hooks, hooks)             \
     F(6, embed, nri_linux_adjustment, linux_) \
-    F(7, objects, nri_rlimit, rlimits)        \
+    F(7, objects, oci_rlimit, rlimits)        \
     F(8, objects, nri_string, cdi_devices)    \
     F(9, values, const char *, args)
 PROTOBUF_DECLARE(nri_adjustment, NRI_ADJUSTMENT_FIELDS);

@@ -85,7 +85,7 @@ FACT(an_unsupported_adjustment_is_named)
 {
     static const struct json_pair pair = { "-dev.oarsman.run.cgroup-procs", "" };
     static const struct nri_scheduler scheduler = { .policy = 1 };
-    static const struct nri_hook hook = { .path = "/hook" };
+    static const struct oci_hook hook = { .path = "/hook" };
     static const struct nri_string name = { "eth1" };
     static const struct {
         enum nri_target target;
@@ -166,14 +166,49 @@ FACT(limits_become_the_files_of_each_cgroup_version)
     assert_int_equal(nri_resources_to_files(&r, 2, 100, arena, &files, &err), -EINVAL);
 }
 
-FACT(an_edit_of_the_spec_keeps_unknown_members)
+/* Expects that the adjustment turns one value of "linux" in config.json into the other, and changes nothing else. */
+static void expect_linux(const char *before, struct nri_adjustment a, bool own_cgroup, const char *after)
 {
-    const char *before = fact_json("{'x':[0],'linux':{'y':false,'resources':{'cpu':{'quota':5,'shares':2}}}}");
-    struct json_raw text = { before, strlen(before) };
+    const char *head = "{'ociVersion':'1','process':{'terminal':false,'user':{'uid':0,'gid':0},'args':['sh'],"
+                       "'capabilities':{'bounding':[],'effective':[],'permitted':[]},'noNewPrivileges':true,"
+                       "'oomScoreAdj':0},'root':{'path':'/r','readonly':true},'linux':";
+    const char *text = fact_json(arena_printf(arena, "%s%s}", head, before));
+    AUTO(buf_done) struct buf out = BUF_TEXT;
+    struct oci_config config;
 
-    assert_string_equal(adjust("a", (struct nri_adjustment){ .linux_.resources.cpu.quota = nri_int_new(arena, 0) }),
-                        "");
-    assert_int_equal(nri_spec_write(&text, &container, &merge.adjustment, false, arena, &err), 0);
-    assert_non_null(strstr(text.text, fact_json("'x':[0]")));
-    assert_non_null(strstr(text.text, fact_json("'linux':{'y':false,'resources':{'cpu':{'shares':2}}}")));
+    assert_int_equal(json_decode(&oci_config_type, text, strlen(text), NULL, arena, &config, &err), 0);
+    assert_int_equal(nri_spec_read(&config, arena, &container, &err), 0);
+    container.id = "new";
+    assert_string_equal(adjust("a", a), "");
+    assert_int_equal(nri_spec_write(&config, &container, &merge.adjustment, own_cgroup, arena, &err), 0);
+    assert_int_equal(json_encode(&oci_config_type, &config, &out), 0);
+    assert_string_equal(buf_str(&out), fact_json(arena_printf(arena, "%s%s}", head, after)));
+}
+
+FACT(an_edit_of_the_spec_keeps_the_other_members)
+{
+    expect_linux("{'maskedPaths':['/y'],'resources':{'cpu':{'quota':5,'shares':2}},'seccomp':{'x':[0]}}",
+                 (struct nri_adjustment){ .linux_.resources.cpu.quota = nri_int_new(arena, 0) }, false,
+                 "{'maskedPaths':['/y'],'resources':{'cpu':{'shares':2}},'seccomp':{'x':[0]}}");
+}
+
+static struct nri_adjustment tuned_memory(void)
+{
+    const struct nri_int *zero = nri_int_new(arena, 0);
+    const struct nri_memory memory = {
+        .limit = nri_int_new(arena, 9), .kernel = nri_int_new(arena, -1), .swappiness = zero, .disable_oom_killer = zero
+    };
+
+    return (struct nri_adjustment){ .linux_.resources = { .memory = memory, .cpu.cpus = "1" } };
+}
+
+FACT(another_runtime_gets_all_limits_including_zeros)
+{
+    expect_linux("{}", tuned_memory(), false,
+                 "{'resources':{'cpu':{'cpus':'1'},'memory':{'limit':9,'swappiness':0,'disableOOMKiller':false}}}");
+}
+
+FACT(our_runtimes_get_only_the_memory_limit)
+{
+    expect_linux("{}", tuned_memory(), true, "{'resources':{'memory':{'limit':9}}}");
 }
