@@ -233,29 +233,6 @@ void mount_plan_done(struct mount_plan *p)
     *p = (struct mount_plan){ .len = 0 };
 }
 
-/* ---- as a specification has it ---- */
-
-void mount_plan_write(const struct mount_plan *p, struct json_writer *w)
-{
-    json_write_array(w);
-    for (size_t i = 0; i < p->len; i++) {
-        json_write_object(w);
-        json_write_key_string(w, "destination", p->lines[i].destination);
-        json_write_key_string(w, "type", p->lines[i].type);
-        json_write_key_string(w, "source", p->lines[i].source);
-        json_write_key_array(w, "options");
-        for (const char *option = p->lines[i].options; *option;) {
-            size_t len = strcspn(option, ",");
-
-            json_write_string_n(w, option, len);
-            option += len + (option[len] == ',');
-        }
-        json_write_end(w);
-        json_write_end(w);
-    }
-    json_write_end(w);
-}
-
 /* ---- before a runtime is given them ---- */
 
 /*

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "base/json_write.h"
 #include "base/mem.h"
 #include "base/str.h"
 #include "rt/gvisor.h"
@@ -21,28 +20,36 @@
 #define SHM_NAME       "node_shm" /* No volume can have this name. */
 #define STORAGE_PREFIX ".gvisor.filestore."
 
-static void write_mount_hint(struct json_writer *w, const char *name, const char *source, const char *options)
+enum { HINT_ANNOTATIONS = 4 };
+
+static void fill_mount_hint(struct json_pair *to, const char *name, const char *source, const char *options,
+                            struct arena *arena)
 {
-    const struct json_pair fields[] = {
+    const struct json_pair fields[HINT_ANNOTATIONS] = {
         { "source", source }, { "type", "tmpfs" }, { "share", "pod" }, { "options", options }
     };
 
     for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
-        AUTO(free) char *key = xasprintf(RT_GVISOR_MOUNT_HINT "%s.%s", name, fields[i].key);
-
-        json_write_key_string(w, key, fields[i].value);
+        to[i].key = arena_printf(arena, RT_GVISOR_MOUNT_HINT "%s.%s", name, fields[i].key);
+        to[i].value = fields[i].value;
     }
 }
 
-void mount_hints_write(const struct rt_sandbox_config *config, const char *shm_dir, struct json_writer *w)
+struct json_map mount_hints_as_annotations(const struct rt_sandbox_config *config, const char *shm_dir,
+                                           struct arena *arena)
 {
-    write_mount_hint(w, SHM_NAME, shm_dir, "rw");
+    const size_t len = (config->sandbox_volumes.len + 1) * HINT_ANNOTATIONS;
+    struct json_pair *items = arena_alloc(arena, len * sizeof(*items));
+
+    fill_mount_hint(items, SHM_NAME, shm_dir, "rw", arena);
     for (size_t i = 0; i < config->sandbox_volumes.len; i++) {
         const struct json_pair *volume = &config->sandbox_volumes.items[i];
         AUTO(free) char *key = xasprintf(RT_GVISOR_MOUNT_HINT "%s.options", volume->key);
+        const char *options = str_or(json_map_get(&config->annotations, key), "rw");
 
-        write_mount_hint(w, volume->key, volume->value, str_or(json_map_get(&config->annotations, key), "rw"));
+        fill_mount_hint(&items[(i + 1) * HINT_ANNOTATIONS], volume->key, volume->value, options, arena);
     }
+    return (struct json_map){ items, len };
 }
 
 static bool is_applied_mount_hint(const struct rt_sandbox_config *config, const char *key)

@@ -8,10 +8,12 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/mount.h>
 
+#include "base/array.h"
 #include "base/effect.h"
 #include "base/fiber_child.h"
 #include "base/file.h"
@@ -19,8 +21,7 @@
 #include "base/presence.h"
 #include "base/str.h"
 #include "base/transient.h"
-#include "bundle/config_json.h"
-#include "bundle/mounts.h"
+#include "bundle/config.h"
 #include "init/runtime_log.h"
 #include "sandbox_internal.h"
 
@@ -49,79 +50,76 @@ char *rt_sandbox_gvisor_cgroup(const struct rt_cgroups *cgroups, const struct rt
 
 /* ---- the bundle ---- */
 
-static void sandbox_spec_number(struct json_writer *w, const char *key, int64_t value)
-{
-    AUTO(free) char *text = xasprintf("%lld", (long long)value);
-
-    json_write_key_string(w, key, text);
-}
-
-static void sandbox_spec_annotations(const struct sandbox *b, const struct rt_sandbox_config *config,
-                                     struct json_writer *w)
+static struct json_map sandbox_annotations(const struct sandbox *b, const struct rt_sandbox_config *config,
+                                           struct arena *arena)
 {
     const struct rt_sandbox_size *size = &config->size;
+    const struct json_pair pod[] = {
+        { "io.kubernetes.cri.container-type", "sandbox" },
+        { "io.kubernetes.cri.sandbox-id", b->record.id },
+        { "io.kubernetes.cri.sandbox-uid", b->record.uid },
+        { "io.kubernetes.cri.sandbox-name", b->record.name },
+        { "io.kubernetes.cri.sandbox-namespace", b->place.namespace_ },
+        { "io.kubernetes.cri.sandbox-cpu-period", arena_printf(arena, "%" PRIu64, size->cpu_period_us) },
+        { "io.kubernetes.cri.sandbox-cpu-quota", arena_printf(arena, "%" PRId64, size->cpu_quota_us) },
+        { "io.kubernetes.cri.sandbox-cpu-shares", arena_printf(arena, "%" PRIu64, size->cpu_shares) },
+        { "io.kubernetes.cri.sandbox-memory", arena_printf(arena, "%" PRId64, size->memory_bytes) },
+    };
+    struct json_map more = { .len = 0 };
 
-    json_write_key_object(w, "annotations");
-    json_write_key_string(w, "io.kubernetes.cri.container-type", "sandbox");
-    json_write_key_string(w, "io.kubernetes.cri.sandbox-id", b->record.id);
-    json_write_key_string(w, "io.kubernetes.cri.sandbox-uid", b->record.uid);
-    json_write_key_string(w, "io.kubernetes.cri.sandbox-name", str_or(b->record.name, ""));
-    json_write_key_string(w, "io.kubernetes.cri.sandbox-namespace", b->place.namespace_);
-    sandbox_spec_number(w, "io.kubernetes.cri.sandbox-cpu-period", (int64_t)size->cpu_period_us);
-    sandbox_spec_number(w, "io.kubernetes.cri.sandbox-cpu-quota", size->cpu_quota_us);
-    sandbox_spec_number(w, "io.kubernetes.cri.sandbox-cpu-shares", (int64_t)size->cpu_shares);
-    sandbox_spec_number(w, "io.kubernetes.cri.sandbox-memory", size->memory_bytes);
     if (b->record.is_gvisor) {
         AUTO(free) char *cgroup = rt_cgroup_name(b->s->cgroups, b->record.cgroup_parent);
 
-        json_write_key_string(w, "dev.gvisor.spec.cgroup-parent", cgroup); /* It sizes the kernel's memory. */
-        mount_hints_write(config, b->place.shm_dir, w);
+        more = mount_hints_as_annotations(config, b->place.shm_dir, arena);
+        /* It sizes the kernel's memory. */
+        json_map_set(&more, "dev.gvisor.spec.cgroup-parent", arena_strdup(arena, cgroup), arena);
     }
-    json_write_end(w);
+    return (struct json_map){ array_join(arena, pod, ARRAY_LEN(pod), more.items, more.len, sizeof(*pod)),
+                              ARRAY_LEN(pod) + more.len };
 }
 
-static void sandbox_spec_write(const struct sandbox *b, const struct rt_sandbox_config *config, struct json_writer *w)
+static struct json_map sandbox_sysctls(const struct rt_sandbox_config *config, struct arena *arena)
 {
-    struct mount_line mounts[] = {
+    struct json_pair *items = arena_alloc(arena, (config->sysctls_len + 1) * sizeof(*items));
+
+    for (size_t i = 0; i < config->sysctls_len; i++)
+        items[i] = (struct json_pair){ config->sysctls[i].name, config->sysctls[i].value };
+    return (struct json_map){ items, config->sysctls_len };
+}
+
+static int sandbox_write_spec(const struct sandbox *b, const struct rt_sandbox_config *config, struct err *err)
+{
+    static const char *const args[] = { "/pause", "stay" };
+    static const struct rt_container_config no_volumes;
+    const struct mount_line mounts[] = {
         { "/pause", "bind", b->s->pause, "bind,ro,nosuid,nodev" },
         { "/proc", "proc", "proc", "ro,nosuid,noexec,nodev" },
         { "/dev", "tmpfs", "tmpfs", "nosuid,mode=755,size=64k" },
     };
+    AUTO(arena_unref) struct arena *arena = arena_new(SIZE_MAX);
     AUTO(free)
     char *path = b->record.is_gvisor ? rt_sandbox_gvisor_cgroup(b->s->cgroups, &b->place)
                                      : xasprintf("%s/%s", b->record.cgroup_parent, b->record.id);
     AUTO(free) char *cgroup = rt_cgroup_name(b->s->cgroups, path);
+    struct oci_config spec = {
+        .oci_version = OCI_VERSION,
+        .process = { .user = { .uid = PAUSE_USER, .gid = PAUSE_USER },
+                     .args = { args, ARRAY_LEN(args) },
+                     .cwd = "/",
+                     .no_new_privileges = true },
+        .root = { .path = "rootfs", .readonly = true },
+        .hostname = b->place.uts_ns || b->record.is_gvisor ? b->place.hostname : NULL,
+        .linux_ = { .cgroups_path = cgroup, .sysctl = sandbox_sysctls(config, arena) },
+        .annotations = sandbox_annotations(b, config, arena),
+    };
 
-    json_write_object(w);
-    json_write_key_string(w, "ociVersion", "1.0.2");
-    json_write_key_object(w, "process");
-    bundle_write_strings(w, "args", (const char *const[]){ "/pause", "stay" }, 2);
-    json_write_key_string(w, "cwd", "/");
-    json_write_key_object(w, "user");
-    json_write_key_int(w, "uid", PAUSE_USER);
-    json_write_key_int(w, "gid", PAUSE_USER);
-    json_write_end(w);
-    json_write_key_bool(w, "noNewPrivileges", true);
-    json_write_end(w);
-    bundle_write_root(w, "rootfs", true);
-    if (b->place.uts_ns || b->record.is_gvisor)
-        json_write_key_string(w, "hostname", b->place.hostname);
-    json_write_key(w, "mounts");
-    mount_plan_write(&(struct mount_plan){ .lines = mounts, .len = ARRAY_LEN(mounts) }, w);
-    json_write_key_object(w, "linux");
-    json_write_key_string(w, "cgroupsPath", cgroup);
-    json_write_key_object(w, "sysctl");
-    for (size_t i = 0; i < config->sysctls_len; i++)
-        json_write_key_string(w, config->sysctls[i].name, config->sysctls[i].value);
-    json_write_end(w);
-    json_write_key_array(w, "namespaces");
-    bundle_write_namespace(w, "mount", NULL);
-    bundle_write_namespace(w, "pid", NULL);
-    bundle_write_pod_namespaces(w, b->place.net_ns, b->place.ipc_ns, b->place.uts_ns);
-    json_write_end(w);
-    json_write_end(w);
-    sandbox_spec_annotations(b, config, w);
-    json_write_end(w);
+    bundle_add_namespace(&spec, "mount", NULL, arena);
+    bundle_add_namespace(&spec, "pid", NULL, arena);
+    bundle_add_pod_namespaces(&spec, b->place.net_ns, b->place.ipc_ns, b->place.uts_ns, arena);
+    if (bundle_set_mounts(&spec, mounts, ARRAY_LEN(mounts), &no_volumes, arena, err) < 0)
+        return err->code;
+    effect("sandbox bundle");
+    return bundle_config_write(b->object.dir, &spec, err);
 }
 
 /* The root is a mount of its own, because runsc cannot remount one with the run directory's flags. */
@@ -129,14 +127,10 @@ static int sandbox_container_write_bundle(void *user, struct err *err)
 {
     const struct sandbox_container_job *job = user;
     const struct sandbox *b = job->sandbox;
-    AUTO(free) char *root = xasprintf("%s/rootfs", b->object.dir), *path = xasprintf("%s/config.json", b->object.dir);
-    AUTO(buf_done) struct buf text = BUF_TEXT;
+    AUTO(free) char *root = xasprintf("%s/rootfs", b->object.dir);
     AUTO(strv_free) char **procs = NULL;
-    struct json_writer w = JSON_WRITER(&text);
 
-    sandbox_spec_write(b, job->config, &w);
-    effect("sandbox bundle");
-    if (file_write_atomic(AT_FDCWD, path, text.data, text.len, 0600, 0, err) < 0)
+    if (sandbox_write_spec(b, job->config, err) < 0)
         return err->code;
     if (b->record.is_gvisor && mount_hints_remove_old_storage(job->config, err) < 0)
         return err->code;

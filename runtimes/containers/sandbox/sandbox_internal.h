@@ -167,7 +167,8 @@ int sandbox_forbid_gvisor_swap(const struct sandbox *b, int64_t pod_memory_bytes
 /* ---- mount_hints.c ---- */
 
 /* Writes members of the sandbox container's annotations. Pure. */
-void mount_hints_write(const struct rt_sandbox_config *config, const char *shm_dir, struct json_writer *w);
+struct json_map mount_hints_as_annotations(const struct rt_sandbox_config *config, const char *shm_dir,
+                                           struct arena *arena);
 /* Returns one of the pod's annotations for gVisor that has no effect, or NULL. Pure. */
 const char *mount_hints_first_ignored(const struct rt_sandbox_config *config);
 /* The content of these volumes ends with their sandbox, but its file does not. Blocking. */

@@ -15,7 +15,6 @@
 #include "base/arena.h"
 #include "base/cleanup.h"
 #include "base/err.h"
-#include "base/json_write.h"
 #include "rt/runtime.h"
 
 struct mount_line { /* as a specification has it */
@@ -74,7 +73,5 @@ void mounts_send(const struct rt_container_config *config);
 /* Sets the mounts of *config from that output. Their strings point into data. */
 int mounts_receive(const char *data, struct arena *arena, struct rt_container_config *config, struct err *err);
 
-/* The "mounts" of a runtime specification, as the writer's next value. */
-void mount_plan_write(const struct mount_plan *p, struct json_writer *w);
 bool mount_is_of_runtime(const char *path);                                  /* made by the runtime in /dev */
 const char *mount_propagation_option(enum rt_mount_propagation propagation); /* "rprivate", "rslave", "rshared" */
