@@ -68,7 +68,7 @@ static void on_console(struct loop_fd *f, int events)
         char name[64];
         int terminal;
 
-        if (init_receive_message(c->fd, name, sizeof(name), &terminal) < 0 && errno == EAGAIN)
+        if (unix_receive(c->fd, name, sizeof(name), &terminal, 1, 0) == -EAGAIN)
             return;
         console_done(c);
         c->fn(c, terminal);

@@ -25,16 +25,6 @@ int init_send_terminal(int socket_fd, int fd, struct err *err)
     return sent < 0 ? err_errno(err, (int)-sent, "console socket") : 0;
 }
 
-ssize_t init_receive_message(int socket_fd, char *text, size_t capacity, int *ret_fd)
-{
-    const ssize_t received = unix_receive(socket_fd, text, capacity, ret_fd, 1, 0);
-
-    if (received >= 0)
-        return received;
-    errno = (int)-received;
-    return -1;
-}
-
 int init_set_controlling_terminal(int fd, struct err *err)
 {
     if (ioctl(fd, TIOCSCTTY, 0) < 0 || dup2(fd, 0) < 0 || dup2(fd, 1) < 0 || dup2(fd, 2) < 0)

@@ -183,8 +183,6 @@ void init_child_await_start(struct init_process *init);
 
 int init_connect_console(const char *path, int *ret_fd, struct err *err);
 int init_send_terminal(int socket_fd, int terminal_fd, struct err *err);
-/* Receives a message and the descriptor that came with it (-1: none). Returns as recv(2). */
-ssize_t init_receive_message(int socket_fd, char *text, size_t capacity, int *ret_fd);
 /* Makes fd the controlling terminal and the three standard streams. */
 int init_set_controlling_terminal(int fd, struct err *err);
 
