@@ -129,20 +129,7 @@ static void console_finish(struct console *c)
 JSON_DEFINE(runtime_log_line, RUNTIME_LOG_LINE_FIELDS);
 
 /* The command inherits all process settings of the container's init process, except the arguments. */
-#define EXEC_PROCESS_FIELDS(F)                                      \
-    F(value, struct json_raw, user, "user", 0)                      \
-    F(values, const char *, args, "args", 0)                        \
-    F(value, bool, terminal, "terminal", 0)                         \
-    F(values, const char *, env, "env", 0)                          \
-    F(value, const char *, cwd, "cwd", 0)                           \
-    F(value, struct json_raw, capabilities, "capabilities", 0)      \
-    F(value, struct json_raw, rlimits, "rlimits", 0)                \
-    F(value, bool, no_new_privileges, "noNewPrivileges", 0)         \
-    F(value, int64_t, oom_score_adj, "oomScoreAdj", 0)              \
-    F(value, const char *, app_armor_profile, "apparmorProfile", 0) \
-    F(value, const char *, selinux_label, "selinuxLabel", 0)
-JSON_DEFINE(exec_process, EXEC_PROCESS_FIELDS);
-#define EXEC_BUNDLE_FIELDS(F) F(embed, exec_process, process, "process", JSON_REQUIRED)
+#define EXEC_BUNDLE_FIELDS(F) F(embed, oci_process, process, "process", JSON_REQUIRED)
 JSON_DEFINE(exec_bundle, EXEC_BUNDLE_FIELDS);
 
 struct exec_command {
@@ -200,7 +187,7 @@ static bool exec_command_is_ready(struct exec_command *x)
 }
 
 /* A command with a terminal gets TERM=xterm, which replaces the container's own value. */
-static void exec_enable_terminal(struct exec_process *p, struct arena *arena)
+static void exec_enable_terminal(struct oci_process *p, struct arena *arena)
 {
     const char **env = arena_alloc(arena, (p->env.len + 1) * sizeof(*env));
     size_t len = 0;
@@ -237,7 +224,7 @@ static int exec_describe(struct exec_command *x, const struct container *c, bool
     if (terminal)
         exec_enable_terminal(&bundle.process, arena);
     buf_clear(&text);
-    r = json_encode(&exec_process_type, &bundle.process, &text);
+    r = json_encode(&oci_process_type, &bundle.process, &text);
     x->log_fd = memfd_create("log", MFD_CLOEXEC);
     x->process_fd = memfd_create("process", MFD_CLOEXEC);
     if (r == 0 && (x->log_fd < 0 || x->process_fd < 0))

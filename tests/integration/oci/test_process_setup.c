@@ -96,6 +96,24 @@ FACT(a_working_directory_that_is_closed_to_root_is_entered_as_the_user)
     assert_string_equal(first, "/home/u\n");
 }
 
+FACT(a_command_gets_an_oom_score_of_zero_instead_of_the_agents)
+{
+    const char *path = "/proc/self/oom_score_adj";
+    const struct rt_container_config c = script_in(w.pod_id, "exec sleep 1000");
+    AUTO(free) char *own = world_read(path);
+
+    if (!uses_oarsman_run())
+        SKIP("only oarsman-run does this");
+    if (strtol(own, NULL, 10) > 0)
+        SKIP("a container cannot get a score below that of this process");
+    const struct answer a = started(&c);
+    assert_int_equal(file_write_value(AT_FDCWD, path, "7", NULL), 0);
+    const char *score = exec_result(a.id, "cat /proc/self/oom_score_adj");
+    assert_int_equal(file_write_value(AT_FDCWD, path, own, NULL), 0);
+    (void)world_remove(&w, a.id);
+    assert_string_equal(score, "0\n");
+}
+
 FACT(a_program_is_found_with_the_capabilities_of_the_container)
 {
     struct rt_container_config c = script_in(w.pod_id, "");
