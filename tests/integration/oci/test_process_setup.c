@@ -231,7 +231,9 @@ FACT(an_exec_that_is_cancelled_before_its_terminal_arrives_is_hung_up_and_report
     (void)exec_result(container.id, "true"); /* The first exec opens a descriptor that stays open. */
     const int fds_before = count_open_fds();
     struct rt_op *op = w.rt->containers->ops->exec(w.rt->containers, &request, &call);
-    (void)loop_once(w.loop, 0); /* This starts the runtime. Receiving the terminal takes two more rounds. */
+    /* One of the first rounds starts the runtime. Receiving the terminal takes two more. */
+    for (int round = 0; round < 4 && count_open_fds() == fds_before; round++)
+        (void)loop_once(w.loop, 0);
     assert_true(count_open_fds() > fds_before && !exec.start.done);
     rt_op_cancel(op);
     world_wait(&w, &exec.start);
