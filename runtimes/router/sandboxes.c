@@ -170,12 +170,12 @@ static struct rt_op *router_activity(struct rt_sandboxes *s, const char *id, con
     return target->ops->activity ? target->ops->activity(target, id, monitoring, call) : router_refuse_sleep(s, call);
 }
 
-static struct rt_op *router_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+static struct rt_op *router_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_verb verb, int64_t idle_ms,
                                   const struct rt_call *call)
 {
     struct rt_sandboxes *target = router_backend_of_id(router_of_sandboxes(s), id)->runtime->sandboxes;
 
-    return target->ops->sleep ? (target->ops->sleep)(target, id, mode, idle_ms, call) : router_refuse_sleep(s, call);
+    return target->ops->sleep ? (target->ops->sleep)(target, id, verb, idle_ms, call) : router_refuse_sleep(s, call);
 }
 
 static struct rt_op *router_wake(struct rt_sandboxes *s, const char *id, const struct rt_call *call)

@@ -182,7 +182,7 @@ void fake_life_done(struct fake_container *c);                                  
 /* ---- fake_sleep.c ---- */
 struct rt_op *fake_activity(struct rt_sandboxes *s, const char *id, const struct rt_monitoring *monitoring,
                             const struct rt_call *call);
-struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_verb verb, int64_t idle_ms,
                          const struct rt_call *call);
 struct rt_op *fake_thaw(struct rt_sandboxes *s, const char *id, const struct rt_call *call);
 struct rt_op *fake_wake(struct rt_sandboxes *s, const char *id, const struct rt_call *call);

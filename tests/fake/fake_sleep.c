@@ -9,7 +9,7 @@ void fake_sandbox_wake(struct rt_fake *f, const char *id, const char *cause)
 {
     struct fake_sandbox *s = map_get(&f->sandbox_map, id);
 
-    if (!s || !TAKE(s->view.is_asleep, false))
+    if (!s || !TAKE(s->view.is_frozen, false))
         return;
     fake_event_push(f, RT_EVENT_SANDBOX_WOKE, s->view.id, NULL);
     if (f->event_fn)
@@ -73,23 +73,23 @@ static int fake_apply_activity(struct fake_op *op, const void **ret_result, stru
 
 static int fake_apply_sleep(struct fake_op *op, const void **ret_result, struct err *err)
 {
-    const enum rt_sleep_mode mode = *(const enum rt_sleep_mode *)op->request;
+    const enum rt_sleep_verb verb = *(const enum rt_sleep_verb *)op->request;
     struct fake_sandbox *s = fake_find_sleeper(op, err);
 
     (void)ret_result;
     if (!s)
         return err->code;
-    if (!s->is_observed || (s->activity.flows_len > 0 && mode == RT_SLEEP_TRIM))
+    if (!s->is_observed || (s->activity.flows_len > 0 && verb == RT_SLEEP_TRIM))
         return err_set(err, -EBUSY, "the pod is not idle");
-    if (mode < RT_SLEEP_FREEZE) {
+    if (rt_sleep_is_trim(verb)) {
         s->awaits_user = true;
         return 0;
     }
     if (s->activity.had_packets)
         return err_set(err, -EBUSY, "traffic has arrived");
-    if (s->has_connection && mode == RT_SLEEP_FREEZE)
+    if (s->has_connection && verb == RT_SLEEP_FREEZE)
         return err_set(err, -EBUSY, "a connection to port 80 is open");
-    s->view.is_asleep = true;
+    s->view.is_frozen = true;
     return 0;
 }
 
@@ -123,14 +123,14 @@ struct rt_op *fake_activity(struct rt_sandboxes *s, const char *id, const struct
     return fake_with_request(op, monitoring, sizeof(*monitoring));
 }
 
-struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+struct rt_op *fake_sleep(struct rt_sandboxes *s, const char *id, enum rt_sleep_verb verb, int64_t idle_ms,
                          const struct rt_call *call)
 {
-    const char *journal = mode < RT_SLEEP_FREEZE ? "sandbox.trim" : "sandbox.sleep";
+    const char *journal = rt_sleep_is_trim(verb) ? "sandbox.trim" : "sandbox.sleep";
 
     (void)idle_ms;
-    return fake_with_request(fake_sandbox_by_id(s, RT_FAKE_SLEEP, id, call, fake_apply_sleep, journal), &mode,
-                             sizeof(mode));
+    return fake_with_request(fake_sandbox_by_id(s, RT_FAKE_SLEEP, id, call, fake_apply_sleep, journal), &verb,
+                             sizeof(verb));
 }
 
 struct rt_op *fake_thaw(struct rt_sandboxes *s, const char *id, const struct rt_call *call)

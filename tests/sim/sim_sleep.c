@@ -42,7 +42,7 @@ static bool is_frozen(void)
 {
     const struct rt_sandbox *sandbox = sandbox_of_pod();
 
-    return sandbox && sandbox->is_asleep;
+    return sandbox && sandbox->is_frozen;
 }
 
 static bool pod_is_asleep(const char *uid)

@@ -275,15 +275,15 @@ static void sleep_end_trim(struct pod_worker *w)
         metric_count(&pods_sleeps, "");
 }
 
-static void sleep_end_busy_step(struct pod_worker *w, enum sleep_act act, const struct err *err)
+static void sleep_end_busy_step(struct pod_worker *w, enum rt_sleep_verb verb, const struct err *err)
 {
     struct worker_sleep *s = w->sleep;
 
     sleep_log_awake(w, err->msg);
-    if (act == SLEEP_FREEZE) {
+    if (rt_sleep_is_freeze(verb)) {
         sleep_set_text(&s->obstacle, err->msg);
         sleep_note_refused_freeze(&s->history, s->request.after_ms, clock_boot_ns());
-    } else if (act == SLEEP_TRIM && err->code == -EBUSY) {
+    } else if (verb == RT_SLEEP_TRIM && err->code == -EBUSY) {
         (void)snprintf(s->traffic, sizeof(s->traffic), "activity: %.64s", err->msg);
         sleep_note_activity(&s->history, SLEEP_BY_TRAFFIC, clock_boot_ns());
     } else {
@@ -291,14 +291,14 @@ static void sleep_end_busy_step(struct pod_worker *w, enum sleep_act act, const 
     }
 }
 
-static void sleep_end_failed_step(struct pod_worker *w, enum sleep_act act, const struct err *err)
+static void sleep_end_failed_step(struct pod_worker *w, enum rt_sleep_verb verb, const struct err *err)
 {
     struct worker_sleep *s = w->sleep;
 
     sleep_note_failure(&s->history, clock_boot_ns());
-    if (act == SLEEP_FREEZE)
+    if (rt_sleep_is_freeze(verb))
         sleep_set_text(&s->obstacle, err->msg);
-    if (err->code == -ENOTSUP && act == SLEEP_FREEZE)
+    if (err->code == -ENOTSUP && rt_sleep_is_freeze(verb))
         s->cannot_freeze = true;
     else if (err->code == -ENOTSUP && s->is_wasm)
         s->request.after_ms = 0;
@@ -310,22 +310,22 @@ static void sleep_end_failed_step(struct pod_worker *w, enum sleep_act act, cons
 
 static void sleep_end_step(struct pod_worker *w, const struct err *err, const struct rt_activity *activity)
 {
-    const enum sleep_act act = TAKE(w->sleep->in_flight, SLEEP_NONE);
-    const bool is_trim = sleep_act_is_trim(act);
+    const enum rt_sleep_verb verb = TAKE(w->sleep->in_flight, RT_SLEEP_NONE);
+    const bool is_trim = rt_sleep_is_trim(verb);
 
-    if (act == SLEEP_TRIM_URGENT)
+    if (verb == RT_SLEEP_TRIM_URGENT)
         pods_request_memory_check(w->pods);
 
     /* A trim times out if many others are queued before it. A container's exit cancels it. */
     if (err && (err->code == -EBUSY || (is_trim && (err->code == -ETIMEDOUT || err->code == -ECANCELED))))
-        sleep_end_busy_step(w, act, err);
+        sleep_end_busy_step(w, verb, err);
     else if (err)
-        sleep_end_failed_step(w, act, err);
-    else if (act == SLEEP_SAMPLE)
+        sleep_end_failed_step(w, verb, err);
+    else if (verb == RT_SLEEP_SAMPLE)
         sleep_end_sample(w, activity);
     else if (is_trim)
         sleep_end_trim(w);
-    else if (act == SLEEP_FREEZE)
+    else if (rt_sleep_is_freeze(verb))
         w->sleep->warning = 0;
 }
 
@@ -340,41 +340,30 @@ static void sleep_on_step_done(void *user, const struct err *err, const void *re
     pod_task_free(task);
 }
 
-static enum rt_sleep_mode sleep_mode_of(const struct worker_sleep *s, enum sleep_act act)
-{
-    if (act == SLEEP_TRIM)
-        return RT_SLEEP_TRIM;
-    if (act == SLEEP_TRIM_AGAIN)
-        return RT_SLEEP_TRIM_AGAIN;
-    if (act == SLEEP_TRIM_URGENT)
-        return RT_SLEEP_TRIM_URGENT;
-    return s->request.freezing == FREEZE_ALWAYS ? RT_SLEEP_FREEZE_CONNECTED : RT_SLEEP_FREEZE;
-}
-
-static void sleep_start_step(struct pod_worker *w, enum sleep_act act, const char *id)
+static void sleep_start_step(struct pod_worker *w, enum rt_sleep_verb verb, const char *id)
 {
     struct rt_sandboxes *sandboxes = w->backend.runtime->sandboxes;
     struct rt_call call = { .done = sleep_on_step_done, .user = pod_task_new(w, sizeof(struct pod_task), NULL) };
     struct worker_sleep *s = w->sleep;
 
-    s->in_flight = act;
-    if (act == SLEEP_FREEZE)
+    s->in_flight = verb;
+    if (rt_sleep_is_freeze(verb))
         sleep_set_text(&s->obstacle, NULL);
-    if (sleep_act_is_trim(act) && !s->history.asleep_boot_ns) {
+    if (rt_sleep_is_trim(verb) && !s->history.asleep_boot_ns) {
         sleep_measure_memory(w);
         s->awake_bytes = s->memory.resident_bytes + s->memory.swap_bytes;
     }
-    if (act == SLEEP_TRIM_URGENT)
+    if (verb == RT_SLEEP_TRIM_URGENT)
         s->must_trim = false;
-    if (act == SLEEP_SAMPLE) {
+    if (verb == RT_SLEEP_SAMPLE) {
         call.deadline_ms = SAMPLE_DEADLINE_MS;
         (void)sandboxes->ops->activity(sandboxes, id, &s->request.monitoring, &call);
-    } else if (act == SLEEP_WAKE || act == SLEEP_THAW) {
+    } else if (verb == RT_SLEEP_WAKE || verb == RT_SLEEP_THAW) {
         effect("wake");
-        (void)(act == SLEEP_WAKE ? sandboxes->ops->wake : sandboxes->ops->thaw)(sandboxes, id, &call);
+        (void)(verb == RT_SLEEP_WAKE ? sandboxes->ops->wake : sandboxes->ops->thaw)(sandboxes, id, &call);
     } else {
         effect("sleep");
-        (void)(sandboxes->ops->sleep)(sandboxes, id, sleep_mode_of(s, act), s->request.after_ms, &call);
+        (void)(sandboxes->ops->sleep)(sandboxes, id, verb, s->request.after_ms, &call);
     }
 }
 
@@ -415,11 +404,18 @@ static void sleep_update_condition(struct pod_worker *w, const struct now *now)
     live->why_awake = worker_requests_sleep(w) ? &s->shown.explanation : NULL;
 }
 
+static enum rt_sleep_verb sleep_allowed_freeze(const struct worker_sleep *s)
+{
+    if (s->request.freezing == FREEZE_NEVER || s->cannot_freeze)
+        return RT_SLEEP_NONE;
+    return s->request.freezing == FREEZE_ALWAYS ? RT_SLEEP_FREEZE_CONNECTED : RT_SLEEP_FREEZE;
+}
+
 int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *observed, const struct now *now)
 {
     const struct rt_sandbox *sandbox = worker_newest_sandbox(w);
     const char *id = sandbox && sandbox->state == RT_SANDBOX_READY ? sandbox->id : NULL;
-    const bool is_frozen = id && sandbox->is_asleep;
+    const bool is_frozen = id && sandbox->is_frozen;
     const bool is_resizing = w->record->resizing || w->record->live.in_flight[LANE_RESIZE] != ACT_NONE;
 
     sleep_update_request(w, observed);
@@ -435,7 +431,7 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
         s->must_trim = false;
     const struct sleep_input in = {
         .after_ms = may_step ? s->request.after_ms : 0,
-        .may_freeze = s->request.freezing != FREEZE_NEVER && !s->cannot_freeze,
+        .freeze = sleep_allowed_freeze(s),
         .must_be_awake = !awaits_stop && (!id || worker_must_be_awake(w, observed)),
         .must_trim = s->must_trim,
         .in_flight = s->in_flight,
@@ -456,8 +452,8 @@ int64_t worker_reconcile_sleep(struct pod_worker *w, const struct pod_observed *
 
     sleep_update_condition(w, now);
     s->pauses_probes = step.pauses_probes;
-    if (step.act != SLEEP_NONE)
-        sleep_start_step(w, step.act, id);
+    if (step.verb != RT_SLEEP_NONE)
+        sleep_start_step(w, step.verb, id);
     if (awaits_stop && (!step.next_boot_ns || s->turn.rank_boot_ns < step.next_boot_ns))
         return s->turn.rank_boot_ns;
     return step.next_boot_ns;

@@ -19,7 +19,7 @@ struct worker_sleep {
     struct worker_turn turn;
     struct sleep_history history;
     struct sleep_request request; /* Its idle time is also 0 if the pod cannot sleep. */
-    enum sleep_act in_flight;
+    enum rt_sleep_verb in_flight;
     char **addresses;                /* the pod's keys in pods->asleep_by_address; NULL while it is awake */
     uint64_t counted_wakeups;        /* in pods_wakeups */
     int64_t woke_boot_ns;            /* the last wake-up, or 0 */

@@ -149,7 +149,7 @@ static bool worker_budget_pod(struct pod_worker *w, int64_t now_boot_ns, struct 
         ret->bytes = turn_remaining_bytes(s, now_boot_ns);
         return s->turn.bytes > 0;
     }
-    if (s->must_trim || sleep_act_is_trim(s->in_flight)) {
+    if (s->must_trim || rt_sleep_is_trim(s->in_flight)) {
         ret->role = BUDGET_TRIMMING;
         return true;
     }

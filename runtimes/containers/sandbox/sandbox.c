@@ -163,7 +163,7 @@ static struct rt_sandbox sandbox_show(const struct sandbox *b)
         .cgroup = r->cgroup_parent,
         .own_network = r->own_network,
         .shows_sockets = !r->runtime,
-        .is_asleep = b->sleeper.is_asleep,
+        .is_frozen = b->sleeper.is_frozen,
     };
 }
 

@@ -89,7 +89,7 @@ struct standby {
 struct sleeper {
     bool has_waker;    /* One may have been started. */
     bool has_reported; /* The result of the last activity() has reached its caller. */
-    bool is_asleep;
+    bool is_frozen;
     bool thaws_for_timers;        /* thaw() has been called since the freeze. */
     int64_t kill_at_ms;           /* when the waker has had its time to thaw the pod; 0: nobody is waiting */
     enum waker_cause cause;       /* for the next event */
@@ -199,7 +199,7 @@ struct rt_op *sandbox_once_awake(struct rt_operation *o);   /* Makes a new opera
 int sandbox_stop_waker(struct sandbox *b, struct err *err); /* Blocking. */
 struct rt_op *sandbox_activity_call(struct rt_sandboxes *h, const char *id, const struct rt_monitoring *monitoring,
                                     const struct rt_call *call);
-struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt_sleep_verb verb, int64_t idle_ms,
                                  const struct rt_call *call);
 struct rt_op *sandbox_thaw_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);
 struct rt_op *sandbox_wake_call(struct rt_sandboxes *h, const char *id, const struct rt_call *call);

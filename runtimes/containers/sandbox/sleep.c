@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sleep.c - starts a sandbox's waker (../waker), passes requests to it, and follows whether the pod is asleep. */
+/* sleep.c - starts a sandbox's waker (../waker), passes requests to it, and follows whether the pod is frozen. */
 #include <errno.h>
 #include <fcntl.h>
 
@@ -12,7 +12,7 @@
 enum { WAKER_TIMEOUT_MS = 5000, WAKE_RETRY_MS = 50, TRIM_TIMEOUT_MS = 60000 };
 
 /* Blocking. */
-static int sandbox_call_waker(const struct sandbox *b, enum waker_verb verb, struct err *err)
+static int sandbox_call_waker(const struct sandbox *b, enum rt_sleep_verb verb, struct err *err)
 {
     AUTO(close) int connection = waker_send(b->object.dir, verb, 0, err);
 
@@ -39,9 +39,9 @@ static void sleeper_report_awake(struct sandbox *b)
                                     .sandbox_id = b->record.id,
                                     .message = is_for_timers ? "timer" : causes[b->sleeper.cause] };
 
-    if (!b->sleeper.is_asleep)
+    if (!b->sleeper.is_frozen)
         return;
-    b->sleeper.is_asleep = false;
+    b->sleeper.is_frozen = false;
     sleeper_disconnect(&b->sleeper);
     if (b->s->event_fn)
         b->s->event_fn(b->s->event_user, &event);
@@ -88,7 +88,7 @@ struct rt_op *sandbox_once_awake(struct rt_operation *o)
 static int quit_waker_on_worker(void *user, struct err *err)
 {
     (void)err;
-    (void)sandbox_call_waker(user, WAKER_QUIT, NULL);
+    (void)sandbox_call_waker(user, RT_SLEEP_WAKE, NULL);
     return 0;
 }
 
@@ -144,7 +144,7 @@ void rt_sandboxes_wake(struct rt_sandboxes *h, const char *id)
 {
     struct sandbox *b = map_get(&container_of(h, struct sandboxes, handle)->objects.by_id, id);
 
-    if (b && b->sleeper.is_asleep)
+    if (b && b->sleeper.is_frozen)
         sleeper_end(&b->sleeper, WAKER_BY_FAULT);
     else if (b && b->sleeper.request)
         rt_op_cancel(&b->sleeper.request->task.op);
@@ -176,12 +176,12 @@ static void sleeper_await_user(struct sandbox *b)
     struct sleeper *sleeper = &b->sleeper;
 
     sleeper_stop_awaiting_user(sleeper);
-    sleeper->user_connection = waker_send(b->object.dir, WAKER_AWAIT_USER, 0, NULL);
+    sleeper->user_connection = waker_send(b->object.dir, RT_SLEEP_AWAIT_USER, 0, NULL);
     if (sleeper->user_connection >= 0)
         (void)loop_fd_start(&sleeper->user_watch, sleeper->user_connection, LOOP_READ);
 }
 
-/* ---- falling asleep ---- */
+/* ---- trims and freezes ---- */
 
 static void sleeper_on_thaw(struct loop_fd *f, int events)
 {
@@ -195,7 +195,7 @@ static void sleeper_on_thaw(struct loop_fd *f, int events)
 /* Takes the connection on which the waker will report the thaw. Without one, the pod is thawed now. */
 static void sleeper_watch_frozen(struct sleeper *sleeper, int connection)
 {
-    sleeper->is_asleep = true;
+    sleeper->is_frozen = true;
     sleeper->connection = connection;
     if (connection < 0 || loop_fd_start(&sleeper->watch, connection, LOOP_READ) < 0)
         sleeper_end(sleeper, WAKER_BY_FAULT);
@@ -215,22 +215,15 @@ static int sandbox_check_can_sleep(const struct sandbox *b, struct err *err)
 }
 
 struct sleep_call {
-    enum rt_sleep_mode mode;
+    enum rt_sleep_verb verb;
     int64_t idle_ms;
 };
 
 /* Returns the connection once the waker has trimmed or frozen the pod. */
 static int sleeper_request(struct sandbox *b, struct rt_operation *o, struct err *err)
 {
-    static const enum waker_verb verbs[] = {
-        [RT_SLEEP_TRIM] = WAKER_TRIM,
-        [RT_SLEEP_TRIM_AGAIN] = WAKER_TRIM_AGAIN,
-        [RT_SLEEP_TRIM_URGENT] = WAKER_TRIM_URGENT,
-        [RT_SLEEP_FREEZE] = WAKER_FREEZE,
-        [RT_SLEEP_FREEZE_CONNECTED] = WAKER_FREEZE_CONNECTED,
-    };
     const struct sleep_call *request = o->request;
-    AUTO(close) int connection = waker_send(b->object.dir, verbs[request->mode], request->idle_ms, err);
+    AUTO(close) int connection = waker_send(b->object.dir, request->verb, request->idle_ms, err);
 
     if (connection == -ESRCH) /* Nobody has observed the traffic. */
         return err_set(err, -EBUSY, "the pod's waker does not run");
@@ -259,7 +252,7 @@ static int sandbox_sleep(struct rt_operation *o, struct err *err)
     if (r < 0)
         return r;
     struct sleeper *sleeper = &b->sleeper;
-    if (sleeper->is_asleep)
+    if (sleeper->is_frozen)
         return 0;
 
     sleeper_disconnect(sleeper);
@@ -271,7 +264,7 @@ static int sandbox_sleep(struct rt_operation *o, struct err *err)
         return connection;
     }
 
-    if (request->mode < RT_SLEEP_FREEZE) {
+    if (rt_sleep_is_trim(request->verb)) {
         sleeper_await_user(b);
         sleeper_end(sleeper, WAKER_BY_OPERATION);
     } else {
@@ -280,13 +273,13 @@ static int sandbox_sleep(struct rt_operation *o, struct err *err)
     return 0;
 }
 
-struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+struct rt_op *sandbox_sleep_call(struct rt_sandboxes *h, const char *id, enum rt_sleep_verb verb, int64_t idle_ms,
                                  const struct rt_call *call)
 {
     struct sandboxes *s = container_of(h, struct sandboxes, handle);
-    const int timeout_ms = mode < RT_SLEEP_FREEZE ? TRIM_TIMEOUT_MS : 2 * WAKER_TIMEOUT_MS;
+    const int timeout_ms = rt_sleep_is_trim(verb) ? TRIM_TIMEOUT_MS : 2 * WAKER_TIMEOUT_MS;
     struct rt_operation *o = rt_operation_start(&s->objects, id, call, timeout_ms, sandbox_sleep);
-    const struct sleep_call request = { mode, idle_ms };
+    const struct sleep_call request = { verb, idle_ms };
 
     o->request = arena_copy(o->arena, &request, sizeof(request));
     return &o->task.op;
@@ -332,7 +325,7 @@ int sandbox_stop_waker(struct sandbox *b, struct err *err)
     if (!b->sleeper.has_waker)
         return 0;
     effect("end waker");
-    const int r = sandbox_call_waker(b, WAKER_QUIT, NULL);
+    const int r = sandbox_call_waker(b, RT_SLEEP_WAKE, NULL);
     if (r < 0 && r != -ESRCH) {
         if (rt_object_kill_strays(b, err) < 0)
             return err->code;
@@ -415,10 +408,10 @@ void sleeper_adopt(struct sandbox *b)
 {
     if (b->object.all->observed)
         return;
-    const bool is_asleep = waker_pod_is_asleep(b->object.dir);
+    const bool is_frozen = waker_has_undo_record(b->object.dir);
 
-    b->sleeper.has_waker = is_asleep || waker_was_started(b->object.dir);
+    b->sleeper.has_waker = is_frozen || waker_was_started(b->object.dir);
     b->sleeper.cause = WAKER_BY_OPERATION;
-    if (is_asleep)
-        sleeper_watch_frozen(&b->sleeper, waker_send(b->object.dir, WAKER_WATCH, 0, NULL));
+    if (is_frozen)
+        sleeper_watch_frozen(&b->sleeper, waker_send(b->object.dir, RT_SLEEP_AWAIT_THAW, 0, NULL));
 }

@@ -34,7 +34,7 @@ static int waker_send_request(const char *dir, const struct waker_request *reque
     return TAKE_FD(fd);
 }
 
-int waker_send(const char *dir, enum waker_verb verb, int64_t idle_ms, struct err *err)
+int waker_send(const char *dir, enum rt_sleep_verb verb, int64_t idle_ms, struct err *err)
 {
     return waker_send_request(dir, &(struct waker_request){ .verb = verb, .idle_ms = idle_ms }, err);
 }
@@ -58,7 +58,7 @@ int waker_receive(int connection, int timeout_ms, struct err *err)
 int waker_sample(const char *dir, const struct rt_monitoring *monitoring, int timeout_ms, struct rt_activity *ret,
                  struct err *err)
 {
-    const struct waker_request request = { .verb = WAKER_SAMPLE, .monitoring = *monitoring };
+    const struct waker_request request = { .verb = RT_SLEEP_SAMPLE, .monitoring = *monitoring };
     struct waker_response response = { .code = 0 };
     AUTO(close) int connection = waker_send_request(dir, &request, err);
 
@@ -83,7 +83,7 @@ bool waker_was_started(const char *dir)
     return waker_may_have_file(dir, WAKER_SOCKET_FILE);
 }
 
-bool waker_pod_is_asleep(const char *dir)
+bool waker_has_undo_record(const char *dir)
 {
     return waker_may_have_file(dir, WAKER_UNDO_FILE);
 }
@@ -94,7 +94,7 @@ int waker_hold_awake(const char *dir)
     int r = file_hold(dir, false, &fd);
 
     if (r == -EBUSY) {
-        fd = waker_send(dir, WAKER_WAKE, 0, NULL);
+        fd = waker_send(dir, RT_SLEEP_THAW, 0, NULL);
         return -EAGAIN;
     }
     if (r == 0)

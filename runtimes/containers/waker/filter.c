@@ -22,11 +22,11 @@ enum { AT_IPV4 = 5, AT_IPV6 = 15, AT_TCP = 23, AT_ACCEPT = 36, AT_IGNORE = 37 };
  *   - a reset, because the node's kernel sends those for closed probes without their TTL;
  *   - those on loopback, which connects the containers, but also carries port-forward.
  */
-unsigned short traffic_filter(bool is_asleep, bool is_loopback, struct sock_filter ret[TRAFFIC_FILTER_MAX])
+unsigned short traffic_filter(bool is_frozen, bool is_loopback, struct sock_filter ret[TRAFFIC_FILTER_MAX])
 {
-    const unsigned char if_for_host = is_loopback && !is_asleep ? AT_IGNORE : NEXT;
-    const unsigned char if_probe = is_asleep ? NEXT : AT_IGNORE;
-    const unsigned char if_reset = is_asleep ? AT_ACCEPT : AT_IGNORE;
+    const unsigned char if_for_host = is_loopback && !is_frozen ? AT_IGNORE : NEXT;
+    const unsigned char if_probe = is_frozen ? NEXT : AT_IGNORE;
+    const unsigned char if_reset = is_frozen ? AT_ACCEPT : AT_IGNORE;
     const struct sock_filter program[TRAFFIC_FILTER_MAX] = {
         LOAD(BPF_W, SKF_AD_OFF + SKF_AD_PKTTYPE),
         IF(BPF_JEQ, PACKET_HOST, if_for_host, AT_IGNORE),

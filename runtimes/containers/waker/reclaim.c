@@ -116,14 +116,14 @@ static void reclaim_v2(const struct waker_pod *pod)
 }
 
 /* Pods that fall asleep together take turns, so that their compression leaves processors for those that wake. */
-static void reclaim_in_turn(const struct waker_pod *pod, enum reclaim_kind kind)
+static void reclaim_in_turn(const struct waker_pod *pod, enum rt_sleep_verb verb)
 {
     AUTO(free) char *sandboxes = xasprintf("%s/..", pod->dir);
     AUTO(close) int turn = open(sandboxes, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    if (turn >= 0 && kind != RECLAIM_URGENT)
+    if (turn >= 0 && verb != RT_SLEEP_TRIM_URGENT)
         (void)flock(turn, LOCK_EX);
-    if (kind != RECLAIM_FROZEN)
+    if (rt_sleep_is_trim(verb))
         (void)alarm(TRIM_PASS_S);
     if (pod->is_v1)
         reclaim_v1(pod);
@@ -136,11 +136,11 @@ static void reclaim_frozen(const struct waker_pod *pod)
 {
     for (int pass = 0; pass < RECLAIM_PASSES; pass++) {
         (void)poll(NULL, 0, pass * RECLAIM_PAUSE_MS);
-        reclaim_in_turn(pod, RECLAIM_FROZEN);
+        reclaim_in_turn(pod, RT_SLEEP_FREEZE);
     }
 }
 
-static void reclaim_running(const struct waker_pod *pod, enum reclaim_kind kind)
+static void reclaim_running(const struct waker_pod *pod, enum rt_sleep_verb verb)
 {
     const uint64_t enough_bytes = reclaim_read_usage(pod) / TRIM_REMAINDER_DIVISOR + TRIM_REMAINDER_BYTES;
     sigset_t timeout;
@@ -150,26 +150,26 @@ static void reclaim_running(const struct waker_pod *pod, enum reclaim_kind kind)
     (void)sigprocmask(SIG_UNBLOCK, &timeout, NULL);
     for (int pass = 0; pass < TRIM_PASSES; pass++) {
         (void)poll(NULL, 0, pass * TRIM_PAUSE_MS);
-        reclaim_in_turn(pod, kind);
+        reclaim_in_turn(pod, verb);
         if (reclaim_read_usage(pod) <= enough_bytes)
             return;
     }
 }
 
-int reclaim_start(const struct waker_pod *pod, enum reclaim_kind kind, bool records_pages)
+int reclaim_start(const struct waker_pod *pod, enum rt_sleep_verb verb, bool records_pages)
 {
     const pid_t parent = getpid(), child = fork();
 
     if (child != 0)
         return child < 0 ? -1 : (int)syscall(SYS_pidfd_open, child, 0);
-    waker_enter_child("oarsman-reclaim", kind == RECLAIM_URGENT ? RECLAIM_URGENT_NICE : RECLAIM_NICE);
+    waker_enter_child("oarsman-reclaim", verb == RT_SLEEP_TRIM_URGENT ? RECLAIM_URGENT_NICE : RECLAIM_NICE);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)
         _exit(1);
     if (records_pages)
         prefetch_record(pod);
-    if (kind == RECLAIM_FROZEN)
+    if (rt_sleep_is_freeze(verb))
         reclaim_frozen(pod);
     else
-        reclaim_running(pod, kind);
+        reclaim_running(pod, verb);
     _exit(0);
 }

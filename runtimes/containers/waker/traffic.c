@@ -23,10 +23,10 @@ enum { SAMPLE_PACKETS_MAX = 4096, SAMPLE_REQUESTS_MAX = 64 };
 
 DEFINE_CLEANUP(struct if_nameindex *, if_freenameindex)
 
-static int tap_set_filter(int fd, bool is_asleep, bool is_loopback)
+static int tap_set_filter(int fd, bool is_frozen, bool is_loopback)
 {
     struct sock_filter code[TRAFFIC_FILTER_MAX];
-    const struct sock_fprog program = { traffic_filter(is_asleep, is_loopback, code), code };
+    const struct sock_fprog program = { traffic_filter(is_frozen, is_loopback, code), code };
 
     return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
 }
@@ -97,10 +97,10 @@ int traffic_follow_interfaces(struct traffic *t, struct err *err)
     return r;
 }
 
-int traffic_set_asleep(const struct traffic *t, bool is_asleep, struct err *err)
+int traffic_set_frozen(const struct traffic *t, bool is_frozen, struct err *err)
 {
     for (size_t i = 0; i < t->len; i++)
-        if (tap_set_filter(t->taps[i].fd, is_asleep, t->taps[i].is_loopback) < 0)
+        if (tap_set_filter(t->taps[i].fd, is_frozen, t->taps[i].is_loopback) < 0)
             return err_errno(err, errno, "replace the packet filter");
     return 0;
 }

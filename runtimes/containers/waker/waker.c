@@ -78,7 +78,7 @@ static void waker_wake(struct waker *w, enum waker_cause cause)
         if (cause == WAKER_BY_TRAFFIC)
             waker_prefetch(w);
         if (w->state == WAKER_FROZEN)
-            (void)traffic_set_asleep(&w->traffic, false, NULL);
+            (void)traffic_set_frozen(&w->traffic, false, NULL);
         (void)flock(w->lock, LOCK_UN); /* A child may still have a copy of the descriptor. */
         w->asked_boot_ms = clock_boot_ms();
     }
@@ -137,26 +137,26 @@ static void waker_sign_lock(const struct waker *w)
     (void)fcntl(w->lock, F_SETLK, &(struct flock){ .l_type = F_RDLCK });
 }
 
-static void waker_start_reclaim(struct waker *w, enum reclaim_kind kind)
+static void waker_start_reclaim(struct waker *w, enum rt_sleep_verb verb)
 {
     const bool records_pages = !TAKE(w->has_current_pages, true);
 
     (void)malloc_trim(0);
     w->should_prefetch = true;
-    w->reclaimer = reclaim_start(&w->pod, kind, records_pages);
+    w->reclaimer = reclaim_start(&w->pod, verb, records_pages);
 }
 
 /* No packet falls between these steps. One that comes after traffic_collect() stays in its socket, and ends the sleep.
  * An earlier one has been counted, or else its thread is still running or is done with it. */
 static int waker_freeze_if_idle(struct waker *w, const struct waker_request *request, struct err *err)
 {
-    const enum connection_rule rule = request->verb == WAKER_FREEZE ? CONNECTION_IS_OPEN : CONNECTION_IS_IN_USE;
+    const enum connection_rule rule = request->verb == RT_SLEEP_FREEZE ? CONNECTION_IS_OPEN : CONNECTION_IS_IN_USE;
 
     if (waker_lock(w, WAKER_FROZEN, err) < 0)
         return err->code;
     if (traffic_follow_interfaces(&w->traffic, err) < 0)
         return err->code;
-    if (traffic_set_asleep(&w->traffic, true, err) < 0)
+    if (traffic_set_frozen(&w->traffic, true, err) < 0)
         return err->code;
     (void)traffic_collect(&w->traffic);
     if (w->traffic.activity.had_packets || w->traffic.activity.is_incomplete)
@@ -186,14 +186,14 @@ static void waker_on_freeze(struct waker *w, int *connection, const struct waker
         return;
     }
     w->watcher = TAKE_FD(*connection);
-    waker_start_reclaim(w, RECLAIM_FROZEN);
+    waker_start_reclaim(w, (enum rt_sleep_verb)request->verb);
 }
 
 static int waker_prepare_trim(struct waker *w, const struct waker_request *request, struct err *err)
 {
-    const bool is_urgent = request->verb == WAKER_TRIM_URGENT;
+    const bool is_urgent = request->verb == RT_SLEEP_TRIM_URGENT;
 
-    if (request->verb == WAKER_TRIM) {
+    if (request->verb == RT_SLEEP_TRIM) {
         if (connections_check_idle(CONNECTION_IS_STREAMING, request->idle_ms, err) < 0)
             return err->code;
         w->has_current_pages = false;
@@ -216,7 +216,7 @@ static void waker_on_trim(struct waker *w, int *connection, const struct waker_r
     }
     waker_sign_lock(w);
     w->trim_client = TAKE_FD(*connection);
-    waker_start_reclaim(w, w->state == WAKER_TRIMMING ? RECLAIM_RUNNING : RECLAIM_URGENT);
+    waker_start_reclaim(w, (enum rt_sleep_verb)request->verb);
     if (w->reclaimer < 0) /* The child may have ended already. */
         waker_finish_trim(w);
 }
@@ -254,31 +254,31 @@ static void waker_serve(struct waker *w)
         return;
     w->asked_boot_ms = clock_boot_ms();
     switch (request.verb) {
-    case WAKER_SAMPLE:
+    case RT_SLEEP_SAMPLE:
         waker_on_sample(w, connection, &request);
         break;
-    case WAKER_TRIM:
-    case WAKER_TRIM_AGAIN:
-    case WAKER_TRIM_URGENT:
+    case RT_SLEEP_TRIM:
+    case RT_SLEEP_TRIM_AGAIN:
+    case RT_SLEEP_TRIM_URGENT:
         waker_on_trim(w, &connection, &request);
         break;
-    case WAKER_FREEZE:
-    case WAKER_FREEZE_CONNECTED:
+    case RT_SLEEP_FREEZE:
+    case RT_SLEEP_FREEZE_CONNECTED:
         waker_on_freeze(w, &connection, &request);
         break;
-    case WAKER_WATCH:
+    case RT_SLEEP_AWAIT_THAW:
         cleanup_close(&w->watcher);
         w->watcher = TAKE_FD(connection);
         if (w->state != WAKER_FROZEN)
             waker_wake(w, WAKER_BY_TRAFFIC);
         break;
-    case WAKER_AWAIT_USER:
+    case RT_SLEEP_AWAIT_USER:
         cleanup_close(&w->user_watcher);
         w->user_watcher = TAKE_FD(connection);
         break;
-    case WAKER_WAKE:
-    case WAKER_QUIT:
-        w->quits = request.verb == WAKER_QUIT;
+    case RT_SLEEP_THAW:
+    case RT_SLEEP_WAKE:
+        w->quits = request.verb == RT_SLEEP_WAKE;
         waker_wake(w, WAKER_BY_OPERATION);
         (void)waker_respond(connection, 0, "");
         break;

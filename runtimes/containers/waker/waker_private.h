@@ -13,12 +13,12 @@
 
 struct waker_request {
     int64_t verb, idle_ms;
-    struct rt_monitoring monitoring; /* for WAKER_SAMPLE */
+    struct rt_monitoring monitoring; /* for RT_SLEEP_SAMPLE */
 };
 struct waker_response {
     int32_t code; /* An error has a message. */
     char message[252];
-    struct rt_activity activity; /* for WAKER_SAMPLE */
+    struct rt_activity activity; /* for RT_SLEEP_SAMPLE */
 };
 
 struct waker_pod {
@@ -35,7 +35,7 @@ void waker_enter_child(const char *name, int nice); /* Drops the lock and the so
 enum { TRAFFIC_FILTER_MAX = 38 };
 enum { PROBE_HOPS_MAX = 3 }; /* Some CNI plugins route between the node and its pods. */
 /* Writes the program for a SOCK_DGRAM packet socket, and returns its length. Pure. */
-unsigned short traffic_filter(bool is_asleep, bool is_loopback, struct sock_filter ret[TRAFFIC_FILTER_MAX]);
+unsigned short traffic_filter(bool is_frozen, bool is_loopback, struct sock_filter ret[TRAFFIC_FILTER_MAX]);
 
 /* ---- packet.c. Pure. ---- */
 enum { PACKET_HEAD_BYTES = 512 }; /* The filter passes on this much of a packet. */
@@ -89,7 +89,7 @@ struct traffic {
     int64_t tolerated_boot_ms;
 };
 int traffic_follow_interfaces(struct traffic *t, struct err *err);
-int traffic_set_asleep(const struct traffic *t, bool is_asleep, struct err *err);
+int traffic_set_frozen(const struct traffic *t, bool is_frozen, struct err *err);
 /* Adds the queued packets to the activity. Returns true if one is the request of a flow that is not tolerated. */
 bool traffic_collect(struct traffic *t);
 void traffic_start_sample(struct traffic *t, const struct rt_monitoring *monitoring);
@@ -115,9 +115,8 @@ int waker_read_value(const char *cgroup, const char *file, struct buf *ret, stru
 /* ---- reclaim.c ---- */
 int reclaim_plan(const struct waker_pod *pod, struct cgroup_changes *changes, struct err *err);
 int reclaim_allow(const struct waker_pod *pod, struct err *err); /* for a trim; waker_undo() reverts it */
-enum reclaim_kind { RECLAIM_FROZEN, RECLAIM_RUNNING, RECLAIM_URGENT };
 /* Returns the pidfd of the process that does it, or -1. With records_pages, it first calls prefetch_record(). */
-int reclaim_start(const struct waker_pod *pod, enum reclaim_kind kind, bool records_pages);
+int reclaim_start(const struct waker_pod *pod, enum rt_sleep_verb verb, bool records_pages);
 
 /* ---- prefetch.c: a failure only costs time ---- */
 struct page_list *prefetch_new(void);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * activity.h - the traffic of a pod that may sleep.
+ * activity.h - the requests of a pod's sleep, and the traffic of a pod that may sleep.
  *
- * These structs are also messages to and from a process that outlives an upgrade, so their layout must not change.
+ * The verbs and structs are also messages to and from a process that outlives an upgrade, so their numbers and their
+ * layout must not change.
  */
 #pragma once
 
@@ -10,6 +11,33 @@
 #include <stdint.h>
 
 #include "base/ip.h"
+
+/* A verb goes unchanged from the agent's decision, through struct rt_sandboxes_ops, to the waker. An *asleep* pod is
+ * either *reclaimed*, by a trim, or *frozen*. */
+enum rt_sleep_verb {
+    RT_SLEEP_NONE = 0,
+    RT_SLEEP_SAMPLE = 6, /* activity() */
+    /* For sleep(): a trim moves the pod's memory to swap while it runs. */
+    RT_SLEEP_TRIM = 8,         /* -EBUSY if the pod has been streaming data within idle_ms, or a user arrives. */
+    RT_SLEEP_TRIM_AGAIN = 9,   /* -EBUSY if a user arrives. */
+    RT_SLEEP_TRIM_URGENT = 10, /* It does not wait for other pods' trims, and traffic does not end it. */
+    /* For sleep(): a freeze is -EBUSY if a packet has come since the last activity(), or a thread is running. */
+    RT_SLEEP_FREEZE = 7,           /* -EBUSY if a connection is open. */
+    RT_SLEEP_FREEZE_CONNECTED = 2, /* -EBUSY if one awaits a response, or has sent data within twice idle_ms. */
+    RT_SLEEP_THAW = 4,             /* thaw() */
+    RT_SLEEP_WAKE = 5,             /* wake() */
+    /* Only a backend uses these two, with its waker. */
+    RT_SLEEP_AWAIT_THAW = 3,
+    RT_SLEEP_AWAIT_USER = 11,
+};
+static inline bool rt_sleep_is_trim(enum rt_sleep_verb verb)
+{
+    return verb == RT_SLEEP_TRIM || verb == RT_SLEEP_TRIM_AGAIN || verb == RT_SLEEP_TRIM_URGENT;
+}
+static inline bool rt_sleep_is_freeze(enum rt_sleep_verb verb)
+{
+    return verb == RT_SLEEP_FREEZE || verb == RT_SLEEP_FREEZE_CONNECTED;
+}
 
 enum { RT_MONITORING_ITEMS = 16, RT_MONITORING_PATH_BYTES = 48, RT_ACTIVITY_FLOWS = 4 };
 

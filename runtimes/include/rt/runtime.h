@@ -210,7 +210,7 @@ struct rt_sandbox {
     bool cgroup_is_absolute; /* The cgroups of the pod and its containers are not below the node's cgroup prefix. */
     bool own_network;
     bool shows_sockets; /* open_network() leads to the pod's sockets. gVisor has a network stack of its own. */
-    bool is_asleep;     /* Its containers are frozen. It stays READY, and they stay RUNNING. */
+    bool is_frozen;     /* It stays READY, and its containers stay RUNNING. */
 };
 struct rt_sandbox_list {
     const struct rt_sandbox *items;
@@ -219,15 +219,6 @@ struct rt_sandbox_list {
 /* A probe sets this IP_TTL or IPV6_UNICAST_HOPS, so that its packets are not traffic. A socket's mark would be lost
  * between network namespaces. No system starts its packets near this value. */
 enum { RT_PROBE_TTL = 160 };
-enum rt_sleep_mode {
-    /* The first three move the pod's memory to swap while it runs. */
-    RT_SLEEP_TRIM,        /* -EBUSY if the pod has been streaming data within idle_ms, or a user arrives. */
-    RT_SLEEP_TRIM_AGAIN,  /* -EBUSY if a user arrives. */
-    RT_SLEEP_TRIM_URGENT, /* It does not wait for other pods' trims, and traffic does not end it. */
-    /* The others freeze it. -EBUSY if a packet has come since the last activity(), or a thread is running. */
-    RT_SLEEP_FREEZE,           /* -EBUSY if a connection is open. */
-    RT_SLEEP_FREEZE_CONNECTED, /* -EBUSY if a connection awaits a response, or has sent data within twice idle_ms. */
-};
 struct rt_sandboxes {
     const struct rt_sandboxes_ops *ops;
 };
@@ -260,7 +251,7 @@ struct rt_sandboxes_ops {
     /* A trim ends once the memory has been reclaimed. A freeze ends once the containers are frozen, and their memory is
      * reclaimed afterwards. Both fail with -EBUSY while an operation or a command needs the pod. Any packet, the exit
      * of a container, and every such operation thaw the pod, and RT_EVENT_SANDBOX_WOKE follows. */
-    struct rt_op *(*sleep)(struct rt_sandboxes *s, const char *id, enum rt_sleep_mode mode, int64_t idle_ms,
+    struct rt_op *(*sleep)(struct rt_sandboxes *s, const char *id, enum rt_sleep_verb verb, int64_t idle_ms,
                            const struct rt_call *call);
     /* Both thaw the pod. wake() also ends the observation. After thaw(), the event has the cause "timer". */
     struct rt_op *(*wake)(struct rt_sandboxes *s, const char *id, const struct rt_call *call);

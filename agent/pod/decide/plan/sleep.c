@@ -271,7 +271,7 @@ static struct sleep_periods sleep_periods_of(const struct sleep_history *h, cons
 }
 
 /* Plans the step to a later stage, from due_boot_ns on. A burst of work postpones it. */
-static void sleep_plan_descent(const struct sleep_history *h, const struct sleep_input *in, enum sleep_act act,
+static void sleep_plan_descent(const struct sleep_history *h, const struct sleep_input *in, enum rt_sleep_verb verb,
                                int64_t due_boot_ns, struct sleep_step *step)
 {
     const int64_t unprobed_boot_ns = h->probed_boot_ns + sleep_periods_of(h, in).quiet_ns;
@@ -283,7 +283,7 @@ static void sleep_plan_descent(const struct sleep_history *h, const struct sleep
     step->pauses_probes = true;
     if (h->is_probing || !sleep_is_due(step, in, ready_boot_ns))
         return;
-    step->act = h->sampled_boot_ns >= ready_boot_ns ? act : SLEEP_SAMPLE;
+    step->verb = h->sampled_boot_ns >= ready_boot_ns ? verb : RT_SLEEP_SAMPLE;
 }
 
 static bool sleep_needs_trim(const struct sleep_history *h)
@@ -299,13 +299,13 @@ static void sleep_plan_reclaimed(const struct sleep_history *h, const struct sle
 {
     const int64_t silent_boot_ns = MAX(h->active_boot_ns, h->packet_boot_ns) + in->after_ms * NS_PER_MS;
 
-    if (in->may_freeze)
-        sleep_plan_descent(h, in, SLEEP_FREEZE, MAX(silent_boot_ns, h->refreeze_boot_ns), step);
-    if (step->act != SLEEP_NONE || !sleep_needs_trim(h))
+    if (in->freeze != RT_SLEEP_NONE)
+        sleep_plan_descent(h, in, in->freeze, MAX(silent_boot_ns, h->refreeze_boot_ns), step);
+    if (step->verb != RT_SLEEP_NONE || !sleep_needs_trim(h))
         return;
     step->pauses_probes = true;
     if (!h->is_probing)
-        step->act = SLEEP_TRIM_AGAIN;
+        step->verb = RT_SLEEP_TRIM_AGAIN;
 }
 
 static void sleep_plan_running(const struct sleep_history *h, const struct sleep_input *in, struct sleep_step *step)
@@ -318,13 +318,13 @@ static void sleep_plan_running(const struct sleep_history *h, const struct sleep
     step->pauses_probes = h->thawed_boot_ns && !sleep_is_due(step, in, h->thawed_boot_ns + unprobed_ns);
     if (in->must_trim) {
         step->pauses_probes = true;
-        step->act = h->is_probing ? SLEEP_NONE : SLEEP_TRIM_URGENT;
+        step->verb = h->is_probing ? RT_SLEEP_NONE : RT_SLEEP_TRIM_URGENT;
         return;
     }
     if (in->must_be_awake || !in->after_ms)
         return;
     if (!h->active_boot_ns || h->is_visited) {
-        step->act = SLEEP_SAMPLE;
+        step->verb = RT_SLEEP_SAMPLE;
         return;
     }
     if (h->sampled_boot_ns <= h->thawed_boot_ns) /* The next sample tells what has caused the thaw. */
@@ -332,9 +332,9 @@ static void sleep_plan_running(const struct sleep_history *h, const struct sleep
     else if (h->asleep_boot_ns)
         sleep_plan_reclaimed(h, in, step);
     else
-        sleep_plan_descent(h, in, SLEEP_TRIM, idle_boot_ns, step);
-    if (step->act == SLEEP_NONE && sleep_is_due(step, in, sample_boot_ns))
-        step->act = SLEEP_SAMPLE;
+        sleep_plan_descent(h, in, RT_SLEEP_TRIM, idle_boot_ns, step);
+    if (step->verb == RT_SLEEP_NONE && sleep_is_due(step, in, sample_boot_ns))
+        step->verb = RT_SLEEP_SAMPLE;
 }
 
 static void sleep_plan_frozen(const struct sleep_history *h, const struct sleep_input *in, struct sleep_step *step)
@@ -343,18 +343,18 @@ static void sleep_plan_frozen(const struct sleep_history *h, const struct sleep_
     const int64_t freeze_ms = MIN(MAX(idle_ms, FREEZE_MIN_MS), FREEZE_MAX_MS);
 
     if (in->must_be_awake)
-        step->act = SLEEP_WAKE;
+        step->verb = RT_SLEEP_WAKE;
     else if (!in->after_ms)
         return;
-    else if (!in->may_freeze || sleep_is_due(step, in, h->frozen_boot_ns + freeze_ms * NS_PER_MS))
-        step->act = SLEEP_THAW;
+    else if (in->freeze == RT_SLEEP_NONE || sleep_is_due(step, in, h->frozen_boot_ns + freeze_ms * NS_PER_MS))
+        step->verb = RT_SLEEP_THAW;
 }
 
 struct sleep_step sleep_next_step(const struct sleep_history *h, const struct sleep_input *in)
 {
     struct sleep_step step = { .pauses_probes = true };
 
-    if (in->in_flight != SLEEP_NONE && in->in_flight != SLEEP_SAMPLE)
+    if (in->in_flight != RT_SLEEP_NONE && in->in_flight != RT_SLEEP_SAMPLE)
         return step;
     if (h->frozen_boot_ns)
         sleep_plan_frozen(h, in, &step);
@@ -362,10 +362,10 @@ struct sleep_step sleep_next_step(const struct sleep_history *h, const struct sl
         sleep_plan_running(h, in, &step);
     if (h->asleep_boot_ns && !h->is_shown)
         (void)sleep_is_due(&step, in, sleep_showable_boot_ns(h));
-    if (in->in_flight != SLEEP_NONE)
-        step.act = SLEEP_NONE;
+    if (in->in_flight != RT_SLEEP_NONE)
+        step.verb = RT_SLEEP_NONE;
     if (h->failed_boot_ns && !sleep_is_due(&step, in, h->failed_boot_ns + RETRY_MS * NS_PER_MS)) {
-        step.act = SLEEP_NONE;
+        step.verb = RT_SLEEP_NONE;
         step.pauses_probes = h->frozen_boot_ns != 0;
     }
     return step;

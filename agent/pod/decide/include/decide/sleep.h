@@ -18,6 +18,7 @@
 #include "decide/observed.h"
 #include "decide/reasons.h"
 #include "decide/sleep_request.h"
+#include "rt/activity.h"
 
 #define SLEEP_CONDITION "oarsman.dev/Sleeping"
 
@@ -90,32 +91,16 @@ void sleep_restore(struct sleep_history *h, int64_t now_boot_ns);
 /* Takes the state that the runtime lists. It precedes each sleep_next_step(). */
 void sleep_note_state(struct sleep_history *h, bool is_frozen, int64_t now_boot_ns);
 
-enum sleep_act {
-    SLEEP_NONE,
-    SLEEP_SAMPLE,
-    SLEEP_TRIM,
-    SLEEP_TRIM_AGAIN,
-    SLEEP_TRIM_URGENT,
-    SLEEP_FREEZE,
-    SLEEP_THAW,
-    SLEEP_WAKE
-};
-
-static inline bool sleep_act_is_trim(enum sleep_act act)
-{
-    return act == SLEEP_TRIM || act == SLEEP_TRIM_AGAIN || act == SLEEP_TRIM_URGENT;
-}
-
 struct sleep_input {
-    int64_t after_ms; /* 0: unknown, so the pod stays as it is */
-    bool may_freeze;
+    int64_t after_ms;          /* 0: unknown, so the pod stays as it is */
+    enum rt_sleep_verb freeze; /* the kind of freeze that is allowed, or RT_SLEEP_NONE */
     bool must_be_awake;
     bool must_trim; /* The node needs the memory, whether the pod is idle or not. */
-    enum sleep_act in_flight;
+    enum rt_sleep_verb in_flight;
     int64_t now_boot_ns;
 };
 struct sleep_step {
-    enum sleep_act act;
+    enum rt_sleep_verb verb;
     bool pauses_probes;
     int64_t next_boot_ns; /* when to decide again; 0: only after a change */
 };

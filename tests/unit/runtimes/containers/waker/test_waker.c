@@ -39,10 +39,10 @@ static const struct packet_case {
 };
 
 /* The packet has IPv4 and TCP options, and padding. */
-static bool filter_accepts(const struct packet_case *c, uint32_t family, bool is_asleep)
+static bool filter_accepts(const struct packet_case *c, uint32_t family, bool is_frozen)
 {
     struct sock_filter code[TRAFFIC_FILTER_MAX];
-    const struct sock_fprog program = { traffic_filter(is_asleep, c->is_loopback, code), code };
+    const struct sock_fprog program = { traffic_filter(is_frozen, c->is_loopback, code), code };
     const bool v6 = family == ETH_P_IPV6;
     uint8_t packet[128] = { v6 ? 0x60 : 0x46 }, *tcp = packet + (v6 ? 40 : 24);
     int pair[2];
@@ -204,6 +204,17 @@ FACT(an_operation_thaws_the_pod_once_its_waker_has_died)
     assert_true(hold >= 0);
     assert_int_equal(waker_read_value(dir, "cgroup.freeze", &value, NULL), 0);
     assert_string_equal(buf_str(&value), "0");
-    assert_false(waker_pod_is_asleep(dir));
+    assert_false(waker_has_undo_record(dir));
     assert_int_equal(file_hold(dir, true, &lock), -EBUSY);
+}
+
+FACT(the_verbs_keep_the_numbers_that_running_wakers_know)
+{
+    static const enum rt_sleep_verb from_2[] = {
+        RT_SLEEP_FREEZE_CONNECTED, RT_SLEEP_AWAIT_THAW, RT_SLEEP_THAW,       RT_SLEEP_WAKE,        RT_SLEEP_SAMPLE,
+        RT_SLEEP_FREEZE,           RT_SLEEP_TRIM,       RT_SLEEP_TRIM_AGAIN, RT_SLEEP_TRIM_URGENT, RT_SLEEP_AWAIT_USER,
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(from_2); i++)
+        assert_int_equal(from_2[i], 2 + i);
 }
