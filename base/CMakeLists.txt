@@ -14,7 +14,7 @@ oarsman_component(base_io
   SOURCES src/clock.c src/code_pages.c src/counted.c src/crash_log.c src/dir_watch.c src/disk_use.c src/effect.c
           src/fiber.c src/fiber_child.c src/file.c
           src/isolate.c src/local_addresses.c src/log.c src/log_json.c src/loop.c src/mount_table.c src/pass.c src/path.c src/proc.c
-          src/proc_child.c src/program.c src/stored_file.c src/tree_walk.c src/unix_socket.c src/work.c src/worker.c
+          src/proc_child.c src/program.c src/stored_file.c src/tree_walk.c src/unix_socket.c src/worker.c
   LINK base
   LINK_PRIVATE PkgConfig::UV Threads::Threads)
 

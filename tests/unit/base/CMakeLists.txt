@@ -2,7 +2,7 @@
 foreach(stem arena backoff buf cidr duration_parse err fair_queue fair_share map mem metrics now path_tree rate_limit str text)
   oarsman_unit_test(test_${stem} LINK base)
 endforeach()
-foreach(stem clock clock_replaced crash_log fiber file isolate local_addresses log loop mount_table pass path proc stored_file unix_socket work worker)
+foreach(stem clock clock_replaced crash_log fiber file isolate local_addresses log loop mount_table pass path proc stored_file unix_socket worker)
   oarsman_unit_test(test_${stem} LINK base_io)
 endforeach()
 pkg_check_modules(YAJL REQUIRED IMPORTED_TARGET yajl)
