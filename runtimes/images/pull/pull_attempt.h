@@ -37,6 +37,7 @@ struct pull_layer {
     struct fiber_event done;
     struct fiber *fiber;       /* of the last try, or NULL */
     struct unpacker *unpacker; /* of the running try, or NULL */
+    struct fiber *download;    /* that feeds the unpacker, or NULL; the try owns it */
     uint64_t bytes;
 
     /* A failed try sets one of these for the next. */

@@ -202,7 +202,9 @@ static int layer_download_and_unpack(struct pull_layer *l, struct err *err)
         return err_wrap(err, "failed to extract layer");
 
     AUTO(fiber_free) struct fiber *download = fiber_start(fiber_loop(), "layer download", layer_download, &d);
+    l->download = download;
     const int r = layer_unpack(l, &unpacked, err);
+    l->download = NULL;
     if (r == 0)
         return 0;
 

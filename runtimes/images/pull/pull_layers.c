@@ -225,8 +225,10 @@ int pull_get_layers(struct pull *p, struct err *err)
 
 void pull_layers_done(struct pull *p)
 {
-    for (size_t i = 0; i < p->layers_len; i++)
+    for (size_t i = 0; i < p->layers_len; i++) {
         fiber_cancel(p->layers[i].fiber);
+        fiber_cancel(p->layers[i].download); /* The layer's fiber may wait for the disk before it can do that. */
+    }
     (void)fiber_free(p->root_opener);
     for (size_t i = 0; i < p->layers_len; i++)
         (void)fiber_free(p->layers[i].fiber);
