@@ -169,7 +169,9 @@ struct rt_network *rt_network_free(struct rt_network *n)
     cni_watch_stop(&n->cni.watch);
     cni_status_stop(n);
     n->closing = true;
-    if (!n->bridge.repairing)
+    if (n->bridge.repair)
+        fiber_wake_now(n->bridge.repair); /* One that has not begun ends at once. The loop may not run again. */
+    else
         network_destroy(n);
     return NULL;
 }

@@ -77,8 +77,9 @@ struct rt_network {
         int forward_rules_failures; /* in a row */
         bool ports_outdated;        /* The bridge has been recreated, without the ports of running pods. */
         struct loop_timer repair_retry;
-        int repair_failures; /* in a row; message has the last one */
-        bool localnet, repairing, repair_again;
+        int repair_failures;  /* in a row; message has the last one */
+        struct fiber *repair; /* NULL: none is due or running */
+        bool localnet, repair_again;
         bool link_outdated, peers_outdated; /* what the next repair has to do, besides a table that is not ready */
         bool flows_outdated;                /* bridge_sweep_sources() follows the next repair. */
         struct bridge_ranges ranges;

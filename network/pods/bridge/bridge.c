@@ -380,27 +380,30 @@ static void repair_until_current(void *user)
 {
     struct rt_network *n = user;
 
-    do {
+    while (!n->closing) {
         struct err err = ERR_INIT;
         const int r = repair_once(n, &err);
 
-        if (n->closing) {
-            network_destroy(n);
-            return;
-        }
+        if (n->closing)
+            break;
         note_repair_result(n, r < 0 ? &err : NULL);
         if (r == 0 && !n->bridge.repair_again && TAKE(n->bridge.flows_outdated, false) && map_len(&n->records))
             bridge_sweep_sources(n);
-    } while (TAKE(n->bridge.repair_again, false));
-    n->bridge.repairing = false;
+        if (!TAKE(n->bridge.repair_again, false))
+            break;
+    }
+
+    n->bridge.repair = NULL;
+    if (n->closing)
+        network_destroy(n);
 }
 
 static void start_repair(struct rt_network *n)
 {
-    if (TAKE(n->bridge.repairing, true))
+    if (n->bridge.repair)
         n->bridge.repair_again = true; /* The running repair may have begun before the change. */
     else
-        (void)fiber_start_detached(n->loop, "bridge repair", repair_until_current, n);
+        n->bridge.repair = fiber_start_detached(n->loop, "bridge repair", repair_until_current, n);
 }
 
 void bridge_repair(struct rt_network *n)
@@ -424,7 +427,7 @@ void rt_network_drain(struct rt_network *n)
     if (!n)
         return;
     n->changed = NULL;
-    while (n->bridge.repairing && loop_once(n->loop, 100))
+    while (n->bridge.repair && loop_once(n->loop, 100))
         ;
     loop_timer_stop(&n->bridge.repair_retry);
 }
@@ -432,7 +435,7 @@ void rt_network_drain(struct rt_network *n)
 /* Without the built-in proxy, the bridge is created for the first pod. */
 static bool bridge_is_in_use(const struct rt_network *n)
 {
-    return n->bridge.link_ready || n->bridge.repairing || n->bridge.serves;
+    return n->bridge.link_ready || n->bridge.repair || n->bridge.serves;
 }
 
 void bridge_follow_range(struct rt_network *n)
@@ -464,7 +467,7 @@ int rt_network_uninstall(struct rt_network *n, struct err *err)
     size_t i = 0;
 
     /* They could recreate what is removed here. */
-    while ((n->operations > 0 || n->bridge.repairing) && loop_once(n->loop, 100))
+    while ((n->operations > 0 || n->bridge.repair) && loop_once(n->loop, 100))
         ;
     if (network_record_next(&n->records, &i))
         return err_set(err, -EBUSY, "pods are attached to the network");
