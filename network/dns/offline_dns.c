@@ -333,7 +333,9 @@ struct offline_dns *offline_dns_start(struct loop *loop, const struct offline_dn
 
 struct offline_dns *offline_dns_stop(struct offline_dns *dns)
 {
-    if (dns)
-        fiber_cancel(dns->fiber);
+    if (!dns)
+        return NULL;
+    fiber_cancel(dns->fiber);
+    fiber_wake_now(dns->fiber); /* Then it waits only for workers, so worker_drain() brings it to its end. */
     return NULL;
 }

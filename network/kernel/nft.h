@@ -42,7 +42,7 @@ void nft_runner_init(struct nft_runner *r, struct loop *loop, const char *progra
 void nft_runner_done(struct nft_runner *r);
 /* Takes ownership of text, which consists of whole lines. fn is called asynchronously, exactly once. */
 void nft_run(struct nft_runner *r, struct nft_batch *b, char *text, nft_batch_fn fn);
-/* The same for a fiber, which waits for the result. It may be cancelled only together with nft_runner_done(). */
+/* The same for a fiber, which waits for the result. A cancelled one may resume only after nft_runner_done(). */
 int nft_apply(struct nft_runner *r, char *text, bool whole, struct err *err);
 /* Moves the batches of one run from waiting to running, and adds their text. Pure. */
 void nft_run_join(struct list *waiting, bool alone, struct list *running, struct buf *ret);

@@ -476,8 +476,8 @@ void cni_collect_stop(struct rt_network *n)
     if (!c)
         return;
     loop_timer_stop(&c->timer);
-    fiber_group_cancel(&c->fibers);
-    while (c->scanning || c->running > 0)
+    fiber_group_cancel_now(&c->fibers);
+    while (c->scanning)
         (void)loop_once(n->loop, -1);
 
     map_each(s, &c->stale)

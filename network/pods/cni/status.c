@@ -65,7 +65,7 @@ static void cni_status_poll(struct cni_status *s, struct loop *loop)
     struct rt_network *n = network_of_status(s);
     const struct cni_found *found = &n->cni.watch.found;
 
-    fiber_group_cancel(&s->poll);
+    fiber_group_cancel_now(&s->poll);
     loop_timer_stop(&s->timer);
     if (!found->arena)
         cni_status_set_unknown(s);
@@ -73,15 +73,6 @@ static void cni_status_poll(struct cni_status *s, struct loop *loop)
         err_clear(&s->failure);
     else
         fiber_spawn(&s->poll, loop, "cni status", cni_status_query_plugins, n);
-}
-
-/* The fiber needs one round of the loop to kill its plugin. */
-static void cni_status_abort(struct cni_status *s, struct loop *loop)
-{
-    if (fiber_group_is_empty(&s->poll))
-        return;
-    fiber_group_cancel(&s->poll);
-    (void)loop_once(loop, 0);
 }
 
 static void cni_status_on_timer(struct loop_timer *timer)
@@ -104,7 +95,7 @@ static int cni_status_poll_first(struct cni_status *s, struct err *err)
         if (left_ms > 0) {
             (void)loop_once(loop, (int)left_ms);
         } else {
-            cni_status_abort(s, loop);
+            fiber_group_cancel_now(&s->poll);
             loop_timer_start(&s->timer, 0);
         }
     }
@@ -126,5 +117,5 @@ void cni_status_refresh(struct rt_network *n)
 void cni_status_stop(struct rt_network *n)
 {
     loop_timer_stop(&n->cni.status.timer);
-    cni_status_abort(&n->cni.status, n->loop);
+    fiber_group_cancel_now(&n->cni.status.poll);
 }

@@ -115,7 +115,7 @@ void policy_queue_cancel(struct policy_queue *q)
     q->is_cancelled = true;
     if (q->is_in_step)
         return;
-    fiber_group_cancel(&q->commit);
+    fiber_group_cancel_now(&q->commit);
     q->is_running = false;
 }
 
@@ -128,8 +128,8 @@ void policy_queue_init(struct policy_queue *q, const struct policy_queue_opts *o
 
 void policy_queue_done(struct policy_queue *q)
 {
-    fiber_group_cancel(&q->commit);
     nft_runner_done(&q->runner);
+    fiber_group_cancel_now(&q->commit); /* Until here, the runner had a batch on the fiber's stack. */
     policy_steps_clear(&q->steps);
     cleanup_close(&q->socket);
 }

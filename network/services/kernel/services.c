@@ -406,10 +406,10 @@ struct rt_services *rt_services_free(struct rt_services *s, bool keep)
 {
     if (!s)
         return NULL;
-    fiber_group_cancel(&s->step);
     pass_stop(&s->pass);
     nft_watch_stop(&s->watch);
     nft_runner_done(&s->runner);
+    fiber_group_cancel_now(&s->step); /* Until here, the runner had a batch on the fiber's stack. */
     if (s->socket >= 0)
         (void)close(s->socket);
     if (s->counter_socket >= 0)
