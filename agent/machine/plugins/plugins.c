@@ -275,7 +275,7 @@ static int scan_run(void *request, struct err *err)
     int r = scan_plugin_dir(s, s->all->dir, err);
     if (errno_is_transient(r))
         return err_errno(err, -r, "list %s", s->all->dir);
-    return r == -E2BIG ? err_set(err, r, "%s: more than %d sockets", s->all->dir, LIMIT_PLUGINS) : 0;
+    return r == -E2BIG ? err_set(err, r, "%s: more than %d sockets", s->all->dir, LIMIT_PLUGINS) : r;
 }
 
 static void registration_new(struct plugins *all, const struct found_socket *found)
