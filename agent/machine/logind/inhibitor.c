@@ -271,24 +271,35 @@ static int handle_bus_message(struct inhibitor *i, struct err *err)
 
 /* ---- receiving ---- */
 
-/* Adds at most len bytes to the input. A message with several descriptors is an error. */
+/* Adds at most len bytes to the input. The kernel closes all descriptors but the first. unix_receive() would fail
+ * then, and any user of the bus can send us a signal with several. */
 static int bus_receive(struct inhibitor *i, size_t len, struct err *err)
 {
-    char *data = buf_reserve(&i->input, len);
-    int fd;
+    union {
+        struct cmsghdr header;
+        char bytes[CMSG_SPACE(sizeof(int))];
+    } control = { .bytes = { 0 } };
+    struct iovec data = { .iov_base = buf_reserve(&i->input, len), .iov_len = len };
+    struct msghdr message = {
+        .msg_iov = &data, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = CMSG_LEN(sizeof(int))
+    };
 
-    if (!data)
+    if (!data.iov_base)
         return err_set(err, -ENOMEM, "there is no memory for a D-Bus message");
-    const ssize_t received = unix_receive(i->bus_fd, data, len, &fd, 1, 0);
-    if (received == -EAGAIN || received == -EINTR)
-        return 0;
+    const ssize_t received = recvmsg(i->bus_fd, &message, MSG_CMSG_CLOEXEC);
     if (received < 0)
-        return err_errno(err, (int)-received, "read from the system bus");
+        return errno == EAGAIN || errno == EINTR ? 0 : err_errno(err, errno, "read from the system bus");
     if (received == 0)
         return err_set(err, -ECONNRESET, "the system bus has closed the connection");
     buf_commit(&i->input, (size_t)received);
-    if (fd >= 0)
+
+    const struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+    if (header && header->cmsg_type == SCM_RIGHTS && header->cmsg_len == CMSG_LEN(sizeof(int))) {
+        int fd;
+
+        memcpy(&fd, CMSG_DATA(header), sizeof(fd));
         replace_descriptor(&i->input_fd, fd);
+    }
     return 0;
 }
 
