@@ -211,6 +211,19 @@ static int set_up_network(struct sandbox_creation *creation, struct err *err)
     return fiber_run_on_worker(WORKER_RUNTIME, set_network_sysctls_on_worker, creation, err);
 }
 
+/* ---- the sandbox container ---- */
+
+/* A cancellation kills a runtime that is starting. One that came during set_up_network() is ignored here too, because
+ * each further attempt would otherwise wait for the slow network again, and be rolled back as well. */
+static int start_sandbox_container(const struct sandbox_creation *creation, struct err *err)
+{
+    if (!fiber_is_cancelled())
+        return sandbox_container_start(creation->sandbox, creation->config, &creation->runtime, err);
+
+    FIBER_UNCANCELLABLE;
+    return sandbox_container_start(creation->sandbox, creation->config, &creation->runtime, err);
+}
+
 /* ---- all steps ---- */
 
 static int record_sandbox_created(struct sandbox *b, struct err *err)
@@ -248,7 +261,7 @@ int rt_sandbox_create(void *object, const void *config, struct rt_operation *o, 
     r = set_up_network(&creation, err);
     if (r < 0)
         return r;
-    r = sandbox_container_start(b, config, &creation.runtime, err); /* It copies the addresses and routes. */
+    r = start_sandbox_container(&creation, err); /* It copies the addresses and routes. */
     if (r < 0)
         return r;
     r = sandbox_call_plugins(b, NRI_RUN_POD, NULL, err);
