@@ -46,8 +46,8 @@ update_lists() ( # update_lists SUITE TYPE...
     cat >"$apt/apt.conf" <<END
 Dir::Etc::SourceList "$apt/debian.sources";
 Dir::Etc::SourceParts "-";
-Dir::Etc::Preferences "-";
-Dir::Etc::PreferencesParts "-";
+Dir::Etc::Preferences "/dev/null";
+Dir::Etc::PreferencesParts "/dev/null";
 Dir::State "$apt";
 Dir::State::status "$apt/status";
 Dir::Cache "$apt";
