@@ -127,7 +127,8 @@ static int serve_container_stop(struct cri *c, struct grpc_call *call, const voi
 
     int r = cri_stop_find(&s, err);
     if (r == 0) {
-        s.id = full_id = xstrdup(s.container->id);
+        full_id = xstrdup(s.container->id);
+        s.id = full_id;
         r = cri_stop_process(&s, q->timeout, err);
     }
     if (r == 0)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* adjust.c - offers a complete bundle to NRI plugins, and applies their adjustments before the runtime reads it. */
+#include <assert.h>
 #include <errno.h>
 
 #include "base/effect.h"
@@ -128,6 +129,7 @@ int container_adjust(struct container_creation *creation, struct err *err)
     r = offer_to_plugins(creation, arena, &job.merge, err);
     if (r < 0)
         return r;
+    assert(job.merge);
     if (!job.merge->adjusted_by)
         return 0;
 

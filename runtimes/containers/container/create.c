@@ -5,6 +5,7 @@
  * A failure is a CreateContainerError, and rt_container_destroy() then removes whatever has been created. A refusal by
  * the runtime is no failure: it is recorded, and the start reports it (start.c).
  */
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -194,6 +195,7 @@ static int wait_for_compilation(struct container_creation *creation, struct err 
 
 static int prepare_runtime(struct container_creation *creation, struct err *err)
 {
+    assert(creation->bundler);
     if (!creation->bundle.runtime)
         return fiber_run_on_worker(WORKER_RUNTIME, inspect_on_worker, creation, err);
     if (creation->bundler->await)
