@@ -48,7 +48,7 @@ def serve(connection):
     reader.read(PREFACE_BYTES)
     connection.sendall(frame(SETTINGS, 0, 0) + frame(SETTINGS, ACK, 0))
     while head := reader.read(9):
-        word, flags, stream = struct.unpack(">IBI", head)
+        word, _, stream = struct.unpack(">IBI", head)
         command = reader.read(word >> 8)
         if word & 0xff != DATA or command in (b"", b"mute"):
             continue

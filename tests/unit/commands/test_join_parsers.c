@@ -22,7 +22,7 @@ FACT(a_token_survives_editors_and_shells)
         { BYTES("\xef\xbb\xbf x y\t\r\n\n"), "x y" },
         { BYTES("\xff\xfex\0\r\0\n\0"), "x" },
         { BYTES("\xfe\xff\0x\0\n"), "x" },
-        { BYTES("\xff\xfex\1"), NULL },
+        { BYTES("\xff\xfex\1"), "\xc5\xb8" }, /* as from a UTF-8 file, and not its low byte */
         { BYTES("x\0y"), NULL },
         { BYTES("\xef\xbb\xbf\n"), NULL },
         { BYTES(""), NULL },

@@ -35,14 +35,16 @@ class LibraryAdvisories(unittest.TestCase):
         (apt / "apt.conf").write_text(f'Dir::Etc::SourceList "{apt}/sources.list"; Dir::Etc::SourceParts "-";\n'
                                       f'Dir::State "{apt}"; Dir::Cache "{apt}"; APT::Sandbox::User "root";\n'
                                       'Dir::State::status "/dev/null";\n')
-        subprocess.run(["apt-get", "-qq", "update"], env={**os.environ, "APT_CONFIG": str(apt / "apt.conf")}, check=True)
+        environment = {**os.environ, "APT_CONFIG": str(apt / "apt.conf")}
+        subprocess.run(["apt-get", "-qq", "update"], env=environment, check=True)
         (apt / "updated").touch()
 
     def check(self, version, name="lib", kind="deb/debian"):
         components = [{"name": name, "version": version, "purl": f"pkg:{kind}/{name}"},
                       {"name": "lib", "version": "0.1", "purl": "pkg:cargo/lib"}]
         (self.directory / "bom").write_text(json.dumps({"components": components}))
-        result = subprocess.run([PROGRAM, "bom"], cwd=self.directory, env={**os.environ, "OARSMAN_CACHE": str(self.directory)},
+        environment = {**os.environ, "OARSMAN_CACHE": str(self.directory)}
+        result = subprocess.run([PROGRAM, "bom"], cwd=self.directory, env=environment,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         return result.returncode, result.stdout
 
