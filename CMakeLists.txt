@@ -20,7 +20,6 @@ option(OARSMAN_TESTS "build the tests" ON)
 
 include(oarsman)
 include(libcgroup)
-include(libcurl)
 
 enable_testing()
 add_subdirectory(base)

@@ -195,6 +195,8 @@ static size_t http_call_on_body(char *data, size_t size, size_t n, void *user)
     if (!t->call)
         return len + 1;
     t->active_ms = clock_boot_ms();
+    t->channel->delivered += len;
+    ping_schedule(t);
     if (len > t->body_max - t->body_seen) {
         transfer_fail(t, -E2BIG, "the response is larger than expected");
         return len + 1;
@@ -487,6 +489,7 @@ static int transfer_prepare(struct transfer *t, const struct http_request *r, st
     t->easy = curl_easy_init();
     if (!t->easy)
         abort();
+    ping_init(t);
     set_callbacks(t);
     set_transport(t, r);
     set_method(t->easy, r);
@@ -518,6 +521,7 @@ int http_call_start(struct http_call *c, struct http_pool *pool, const struct ht
     t->idle_timeout_ms = r->idle_timeout_ms;
     t->dial_timeout_ms = r->dial_timeout_ms;
     t->stagger_max_ms = r->stagger_max_ms;
+    t->is_event_stream = r->is_event_stream;
     t->sockets[0] = t->sockets[1] = -1;
     t->body_max = r->body_max_bytes ? r->body_max_bytes : BODY_MAX_BYTES;
     buf_init(&t->body, t->body_max);

@@ -16,8 +16,10 @@
 #include "base/subject.h"
 #include "http_private.h"
 
-#define CACHED_CONNECTIONS 8  /* idle ones kept by a channel */
-#define STREAMS_MAX        90 /* of a connection; servers allow 100 and more */
+#define CACHED_CONNECTIONS 8                         /* idle ones kept by a channel */
+#define STREAMS_MAX        90                        /* of a connection; servers allow 100 and more */
+#define FLUSH_BYTES        (CURL_MAX_WRITE_SIZE / 2) /* Headers may fill the rest of a buffer. */
+#define FLUSHES            3                         /* The end of a gzip stream is progress that delivers nothing. */
 
 struct channel_socket {
     struct list node;
@@ -41,14 +43,35 @@ static void channel_reap(struct channel *c)
         if (m->msg != CURLMSG_DONE)
             continue;
         (void)curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &t);
-        transfer_end(t, result);
+        if (t) /* A ping has no transfer. */
+            transfer_end(t, result);
     }
+}
+
+bool pool_pauses_http2(const struct http_pool *pool)
+{
+    return !pool->http1_only && curl_version_info(CURLVERSION_NOW)->version_num < CURL_VERSION_BITS(8, 1, 0);
+}
+
+/*
+ * Before 8.1, libcurl pauses an HTTP/2 connection when a stream's buffer is full, which happens when other streams read
+ * on its behalf. cf_h2_recv() later returns the excess, but schedules no further run. The rest of its input, such as
+ * the end of the response, then waits for the socket's next event, which may never come. We supply that event after a
+ * full buffer, and after a stream was cancelled that may have been paused.
+ */
+static void channel_flush(struct channel *c)
+{
+    if (!pool_pauses_http2(c->pool))
+        return;
+    if (c->flushes < FLUSHES)
+        c->flushes = FLUSHES;
+    loop_timer_start(&c->flush, 0);
 }
 
 /*
  * After a message without data, such as a session ticket, GnuTLS says "try again", and libcurl waits for the socket.
  * But the TLS session with a proxy may already have read the response from that socket. We supply an event for each
- * such message, because libcurl does not tell whether there was one. libcurl 8.14 needs this only for http_stream.c.
+ * such message, because libcurl does not tell whether there was one.
  */
 static void channel_flush_tls_proxy(struct channel *c)
 {
@@ -60,6 +83,8 @@ static void channel_drive(struct channel *c, curl_socket_t fd, int events)
 {
     int running = 0;
     (void)curl_multi_socket_action(c->multi, fd, events, &running);
+    if (TAKE(c->delivered, 0) >= (c->flushes ? 1 : FLUSH_BYTES))
+        channel_flush(c);
     channel_reap(c);
 }
 
@@ -247,8 +272,11 @@ void pool_remove(struct transfer *t)
     struct channel *c = t->channel;
     if (!c)
         return;
+    ping_cancel(t);
     (void)curl_multi_remove_handle(c->multi, t->easy);
     t->channel = NULL;
+    if (!t->call && c->transfers > 1)
+        channel_flush(c);
     if (--c->transfers == 0)
         loop_defer_start(&c->pool->queue_run); /* its own callbacks may be on the stack */
     channel_size_cache(c);

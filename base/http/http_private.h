@@ -14,7 +14,7 @@
  * A channel is one libcurl multi handle with its own cache of connections. When a transfer fails in a way that the
  * connection may have caused, its channel is retired: its transfers may end there, new ones go to another channel
  * and so share a new connection, instead of trusting an old one or opening one each. And where connections are
- * multiplexed, a channel takes no more transfers than one connection has streams: libcurl, asked for more, opens a
+ * multiplexed, a channel takes no more transfers than one connection has streams: libcurl 7.88, asked for more, opens a
  * connection for each of them that is too many at the moment, hundreds if need be.
  */
 #pragma once
@@ -55,7 +55,8 @@ struct channel {
     struct loop_timer timer; /* libcurl's one timer */
     struct list sockets;
     size_t transfers;
-    struct loop_timer flush; /* see channel_flush_tls_proxy() */
+    size_t delivered;        /* bytes, in the current call of libcurl */
+    struct loop_timer flush; /* see channel_flush() */
     unsigned flushes;        /* that are still to come */
     unsigned timeouts;       /* since the last response */
     bool retired;
@@ -82,7 +83,10 @@ struct transfer {
     struct loop_timer idle;
     int64_t dial_timeout_ms;
     struct loop_timer dial;
-    int sockets[2]; /* These are the newest two connection attempts, which may run in parallel, or -1. */
+    bool is_event_stream;
+    struct loop_timer silence; /* see http_ping.c */
+    CURL *ping;                /* the last one, finished or not; NULL: none */
+    int sockets[2];            /* These are the newest two connection attempts, which may run in parallel, or -1. */
     size_t body_max, body_seen;
     struct buf body;
     struct http_tls *tls;
@@ -108,6 +112,13 @@ CURLMcode pool_add(struct http_pool *pool, struct transfer *t);
 void pool_remove(struct transfer *t);         /* from its channel, if it is in one */
 bool channel_is_connected(struct channel *c); /* One of its sockets has completed the TCP handshake. */
 void pool_doubt(struct channel *c);           /* NULL: it never got so far */
+/* True if the pool may use HTTP/2, and libcurl is one that pauses a connection when a stream's buffer is full. */
+bool pool_pauses_http2(const struct http_pool *pool);
+
+/* http_ping.c */
+void ping_init(struct transfer *t);     /* before the request's own options are set */
+void ping_schedule(struct transfer *t); /* after each part of the body */
+void ping_cancel(struct transfer *t);   /* before the transfer leaves its channel */
 
 /* http_call.c */
 void transfer_run_queued(struct transfer *t);

@@ -597,6 +597,7 @@ static void watch_go_on(struct watch *w)
                                   .dial_timeout_ms = w->listed || w->troubled ? 0 : FIRST_DIAL_MS,
                                   .stagger_max_ms = stagger_ms,
                                   .gzip = w->phase == WATCH_LISTING && !access->identity->disable_compression,
+                                  .is_event_stream = w->phase != WATCH_LISTING,
                                   .idle_timeout_ms = w->phase == WATCH_LISTING ? LIST_IDLE_MS : WATCH_IDLE_MS,
                                   .body_max_bytes = w->phase == WATCH_LISTING ? LIMIT_K8S_LIST_BYTES : SIZE_MAX,
                               },

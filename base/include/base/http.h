@@ -88,8 +88,9 @@ struct http_request {
     unsigned redirects_max;     /* so many are followed, but not from https to http; 0: a redirect is an answer like
                                    any other. Not together with a client certificate: -EINVAL */
     size_t body_max_bytes;      /* of the answer: -E2BIG beyond it. 0: 64 KiB. SIZE_MAX: streamed without bound */
-    size_t receive_bytes;       /* libcurl's buffer, at least 16 KiB; 0: that */
+    size_t receive_bytes;       /* libcurl's buffer, at least 16 KiB; 0: that, or more for HTTP/2 (http_ping.c) */
     bool gzip; /* The response may be compressed. It is delivered inflated, and body_max_bytes limits that size. */
+    bool is_event_stream; /* Pauses in the response are normal, as in a watch, and so cause no ping (http_ping.c). */
     /* A starting server answers all queued TLS handshakes at once. To space its clients out again, a call that
      * has waited for the first byte waits as long again, but less than this. The timeouts keep running. */
     int64_t stagger_max_ms;

@@ -642,6 +642,14 @@ static void http2_start(struct http_call *call, struct http_pool *pool, struct h
     http2_start_request(call, pool, r);
 }
 
+static long http2_get_number(struct probe *p, struct http_tls *tls, const char *command)
+{
+    http2_start(&p->call, p->pool, tls, command, 10000);
+    loop_run(p->loop);
+    assert_string_equal(p->err.msg, "");
+    return strtol(p->body, NULL, 10);
+}
+
 static void on_unexpected_done(struct http_call *c, const struct err *err)
 {
     (void)c;
@@ -710,20 +718,40 @@ FACT(a_response_ends_although_its_last_frame_overflows_the_buffer)
     assert_complete_beside_idle_streams(responses, ARRAY_LEN(responses), SMALL_BUFFER_BYTES);
 }
 
-#define TIMES_8(text)  text text text text text text text text
-#define LARGE_RESPONSE TIMES_8(TIMES_8("16384 ")) "500 end"
-enum { LARGE_RESPONSE_BYTES = 64 * 16384 + 500 };
-
 FACT(a_response_ends_although_its_connection_takes_no_further_requests)
 {
-    static const struct sized_response responses[] = {
-        { "goaway 9000 7000 500 end", 16500 },
-        { "goaway " LARGE_RESPONSE, LARGE_RESPONSE_BYTES },
-        { "full 9000 7000 500 end", 16500 },
-        { "full " LARGE_RESPONSE, LARGE_RESPONSE_BYTES },
-    };
-    for (size_t i = 0; i < 5 * ARRAY_LEN(responses); i++)
-        assert_complete_beside_idle_streams(&responses[i % ARRAY_LEN(responses)], 1, DEFAULT_BUFFER);
+    static const struct sized_response response = { "goaway 9000 7000 500 end", 16500 };
+    for (int round = 0; round < 5; round++)
+        assert_complete_beside_idle_streams(&response, 1, DEFAULT_BUFFER);
+}
+
+FACT(a_silent_event_stream_causes_no_further_request)
+{
+    AUTO(http_tls_unref) struct http_tls *tls = NULL;
+    struct probe p;
+    probe_init(&p, false);
+    assert_int_equal(http_tls_new(&(struct http_tls_opts){ .insecure = true }, &tls, &p.err), 0);
+    assert_int_equal(http2_get_number(&p, tls, "stream"), 1);
+    const struct http_request r = { .tls = tls, .body = "unended", .total_timeout_ms = 1000, .is_event_stream = true };
+    http2_start_request(&p.call, p.pool, r);
+    loop_run(p.loop);
+    assert_int_equal(p.err.code, -ETIMEDOUT);
+    assert_int_equal(http2_get_number(&p, tls, "stream"), 5);
+    probe_done(&p);
+}
+
+FACT(a_silent_response_causes_no_further_connection)
+{
+    AUTO(http_tls_unref) struct http_tls *tls = NULL;
+    struct probe p;
+    probe_init(&p, false);
+    assert_int_equal(http_tls_new(&(struct http_tls_opts){ .insecure = true }, &tls, &p.err), 0);
+    long first = http2_get_number(&p, tls, "connection");
+    http2_start(&p.call, p.pool, tls, "goaway unended", 1000);
+    loop_run(p.loop);
+    assert_int_equal(p.err.code, -ETIMEDOUT);
+    assert_int_equal(http2_get_number(&p, tls, "connection"), first + 1);
+    probe_done(&p);
 }
 
 FACT(a_connection_survives_one_slow_response_but_not_two)

@@ -99,6 +99,7 @@ static void exchange_start(struct exchange *a, const char *method, const char *t
     (void)curl_easy_setopt(a->curl, CURLOPT_URL, url);
     (void)curl_easy_setopt(a->curl, CURLOPT_UNIX_SOCKET_PATH, path);
     (void)curl_easy_setopt(a->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE);
+    (void)curl_easy_setopt(a->curl, CURLOPT_FRESH_CONNECT, 1L); /* libcurl 7.88 cannot use such a connection again */
     (void)curl_easy_setopt(a->curl, CURLOPT_HTTPHEADER, a->headers);
     (void)curl_easy_setopt(a->curl, CURLOPT_POSTFIELDSIZE, (long)a->request.len);
     (void)curl_easy_setopt(a->curl, CURLOPT_POSTFIELDS, buf_str(&a->request));
