@@ -170,7 +170,7 @@ struct rt_network *rt_network_free(struct rt_network *n)
     cni_status_stop(n);
     n->closing = true;
     if (n->bridge.repair)
-        fiber_wake_now(n->bridge.repair); /* One that has not begun ends at once. The loop may not run again. */
+        fiber_wake_now(n->bridge.repair); /* It begins, or ends, even if the loop does not run again. */
     else
         network_destroy(n);
     return NULL;

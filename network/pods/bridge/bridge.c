@@ -380,7 +380,7 @@ static void repair_until_current(void *user)
 {
     struct rt_network *n = user;
 
-    while (!n->closing) {
+    do {
         struct err err = ERR_INIT;
         const int r = repair_once(n, &err);
 
@@ -389,9 +389,7 @@ static void repair_until_current(void *user)
         note_repair_result(n, r < 0 ? &err : NULL);
         if (r == 0 && !n->bridge.repair_again && TAKE(n->bridge.flows_outdated, false) && map_len(&n->records))
             bridge_sweep_sources(n);
-        if (!TAKE(n->bridge.repair_again, false))
-            break;
-    }
+    } while (TAKE(n->bridge.repair_again, false));
 
     n->bridge.repair = NULL;
     if (n->closing)
